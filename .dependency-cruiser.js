@@ -1,9 +1,15 @@
-/** Which folders ("layers") may import which others, and which packages. Imports of types count; tests are exempt. */
+/**
+ * Which folders ("layers") may import which others, and which packages. Imports of types count;
+ * tests are exempt.
+ */
 
 /** Modules without I/O, allowed in every layer. */
 const WITHOUT_IO = ["buffer", "zlib"];
 
-/** The server without its I/O, and each layer's packages. A layer may import those above it in this list. */
+/**
+ * The server without its I/O, and each layer's packages. A layer may import those above it in this
+ * list.
+ */
 const SERVER_PACKAGES = {
   spec: ["xstate"],
   "src/common/io": [],
@@ -37,31 +43,50 @@ const TOOLING = [
 ];
 
 /**
- * A file belongs to the layer with the longest matching path; "src/" stands for all layers in it. A layer without
- * `packages` may use any.
+ * A file belongs to the layer with the longest matching path; "src/" stands for all layers in it. A
+ * layer without `packages` may use any.
  */
 const LAYERS = {
-  ...Object.fromEntries(SERVER.map((name) => [name, { imports: before(name), packages: SERVER_PACKAGES[name] }])),
+  ...Object.fromEntries(
+    SERVER.map((name) => [name, { imports: before(name), packages: SERVER_PACKAGES[name] }]),
+  ),
   "src/common/incidents": { imports: ["spec", "src/common"], packages: [] },
   "src/host": { imports: SERVER },
-  "src/client": { imports: [...COMMON, "src/client/system"], packages: ["xstate", "diagnostics_channel"] },
+  "src/client": {
+    imports: [...COMMON, "src/client/system"],
+    packages: ["xstate", "diagnostics_channel"],
+  },
   // The client's sockets, clocks and logins, so that it does not depend on the host.
   "src/client/system": { imports: ["src/common/protocol", "src/client"] },
   // The commands of zkCli, for the terminal and the pages. `reconfig -file` reads a file.
   "src/client/shell": { imports: [...COMMON, "src/client"], packages: ["fs"] },
   "src/client/compat": { imports: ["spec", "src/client"], packages: ["events"] },
-  "src/testing": { imports: [...TESTING, "src/testing/system"], packages: ["crypto", "pure-rand", "zlib"] },
+  "src/testing": {
+    imports: [...TESTING, "src/testing/system"],
+    packages: ["crypto", "pure-rand", "zlib"],
+  },
   // Real ports and turns of the event loop, for clients of other libraries.
   "src/testing/system": { imports: ["src/testing"] },
   "src/testing/support": { imports: [...TESTING, "src/cli/backup"] },
   "src/web": {
-    imports: [...COMMON, "src/common/incidents", "src/client", "src/client/shell", "src/testing", "src/web/viewer"],
+    imports: [
+      ...COMMON,
+      "src/common/incidents",
+      "src/client",
+      "src/client/shell",
+      "src/testing",
+      "src/web/viewer",
+    ],
   },
   // The viewer of charts. It knows them only as data.
   "src/web/viewer": { imports: [] },
-  // The frame of generated pages. It needs development packages, so nothing that is shipped may import it.
+  // The frame of generated pages. It needs development packages, so nothing that is shipped may
+  // import it.
   "src/web/report": { imports: ["src/testing/support", "src/web/viewer"] },
-  "src/cli/backup": { imports: [...DATA_FILES, "src/server/tree/store", "src/client"], packages: [] },
+  "src/cli/backup": {
+    imports: [...DATA_FILES, "src/server/tree/store", "src/client"],
+    packages: [],
+  },
   "src/cli": {
     imports: [
       ...DATA_FILES,
@@ -120,7 +145,10 @@ function rulesOf([name, { imports, packages }]) {
   const allowed = [...WITHOUT_IO, ...packages].map((it) => `(^|node_modules/)${it}(/|$)`);
   return [
     layers,
-    forbid(`packages of ${name}`, from, { dependencyTypesNot: ["local"], pathNot: [...allowed, EFFECT] }),
+    forbid(`packages of ${name}`, from, {
+      dependencyTypesNot: ["local"],
+      pathNot: [...allowed, EFFECT],
+    }),
     forbid("effect only in schemas", { ...from, pathNot: SCHEMA }, { path: EFFECT }),
   ];
 }
@@ -129,7 +157,11 @@ export default {
   forbidden: [
     ...Object.entries(LAYERS).flatMap(rulesOf),
     forbid("no cycles", {}, { circular: true }),
-    forbid("every file has a layer", { path: "^src/", pathNot: Object.keys(LAYERS).map(filesOf) }, {}),
+    forbid(
+      "every file has a layer",
+      { path: "^src/", pathNot: Object.keys(LAYERS).map(filesOf) },
+      {},
+    ),
     forbid(
       "servers load no schema",
       { path: "^(spec|src)/", pathNot: [SCHEMA, "^src/cli/explain/"] },
@@ -142,6 +174,9 @@ export default {
     parser: "tsc",
     tsPreCompilationDeps: true,
     skipAnalysisNotInRules: true,
-    enhancedResolveOptions: { exportsFields: ["exports"], conditionNames: ["import", "node", "default"] },
+    enhancedResolveOptions: {
+      exportsFields: ["exports"],
+      conditionNames: ["import", "node", "default"],
+    },
   },
 };

@@ -4,11 +4,13 @@ import { defineConfig, type Plugin } from "vitest/config";
 import { inCheckout } from "./src/testing/support/checkout.ts";
 
 /**
- * A test file belongs to the first project that names it, and otherwise to `unit`. `npm test` runs `core` and `unit`, and
- * `npm run check` the others.
+ * A test file belongs to the first project that names it, and otherwise to `unit`. `npm test` runs
+ * `core` and `unit`, and `npm run check` the others.
  */
 const PROJECTS = {
-  /** Transcripts, saved regressions, generated paths, small searches, and one run of real processes. */
+  /**
+   * Transcripts, saved regressions, generated paths, small searches, and one run of real processes.
+   */
   core: [
     "model-tests/{scenarios,checker}/*.test.ts",
     "model-tests/conformance/paths/{paths,recovery}.test.ts",
@@ -40,8 +42,9 @@ const PROJECTS = {
 };
 
 /**
- * Lets test files import the compiled modules in `build/`, which Node loads by itself. Simulations run about twice as fast as on modules
- * that Vite has transformed. Watch mode and coverage need the sources.
+ * Lets test files import the compiled modules in `build/`, which Node loads by itself. Simulations
+ * run about twice as fast as on modules that Vite has transformed. Watch mode and coverage need the
+ * sources.
  */
 function fromBuild(): Plugin {
   let needsSources = () => false;
@@ -53,7 +56,9 @@ function fromBuild(): Plugin {
       needsSources = () => vitest.config.watch || vitest.config.coverage.enabled;
     },
     resolveId(source, importer) {
-      if (needsSources() || !importer?.endsWith(".test.ts") || !/^\..*\.tsx?$/.test(source)) return null;
+      if (needsSources() || !importer?.endsWith(".test.ts") || !/^\..*\.tsx?$/.test(source)) {
+        return null;
+      }
       const path = relative(inCheckout("."), resolve(dirname(importer), source));
       const built = inCheckout(`build/${path.replace(/\.tsx?$/, ".js")}`);
       return existsSync(built) ? built : null;
@@ -72,7 +77,8 @@ export default defineConfig({
     ],
   },
   test: {
-    // Projects start in alphabetical order. So the short unit tests come last, and both workers finish at the same time.
+    // Projects start in alphabetical order. So the short unit tests come last, and both workers
+    // finish at the same time.
     projects: [
       ...Object.entries(PROJECTS).map(([name, include], index) => ({
         extends: true as const,
@@ -94,7 +100,8 @@ export default defineConfig({
     },
     // A worker runs many files, and loads the modules that they share only once.
     isolate: false,
-    // Servers under test are real processes: two workers keep a two-core machine from starving their heartbeats.
+    // Servers under test are real processes: two workers keep a two-core machine from starving
+    // their heartbeats.
     maxWorkers: 2,
     testTimeout: 60_000,
     hookTimeout: 60_000,

@@ -1,4 +1,7 @@
-/** `npm run bench`: checks whether costs have changed since the recorded commit, or prints tables of all speeds. */
+/**
+ * `npm run bench`: checks whether costs have changed since the recorded commit, or prints tables of
+ * all speeds.
+ */
 import { runTool } from "../src/cli/command-line.ts";
 import { compareRevisions, recordRevision } from "./comparison/command.ts";
 import { measure } from "./measure.ts";
@@ -6,7 +9,9 @@ import { benchOptions, command } from "./options.ts";
 import { measureRunning } from "./running-ensemble.ts";
 
 const interrupted = new AbortController();
-for (const signal of ["SIGINT", "SIGTERM", "SIGHUP"] as const) process.on(signal, () => interrupted.abort());
+for (const signal of ["SIGINT", "SIGTERM", "SIGHUP"] as const) {
+  process.on(signal, () => interrupted.abort());
+}
 
 await runTool(command, (given) => {
   const options = benchOptions(given);

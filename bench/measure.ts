@@ -1,6 +1,6 @@
 /**
- * Puts load on real server processes over real sockets, and reports the results as tables, JSON and a page, with a
- * comparison to another system.
+ * Puts load on real server processes over real sockets, and reports the results as tables, JSON and
+ * a page, with a comparison to another system.
  */
 import { writeFileSync } from "node:fs";
 import { UsageError } from "../src/cli/command-line.ts";
@@ -20,8 +20,12 @@ const OURS = "zoetrope";
 
 /** @returns the exit code: 1 if a scenario failed */
 export async function measure(options: MeasureOptions): Promise<number> {
-  const scenarios = chosen(options.set, options.only).filter(({ kind }) => kind === "load" || !options.tls);
-  if (scenarios.length === 0) throw new UsageError(`No scenario is named like ${options.only.join(" or ")}.`);
+  const scenarios = chosen(options.set, options.only).filter(
+    ({ kind }) => kind === "load" || !options.tls,
+  );
+  if (scenarios.length === 0) {
+    throw new UsageError(`No scenario is named like ${options.only.join(" or ")}.`);
+  }
   const date = new Date().toISOString();
   const out = resultFile(options.out, date);
   const profileDir = options.profile ? `${out}.profiles` : null;
@@ -38,8 +42,14 @@ export async function measure(options: MeasureOptions): Promise<number> {
   if (note !== "") say(`\n${note}`);
   if (options.generatorCheck) say(`\n${generatorCheck(measurements)}`);
   const hasGoals =
-    (names[1] === "zookeeper" && options.set !== "read-heavy") || options.set === "goals" || options.set === "large";
-  const goalSet = options.tls ? "tls" : options.set === "large" || options.set === "everyday" ? options.set : "usual";
+    (names[1] === "zookeeper" && options.set !== "read-heavy") ||
+    options.set === "goals" ||
+    options.set === "large";
+  const goalSet = options.tls
+    ? "tls"
+    : options.set === "large" || options.set === "everyday"
+      ? options.set
+      : "usual";
   const goals = hasGoals ? goalsOf(measurements, OURS, "zookeeper", goalSet) : [];
   if (goals.some(({ met }) => met !== null)) say(`\n${goalsTable(goals)}`);
   await writeResult(out, { date, machine: thisMachine(), systems, measurements, goals }, scenarios);
@@ -47,7 +57,11 @@ export async function measure(options: MeasureOptions): Promise<number> {
   return Number(process.exitCode ?? 0);
 }
 
-export async function writeResult(out: string, result: BenchResult, scenarios: readonly Scenario[]): Promise<void> {
+export async function writeResult(
+  out: string,
+  result: BenchResult,
+  scenarios: readonly Scenario[],
+): Promise<void> {
   writeJsonFile(BenchResult, out, result, 1);
   const html = out.replace(/(\.json)?$/, ".html");
   const { page } = await import("./report/page.tsx");
@@ -55,13 +69,24 @@ export async function writeResult(out: string, result: BenchResult, scenarios: r
   say(`\nWritten: ${out}\n         ${html}`);
 }
 
-function systemsOf({ peer, serverBuild, plantedSlowdown, tls }: MeasureOptions, profileDir: string | null): System[] {
-  const ours = zoetrope(CHECKOUT, { name: OURS, profileDir, build: serverBuild, plantedPercent: plantedSlowdown });
+function systemsOf(
+  { peer, serverBuild, plantedSlowdown, tls }: MeasureOptions,
+  profileDir: string | null,
+): System[] {
+  const ours = zoetrope(CHECKOUT, {
+    name: OURS,
+    profileDir,
+    build: serverBuild,
+    plantedPercent: plantedSlowdown,
+  });
   if (peer === null) return [ours];
   if (peer !== "zookeeper") return [ours, zoetrope(peer, { name: "peer" })];
   const theirs = zookeeper(tls);
-  if (theirs === null)
-    throw new UsageError("Apache ZooKeeper is not installed here (Debian: zookeeper; or set ZOOKEEPER_HOME).");
+  if (theirs === null) {
+    throw new UsageError(
+      "Apache ZooKeeper is not installed here (Debian: zookeeper; or set ZOOKEEPER_HOME).",
+    );
+  }
   return [ours, theirs];
 }
 

@@ -15,7 +15,8 @@ export function measurementOf(
   outcome: LoadOutcome,
   { stalls, chartSteps, offeredPerSecond }: SeenByBench,
 ): LoadMeasurement {
-  const { seconds, operations, latency, reads, writes, serverCpu, serverMemory, generatorCpu } = outcome;
+  const { seconds, operations, latency, reads, writes, serverCpu, serverMemory, generatorCpu } =
+    outcome;
   const cpu = serverCpu.length === 0 ? Number.NaN : serverCpu.reduce((sum, one) => sum + one, 0);
   return {
     kind: "load",

@@ -1,7 +1,14 @@
 /** The command line of `npm run bench`. */
 
 import { Option } from "@commander-js/extra-typings";
-import { commaList, commandLine, integer, type OptionsOf, positive, UsageError } from "../src/cli/command-line.ts";
+import {
+  commaList,
+  commandLine,
+  integer,
+  type OptionsOf,
+  positive,
+  UsageError,
+} from "../src/cli/command-line.ts";
 import { SETS, type SetName } from "./scenarios.ts";
 
 /** Compares two revisions side by side. */
@@ -51,7 +58,8 @@ export interface MeasureOptions {
 }
 
 /** Puts load on servers that run already. */
-export interface ConnectOptions extends Pick<MeasureOptions, "only" | "rounds" | "seconds" | "out"> {
+export interface ConnectOptions
+  extends Pick<MeasureOptions, "only" | "rounds" | "seconds" | "out"> {
   readonly kind: "connect";
   readonly connectString: string;
 }
@@ -73,10 +81,23 @@ export const command = commandLine(
   .option("--out <file>", "file for the results as JSON; the page is written next to it")
   .option("--data <dir>", "directory for the servers' data")
   .option("--server-build <dir>", "run Zoetrope servers from this build instead of build/")
-  .option("--planted-slowdown <p>", "make Zoetrope servers use p % more CPU time, to test the detection", positive)
+  .option(
+    "--planted-slowdown <p>",
+    "make Zoetrope servers use p % more CPU time, to test the detection",
+    positive,
+  )
   .optionsGroup("To compare with another commit:")
-  .addOption(new Option("--against <revision>", "compare with this commit, tag or branch instead").conflicts(MEASURING))
-  .addOption(new Option("--minutes <m>", "time limit").argParser(positive).default(MINUTES).conflicts(MEASURING))
+  .addOption(
+    new Option("--against <revision>", "compare with this commit, tag or branch instead").conflicts(
+      MEASURING,
+    ),
+  )
+  .addOption(
+    new Option("--minutes <m>", "time limit")
+      .argParser(positive)
+      .default(MINUTES)
+      .conflicts(MEASURING),
+  )
   .addOption(
     new Option(
       "--record [revision]",
@@ -88,26 +109,35 @@ export const command = commandLine(
   .addOption(
     new Option(
       "--set <name>",
-      "standard takes 5 minutes; everyday has idle servers and clients that wait; read-heavy has curves; large has millions of znodes and watches; wide is everything",
+      "standard takes 5 minutes; everyday has idle servers and clients that wait; " +
+        "read-heavy has curves; large has millions of znodes and watches; wide is everything",
     ).choices(SETS),
   )
   .addOption(
     new Option(
       "--connect <servers>",
-      "load these servers, which must all be running, to their limit, as in read-heavy, below one new znode that is removed afterwards",
+      "load these servers, which must all be running, to their limit, as in read-heavy, " +
+        "below one new znode that is removed afterwards",
     ).conflicts([...OWN_SERVERS, "data", "serverBuild", "plantedSlowdown"]),
   )
   .option("--goals", "--set goals")
   .option(
     "--only <names>",
-    "only measurements with these names, or else with names that contain them (1-50x50-r100,…: servers, sessions x outstanding, reads)",
+    "only measurements with these names, or else with names that contain them (1-50x50-r100,…: " +
+      "servers, sessions x outstanding, reads)",
     commaList,
   )
-  .option("--peer <zookeeper|dir>", "alternate with Apache ZooKeeper, or with another checkout, under the same load")
+  .option(
+    "--peer <zookeeper|dir>",
+    "alternate with Apache ZooKeeper, or with another checkout, under the same load",
+  )
   .option("--rounds <n>", "number of runs of each scenario; the median is shown", integer(1))
   .option("--seconds <s>", "length of a run, after a warm-up", positive)
   .option("--tls", "over TLS, without client certificates")
-  .option("--profile", "write a CPU profile of every Zoetrope server and list its hottest functions")
+  .option(
+    "--profile",
+    "write a CPU profile of every Zoetrope server and list its hottest functions",
+  )
   .option("--generator-check", "measure the load generator's maximum against a bare socket loop");
 
 /** Default numbers of rounds and seconds. */
@@ -124,7 +154,7 @@ const LENGTHS: Readonly<Record<SetName | "only", readonly [rounds: number, secon
 /** Decides what is asked for, and fills in the defaults that depend on other options. */
 export function benchOptions(given: OptionsOf<typeof command>): BenchOptions {
   const { out = null, data: dataDir = null, serverBuild = null, plantedSlowdown = 0 } = given;
-  if (given.record !== undefined)
+  if (given.record !== undefined) {
     return {
       kind: "record",
       revision: given.record === true ? "HEAD" : given.record,
@@ -132,15 +162,31 @@ export function benchOptions(given: OptionsOf<typeof command>): BenchOptions {
       minutes: given.minutes,
       dataDir,
     };
+  }
   if (given.reason !== undefined) throw new UsageError("--reason needs --record.");
   const common = { out, dataDir, serverBuild, plantedSlowdown };
-  if (!MEASURING.some((name) => name in given))
+  if (!MEASURING.some((name) => name in given)) {
     return { kind: "compare", against: given.against ?? null, minutes: given.minutes, ...common };
+  }
   const { peer = null, profile = false, tls = false, generatorCheck = false } = given;
   const set = given.goals ? "goals" : (given.set ?? "standard");
   const only = generatorCheck ? ["bare-socket"] : (given.only ?? []);
-  const [defaultRounds, defaultSeconds] = LENGTHS[only.length > 0 && given.set === undefined ? "only" : set];
+  const [defaultRounds, defaultSeconds] =
+    LENGTHS[only.length > 0 && given.set === undefined ? "only" : set];
   const { rounds = defaultRounds, seconds = defaultSeconds } = given;
-  if (given.connect !== undefined) return { kind: "connect", connectString: given.connect, only, rounds, seconds, out };
-  return { kind: "measure", set, only, peer, rounds, seconds, profile, tls, generatorCheck, ...common };
+  if (given.connect !== undefined) {
+    return { kind: "connect", connectString: given.connect, only, rounds, seconds, out };
+  }
+  return {
+    kind: "measure",
+    set,
+    only,
+    peer,
+    rounds,
+    seconds,
+    profile,
+    tls,
+    generatorCheck,
+    ...common,
+  };
 }

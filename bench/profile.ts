@@ -4,7 +4,11 @@ import { join } from "node:path";
 
 interface ProfileNode {
   readonly id: number;
-  readonly callFrame: { readonly functionName: string; readonly url: string; readonly lineNumber: number };
+  readonly callFrame: {
+    readonly functionName: string;
+    readonly url: string;
+    readonly lineNumber: number;
+  };
 }
 
 interface Profile {
@@ -19,7 +23,9 @@ const SHOWN = 40;
 /** One list per profile: share of the busy time, function, file and line. */
 export function hottest(directory: string): string {
   const files = readdirSync(directory).filter((file) => file.endsWith(".cpuprofile"));
-  return files.map((file) => `\n${join(directory, file)}\n${hottestOf(join(directory, file))}`).join("\n");
+  return files
+    .map((file) => `\n${join(directory, file)}\n${hottestOf(join(directory, file))}`)
+    .join("\n");
 }
 
 function hottestOf(file: string): string {

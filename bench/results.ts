@@ -1,8 +1,13 @@
-/** The formats of the files that `npm run bench` writes: results, comparisons, their history, and the baseline. */
+/**
+ * The formats of the files that `npm run bench` writes: results, comparisons, their history, and
+ * the baseline.
+ */
 import { cpus, release } from "node:os";
 import * as S from "effect/Schema";
 
-/** A measured number. JSON has null in place of NaN and Infinity, which result from too few samples. */
+/**
+ * A measured number. JSON has null in place of NaN and Infinity, which result from too few samples.
+ */
 const Quantity = S.transform(S.NullOr(S.Number), S.Number, {
   decode: (value) => value ?? Number.NaN,
   encode: (value) => value,
@@ -185,12 +190,20 @@ export type HistoryEntry = typeof HistoryEntry.Type;
 const RecordedCommit = S.Struct({
   ...Speed.fields,
   committed: S.String,
-  /** Its costs beside those of the recorded commit before it. A figure that is missing counts as unchanged. */
+  /**
+   * Its costs beside those of the recorded commit before it. A figure that is missing counts as
+   * unchanged.
+   */
   changes: S.Array(Change.pick("name", "change", "error")),
   /** The figures that have become worse with it, and why that was accepted. */
-  worse: S.optionalWith(S.Struct({ names: S.Array(S.String), reason: S.NonEmptyTrimmedString }), { exact: true }),
+  worse: S.optionalWith(S.Struct({ names: S.Array(S.String), reason: S.NonEmptyTrimmedString }), {
+    exact: true,
+  }),
 });
 
-/** The recorded commits, oldest first, with full hashes. The last is the one that others are compared with. */
+/**
+ * The recorded commits, oldest first, with full hashes. The last is the one that others are
+ * compared with.
+ */
 export const Baseline = S.Struct({ recorded: S.Array(RecordedCommit) });
 export type Recorded = (typeof Baseline.Type)["recorded"];

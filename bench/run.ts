@@ -31,7 +31,11 @@ export interface RunOptions {
 }
 
 /** Estimated duration in seconds. */
-export function estimate(scenarios: readonly Scenario[], systems: number, { rounds, seconds }: RunOptions): number {
+export function estimate(
+  scenarios: readonly Scenario[],
+  systems: number,
+  { rounds, seconds }: RunOptions,
+): number {
   const loads = scenarios.filter((scenario) => scenario.kind === "load");
   const ensembles = new Set(loads.map(({ servers }) => servers)).size;
   const events = scenarios.filter((scenario) => scenario.kind === "event");
@@ -69,8 +73,8 @@ export async function runAll(
 }
 
 /**
- * All load scenarios with the same number of servers. Systems alternate after every run, so that other activity on the
- * machine affects all equally.
+ * All load scenarios with the same number of servers. Systems alternate after every run, so that
+ * other activity on the machine affects all equally.
  */
 class LoadGroup {
   readonly #systems: readonly System[];
@@ -93,14 +97,19 @@ class LoadGroup {
       const settings = tls ? tlsSettings(certificates) : [];
       for (const system of this.#systems) {
         progress.doing(`starting ${servers} × ${system.name}`);
-        running.push({ system, ensemble: await startSystem(system, { servers, settings, parentDir: dataDir }) });
+        running.push({
+          system,
+          ensemble: await startSystem(system, { servers, settings, parentDir: dataDir }),
+        });
       }
       for (const one of running) await this.#warm(one, warmUpOf(servers));
       let prepared = "";
       for (const scenario of scenarios) {
         const wanted = JSON.stringify({ ...scenario.work, readPercent: 0 });
         // Most scenarios use the same znodes as the warm-up.
-        for (const { ensemble } of wanted === prepared ? [] : running) await prepare(ensemble, scenario);
+        for (const { ensemble } of wanted === prepared ? [] : running) {
+          await prepare(ensemble, scenario);
+        }
         prepared = wanted;
         for (let round = 1; round <= rounds; round++) {
           await this.#round(running, scenario, round).catch((error: Error) => {
@@ -153,7 +162,18 @@ class LoadGroup {
     const measuresStalls = ratePerSecond === null || scenario.followsPeer;
     const { tls } = this.#options;
     const outcome = await runLoad(
-      { kind: "load", ports, pids, tls, work, sessions, outstanding, ratePerSecond, warmUpMs: warmUp, windowMs },
+      {
+        kind: "load",
+        ports,
+        pids,
+        tls,
+        work,
+        sessions,
+        outstanding,
+        ratePerSecond,
+        warmUpMs: warmUp,
+        windowMs,
+      },
       {
         opens: async () => {
           stepsBefore = await chartStepsOf(ensemble);
@@ -168,21 +188,33 @@ class LoadGroup {
     );
     if (outcome.errors > 0) {
       const { errors, firstError } = outcome;
-      throw new Error(`${scenario.title}: ${system.name} answered ${errors} requests with an error (${firstError})`);
+      throw new Error(
+        `${scenario.title}: ${system.name} answered ${errors} requests with an ` +
+          `error (${firstError})`,
+      );
     }
     const seen = { stalls, chartSteps, offeredPerSecond: ratePerSecond };
     return measurementOf(scenario.name, system.name, outcome, seen);
   }
 
-  /** Half of the peer's throughput with the same percentage of reads; without a peer, the scenario's own rate. */
-  #rateOf({ servers, work: { readPercent }, ratePerSecond: otherwise }: LoadScenario): number | null {
+  /**
+   * Half of the peer's throughput with the same percentage of reads; without a peer, the scenario's
+   * own rate.
+   */
+  #rateOf({
+    servers,
+    work: { readPercent },
+    ratePerSecond: otherwise,
+  }: LoadScenario): number | null {
     const peer = this.#systems[1];
     if (peer === undefined) return otherwise;
     const most = this.#measured.filter(
       ({ scenario, system }) =>
         system === peer.name && new RegExp(`^${servers}-[56]0x50-r${readPercent}$`).test(scenario),
     );
-    return most.length === 0 ? otherwise : Math.round(median(most.map((m) => m.operationsPerSecond)) / 2);
+    return most.length === 0
+      ? otherwise
+      : Math.round(median(most.map((m) => m.operationsPerSecond)) / 2);
   }
 }
 
@@ -236,11 +268,15 @@ async function runEvents(
 export function generatorNote(measurements: readonly Measurement[], ours: string): string {
   const loads = measurements.filter((m) => m.kind === "load").filter((m) => m.system === ours);
   if (loads.length === 0) return "";
-  const busiest = loads.reduce((most, m) => (m.generatorCpuShare > most.generatorCpuShare ? m : most));
+  const busiest = loads.reduce((most, m) =>
+    m.generatorCpuShare > most.generatorCpuShare ? m : most,
+  );
   const own = loadsOf(measurements, busiest.scenario, ours);
   const perOperation = median(own.map((m) => m.generatorMicrosPerOperation));
   const share = `${(busiest.generatorCpuShare * 100).toFixed(0)} % of a core`;
-  const figures = `The load generator used at most ${share} (${busiest.scenario}, ${perOperation.toFixed(2)} µs per request)`;
+  const figures =
+    `The load generator used at most ${share} (${busiest.scenario}, ` +
+    `${perOperation.toFixed(2)} µs per request)`;
   return busiest.generatorCpuShare > 0.95
     ? `${figures}: there it may be what limits the throughput; compare CPU/op.`
     : `${figures}, so it did not limit the throughput.`;
@@ -251,8 +287,12 @@ export function generatorCheck(measurements: readonly Measurement[]): string {
   const loop = eventsOf(measurements, "bare-socket");
   const most = (load: string) => {
     const answers = figureOf(loop, "bare-socket", `${load}: answers`)?.value ?? Number.NaN;
-    const cost = figureOf(loop, "bare-socket", `${load}: generator's CPU per request`)?.value ?? Number.NaN;
+    const cost =
+      figureOf(loop, "bare-socket", `${load}: generator's CPU per request`)?.value ?? Number.NaN;
     return `${load}: ${thousands(answers)}/s at ${cost.toFixed(2)} µs of its own CPU per request`;
   };
-  return `Against a loop that does nothing the generator reached ${most("50 × 1")}, ${most("50 × 50")}. A system that answers less is what was measured.`;
+  return (
+    `Against a loop that does nothing the generator reached ${most("50 × 1")}, ` +
+    `${most("50 × 50")}. A system that answers less is what was measured.`
+  );
 }

@@ -19,7 +19,10 @@ import { type LoadScenario, readHeavy } from "./scenarios.ts";
 const NAME = "ensemble";
 
 /** @returns the exit code: 1 if it was interrupted, or a load has failed */
-export async function measureRunning(options: ConnectOptions, interrupted: AbortSignal): Promise<number> {
+export async function measureRunning(
+  options: ConnectOptions,
+  interrupted: AbortSignal,
+): Promise<number> {
   const { connectString, only, rounds } = options;
   const date = new Date().toISOString();
   const out = resultFile(options.out, date);
@@ -28,13 +31,17 @@ export async function measureRunning(options: ConnectOptions, interrupted: Abort
     throw error instanceof UsageError
       ? error
       : new UsageError(
-          `Cannot load "${connectString}": ${error instanceof NoNode ? "its chroot does not exist" : messageOf(error)}`,
+          `Cannot load "${connectString}": ` +
+            `${error instanceof NoNode ? "its chroot does not exist" : messageOf(error)}`,
         );
   });
   const { scenarios } = tree;
   const runs = scenarios.flatMap((scenario) => Array.from({ length: rounds }, () => scenario));
   const progress = new Progress(runs.length);
-  progress.say(`Loading ${connectString} below ${root}${only.length === 0 ? ", up to the servers' limit" : ""}.`);
+  progress.say(
+    `Loading ${connectString} below ` +
+      `${root}${only.length === 0 ? ", up to the servers' limit" : ""}.`,
+  );
   const measurements: LoadMeasurement[] = [];
   for (const scenario of runs) {
     if (interrupted.aborted) break;
@@ -50,18 +57,30 @@ export async function measureRunning(options: ConnectOptions, interrupted: Abort
   }
   if (interrupted.aborted) progress.say("Interrupted.");
   if (measurements.length === 0) return 1;
-  progress.say(`\n${table(scenarios, [NAME], measurements)}\n\n${generatorNote(measurements, NAME)}`);
+  progress.say(
+    `\n${table(scenarios, [NAME], measurements)}\n\n${generatorNote(measurements, NAME)}`,
+  );
   const systems = [{ name: NAME, title: `${connectString}, loaded from the machine above` }];
-  await writeResult(out, { date, machine: thisMachine(), systems, measurements, goals: [] }, scenarios);
+  await writeResult(
+    out,
+    { date, machine: thisMachine(), systems, measurements, goals: [] },
+    scenarios,
+  );
   return measurements.length < runs.length ? 1 : 0;
 }
 
-/** The znodes are ephemeral and their parent is a container, so the servers remove them even if this process is killed. */
+/**
+ * The znodes are ephemeral and their parent is a container, so the servers remove them even if this
+ * process is killed.
+ */
 async function plant({ connectString, only }: ConnectOptions, root: string) {
   const all = readHeavy(parseConnectString(connectString).servers.length);
-  const scenarios = all.filter(({ name }) => only.length === 0 || only.some((part) => name.includes(part)));
-  if (scenarios.length === 0)
+  const scenarios = all.filter(
+    ({ name }) => only.length === 0 || only.some((part) => name.includes(part)),
+  );
+  if (scenarios.length === 0) {
     throw new UsageError(`--only can choose among ${all.map(({ name }) => name).join(", ")}.`);
+  }
   const { nodes, valueBytes } = scenarios[0]!.work;
   const zk = connect(connectString);
   const patiently = zk.with({ retry: true, timeoutMs: 30_000 });
@@ -70,7 +89,9 @@ async function plant({ connectString, only }: ConnectOptions, root: string) {
     await patiently.create(root, null, { container: true });
     const data = dataOf(valueBytes);
     await Promise.all(
-      Array.from({ length: nodes }, (_, at) => patiently.create(nodePath(at, root), data, { ephemeral: true })),
+      Array.from({ length: nodes }, (_, at) =>
+        patiently.create(nodePath(at, root), data, { ephemeral: true }),
+      ),
     );
   } catch (error) {
     await zk.close();
@@ -78,14 +99,20 @@ async function plant({ connectString, only }: ConnectOptions, root: string) {
   }
   const remove = async (): Promise<void> => {
     await patiently.deleteAll(root).catch((error: unknown) => {
-      process.stderr.write(`${root} is left to the servers, which remove it after its session: ${messageOf(error)}\n`);
+      process.stderr.write(
+        `${root} is left to the servers, which remove it after its session: ${messageOf(error)}\n`,
+      );
     });
     await zk.close();
   };
   return { scenarios, [Symbol.asyncDispose]: remove };
 }
 
-async function measureOnce(scenario: LoadScenario, root: string, { connectString, seconds }: ConnectOptions) {
+async function measureOnce(
+  scenario: LoadScenario,
+  root: string,
+  { connectString, seconds }: ConnectOptions,
+) {
   const { servers, chroot } = parseConnectString(connectString);
   const { name, work, sessions, outstanding, ratePerSecond } = scenario;
   const outcome = await runLoad({
@@ -100,7 +127,14 @@ async function measureOnce(scenario: LoadScenario, root: string, { connectString
     windowMs: seconds * 1000,
     work: { ...work, root: chroot + root },
   });
-  if (outcome.errors > 0)
-    throw new Error(`${outcome.errors} requests were answered with an error (${outcome.firstError})`);
-  return measurementOf(name, NAME, outcome, { stalls: null, chartSteps: null, offeredPerSecond: ratePerSecond });
+  if (outcome.errors > 0) {
+    throw new Error(
+      `${outcome.errors} requests were answered with an error (${outcome.firstError})`,
+    );
+  }
+  return measurementOf(name, NAME, outcome, {
+    stalls: null,
+    chartSteps: null,
+    offeredPerSecond: ratePerSecond,
+  });
 }

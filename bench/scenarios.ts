@@ -1,9 +1,12 @@
 /** The scenarios of the bench as data. */
 import type { Work, WorkKind } from "./load/requests.ts";
 
-/** - standard: five minutes. wide: all scenarios. goals: those that the performance goals refer to.
- * - everyday: idle servers and clients that wait. read-heavy: by share of reads and by offered load.
- * - large: the sizes and shapes of large deployments. */
+/**
+ * - standard: five minutes. wide: all scenarios. goals: those that the performance goals refer to.
+ * - everyday: idle servers and clients that wait. read-heavy: by share of reads and by offered
+ *   load.
+ * - large: the sizes and shapes of large deployments.
+ */
 export const SETS = ["standard", "wide", "goals", "everyday", "read-heavy", "large"] as const;
 export type SetName = (typeof SETS)[number];
 
@@ -70,9 +73,27 @@ const GOALS: readonly string[] = [
   "3-1x1-r0",
 ];
 /** Scenarios of the standard set in addition to the read percentages. */
-const STANDARD: readonly string[] = ["1-50x1-r100", "1-50x1-r0", "3-1x1-r0", "3-open-r90", "1-multi"];
-const LARGE: readonly string[] = ["1-50x50-r0", "3-60x50-r0", "3-multi7", "3-churn", "1-500x1-r100"];
-const EVERYDAY: readonly string[] = ["3-at1000-r90", "1-50x1-r0", "1-50x50-r0", "3-60x50-r0", "3-churn"];
+const STANDARD: readonly string[] = [
+  "1-50x1-r100",
+  "1-50x1-r0",
+  "3-1x1-r0",
+  "3-open-r90",
+  "1-multi",
+];
+const LARGE: readonly string[] = [
+  "1-50x50-r0",
+  "3-60x50-r0",
+  "3-multi7",
+  "3-churn",
+  "1-500x1-r100",
+];
+const EVERYDAY: readonly string[] = [
+  "3-at1000-r90",
+  "1-50x1-r0",
+  "1-50x50-r0",
+  "3-60x50-r0",
+  "3-churn",
+];
 
 function setsOf(name: string, standard: boolean): SetName[] {
   const sets: SetName[] = ["wide"];
@@ -94,7 +115,12 @@ interface LoadShape {
   readonly kind?: WorkKind;
 }
 
-function loadScenario(name: string, what: string, shape: LoadShape, standard = false): LoadScenario {
+function loadScenario(
+  name: string,
+  what: string,
+  shape: LoadShape,
+  standard = false,
+): LoadScenario {
   const { servers, sessions, outstanding } = shape;
   const { readPercent = 100, valueBytes = VALUE_BYTES, nodes = NODES, kind = "mix" } = shape;
   return {
@@ -118,21 +144,53 @@ function reading(readPercent: number): string {
   return readPercent === 100 ? "reads" : readPercent === 0 ? "writes" : `${readPercent}% reads`;
 }
 
-function mixed(servers: number, sessions: number, outstanding: number, readPercent: number, standard = false) {
+function mixed(
+  servers: number,
+  sessions: number,
+  outstanding: number,
+  readPercent: number,
+  standard = false,
+) {
   const name = `${servers}-${sessions}x${outstanding}-r${readPercent}`;
-  return loadScenario(name, reading(readPercent), { servers, sessions, outstanding, readPercent }, standard);
+  return loadScenario(
+    name,
+    reading(readPercent),
+    { servers, sessions, outstanding, readPercent },
+    standard,
+  );
 }
 
-function sized(valueBytes: number, label: string, outstanding: number, readPercent: number): LoadScenario {
+function sized(
+  valueBytes: number,
+  label: string,
+  outstanding: number,
+  readPercent: number,
+): LoadScenario {
   const shape = { servers: 1, sessions: 50, outstanding, readPercent, valueBytes };
   // A thousand values of 100 KB would mainly test the heap.
   const nodes = valueBytes > 10_000 ? 100 : NODES;
-  return loadScenario(`1-${label}-r${readPercent}`, `${reading(readPercent)} of ${label}`, { ...shape, nodes });
+  return loadScenario(`1-${label}-r${readPercent}`, `${reading(readPercent)} of ${label}`, {
+    ...shape,
+    nodes,
+  });
 }
 
-function special(kind: WorkKind, what: string, sessions: number, outstanding: number, servers = 1): LoadScenario {
-  const valueBytes = kind === "multi" || kind === "sync-read" || kind === "exists" ? VALUE_BYTES : 100;
-  return loadScenario(`${servers}-${kind}`, what, { servers, sessions, outstanding, valueBytes, kind });
+function special(
+  kind: WorkKind,
+  what: string,
+  sessions: number,
+  outstanding: number,
+  servers = 1,
+): LoadScenario {
+  const valueBytes =
+    kind === "multi" || kind === "sync-read" || kind === "exists" ? VALUE_BYTES : 100;
+  return loadScenario(`${servers}-${kind}`, what, {
+    servers,
+    sessions,
+    outstanding,
+    valueBytes,
+    kind,
+  });
 }
 
 function open(servers: number, readPercent: number): LoadScenario {
@@ -161,7 +219,13 @@ function offered(servers: number, ratePerSecond: number): LoadScenario {
   };
 }
 
-function event(name: EventName, servers: number, seconds: number, title: string, sets: SetName[]): EventScenario {
+function event(
+  name: EventName,
+  servers: number,
+  seconds: number,
+  title: string,
+  sets: SetName[],
+): EventScenario {
   return { kind: "event", name, event: name, servers, seconds, title, sets: ["wide", ...sets] };
 }
 
@@ -170,7 +234,9 @@ export const LIGHT_RATE = 1000;
 export const LIGHT_LOAD = offered(3, LIGHT_RATE);
 const OFFERED_RATES = [LIGHT_RATE, 2500, 5000, 10_000, 20_000, 40_000];
 
-/** For servers that are not the bench's own. By default they accept 60 connections from one address. */
+/**
+ * For servers that are not the bench's own. By default they accept 60 connections from one address.
+ */
 export function readHeavy(servers: number): LoadScenario[] {
   return [
     ...OFFERED_RATES.map((rate) => offered(servers, rate)),
@@ -182,8 +248,14 @@ export const SCENARIOS: readonly Scenario[] = [
   ...READ_FRACTIONS.map((percent) => mixed(1, 50, 50, percent, true)),
   ...READ_FRACTIONS.map((percent) => mixed(3, 60, 50, percent, true)),
   ...READ_FRACTIONS.map((percent) => mixed(5, 60, 50, percent, true)),
-  ...[1, 10, 100].flatMap((outstanding) => [mixed(1, 50, outstanding, 100), mixed(1, 50, outstanding, 0)]),
-  ...[1, 10, 100, 1000].flatMap((sessions) => [mixed(1, sessions, 5, 100), mixed(1, sessions, 5, 0)]),
+  ...[1, 10, 100].flatMap((outstanding) => [
+    mixed(1, 50, outstanding, 100),
+    mixed(1, 50, outstanding, 0),
+  ]),
+  ...[1, 10, 100, 1000].flatMap((sessions) => [
+    mixed(1, sessions, 5, 100),
+    mixed(1, sessions, 5, 0),
+  ]),
   mixed(1, 500, 1, 100),
   mixed(3, 60, 1, 100),
   mixed(3, 60, 1, 0),
@@ -206,14 +278,35 @@ export const SCENARIOS: readonly Scenario[] = [
   open(3, 90),
   ...OFFERED_RATES.map((rate) => offered(3, rate)),
   event("idle-servers", 3, 55, "3 idle servers", ["everyday", "goals"]),
-  event("bare-socket", 1, 6, "A bare socket loop in Node: what reads cost the platform", ["standard", "goals"]),
+  event("bare-socket", 1, 6, "A bare socket loop in Node: what reads cost the platform", [
+    "standard",
+    "goals",
+  ]),
   event("start", 1, 8, "Start of an empty server", ["standard", "goals"]),
   event("storm", 1, 8, "5,000 clients connect", ["standard"]),
   event("failover", 3, 27, "kill -9 of the leader of 3", ["standard", "goals"]),
-  event("surviving-writers", 3, 65, "30 kills of the leader of 3, with a writer on each surviving server", []),
-  event("rolling-restart", 3, 65, "3 servers, each restarted 10 times, with a writer on each other server", []),
+  event(
+    "surviving-writers",
+    3,
+    65,
+    "30 kills of the leader of 3, with a writer on each surviving server",
+    [],
+  ),
+  event(
+    "rolling-restart",
+    3,
+    65,
+    "3 servers, each restarted 10 times, with a writer on each other server",
+    [],
+  ),
   {
-    ...event("rolling-restart", 5, 120, "5 servers, each restarted 6 times, with a writer on each other server", []),
+    ...event(
+      "rolling-restart",
+      5,
+      120,
+      "5 servers, each restarted 6 times, with a writer on each other server",
+      [],
+    ),
     name: "rolling-restart-5",
     sets: [],
   },
@@ -224,7 +317,9 @@ export const SCENARIOS: readonly Scenario[] = [
   event("idle", 1, 35, "Idle sessions", ["goals"]),
   event("fan-out", 1, 20, "10,000 watchers of one znode", []),
   event("watches", 1, 20, "100,000 watched znodes", []),
-  event("big-tree", 3, 210, "3 servers with 3 million znodes at a fixed load, beside 1,000", ["large"]),
+  event("big-tree", 3, 210, "3 servers with 3 million znodes at a fixed load, beside 1,000", [
+    "large",
+  ]),
   event("join", 3, 60, "A follower with an empty disk joins, 3 million znodes", ["large"]),
   event("growth", 1, 200, "From 10,000 to 10 million znodes", ["large"]),
   event("observers", 3, 60, "What observers cost their leader", ["large"]),
@@ -236,9 +331,14 @@ export function warmUpOf(servers: number): LoadScenario {
   return { ...mixed(servers, 50, 20, 70), name: `${servers}-warm-up` };
 }
 
-/** `only`: names, or parts of names, of scenarios from all sets. A full name selects only that scenario. */
+/**
+ * `only`: names, or parts of names, of scenarios from all sets. A full name selects only that
+ * scenario.
+ */
 export function chosen(set: SetName, only: readonly string[]): Scenario[] {
   if (only.length === 0) return SCENARIOS.filter(({ sets }) => sets.includes(set));
   const exact = new Set(SCENARIOS.map(({ name }) => name));
-  return SCENARIOS.filter(({ name }) => only.some((part) => (exact.has(part) ? name === part : name.includes(part))));
+  return SCENARIOS.filter(({ name }) =>
+    only.some((part) => (exact.has(part) ? name === part : name.includes(part))),
+  );
 }

@@ -3,7 +3,13 @@ import type { EventMeasurement, LoadMeasurement } from "./results.ts";
 
 /** `cost`: multiplies all costs; at 1, an operation costs ten times as much as in the bare loop. */
 export function loadMeasurement(scenario: string, system: string, cost = 1): LoadMeasurement {
-  const latency = { p50: 100 * cost, p95: 200 * cost, p99: 300 * cost, p999: 900 * cost, max: 1000 * cost };
+  const latency = {
+    p50: 100 * cost,
+    p95: 200 * cost,
+    p99: 300 * cost,
+    p999: 900 * cost,
+    max: 1000 * cost,
+  };
   return {
     kind: "load",
     scenario,

@@ -1,10 +1,18 @@
 /**
- * Compiles the TypeScript sources into `build/` if they have changed, so that a checkout runs without a manual build
- * step and servers start from plain JavaScript. This file is plain JavaScript itself because it runs before there is a
- * build.
+ * Compiles the TypeScript sources into `build/` if they have changed, so that a checkout runs
+ * without a manual build step and servers start from plain JavaScript. This file is plain
+ * JavaScript itself because it runs before there is a build.
  */
 const { spawnSync } = require("node:child_process");
-const { existsSync, readdirSync, readFileSync, rmSync, statSync, utimesSync, writeFileSync } = require("node:fs");
+const {
+  existsSync,
+  readdirSync,
+  readFileSync,
+  rmSync,
+  statSync,
+  utimesSync,
+  writeFileSync,
+} = require("node:fs");
 const { dirname, join } = require("node:path");
 
 const ROOT = dirname(__dirname);
@@ -20,13 +28,14 @@ const ATLAS = join(BUILD, "scripts", "diagrams", "write-atlas.js");
 const ATLAS_SOURCES = ["spec", "scripts", "src/web", "src/common/charts"];
 const CONFIGURATION = ["tsconfig.json", "tsconfig.build.json", "package.json"];
 const USAGE =
-  "npm run build\n\nBrings build/ up to date with the sources, if it is not. The commands do so by themselves.";
+  "npm run build\n\nBrings build/ up to date with the sources, if it is not. " +
+  "The commands do so by themselves.";
 const LOCK_POLL_MS = 100;
 const LOCK_PATIENCE_MS = 120_000;
 
 /**
- * Latest modification below a folder, including the folder itself, whose time changes when files are removed. Tests are
- * skipped: they are not built, and this runs at every start.
+ * Latest modification below a folder, including the folder itself, whose time changes when files
+ * are removed. Tests are skipped: they are not built, and this runs at every start.
  */
 function newestChange(path) {
   let newest = statSync(path).mtimeMs;
@@ -48,7 +57,10 @@ function isFresh(folders = SOURCES) {
   return existsSync(STAMP) && statSync(STAMP).mtimeMs + 2 >= sourcesChangedMs(folders);
 }
 
-/** The process that creates the lock builds; the others wait. A lock whose process has ended is taken over. */
+/**
+ * The process that creates the lock builds; the others wait. A lock whose process has ended is
+ * taken over.
+ */
 function takeLock() {
   const deadline = performance.now() + LOCK_PATIENCE_MS;
   while (performance.now() < deadline) {
@@ -58,8 +70,11 @@ function takeLock() {
     } catch (error) {
       if (error.code !== "EEXIST") throw error;
     }
-    if (!isHeld()) rmSync(LOCK, { force: true });
-    else Atomics.wait(new Int32Array(new SharedArrayBuffer(4)), 0, 0, LOCK_POLL_MS);
+    if (!isHeld()) {
+      rmSync(LOCK, { force: true });
+    } else {
+      Atomics.wait(new Int32Array(new SharedArrayBuffer(4)), 0, 0, LOCK_POLL_MS);
+    }
   }
   throw new Error(`Another build seems to hang; remove ${LOCK} if none runs.`);
 }
@@ -80,22 +95,28 @@ function run(...script) {
   if (result.status !== 0) throw new Error(`The build failed.\n${result.stdout}${result.stderr}`);
 }
 
-/** The compiler leaves behind the output of sources that were moved or deleted, and the package must not ship it. */
+/**
+ * The compiler leaves behind the output of sources that were moved or deleted, and the package must
+ * not ship it.
+ */
 function removeStaleOutput() {
   for (const folder of COMPILED) {
     for (const file of readdirSync(join(BUILD, folder), { recursive: true })) {
       const stem = /^(.*)\.(c?js|js\.map|d\.c?ts)$/.exec(file)?.[1];
       if (stem === undefined) continue;
       const source = join(ROOT, folder, stem);
-      if (!existsSync(`${source}.ts`) && !existsSync(`${source}.tsx`)) rmSync(join(BUILD, folder, file));
+      if (!existsSync(`${source}.ts`) && !existsSync(`${source}.tsx`)) {
+        rmSync(join(BUILD, folder, file));
+      }
     }
   }
 }
 
 /**
- * V8 reads an imported name from memory at each use, but compiles a module's own constants into its machine code. So
- * each import of the server's modules is copied into a constant, on the same line. This makes requests 5 to 12 % cheaper
- * (decision 4). It changes no behaviour, because there are no import cycles and no module exports a variable.
+ * V8 reads an imported name from memory at each use, but compiles a module's own constants into its
+ * machine code. So each import of the server's modules is copied into a constant, on the same line.
+ * This makes requests 5 to 12 % cheaper (decision 4). It changes no behaviour, because there are no
+ * import cycles and no module exports a variable.
  */
 function bindImports() {
   const IMPORT = /^import \{ (.+?),? \} from ("\..+");$/gm;
@@ -106,7 +127,9 @@ function bindImports() {
     return `import { ${imports.join(", ")} } from ${from}; const ${constants.join(", ")};`;
   };
   for (const folder of ["src/common", "src/server"].map((name) => join(BUILD, name))) {
-    for (const file of readdirSync(folder, { recursive: true }).filter((name) => name.endsWith(".js"))) {
+    for (const file of readdirSync(folder, { recursive: true }).filter((name) =>
+      name.endsWith(".js"),
+    )) {
       const code = readFileSync(join(folder, file), "utf8");
       if (code.search(IMPORT) >= 0) writeFileSync(join(folder, file), code.replace(IMPORT, bound));
     }
@@ -125,7 +148,8 @@ function compile() {
 }
 
 /**
- * Returns when `build/` is up to date. Without a compiler (in a production installation), the existing build is used.
+ * Returns when `build/` is up to date. Without a compiler (in a production installation), the
+ * existing build is used.
  * @throws Error if there is neither a build nor a compiler
  */
 function ensureBuilt() {
@@ -157,9 +181,11 @@ module.exports = { ensureBuiltOrExit };
 
 if (require.main === module) {
   const [option] = process.argv.slice(2);
-  if (option === undefined) ensureBuiltOrExit();
-  else if (option === "--help" || option === "-h") console.log(USAGE);
-  else {
+  if (option === undefined) {
+    ensureBuiltOrExit();
+  } else if (option === "--help" || option === "-h") {
+    console.log(USAGE);
+  } else {
     console.error(`There is no option ${option}: it takes none.`);
     process.exitCode = 2;
   }

@@ -53,7 +53,10 @@ spec:
       affinity:
         podAntiAffinity:
           requiredDuringSchedulingIgnoredDuringExecution:
-            - { topologyKey: kubernetes.io/hostname, labelSelector: { matchLabels: { app: zoetrope } } }
+            - {
+                topologyKey: kubernetes.io/hostname,
+                labelSelector: { matchLabels: { app: zoetrope } },
+              }
       volumes:
         - { name: secret, secret: { secretName: zoetrope, defaultMode: 0440 } }
       containers:
@@ -61,7 +64,11 @@ spec:
           image: zoetrope
           imagePullPolicy: IfNotPresent
           securityContext:
-            { allowPrivilegeEscalation: false, readOnlyRootFilesystem: true, capabilities: { drop: [ALL] } }
+            {
+              allowPrivilegeEscalation: false,
+              readOnlyRootFilesystem: true,
+              capabilities: { drop: [ALL] },
+            }
           # See docs/guide/sizing.md. A limit on the CPU would pause the server.
           resources: { requests: { cpu: 500m, memory: 1Gi }, limits: { memory: 1Gi } }
           # The number of the pod, counted from 1, is the server's id.
@@ -94,7 +101,12 @@ spec:
             - { name: metrics, containerPort: 7000 }
           readinessProbe: { httpGet: { path: /readyz, port: admin }, periodSeconds: 5 }
           livenessProbe:
-            { httpGet: { path: /livez, port: admin }, periodSeconds: 10, timeoutSeconds: 5, failureThreshold: 6 }
+            {
+              httpGet: { path: /livez, port: admin },
+              periodSeconds: 10,
+              timeoutSeconds: 5,
+              failureThreshold: 6,
+            }
           volumeMounts:
             - { name: data, mountPath: /data }
             - { name: secret, mountPath: /secret, readOnly: true }

@@ -10,11 +10,12 @@ export type ActionName =
   | "wait" | "follow" | "track" | "touch" | "expire" | "grantLease" | "renewLease" | "answer";
 
 /**
- * The `meta` that names the actions which a part of a chart implements. model-tests/refinement holds servers to it:
+ * The `meta` that names the actions which a part of a chart implements. model-tests/refinement
+ * holds servers to it:
  * - A transition takes each of them within its step.
  * - A hot transition may take them while its state is active.
- * - A state starts work that takes them later, such as a write to the disk. That may outlast the state, and the process,
- *   but ends before the server looks for a leader again.
+ * - A state starts work that takes them later, such as a write to the disk. That may outlast the
+ *   state, and the process, but ends before the server looks for a leader again.
  */
 export const implementing = (...actions: ActionName[]) => ({ implements: actions });
 

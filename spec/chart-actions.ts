@@ -1,6 +1,6 @@
 /**
- * The actions that charts use besides `assign`. None has code: the chart's runner turns each into an effect, which is the
- * action's name and params in one object.
+ * The actions that charts use besides `assign`. None has code: the chart's runner turns each into
+ * an effect, which is the action's name and params in one object.
  *
  * ```ts
  * setup({ types: {} as { context: Context; events: Event; input: Input }, actions: chartActions<PeerEffect>() })
@@ -26,14 +26,23 @@ interface Named {
 type ParamsOf<TEffect extends Named, Type> = TEffect extends unknown
   ? Type extends TEffect["type"] ? keyof TEffect extends "type" ? undefined : Omit<TEffect, "type"> : never : never;
 
-/** Declares one action for each effect. Only the compiler needs that, since xstate accepts actions without code. */
+/**
+ * Declares one action for each effect. Only the compiler needs that, since xstate accepts actions
+ * without code.
+ */
 export function chartActions<TEffect extends Named>(): ChartActions<TEffect> {
   return {} as ChartActions<TEffect>;
 }
 
-/** The event is allowed in this state and handled by a core, without the interpreter (for the rules see hot-table.ts). */
+/**
+ * The event is allowed in this state and handled by a core, without the interpreter (for the rules
+ * see hot-table.ts).
+ */
 export function hot<const Name extends HandlerName>(handler: Name, ...implemented: ActionName[]) {
-  return { actions: { type: "hot", params: { handler } }, meta: implementing(...implemented) } as const;
+  return {
+    actions: { type: "hot", params: { handler } },
+    meta: implementing(...implemented),
+  } as const;
 }
 
 /** Whether an action of this type is an effect, and neither `hot` nor one of xstate's own. */
@@ -49,9 +58,9 @@ export interface HotParams {
 type HandlerName = `${string}.${string}`;
 
 /**
- * Every `[event type, handler name]` that a chart's configuration marks as hot, at any depth. `hot-handlers.ts`
- * requires one function for each name, so a name without a function, or a function that no chart names, does not
- * compile.
+ * Every `[event type, handler name]` that a chart's configuration marks as hot, at any depth.
+ * `hot-handlers.ts` requires one function for each name, so a name without a function, or a
+ * function that no chart names, does not compile.
  */
 export type HotIn<Config> = InEvents<Config> | InStates<Config>;
 

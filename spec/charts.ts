@@ -1,8 +1,10 @@
 /**
- * Every chart of the system. The diagrams (docs/charts), the parity tests (model-tests/conformance/parity) and the shape rules use
- * this list, so a chart that is missing here is neither drawn nor checked.
+ * Every chart of the system. The diagrams (docs/charts), the parity tests
+ * (model-tests/conformance/parity) and the shape rules use this list, so a chart that is missing
+ * here is neither drawn nor checked.
  *
- * After adding a chart, add sample data for its events to model-tests/conformance/parity/samples.ts, and run `npm run diagrams`.
+ * After adding a chart, add sample data for its events to
+ * model-tests/conformance/parity/samples.ts, and run `npm run diagrams`.
  */
 import type { AnyStateMachine } from "xstate";
 import { clientConnectionMachine } from "./connection/client-connection.machine.ts";
@@ -46,12 +48,17 @@ import { suspicionMachine } from "./suspicion/suspicion.machine.ts";
 export interface Chart {
   /** The heading under which build/charts/index.html lists it. */
   readonly role: "Ensemble" | "Sessions" | "Storage" | "Client";
-  /** One sentence for the diagram's heading: what the chart describes, and how many instances run. */
+  /**
+   * One sentence for the diagram's heading: what the chart describes, and how many instances run.
+   */
   readonly title: string;
   /** Its `id` is the name of the diagram. */
   readonly machine: AnyStateMachine;
   readonly sources: Readonly<Record<string, EventSource>>;
-  /** Where it comes from: a paper, classes of Apache ZooKeeper, or a decision of ours. A state's `meta.origin` says more. */
+  /**
+   * Where it comes from: a paper, classes of Apache ZooKeeper, or a decision of ours. A state's
+   * `meta.origin` says more.
+   */
   readonly origin: string;
 }
 
@@ -93,10 +100,13 @@ export const charts: readonly Chart[] = [
   },
   {
     role: "Ensemble",
-    title: "How the configuration changes while the ensemble runs; one per server, with reconfigEnabled.",
+    title:
+      "How the configuration changes while the ensemble runs; " +
+      "one per server, with reconfigEnabled.",
     machine: reconfigMachine,
     sources: RECONFIG_EVENTS,
-    origin: "Dynamic Reconfiguration of Primary/Backup Clusters (ATC 2012); QuorumPeer.processReconfig",
+    origin:
+      "Dynamic Reconfiguration of Primary/Backup Clusters (ATC 2012); QuorumPeer.processReconfig",
   },
   {
     role: "Ensemble",
@@ -121,7 +131,8 @@ export const charts: readonly Chart[] = [
   },
   {
     role: "Sessions",
-    title: "A write or a sync on the server of its client; one per request, compiled to an integer.",
+    title:
+      "A write or a sync on the server of its client; one per request, compiled to an integer.",
     machine: forwardedWriteMachine,
     sources: FORWARDED_WRITE_EVENTS,
     origin: "Not in Apache ZooKeeper; decision 9",
@@ -149,7 +160,8 @@ export const charts: readonly Chart[] = [
   },
   {
     role: "Storage",
-    title: "How a server comes back from its disk, and how TRUNC cuts its log; one per start or TRUNC.",
+    title:
+      "How a server comes back from its disk, and how TRUNC cuts its log; one per start or TRUNC.",
     machine: recoveryMachine,
     sources: RECOVERY_EVENTS,
     origin: "ZooKeeper (ATC 2010), section 4.3; FileTxnSnapLog.restore",

@@ -1,6 +1,6 @@
 /**
- * The source of each event in the charts, which determines its colour in diagrams. A new event without a source does
- * not compile.
+ * The source of each event in the charts, which determines its colour in diagrams. A new event
+ * without a source does not compile.
  */
 
 import type { ClientConnectionEvent } from "./connection/client-connection.machine.ts";
@@ -22,12 +22,15 @@ import type { StorageEvent } from "./storage/storage.machine.ts";
 import type { SuspicionEvent } from "./suspicion/suspicion.machine.ts";
 
 /**
- * "wire": a packet, or a connection that opens or ends. "disk": an answer of the storage. "clock": a timeout. "inside":
- * another chart or core of the same server, or the program that uses the client.
+ * "wire": a packet, or a connection that opens or ends. "disk": an answer of the storage. "clock":
+ * a timeout. "inside": another chart or core of the same server, or the program that uses the
+ * client.
  */
 export type EventSource = "wire" | "disk" | "clock" | "inside";
 
-type Sources<Event extends { readonly type: string }> = Readonly<Record<Event["type"], EventSource>>;
+type Sources<Event extends { readonly type: string }> = Readonly<
+  Record<Event["type"], EventSource>
+>;
 
 export const PEER_EVENTS: Sources<PeerEvent> = {
   RECOVERED: "disk",

@@ -55,7 +55,10 @@ test("any two quorums of one configuration share a server", () => {
 
 test("the commit point is the highest zxid that a quorum has reached", () => {
   const zxid = fc.integer({ min: 0, max: 4 }).map((counter) => makeZxid(1, counter));
-  const positions = fc.dictionary(fc.constantFrom("1", "2", "3", "4", "5", "6", "7", "8", "9"), zxid);
+  const positions = fc.dictionary(
+    fc.constantFrom("1", "2", "3", "4", "5", "6", "7", "8", "9"),
+    zxid,
+  );
   fc.assert(
     fc.property(
       fc.constantFrom({ voters: ids(1, 2, 3, 4, 5) }, grouped),
@@ -65,7 +68,9 @@ test("the commit point is the highest zxid that a quorum has reached", () => {
         const candidates = [NO_ZXID, ...config.voters.map((id) => position(id) ?? NO_ZXID)];
         const expected = candidates
           .filter(
-            (candidate) => candidate === NO_ZXID || isQuorum(config, (id) => (position(id) ?? NO_ZXID) >= candidate),
+            (candidate) =>
+              candidate === NO_ZXID ||
+              isQuorum(config, (id) => (position(id) ?? NO_ZXID) >= candidate),
           )
           .reduce((a, b) => Math.max(a, b) as Zxid);
         expect(commitPoint(config, position)).toBe(expected);

@@ -1,7 +1,8 @@
 /**
- * Quorum rules: which sets of servers are quorums, and which zxid a quorum has reached. Charts, cores and the model
- * checker share this implementation. Any two quorums of one configuration intersect, which is the basis of Zab's
- * safety. Sources: ZooKeeper's QuorumMaj and QuorumHierarchical (flexible quorums).
+ * Quorum rules: which sets of servers are quorums, and which zxid a quorum has reached. Charts,
+ * cores and the model checker share this implementation. Any two quorums of one configuration
+ * intersect, which is the basis of Zab's safety. Sources: ZooKeeper's QuorumMaj and
+ * QuorumHierarchical (flexible quorums).
  */
 import type { ServerId, Zxid } from "./vocabulary.ts";
 import { NO_ZXID } from "./vocabulary.ts";
@@ -10,13 +11,14 @@ import { NO_ZXID } from "./vocabulary.ts";
 export interface QuorumConfig {
   readonly voters: readonly ServerId[];
   /**
-   * Hierarchical quorums (`group.N`, `weight.N`). Without them, all voters have the same weight and a majority decides.
+   * Hierarchical quorums (`group.N`, `weight.N`). Without them, all voters have the same weight and
+   * a majority decides.
    */
   readonly groups?: readonly (readonly ServerId[])[];
   readonly weights?: Readonly<Record<number, number>>;
   /**
-   * During a membership change: a quorum of each of these is needed too, so that no two configurations can decide
-   * independently.
+   * During a membership change: a quorum of each of these is needed too, so that no two
+   * configurations can decide independently.
    */
   readonly also?: readonly QuorumConfig[];
 }
@@ -43,7 +45,9 @@ export function canLead(config: QuorumConfig, id: ServerId): boolean {
 
 /** Whether `has` is true for a quorum of the voters. Other servers never count. */
 export function isQuorum(config: QuorumConfig, has: (id: ServerId) => boolean): boolean {
-  if (config.also !== undefined && !config.also.every((other) => isQuorum(other, has))) return false;
+  if (config.also !== undefined && !config.also.every((other) => isQuorum(other, has))) {
+    return false;
+  }
   if (config.groups === undefined) {
     let count = 0;
     for (const id of config.voters) if (has(id)) count++;
@@ -67,10 +71,13 @@ export function isQuorum(config: QuorumConfig, has: (id: ServerId) => boolean): 
 }
 
 /**
- * The highest zxid that a quorum has acknowledged; `NO_ZXID` if there is none. Channels are FIFO, so an ack covers all
- * earlier zxids and one number per server is sufficient.
+ * The highest zxid that a quorum has acknowledged; `NO_ZXID` if there is none. Channels are FIFO,
+ * so an ack covers all earlier zxids and one number per server is sufficient.
  */
-export function commitPoint(config: QuorumConfig, ackedUpTo: (id: ServerId) => Zxid | undefined): Zxid {
+export function commitPoint(
+  config: QuorumConfig,
+  ackedUpTo: (id: ServerId) => Zxid | undefined,
+): Zxid {
   if (config.also === undefined) return ownCommitPoint(config, ackedUpTo);
   const points = config.also.map((other) => commitPoint(other, ackedUpTo));
   return Math.min(ownCommitPoint(config, ackedUpTo), ...points) as Zxid;
@@ -79,8 +86,8 @@ export function commitPoint(config: QuorumConfig, ackedUpTo: (id: ServerId) => Z
 function ownCommitPoint(config: QuorumConfig, ackedUpTo: (id: ServerId) => Zxid | undefined): Zxid {
   const voters = config.voters;
   if (config.groups === undefined) {
-    // The k-th largest of the voters' zxids, where k is the quorum size. For few servers, selection is faster than
-    // sorting.
+    // The k-th largest of the voters' zxids, where k is the quorum size. For few servers, selection
+    // is faster than sorting.
     const quorum = Math.floor(voters.length / 2) + 1;
     let best: Zxid = NO_ZXID;
     for (const id of voters) {

@@ -1,6 +1,6 @@
 /**
- * The basic types of the system, with the names from the Zab paper and Apache ZooKeeper. They are branded types without
- * run-time cost.
+ * The basic types of the system, with the names from the Zab paper and Apache ZooKeeper. They are
+ * branded types without run-time cost.
  */
 
 /** A server's id in the ensemble (`myid`, `server.N`); 0 for standalone servers. */
@@ -9,7 +9,10 @@ export type ServerId = number & { readonly __brand: "ServerId" };
 /** The number of a leader's term. At most 2^21 - 1, so that a zxid is a safe integer. */
 export type Epoch = number & { readonly __brand: "Epoch" };
 
-/** Transaction id: epoch * 2^32 + counter. `<` compares zxids. Only `src/common/protocol` knows the encoded form. */
+/**
+ * Transaction id: epoch * 2^32 + counter. `<` compares zxids. Only `src/common/protocol` knows the
+ * encoded form.
+ */
 export type Zxid = number & { readonly __brand: "Zxid" };
 
 /** 64-bit session id, decoded once per connection. */
@@ -17,18 +20,22 @@ export type SessionId = bigint & { readonly __brand: "SessionId" };
 
 const COUNTER_SPAN = 2 ** 32;
 
-/** Largest counter in an epoch; a leader that reaches it gives up its leadership (ZOOKEEPER-1277). */
+/**
+ * Largest counter in an epoch; a leader that reaches it gives up its leadership (ZOOKEEPER-1277).
+ */
 export const MAX_COUNTER = COUNTER_SPAN - 1;
 export const MAX_EPOCH = 2 ** 21 - 1;
 
 /**
- * Value of `currentEpoch` for a server that has lost its history and has not acknowledged a leader's history since.
- * Apache ZooKeeper writes the same value into an empty directory that must not be trusted.
+ * Value of `currentEpoch` for a server that has lost its history and has not acknowledged a
+ * leader's history since. Apache ZooKeeper writes the same value into an empty directory that must
+ * not be trusted.
  */
 export const NO_EPOCH = -1 as Epoch;
 
 /**
- * No zxid: used in an observer's vote, and for a server that must not be elected (FastLeaderElection ignores zxid -1).
+ * No zxid: used in an observer's vote, and for a server that must not be elected
+ * (FastLeaderElection ignores zxid -1).
  */
 export const NO_ZXID = -1 as Zxid;
 export const ZERO_ZXID = 0 as Zxid;
@@ -67,7 +74,10 @@ export interface Acl {
   readonly id: string;
 }
 
-/** The content of a vote in fast leader election (FastLeaderElection.Notification without its sender). */
+/**
+ * The content of a vote in fast leader election (FastLeaderElection.Notification without its
+ * sender).
+ */
 export interface Vote {
   readonly leader: ServerId;
   /** Last logged zxid of the proposed leader. */
@@ -85,5 +95,7 @@ export const MAX_SERVER_ID = 2 ** 31 - 1;
 
 /** null unless the text is a whole number from 0 to MAX_SERVER_ID. */
 export function parseServerId(text: string): ServerId | null {
-  return /^\d{1,10}$/.test(text) && Number(text) <= MAX_SERVER_ID ? (Number(text) as ServerId) : null;
+  return /^\d{1,10}$/.test(text) && Number(text) <= MAX_SERVER_ID
+    ? (Number(text) as ServerId)
+    : null;
 }

@@ -1,4 +1,7 @@
-/** Brings `build/` up to date before the tests that use it, and before each of their runs in watch mode. */
+/**
+ * Brings `build/` up to date before the tests that use it, and before each of their runs in watch
+ * mode.
+ */
 import { execaNode } from "execa";
 import type { TestProject } from "vitest/node";
 import { inCheckout } from "../src/testing/support/checkout.ts";

@@ -1,4 +1,7 @@
-/** The busy client of fairness.ts: `node busy-process.js PORT reads|writes`. Works while its parent says so. */
+/**
+ * The busy client of fairness.ts: `node busy-process.js PORT reads|writes`. Works while its parent
+ * says so.
+ */
 import { constants, setPriority } from "node:os";
 import { create, getData, setData } from "../../src/testing/support/raw-requests.ts";
 import { TcpClient } from "../../src/testing/support/tcp-client.ts";

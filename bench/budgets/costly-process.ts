@@ -1,6 +1,6 @@
 /**
- * The process of the costly client: `node costly-process.js NAME PLACE`. Exits, and closes its connections, when all requests
- * are done.
+ * The process of the costly client: `node costly-process.js NAME PLACE`. Exits, and closes its
+ * connections, when all requests are done.
  */
 
 import { constants, setPriority } from "node:os";

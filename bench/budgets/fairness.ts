@@ -1,12 +1,17 @@
 /**
- * Does a client with thousands of outstanding requests delay another one? The other client sends a read and a write in
- * turn, one at a time, while the busy one works every other second.
+ * Does a client with thousands of outstanding requests delay another one? The other client sends a
+ * read and a write in turn, one at a time, while the busy one works every other second.
  */
 
 import { fileURLToPath } from "node:url";
 import { execaNode } from "execa";
 import { sleep } from "../../linearizability/cluster/until.ts";
-import { create, getData, type RawRequest, setData } from "../../src/testing/support/raw-requests.ts";
+import {
+  create,
+  getData,
+  type RawRequest,
+  setData,
+} from "../../src/testing/support/raw-requests.ts";
 import { TcpClient } from "../../src/testing/support/tcp-client.ts";
 import { mainThreadMs } from "../load/process-usage.ts";
 import { percentile } from "../measurement.ts";
@@ -27,7 +32,10 @@ export interface Fairness {
   readonly kind: string;
   readonly aloneMs: number;
   readonly besideMs: number;
-  /** The part of `besideMs` during which the server's event loop worked; the rest is due to other processes. */
+  /**
+   * The part of `besideMs` during which the server's event loop worked; the rest is due to other
+   * processes.
+   */
   readonly workMs: number;
 }
 
@@ -40,7 +48,11 @@ export async function measureFairness(
 ): Promise<readonly Fairness[]> {
   const session = await TcpClient.open({ port });
   await session.call([create(PATH)]);
-  const child = execaNode(BUSY, [String(busyPort), busy], { ipc: true, stdio: "inherit", reject: false });
+  const child = execaNode(BUSY, [String(busyPort), busy], {
+    ipc: true,
+    stdio: "inherit",
+    reject: false,
+  });
   await child.getOneMessage();
   const alone = KINDS.map((): number[] => []);
   const besides = KINDS.map((): number[] => []);

@@ -1,6 +1,6 @@
 /**
- * `npm run tool -- budgets`: clients and peers with expensive requests, next to a well-behaved client. Is anybody
- * affected by another's requests?
+ * `npm run tool -- budgets`: clients and peers with expensive requests, next to a well-behaved
+ * client. Is anybody affected by another's requests?
  */
 
 import { constants, setPriority } from "node:os";
@@ -30,13 +30,18 @@ const command = commandLine(
   .argument("[names...]", "only these kinds of requests")
   .option("--list", "show the names, and the budgets above 100 ms with their reasons")
   .addOption(
-    new Option("--peer <system>", "the servers to test").choices(["zoetrope", "zookeeper"]).default("zoetrope"),
+    new Option("--peer <system>", "the servers to test")
+      .choices(["zoetrope", "zookeeper"])
+      .default("zoetrope"),
   )
   .option("--logs", "print the servers' logs");
 
 const CULPRIT = fileURLToPath(new URL("./costly-process.js", import.meta.url));
 const MOST_WAIT_MS = 100;
-/** A client with many outstanding requests may at most double the 99th percentile of another client's waits. */
+/**
+ * A client with many outstanding requests may at most double the 99th percentile of another
+ * client's waits.
+ */
 const MOST_RATIO = 2;
 const BUSY = [
   { name: "busy-reads", sends: "reads", what: "has 10,000 reads outstanding" },
@@ -73,10 +78,12 @@ interface Answers {
 
 await runTool(command, async (names, { list, peer, logs }) => {
   if (list) {
-    const rows = [...COSTS, ...BUSY].flatMap(({ name, what, budget }: Pick<Cost, "name" | "what" | "budget">) => [
-      [name, what],
-      ...(budget === undefined ? [] : [["", `may take ${budget.ms} ms: ${budget.because}`]]),
-    ]);
+    const rows = [...COSTS, ...BUSY].flatMap(
+      ({ name, what, budget }: Pick<Cost, "name" | "what" | "budget">) => [
+        [name, what],
+        ...(budget === undefined ? [] : [["", `may take ${budget.ms} ms: ${budget.because}`]]),
+      ],
+    );
     process.stdout.write(`${formatTable(rows).join("\n")}\n`);
     return 0;
   }
@@ -84,12 +91,18 @@ await runTool(command, async (names, { list, peer, logs }) => {
   if (unknown !== undefined) throw new UsageError(`There is no cost ${unknown}.`);
   const kind = peer === "zookeeper" ? "apache" : "zoetrope";
   let failed = false;
-  const chosen = ({ name }: { readonly name: string }): boolean => names.length === 0 || names.includes(name);
+  const chosen = ({ name }: { readonly name: string }): boolean =>
+    names.length === 0 || names.includes(name);
   for (const cost of COSTS.filter(chosen)) {
     const { servers = 1, observer } = cost;
     const settings = [...(cost.http ? HTTP : []), ...(cost.settings ?? [])];
     const observers = observer === undefined ? [] : [observer];
-    await using ensemble = await startEnsemble({ servers, observers, kind, settings: [...SETTINGS, ...settings] });
+    await using ensemble = await startEnsemble({
+      servers,
+      observers,
+      kind,
+      settings: [...SETTINGS, ...settings],
+    });
     failed = !(await judge(cost, ensemble)) || failed;
     if (logs) process.stdout.write(`${ensemble.logs}\n`);
   }
@@ -101,7 +114,9 @@ await runTool(command, async (names, { list, peer, logs }) => {
   return failed ? 1 : 0;
 });
 
-/** The same load on a `separate` server shows how much of the delay comes from sharing the machine. */
+/**
+ * The same load on a `separate` server shows how much of the delay comes from sharing the machine.
+ */
 async function compare(
   { name, sends }: (typeof BUSY)[number],
   ensemble: Ensemble,
@@ -110,13 +125,21 @@ async function compare(
   prioritize(constants.priority.PRIORITY_HIGHEST);
   const { clientPort, pid } = await ensemble.leader();
   const measured = await measureFairness(clientPort, pid, sends);
-  const control = await measureFairness(clientPort, pid, sends, (await separate.leader()).clientPort);
+  const control = await measureFairness(
+    clientPort,
+    pid,
+    sends,
+    (await separate.leader()).clientPort,
+  );
   prioritize(constants.priority.PRIORITY_NORMAL);
   const fair = measured.every(({ aloneMs, besideMs }) => besideMs <= MOST_RATIO * aloneMs);
   const shown = measured.map(({ kind, aloneMs, besideMs, workMs }, at) => {
     const ratio = (besideMs / aloneMs).toFixed(1);
     const waits = `${besideMs.toFixed(1)} ms (server works ${workMs.toFixed(1)} ms)`;
-    return `${kind} wait ${waits}, alone ${aloneMs.toFixed(1)} ms: ${ratio} × (${control[at]?.besideMs.toFixed(1)} ms if another server has the load)`;
+    return (
+      `${kind} wait ${waits}, alone ${aloneMs.toFixed(1)} ms: ` +
+      `${ratio} × (${control[at]?.besideMs.toFixed(1)} ms if another server has the load)`
+    );
   });
   printResult(fair, name, `p99: ${shown.join("; ")}`);
   return fair;
@@ -126,7 +149,9 @@ async function judge(cost: Cost, ensemble: Ensemble): Promise<boolean> {
   // The well-behaved client needs little CPU, but must not be delayed by busy processes.
   prioritize(constants.priority.PRIORITY_HIGHEST);
   const leader = await ensemble.leader();
-  const others = ensemble.servers.filter((server) => server !== leader && server.id !== cost.observer);
+  const others = ensemble.servers.filter(
+    (server) => server !== leader && server.id !== cost.observer,
+  );
   const asked = others[0] ?? leader;
   const witnessed = cost.atFollower ? [...others, leader] : [leader, ...others];
   const client = await WellBehavedClient.start(
@@ -145,7 +170,14 @@ async function judge(cost: Cost, ensemble: Ensemble): Promise<boolean> {
   const quorumPort = leader.ports.quorum;
   const observerPid = cost.observer === undefined ? null : ensemble.server(cost.observer).pid;
   const startedMs = performance.now();
-  const place = { clientPort: asked.clientPort, electionPort, quorumPort, observerPid, adminPort, metricsPort };
+  const place = {
+    clientPort: asked.clientPort,
+    electionPort,
+    quorumPort,
+    observerPid,
+    adminPort,
+    metricsPort,
+  };
   let prepared = false;
   const answers = await ask(cost, place, () => {
     prepared = true;
@@ -161,13 +193,17 @@ async function judge(cost: Cost, ensemble: Ensemble): Promise<boolean> {
   prioritize(constants.priority.PRIORITY_NORMAL);
   const running = ensemble.running.length === ensemble.servers.length;
   const fair =
-    isFair(waits, cost.budget?.ms ?? MOST_WAIT_MS) && most - before < MOST_GROWTH_BYTES && running && answers !== null;
+    isFair(waits, cost.budget?.ms ?? MOST_WAIT_MS) &&
+    most - before < MOST_GROWTH_BYTES &&
+    running &&
+    answers !== null;
   const growth = [most - before, after - before].map((bytes) => `${Math.round(bytes / MIB)} MB`);
   printResult(
     fair,
     cost.name,
     `waits ${shown(waits)} (calm ${shown(calm)}), lost ${waits.lostConnections}, ` +
-      `unanswered ${waits.unanswered}, memory +${growth[0]}, afterwards +${growth[1]}, ${seconds.toFixed(1)} s, ` +
+      `unanswered ${waits.unanswered}, memory +${growth[0]}, afterwards +${growth[1]}, ` +
+      `${seconds.toFixed(1)} s, ` +
       `${running ? "" : "A SERVER ENDED, "}${answers === null ? "gave up" : `errors ${JSON.stringify(answers.errors)}, ${answers.ended} of ${answers.connections} disconnected`}`,
   );
   return fair;
@@ -178,7 +214,11 @@ function printResult(fair: boolean, name: string, details: string): void {
 }
 
 function isFair({ workMs, unanswered, lostConnections }: Waits, mostMs: number): boolean {
-  return lostConnections === 0 && unanswered === 0 && (workMs.at(-1) ?? Number.POSITIVE_INFINITY) <= mostMs;
+  return (
+    lostConnections === 0 &&
+    unanswered === 0 &&
+    (workMs.at(-1) ?? Number.POSITIVE_INFINITY) <= mostMs
+  );
 }
 
 /** The 99th percentile and the maximum. */
@@ -191,12 +231,29 @@ function shown({ workMs, waitsMs }: Waits): string {
 }
 
 /** Returns null if it did not finish within two minutes. */
-async function ask(cost: Cost, place: Omit<Place, "prepared">, prepared: () => void): Promise<Answers | null> {
-  const options = { ipc: true, stdio: "inherit", timeout: PATIENCE_MS, killSignal: "SIGKILL", reject: false } as const;
+async function ask(
+  cost: Cost,
+  place: Omit<Place, "prepared">,
+  prepared: () => void,
+): Promise<Answers | null> {
+  const options = {
+    ipc: true,
+    stdio: "inherit",
+    timeout: PATIENCE_MS,
+    killSignal: "SIGKILL",
+    reject: false,
+  } as const;
   let answers: Answers | null = null;
-  for await (const message of execaNode(CULPRIT, [cost.name, JSON.stringify(place)], options).getEachMessage()) {
-    if (message === "prepared") prepared();
-    else answers = message as Answers;
+  for await (const message of execaNode(
+    CULPRIT,
+    [cost.name, JSON.stringify(place)],
+    options,
+  ).getEachMessage()) {
+    if (message === "prepared") {
+      prepared();
+    } else {
+      answers = message as Answers;
+    }
   }
   return answers;
 }

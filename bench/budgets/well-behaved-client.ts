@@ -1,8 +1,13 @@
 /**
- * A well-behaved client: a read and a write every 50 ms, and sessions that only send pings. Measures delays and lost
- * sessions.
+ * A well-behaved client: a read and a write every 50 ms, and sessions that only send pings.
+ * Measures delays and lost sessions.
  */
-import { create, getData, type RawRequest, setData } from "../../src/testing/support/raw-requests.ts";
+import {
+  create,
+  getData,
+  type RawRequest,
+  setData,
+} from "../../src/testing/support/raw-requests.ts";
 import { TcpClient } from "../../src/testing/support/tcp-client.ts";
 import { mainThreadMs } from "../load/process-usage.ts";
 
@@ -16,8 +21,8 @@ export interface Waits {
   /** Milliseconds between a request and its answer, sorted. */
   readonly waitsMs: readonly number[];
   /**
-   * The part of each wait during which the server's event loop was busy. On a busy machine, much of a wait is not
-   * caused by the server.
+   * The part of each wait during which the server's event loop was busy. On a busy machine, much of
+   * a wait is not caused by the server.
    */
   readonly workMs: readonly number[];
   /** Number of requests that were never answered. */
@@ -39,7 +44,10 @@ export class WellBehavedClient {
     this.#pid = pid;
   }
 
-  /** Reads and writes at the first port, which belongs to the process `pid`; sends pings to all ports. */
+  /**
+   * Reads and writes at the first port, which belongs to the process `pid`; sends pings to all
+   * ports.
+   */
   static async start(ports: readonly number[], pid: number): Promise<WellBehavedClient> {
     const client = new WellBehavedClient(pid);
     for (let i = 0; i <= PINGING_SESSIONS; i++) {

@@ -1,4 +1,6 @@
-/** ZooKeeper's clients for JavaScript behind one interface, so that all of them are measured alike. */
+/**
+ * ZooKeeper's clients for JavaScript behind one interface, so that all of them are measured alike.
+ */
 import { createRequire } from "node:module";
 import { join } from "node:path";
 import { connect } from "../../src/client/index.ts";
@@ -27,7 +29,9 @@ export const DATA_BYTES = 100;
 export const WARM_MS = 1000;
 export const MEASURED_MS = 1500;
 
-/** A connected client. Both requests concern the node /measured and resolve when the reply is there. */
+/**
+ * A connected client. Both requests concern the node /measured and resolve when the reply is there.
+ */
 interface Driver {
   get(): Promise<unknown>;
   set(data: Buffer): Promise<unknown>;
@@ -60,7 +64,11 @@ export const DRIVERS: Readonly<Record<string, Connect>> = {
   zoetrope: async (address) => {
     const zk = connect(address);
     await zk.connected();
-    return { get: () => zk.getData(PATH), set: (data) => zk.setData(PATH, data), close: () => zk.close() };
+    return {
+      get: () => zk.getData(PATH),
+      set: (data) => zk.setData(PATH, data),
+      close: () => zk.close(),
+    };
   },
   "node-zookeeper-client": async (address, folder) => {
     const { createClient } = load(folder, "node-zookeeper-client") as {
@@ -81,9 +89,16 @@ export const DRIVERS: Readonly<Record<string, Connect>> = {
     const { Promise: Client } = load(folder, "zookeeper") as { Promise: new () => NativeClient };
     const zk = new Client();
     await new Promise<void>((resolve) => {
-      zk.connect({ connect: address, timeout: 10_000, debug_level: 1, host_order_deterministic: false }, resolve);
+      zk.connect(
+        { connect: address, timeout: 10_000, debug_level: 1, host_order_deterministic: false },
+        resolve,
+      );
     });
-    return { get: () => zk.get(PATH, false), set: (data) => zk.set(PATH, data, -1), close: async () => zk.close() };
+    return {
+      get: () => zk.get(PATH, false),
+      set: (data) => zk.set(PATH, data, -1),
+      close: async () => zk.close(),
+    };
   },
 };
 

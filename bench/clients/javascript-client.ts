@@ -1,4 +1,7 @@
-/** One client in a process of its own: `javascript-client.js CLIENT ADDRESS KIND OUTSTANDING FOLDER` prints its speed as JSON. */
+/**
+ * One client in a process of its own: `javascript-client.js CLIENT ADDRESS KIND OUTSTANDING FOLDER`
+ * prints its speed as JSON.
+ */
 
 import { sleep } from "../../linearizability/cluster/until.ts";
 import { type Connect, DATA_BYTES, DRIVERS, MEASURED_MS, type Speed, WARM_MS } from "./drivers.ts";

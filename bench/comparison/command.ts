@@ -1,6 +1,6 @@
 /**
- * `npm run bench` without options, or with `--against`: checks whether the working tree is slower than another
- * revision.
+ * `npm run bench` without options, or with `--against`: checks whether the working tree is slower
+ * than another revision.
  */
 import { writeFileSync } from "node:fs";
 import { join } from "node:path";
@@ -22,10 +22,13 @@ export async function compareRevisions(options: CompareOptions): Promise<number>
   const { against, minutes, dataDir, serverBuild, plantedSlowdown } = options;
   const { recorded } = readJsonFile(Baseline, BASELINE);
   const other = against ?? recorded.at(-1)?.revision;
-  if (other === undefined) throw new UsageError(`${BASELINE} has no commit: npm run bench -- --record adds one.`);
+  if (other === undefined) {
+    throw new UsageError(`${BASELINE} has no commit: npm run bench -- --record adds one.`);
+  }
   const before = buildRevision(other, say);
   const date = new Date().toISOString();
-  // The launcher of older revisions starts a bundle. If one side runs without its launcher, the other must do so too.
+  // The launcher of older revisions starts a bundle. If one side runs without its launcher, the
+  // other must do so too.
   const isDirect = serverBuild !== null || plantedSlowdown > 0;
   const build = (directory: string): string | null => (isDirect ? join(directory, "build") : null);
   const ours = zoetrope(CHECKOUT, {
@@ -34,9 +37,16 @@ export async function compareRevisions(options: CompareOptions): Promise<number>
     build: serverBuild ?? build(CHECKOUT),
     plantedPercent: plantedSlowdown,
   });
-  const theirs = zoetrope(before.directory, { name: "before", probe: false, build: build(before.directory) });
+  const theirs = zoetrope(before.directory, {
+    name: "before",
+    probe: false,
+    build: build(before.directory),
+  });
   say(`now:    ${ours.title}\nbefore: ${before.title}`);
-  const speeds = [await speedOf(theirs, before.commit, dataDir), await speedOf(ours, "now", dataDir)];
+  const speeds = [
+    await speedOf(theirs, before.commit, dataDir),
+    await speedOf(ours, "now", dataDir),
+  ];
   const beganMs = performance.now();
   const changes = await compare(
     { now: ours, before: theirs },
@@ -44,7 +54,8 @@ export async function compareRevisions(options: CompareOptions): Promise<number>
       // The time for building the other revision and for the speeds is included.
       withinMs: minutes * 60_000 - performance.now(),
       dataDir,
-      doing: (what) => say(`${((performance.now() - beganMs) / 1000).toFixed(0).padStart(4)} s  ${what}`),
+      doing: (what) =>
+        say(`${((performance.now() - beganMs) / 1000).toFixed(0).padStart(4)} s  ${what}`),
     },
   );
   const drifts = before.commit === recorded.at(-1)?.revision ? driftsOf(changes, recorded) : [];
@@ -52,36 +63,82 @@ export async function compareRevisions(options: CompareOptions): Promise<number>
   say(`\n${changesTable(changes, drifts)}\n\n${text}`);
   const out = resultFile(options.out, date);
   const html = out.replace(/(\.json)?$/, ".html");
-  const comparison = { date, machine: thisMachine(), now: ours.title, before: before.title, changes, drifts, speeds };
+  const comparison = {
+    date,
+    machine: thisMachine(),
+    now: ours.title,
+    before: before.title,
+    changes,
+    drifts,
+    speeds,
+  };
   writeJsonFile(Comparison, out, comparison, 1);
   const { comparisonPage } = await import("./comparison-page.tsx");
   writeFileSync(html, comparisonPage(comparison, recorded));
-  if (!isDirect) remember(HISTORY, entryOf(changes, { date, revision: revision(CHECKOUT), against: before.title }));
+  if (!isDirect) {
+    remember(
+      HISTORY,
+      entryOf(changes, { date, revision: revision(CHECKOUT), against: before.title }),
+    );
+  }
   say(`\nWritten: ${out}\n         ${html}`);
   return exitCode;
 }
 
-/** Compares a commit with the last recorded one, and makes it the baseline. @returns the exit code */
-export async function recordRevision({ revision, reason, minutes, dataDir }: RecordOptions): Promise<number> {
+/**
+ * Compares a commit with the last recorded one, and makes it the baseline.
+ * @returns the exit code
+ */
+export async function recordRevision({
+  revision,
+  reason,
+  minutes,
+  dataDir,
+}: RecordOptions): Promise<number> {
   const { directory, commit, committed } = buildRevision(revision, say);
   const earlier = readJsonFile(Baseline, BASELINE).recorded.filter((it) => it.revision !== commit);
   const last = earlier.at(-1);
-  if (last !== undefined && last.committed > committed)
-    throw new UsageError(`${revision} is older than the last recorded commit, ${last.revision.slice(0, 12)}.`);
+  if (last !== undefined && last.committed > committed) {
+    throw new UsageError(
+      `${revision} is older than the last recorded commit, ${last.revision.slice(0, 12)}.`,
+    );
+  }
   const now = zoetrope(directory, { name: "commit", probe: false });
-  const before = last && zoetrope(buildRevision(last.revision, say).directory, { name: "before", probe: false });
+  const before =
+    last && zoetrope(buildRevision(last.revision, say).directory, { name: "before", probe: false });
   const speed = await speedOf(now, commit, dataDir);
-  const measured = before ? await compare({ now, before }, { withinMs: minutes * 60_000, dataDir, doing: say }) : [];
+  const measured = before
+    ? await compare({ now, before }, { withinMs: minutes * 60_000, dataDir, doing: say })
+    : [];
   say(`\n${changesTable(measured, driftsOf(measured, earlier))}\n`);
-  if (![speed.operationsPerSecond, speed.p99Micros, ...measured.map(({ error }) => error)].every(Number.isFinite))
-    throw new UsageError(`${revision} could not be measured, and is not recorded. --minutes gives it more time.`);
-  const changes = measured.map(({ name, change, error }) => ({ name, change: rounded(change), error: rounded(error) }));
+  if (
+    ![speed.operationsPerSecond, speed.p99Micros, ...measured.map(({ error }) => error)].every(
+      Number.isFinite,
+    )
+  ) {
+    throw new UsageError(
+      `${revision} could not be measured, and is not recorded. --minutes gives it more time.`,
+    );
+  }
+  const changes = measured.map(({ name, change, error }) => ({
+    name,
+    change: rounded(change),
+    error: rounded(error),
+  }));
   const names = worseFigures(measured, earlier);
   if (names.length > 0 && reason === "") {
-    say(`Not recorded, because these cost more: ${names.join("; ")}. If that is intended, say why with --reason.`);
+    say(
+      `Not recorded, because these cost more: ${names.join("; ")}. ` +
+        "If that is intended, say why with --reason.",
+    );
     return 1;
   }
-  const entry = { ...speed, committed, changes, ...(names.length > 0 && { worse: { names, reason } }) };
+  const entry = {
+    ...speed,
+    committed,
+    changes,
+    ...(names.length > 0 && { worse: { names, reason } }),
+  };
   writeJsonFile(Baseline, BASELINE, { recorded: [...earlier, entry] });
   say(`Written: ${BASELINE}. npm run bench compares with ${commit.slice(0, 12)} from now on.`);
   return 0;

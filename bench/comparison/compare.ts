@@ -1,6 +1,6 @@
 /**
- * Compares two revisions within a given time. Suspected and undecided changes are measured again on newly started
- * servers, and reported only if they are confirmed.
+ * Compares two revisions within a given time. Suspected and undecided changes are measured again on
+ * newly started servers, and reported only if they are confirmed.
  */
 
 import type { Change } from "../results.ts";
@@ -16,8 +16,8 @@ export interface CompareOptions extends Pick<LookOptions, "dataDir" | "doing"> {
 }
 
 /**
- * Share of the time for the first measurement if something is suspicious; the second one uses the rest. Otherwise the
- * first one continues.
+ * Share of the time for the first measurement if something is suspicious; the second one uses the
+ * rest. Otherwise the first one continues.
  */
 const FIRST_LOOK_IF_SUSPICIOUS = 0.5;
 const FIRST_LOOK = 0.8;
@@ -26,10 +26,17 @@ const STARTS = 0.9;
 /** Share of the time after which no further measurement begins. */
 const LAST_LOOK = 0.92;
 
-export async function compare(sides: Sides, { withinMs, dataDir, doing }: CompareOptions): Promise<Change[]> {
+export async function compare(
+  sides: Sides,
+  { withinMs, dataDir, doing }: CompareOptions,
+): Promise<Change[]> {
   const beganMs = performance.now();
   const isBefore = (share: number): boolean => performance.now() < beganMs + share * withinMs;
-  const first = { dataDir, doing, isDecided: (estimate: Estimate) => judge(estimate) !== "undecided" };
+  const first = {
+    dataDir,
+    doing,
+    isDecided: (estimate: Estimate) => judge(estimate) !== "undecided",
+  };
   const light = await lookAtLightLoad(sides, { ...first, goesOn: () => isBefore(LIGHT_LOAD) });
   const loads = await lookAt(HEADLINES, sides, {
     ...first,
@@ -40,9 +47,14 @@ export async function compare(sides: Sides, { withinMs, dataDir, doing }: Compar
     ...first,
     goesOn: () => isBefore(isLate ? FIRST_LOOK_IF_SUSPICIOUS + (STARTS - FIRST_LOOK) : STARTS),
   });
-  let changes = [...loads, ...light, ...starts].map((measured): Change => ({ ...measured, verdict: judge(measured) }));
+  let changes = [...loads, ...light, ...starts].map(
+    (measured): Change => ({ ...measured, verdict: judge(measured) }),
+  );
   const next = { dataDir, doing, isDecided: isSettled, goesOn: () => isBefore(1) };
-  for (let open = changes.filter(({ verdict }) => verdict !== "same"); open.length > 0 && isBefore(LAST_LOOK); ) {
+  for (
+    let open = changes.filter(({ verdict }) => verdict !== "same");
+    open.length > 0 && isBefore(LAST_LOOK);
+  ) {
     const names = open.map(({ name }) => name);
     doing(`another look, on fresh servers: ${names.join(", ")}`);
     const wanted = HEADLINES.filter(({ name }) => names.includes(name));
@@ -57,8 +69,11 @@ export async function compare(sides: Sides, { withinMs, dataDir, doing }: Compar
     });
     open = changes.filter(({ verdict }) => verdict === "undecided");
   }
-  // The medians of the two sides are from different turns, so their ratio would contradict the change.
-  return changes.map((it) => (Number.isFinite(it.change) ? { ...it, now: it.before * (1 + it.change) } : it));
+  // The medians of the two sides are from different turns, so their ratio would contradict the
+  // change.
+  return changes.map((it) =>
+    Number.isFinite(it.change) ? { ...it, now: it.before * (1 + it.change) } : it,
+  );
 }
 
 function isSuspicious(estimate: Estimate): boolean {

@@ -9,7 +9,12 @@ import { SPEED_LOAD } from "./speed.ts";
 
 /** Larger changes are drawn like this one. */
 const LARGEST = 0.3;
-const COLOURS = { slower: "var(--bad)", faster: "var(--good)", same: "var(--blue)", undecided: "var(--blue)" };
+const COLOURS = {
+  slower: "var(--bad)",
+  faster: "var(--good)",
+  same: "var(--blue)",
+  undecided: "var(--blue)",
+};
 
 export function comparisonPage(comparison: typeof Comparison.Type, recorded: Recorded): string {
   const { now, before, changes, drifts, speeds } = comparison;
@@ -42,7 +47,12 @@ export function comparisonPage(comparison: typeof Comparison.Type, recorded: Rec
           y={{ domain: changes.map(({ name }) => name), label: null, padding: 0.4 }}
           marks={[
             gridX(),
-            barX(known, { x1: 0, x2: "change", y: "name", fill: ({ verdict }: Change) => COLOURS[verdict] }),
+            barX(known, {
+              x1: 0,
+              x2: "change",
+              y: "name",
+              fill: ({ verdict }: Change) => COLOURS[verdict],
+            }),
             ruleY(known, {
               x1: (it) => it.change - 2 * it.error,
               x2: (it) => it.change + 2 * it.error,
@@ -67,7 +77,10 @@ function Reasons({ recorded }: { readonly recorded: Recorded }) {
   });
   if (rows.length === 0) return null;
   return (
-    <Section title="Why costs have grown" note="A commit that is worse becomes the baseline only with a reason.">
+    <Section
+      title="Why costs have grown"
+      note="A commit that is worse becomes the baseline only with a reason."
+    >
       <Table head={["commit", "beside the commit before", "reason"]} rows={rows} />
     </Section>
   );
@@ -79,19 +92,35 @@ const THIS_RUN = "this run, on this machine";
 const SERIES_COLOURS = ["var(--orange)", "var(--blue)", "var(--good)", "var(--soft)", "var(--bad)"];
 
 /** Each machine has a line of its own, since their figures cannot be compared. */
-function OverCommits({ recorded, speeds }: { readonly recorded: Recorded; readonly speeds: readonly Speed[] }) {
+function OverCommits({
+  recorded,
+  speeds,
+}: {
+  readonly recorded: Recorded;
+  readonly speeds: readonly Speed[];
+}) {
   const nameOf = (revision: string): string => {
     const day = recorded.find((it) => it.revision === revision)?.committed.slice(0, 10);
     return revision.slice(0, 7) + (day === undefined ? "" : `\n${day}`);
   };
   const points = [
-    ...recorded.map((it) => ({ ...it, series: `recorded on ${it.machine.cpu}, ${it.machine.cores} cores` })),
+    ...recorded.map((it) => ({
+      ...it,
+      series: `recorded on ${it.machine.cpu}, ${it.machine.cores} cores`,
+    })),
     ...speeds.map((it) => ({ ...it, series: THIS_RUN })),
-  ].map((it) => ({ ...it, commit: nameOf(it.revision), p50: it.p50Micros / 1000, p99: it.p99Micros / 1000 }));
+  ].map((it) => ({
+    ...it,
+    commit: nameOf(it.revision),
+    p50: it.p50Micros / 1000,
+    p99: it.p99Micros / 1000,
+  }));
   const series = [...new Set([THIS_RUN, ...points.map((it) => it.series)])];
   const colours = series.map((_, at) => SERIES_COLOURS[at % SERIES_COLOURS.length] as string);
   const commits = [...new Set(points.map(({ commit }) => commit))];
-  const ticks = commits.filter((_, at) => (commits.length - 1 - at) % Math.ceil(commits.length / NAMED) === 0);
+  const ticks = commits.filter(
+    (_, at) => (commits.length - 1 - at) % Math.ceil(commits.length / NAMED) === 0,
+  );
   const shared = {
     width: 590,
     height: 270,
@@ -112,13 +141,22 @@ function OverCommits({ recorded, speeds }: { readonly recorded: Recorded; readon
         strokeWidth: 2,
         strokeDasharray: y === "p99" ? "4 4" : "none",
       }),
-      dot(known, { x: "commit", y, fill: "series", r: 4, title: (it) => it[y].toLocaleString("en") }),
+      dot(known, {
+        x: "commit",
+        y,
+        fill: "series",
+        r: 4,
+        title: (it) => it[y].toLocaleString("en"),
+      }),
     ];
   };
   return (
     <Section
       title="Read-heavy load over the recorded commits"
-      note={`${SPEED_LOAD} Each point is from a few seconds and varies with other work on the machine, so no verdict rests on it.`}
+      note={
+        `${SPEED_LOAD} Each point is from a few seconds and varies with other work on the ` +
+        "machine, so no verdict rests on it."
+      }
     >
       <Legend entries={series.map((name, at) => [name, colours[at] as string])} />
       <div class="columns">
@@ -132,7 +170,14 @@ function OverCommits({ recorded, speeds }: { readonly recorded: Recorded; readon
         <Figure caption="Latency: median, and 99th percentile (dashed)">
           <Plot
             {...shared}
-            y={{ type: "log", label: "latency (ms)", ticks: 5, tickFormat: ",~f", grid: true, nice: true }}
+            y={{
+              type: "log",
+              label: "latency (ms)",
+              ticks: 5,
+              tickFormat: ",~f",
+              grid: true,
+              nice: true,
+            }}
             marks={[curve("p50"), curve("p99")]}
           />
         </Figure>

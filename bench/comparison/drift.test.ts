@@ -18,12 +18,19 @@ test("small steps add up from the best commit on", () => {
 
 test("a reason covers the cost up to its commit, which stays in view", () => {
   const [first, second, third] = history(0, 0.5, 0.04);
-  const accepted = [first!, { ...second!, worse: { names: ["write"], reason: "checksums" } }, third!];
+  const accepted = [
+    first!,
+    { ...second!, worse: { names: ["write"], reason: "checksums" } },
+    third!,
+  ];
   expect(driftsOf(by(0), accepted)).toMatchObject([{ best: "r0", isUnexplained: false }]);
   expect(worseFigures(by(0.04), accepted)).toEqual(["write"]);
 });
 
 test("each recorded commit that is worse has a reason", () => {
-  for (const [at, { changes, worse }] of recorded.entries())
-    expect(worse?.names ?? []).toEqual(expect.arrayContaining(worseFigures(changes, recorded.slice(0, at))));
+  for (const [at, { changes, worse }] of recorded.entries()) {
+    expect(worse?.names ?? []).toEqual(
+      expect.arrayContaining(worseFigures(changes, recorded.slice(0, at))),
+    );
+  }
 });

@@ -1,6 +1,7 @@
 /**
- * Costs that creep: each step is too small to be reported, and the next baseline includes it. Every recorded commit was
- * measured beside the one before it, so the product of these ratios compares any two, whatever their machines were.
+ * Costs that creep: each step is too small to be reported, and the next baseline includes it. Every
+ * recorded commit was measured beside the one before it, so the product of these ratios compares
+ * any two, whatever their machines were.
  */
 import type { Drift, Recorded } from "../results.ts";
 import { type Estimate, judge } from "./statistics.ts";
@@ -28,14 +29,22 @@ export function driftsOf(changes: readonly Named[], recorded: Recorded): Drift[]
 /** The figures for which a new baseline needs a reason. */
 export function worseFigures(changes: readonly Named[], recorded: Recorded): string[] {
   const drifts = driftsOf(changes, recorded);
-  return changes.filter((it, at) => judge(it) === "slower" || drifts[at]!.isUnexplained).map(({ name }) => name);
+  return changes
+    .filter((it, at) => judge(it) === "slower" || drifts[at]!.isUnexplained)
+    .map(({ name }) => name);
 }
 
-/** The error grows with each step, so a long chain would never be certain. A likely 10 % is worth a direct comparison. */
+/**
+ * The error grows with each step, so a long chain would never be certain. A likely 10 % is worth a
+ * direct comparison.
+ */
 function hasCrept(since: Estimate): boolean {
   return judge(since) === "slower" || since.change >= Math.max(0.1, 1.5 * since.error);
 }
 
 function chained(first: Estimate, second: Estimate): Estimate {
-  return { change: (1 + first.change) * (1 + second.change) - 1, error: Math.hypot(first.error, second.error) };
+  return {
+    change: (1 + first.change) * (1 + second.change) - 1,
+    error: Math.hypot(first.error, second.error),
+  };
 }

@@ -3,14 +3,17 @@ import type { Work } from "../load/requests.ts";
 
 export interface Headline {
   readonly name: string;
-  /** Number of servers: with one, its own work is measured; with three, also the protocol between them. */
+  /**
+   * Number of servers: with one, its own work is measured; with three, also the protocol between
+   * them.
+   */
   readonly servers: 1 | 3;
   readonly work: Work;
   readonly sessions: number;
   /**
-   * Number of requests that every session sends at once per turn: about 20 ms of a server's CPU time on the machine
-   * where this was written. They are sent at once because processes may wait long for a processor, and round trips
-   * would then take most of the turn.
+   * Number of requests that every session sends at once per turn: about 20 ms of a server's CPU
+   * time on the machine where this was written. They are sent at once because processes may wait
+   * long for a processor, and round trips would then take most of the turn.
    */
   readonly requests: number;
 }

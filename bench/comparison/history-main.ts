@@ -4,7 +4,8 @@ import { recall, trend } from "./history.ts";
 
 const command = commandLine(
   "npm run tool -- bench-history",
-  "Shows how the costs of requests have changed over the comparisons of npm run bench on this machine.",
+  "Shows how the costs of requests have changed over the comparisons of npm run " +
+    "bench on this machine.",
 );
 
 await runTool(command, () => {

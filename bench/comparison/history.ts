@@ -1,4 +1,7 @@
-/** `npm run tool -- bench-history`: how costs have changed over the comparisons made on this machine, one line per figure. */
+/**
+ * `npm run tool -- bench-history`: how costs have changed over the comparisons made on this
+ * machine, one line per figure.
+ */
 import { appendFileSync, existsSync, mkdirSync } from "node:fs";
 import { dirname } from "node:path";
 import { decodeJson, readLines } from "../../src/cli/json-files.ts";
@@ -11,9 +14,15 @@ const SHOWN = 24;
 /** Smallest range of the bars' scale, so that noise looks flat. */
 const LEAST_SPAN = 0.2;
 
-export function entryOf(changes: readonly Change[], run: Omit<HistoryEntry, "changes">): HistoryEntry {
+export function entryOf(
+  changes: readonly Change[],
+  run: Omit<HistoryEntry, "changes">,
+): HistoryEntry {
   const known = changes.filter(({ error }) => Number.isFinite(error));
-  return { ...run, changes: Object.fromEntries(known.map(({ name, change }) => [name, Number(change.toFixed(4))])) };
+  return {
+    ...run,
+    changes: Object.fromEntries(known.map(({ name, change }) => [name, Number(change.toFixed(4))])),
+  };
 }
 
 export function remember(file: string, entry: HistoryEntry): void {
@@ -23,7 +32,9 @@ export function remember(file: string, entry: HistoryEntry): void {
 
 export function recall(file: string): HistoryEntry[] {
   if (!existsSync(file)) return [];
-  return [...readLines(file)].flatMap((text, at) => (text === "" ? [] : decodeJson(HistoryEntry, text, file, at + 1)));
+  return [...readLines(file)].flatMap((text, at) =>
+    text === "" ? [] : decodeJson(HistoryEntry, text, file, at + 1),
+  );
 }
 
 /** Shows the comparisons with the same revision as the last one. */
@@ -32,14 +43,17 @@ export function trend(entries: readonly HistoryEntry[]): string {
   const own = entries.filter((entry) => entry.against === against).slice(-SHOWN);
   const first = own[0];
   const last = own.at(-1);
-  if (first === undefined || last === undefined) return "Nothing was compared here yet: npm run bench does.";
+  if (first === undefined || last === undefined) {
+    return "Nothing was compared here yet: npm run bench does.";
+  }
   const names = [...new Set(own.flatMap(({ changes }) => Object.keys(changes)))];
   const rows = names.map((name) => {
     const changes = own.flatMap(({ changes: of }) => of[name] ?? []);
     return [name, bars(changes), percent(changes.at(-1)!)];
   });
   return [
-    `Costs compared with ${against}, ${own.length} times from ${first.date.slice(0, 16)} (${first.revision}) to ${last.date.slice(0, 16)} (${last.revision}); oldest left`,
+    `Costs compared with ${against}, ${own.length} times from ${first.date.slice(0, 16)} ` +
+      `(${first.revision}) to ${last.date.slice(0, 16)} (${last.revision}); oldest left`,
     "",
     ...formatTable(rows, { right: [1, 2] }),
   ].join("\n");
@@ -48,7 +62,9 @@ export function trend(entries: readonly HistoryEntry[]): string {
 function bars(values: readonly number[]): string {
   const least = Math.min(...values);
   const span = Math.max(Math.max(...values) - least, LEAST_SPAN);
-  return values.map((value) => BARS[Math.min(7, Math.floor(((value - least) / span) * 8))]).join("");
+  return values
+    .map((value) => BARS[Math.min(7, Math.floor(((value - least) / span) * 8))])
+    .join("");
 }
 
 export function percent(share: number): string {

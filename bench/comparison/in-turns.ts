@@ -1,7 +1,7 @@
 /**
- * Measures two revisions side by side: ensembles of both run at the same time and receive the same load in short turns,
- * until every figure is decided or the time is over. The measure is CPU time per request, which other processes on the
- * machine influence little, and both revisions equally.
+ * Measures two revisions side by side: ensembles of both run at the same time and receive the same
+ * load in short turns, until every figure is decided or the time is over. The measure is CPU time
+ * per request, which other processes on the machine influence little, and both revisions equally.
  */
 
 import type { Ensemble } from "../../linearizability/cluster/ensemble.ts";
@@ -35,7 +35,10 @@ export type Measured = Omit<Change, "verdict">;
 const SETTINGS = ["snapCount=1000000000"];
 /** Turns per ensemble in a block. It must be even, as every second round is in reverse order. */
 const ROUNDS = 6;
-/** Number of turns before the first block that counts, since code is compiled during its first executions. */
+/**
+ * Number of turns before the first block that counts, since code is compiled during its first
+ * executions.
+ */
 const WARM_UP_TURNS = 12;
 
 class Series {
@@ -58,17 +61,31 @@ class Series {
 
   get measured(): Measured {
     const { name } = this.headline;
-    return { name, ...estimateOf(this.#blocks), now: median(this.#now), before: median(this.#before), unit: "µs" };
+    return {
+      name,
+      ...estimateOf(this.#blocks),
+      now: median(this.#now),
+      before: median(this.#before),
+      unit: "µs",
+    };
   }
 }
 
 /** @throws Error if servers do not start or refuse requests */
-export async function lookAt(headlines: readonly Headline[], sides: Sides, options: LookOptions): Promise<Measured[]> {
+export async function lookAt(
+  headlines: readonly Headline[],
+  sides: Sides,
+  options: LookOptions,
+): Promise<Measured[]> {
   const { goesOn, dataDir, isDecided, doing } = options;
   const pairs = new Map<number, Ensemble[]>();
   const started = [...new Set(headlines.map(({ servers }) => servers))].flatMap((servers) =>
     [sides.now, sides.before].map(async (system, index) => {
-      const ensemble = await startSystem(system, { servers, settings: SETTINGS, parentDir: dataDir });
+      const ensemble = await startSystem(system, {
+        servers,
+        settings: SETTINGS,
+        parentDir: dataDir,
+      });
       const pair = pairs.get(servers) ?? [];
       pair[index] = ensemble;
       pairs.set(servers, pair);
@@ -77,7 +94,9 @@ export async function lookAt(headlines: readonly Headline[], sides: Sides, optio
   );
   doing("starting servers of both");
   try {
-    for (const one of await Promise.allSettled(started)) if (one.status === "rejected") throw one.reason;
+    for (const one of await Promise.allSettled(started)) {
+      if (one.status === "rejected") throw one.reason;
+    }
     doing("warm-up");
     await Promise.all([0, 1].map((side) => warmUp(pairs, headlines, side)));
     const series = headlines.map((headline) => new Series(headline));
@@ -100,7 +119,9 @@ async function prepare({ ports }: Ensemble, headlines: readonly Headline[]): Pro
   const [first] = own;
   if (first !== undefined) await runLoad({ kind: "prepare", ports, work: first });
   const ephemerals = own.find(({ kind }) => kind === "ephemerals");
-  if (ephemerals !== undefined && ephemerals !== first) await runLoad({ kind: "prepare", ports, work: ephemerals });
+  if (ephemerals !== undefined && ephemerals !== first) {
+    await runLoad({ kind: "prepare", ports, work: ephemerals });
+  }
 }
 
 /** Both revisions at the same time, since nothing is measured yet. */

@@ -1,6 +1,6 @@
 /**
- * What three servers cost with a light load and with none. That leaves the machine room for both revisions, so they are
- * measured during the same moments.
+ * What three servers cost with a light load and with none. That leaves the machine room for both
+ * revisions, so they are measured during the same moments.
  */
 import type { Ensemble } from "../../linearizability/cluster/ensemble.ts";
 import { sleep } from "../../linearizability/cluster/until.ts";
@@ -15,7 +15,10 @@ import { estimateOf } from "./statistics.ts";
 const WARM_UP_MS = 8000;
 const SAMPLE_MS = 500;
 const SAMPLES = { fewest: 12, most: 30 };
-/** Ensembles of the same code differ by about this much for as long as they live, by how their timers fall. */
+/**
+ * Ensembles of the same code differ by about this much for as long as they live, by how their
+ * timers fall.
+ */
 const ERROR_OF_A_START = 0.025;
 
 export async function lookAtLightLoad(sides: Sides, options: LookOptions): Promise<Measured[]> {
@@ -45,18 +48,31 @@ export async function lookAtLightLoad(sides: Sides, options: LookOptions): Promi
 }
 
 /** `scale`: turns a share of a core into the figure. */
-async function sample(pair: readonly Ensemble[], scale: number, { isDecided, goesOn }: LookOptions) {
+async function sample(
+  pair: readonly Ensemble[],
+  scale: number,
+  { isDecided, goesOn }: LookOptions,
+) {
   const samples: (readonly [now: number, before: number])[] = [];
   for (;;) {
     const from = pair.map(({ pids }) => totalCpuSeconds(pids));
     const fromMs = performance.now();
     await sleep(SAMPLE_MS);
     const seconds = (performance.now() - fromMs) / 1000;
-    const cost = (side: number) => ((totalCpuSeconds(pair[side]!.pids) - from[side]!) / seconds) * scale;
+    const cost = (side: number) =>
+      ((totalCpuSeconds(pair[side]!.pids) - from[side]!) / seconds) * scale;
     samples.push([cost(0), cost(1)]);
     const { change, error } = estimateOf(samples.map(([now, before]) => [Math.log(now / before)]));
     const estimate = { change, error: Math.hypot(error, ERROR_OF_A_START) };
-    if (samples.length < (isDecided(estimate) || !goesOn([estimate]) ? SAMPLES.fewest : SAMPLES.most)) continue;
-    return { ...estimate, now: median(samples.map(([now]) => now)), before: median(samples.map(([, it]) => it)) };
+    if (
+      samples.length < (isDecided(estimate) || !goesOn([estimate]) ? SAMPLES.fewest : SAMPLES.most)
+    ) {
+      continue;
+    }
+    return {
+      ...estimate,
+      now: median(samples.map(([now]) => now)),
+      before: median(samples.map(([, it]) => it)),
+    };
   }
 }

@@ -1,6 +1,6 @@
 /**
- * Checks out another revision of this project into its own folder and builds it there. The result is kept for later
- * runs.
+ * Checks out another revision of this project into its own folder and builds it there. The result
+ * is kept for later runs.
  */
 
 import { existsSync, mkdirSync, readFileSync, renameSync, rmSync, symlinkSync } from "node:fs";
@@ -23,7 +23,8 @@ export function buildRevision(revision: string, say: (line: string) => void): Bu
   const commit = commitOf(revision);
   if (commit === null) {
     throw new UsageError(
-      `There is no revision ${revision} in ${CHECKOUT}. (A shallow clone has only the newest: git fetch --unshallow. Another one: --against REVISION.)`,
+      `There is no revision ${revision} in ${CHECKOUT}. (A shallow clone has only the newest: ` +
+        "git fetch --unshallow. Another one: --against REVISION.)",
     );
   }
   const title = git("log", "-1", "--format=%h %s", commit) ?? commit;
@@ -55,11 +56,22 @@ function commitOf(revision: string): string | null {
 
 /** Links the packages of this checkout if they have the same versions, otherwise installs them. */
 function packagesFor(directory: string): void {
-  const locked = (of: string) => (JSON.parse(readFileSync(join(of, "package-lock.json"), "utf8")) as Lock).packages;
+  const locked = (of: string) =>
+    (JSON.parse(readFileSync(join(of, "package-lock.json"), "utf8")) as Lock).packages;
   const ours = locked(CHECKOUT);
-  if (Object.entries(locked(directory)).every(([path, { version }]) => ours[path]?.version === version))
+  if (
+    Object.entries(locked(directory)).every(
+      ([path, { version }]) => ours[path]?.version === version,
+    )
+  ) {
     symlinkSync(join(CHECKOUT, "node_modules"), join(directory, "node_modules"));
-  else run("npm", ["ci", "--ignore-scripts", "--prefer-offline", "--no-audit", "--no-fund"], directory);
+  } else {
+    run(
+      "npm",
+      ["ci", "--ignore-scripts", "--prefer-offline", "--no-audit", "--no-fund"],
+      directory,
+    );
+  }
 }
 
 interface Lock {

@@ -1,4 +1,7 @@
-/** Throughput and latency of a read-heavy load. They are recorded with each baseline, to show the way over the commits. */
+/**
+ * Throughput and latency of a read-heavy load. They are recorded with each baseline, to show the
+ * way over the commits.
+ */
 import { median } from "../measurement.ts";
 import { Progress } from "../report/progress.ts";
 import { loadsOf } from "../report/table.ts";
@@ -11,10 +14,15 @@ const SATURATED = "3-60x50-r90";
 const PACED = "3-open-r90";
 
 export const SPEED_LOAD =
-  "3 servers, 90 % reads, 1 KB values. Throughput: 60 sessions with 50 outstanding each. Latency: 20,000 requests a second, counted from when each was due.";
+  "3 servers, 90 % reads, 1 KB values. Throughput: 60 sessions with 50 outstanding each. " +
+  "Latency: 20,000 requests a second, counted from when each was due.";
 
 /** Takes about 15 s. A figure that could not be measured is NaN. */
-export async function speedOf(system: System, revision: string, dataDir: string | null): Promise<Speed> {
+export async function speedOf(
+  system: System,
+  revision: string,
+  dataDir: string | null,
+): Promise<Speed> {
   const scenarios = chosen("wide", [SATURATED, PACED]);
   const options = { rounds: 2, seconds: 1.5, dataDir, tls: false };
   const progress = new Progress(estimate(scenarios, 1, options));

@@ -1,5 +1,6 @@
 /**
- * Cost of a start, and memory of a newly started server: single servers of both revisions, started at the same time.
+ * Cost of a start, and memory of a newly started server: single servers of both revisions, started
+ * at the same time.
  */
 
 import { cpuSeconds, residentBytes } from "../load/process-usage.ts";
@@ -20,7 +21,10 @@ const FIGURES = [
   { name: "memory of a server", unit: "bytes", of: ({ bytes }: Start) => bytes },
 ] as const;
 
-export async function lookAtStarts({ now, before }: Sides, options: LookOptions): Promise<Measured[]> {
+export async function lookAtStarts(
+  { now, before }: Sides,
+  options: LookOptions,
+): Promise<Measured[]> {
   const { goesOn, dataDir, isDecided, doing } = options;
   const pairs: (readonly [now: Start, before: Start])[] = [];
   const measured = (): Measured[] =>

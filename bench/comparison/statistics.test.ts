@@ -7,21 +7,29 @@ function normal(random: Random): number {
   return Math.sqrt(-2 * Math.log(random.next())) * Math.cos(2 * Math.PI * random.next());
 }
 
-/** Simulates turns on a shared machine: they vary by 10 %, and every twelfth costs up to twice as much. */
+/**
+ * Simulates turns on a shared machine: they vary by 10 %, and every twelfth costs up to twice as
+ * much.
+ */
 function compared(seed: number, slower: number): Verdict {
   const random = new Random(seed);
-  const cost = (): number => Math.exp(0.1 * normal(random)) * (random.chance(1 / 12) ? 1 + random.next() : 1);
+  const cost = (): number =>
+    Math.exp(0.1 * normal(random)) * (random.chance(1 / 12) ? 1 + random.next() : 1);
   const blocks: number[][] = [];
   for (;;) {
     // One pass of three blocks, each in order and in reverse.
-    for (let i = 0; i < 3; i++) blocks.push([0, 1].map(() => Math.log((cost() * (1 + slower)) / cost())));
+    for (let i = 0; i < 3; i++) {
+      blocks.push([0, 1].map(() => Math.log((cost() * (1 + slower)) / cost())));
+    }
     const verdict = judge(estimateOf(blocks));
     if (verdict !== "undecided" || blocks.length >= 60) return verdict;
   }
 }
 
 function countOf(verdict: Verdict, slower: number): number {
-  return Array.from({ length: 40 }, (_, i) => compared(7919 * (i + 1), slower)).filter((one) => one === verdict).length;
+  return Array.from({ length: 40 }, (_, i) => compared(7919 * (i + 1), slower)).filter(
+    (one) => one === verdict,
+  ).length;
 }
 
 test("a slowdown of 10 % is suspected, unchanged code rarely is", () => {
@@ -42,7 +50,9 @@ test("a figure is unchanged only if its whole range is within 10 %, in both dire
   for (const first of estimates) {
     for (const second of estimates) {
       const { change, error } = pooled([first, second]);
-      if (judgeBoth(first, second) === "same") expect(Math.abs(change) + 2 * error).toBeLessThan(0.1);
+      if (judgeBoth(first, second) === "same") {
+        expect(Math.abs(change) + 2 * error).toBeLessThan(0.1);
+      }
     }
   }
 });

@@ -1,25 +1,33 @@
 /**
- * Decides whether one revision is slower than the other. Each turn of one is compared with the adjacent turn of the
- * other, by the logarithm of the ratio of their costs. The estimated change is the interquartile mean, which ignores
- * turns disturbed by short bursts of other processes. Its standard error is derived from the variation between blocks
- * of turns (a bootstrap over blocks).
+ * Decides whether one revision is slower than the other. Each turn of one is compared with the
+ * adjacent turn of the other, by the logarithm of the ratio of their costs. The estimated change is
+ * the interquartile mean, which ignores turns disturbed by short bursts of other processes. Its
+ * standard error is derived from the variation between blocks of turns (a bootstrap over blocks).
  */
 import { Random } from "../../src/testing/random.ts";
 import type { Change } from "../results.ts";
 
-/** Smaller changes are not reported: the layout of the code in memory alone can cause them between two builds. */
+/**
+ * Smaller changes are not reported: the layout of the code in memory alone can cause them between
+ * two builds.
+ */
 const LEAST_NAMED = 0.05;
 /** Changes of this size must be reported. */
 const MUST_BE_NAMED = Math.log1p(0.1);
 /** A change is suspected if it differs from zero by this many standard errors. */
 const SUSPECTED_ERRORS = 3.3;
-/** In a second measurement on new servers, the change must show by itself with this many standard errors. */
+/**
+ * In a second measurement on new servers, the change must show by itself with this many standard
+ * errors.
+ */
 const CONFIRMED_ERRORS = 2.3;
 /** A change of 10 % is excluded if it is this many standard errors away. */
 const RULED_OUT_ERRORS = 2.3;
 /** With fewer blocks, their variation is unknown. */
 const FEWEST_BLOCKS = 5;
-/** Two processes of the same program differ by at least this much, which more turns cannot reduce. */
+/**
+ * Two processes of the same program differ by at least this much, which more turns cannot reduce.
+ */
 const LEAST_ERROR = 0.008;
 const RESAMPLED = 100;
 
@@ -34,8 +42,8 @@ export function estimateOf(blocks: readonly (readonly number[])[]): Estimate {
 }
 
 /**
- * Factor for the standard error. A few blocks may agree by chance, so the error is increased as in Student's
- * distribution.
+ * Factor for the standard error. A few blocks may agree by chance, so the error is increased as in
+ * Student's distribution.
  */
 function doubtOf(blocks: number): number {
   return 1 + 28 / (blocks - 1) ** 2;
@@ -43,15 +51,23 @@ function doubtOf(blocks: number): number {
 
 export type Verdict = Change["verdict"];
 
-/** Result of a first measurement. Undecided: a change of 10 %, either way, can be neither reported nor excluded yet. */
+/**
+ * Result of a first measurement. Undecided: a change of 10 %, either way, can be neither reported
+ * nor excluded yet.
+ */
 export function judge({ change, error }: Estimate): Verdict {
   const log = Math.log1p(change);
   const size = Math.abs(log);
-  if (size > Math.max(Math.log1p(LEAST_NAMED), SUSPECTED_ERRORS * error)) return log > 0 ? "slower" : "faster";
+  if (size > Math.max(Math.log1p(LEAST_NAMED), SUSPECTED_ERRORS * error)) {
+    return log > 0 ? "slower" : "faster";
+  }
   return isSmall({ change, error }) ? "same" : "undecided";
 }
 
-/** Verdict of two measurements together. A change that the second does not confirm needs more turns, unless it is small. */
+/**
+ * Verdict of two measurements together. A change that the second does not confirm needs more turns,
+ * unless it is small.
+ */
 export function judgeBoth(first: Estimate, second: Estimate): Verdict {
   const both = pooled([first, second]);
   const verdict = judge(both);
@@ -80,7 +96,8 @@ export function pooled(looks: readonly Estimate[]): Estimate {
   const known = looks.filter(({ error }) => Number.isFinite(error));
   const weight = known.reduce((sum, { error }) => sum + error ** -2, 0);
   if (weight === 0) return looks[0]!;
-  const log = known.reduce((sum, { change, error }) => sum + Math.log1p(change) * error ** -2, 0) / weight;
+  const log =
+    known.reduce((sum, { change, error }) => sum + Math.log1p(change) * error ** -2, 0) / weight;
   return { change: Math.expm1(log), error: weight ** -0.5 };
 }
 
@@ -95,7 +112,9 @@ function midmean(values: readonly number[]): number {
 function bootstrapped(blocks: readonly (readonly number[])[]): number {
   // A fixed seed, so that a verdict does not depend on chance.
   const random = new Random(1);
-  const estimates = Array.from({ length: RESAMPLED }, () => midmean(blocks.flatMap(() => random.pick(blocks))));
+  const estimates = Array.from({ length: RESAMPLED }, () =>
+    midmean(blocks.flatMap(() => random.pick(blocks))),
+  );
   const mean = estimates.reduce((sum, value) => sum + value, 0) / RESAMPLED;
   const variance = estimates.reduce((sum, value) => sum + (value - mean) ** 2, 0) / RESAMPLED;
   return Math.sqrt((variance * blocks.length) / (blocks.length - 1));

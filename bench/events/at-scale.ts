@@ -42,13 +42,23 @@ async function withTree<T>(
   body: (ensemble: Ensemble) => Promise<T>,
 ): Promise<T> {
   const seed = await context.seed(nodes);
-  // The disk would otherwise write the seed, or free the gigabytes of the last ensemble, while the logs wait for it.
+  // The disk would otherwise write the seed, or free the gigabytes of the last ensemble, while the
+  // logs wait for it.
   await execa("sync");
   const system = context.system.withLargeHeap ?? context.system;
-  return withEnsemble({ ...context, system }, { ...options, seed: (dataDir) => seed.into(dataDir) }, body);
+  return withEnsemble(
+    { ...context, system },
+    { ...options, seed: (dataDir) => seed.into(dataDir) },
+    body,
+  );
 }
 
-function openLoop(context: EventContext, name: string, nodes: number, settings: string[]): Promise<Figure[]> {
+function openLoop(
+  context: EventContext,
+  name: string,
+  nodes: number,
+  settings: string[],
+): Promise<Figure[]> {
   return withTree(context, nodes, { servers: 3, settings }, async (ensemble) => {
     const snapshots = () => ensemble.servers.flatMap(({ dataDir }) => snapshotsIn(dataDir)).length;
     const before = snapshots();
@@ -65,7 +75,10 @@ function openLoop(context: EventContext, name: string, nodes: number, settings: 
   });
 }
 
-/** The other two servers have the same load each as in `bigTree`. Apache needs more than the usual initLimit. */
+/**
+ * The other two servers have the same load each as in `bigTree`. Apache needs more than the usual
+ * initLimit.
+ */
 export const followerJoins: Event = (context) =>
   withTree(context, NODES, { servers: 3, settings: ["initLimit=100"] }, async (ensemble) => {
     const follower = (await ensemble.followers())[0]!;
@@ -103,17 +116,32 @@ export const followerJoins: Event = (context) =>
     ]);
   });
 
-/** One server for each size. Before its restart, every fifth znode is written, so that there is a log to replay. */
+/**
+ * One server for each size. Before its restart, every fifth znode is written, so that there is a
+ * log to replay.
+ */
 export const growth: Event = async (context) => {
   const figures: Figure[] = [];
   for (const nodes of SIZES) {
     await withTree(context, nodes, { servers: 1, start: false }, async (ensemble) => {
-      const add = (curve: Curve, value: number) => figures.push(figure(pointName(curve, nodes), value, CURVES[curve]));
+      const add = (curve: Curve, value: number) =>
+        figures.push(figure(pointName(curve, nodes), value, CURVES[curve]));
       add("start from a snapshot", await restartMs(ensemble));
-      const load = { ...SESSIONS, work: smallWork(90, nodes), ratePerSecond: RATE / 5, warmUpMs: 3000, windowMs: 6000 };
+      const load = {
+        ...SESSIONS,
+        work: smallWork(90, nodes),
+        ratePerSecond: RATE / 5,
+        warmUpMs: 3000,
+        windowMs: 6000,
+      };
       add("p99", (await burst(ensemble, load)).latency.percentiles.p99);
       add("resident memory", residentBytes(ensemble.server(1).pid));
-      await runLoad({ kind: "prepare", ports: ensemble.ports, work: smallWork(0, nodes / 5), only: "values" });
+      await runLoad({
+        kind: "prepare",
+        ports: ensemble.ports,
+        work: smallWork(0, nodes / 5),
+        only: "values",
+      });
       add("restart after writes", await restartMs(ensemble));
     });
   }
@@ -122,11 +150,23 @@ export const growth: Event = async (context) => {
 
 export const manyWatches: Event = async (context) =>
   result(context, [
-    ...(await held(context, "100 sessions × 50,000 paths", { sessions: 100, paths: 50_000, pathLength: 30 })),
-    ...(await held(context, "1 session × 1 million paths", { sessions: 1, paths: 1_000_000, pathLength: 100 })),
+    ...(await held(context, "100 sessions × 50,000 paths", {
+      sessions: 100,
+      paths: 50_000,
+      pathLength: 30,
+    })),
+    ...(await held(context, "1 session × 1 million paths", {
+      sessions: 1,
+      paths: 1_000_000,
+      pathLength: 100,
+    })),
   ]);
 
-function held(context: EventContext, name: string, shape: { sessions: number; paths: number; pathLength: number }) {
+function held(
+  context: EventContext,
+  name: string,
+  shape: { sessions: number; paths: number; pathLength: number },
+) {
   return withEnsemble(context, { servers: 1 }, async (ensemble): Promise<Figure[]> => {
     await warm(ensemble, smallWork(100), 2500);
     const { pid } = ensemble.server(1);
@@ -136,7 +176,11 @@ function held(context: EventContext, name: string, shape: { sessions: number; pa
     const figures: Figure[] = [];
     const closes = () =>
       void figures.push(
-        figure(`${name}: resident memory per watch`, (residentBytes(pid) - bytesBefore) / watches, "bytes"),
+        figure(
+          `${name}: resident memory per watch`,
+          (residentBytes(pid) - bytesBefore) / watches,
+          "bytes",
+        ),
         figure(`${name}: CPU per watch`, ((cpuSeconds(pid) - cpuBefore) / watches) * 1e6, "µs"),
       );
     await runLoad({ kind: "held-watches", ports: ensemble.ports, ...shape }, { closes });

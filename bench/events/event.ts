@@ -33,7 +33,10 @@ export function figure(name: string, value: number, unit: Unit): Figure {
   return { name, value, unit };
 }
 
-export function result({ system, scenario }: EventContext, figures: readonly Figure[]): EventMeasurement {
+export function result(
+  { system, scenario }: EventContext,
+  figures: readonly Figure[],
+): EventMeasurement {
   return { kind: "event", scenario: scenario.name, system: system.name, figures };
 }
 
@@ -64,8 +67,17 @@ export interface Burst {
   readonly during?: () => Promise<void>;
 }
 
-export function burst(ensemble: Ensemble, { work, sessions, outstanding, ...rest }: Burst): Promise<LoadOutcome> {
-  const { windowMs, warmUpMs = 0, ratePerSecond = null, on = ensemble.servers, during = async () => {} } = rest;
+export function burst(
+  ensemble: Ensemble,
+  { work, sessions, outstanding, ...rest }: Burst,
+): Promise<LoadOutcome> {
+  const {
+    windowMs,
+    warmUpMs = 0,
+    ratePerSecond = null,
+    on = ensemble.servers,
+    during = async () => {},
+  } = rest;
   const ports = on.map(({ clientPort }) => clientPort);
   const pids = on.map(({ pid }) => pid);
   return runLoad(
@@ -86,10 +98,16 @@ export function smallWork(readPercent: number, nodes = 1000): Work {
 
 /** Maximum number of open files and sockets of a process. */
 export function fileLimit(): number {
-  const line = /^Max open files\s+\d+\s+(\d+|unlimited)/m.exec(readFileSync("/proc/self/limits", "latin1"));
-  return line?.[1] === undefined || line[1] === "unlimited" ? Number.POSITIVE_INFINITY : Number(line[1]);
+  const line = /^Max open files\s+\d+\s+(\d+|unlimited)/m.exec(
+    readFileSync("/proc/self/limits", "latin1"),
+  );
+  return line?.[1] === undefined || line[1] === "unlimited"
+    ? Number.POSITIVE_INFINITY
+    : Number(line[1]);
 }
 
 export function snapshotsIn(dataDir: string): string[] {
-  return readdirSync(join(dataDir, "version-2")).filter((name) => /^snapshot\.[0-9a-f]+$/.test(name));
+  return readdirSync(join(dataDir, "version-2")).filter((name) =>
+    /^snapshot\.[0-9a-f]+$/.test(name),
+  );
 }

@@ -23,11 +23,19 @@ import { watched } from "./watched.ts";
 
 const work = { kind: "mix", readPercent: 100, valueBytes: 1024, nodes: 1000 } as const;
 
-/** Cost of reads in a minimal socket loop in Node, and the most load that the generator can produce. */
+/**
+ * Cost of reads in a minimal socket loop in Node, and the most load that the generator can produce.
+ */
 const bareSocketLoop: Event = (context) =>
   withEnsemble({ ...context, system: bareSocket() }, { servers: 1 }, async ({ ports, pids }) => {
     const measure = (outstanding: number) => {
-      const shape = { sessions: 50, outstanding, warmUpMs: 700, windowMs: 2000, ratePerSecond: null };
+      const shape = {
+        sessions: 50,
+        outstanding,
+        warmUpMs: 700,
+        windowMs: 2000,
+        ratePerSecond: null,
+      };
       return runLoad({ kind: "load", ports, pids, work, ...shape });
     };
     const single = await measure(1);
@@ -51,12 +59,18 @@ const SETTLING_MS = 35_000;
 const IDLE_SECONDS = 15;
 
 const idleServers: Event = (context) =>
-  withEnsemble({ ...context, system: context.system.unprobed ?? context.system }, { servers: 3 }, async ({ pids }) => {
-    await sleep(SETTLING_MS);
-    const before = totalCpuSeconds(pids);
-    await sleep(IDLE_SECONDS * 1000);
-    return result(context, [figure("CPU per second", ((totalCpuSeconds(pids) - before) / IDLE_SECONDS) * 1000, "ms")]);
-  });
+  withEnsemble(
+    { ...context, system: context.system.unprobed ?? context.system },
+    { servers: 3 },
+    async ({ pids }) => {
+      await sleep(SETTLING_MS);
+      const before = totalCpuSeconds(pids);
+      await sleep(IDLE_SECONDS * 1000);
+      return result(context, [
+        figure("CPU per second", ((totalCpuSeconds(pids) - before) / IDLE_SECONDS) * 1000, "ms"),
+      ]);
+    },
+  );
 
 export const EVENTS: Readonly<Record<EventName, Event>> = {
   "bare-socket": bareSocketLoop,
@@ -84,7 +98,10 @@ const SEEDER = fileURLToPath(new URL("./seed.js", import.meta.url));
 const SEED_NODES = 1_000_000;
 const SEED_BYTES = 100;
 
-/** Snapshots with many znodes, each created once per run and shared by all servers that start from it. */
+/**
+ * Snapshots with many znodes, each created once per run and shared by all servers that start from
+ * it.
+ */
 export class SeedFile {
   readonly #parent: string;
   /** By the number of znodes. */
@@ -105,7 +122,9 @@ export class SeedFile {
   }
 
   remove(): void {
-    for (const directory of this.#directories.values()) rmSync(directory, { recursive: true, force: true });
+    for (const directory of this.#directories.values()) {
+      rmSync(directory, { recursive: true, force: true });
+    }
     this.#directories.clear();
   }
 }

@@ -1,4 +1,7 @@
-/** kill -9 of the leader under load: how long no write is acknowledged, and when every session is served again. */
+/**
+ * kill -9 of the leader under load: how long no write is acknowledged, and when every session is
+ * served again.
+ */
 
 import type { Ensemble } from "../../linearizability/cluster/ensemble.ts";
 import { sleep } from "../../linearizability/cluster/until.ts";
@@ -6,13 +9,23 @@ import { runLoad } from "../load/run-load.ts";
 import { median } from "../measurement.ts";
 import type { EventMeasurement, Timeline } from "../results.ts";
 import { START_TIMEOUT_MS } from "../systems/system.ts";
-import { type Event, type EventContext, figure, result, smallWork, warm, withEnsemble } from "./event.ts";
+import {
+  type Event,
+  type EventContext,
+  figure,
+  result,
+  smallWork,
+  warm,
+  withEnsemble,
+} from "./event.ts";
 
 const SESSIONS = 60;
 const KILLS = 3;
 const WATCH_MS = 4000;
 const WARM_MS = 2500;
-/** Time in ms between kills, so that the restarted server has caught up and votes like the others. */
+/**
+ * Time in ms between kills, so that the restarted server has caught up and votes like the others.
+ */
 const BETWEEN_MS = 1000;
 const BUCKET_MS = 20;
 const BEFORE_MS = 1000;
@@ -38,7 +51,11 @@ async function killLeaders(context: EventContext, ensemble: Ensemble): Promise<E
       figure("next acknowledged write", nextMs, "ms"),
       figure("slowest of the kills", Math.max(...falls.map((fall) => fall.nextMs)), "ms"),
       figure("all sessions served", median(falls.map((fall) => fall.allMs)), "ms"),
-      figure(`sessions not served within ${WATCH_MS / 1000} s`, Math.max(...falls.map((fall) => fall.unserved)), ""),
+      figure(
+        `sessions not served within ${WATCH_MS / 1000} s`,
+        Math.max(...falls.map((fall) => fall.unserved)),
+        "",
+      ),
     ]),
     ...(typical === undefined ? {} : { timeline: typical.timeline }),
   };

@@ -4,7 +4,16 @@ import type { WatchOutcome } from "../load/jobs/job.ts";
 import { cpuSeconds, residentBytes } from "../load/process-usage.ts";
 import { runLoad } from "../load/run-load.ts";
 import { isProbed, liveMemory } from "../probe/probe-client.ts";
-import { type Event, type EventContext, figure, fileLimit, result, smallWork, warm, withEnsemble } from "./event.ts";
+import {
+  type Event,
+  type EventContext,
+  figure,
+  fileLimit,
+  result,
+  smallWork,
+  warm,
+  withEnsemble,
+} from "./event.ts";
 
 const STORM = 5000;
 const AT_ONCE = 500;
@@ -72,7 +81,9 @@ export const idle: Event = (context) =>
     return result(context, [
       figure("idle sessions", count, ""),
       figure("resident memory per idle session", each(after - before), "bytes"),
-      ...(isProbed(ensemble) ? [figure("live memory per idle session", each(liveAfter - liveBefore), "bytes")] : []),
+      ...(isProbed(ensemble)
+        ? [figure("live memory per idle session", each(liveAfter - liveBefore), "bytes")]
+        : []),
       figure("server CPU while all are idle, of a core", cpu / (IDLE_MS / 1000), ""),
     ]);
   });
@@ -88,7 +99,12 @@ export const fanOut: Event = (context) =>
 export const watches: Event = (context) =>
   withEnsemble(context, { servers: 1 }, async (ensemble) => {
     const { ports } = ensemble;
-    const outcome = await runLoad({ kind: "distinct-watches", ports, sessions: 100, watches: WATCHES });
+    const outcome = await runLoad({
+      kind: "distinct-watches",
+      ports,
+      sessions: 100,
+      watches: WATCHES,
+    });
     return watchResult(context, outcome, "writes that fire a watch");
   });
 

@@ -5,10 +5,22 @@ import { sleep } from "../../linearizability/cluster/until.ts";
 import { cpuSeconds } from "../load/process-usage.ts";
 import { runLoad } from "../load/run-load.ts";
 import type { Figure } from "../results.ts";
-import { burst, type Event, figure, fileLimit, result, smallWork, warm, withEnsemble } from "./event.ts";
+import {
+  burst,
+  type Event,
+  figure,
+  fileLimit,
+  result,
+  smallWork,
+  warm,
+  withEnsemble,
+} from "./event.ts";
 
 const VOTERS = 3;
-/** At the lower rate each write is sent alone. At the higher one, busy servers send many at once, which hides the cost. */
+/**
+ * At the lower rate each write is sent alone. At the higher one, busy servers send many at once,
+ * which hides the cost.
+ */
 const WRITES_PER_SECOND = [500, 5000];
 const IDLE_SESSIONS = 10_000;
 /** Each idle session pings twice in this time. */
@@ -24,9 +36,20 @@ export const observers: Event = async (context) => {
       const followers = (await ensemble.followers()).filter(({ id }) => id <= VOTERS);
       const watched = [leader, ...ids.slice(0, 1).map((id) => ensemble.server(id))];
       for (const ratePerSecond of WRITES_PER_SECOND) {
-        const load = { work: smallWork(0), sessions: 60, outstanding: 1, ratePerSecond, on: followers };
+        const load = {
+          work: smallWork(0),
+          sessions: 60,
+          outstanding: 1,
+          ratePerSecond,
+          on: followers,
+        };
         const writes = new CoreShares(watched);
-        await burst(ensemble, { ...load, warmUpMs: 2000, windowMs: 0, during: () => writes.over(8000) });
+        await burst(ensemble, {
+          ...load,
+          warmUpMs: 2000,
+          windowMs: 0,
+          during: () => writes.over(8000),
+        });
         figures.push(...writes.figures(`${count} observers, ${ratePerSecond} writes/s`));
       }
       if (count === 2) figures.push(...(await readers(ensemble, leader, watched[1]!)));
@@ -35,7 +58,11 @@ export const observers: Event = async (context) => {
   return result(context, figures);
 };
 
-async function readers(ensemble: Ensemble, leader: ServerProcess, observer: ServerProcess): Promise<Figure[]> {
+async function readers(
+  ensemble: Ensemble,
+  leader: ServerProcess,
+  observer: ServerProcess,
+): Promise<Figure[]> {
   const reads = await burst(ensemble, {
     work: smallWork(100),
     sessions: 500,
@@ -51,7 +78,11 @@ async function readers(ensemble: Ensemble, leader: ServerProcess, observer: Serv
     { opens: () => idle.over(IDLE_MS) },
   );
   return [
-    figure("reads at an observer, 500 × 1: CPU per read", (reads.serverCpu[0]! / reads.operations) * 1e6, "µs"),
+    figure(
+      "reads at an observer, 500 × 1: CPU per read",
+      (reads.serverCpu[0]! / reads.operations) * 1e6,
+      "µs",
+    ),
     ...idle.figures(`${count} idle sessions at an observer`),
   ];
 }

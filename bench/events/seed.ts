@@ -1,6 +1,7 @@
 /**
- * Writes a snapshot with `COUNT` znodes of `BYTES` bytes of data each, which both kinds of servers can load: `node
- * build/bench/events/seed.js DIRECTORY COUNT BYTES`. It runs in its own process because the tree is large.
+ * Writes a snapshot with `COUNT` znodes of `BYTES` bytes of data each, which both kinds of servers
+ * can load: `node build/bench/events/seed.js DIRECTORY COUNT BYTES`. It runs in its own process
+ * because the tree is large.
  */
 import { mkdirSync } from "node:fs";
 import { join } from "node:path";

@@ -1,6 +1,6 @@
 /**
- * Starts of an empty server and of one with a million znodes; a snapshot while serving; reads of a large and a small
- * tree.
+ * Starts of an empty server and of one with a million znodes; a snapshot while serving; reads of a
+ * large and a small tree.
  */
 
 import type { Ensemble } from "../../linearizability/cluster/ensemble.ts";
@@ -29,7 +29,10 @@ const STARTS = 5;
 /** A start with a million znodes takes seconds. */
 const LARGE_STARTS = 2;
 const SETTLE_MS = 1000;
-/** Each server first serves for this long, since a server that has never served is not representative. */
+/**
+ * Each server first serves for this long, since a server that has never served is not
+ * representative.
+ */
 const LOADED_MS = 4000;
 /** Fewer txns than either server needs to take another snapshot. */
 const LOGGED_AFTER_SNAPSHOT = 40_000;
@@ -75,24 +78,30 @@ export const start: Event = (context) =>
 
 export const recovery: Event = async (context) => {
   const seed = await context.seed();
-  return withEnsemble(unprobed(context), { servers: 1, seed: (dataDir) => seed.into(dataDir) }, async (ensemble) => {
-    const work = smallWork(0, LOGGED_AFTER_SNAPSHOT);
-    await runLoad({ kind: "prepare", ports: ensemble.ports, work, only: "values" });
-    const times: number[] = [];
-    for (let i = 0; i < LARGE_STARTS; i++) times.push(await restartMs(ensemble));
-    await sleep(SETTLE_MS);
-    return result(context, [
-      figure("start to first answer, 1 million znodes", median(times), "ms"),
-      figure("resident memory, 1 million znodes", memoryOf(ensemble), "bytes"),
-    ]);
-  });
+  return withEnsemble(
+    unprobed(context),
+    { servers: 1, seed: (dataDir) => seed.into(dataDir) },
+    async (ensemble) => {
+      const work = smallWork(0, LOGGED_AFTER_SNAPSHOT);
+      await runLoad({ kind: "prepare", ports: ensemble.ports, work, only: "values" });
+      const times: number[] = [];
+      for (let i = 0; i < LARGE_STARTS; i++) times.push(await restartMs(ensemble));
+      await sleep(SETTLE_MS);
+      return result(context, [
+        figure("start to first answer, 1 million znodes", median(times), "ms"),
+        figure("resident memory, 1 million znodes", memoryOf(ensemble), "bytes"),
+      ]);
+    },
+  );
 };
 
 export const snapshot: Event = async (context) => {
   const seed = await context.seed();
   const settings = ["snapCount=20000"];
-  return withEnsemble(context, { servers: 1, settings, seed: (dataDir) => seed.into(dataDir) }, (ensemble) =>
-    snapshotWhileServing(context, ensemble, seed.nodes),
+  return withEnsemble(
+    context,
+    { servers: 1, settings, seed: (dataDir) => seed.into(dataDir) },
+    (ensemble) => snapshotWhileServing(context, ensemble, seed.nodes),
   );
 };
 
@@ -103,11 +112,22 @@ async function snapshotWhileServing(
 ): Promise<EventMeasurement> {
   const server = ensemble.server(1);
   // Only reads, so that no snapshot is taken before the measurement begins.
-  await burst(ensemble, { work: smallWork(100, nodes), sessions: 30, outstanding: 10, windowMs: 3000 });
+  await burst(ensemble, {
+    work: smallWork(100, nodes),
+    sessions: 30,
+    outstanding: 10,
+    windowMs: 3000,
+  });
   const before = snapshotsIn(server.dataDir).length;
   const windowMs = SNAPSHOT_WINDOW_MS;
   const work = smallWork(50, nodes);
-  const outcome = await burst(ensemble, { work, sessions: 50, outstanding: 1, windowMs, ratePerSecond: SNAPSHOT_RATE });
+  const outcome = await burst(ensemble, {
+    work,
+    sessions: 50,
+    outstanding: 1,
+    windowMs,
+    ratePerSecond: SNAPSHOT_RATE,
+  });
   const stalls = await stallsOf(ensemble);
   const taken = await snapshotsAfter(server, before);
   const reads = outcome.reads.percentiles;
@@ -137,7 +157,12 @@ export const largeTree: Event = async (context) => {
   return withEnsemble(context, { servers: 1, seed: (dataDir) => seed.into(dataDir) }, (large) =>
     withEnsemble(context, { servers: 1 }, async (small) => {
       await warm(small, smallWork(100), 2500);
-      await burst(large, { work: smallWork(100, seed.nodes), sessions: 30, outstanding: 10, windowMs: 2500 });
+      await burst(large, {
+        work: smallWork(100, seed.nodes),
+        sessions: 30,
+        outstanding: 10,
+        windowMs: 2500,
+      });
       const rates: [number, number][] = [];
       for (let round = 0; round < READ_ROUNDS; round++) {
         rates.push([await readRate(small, 1000), await readRate(large, seed.nodes)]);

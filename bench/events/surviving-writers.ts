@@ -1,6 +1,7 @@
 /**
- * A server ends, with one writer on each other server: how long a write waits, and how many connections end. Either the
- * leader is killed again and again, or all servers are restarted in turn.
+ * A server ends, with one writer on each other server: how long a write waits, and how many
+ * connections end. Either the leader is killed again and again, or all servers are restarted in
+ * turn.
  */
 
 import type { Ensemble } from "../../linearizability/cluster/ensemble.ts";
@@ -10,11 +11,22 @@ import { connect, type ZooKeeper } from "../../src/client/index.ts";
 import { median } from "../measurement.ts";
 import type { EventMeasurement } from "../results.ts";
 import { START_TIMEOUT_MS, STOP_GRACE_MS } from "../systems/system.ts";
-import { type Event, type EventContext, figure, result, smallWork, warm, withEnsemble } from "./event.ts";
+import {
+  type Event,
+  type EventContext,
+  figure,
+  result,
+  smallWork,
+  warm,
+  withEnsemble,
+} from "./event.ts";
 
 const ENDS = 30;
 const WARM_MS = 2500;
-/** Time in ms between a start of the writers and the server's end, and for which they write afterwards. */
+/**
+ * Time in ms between a start of the writers and the server's end, and for which they write
+ * afterwards.
+ */
 const BEFORE_MS = 400;
 const AFTER_MS = 500;
 /** Time in ms until the restarted server has caught up. */
@@ -74,8 +86,13 @@ async function measured(
   ]);
 }
 
-async function writersDuring({ servers }: Ensemble, { server, end }: End): Promise<readonly Writer[]> {
-  const writers = servers.filter((other) => other !== server).map(({ clientPort }) => new Writer(clientPort));
+async function writersDuring(
+  { servers }: Ensemble,
+  { server, end }: End,
+): Promise<readonly Writer[]> {
+  const writers = servers
+    .filter((other) => other !== server)
+    .map(({ clientPort }) => new Writer(clientPort));
   await Promise.all(writers.map((writer) => writer.start()));
   await sleep(BEFORE_MS);
   for (const writer of writers) writer.gapMs = 0;
@@ -127,7 +144,8 @@ class Writer {
         await this.#zk.setData(PATH, "x");
       } catch {
         this.failed++;
-        // The connection was closed, as Apache ZooKeeper does; the next write waits for another one.
+        // The connection was closed, as Apache ZooKeeper does; the next write waits for another
+        // one.
         continue;
       }
       const now = performance.now();

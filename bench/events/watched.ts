@@ -3,7 +3,16 @@
 import type { Ensemble } from "../../linearizability/cluster/ensemble.ts";
 import { median } from "../measurement.ts";
 import type { EventMeasurement } from "../results.ts";
-import { burst, type Event, type EventContext, figure, result, smallWork, warm, withEnsemble } from "./event.ts";
+import {
+  burst,
+  type Event,
+  type EventContext,
+  figure,
+  result,
+  smallWork,
+  warm,
+  withEnsemble,
+} from "./event.ts";
 
 const WARM_MS = 2500;
 /** Pairs of a turn with the page and one without it. */
@@ -23,7 +32,10 @@ const REQUESTS = [
 export const watched: Event = (context) =>
   withEnsemble(
     context,
-    { servers: 3, ownSettings: ({ admin }) => ["admin.enableServer=true", `admin.serverPort=${admin}`] },
+    {
+      servers: 3,
+      ownSettings: ({ admin }) => ["admin.enableServer=true", `admin.serverPort=${admin}`],
+    },
     (ensemble) => measure(context, ensemble),
   );
 
@@ -57,7 +69,10 @@ async function compare(ensemble: Ensemble, page: Page, readPercent: number): Pro
     const [seen, alone] = isFirst ? [first, second] : [second, first];
     pairs.push({ cpu: seen.cpu / alone.cpu, throughput: seen.throughput / alone.throughput });
   }
-  return { cpu: median(pairs.map(({ cpu }) => cpu)), throughput: median(pairs.map(({ throughput }) => throughput)) };
+  return {
+    cpu: median(pairs.map(({ cpu }) => cpu)),
+    throughput: median(pairs.map(({ throughput }) => throughput)),
+  };
 }
 
 async function turn(ensemble: Ensemble, page: Page | null, readPercent: number): Promise<Ratios> {
@@ -70,7 +85,10 @@ async function turn(ensemble: Ensemble, page: Page | null, readPercent: number):
       windowMs: TURN_MS,
       warmUpMs: TURN_WARM_UP_MS,
     });
-    return { cpu: serverCpu.reduce((sum, cpu) => sum + cpu, 0) / operations, throughput: operations / seconds };
+    return {
+      cpu: serverCpu.reduce((sum, cpu) => sum + cpu, 0) / operations,
+      throughput: operations / seconds,
+    };
   } finally {
     page?.close();
   }
@@ -87,7 +105,10 @@ class Page {
     this.#ports = ports;
   }
 
-  /** Requests in quick succession, so that the servers' code for them is compiled as after some minutes of watching. */
+  /**
+   * Requests in quick succession, so that the servers' code for them is compiled as after some
+   * minutes of watching.
+   */
   async warm(): Promise<void> {
     const urls = this.#ports.flatMap((port) => REQUESTS.map(([command]) => urlOf(port, command)));
     for (let i = 0; i < WARM_REQUESTS; i++) await Promise.all(urls.map((url) => this.#ask(url)));

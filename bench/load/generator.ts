@@ -1,6 +1,7 @@
 /**
- * The load generator. It runs in its own process, so that its CPU time can be distinguished from the servers'.
- * `runLoad` starts it, sends its job as a message and receives the result as a message.
+ * The load generator. It runs in its own process, so that its CPU time can be distinguished from
+ * the servers'. `runLoad` starts it, sends its job as a message and receives the result as a
+ * message.
  */
 import { failover } from "./jobs/failover.ts";
 import type { FromGenerator, Job, JobContext, OutcomeOf } from "./jobs/job.ts";

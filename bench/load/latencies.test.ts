@@ -29,7 +29,10 @@ test("large values are accurate to 0.1 % and never too small", () => {
 });
 
 test("every value is counted, however small or large", () => {
-  expect(latenciesOf(histogramOf([-1, 0, 0.5, 1e15]))).toMatchObject({ count: 4, percentiles: { p50: 1 } });
+  expect(latenciesOf(histogramOf([-1, 0, 0.5, 1e15]))).toMatchObject({
+    count: 4,
+    percentiles: { p50: 1 },
+  });
 });
 
 test("several histograms are summarised together", () => {

@@ -1,6 +1,6 @@
 /**
- * Latencies in whole microseconds, in Node's HdrHistogram, which is accurate to 0.1 %. A histogram cannot be sent to
- * another process, so the load generator sends its summary.
+ * Latencies in whole microseconds, in Node's HdrHistogram, which is accurate to 0.1 %. A histogram
+ * cannot be sent to another process, so the load generator sends its summary.
  */
 import { createHistogram, type RecordableHistogram } from "node:perf_hooks";
 import type { Percentiles } from "../results.ts";
@@ -25,7 +25,8 @@ export function latenciesOf(...histograms: readonly RecordableHistogram[]): Late
   const all = createHistogram();
   for (const histogram of histograms) all.add(histogram);
   const { count, max } = all;
-  const at = (percent: number): number => (count === 0 ? 0 : percent === 0 ? all.min : all.percentile(percent));
+  const at = (percent: number): number =>
+    count === 0 ? 0 : percent === 0 ? all.min : all.percentile(percent);
   const known = CURVE.filter((percent) => (100 - percent) * count >= 100 || percent === 0);
   return {
     count,

@@ -8,7 +8,10 @@ const CONNECT_RESPONSE_BYTES = 37;
 const ring = ringOf({ kind: "mix", readPercent: 50, valueBytes: 10, nodes: 10 }, 0);
 
 /** A server that answers every request with `replyBytes` of record, in pieces of `cut` bytes. */
-async function responder(cut: number, answer: (xid: number) => { xid: number; err: number; bytes: number }) {
+async function responder(
+  cut: number,
+  answer: (xid: number) => { xid: number; err: number; bytes: number },
+) {
   const server = createServer({ noDelay: true }, (socket) => {
     let rest: Buffer = Buffer.alloc(0);
     let greeted = false;
@@ -51,7 +54,13 @@ function inPieces(socket: Socket, bytes: Buffer, cut: number): void {
 }
 
 function newTally(): Tally {
-  return { reads: createHistogram(), writes: createHistogram(), errors: 0, firstError: 0, open: true };
+  return {
+    reads: createHistogram(),
+    writes: createHistogram(),
+    errors: 0,
+    firstError: 0,
+    open: true,
+  };
 }
 
 test.each([1, 7, 19, 20, 21, 100, 1_000_000])(
@@ -59,7 +68,13 @@ test.each([1, 7, 19, 20, 21, 100, 1_000_000])(
   async (cut) => {
     const port = await responder(cut, (xid) => ({ xid, err: 0, bytes: xid % 3 === 0 ? 0 : 33 }));
     const tally = newTally();
-    const session = await LoadSession.open({ port, ring, first: ring.length - 3, outstanding: 5, tally });
+    const session = await LoadSession.open({
+      port,
+      ring,
+      first: ring.length - 3,
+      outstanding: 5,
+      tally,
+    });
     session.start(100);
     await session.idle();
     expect(tally.reads.count + tally.writes.count).toBe(100);
@@ -70,7 +85,11 @@ test.each([1, 7, 19, 20, 21, 100, 1_000_000])(
 );
 
 test("errors are counted, and a reply out of order ends the run", async () => {
-  const port = await responder(100, (xid) => ({ xid: xid === 9 ? 3 : xid, err: xid === 2 ? -101 : 0, bytes: 4 }));
+  const port = await responder(100, (xid) => ({
+    xid: xid === 9 ? 3 : xid,
+    err: xid === 2 ? -101 : 0,
+    bytes: 4,
+  }));
   const tally = newTally();
   const session = await LoadSession.open({ port, ring, first: 0, outstanding: 2, tally });
   const failure = new Promise<Error>((resolve) => session.onFailure(resolve));

@@ -1,6 +1,6 @@
 /**
- * One ZooKeeper session of the load generator. It sends prepared frames from a ring, and reads only xid and error code
- * of each reply. All code here runs for each of millions of requests.
+ * One ZooKeeper session of the load generator. It sends prepared frames from a ring, and reads only
+ * xid and error code of each reply. All code here runs for each of millions of requests.
  */
 import { connect, type Socket } from "node:net";
 import type { RecordableHistogram } from "node:perf_hooks";
@@ -64,7 +64,15 @@ export class LoadSession {
   #idle: (() => void) | null = null;
   #failed: (error: Error) => void = () => {};
 
-  private constructor({ host = "127.0.0.1", port, tls = false, ring, first, outstanding, tally }: LoadSessionOptions) {
+  private constructor({
+    host = "127.0.0.1",
+    port,
+    tls = false,
+    ring,
+    first,
+    outstanding,
+    tally,
+  }: LoadSessionOptions) {
     this.#ring = ring;
     this.#first = first;
     this.#tally = tally;
@@ -76,7 +84,9 @@ export class LoadSession {
     };
     const options = { host, port, noDelay: true, onread: { buffer: received, callback } };
     // The server's certificate is not checked, because this does not influence the measured speed.
-    this.#socket = tls ? connectTls({ ...options, rejectUnauthorized: false }).setNoDelay(true) : connect(options);
+    this.#socket = tls
+      ? connectTls({ ...options, rejectUnauthorized: false }).setNoDelay(true)
+      : connect(options);
   }
 
   /** Resolves when the session is established. */
@@ -91,7 +101,9 @@ export class LoadSession {
     this.#failed = failed;
   }
 
-  /** Keeps `outstanding` requests in progress until `stop`, or until `limit` more have been sent. */
+  /**
+   * Keeps `outstanding` requests in progress until `stop`, or until `limit` more have been sent.
+   */
   start(limit = Number.POSITIVE_INFINITY): void {
     this.#limit = this.#sent + limit;
     this.#refills = true;
@@ -99,8 +111,9 @@ export class LoadSession {
   }
 
   /**
-   * Adds a request that is due at `dueMs` to the next `flush`, even if earlier ones are unanswered; its latency counts from `dueMs`.
-   * Returns false if `outstanding` requests are in progress, which happens only if the server cannot keep up.
+   * Adds a request that is due at `dueMs` to the next `flush`, even if earlier ones are unanswered;
+   * its latency counts from `dueMs`. Returns false if `outstanding` requests are in progress, which
+   * happens only if the server cannot keep up.
    */
   offer(dueMs: number): boolean {
     if (this.#sent - this.#answered >= this.#outstanding) return false;
@@ -203,7 +216,8 @@ export class LoadSession {
   #completed(nowMs: number): void {
     const { open, reads, writes } = this.#tally;
     if (open) {
-      const micros = (nowMs - (this.#sentAt[this.#answered % this.#outstanding] as number)) * MICROS_PER_MS;
+      const micros =
+        (nowMs - (this.#sentAt[this.#answered % this.#outstanding] as number)) * MICROS_PER_MS;
       const wrote = this.#ring.writes[(this.#first + this.#answered) % this.#ring.length] === 1;
       recordLatency(wrote ? writes : reads, micros);
     }
@@ -228,7 +242,9 @@ export class LoadSession {
     }
     this.#socket.cork();
     this.#socket.write(bytes.subarray(offsets[from]));
-    for (to -= length; to > 0; to -= length) this.#socket.write(bytes.subarray(0, offsets[Math.min(to, length)]));
+    for (to -= length; to > 0; to -= length) {
+      this.#socket.write(bytes.subarray(0, offsets[Math.min(to, length)]));
+    }
     this.#socket.uncork();
   }
 

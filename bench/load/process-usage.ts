@@ -34,10 +34,16 @@ function cpuSecondsOfThreads(pid: number): number | null {
   }
 }
 
-/** CPU time in ms of a process's main thread, which runs Node's event loop; 0 if the process has ended. */
+/**
+ * CPU time in ms of a process's main thread, which runs Node's event loop; 0 if the process has
+ * ended.
+ */
 export function mainThreadMs(pid: number): number {
   try {
-    return Number(readFileSync(`/proc/${pid}/task/${pid}/schedstat`, "latin1").split(" ")[0]) / NANOSECONDS_PER_MS;
+    return (
+      Number(readFileSync(`/proc/${pid}/task/${pid}/schedstat`, "latin1").split(" ")[0]) /
+      NANOSECONDS_PER_MS
+    );
   } catch {
     return 0;
   }

@@ -1,6 +1,7 @@
 /**
- * The requests of the sessions under load, and the znodes that they need. They are encoded before the load starts:
- * sessions send parts of a ring of frames, so that sending costs the load generator very little.
+ * The requests of the sessions under load, and the znodes that they need. They are encoded before
+ * the load starts: sessions send parts of a ring of frames, so that sending costs the load
+ * generator very little.
  */
 
 import { JuteWriter } from "../../src/common/protocol/jute/jute-writer.ts";
@@ -17,7 +18,10 @@ const EPHEMERAL = 1;
 const PERSISTENT_SEQUENTIAL = 2;
 const READS: readonly number[] = [OpCode.getData, OpCode.exists, OpCode.getChildren];
 
-/** Number of requests in a ring. Rings of small requests are longer, so that reads cover many znodes. */
+/**
+ * Number of requests in a ring. Rings of small requests are longer, so that reads cover many
+ * znodes.
+ */
 const READS_IN_RING = 4096;
 const MIXED_IN_RING = 1024;
 const LEAST_IN_RING = 128;
@@ -40,7 +44,8 @@ export interface Mix {
  * - multi: a check and two setData in one request.
  * - multi7: a multi of a check, three creates or deletes and three setData, then three getData.
  * - sync-read: alternating sync and getData.
- * - churn: an operation is a connection that opens a session, creates an ephemeral node and closes the session.
+ * - churn: an operation is a connection that opens a session, creates an ephemeral node and closes
+ *   the session.
  */
 export type WorkKind =
   | "mix"
@@ -79,7 +84,10 @@ export function isPrivate(kind: WorkKind): boolean {
 }
 
 /** The requests of a session, in a pseudo-random order that depends only on its number. */
-export function ringOf({ kind, readPercent, valueBytes, nodes, root }: Work, session: number): RequestRing {
+export function ringOf(
+  { kind, readPercent, valueBytes, nodes, root }: Work,
+  session: number,
+): RequestRing {
   const random = new Random(session + 1);
   const data = dataOf(valueBytes);
   const anyPath = () => nodePath(random.below(nodes), root);
@@ -91,7 +99,9 @@ export function ringOf({ kind, readPercent, valueBytes, nodes, root }: Work, ses
       // Evenly distributed, so that short runs have the right percentage too.
       const reads = (xid: number) =>
         Math.floor(((xid + 1) * readPercent) / 100) > Math.floor((xid * readPercent) / 100);
-      return ring(length, (xid) => (reads(xid) ? op.getData(anyPath()) : op.setData(anyPath(), data)));
+      return ring(length, (xid) =>
+        reads(xid) ? op.getData(anyPath()) : op.setData(anyPath(), data),
+      );
     }
     case "exists":
       return ring(READS_IN_RING, () => op.exists(anyPath()));
@@ -125,13 +135,20 @@ export function ringOf({ kind, readPercent, valueBytes, nodes, root }: Work, ses
         return op.multi([op.check(anyPath()), ...changes]);
       });
     case "churn":
-      return ring(1, () => op.create(`${PARENT_OF_EPHEMERALS}/visitor-${session}`, { data, flags: EPHEMERAL }));
+      return ring(1, () =>
+        op.create(`${PARENT_OF_EPHEMERALS}/visitor-${session}`, { data, flags: EPHEMERAL }),
+      );
     case "sync-read":
-      return ring(READS_IN_RING, (xid) => (xid % 2 === 0 ? op.sync(anyPath()) : op.getData(anyPath())));
+      return ring(READS_IN_RING, (xid) =>
+        xid % 2 === 0 ? op.sync(anyPath()) : op.getData(anyPath()),
+      );
   }
 }
 
-/** Requests that create the znodes. Existing ones are answered with NODEEXISTS, and still get their value. */
+/**
+ * Requests that create the znodes. Existing ones are answered with NODEEXISTS, and still get their
+ * value.
+ */
 export function preparationOf(work: Work): RequestRing[] {
   const rings = [preparingRing(work), valuesRing(work)];
   if (work.kind === "children") rings.push(parentRing(PARENT_OF_MANY, CHILDREN));
@@ -153,7 +170,9 @@ export function valuesRing({ valueBytes, nodes }: Mix): RequestRing {
 }
 
 function parentRing(path: string, children = 0): RequestRing {
-  return ring(children + 1, (xid) => op.create(xid === 0 ? path : `${path}/child-${xid}`, { data: null }));
+  return ring(children + 1, (xid) =>
+    op.create(xid === 0 ? path : `${path}/child-${xid}`, { data: null }),
+  );
 }
 
 /** Number of requests with a value in a ring. */

@@ -18,7 +18,10 @@ type Acts = { readonly [M in Moment]?: () => Promise<void> | void };
  * @param acts actions at certain moments of the job, which waits for them
  * @throws Error if a session failed, or the load did not end in time
  */
-export async function runLoad<M extends Job>(job: M, acts: Acts = {}): Promise<OutcomeOf[M["kind"]]> {
+export async function runLoad<M extends Job>(
+  job: M,
+  acts: Acts = {},
+): Promise<OutcomeOf[M["kind"]]> {
   const child = execaNode(GENERATOR, {
     stdio: "inherit",
     ipc: true,
@@ -35,7 +38,11 @@ export async function runLoad<M extends Job>(job: M, acts: Acts = {}): Promise<O
     await child.sendMessage("go on").catch(() => {});
   }
   const { timedOut, exitCode } = await child;
-  throw new Error(timedOut ? "The load does not come to its end" : `The load generator ended with code ${exitCode}`);
+  throw new Error(
+    timedOut
+      ? "The load does not come to its end"
+      : `The load generator ended with code ${exitCode}`,
+  );
 }
 
 function givenMs(job: Job): number {
@@ -43,7 +50,9 @@ function givenMs(job: Job): number {
   if (job.kind === "turns") return job.loads.length * PATIENCE_MS;
   if (job.kind === "sessions") return job.holdMs + job.count * PER_SESSION_MS + PATIENCE_MS;
   if (job.kind === "fan-out") return job.watchers * PER_SESSION_MS + PATIENCE_MS;
-  if (job.kind === "prepare" && job.work.kind === "mix") return job.work.nodes * PER_NODE_MS + PATIENCE_MS;
+  if (job.kind === "prepare" && job.work.kind === "mix") {
+    return job.work.nodes * PER_NODE_MS + PATIENCE_MS;
+  }
   if (job.kind === "held-watches") return 3 * PATIENCE_MS;
   return PATIENCE_MS;
 }

@@ -28,7 +28,10 @@ export class ShortSessions {
     this.#failed = failed;
   }
 
-  /** Each frame is sent when the one before is answered. The answers are short, so each arrives in one piece. */
+  /**
+   * Each frame is sent when the one before is answered. The answers are short, so each arrives in
+   * one piece.
+   */
   start(): void {
     const tally = this.#tally;
     const startedMs = performance.now();
@@ -38,9 +41,13 @@ export class ShortSessions {
       if (error !== 0) tally.errors++;
       tally.firstError ||= error;
       const next = this.#frames[++answers];
-      if (next !== undefined) socket.write(next);
+      if (next !== undefined) {
+        socket.write(next);
+      }
       // A reset leaves no port waiting in TIME_WAIT, of which the machine would run out.
-      else socket.resetAndDestroy();
+      else {
+        socket.resetAndDestroy();
+      }
       return true;
     };
     const socket = connect({
@@ -51,10 +58,15 @@ export class ShortSessions {
     });
     socket.on("error", () => {});
     socket.on("close", () => {
-      if (answers < this.#frames.length) return this.#failed(new Error(`A connection ended after ${answers} answers`));
+      if (answers < this.#frames.length) {
+        return this.#failed(new Error(`A connection ended after ${answers} answers`));
+      }
       if (tally.open) recordLatency(tally.writes, (performance.now() - startedMs) * 1000);
-      if (this.#stopped === null) this.start();
-      else this.#stopped();
+      if (this.#stopped === null) {
+        this.start();
+      } else {
+        this.#stopped();
+      }
     });
     socket.write(CONNECT);
   }

@@ -1,6 +1,6 @@
 /**
- * Loaded into our servers to prove that a slowdown is noticed. In every turn of the event loop it wastes CPU time, so
- * that a server uses PLANTED_PERCENT more of it per request.
+ * Loaded into our servers to prove that a slowdown is noticed. In every turn of the event loop it
+ * wastes CPU time, so that a server uses PLANTED_PERCENT more of it per request.
  */
 import { pathToFileURL } from "node:url";
 

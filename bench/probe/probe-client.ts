@@ -13,7 +13,9 @@ export function isProbed({ running }: Ensemble): boolean {
 }
 
 export function watchStalls(ensemble: Ensemble): void {
-  if (isProbed(ensemble)) for (const { child } of ensemble.running) child.send("watch" satisfies ProbeRequest);
+  if (isProbed(ensemble)) {
+    for (const { child } of ensemble.running) child.send("watch" satisfies ProbeRequest);
+  }
 }
 
 /** The longest stall of any server since `watchStalls`; null without a probe. */
@@ -34,15 +36,25 @@ export async function liveMemory(server: ServerProcess): Promise<number> {
 /** Sum over the servers; null if the system does not count them. */
 export async function chartStepsOf(ensemble: Ensemble): Promise<number | null> {
   if (!isProbed(ensemble)) return null;
-  const answers = await Promise.all(ensemble.servers.map((server) => server.ask("mntr").catch(() => "")));
-  const steps = answers.reduce((sum, answer) => sum + Number(/^zk_chart_steps\s+([\d.]+)$/m.exec(answer)?.[1]), 0);
+  const answers = await Promise.all(
+    ensemble.servers.map((server) => server.ask("mntr").catch(() => "")),
+  );
+  const steps = answers.reduce(
+    (sum, answer) => sum + Number(/^zk_chart_steps\s+([\d.]+)$/m.exec(answer)?.[1]),
+    0,
+  );
   return Number.isNaN(steps) ? null : steps;
 }
 
-async function ask<T extends ProbeAnswer>({ child }: ServerProcess, request: ProbeRequest): Promise<T> {
+async function ask<T extends ProbeAnswer>(
+  { child }: ServerProcess,
+  request: ProbeRequest,
+): Promise<T> {
   child.send(request);
-  const [answer] = await once(child, "message", { signal: AbortSignal.timeout(TIMEOUT_MS) }).catch((cause: unknown) => {
-    throw new Error("The probe in a server does not answer", { cause });
-  });
+  const [answer] = await once(child, "message", { signal: AbortSignal.timeout(TIMEOUT_MS) }).catch(
+    (cause: unknown) => {
+      throw new Error("The probe in a server does not answer", { cause });
+    },
+  );
   return answer as T;
 }

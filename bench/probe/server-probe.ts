@@ -1,6 +1,7 @@
 /**
- * Loaded into our servers before anything else (`node --import`). On request, it reports stalls of the event loop and
- * the size of live memory. Production code does not know it, and it is inactive until it is asked to watch.
+ * Loaded into our servers before anything else (`node --import`). On request, it reports stalls of
+ * the event loop and the size of live memory. Production code does not know it, and it is inactive
+ * until it is asked to watch.
  */
 import { monitorEventLoopDelay } from "node:perf_hooks";
 import { setFlagsFromString } from "node:v8";

@@ -1,5 +1,6 @@
 /**
- * The project's performance goals, most of them as ratios to Apache ZooKeeper in the same run, and the measured values.
+ * The project's performance goals, most of them as ratios to Apache ZooKeeper in the same run, and
+ * the measured values.
  */
 
 import { formatTable } from "../../src/cli/table.ts";
@@ -37,7 +38,11 @@ function ratio(scenario: string, value: (m: LoadMeasurement) => number): Ask {
     const spread = `${Math.min(...ratios).toFixed(2)}–${Math.max(...ratios).toFixed(2)}`;
     const side = (system: string) =>
       inUnit(median(loadsOf(all, scenario, system).map(value)), value === perSecond ? "/s" : "µs");
-    return { value: middle, text: `${middle.toFixed(2)} × (${spread})`, sides: [side(ours), side(theirs)] };
+    return {
+      value: middle,
+      text: `${middle.toFixed(2)} × (${spread})`,
+      sides: [side(ours), side(theirs)],
+    };
   };
 }
 
@@ -66,7 +71,9 @@ function figures(own: Value | null, other: Value | null): Measured | null {
   const value = own.value / other.value;
   return {
     value,
-    text: `${value.toFixed(2)} × (${inUnit(own.value, own.unit)} to ${inUnit(other.value, other.unit)})`,
+    text:
+      `${value.toFixed(2)} × (${inUnit(own.value, own.unit)} to ` +
+      `${inUnit(other.value, other.unit)})`,
   };
 }
 
@@ -111,16 +118,32 @@ const GOALS: readonly Goal[] = [
     0.3,
     ratio("3-open-r90", (m) => m.readLatency?.p99 ?? Number.NaN),
   ),
-  atMost("resident memory, empty, after a load", 0.3, figureRatio("start", "resident memory, empty, after a load")),
-  atMost("resident memory, just started", 0.3, figureRatio("start", "resident memory, just started")),
-  atMost("resident memory, 1 million znodes", 0.8, figureRatio("recovery", "resident memory, 1 million znodes")),
+  atMost(
+    "resident memory, empty, after a load",
+    0.3,
+    figureRatio("start", "resident memory, empty, after a load"),
+  ),
+  atMost(
+    "resident memory, just started",
+    0.3,
+    figureRatio("start", "resident memory, just started"),
+  ),
+  atMost(
+    "resident memory, 1 million znodes",
+    0.8,
+    figureRatio("recovery", "resident memory, 1 million znodes"),
+  ),
   atMost("start to first answer, empty", 0.4, figureRatio("start", "start to first answer, empty")),
   atMost(
     "start to first answer, 1 million znodes",
     0.7,
     figureRatio("recovery", "start to first answer, 1 million znodes"),
   ),
-  atMost("kill -9 of the leader to the next write", 0.5, figureRatio("failover", "next acknowledged write")),
+  atMost(
+    "kill -9 of the leader to the next write",
+    0.5,
+    figureRatio("failover", "next acknowledged write"),
+  ),
   atMost(
     "event-loop stall during a snapshot, p99.9",
     STALL_MS,
@@ -128,12 +151,21 @@ const GOALS: readonly Goal[] = [
     `≤ ${STALL_MS} ms`,
   ),
   atLeast("reads at 1 million znodes, to 1,000", 0.8, figure("large-tree", "many to few")),
-  atMost("memory per idle session", SESSION_BYTES, figure("idle", "resident memory per idle session"), "≤ 4 KB"),
+  atMost(
+    "memory per idle session",
+    SESSION_BYTES,
+    figure("idle", "resident memory per idle session"),
+    "≤ 4 KB",
+  ),
 ];
 
 /** Of the set `large`. */
 const LARGE_GOALS: readonly Goal[] = [
-  atMost("p99 with 3 million znodes, to 1,000", 3, ownRatio("big-tree", "3 million znodes: p99", "1,000 znodes: p99")),
+  atMost(
+    "p99 with 3 million znodes, to 1,000",
+    3,
+    ownRatio("big-tree", "3 million znodes: p99", "1,000 znodes: p99"),
+  ),
   atMost(
     "the same with frequent snapshots",
     3,
@@ -207,7 +239,9 @@ export function goalsOf(
   return GOAL_SETS[set].map(({ what, goal, least, most, ask }) => {
     const measured = ask(all, ours, theirs);
     if (measured === null) return { what, goal, measured: "not measured", met: null };
-    const met = (least === undefined || measured.value >= least) && (most === undefined || measured.value <= most);
+    const met =
+      (least === undefined || measured.value >= least) &&
+      (most === undefined || measured.value <= most);
     const { value, text, sides } = measured;
     return {
       what,
@@ -227,5 +261,9 @@ export function goalsTable(results: readonly GoalResult[]): string {
     met === null ? "–" : met ? "met" : "MISSED",
   ]);
   const count = (wanted: boolean) => results.filter(({ met }) => met === wanted).length;
-  return ["Goals", ...formatTable(rows, { right: [1] }), `${count(true)} met, ${count(false)} missed`].join("\n");
+  return [
+    "Goals",
+    ...formatTable(rows, { right: [1] }),
+    `${count(true)} met, ${count(false)} missed`,
+  ].join("\n");
 }

@@ -1,6 +1,12 @@
 /** A self-contained HTML page for one run: plots first, then all numbers. */
 import type { ComponentChildren } from "preact";
-import { htmlDocument, REPORT_STYLE, Section, Swatch, Table } from "../../src/web/report/document.tsx";
+import {
+  htmlDocument,
+  REPORT_STYLE,
+  Section,
+  Swatch,
+  Table,
+} from "../../src/web/report/document.tsx";
 import type { BenchResult, Machine } from "../results.ts";
 import {
   CpuPerOperation,
@@ -28,8 +34,13 @@ interface Head {
   readonly about: readonly string[];
 }
 
-export function benchDocument({ title, date, machine, about }: Head, body: ComponentChildren): string {
-  const where = `${date.slice(0, 16).replace("T", " ")} UTC · ${machine.cpu}, ${machine.cores} cores, Linux ${machine.kernel}`;
+export function benchDocument(
+  { title, date, machine, about }: Head,
+  body: ComponentChildren,
+): string {
+  const where =
+    `${date.slice(0, 16).replace("T", " ")} UTC · ${machine.cpu}, ${machine.cores} cores, ` +
+    `Linux ${machine.kernel}`;
   return htmlDocument(
     { title: `Zoetrope bench, ${date.slice(0, 10)}`, style: STYLE },
     <main>
@@ -47,7 +58,11 @@ export function benchDocument({ title, date, machine, about }: Head, body: Compo
 export function page(result: BenchResult & Pick<Run, "scenarios">): string {
   const run = { ...result, systems: result.systems.map(({ name }) => name) };
   return benchDocument(
-    { ...result, title: "Zoetrope bench", about: result.systems.map(({ name, title }) => `${name}: ${title}`) },
+    {
+      ...result,
+      title: "Zoetrope bench",
+      about: result.systems.map(({ name, title }) => `${name}: ${title}`),
+    },
     <>
       <Goals goals={result.goals} />
       <ThroughputByReads {...run} />
@@ -65,7 +80,12 @@ export function page(result: BenchResult & Pick<Run, "scenarios">): string {
 function Goals({ goals }: Pick<BenchResult, "goals">) {
   if (goals.every(({ met }) => met === null)) return null;
   const rows = goals.map(({ what, goal, measured, met }) => ({
-    cells: [what, goal, measured, met !== null && <b class={met ? "good" : "bad"}>{met ? "met" : "missed"}</b>],
+    cells: [
+      what,
+      goal,
+      measured,
+      met !== null && <b class={met ? "good" : "bad"}>{met ? "met" : "missed"}</b>,
+    ],
   }));
   return (
     <Section title="Goals">
@@ -106,7 +126,9 @@ function Events({ scenarios, systems, measurements }: Run) {
     const measured = eventsOf(measurements, name);
     const figures = [...new Set(measured.flatMap((m) => m.figures.map((figure) => figure.name)))];
     const valuesOf = (figure: string) =>
-      systems.map((system) => figureOf(measured, system, figure)).map((it) => it && inUnit(it.value, it.unit));
+      systems
+        .map((system) => figureOf(measured, system, figure))
+        .map((it) => it && inUnit(it.value, it.unit));
     return titled(
       title,
       figures.map((figure) => [figure, ...valuesOf(figure)]),

@@ -26,7 +26,11 @@ export function colourOf(systems: readonly string[], system: string): string {
 }
 
 /** A section with the colours of the systems. */
-function Compared({ systems, children, ...head }: Pick<Run, "systems"> & ComponentProps<typeof Section>) {
+function Compared({
+  systems,
+  children,
+  ...head
+}: Pick<Run, "systems"> & ComponentProps<typeof Section>) {
   return (
     <Section {...head}>
       <Legend entries={systems.map((system) => [system, colourOf(systems, system)])} />
@@ -35,13 +39,19 @@ function Compared({ systems, children, ...head }: Pick<Run, "systems"> & Compone
   );
 }
 
-/** Like the figure in the ZooKeeper paper: from all writes to all reads, for each size of ensemble. */
+/**
+ * Like the figure in the ZooKeeper paper: from all writes to all reads, for each size of ensemble.
+ */
 export function ThroughputByReads({ scenarios, systems, measurements }: Run) {
   const points = scenarios.flatMap((scenario) => {
     if (scenario.kind !== "load" || !/^\d-[56]0x50-r\d+$/.test(scenario.name)) return [];
     return systems.flatMap((system) => {
-      const rate = median(loadsOf(measurements, scenario.name, system).map((m) => m.operationsPerSecond));
-      return Number.isFinite(rate) ? { system, servers: scenario.servers, reads: scenario.work.readPercent, rate } : [];
+      const rate = median(
+        loadsOf(measurements, scenario.name, system).map((m) => m.operationsPerSecond),
+      );
+      return Number.isFinite(rate)
+        ? { system, servers: scenario.servers, reads: scenario.work.readPercent, rate }
+        : [];
     });
   });
   if (points.length === 0) return null;
@@ -80,7 +90,9 @@ const KEEPS_UP = 0.95;
 
 export function LatencyByLoad({ scenarios, systems, measurements }: Run) {
   const points = scenarios.flatMap((scenario) => {
-    if (scenario.kind !== "load" || scenario.ratePerSecond === null || scenario.followsPeer) return [];
+    if (scenario.kind !== "load" || scenario.ratePerSecond === null || scenario.followsPeer) {
+      return [];
+    }
     const rate = scenario.ratePerSecond;
     return systems.flatMap((system) => {
       const runs = loadsOf(measurements, scenario.name, system);
@@ -97,12 +109,30 @@ export function LatencyByLoad({ scenarios, systems, measurements }: Run) {
         {...WIDE}
         width={590}
         height={320}
-        x={{ type: "log", label: "offered requests per second", ticks: rates, tickFormat: thousands, inset: 12 }}
-        y={{ type: "log", label: "latency (ms)", ticks: 8, tickFormat: ",~f", grid: true, inset: 8 }}
+        x={{
+          type: "log",
+          label: "offered requests per second",
+          ticks: rates,
+          tickFormat: thousands,
+          inset: 12,
+        }}
+        y={{
+          type: "log",
+          label: "latency (ms)",
+          ticks: 8,
+          tickFormat: ",~f",
+          grid: true,
+          inset: 8,
+        }}
         color={{ domain: systems, range: COLOURS }}
         marks={[
           line(points, { x: "rate", y, z: "system", stroke: "system", strokeWidth: 2 }),
-          dot(points, { x: "rate", y, fill: "system", title: (it) => `${it.system}: ${duration(it[y] * 1000)}` }),
+          dot(points, {
+            x: "rate",
+            y,
+            fill: "system",
+            title: (it) => `${it.system}: ${duration(it[y] * 1000)}`,
+          }),
           dot(points, { x: "rate", y, stroke: "system", r: 7, filter: (it) => !it.keepsUp }),
         ]}
       />
@@ -137,12 +167,28 @@ export function Latencies({ scenarios, systems, measurements }: Run) {
           {...WIDE}
           width={590}
           height={320}
-          x={{ label: "percentile", ticks: [...ticks.keys()], tickFormat: (x) => ticks.get(x), inset: 6 }}
-          y={{ type: "log", label: "latency (ms)", ticks: 8, tickFormat: ",~f", grid: true, inset: 8 }}
+          x={{
+            label: "percentile",
+            ticks: [...ticks.keys()],
+            tickFormat: (x) => ticks.get(x),
+            inset: 6,
+          }}
+          y={{
+            type: "log",
+            label: "latency (ms)",
+            ticks: 8,
+            tickFormat: ",~f",
+            grid: true,
+            inset: 8,
+          }}
           color={{ domain: systems, range: COLOURS }}
           marks={[
             line(points, { ...place, z: "system", stroke: "system", strokeWidth: 2 }),
-            dot(points, { ...place, fill: "system", title: (it) => `${it.system}: ${duration(it.micros)}` }),
+            dot(points, {
+              ...place,
+              fill: "system",
+              title: (it) => `${it.system}: ${duration(it.micros)}`,
+            }),
           ]}
         />
       </Figure>
@@ -179,7 +225,9 @@ export function Growth({ systems, measurements }: Run) {
     const points = systems.flatMap((system) =>
       SIZES.flatMap((nodes) => {
         const point = figureOf(measured, system, pointName(curve, nodes));
-        return point === null ? [] : { system, nodes, y: point.value / divisor, text: inUnit(point.value, point.unit) };
+        return point === null
+          ? []
+          : { system, nodes, y: point.value / divisor, text: inUnit(point.value, point.unit) };
       }),
     );
     const place = { x: "nodes", y: "y" };
@@ -221,14 +269,27 @@ export function Failovers({ systems, measurements }: Run) {
       y: rates,
       curve: "step-after",
     } as const;
-    const gaps = figures.filter(({ name }) => name === "next acknowledged write").map(({ value }) => value / 1000);
-    const note = { frameAnchor: "top", fill: "var(--bad)", stroke: "var(--card)", fontWeight: 600 } as const;
+    const gaps = figures
+      .filter(({ name }) => name === "next acknowledged write")
+      .map(({ value }) => value / 1000);
+    const note = {
+      frameAnchor: "top",
+      fill: "var(--bad)",
+      stroke: "var(--card)",
+      fontWeight: 600,
+    } as const;
     return (
       <Plot
         {...WIDE}
         height={220}
         x={{ label: "time since the kill (s)" }}
-        y={{ label: `${system}: acknowledged writes per second`, ticks: 3, tickFormat: "~s", grid: true, nice: true }}
+        y={{
+          label: `${system}: acknowledged writes per second`,
+          ticks: 3,
+          tickFormat: "~s",
+          grid: true,
+          nice: true,
+        }}
         marks={[
           rectX(gaps, { x1: 0, x2: gaps, fill: "var(--band)", fillOpacity: 0.6 }),
           areaY(rates, { ...steps, fill: colourOf(systems, system), fillOpacity: 0.18 }),
@@ -290,7 +351,12 @@ export function CpuPerOperation({ scenarios, systems, measurements }: Run) {
         color={{ domain: systems, range: COLOURS }}
         marks={[
           barX(bars, { ...place, fill: "system" }),
-          text(bars, { ...place, dx: 6, textAnchor: "start", text: ({ micros }) => duration(micros) }),
+          text(bars, {
+            ...place,
+            dx: 6,
+            textAnchor: "start",
+            text: ({ micros }) => duration(micros),
+          }),
         ]}
       />
     </Compared>

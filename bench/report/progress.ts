@@ -1,6 +1,6 @@
 /**
- * Shows what the bench is doing and the remaining time, as a line that is overwritten on a terminal, or as plain lines
- * elsewhere.
+ * Shows what the bench is doing and the remaining time, as a line that is overwritten on a
+ * terminal, or as plain lines elsewhere.
  */
 import type { EventMeasurement, LoadMeasurement } from "../results.ts";
 import { duration, inUnit, thousands } from "./table.ts";
@@ -42,7 +42,9 @@ export class Progress {
       ...(Number.isNaN(cpuMicrosPerOperation) ? [] : [`${cpuMicrosPerOperation.toFixed(1)} µs/op`]),
       `load ${(generatorCpuShare * 100).toFixed(0)} %`,
     ];
-    if (measurement.dropped > 0) figures.push(`OVERLOADED: ${thousands(measurement.dropped)} requests not sent`);
+    if (measurement.dropped > 0) {
+      figures.push(`OVERLOADED: ${thousands(measurement.dropped)} requests not sent`);
+    }
     this.#result(what, figures);
   }
 

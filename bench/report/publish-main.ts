@@ -15,7 +15,8 @@ const command = commandLine(
 await runTool(command, async (file) => {
   const result = readJsonFile(BenchResult, file);
   const tables = publishedTables(result, goalsOf(result.measurements, "zoetrope", "zookeeper"));
-  for (const [page, text] of Object.entries(tables))
+  for (const [page, text] of Object.entries(tables)) {
     writeFileSync(inCheckout(page), withGenerated(readFileSync(inCheckout(page), "utf8"), text));
+  }
   return 0;
 });

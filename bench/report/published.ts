@@ -14,7 +14,9 @@ export function publishedTables(
   const missing = goals.find(({ met }) => met === null);
   if (missing !== undefined) throw new UsageError(`This run has not measured: ${missing.what}.`);
   const titles = systems.map(({ title }) => title).join(", beside ");
-  const run = `One run on ${date.slice(0, 10)}: ${titles}. All servers and the load shared ${machine.cores} cores.\n\n`;
+  const run =
+    `One run on ${date.slice(0, 10)}: ${titles}. ` +
+    `All servers and the load shared ${machine.cores} cores.\n\n`;
   const compared = goals
     .flatMap(({ what, compared }) => (compared ? { what, ...compared } : []))
     .sort((a, b) => b.lead - a.lead);
@@ -34,6 +36,7 @@ export function publishedTables(
   ]);
   return {
     "README.md": run + markdownTable([["what", "Zoetrope", "Apache", "Zoetrope is"], ...short]),
-    "docs/evidence/benchmarks.md": run + markdownTable([["what", "Zoetrope", "Apache", "ratio", "goal"], ...all]),
+    "docs/evidence/benchmarks.md":
+      run + markdownTable([["what", "Zoetrope", "Apache", "ratio", "goal"], ...all]),
   };
 }

@@ -10,9 +10,14 @@ import { table } from "./table.ts";
 const scenarios = chosen("standard", []);
 const loads = scenarios.filter(({ kind }) => kind === "load").map(({ name }) => name);
 const measurements = [
-  ...loads.flatMap((name) => [loadMeasurement(name, "zoetrope", 1), loadMeasurement(name, "zookeeper", 9)]),
+  ...loads.flatMap((name) => [
+    loadMeasurement(name, "zoetrope", 1),
+    loadMeasurement(name, "zookeeper", 9),
+  ]),
   ...["zoetrope", "zookeeper"].map((system, i) => ({
-    ...eventMeasurement("failover", system, [{ name: "next acknowledged write", value: 100 + 150 * i, unit: "ms" }]),
+    ...eventMeasurement("failover", system, [
+      { name: "next acknowledged write", value: 100 + 150 * i, unit: "ms" },
+    ]),
     timeline: { bucketMs: 20, fromMs: -1000, counts: new Array<number>(250).fill(7) },
   })),
 ];
@@ -27,16 +32,27 @@ test("a table has one line per system and the ratio to the other system", () => 
 });
 
 test("goals are met, missed or not measured", () => {
-  const goals = new Map(goalsOf(measurements, "zoetrope", "zookeeper").map((goal) => [goal.what, goal.met]));
+  const goals = new Map(
+    goalsOf(measurements, "zoetrope", "zookeeper").map((goal) => [goal.what, goal.met]),
+  );
   expect(goals.get("reads, pipelined, 1 server")).toBe(true);
   expect(goals.get("kill -9 of the leader to the next write")).toBe(true);
   expect(goals.get("memory per idle session")).toBe(null);
-  const slow = [loadMeasurement("1-50x50-r100", "zoetrope", 1), loadMeasurement("1-50x50-r100", "zookeeper", 7)];
-  expect(goalsOf(slow, "zoetrope", "zookeeper")[0]).toMatchObject({ met: false, measured: "7.00 × (7.00–7.00)" });
+  const slow = [
+    loadMeasurement("1-50x50-r100", "zoetrope", 1),
+    loadMeasurement("1-50x50-r100", "zookeeper", 7),
+  ];
+  expect(goalsOf(slow, "zoetrope", "zookeeper")[0]).toMatchObject({
+    met: false,
+    measured: "7.00 × (7.00–7.00)",
+  });
 });
 
 test("the page contains its plots, and no number is missing", () => {
-  const systems = ["zoetrope", "zookeeper"].map((name) => ({ name, title: `${name} </script><b>` }));
+  const systems = ["zoetrope", "zookeeper"].map((name) => ({
+    name,
+    title: `${name} </script><b>`,
+  }));
   const machine = { cpu: "a & b", cores: 2, kernel: "6", node: "v20" };
   const goals = goalsOf(measurements, "zoetrope", "zookeeper");
   const html = page({ date: "2026-01-02T03:04", machine, systems, scenarios, measurements, goals });
@@ -65,9 +81,21 @@ test("the page of a comparison shows every figure, also one that could not be me
     error: 0.02,
     verdict: "slower",
   } as const;
-  const unknown = { ...slower, name: "writes", change: Number.NaN, error: Number.NaN, verdict: "undecided" } as const;
+  const unknown = {
+    ...slower,
+    name: "writes",
+    change: Number.NaN,
+    error: Number.NaN,
+    verdict: "undecided",
+  } as const;
   const machine = { cpu: "a", cores: 2, kernel: "6", node: "v20" };
-  const speed = { revision: "abcdef0123", machine, operationsPerSecond: 123_456, p50Micros: 700, p99Micros: 4500 };
+  const speed = {
+    revision: "abcdef0123",
+    machine,
+    operationsPerSecond: 123_456,
+    p50Micros: 700,
+    p99Micros: 4500,
+  };
   const speeds = [speed, { ...speed, revision: "now", p99Micros: Number.NaN }];
   const recorded = [
     {
@@ -80,13 +108,32 @@ test("the page of a comparison shows every figure, also one that could not be me
   ];
   const drifts = [{ ...slower, change: 1.25, best: "0123456789", isUnexplained: true }];
   const html = comparisonPage(
-    { date: "2026-01-02T03:04", machine, now: "a", before: "b", changes: [slower, unknown], drifts, speeds },
+    {
+      date: "2026-01-02T03:04",
+      machine,
+      now: "a",
+      before: "b",
+      changes: [slower, unknown],
+      drifts,
+      speeds,
+    },
     recorded,
   );
-  for (const text of ["operations per second", "latency (ms)", "abcdef0", "2025-12-31", "99,000", "123,456", ">4.5<"])
+  for (const text of [
+    "operations per second",
+    "latency (ms)",
+    "abcdef0",
+    "2025-12-31",
+    "99,000",
+    "123,456",
+    ">4.5<",
+  ]) {
     expect(html).toContain(text);
+  }
   expect(html).toContain("REGRESSION: &lt;b>reads costs +50.0 % (± 4.0 %)");
-  for (const text of ["UNDECIDED", "+125.0 % (0123456)", "a good reason"]) expect(html).toContain(text);
+  for (const text of ["UNDECIDED", "+125.0 % (0123456)", "a good reason"]) {
+    expect(html).toContain(text);
+  }
   expect(html).not.toMatch(/NaN|undefined|Infinity|<b>reads/);
 });
 
@@ -94,17 +141,29 @@ test("scenario names are unique, and a full name selects only that scenario", ()
   const names = SCENARIOS.map(({ name }) => name);
   expect(new Set(names).size).toBe(names.length);
   expect(chosen("standard", ["1-50x1-r100"]).map(({ name }) => name)).toEqual(["1-50x1-r100"]);
-  expect(chosen("standard", ["open"]).map(({ name }) => name)).toEqual(["1-open-r90", "3-open-r90"]);
+  expect(chosen("standard", ["open"]).map(({ name }) => name)).toEqual([
+    "1-open-r90",
+    "3-open-r90",
+  ]);
 });
 
 test("the README gets the weakest rows, and only from a complete run", () => {
-  const run = { date: "2026-01-02T03:04", machine: { cpu: "a", cores: 2, kernel: "6", node: "v20" }, systems: [] };
-  const slow = [loadMeasurement("3-at1000-r90", "zoetrope", 4), loadMeasurement("3-at1000-r90", "zookeeper", 1)];
+  const run = {
+    date: "2026-01-02T03:04",
+    machine: { cpu: "a", cores: 2, kernel: "6", node: "v20" },
+    systems: [],
+  };
+  const slow = [
+    loadMeasurement("3-at1000-r90", "zoetrope", 4),
+    loadMeasurement("3-at1000-r90", "zookeeper", 1),
+  ];
   const goals = goalsOf([...measurements, ...slow], "zoetrope", "zookeeper");
   expect(() => publishedTables(run, goals)).toThrow("has not measured");
   const tables = publishedTables(
     run,
     goals.filter(({ met }) => met !== null),
   );
-  expect(tables["README.md"]).toMatch(/2026-01-02.*9\.00 × better.*900 reads a second[^\n]*4\.00 × worse/s);
+  expect(tables["README.md"]).toMatch(
+    /2026-01-02.*9\.00 × better.*900 reads a second[^\n]*4\.00 × worse/s,
+  );
 });

@@ -1,4 +1,7 @@
-/** Results as tables for a terminal: one line per scenario and system, with the ratio below the second system. */
+/**
+ * Results as tables for a terminal: one line per scenario and system, with the ratio below the
+ * second system.
+ */
 
 import { formatTable } from "../../src/cli/table.ts";
 import { median } from "../measurement.ts";
@@ -20,35 +23,68 @@ export const COLUMNS: readonly Column[] = [
   { head: "p95", value: (m) => m.latency.p95, show: duration },
   { head: "p99", value: (m) => m.latency.p99, show: duration },
   { head: "p99.9", value: (m) => m.latency.p999, show: duration },
-  { head: "CPU/op", value: (m) => m.cpuMicrosPerOperation, show: (micros) => `${micros.toFixed(1)} µs` },
-  { head: "RSS", value: (m) => Math.max(...m.serverMemory) / MIB, show: (mib) => `${mib.toFixed(0)} MB` },
+  {
+    head: "CPU/op",
+    value: (m) => m.cpuMicrosPerOperation,
+    show: (micros) => `${micros.toFixed(1)} µs`,
+  },
+  {
+    head: "RSS",
+    value: (m) => Math.max(...m.serverMemory) / MIB,
+    show: (mib) => `${mib.toFixed(0)} MB`,
+  },
   { head: "stall", value: (m) => m.stalls?.longestMs ?? null, show: (ms) => `${ms.toFixed(0)} ms` },
   { head: "steps/k", value: (m) => m.chartStepsPer1000, show: (steps) => steps.toFixed(2) },
-  { head: "load CPU", value: (m) => m.generatorCpuShare, show: (share) => `${(share * 100).toFixed(0)} %` },
+  {
+    head: "load CPU",
+    value: (m) => m.generatorCpuShare,
+    show: (share) => `${(share * 100).toFixed(0)} %`,
+  },
 ];
 /** Columns without a ratio, since they do not measure the system itself. */
 const WITHOUT_RATIO = ["stall", "steps/k", "load CPU"];
 
-export function table(scenarios: readonly Scenario[], systems: readonly string[], all: readonly Measurement[]): string {
-  return [loadTable(scenarios, systems, all), eventTable(scenarios, all)].filter((text) => text !== "").join("\n\n");
+export function table(
+  scenarios: readonly Scenario[],
+  systems: readonly string[],
+  all: readonly Measurement[],
+): string {
+  return [loadTable(scenarios, systems, all), eventTable(scenarios, all)]
+    .filter((text) => text !== "")
+    .join("\n\n");
 }
 
 /** Medians over the runs. A ratio is the median of the ratios of consecutive runs. */
-function loadTable(scenarios: readonly Scenario[], systems: readonly string[], all: readonly Measurement[]): string {
-  const measured = scenarios.filter(({ name }) => systems.every((system) => loadsOf(all, name, system).length > 0));
+function loadTable(
+  scenarios: readonly Scenario[],
+  systems: readonly string[],
+  all: readonly Measurement[],
+): string {
+  const measured = scenarios.filter(({ name }) =>
+    systems.every((system) => loadsOf(all, name, system).length > 0),
+  );
   if (measured.length === 0) return "";
   const rows = [["", ...COLUMNS.map(({ head }) => head)]];
   for (const { name, title } of measured) {
     const runs = systems.map((system) => loadsOf(all, name, system));
-    rows.push([title], ...runs.map((own, i) => [`  ${systems[i]}`, ...COLUMNS.map((column) => cell(column, own))]));
+    rows.push(
+      [title],
+      ...runs.map((own, i) => [`  ${systems[i]}`, ...COLUMNS.map((column) => cell(column, own))]),
+    );
     const [ours, theirs] = runs;
     if (ours !== undefined && theirs !== undefined) rows.push(["  ratio", ...ratios(ours, theirs)]);
   }
   return formatTable(rows, { right: COLUMNS.map((_, i) => i + 1) }).join("\n");
 }
 
-export function loadsOf(all: readonly Measurement[], scenario: string, system: string): LoadMeasurement[] {
-  return all.filter((m) => m.kind === "load").filter((m) => m.scenario === scenario && m.system === system);
+export function loadsOf(
+  all: readonly Measurement[],
+  scenario: string,
+  system: string,
+): LoadMeasurement[] {
+  return all
+    .filter((m) => m.kind === "load")
+    .filter((m) => m.scenario === scenario && m.system === system);
 }
 
 export function eventsOf(all: readonly Measurement[], scenario: string): EventMeasurement[] {
@@ -74,7 +110,9 @@ export function ratiosOf(
   theirs: readonly LoadMeasurement[],
   value: (measurement: LoadMeasurement) => number,
 ): number[] {
-  return ours.slice(0, theirs.length).map((own, i) => value(own) / value(theirs[i] as LoadMeasurement));
+  return ours
+    .slice(0, theirs.length)
+    .map((own, i) => value(own) / value(theirs[i] as LoadMeasurement));
 }
 
 function eventTable(scenarios: readonly Scenario[], all: readonly Measurement[]): string {
@@ -87,7 +125,9 @@ function eventTable(scenarios: readonly Scenario[], all: readonly Measurement[])
     const systems = [...new Set(measured.map((m) => m.system))];
     const rows = figures.map((figure) => {
       const values = systems.map((system) => figureOf(measured, system, figure));
-      const shown = values.map((it, i) => (it === null ? "" : `${systems[i]} ${inUnit(it.value, it.unit)}`));
+      const shown = values.map((it, i) =>
+        it === null ? "" : `${systems[i]} ${inUnit(it.value, it.unit)}`,
+      );
       const [ours, theirs] = values;
       const comparable = ours != null && theirs != null && theirs.value > 0;
       const ratio = comparable ? `${(ours.value / theirs.value).toFixed(2)} ×` : "";
@@ -108,13 +148,17 @@ export function figureOf(
     .filter((m) => m.system === system)
     .flatMap(({ figures }) => figures.filter((figure) => figure.name === name));
   const [first] = found;
-  return first === undefined ? null : { value: median(found.map(({ value }) => value)), unit: first.unit };
+  return first === undefined
+    ? null
+    : { value: median(found.map(({ value }) => value)), unit: first.unit };
 }
 
 export function inUnit(value: number, unit: Unit): string {
   if (unit === "µs") return duration(value);
   if (unit === "ms") return duration(value * 1000);
-  if (unit === "bytes") return value < MIB ? `${thousands(value)} B` : `${(value / MIB).toFixed(0)} MB`;
+  if (unit === "bytes") {
+    return value < MIB ? `${thousands(value)} B` : `${(value / MIB).toFixed(0)} MB`;
+  }
   if (unit === "/s") return `${thousands(value)}/s`;
   const number = Number.isInteger(value) ? thousands(value) : value.toFixed(3);
   return unit === "" ? number : `${number} ${unit}`;

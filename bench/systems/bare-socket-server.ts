@@ -1,6 +1,7 @@
 /**
- * A minimal socket loop: answers each frame with the same bytes and its xid, with one write per read. It has no
- * session, no tree and no parsing beyond the frame, so no server on Node can be faster.
+ * A minimal socket loop: answers each frame with the same bytes and its xid, with one write per
+ * read. It has no session, no tree and no parsing beyond the frame, so no server on Node can be
+ * faster.
  */
 import { readFileSync } from "node:fs";
 import { createServer, type Socket } from "node:net";

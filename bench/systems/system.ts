@@ -4,9 +4,22 @@ import { basename, join, resolve } from "node:path";
 import { fileURLToPath } from "node:url";
 import { execaSync } from "execa";
 import { Authority } from "../../linearizability/cluster/certificates.ts";
-import { type Ensemble, type EnsembleOptions, startEnsemble } from "../../linearizability/cluster/ensemble.ts";
-import { apacheClassPath, apacheTlsClassPath, apacheVersion } from "../../linearizability/cluster/installed.ts";
-import { apacheLauncher, entryOf, type Launcher, zoetropeLauncher } from "../../linearizability/cluster/launch.ts";
+import {
+  type Ensemble,
+  type EnsembleOptions,
+  startEnsemble,
+} from "../../linearizability/cluster/ensemble.ts";
+import {
+  apacheClassPath,
+  apacheTlsClassPath,
+  apacheVersion,
+} from "../../linearizability/cluster/installed.ts";
+import {
+  apacheLauncher,
+  entryOf,
+  type Launcher,
+  zoetropeLauncher,
+} from "../../linearizability/cluster/launch.ts";
 
 export interface System {
   /** Short name for tables. */
@@ -25,8 +38,16 @@ export const STOP_GRACE_MS = 10_000;
 /** Settings that are the same for all systems; all others have each system's defaults. */
 const SETTINGS = ["tickTime=2000", "initLimit=10", "syncLimit=5", "maxClientCnxns=0"];
 
-export function startSystem({ launcher }: System, { settings = [], ...options }: EnsembleOptions): Promise<Ensemble> {
-  return startEnsemble({ ...options, launcher, settings: [...SETTINGS, ...settings], timeoutMs: START_TIMEOUT_MS });
+export function startSystem(
+  { launcher }: System,
+  { settings = [], ...options }: EnsembleOptions,
+): Promise<Ensemble> {
+  return startEnsemble({
+    ...options,
+    launcher,
+    settings: [...SETTINGS, ...settings],
+    timeoutMs: START_TIMEOUT_MS,
+  });
 }
 
 /** Shuts down gracefully, so that the servers write their CPU profiles. */
@@ -35,7 +56,10 @@ export async function stopSystem(ensemble: Ensemble): Promise<void> {
   await ensemble[Symbol.asyncDispose]();
 }
 
-/** Settings for a client port that accepts both TLS and plain connections. `directory` receives the certificate. */
+/**
+ * Settings for a client port that accepts both TLS and plain connections. `directory` receives the
+ * certificate.
+ */
 export function tlsSettings(directory: string): readonly string[] {
   return [
     "client.portUnification=true",
@@ -66,18 +90,25 @@ export function zoetrope(checkout: string, options: ZoetropeOptions = {}): Syste
   const directory = resolve(checkout);
   const planted = options.plantedPercent ?? 0;
   const build = resolve(options.build ?? join(directory, "build"));
-  // Users run the launcher, which in older revisions starts a bundle; a slowdown cannot be injected there.
+  // Users run the launcher, which in older revisions starts a bundle; a slowdown cannot be injected
+  // there.
   const launched = !options.build && planted === 0;
   const main = launched ? join(directory, "bin", "zoetrope") : entryOf(build);
   if (!existsSync(main)) throw new Error(`${main} does not exist: there is no Zoetrope`);
   const { profileDir = null } = options;
   const profiling = profileDir === null ? [] : ["--cpu-prof", `--cpu-prof-dir=${profileDir}`];
   const probed = options.probe ?? true;
-  const loaded = [...(probed ? [PROBE] : []), ...(planted > 0 ? [PLANTED] : [])].flatMap((url) => ["--import", url]);
-  const what = options.build === undefined || options.build === null ? revision(directory) : `build ${build}`;
+  const loaded = [...(probed ? [PROBE] : []), ...(planted > 0 ? [PLANTED] : [])].flatMap((url) => [
+    "--import",
+    url,
+  ]);
+  const what =
+    options.build === undefined || options.build === null ? revision(directory) : `build ${build}`;
   return {
     name: options.name ?? basename(directory),
-    title: `Zoetrope ${what}${planted > 0 ? ` slowed down by ${planted} %` : ""}, Node ${process.version}`,
+    title:
+      `Zoetrope ${what}${planted > 0 ? ` slowed down by ${planted} %` : ""}, ` +
+      `Node ${process.version}`,
     ...(probed ? { unprobed: zoetrope(checkout, { ...options, probe: false }) } : {}),
     launcher: zoetropeLauncher({
       main,
@@ -91,19 +122,28 @@ export function zoetrope(checkout: string, options: ZoetropeOptions = {}): Syste
   };
 }
 
-/** Apache ZooKeeper with the heap size of zkServer.sh; null if it, or a library for `tls`, is not installed. */
+/**
+ * Apache ZooKeeper with the heap size of zkServer.sh; null if it, or a library for `tls`, is not
+ * installed.
+ */
 export function zookeeper(tls = false): System | null {
   const classPath = tls ? apacheTlsClassPath : apacheClassPath;
   if (classPath === null) return null;
   const withHeap = (heap: string): System => ({
     name: "zookeeper",
     title: `Apache ZooKeeper ${apacheVersion ?? "of unknown version"}`,
-    launcher: apacheLauncher([`-Xmx${heap}`, "-Dorg.slf4j.simpleLogger.defaultLogLevel=warn"], classPath),
+    launcher: apacheLauncher(
+      [`-Xmx${heap}`, "-Dorg.slf4j.simpleLogger.defaultLogLevel=warn"],
+      classPath,
+    ),
   });
   return { ...withHeap("1000m"), withLargeHeap: withHeap("8g") };
 }
 
-/** A bare socket loop in Node that answers reads with constant replies: the cost of the platform itself. */
+/**
+ * A bare socket loop in Node that answers reads with constant replies: the cost of the platform
+ * itself.
+ */
 export function bareSocket(): System {
   const main = fileURLToPath(new URL("./bare-socket-server.js", import.meta.url));
   return {
@@ -117,7 +157,8 @@ export function bareSocket(): System {
 export function revision(directory: string): string {
   try {
     const run = (...args: string[]) => execaSync("git", ["-C", directory, ...args]).stdout;
-    const changed = run("status", "--porcelain", "--untracked-files=no", "--", "src", "spec") !== "";
+    const changed =
+      run("status", "--porcelain", "--untracked-files=no", "--", "src", "spec") !== "";
     return run("rev-parse", "--short", "HEAD") + (changed ? "+" : "");
   } catch {
     return "unknown";

@@ -54,12 +54,14 @@ groups:
         expr: rate(fsynctime_sum[1m]) > 100
         for: 1m
         labels: { severity: warning }
-        annotations: { summary: "{{ $labels.instance }} waits {{ $value }} ms of each second for its log" }
+        annotations:
+          { summary: "{{ $labels.instance }} waits {{ $value }} ms of each second for its log" }
       - alert: SlowSnapshots
         expr: rate(snapshottime_sum[5m]) > 100
         for: 1m
         labels: { severity: warning }
-        annotations: { summary: "{{ $labels.instance }} spends {{ $value }} ms of each second on snapshots" }
+        annotations:
+          { summary: "{{ $labels.instance }} spends {{ $value }} ms of each second on snapshots" }
       - alert: SlowAnswers
         expr: avg_latency > 100
         for: 1m
@@ -73,7 +75,10 @@ groups:
       - alert: ReplicaDiverged
         expr: digest_mismatches_count > 0
         labels: { severity: critical }
-        annotations: { summary: "The tree of {{ $labels.instance }} differs from its leader's: see zoetrope compare" }
+        annotations:
+          {
+            summary: "The tree of {{ $labels.instance }} differs from its leader's: see zoetrope compare",
+          }
 
   - name: zoetrope
     rules:
@@ -86,7 +91,8 @@ groups:
         expr: nodejs_eventloop_lag_p99_seconds > 0.2
         for: 1m
         labels: { severity: warning }
-        annotations: { summary: "{{ $labels.instance }} makes every client wait for {{ $value }} s" }
+        annotations:
+          { summary: "{{ $labels.instance }} makes every client wait for {{ $value }} s" }
       - alert: DiskFull
         expr: zoetrope_disk_full == 1
         labels: { severity: critical }
@@ -99,7 +105,9 @@ groups:
         expr: increase(zoetrope_leader_desertions[10m]) > 0
         labels: { severity: warning }
         annotations:
-          { summary: "{{ $labels.instance }} and a quorum have given up a leader that was silent or could not work" }
+          {
+            summary: "{{ $labels.instance }} and a quorum have given up a leader that was silent or could not work",
+          }
       - alert: VoterUnreachable
         expr: zoetrope_unreachable_voters > 0
         for: 5m
@@ -108,14 +116,22 @@ groups:
       - alert: NobodyCanLead
         expr: zoetrope_election_constrained == 1
         labels: { severity: critical }
-        annotations: { summary: "Only {{ $labels.instance }} reaches a quorum, and it lacks the newest history" }
+        annotations:
+          {
+            summary: "Only {{ $labels.instance }} reaches a quorum, and it lacks the newest history",
+          }
       - alert: WaitsForRepair
         expr: zoetrope_damaged == 1
         for: 1m
         labels: { severity: critical }
-        annotations: { summary: "{{ $labels.instance }} has lost its history, and no intact quorum has repaired it" }
+        annotations:
+          {
+            summary: "{{ $labels.instance }} has lost its history, and no intact quorum has repaired it",
+          }
       - alert: FilesWereDamaged
         expr: zoetrope_repairs > 0 or zoetrope_scrub_findings > 0
         labels: { severity: warning }
         annotations:
-          { summary: "{{ $labels.instance }} has repaired damage since its start: check its disk and memory" }
+          {
+            summary: "{{ $labels.instance }} has repaired damage since its start: check its disk and memory",
+          }

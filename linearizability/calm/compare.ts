@@ -1,4 +1,7 @@
-/** `npm run faults -- --compare`: the same lasting faults on Zoetrope and on Apache ZooKeeper, side by side. */
+/**
+ * `npm run faults -- --compare`: the same lasting faults on Zoetrope and on Apache ZooKeeper, side
+ * by side.
+ */
 import { mkdirSync, rmSync, writeFileSync } from "node:fs";
 import { join, relative } from "node:path";
 import { formatTable } from "../../src/cli/table.ts";
@@ -32,15 +35,21 @@ const COLUMNS: Readonly<Record<string, (found: Measurement) => number | string>>
 };
 
 const LEGEND =
-  "Read wait: the most seconds in which some reader got no answer. Write wait: in which no writer got one.";
+  "Read wait: the most seconds in which some reader got no answer. " +
+  "Write wait: in which no writer got one.";
 
-/** "found": Zoetrope had needless elections or expiries. "invalid": something could not be compared. */
+/**
+ * "found": Zoetrope had needless elections or expiries. "invalid": something could not be compared.
+ */
 export async function compare(
   plan: ComparisonPlan,
   say: (line: string) => void,
 ): Promise<"fine" | "found" | "invalid"> {
   if (apacheClassPath === null) {
-    say("Apache ZooKeeper is not installed. Install Java, and run: export ZOOKEEPER_HOME=$(.ci/fetch-apache)");
+    say(
+      "Apache ZooKeeper is not installed. " +
+        "Install Java, and run: export ZOOKEEPER_HOME=$(.ci/fetch-apache)",
+    );
     return "invalid";
   }
   mkdirSync(plan.directory, { recursive: true });
@@ -52,13 +61,24 @@ export async function compare(
     const { name, about } = scenario;
     say(`${name}: ${about}, for ${plan.seconds} s`);
     // Both run at the same time, so that other work on this machine disturbs them alike.
-    const [ours, theirs] = await Promise.all([attempt(plan, scenario, "zoetrope"), attempt(plan, scenario, "apache")]);
-    const repeat = `npm run faults -- --compare ${name} --seed ${plan.seed} --seconds ${plan.seconds} --servers ${plan.servers}`;
-    if (typeof theirs === "string") invalid.push(`INVALID: ${name}: ${theirs}`);
-    else if (typeof ours === "string") found.push(`FOUND: ${name}: ${ours}. To repeat it: ${repeat}`);
-    else {
+    const [ours, theirs] = await Promise.all([
+      attempt(plan, scenario, "zoetrope"),
+      attempt(plan, scenario, "apache"),
+    ]);
+    const repeat =
+      `npm run faults -- --compare ${name} --seed ${plan.seed} --seconds ${plan.seconds} ` +
+      `--servers ${plan.servers}`;
+    if (typeof theirs === "string") {
+      invalid.push(`INVALID: ${name}: ${theirs}`);
+    } else if (typeof ours === "string") {
+      found.push(`FOUND: ${name}: ${ours}. To repeat it: ${repeat}`);
+    } else {
       rows.push([name, ...Object.values(COLUMNS).map((of) => `${of(ours)} : ${of(theirs)}`)]);
-      found.push(...needless(scenario, ours, theirs).map((what) => `FOUND: ${name}: ${what}. To repeat it: ${repeat}`));
+      found.push(
+        ...needless(scenario, ours, theirs).map(
+          (what) => `FOUND: ${name}: ${what}. To repeat it: ${repeat}`,
+        ),
+      );
     }
   }
   const report = [...formatTable(rows), "", LEGEND, ...found, ...invalid].join("\n");
@@ -69,7 +89,11 @@ export async function compare(
 }
 
 /** Returns a sentence if there is no measurement. */
-async function attempt(plan: ComparisonPlan, scenario: Scenario, kind: ServerKind): Promise<Measurement | string> {
+async function attempt(
+  plan: ComparisonPlan,
+  scenario: Scenario,
+  kind: ServerKind,
+): Promise<Measurement | string> {
   const lack = scenario.needsSlowDisks ? straceLacks() : null;
   if (lack !== null) return lack;
   const directory = join(plan.directory, scenario.name, kind);

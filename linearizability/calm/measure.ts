@@ -26,15 +26,26 @@ export interface Measurement {
   readonly writeWaitMs: number;
 }
 
-/** The servers must have been started with `USUAL_LIMITS`. @throws if they do not all serve after the faults */
-export async function measure(cluster: Testbed, scenario: Scenario, seed: number, forMs: number): Promise<Measurement> {
+/**
+ * The servers must have been started with `USUAL_LIMITS`.
+ * @throws if they do not all serve after the faults
+ */
+export async function measure(
+  cluster: Testbed,
+  scenario: Scenario,
+  seed: number,
+  forMs: number,
+): Promise<Measurement> {
   const { time } = cluster;
   await cluster.serves(SERVE_LIMIT_MS);
   const routes = await cluster.network.openClientLinks();
   const firstEpoch = await write(cluster, routes, scenario.nodes ?? 0);
   const leader = await cluster.leader();
   const followers = cluster.voters.filter((server) => server !== leader);
-  const users = () => [leader, ...followers].map((home) => new User(cluster, routes, home, scenario.sessionMs ?? 6000));
+  const users = () =>
+    [leader, ...followers].map(
+      (home) => new User(cluster, routes, home, scenario.sessionMs ?? 6000),
+    );
   const readers = users();
   const writers = users();
   const all = [...readers, ...writers];
@@ -45,14 +56,24 @@ export async function measure(cluster: Testbed, scenario: Scenario, seed: number
   const working = [
     ...readers.map((user) => user.repeat((zk) => zk.exists("/"), BETWEEN_REQUESTS_MS)),
     ...writers.map((user) =>
-      user.repeat((zk) => zk.setData("/", value), BETWEEN_REQUESTS_MS + value.length / WRITTEN_BYTES_PER_MS),
+      user.repeat(
+        (zk) => zk.setData("/", value),
+        BETWEEN_REQUESTS_MS + value.length / WRITTEN_BYTES_PER_MS,
+      ),
     ),
   ];
   const ending = new AbortController();
   const { signal } = ending;
   setMaxListeners(0, signal);
   const rest = (ms = forMs) => time.sleep(ms, signal);
-  const stage = { cluster, leader, followers, signal, rest, random: Random.of(seed, scenario.name) };
+  const stage = {
+    cluster,
+    leader,
+    followers,
+    signal,
+    rest,
+    random: Random.of(seed, scenario.name),
+  };
   await Promise.all([time.sleep(forMs).then(() => ending.abort()), scenario.run(stage)]);
   for (const server of cluster.servers) if (!server.running) server.start();
   await cluster.serves(SERVE_LIMIT_MS);
@@ -61,7 +82,8 @@ export async function measure(cluster: Testbed, scenario: Scenario, seed: number
   await Promise.all(working);
   await Promise.all(all.map(({ zk }) => zk.close()));
 
-  const sum = (count: (user: User) => number) => all.reduce((total, user) => total + count(user), 0);
+  const sum = (count: (user: User) => number) =>
+    all.reduce((total, user) => total + count(user), 0);
   return {
     elections: lastEpoch - firstEpoch,
     disconnections: sum((user) => user.disconnections),
@@ -73,11 +95,21 @@ export async function measure(cluster: Testbed, scenario: Scenario, seed: number
 }
 
 /** Creates so many nodes, and changes one. Returns the epoch of that change. */
-async function write(cluster: Testbed, { addresses }: ClientRoutes, nodes: number): Promise<number> {
-  const zk = connect(addresses, { sessionTimeoutMs: 40_000, world: cluster.clientWorld(addresses) });
+async function write(
+  cluster: Testbed,
+  { addresses }: ClientRoutes,
+  nodes: number,
+): Promise<number> {
+  const zk = connect(addresses, {
+    sessionTimeoutMs: 40_000,
+    world: cluster.clientWorld(addresses),
+  });
   const data = Buffer.alloc(1000);
-  for (let done = 0; done < nodes; done += NODES_AT_ONCE)
-    await Promise.all(Array.from({ length: NODES_AT_ONCE }, (_, at) => zk.create(`/n${done + at}`, data)));
+  for (let done = 0; done < nodes; done += NODES_AT_ONCE) {
+    await Promise.all(
+      Array.from({ length: NODES_AT_ONCE }, (_, at) => zk.create(`/n${done + at}`, data)),
+    );
+  }
   const { mzxid } = await zk.with({ retry: true }).setData("/", "");
   await zk.close();
   return epochOf(Number(mzxid) as Zxid);
@@ -85,7 +117,9 @@ async function write(cluster: Testbed, { addresses }: ClientRoutes, nodes: numbe
 
 function longestGap(timesMs: number[]): number {
   timesMs.sort((a, b) => a - b);
-  return Math.round(timesMs.reduce((longest, ms, at) => Math.max(longest, ms - (timesMs[at - 1] ?? ms)), 0));
+  return Math.round(
+    timesMs.reduce((longest, ms, at) => Math.max(longest, ms - (timesMs[at - 1] ?? ms)), 0),
+  );
 }
 
 /** One session, which begins at `home` and may move to any server. */
@@ -102,7 +136,9 @@ class User {
 
   constructor(cluster: Testbed, { links }: ClientRoutes, home: Machine, sessionTimeoutMs: number) {
     const first = links.findIndex(({ to }) => to === home.id);
-    const addresses = [...links.slice(first), ...links.slice(0, first)].map(({ address }) => address).join(",");
+    const addresses = [...links.slice(first), ...links.slice(0, first)]
+      .map(({ address }) => address)
+      .join(",");
     let wasConnected = false;
     const stateChanged = (state: string): void => {
       if (wasConnected && state === "disconnected") this.disconnections++;
@@ -111,7 +147,12 @@ class User {
     };
     const oneSession = { renewSession: false, localExpiry: false, shuffle: false };
     const world = cluster.clientWorld(addresses);
-    this.zk = connect(addresses, { ...oneSession, sessionTimeoutMs, world, observer: { stateChanged } });
+    this.zk = connect(addresses, {
+      ...oneSession,
+      sessionTimeoutMs,
+      world,
+      observer: { stateChanged },
+    });
     this.#cluster = cluster;
   }
 
@@ -133,9 +174,17 @@ class User {
 const FALSE_ALARMS = 1;
 
 /** In what `ours` is worse than an ensemble that judges by syncLimit alone; one sentence each. */
-export function needless({ silencesLeader }: Scenario, ours: Measurement, theirs: Measurement): string[] {
+export function needless(
+  { silencesLeader }: Scenario,
+  ours: Measurement,
+  theirs: Measurement,
+): string[] {
   const allowed = { elections: silencesLeader ? FALSE_ALARMS : 0, expiredSessions: 0 };
   return (["elections", "expiredSessions"] as const)
     .filter((name) => ours[name] > theirs[name] + allowed[name])
-    .map((name) => `${ours[name]} ${name === "elections" ? name : "expired sessions"} instead of ${theirs[name]}`);
+    .map(
+      (name) =>
+        `${ours[name]} ${name === "elections" ? name : "expired sessions"} ` +
+        `instead of ${theirs[name]}`,
+    );
 }

@@ -1,4 +1,7 @@
-/** Faults that last, and under which an ensemble should stay calm. They run on processes and in the simulator. */
+/**
+ * Faults that last, and under which an ensemble should stay calm. They run on processes and in the
+ * simulator.
+ */
 
 import type { Disturbance } from "../../src/testing/host/wire.ts";
 import { Random } from "../../src/testing/random.ts";
@@ -19,12 +22,20 @@ interface Stage {
 export interface Scenario {
   readonly name: string;
   readonly about: string;
-  /** Ends when the stage's signal is aborted, and leaves no fault behind except for stopped servers. */
+  /**
+   * Ends when the stage's signal is aborted, and leaves no fault behind except for stopped servers.
+   */
   run(stage: Stage): Promise<unknown>;
   readonly needsSlowDisks?: boolean;
-  /** Whether the leader is silent for half a second or more, which nobody can tell from the beginning of a freeze. */
+  /**
+   * Whether the leader is silent for half a second or more, which nobody can tell from the
+   * beginning of a freeze.
+   */
   readonly silencesLeader?: boolean;
-  /** For the simulator: how long a read may wait, if that is less than the faults alone would explain. */
+  /**
+   * For the simulator: how long a read may wait, if that is less than the faults alone would
+   * explain.
+   */
   readonly mostReadWaitMs?: number;
   /** Default 6000. */
   readonly sessionMs?: number;
@@ -37,7 +48,10 @@ export interface Scenario {
 type Fault = (stage: Stage, servers: readonly Machine[]) => Promise<unknown>;
 type Range = readonly [least: number, most: number];
 
-/** Repeats something on each server, with that server's own random numbers, so that two runs have the same schedule. */
+/**
+ * Repeats something on each server, with that server's own random numbers, so that two runs have
+ * the same schedule.
+ */
 const repeated =
   (once: (stage: Stage, server: Machine) => Promise<void>): Fault =>
   (stage, servers) =>
@@ -81,14 +95,21 @@ const thinLinks = links((random) => ({ bytesPerSecond: random.int(400_000, 1_000
 
 /** The fault on a follower, on the leader, and on all servers. */
 function everywhere({ name, about, ...rest }: Omit<Scenario, "run">, fault: Fault): Scenario[] {
-  const at = (place: string, where: string, pick: (stage: Stage) => readonly Machine[]): Scenario => ({
+  const at = (
+    place: string,
+    where: string,
+    pick: (stage: Stage) => readonly Machine[],
+  ): Scenario => ({
     ...rest,
     name: `${name}/${place}`,
     about: `${about}, ${where}`,
     run: (stage) => fault(stage, pick(stage)),
   });
   return [
-    { ...at("follower", "at a follower", ({ followers }) => followers.slice(0, 1)), silencesLeader: false },
+    {
+      ...at("follower", "at a follower", ({ followers }) => followers.slice(0, 1)),
+      silencesLeader: false,
+    },
     at("leader", "at the leader", ({ leader }) => [leader]),
     at("all", "at all servers", ({ leader, followers }) => [leader, ...followers]),
   ];
@@ -114,7 +135,12 @@ export const FROZEN_LEADER: Scenario = {
 
 export const SCENARIOS: readonly Scenario[] = [
   ...everywhere(
-    { name: "slow-disk", about: "syncs take 0.5 to 4 s", mostReadWaitMs: 500, needsSlowDisks: true },
+    {
+      name: "slow-disk",
+      about: "syncs take 0.5 to 4 s",
+      mostReadWaitMs: 500,
+      needsSlowDisks: true,
+    },
     slowDisks([500, 4000], 8000),
   ),
   ...everywhere(
@@ -122,11 +148,22 @@ export const SCENARIOS: readonly Scenario[] = [
     links((random) => ({ delayMs: random.int(50, 200), jitterMs: 100 })),
   ),
   ...everywhere(
-    { name: "long-delay", about: "packets take 0.6 to 1.5 s", sessionMs: 40_000, silencesLeader: true },
+    {
+      name: "long-delay",
+      about: "packets take 0.6 to 1.5 s",
+      sessionMs: 40_000,
+      silencesLeader: true,
+    },
     links((random) => ({ delayMs: random.int(600, 1500) })),
   ),
-  ...everywhere({ name: "thin-link", about: "values of 500 KB at 0.4 to 1 MB/s", valueBytes: 500_000 }, thinLinks),
-  ...everywhere({ name: "throttled", about: "a tenth of the CPU time, in slices" }, pauses([100, 350], [15, 35])),
+  ...everywhere(
+    { name: "thin-link", about: "values of 500 KB at 0.4 to 1 MB/s", valueBytes: 500_000 },
+    thinLinks,
+  ),
+  ...everywhere(
+    { name: "throttled", about: "a tenth of the CPU time, in slices" },
+    pauses([100, 350], [15, 35]),
+  ),
   ...everywhere(
     { name: "pauses", about: "a pause of 1 to 4 s every few seconds", silencesLeader: true },
     pauses([1000, 4000], [2000, 6000]),
@@ -149,7 +186,9 @@ export const SCENARIOS: readonly Scenario[] = [
     run: async (stage) => {
       const { cluster, leader } = stage;
       const lifts = cluster.network.clientLinks.map(({ forth }) => forth.disturb({ hold: true }));
-      await Promise.all(cluster.servers.map((server) => pauseFor(stage, server, server === leader ? 7500 : 8000)));
+      await Promise.all(
+        cluster.servers.map((server) => pauseFor(stage, server, server === leader ? 7500 : 8000)),
+      );
       for (const lift of lifts) lift();
     },
   },
@@ -157,7 +196,11 @@ export const SCENARIOS: readonly Scenario[] = [
     name: "long-delay/txns",
     about: "packets on the quorum ports wait in a queue for 1.5 to 2.5 s",
     sessionMs: 40_000,
-    run: (stage) => links((random) => ({ delayMs: random.int(1500, 2500) }), "quorum")(stage, stage.cluster.servers),
+    run: (stage) =>
+      links((random) => ({ delayMs: random.int(1500, 2500) }), "quorum")(
+        stage,
+        stage.cluster.servers,
+      ),
   },
   {
     name: "blackouts",

@@ -1,6 +1,6 @@
 /**
- * Judges a history in memory with two independent algorithms: the witness (A) and the search (B). They share no code,
- * so that an error in one is revealed by the other.
+ * Judges a history in memory with two independent algorithms: the witness (A) and the search (B).
+ * They share no code, so that an error in one is revealed by the other.
  */
 import type { History } from "../history/history.ts";
 import { Op, Outcome } from "../history/operations.ts";
@@ -27,11 +27,15 @@ export interface CheckOptions extends WitnessOptions {
 
 export interface Verdict {
   readonly verdict: Result;
-  /** Violations found by both algorithms, the witness's first; limited to the first few per anomaly. */
+  /**
+   * Violations found by both algorithms, the witness's first; limited to the first few per anomaly.
+   */
   readonly violations: readonly Violation[];
   /** Why the history is not sufficient evidence. A violation counts all the same. */
   readonly doubts: readonly Doubt[];
-  /** Sentences about problems with the evidence, such as a log that could not be read completely. */
+  /**
+   * Sentences about problems with the evidence, such as a log that could not be read completely.
+   */
   readonly remarks: readonly string[];
   /** null if only the other algorithm was requested. */
   readonly witness: WitnessVerdict | null;
@@ -47,19 +51,32 @@ export function checkHistory(history: History, options: CheckOptions): Verdict {
   const started = performance.now();
   const witness = only === "search" ? null : checkByWitness(history, options);
   const witnessed = performance.now();
-  if (witness !== null) progress(`the witness is done after ${((witnessed - started) / 1000).toFixed(1)} s`);
+  if (witness !== null) {
+    progress(`the witness is done after ${((witnessed - started) / 1000).toFixed(1)} s`);
+  }
   // A violation is certain already, so the search gets no time for difficult partitions.
   const rounds = witness?.violations.some(isDocumented) ? budgets.slice(0, 1) : budgets;
   let search = only === "witness" ? null : checkBySearch(history, rounds, progress);
-  // Zxids tie the orders of the znodes together, but without logs not those that a lost answer or an expiry has touched.
-  const isSmall = logs === null && history.operations.count <= SMALL && witness?.violations.length === 0;
+  // Zxids tie the orders of the znodes together, but without logs not those that a lost answer or
+  // an expiry has touched.
+  const isSmall =
+    logs === null && history.operations.count <= SMALL && witness?.violations.length === 0;
   if (search?.result === "valid" && (witness === null || isSmall)) {
-    const whole = checkBySearch(history, rounds.slice(0, isSmall ? 1 : 2), progress, [undivided(history)]);
+    const whole = checkBySearch(history, rounds.slice(0, isSmall ? 1 : 2), progress, [
+      undivided(history),
+    ]);
     const summary =
-      "Each znode alone has a legal order. Without zxids, none was found for all together: try a shorter history.";
-    if (whole.result === "invalid") search = whole;
-    else if (witness === null)
-      search = { ...search, skipped: whole.skipped, doubts: whole.doubts.map((it) => ({ ...it, summary })) };
+      "Each znode alone has a legal order. " +
+      "Without zxids, none was found for all together: try a shorter history.";
+    if (whole.result === "invalid") {
+      search = whole;
+    } else if (witness === null) {
+      search = {
+        ...search,
+        skipped: whole.skipped,
+        doubts: whole.doubts.map((it) => ({ ...it, summary })),
+      };
+    }
   }
   const searched = performance.now();
   // Only the witness can tell whether the leader of a stale sync had been replaced.
@@ -71,8 +88,12 @@ export function checkHistory(history: History, options: CheckOptions): Verdict {
   );
   const violations = [...(witness?.violations ?? []), ...ofSearch];
   const doubts = [...(witness?.doubts ?? []), ...(search?.doubts ?? [])];
-  for (const why of witness === null ? search!.skipped.slice(0, 3) : [])
-    doubts.push({ reason: "not judged", summary: `Without zxids, some znodes cannot be judged: ${why}.` });
+  for (const why of witness === null ? search!.skipped.slice(0, 3) : []) {
+    doubts.push({
+      reason: "not judged",
+      summary: `Without zxids, some znodes cannot be judged: ${why}.`,
+    });
+  }
   // Without complete logs, the witness cannot decide some cases and leaves them to the search.
   const disagree =
     logs !== null &&
@@ -80,7 +101,8 @@ export function checkHistory(history: History, options: CheckOptions): Verdict {
     witness?.violations.length === 0 &&
     search?.result === "invalid";
   if (disagree) {
-    const summary = "The search finds no order where the witness has one: one of the checkers is wrong.";
+    const summary =
+      "The search finds no order where the witness has one: one of the checkers is wrong.";
     doubts.push({ reason: "disagreement", summary });
   }
   return {
@@ -97,8 +119,9 @@ export function checkHistory(history: History, options: CheckOptions): Verdict {
 /** Most client libraries do not show the zxid of an answer. */
 function hasZxids({ operations: { count, outcome, zxid, op } }: History): boolean {
   // A read of an empty tree has the zxid 0, and so may the close of a session.
-  for (let i = 0; i < count; i++)
+  for (let i = 0; i < count; i++) {
     if (outcome[i] === Outcome.ok && zxid[i]! < (op[i]! < Op.closeSession ? 1 : 0)) return false;
+  }
   return true;
 }
 

@@ -1,6 +1,6 @@
 /**
- * Judges a run by its history, the files on the servers' disks and their traces, and checks whether it is sufficient
- * evidence.
+ * Judges a run by its history, the files on the servers' disks and their traces, and checks whether
+ * it is sufficient evidence.
  */
 import { existsSync } from "node:fs";
 import type { RunManifest } from "../history/format.ts";
@@ -41,30 +41,48 @@ export interface RunOptions {
 }
 
 /** Throws FileFormatError, and errors of the file system. */
-export function checkRun({ folder, historyFile, manifest }: RunFolder, options: RunOptions = {}): Judgement {
+export function checkRun(
+  { folder, historyFile, manifest }: RunFolder,
+  options: RunOptions = {},
+): Judgement {
   const { box = manifest.box, traces: withTraces = true, progress = () => {} } = options;
   const started = performance.now();
   const history = readHistoryFile(historyFile);
   let broken = brokenRecord(history, box === "white" ? folder : null, manifest);
-  // If the record is incomplete, the rest is judged only by the clients' view, which the missing part could not refute.
-  let logs = box === "white" && folder !== null && broken === null ? logsOf(folder, manifest) : null;
+  // If the record is incomplete, the rest is judged only by the clients' view, which the missing
+  // part could not refute.
+  let logs =
+    box === "white" && folder !== null && broken === null ? logsOf(folder, manifest) : null;
   // The first operation has created the run's znode.
-  if (manifest.root !== undefined && logs?.every(({ zxids }) => !zxids.includes(history.operations.zxid[0]!))) {
+  if (
+    manifest.root !== undefined &&
+    logs?.every(({ zxids }) => !zxids.includes(history.operations.zxid[0]!))
+  ) {
     const summary =
-      "No log from --data-dirs has the beginning of this run. Name the folders with dataLogDir, or judge with --black-box.";
+      "No log from --data-dirs has the beginning of this run. " +
+      "Name the folders with dataLogDir, or judge with --black-box.";
     broken = { reason: "files missing", summary };
     logs = null;
   }
   const read = performance.now() - started;
   progress(
-    `${history.operations.count} operations and ${logs?.length ?? 0} logs are read after ${Math.round(read)} ms`,
+    `${history.operations.count} operations and ${logs?.length ?? 0} logs are read after ` +
+      `${Math.round(read)} ms`,
   );
   const checked =
     broken?.reason === "lines missing"
       ? NOT_CHECKED
-      : checkHistory(history, { ...manifest, logs, progress, only: options.zxids === false ? "search" : undefined });
+      : checkHistory(history, {
+          ...manifest,
+          logs,
+          progress,
+          only: options.zxids === false ? "search" : undefined,
+        });
   const figures = figuresOf(history, manifest);
-  const traces = folder === null || !withTraces || broken !== null ? null : checkTracesOf(folder, manifest, history);
+  const traces =
+    folder === null || !withTraces || broken !== null
+      ? null
+      : checkTracesOf(folder, manifest, history);
   const ofRun = folder === null ? NOT_CHECKED : findingsOf(folder);
   const beside = [...(traces?.violations ?? []), ...ofRun.violations];
   const found = causesFirst([...checked.violations, ...beside]);
@@ -72,8 +90,11 @@ export function checkRun({ folder, historyFile, manifest }: RunFolder, options: 
   const violations = [...new Set([...binding, ...found])];
   // All other doubts would result from the missing part.
   const doubts =
-    broken === null ? [...ofRun.doubts, ...doubtsOf(history, manifest, figures), ...checked.doubts] : [broken];
-  const disagreement = doubts.some(({ reason }) => reason === "disagreement") && beside.length === 0;
+    broken === null
+      ? [...ofRun.doubts, ...doubtsOf(history, manifest, figures), ...checked.doubts]
+      : [broken];
+  const disagreement =
+    doubts.some(({ reason }) => reason === "disagreement") && beside.length === 0;
   return {
     ...checked,
     verdict: disagreement ? "unknown" : resultOf(binding, doubts),
@@ -89,8 +110,8 @@ export function checkRun({ folder, historyFile, manifest }: RunFolder, options: 
 }
 
 /**
- * If lines are missing in the middle of a history, nothing can be concluded: any answer may belong to a missing
- * request.
+ * If lines are missing in the middle of a history, nothing can be concluded: any answer may belong
+ * to a missing request.
  */
 const NOT_CHECKED: Verdict = {
   verdict: "unknown",
@@ -103,13 +124,21 @@ const NOT_CHECKED: Verdict = {
 };
 
 /** `folder`: location of the servers' files; null: they are not needed. */
-function brokenRecord(history: History, folder: string | null, manifest: RunManifest): Doubt | null {
+function brokenRecord(
+  history: History,
+  folder: string | null,
+  manifest: RunManifest,
+): Doubt | null {
   if (history.ending === "cut off") {
-    const summary = "The history has no end: the run was ended by force, or the file is not all there.";
+    const summary =
+      "The history has no end: the run was ended by force, or the file is not all there.";
     return { reason: "cut off", summary };
   }
   if (history.ending === "lines missing") {
-    return { reason: "lines missing", summary: "The history has not as many lines as its last one counts." };
+    return {
+      reason: "lines missing",
+      summary: "The history has not as many lines as its last one counts.",
+    };
   }
   const missing = folder === null ? null : missingFiles(folder, manifest);
   return missing === null ? null : { reason: "files missing", summary: missing };

@@ -39,7 +39,9 @@ export function describeRequest(operations: Operations, i: number): string {
 
 /** The result: `→ "5" v3`, `→ BADVERSION`, `→ ?`. */
 export function describeAnswer(operations: Operations, i: number): string {
-  if (operations.outcome[i] === Outcome.info) return `→ ?${operations.err[i] && ` (${operations.err[i]})`}`;
+  if (operations.outcome[i] === Outcome.info) {
+    return `→ ?${operations.err[i] && ` (${operations.err[i]})`}`;
+  }
   if (operations.outcome[i] === Outcome.fail) return `→ ${operations.err[i]}`;
   const stat = operations.statOf(i);
   const version = stat === null ? "" : ` v${stat.version}`;
@@ -66,9 +68,15 @@ export function describeOp(operations: Operations, i: number): string {
 function describeSub({ op, args }: SubOperation): string {
   switch (op) {
     case "create":
-      return `create ${args.path} ${quote(args.data)}${args.mode === "persistent" ? "" : ` ${args.mode}`}`;
+      return (
+        `create ${args.path} ` +
+        `${quote(args.data)}${args.mode === "persistent" ? "" : ` ${args.mode}`}`
+      );
     case "setData":
-      return `setData ${args.path} ${quote(args.data)}${args.version < 0 ? "" : ` if version ${args.version}`}`;
+      return (
+        `setData ${args.path} ` +
+        `${quote(args.data)}${args.version < 0 ? "" : ` if version ${args.version}`}`
+      );
     default:
       return `${op} ${args.path}${args.version < 0 ? "" : ` if version ${args.version}`}`;
   }
@@ -79,16 +87,22 @@ function describeNames(names: readonly string[]): string {
   return names.length > 8 ? `{${shown}, … ${names.length} in all}` : `{${shown}}`;
 }
 
-/** Descriptions of two different lists that show the first difference, since long lists look alike when truncated. */
+/**
+ * Descriptions of two different lists that show the first difference, since long lists look alike
+ * when truncated.
+ */
 export function describeDifference(
   expected: readonly string[],
   actual: readonly string[],
 ): { readonly expected: string; readonly actual: string } {
   const missing = without(expected, actual);
   const surplus = without(actual, expected);
-  const count = (names: readonly string[]): string => `${names.length} ${names.length === 1 ? "name" : "names"}`;
-  const also = (some: readonly string[]): string => (some.length === 0 ? "" : `, with ${describeNames(some)}`);
-  const but = (some: readonly string[]): string => (some.length === 0 ? "" : `, without ${describeNames(some)}`);
+  const count = (names: readonly string[]): string =>
+    `${names.length} ${names.length === 1 ? "name" : "names"}`;
+  const also = (some: readonly string[]): string =>
+    some.length === 0 ? "" : `, with ${describeNames(some)}`;
+  const but = (some: readonly string[]): string =>
+    some.length === 0 ? "" : `, without ${describeNames(some)}`;
   return {
     expected: `${count(expected)}${also(missing)}${but(surplus)}`,
     actual: `${count(actual)}${but(missing)}${also(surplus)}`,

@@ -1,6 +1,6 @@
 /**
- * The whole process: a short run with a fault is made, judged and found valid; then its evidence is changed as a faulty
- * server would have left it, and the violation must be named.
+ * The whole process: a short run with a fault is made, judged and found valid; then its evidence is
+ * changed as a faulty server would have left it, and the violation must be named.
  */
 
 import { cpSync, mkdtempSync, readdirSync, readFileSync, rmSync, writeFileSync } from "node:fs";
@@ -65,13 +65,16 @@ function treeIn(directory: string): Database {
 /** Without the nodes below /zookeeper, which belong to the ensemble. */
 function nodesOf(dump: unknown): Record<string, unknown> {
   const { nodes } = dump as { readonly nodes: Record<string, unknown> };
-  return Object.fromEntries(Object.entries(nodes).filter(([path]) => !path.startsWith("/zookeeper")));
+  return Object.fromEntries(
+    Object.entries(nodes).filter(([path]) => !path.startsWith("/zookeeper")),
+  );
 }
 
 function copy(name: string): string {
   const path = join(folder, name);
   cpSync(original, path, { recursive: true });
-  // With this list of files, the following changes would count as an incomplete copy instead of a server's error.
+  // With this list of files, the following changes would count as an incomplete copy instead of a
+  // server's error.
   rmSync(join(path, "files.json"));
   return path;
 }
@@ -82,13 +85,20 @@ function linesIn(path: string): Line[] {
 }
 
 function writeLines(path: string, lines: readonly Line[]): void {
-  const counted = lines.map((line) => (line.kind === "end" ? { ...line, lines: lines.length } : line));
-  writeFileSync(join(path, HISTORY_FILE), `${counted.map((line) => JSON.stringify(line)).join("\n")}\n`);
+  const counted = lines.map((line) =>
+    line.kind === "end" ? { ...line, lines: lines.length } : line,
+  );
+  writeFileSync(
+    join(path, HISTORY_FILE),
+    `${counted.map((line) => JSON.stringify(line)).join("\n")}\n`,
+  );
 }
 
 /** The completion of the last successful write. */
 function lastWrite(lines: readonly Line[]) {
-  const writes = new Set(lines.flatMap((line) => (line.kind === "invoke" && line.op === "setData" ? [line.id] : [])));
+  const writes = new Set(
+    lines.flatMap((line) => (line.kind === "invoke" && line.op === "setData" ? [line.id] : [])),
+  );
   const found = lines.findLast((line) => line.kind === "ok" && writes.has(line.id));
   if (found?.kind !== "ok") throw new Error("no write succeeded");
   return found;
@@ -114,14 +124,19 @@ beforeAll(async () => {
   const options = { plan: PLAN, directory: original, signal: new AbortController().signal };
   const backups: InteractiveProgram[] = [];
   const started = (): void => {
-    backups.push(zoetropeConversation("backup", join(serverPath(original, 2), "data"), join(folder, "backup")));
+    backups.push(
+      zoetropeConversation("backup", join(serverPath(original, 2), "data"), join(folder, "backup")),
+    );
   };
   const { findings } = await run({ ...options, say: () => {}, started });
   expect(findings).toEqual([]);
   // The backup contains everything that its server had when it was stopped.
   const [backup] = backups;
   backup!.signal("SIGTERM");
-  expect([await backup!.ended(), backup!.transcript]).toEqual([0, expect.stringContaining("Copied.")]);
+  expect([await backup!.ended(), backup!.transcript]).toEqual([
+    0,
+    expect.stringContaining("Copied."),
+  ]);
 }, 90_000);
 
 afterAll(() => rmSync(folder, { recursive: true, force: true }));
@@ -145,7 +160,14 @@ describe("a run of real processes, its leader killed", () => {
     const second = Math.floor((startedAt + history.endedAt / 2000) / 1000) * 1000;
     const directory = join(folder, "restored");
     const at = new Date(second).toISOString();
-    const { output } = await zoetrope("restore", join(folder, "backup"), "--to", directory, "--at", at);
+    const { output } = await zoetrope(
+      "restore",
+      join(folder, "backup"),
+      "--to",
+      directory,
+      "--at",
+      at,
+    );
     const last = Number(/^The tree at (0x[0-9a-f]+)/m.exec(output)?.[1]);
 
     const model = new ZnodeTree();
@@ -156,7 +178,9 @@ describe("a run of real processes, its leader killed", () => {
       const zxid = timeline.zxids[row]!;
       const op = timeline.op[row]!;
       if (op >= 0 && timeline.fate[op] === Fate.ordered) {
-        const [fromMs, toMs] = [operations.invoked[op]!, operations.completed[op]!].map((us) => startedAt + us / 1000);
+        const [fromMs, toMs] = [operations.invoked[op]!, operations.completed[op]!].map(
+          (us) => startedAt + us / 1000,
+        );
         if (toMs! < second - CLOCKS_DIFFER_MS) acknowledged++;
         if (toMs! < second - CLOCKS_DIFFER_MS && zxid > last) early.push(op);
         if (fromMs! > second + CLOCKS_DIFFER_MS && zxid <= last) late.push(op);
@@ -170,8 +194,9 @@ describe("a run of real processes, its leader killed", () => {
     expect(acknowledged).toBeGreaterThan(50);
     // A restore ends all sessions.
     const restored = treeIn(directory);
-    for (const session of [...model.sessions.keys()])
+    for (const session of [...model.sessions.keys()]) {
       model.write({ op: "closeSession" }, { session, zxid: restored.lastProcessedZxid, time: 0 });
+    }
     expect(nodesOf(dumpDatabase(restored))).toEqual(nodesOf(dumpModel(model)));
   });
 
@@ -179,8 +204,12 @@ describe("a run of real processes, its leader killed", () => {
     const path = copy("lost-write");
     const { logs, witness } = judge(path);
     const lost = witness!.log!.find(lastWrite(linesIn(path)).zxid);
-    for (const { server } of logs!) rmSync(join(serverPath(path, server), "data"), { recursive: true });
-    const kept = Array.from({ length: witness!.log!.count }, (_, row) => row).filter((row) => row !== lost);
+    for (const { server } of logs!) {
+      rmSync(join(serverPath(path, server), "data"), { recursive: true });
+    }
+    const kept = Array.from({ length: witness!.log!.count }, (_, row) => row).filter(
+      (row) => row !== lost,
+    );
     for (const { server } of logs!) {
       const log = join(serverPath(path, server), "log.100000001");
       writeFileSync(log, logOf(kept.map((row) => witness!.log!.txn(row))));
@@ -195,10 +224,14 @@ describe("a run of real processes, its leader killed", () => {
     for (const box of [undefined, "black"] as const) {
       const path = copy(`read-${box}`);
       const lines = linesIn(path);
-      const at = lines.findLastIndex(({ kind, ...line }) => kind === "ok" && "res" in line && hasData(line.res));
+      const at = lines.findLastIndex(
+        ({ kind, ...line }) => kind === "ok" && "res" in line && hasData(line.res),
+      );
       const line = lines[at]! as Line & { kind: "ok" };
       writeLines(path, lines.with(at, { ...line, res: { ...line.res, data: "never" } } as Line));
-      expect(found(judge(path, box))).toContain("C6 reads return only written values: read of what was never written");
+      expect(found(judge(path, box))).toContain(
+        "C6 reads return only written values: read of what was never written",
+      );
     }
   });
 
@@ -233,7 +266,11 @@ describe("a run of real processes, its leader killed", () => {
     writeLines(path, lines);
     rmSync(serverPath(path, 2), { recursive: true });
     const judged = judge(path);
-    expect([judged.verdict, found(judged), judged.doubts[0]!.reason]).toEqual(["unknown", [], "files missing"]);
+    expect([judged.verdict, found(judged), judged.doubts[0]!.reason]).toEqual([
+      "unknown",
+      [],
+      "files missing",
+    ]);
   });
 
   test("is not sufficient evidence if its history was truncated or the leader was not affected", () => {
@@ -250,17 +287,31 @@ describe("a run of real processes, its leader killed", () => {
     const calm = linesIn(original).filter(({ kind }) => kind !== "server");
     writeLines(path, calm);
     const judged = judge(path);
-    expect([judged.verdict, judged.doubts.map(({ reason }) => reason)]).toEqual(["unknown", ["too little happened"]]);
+    expect([judged.verdict, judged.doubts.map(({ reason }) => reason)]).toEqual([
+      "unknown",
+      ["too little happened"],
+    ]);
   });
 });
 
 function hasData(res: unknown): boolean {
-  return typeof res === "object" && res !== null && "data" in res && typeof res.data === "string" && res.data !== "";
+  return (
+    typeof res === "object" &&
+    res !== null &&
+    "data" in res &&
+    typeof res.data === "string" &&
+    res.data !== ""
+  );
 }
 
 test("the exit codes for histories of other systems are correct", () => {
   const jepsen = join(folder, "register.log");
-  const cas = ["0 :invoke :write 1", "0 :ok :write 1", "1 :invoke :cas [1 2]", "1 :info :cas :timed-out"];
+  const cas = [
+    "0 :invoke :write 1",
+    "0 :ok :write 1",
+    "1 :invoke :cas [1 2]",
+    "1 :info :cas :timed-out",
+  ];
   const read = (value: number): string[] => ["2 :invoke :read nil", `2 :ok :read ${value}`];
   const judged = (...lines: string[]): number | null => {
     writeFileSync(jepsen, lines.map((line) => `INFO  jepsen.util - ${line}\n`).join(""));

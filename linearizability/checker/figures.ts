@@ -1,6 +1,6 @@
 /**
- * Checks whether enough happened. A history in which hardly any operation succeeded, or in which a nemesis for leaders
- * caused no change of leader, proves nothing and does not count as passed.
+ * Checks whether enough happened. A history in which hardly any operation succeeded, or in which a
+ * nemesis for leaders caused no change of leader, proves nothing and does not count as passed.
  */
 import type { RunManifest } from "../history/format.ts";
 import type { History } from "../history/history.ts";
@@ -20,11 +20,20 @@ export interface Figures {
   readonly seconds: number;
   /** Requests per second during the load phase. */
   readonly offeredPerSecond: number;
-  /** Share of operations with a known result, among those invoked outside of faults since the load began. */
+  /**
+   * Share of operations with a known result, among those invoked outside of faults since the load
+   * began.
+   */
   readonly determinateShare: number;
-  /** For each fault: the longest time in ms without a successful write; null if no client wanted to write. */
+  /**
+   * For each fault: the longest time in ms without a successful write; null if no client wanted to
+   * write.
+   */
   readonly withoutWritesMs: readonly { readonly fault: string; readonly ms: number | null }[];
-  /** For each healed fault: time in ms until the required share of the initial throughput was reached; null: never. */
+  /**
+   * For each healed fault: time in ms until the required share of the initial throughput was
+   * reached; null: never.
+   */
   readonly recoveriesMs: readonly { readonly fault: string; readonly ms: number | null }[];
 }
 
@@ -34,7 +43,8 @@ const WINDOW = 5;
 const DEFAULT_COMPLETED = 10;
 const DEFAULT_SHARE = 0.8;
 const DEFAULT_WITHIN_MS = 10_000;
-const AIMS_AT_LEADERS = /(kill|pause|isolate|cut|partition)[\w-]*leader|leader[\w-]*(kill|pause|isolat|partition)/;
+const AIMS_AT_LEADERS =
+  /(kill|pause|isolate|cut|partition)[\w-]*leader|leader[\w-]*(kill|pause|isolat|partition)/;
 
 export function figuresOf(history: History, { floors }: RunManifest): Figures {
   const { operations, servers, phases, faults } = history;
@@ -51,12 +61,17 @@ export function figuresOf(history: History, { floors }: RunManifest): Figures {
   for (let i = 0; i < operations.count; i++) {
     const outcome = operations.outcome[i]!;
     const at = operations.invoked[i]!;
-    if (outcome === Outcome.ok) ok++;
-    else if (outcome === Outcome.fail) failed++;
+    if (outcome === Outcome.ok) {
+      ok++;
+    } else if (outcome === Outcome.fail) {
+      failed++;
+    }
     if (operations.isAnswered(i)) answers[Math.floor(operations.completed[i]! / BUCKET_US)]!++;
     if (at < loadFrom) continue;
     if (at <= loadTo) offered++;
-    for (; band < bands.length && bands[band]!.from <= at; band++) bandEnd = Math.max(bandEnd, bands[band]!.to);
+    for (; band < bands.length && bands[band]!.from <= at; band++) {
+      bandEnd = Math.max(bandEnd, bands[band]!.to);
+    }
     if (at <= bandEnd) continue;
     outside++;
     if (outcome !== Outcome.info) determinate++;
@@ -76,24 +91,40 @@ export function figuresOf(history: History, { floors }: RunManifest): Figures {
       fault: bands[i]!.fault,
       ms: us === null ? null : Math.round(us / 1000),
     })),
-    recoveriesMs: recoveries(bands, answers, loadFrom, workEnds(history), floors.recoveredShare ?? DEFAULT_SHARE),
+    recoveriesMs: recoveries(
+      bands,
+      answers,
+      loadFrom,
+      workEnds(history),
+      floors.recoveredShare ?? DEFAULT_SHARE,
+    ),
   };
 }
 
 export function doubtsOf(history: History, manifest: RunManifest, figures: Figures): Doubt[] {
   const { floors } = manifest;
   const doubts: Doubt[] = [];
-  const vacuous = (summary: string): void => void doubts.push({ reason: "too little happened", summary });
-  const silent = manifest.servers.filter((id) => !history.digests.some(({ server }) => server === id));
-  if (silent.length > 0 && manifest.promises !== "zookeeper")
+  const vacuous = (summary: string): void =>
+    void doubts.push({ reason: "too little happened", summary });
+  const silent = manifest.servers.filter(
+    (id) => !history.digests.some(({ server }) => server === id),
+  );
+  if (silent.length > 0 && manifest.promises !== "zookeeper") {
     vacuous(`Without a digest of its tree at the end: server ${silent.join(", ")}.`);
+  }
   const completed = figures.ok + figures.failed;
   const wanted = floors.completed ?? DEFAULT_COMPLETED;
-  if (completed < wanted) vacuous(`Only ${completed} operations were answered; ${wanted} are the least.`);
+  if (completed < wanted) {
+    vacuous(`Only ${completed} operations were answered; ${wanted} are the least.`);
+  }
   if (figures.ok === 0) vacuous("Not one operation succeeded.");
-  const leaders = floors.leaderChanges ?? (manifest.nemeses.some((name) => AIMS_AT_LEADERS.test(name)) ? 1 : 0);
+  const leaders =
+    floors.leaderChanges ?? (manifest.nemeses.some((name) => AIMS_AT_LEADERS.test(name)) ? 1 : 0);
   if (figures.leaderChanges < leaders) {
-    vacuous(`The leader changed ${figures.leaderChanges} times; ${leaders} is the least under these nemeses.`);
+    vacuous(
+      `The leader changed ${figures.leaderChanges} times; ` +
+        `${leaders} is the least under these nemeses.`,
+    );
   }
   const {
     offeredPerSecond = 0,
@@ -102,7 +133,10 @@ export function doubtsOf(history: History, manifest: RunManifest, figures: Figur
     recoveryWithinMs = DEFAULT_WITHIN_MS,
   } = floors;
   if (figures.offeredPerSecond < offeredPerSecond) {
-    vacuous(`${figures.offeredPerSecond.toFixed(0)} operations a second were offered; ${offeredPerSecond} are needed.`);
+    vacuous(
+      `${figures.offeredPerSecond.toFixed(0)} operations a second were offered; ` +
+        `${offeredPerSecond} are needed.`,
+    );
   }
   if (figures.determinateShare < determinateShare) {
     const share = percent(figures.determinateShare);
@@ -113,7 +147,8 @@ export function doubtsOf(history: History, manifest: RunManifest, figures: Figur
     if (ms !== null && ms <= recoveryWithinMs) continue;
     const took = ms === null ? "was not regained" : `took ${ms} ms to be regained`;
     vacuous(
-      `After ${fault} was healed, ${percent(recoveredShare)} of the throughput ${took}; ${recoveryWithinMs} ms is the limit.`,
+      `After ${fault} was healed, ${percent(recoveredShare)} of the throughput ${took}; ` +
+        `${recoveryWithinMs} ms is the limit.`,
     );
   }
   return doubts;
@@ -131,8 +166,8 @@ function workEnds({ phases, endedAt }: History): number {
 }
 
 /**
- * Compared with the average before the first fault. Heals that are followed by another fault, or by the end of the run,
- * too soon are not judged.
+ * Compared with the average before the first fault. Heals that are followed by another fault, or by
+ * the end of the run, too soon are not judged.
  */
 function recoveries(
   bands: ReturnType<typeof bandsOf>,
@@ -150,24 +185,39 @@ function recoveries(
   const recovered: { fault: string; ms: number | null }[] = [];
   for (const band of bands) {
     if (bands.some((other) => other.from < band.to && other.to > band.to)) continue;
-    const next = Math.min(to, ...bands.filter((other) => other.from >= band.to && other !== band).map((it) => it.from));
+    const next = Math.min(
+      to,
+      ...bands.filter((other) => other.from >= band.to && other !== band).map((it) => it.from),
+    );
     let at = Math.ceil(band.to / BUCKET_US);
     while ((at + WINDOW) * BUCKET_US <= next && rate(at, WINDOW) < usual * share) at++;
     const fault = `${band.fault} (${band.nemesis})`;
     // The average can be reached by a burst at the end of its window.
-    const first = at + answers.subarray(at, at + WINDOW).findIndex((count) => count >= usual * share);
-    if ((at + WINDOW) * BUCKET_US <= next) recovered.push({ fault, ms: (first * BUCKET_US - band.to) / 1000 });
-    else if (next - band.to > (band.to > band.from ? (WINDOW + 2) * BUCKET_US : DEFAULT_WITHIN_MS * 1000))
+    const first =
+      at + answers.subarray(at, at + WINDOW).findIndex((count) => count >= usual * share);
+    if ((at + WINDOW) * BUCKET_US <= next) {
+      recovered.push({ fault, ms: (first * BUCKET_US - band.to) / 1000 });
+    } else if (
+      next - band.to >
+      (band.to > band.from ? (WINDOW + 2) * BUCKET_US : DEFAULT_WITHIN_MS * 1000)
+    ) {
       recovered.push({ fault, ms: null });
+    }
   }
   return recovered;
 }
 
 export function describeFigures(figures: Figures): string {
-  const [operations, ok, failed, unknown] = [figures.operations, figures.ok, figures.failed, figures.unknown].map(
-    (it) => it.toLocaleString("en"),
+  const [operations, ok, failed, unknown] = [
+    figures.operations,
+    figures.ok,
+    figures.failed,
+    figures.unknown,
+  ].map((it) => it.toLocaleString("en"));
+  return (
+    `${operations} operations: ${ok} ok, ${failed} failed, ${unknown} unknown; ` +
+    `${figures.faults} faults, ${figures.leaderChanges} leader changes`
   );
-  return `${operations} operations: ${ok} ok, ${failed} failed, ${unknown} unknown; ${figures.faults} faults, ${figures.leaderChanges} leader changes`;
 }
 
 function percent(share: number): string {

@@ -51,8 +51,14 @@ test("two hundred valid histories without logs cause no false alarm", () => {
 });
 
 test("without zxids, a session that sees one write must see the earlier write to another znode", () => {
-  const script = "1 create /a 0\n1 create /ready 0\n1 set /a x as w\n1 set /ready x\n2 get /ready\n2 get /a ! @w-1";
+  const script =
+    "1 create /a 0\n1 create /ready 0\n1 set /a x as w\n1 set /ready x\n2 get /ready\n" +
+    "2 get /a ! @w-1";
   const verdictOf = (twin: Twin) =>
-    checkHistory(historyOf(play(script, twin).lines), { logs: null, tickTimeMs: TICK_MS, only: "search" }).verdict;
+    checkHistory(historyOf(play(script, twin).lines), {
+      logs: null,
+      tickTimeMs: TICK_MS,
+      only: "search",
+    }).verdict;
   expect([verdictOf("legal"), verdictOf("bad")]).toEqual(["valid", "violation"]);
 });

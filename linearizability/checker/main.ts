@@ -1,4 +1,6 @@
-/** `npm run check:linearizability`: judges runs of `npm run faults`, and histories of other systems. */
+/**
+ * `npm run check:linearizability`: judges runs of `npm run faults`, and histories of other systems.
+ */
 
 import { readFileSync, statSync } from "node:fs";
 import { join } from "node:path";
@@ -31,12 +33,21 @@ const command = commandLine(
   .argument("[runs...]", "run folders, folders of those, or history files (docs/history-format.md)")
   .option("--under <dir>", "directory in which the newest runs are searched", "runs")
   .option("--black-box", "use only what clients saw, not the servers' logs")
-  .option("--no-zxids", "judge only values, for servers that number their txns otherwise than ZooKeeper")
+  .option(
+    "--no-zxids",
+    "judge only values, for servers that number their txns otherwise than ZooKeeper",
+  )
   .option("--no-traces", "do not check the servers' traces")
-  .option("--speed", "measure the speed: a million operations for the replay, 50,000 on 250 keys for the search")
+  .option(
+    "--speed",
+    "measure the speed: a million operations for the replay, 50,000 on 250 keys for the search",
+  )
   .optionsGroup("Histories of other systems; each file is checked by search:")
   .addOption(
-    new Option("--model <name>", "register: :read, :write, :cas; kv: :get, :put, :append").choices(["register", "kv"]),
+    new Option("--model <name>", "register: :read, :write, :cas; kv: :get, :put, :append").choices([
+      "register",
+      "kv",
+    ]),
   )
   .addOption(
     new Option(
@@ -54,7 +65,9 @@ async function main(paths: readonly string[], options: Options): Promise<number>
   if (model === undefined && format !== undefined) throw new UsageError("--format needs --model.");
   if (model !== undefined && paths.length === 0) throw new UsageError("No file is given.");
   if (options.speed) return measureSpeed(print);
-  if (model !== "register" && options.initial !== undefined) throw new UsageError("--initial needs --model register.");
+  if (model !== "register" && options.initial !== undefined) {
+    throw new UsageError("--initial needs --model register.");
+  }
   if (model !== undefined) return worst(paths, (file) => foreign(file, model, options));
   if (paths.length === 0 && runsUnder(under).length === 0) smokeRun(under);
   const runs =
@@ -67,7 +80,9 @@ async function main(paths: readonly string[], options: Options): Promise<number>
 function scalarIn(text: string): readonly [Scalar] {
   const values = /^[^[\](){}"]*$|^"[^"]*"$/.test(text) ? parseEdn(text) : [];
   if (values.length === 1 && isScalar(values[0])) return [values[0]];
-  throw new InvalidArgumentError("It must be nil, an integer, a string in quotes, a keyword or a boolean.");
+  throw new InvalidArgumentError(
+    "It must be nil, an integer, a string in quotes, a keyword or a boolean.",
+  );
 }
 
 async function one(path: string, { blackBox, traces, zxids }: Options): Promise<Result> {
@@ -83,7 +98,10 @@ async function one(path: string, { blackBox, traces, zxids }: Options): Promise<
     });
     const lines = linesOf(judgement);
     print(lines.slice(0, -1).join("\n"));
-    print(`report: ${await report(judgement, run.folder === null ? `${path}.report` : reportPath(run.folder))}`);
+    print(
+      "report: " +
+        `${await report(judgement, run.folder === null ? `${path}.report` : reportPath(run.folder))}`,
+    );
     print(lines.at(-1)!);
     return judgement.verdict;
   } catch (error) {
@@ -104,24 +122,36 @@ function progressOf(): (text: string) => void {
 async function report(judgement: Judgement, folder: string): Promise<string> {
   try {
     const page = await writeReport(judgement, folder);
-    if (judgement.violations.length > 0) print(`\n${readFileSync(join(folder, STORY_FILE), "utf8")}`);
+    if (judgement.violations.length > 0) {
+      print(`\n${readFileSync(join(folder, STORY_FILE), "utf8")}`);
+    }
     return page;
   } catch (error) {
     return `none, ${(error as Error).message}`;
   }
 }
 
-async function foreign(file: string, model: ModelName, { format, initial }: Options): Promise<Result> {
+async function foreign(
+  file: string,
+  model: ModelName,
+  { format, initial }: Options,
+): Promise<Result> {
   const started = performance.now();
   try {
-    if (!statSync(file, { throwIfNoEntry: false })?.isFile())
-      throw new UsageError(`${file} is no file. Expected was a history, such as Jepsen's history.edn.`);
+    if (!statSync(file, { throwIfNoEntry: false })?.isFile()) {
+      throw new UsageError(
+        `${file} is no file. Expected was a history, such as Jepsen's history.edn.`,
+      );
+    }
     const text = readFileSync(file, "utf8");
     const kind = { model, format: format ?? formatOf(text) };
     const { broken, ...judged } = checkForeign(text, model, kind.format, initial?.[0]);
     const { verdict, operations, partitions, why } = judged;
     const took = (performance.now() - started).toFixed(0);
-    print(`${file}: ${verdict} (linearizability, ${model}, ${operations} operations, ${partitions} keys, ${took} ms)`);
+    print(
+      `${file}: ${verdict} (linearizability, ${model}, ${operations} operations, ` +
+        `${partitions} keys, ${took} ms)`,
+    );
     if (broken === null) {
       for (const line of why) print(`  ${line}`);
       return verdict;
@@ -136,7 +166,9 @@ async function foreign(file: string, model: ModelName, { format, initial }: Opti
   }
 }
 
-async function foreignReport(...[file, kind, verdict]: Parameters<typeof writeForeignReport>): Promise<ForeignReport> {
+async function foreignReport(
+  ...[file, kind, verdict]: Parameters<typeof writeForeignReport>
+): Promise<ForeignReport> {
   try {
     return await writeForeignReport(file, kind, verdict);
   } catch (error) {
@@ -146,7 +178,10 @@ async function foreignReport(...[file, kind, verdict]: Parameters<typeof writeFo
 
 function smokeRun(under: string): void {
   print(`There is no run under ${under}: making one, npm run faults -- --tier smoke.`);
-  execaSync(process.execPath, [FAULTS, "--tier", "smoke", "--out", under], { stdio: "inherit", reject: false });
+  execaSync(process.execPath, [FAULTS, "--tier", "smoke", "--out", under], {
+    stdio: "inherit",
+    reject: false,
+  });
   if (runsUnder(under).length === 0) throw new UsageError("No run came of it.");
 }
 
@@ -163,13 +198,20 @@ function unreadable(error: unknown): Result {
 }
 
 /** Judges one after the other, and returns the exit code. */
-async function worst(inputs: readonly string[], judge: (input: string) => Promise<Result>): Promise<number> {
+async function worst(
+  inputs: readonly string[],
+  judge: (input: string) => Promise<Result>,
+): Promise<number> {
   const results: Result[] = [];
   for (const input of inputs) results.push(await judge(input));
   if (inputs.length > 1) {
     print("");
-    for (const [at, result] of results.entries()) if (result !== "valid") print(`${result}: ${inputs[at]}`);
-    print(`${results.filter((it) => it === "valid").length} of ${inputs.length} histories are valid.`);
+    for (const [at, result] of results.entries()) {
+      if (result !== "valid") print(`${result}: ${inputs[at]}`);
+    }
+    print(
+      `${results.filter((it) => it === "valid").length} of ${inputs.length} histories are valid.`,
+    );
   }
   if (results.includes("violation")) return EXIT_CODES.violation;
   return results.includes("unknown") ? EXIT_CODES.unknown : EXIT_CODES.valid;

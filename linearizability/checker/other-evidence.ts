@@ -1,4 +1,7 @@
-/** Evidence in a run folder besides the history: traces of the servers, and problems that the run itself found. */
+/**
+ * Evidence in a run folder besides the history: traces of the servers, and problems that the run
+ * itself found.
+ */
 import { existsSync, readdirSync } from "node:fs";
 import { join, relative } from "node:path";
 import { checkTraces } from "../../model-tests/conformance/traces/check.ts";
@@ -26,13 +29,21 @@ const DAMAGES_FILES = /^(corrupt|wipe|roll-back|zxid-end)/;
 export function checkTracesOf(folder: string, manifest: RunManifest, history: History): TraceCheck {
   const started = performance.now();
   const files = manifest.servers.flatMap((id) => tracesIn(serverPath(folder, id)));
-  const damage = history.faults.find(({ nemesis, action }) => DAMAGES_FILES.test(nemesis) && action !== "skipped");
+  const damage = history.faults.find(
+    ({ nemesis, action }) => DAMAGES_FILES.test(nemesis) && action !== "skipped",
+  );
   if (files.length === 0) return notJudged("the servers wrote none");
-  if (damage !== undefined) return notJudged(`${damage.nemesis} changed the files of a server behind its back`);
+  if (damage !== undefined) {
+    return notJudged(`${damage.nemesis} changed the files of a server behind its back`);
+  }
   const verdict = checkTraces(files.map((file) => ({ file, lines: readLines(file) })));
   const took = performance.now() - started;
-  const counts = `${verdict.lines.toLocaleString("en")} lines of ${verdict.servers} servers, ${verdict.lives} starts`;
-  if (verdict.violation === null) return { result: "accepted", summary: counts, violations: [], took };
+  const counts =
+    `${verdict.lines.toLocaleString("en")} lines of ${verdict.servers} servers, ` +
+    `${verdict.lives} starts`;
+  if (verdict.violation === null) {
+    return { result: "accepted", summary: counts, violations: [], took };
+  }
   const { file, line, found, expected, rule } = verdict.violation;
   const violation: Violation = {
     property: "T1 traces follow the charts",
@@ -45,12 +56,17 @@ export function checkTracesOf(folder: string, manifest: RunManifest, history: Hi
     line: -1,
     zxid: -1,
   };
-  return { result: "refused", summary: `${counts}; refused by ${rule}`, violations: [violation], took };
+  return {
+    result: "refused",
+    summary: `${counts}; refused by ${rule}`,
+    violations: [violation],
+    took,
+  };
 }
 
 /**
- * Sentences written by `npm run faults`: a server ended by itself or did not come back, or clients did not get an
- * answer.
+ * Sentences written by `npm run faults`: a server ended by itself or did not come back, or clients
+ * did not get an answer.
  */
 export function findingsOf(folder: string): { violations: Violation[]; doubts: Doubt[] } {
   const file = join(folder, SUMMARY_FILE);

@@ -1,6 +1,6 @@
 /**
- * Prints a judgement: one line per check with counts and times, then violations with their operations, then the
- * verdict.
+ * Prints a judgement: one line per check with counts and times, then violations with their
+ * operations, then the verdict.
  */
 
 import { formatRow } from "../../src/cli/table.ts";
@@ -27,10 +27,14 @@ export function linesOf(judgement: Judgement): string[] {
     ...remarks.map((remark) => labelledLine("remark", remark)),
     ...guarantees(judgement),
     ...broken.map(({ reason, summary }) => `NO VERDICT, ${reason}: ${summary}`),
-    ...(broken.length > 0 && violations.length > 0 ? ["By itself, what is there already shows:"] : []),
+    ...(broken.length > 0 && violations.length > 0
+      ? ["By itself, what is there already shows:"]
+      : []),
     ...shown.flatMap((violation) => describe(judgement, violation)),
     ...(violations.length > shown.length ? ["The report lists more."] : []),
-    ...doubts.filter((doubt) => !isRecordBroken(doubt)).map(({ reason, summary }) => `In doubt, ${reason}: ${summary}`),
+    ...doubts
+      .filter((doubt) => !isRecordBroken(doubt))
+      .map(({ reason, summary }) => `In doubt, ${reason}: ${summary}`),
     `verdict: ${verdictOf(judgement)}`,
   ];
 }
@@ -44,7 +48,9 @@ function verdictOf({ verdict, violations: [first], doubts }: Judgement): string 
 function guarantees(judgement: Judgement): string[] {
   return guaranteesOf(judgement).flatMap(({ heading, checked }) => [
     `${heading}:`,
-    ...checked.map(({ name, evidence, result }) => formatRow([name, evidence, result], [20, 22], { indent: 2 })),
+    ...checked.map(({ name, evidence, result }) =>
+      formatRow([name, evidence, result], [20, 22], { indent: 2 }),
+    ),
   ]);
 }
 
@@ -62,7 +68,8 @@ function checks(judgement: Judgement): Check[] {
     ["history", describeFigures(figures), took.read],
   ];
   if (witness !== null) {
-    const source = logs === null ? "what clients saw" : `what clients saw and ${logs.length} server logs`;
+    const source =
+      logs === null ? "what clients saw" : `what clients saw and ${logs.length} server logs`;
     lines.push([
       "replay",
       `of ${source}, in zxid order: ${witness.violations.length === 0 ? "valid" : "see below"}`,
@@ -71,7 +78,11 @@ function checks(judgement: Judgement): Check[] {
   }
   if (search !== null) {
     const size = `${search.partitions.toLocaleString("en")} groups of znodes`;
-    lines.push(["search", `for a legal order of the values alone, in ${size}: ${search.result}`, took.search]);
+    lines.push([
+      "search",
+      `for a legal order of the values alone, in ${size}: ${search.result}`,
+      took.search,
+    ]);
   }
   if (traces !== null) lines.push(["traces", `${traces.result}: ${traces.summary}`, traces.took]);
   return lines;
@@ -81,7 +92,9 @@ function describe({ history, manifest }: Judgement, violation: Violation): strin
   const { summary, ops, expected, actual } = violation;
   const { operations } = history;
   const at = (i: number): string => {
-    const lines = [operations.invokeLine[i]!, operations.completeLine[i]!].filter((line) => line >= 0);
+    const lines = [operations.invokeLine[i]!, operations.completeLine[i]!].filter(
+      (line) => line >= 0,
+    );
     return lines.map((line) => line + 1).join(", ");
   };
   return [

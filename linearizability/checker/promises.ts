@@ -3,7 +3,8 @@ import type { Property, Violation } from "./violation.ts";
 /** Lev-Ari, Bortnikov, Keidar and Shraer, "Composing ordered sequential consistency", 2017. */
 export const MODEL = "ordered sequential consistency";
 export const MODEL_IN_WORDS =
-  "writes are linearizable, each session's requests keep their order, and reads may be stale unless they follow a sync";
+  "writes are linearizable, each session's requests keep their order, " +
+  "and reads may be stale unless they follow a sync";
 
 export type Unit =
   | "operations"
@@ -27,7 +28,9 @@ export interface Guarantee {
   readonly ids: string;
 }
 
-/** From the Programmer's Guide (consistency guarantees, sessions, watches) and ZooKeeper Internals. */
+/**
+ * From the Programmer's Guide (consistency guarantees, sessions, watches) and ZooKeeper Internals.
+ */
 // biome-ignore format: one line each
 export const DOCUMENTED: readonly Guarantee[] = [
   { ids: "C1 C10 linearizability", name: "linearizable writes", unit: "writes", statement: "Writes take effect in one order that respects real time, with the results, versions and sequence numbers of that order." },
@@ -56,7 +59,9 @@ export const STRONGER: readonly Guarantee[] = [
 export const guaranteeOf = (property: Property): Guarantee =>
   [...DOCUMENTED, ...STRONGER].find(({ ids }) => ids.split(" ").includes(property.split(" ")[0]!))!;
 
-export const isDocumented = ({ property }: Violation): boolean => DOCUMENTED.includes(guaranteeOf(property));
+export const isDocumented = ({ property }: Violation): boolean =>
+  DOCUMENTED.includes(guaranteeOf(property));
 
 /** "read after sync: stale read after sync". */
-export const titleOf = ({ property, anomaly }: Violation): string => `${guaranteeOf(property).name}: ${anomaly}`;
+export const titleOf = ({ property, anomaly }: Violation): string =>
+  `${guaranteeOf(property).name}: ${anomaly}`;

@@ -11,7 +11,9 @@ interface Checked extends Pick<Guarantee, "name" | "statement"> {
 }
 
 /** The result for each guarantee, under two headings. */
-export function guaranteesOf(judgement: Judgement): { readonly heading: string; readonly checked: Checked[] }[] {
+export function guaranteesOf(
+  judgement: Judgement,
+): { readonly heading: string; readonly checked: Checked[] }[] {
   const { violations, witness, logs, traces, verdict, manifest } = judgement;
   const counts = countsOf(judgement);
   const has = {
@@ -22,10 +24,13 @@ export function guaranteesOf(judgement: Judgement): { readonly heading: string; 
   const checked = (guarantee: Guarantee): Checked => {
     const { name, statement, unit, needs } = guarantee;
     const anomalies = new Set(
-      violations.filter(({ property }) => guaranteeOf(property) === guarantee).map(({ anomaly }) => anomaly),
+      violations
+        .filter(({ property }) => guaranteeOf(property) === guarantee)
+        .map(({ anomaly }) => anomaly),
     );
     const found = [...anomalies].map(
-      (it) => `${witness?.counts.get(it) ?? violations.filter(({ anomaly }) => anomaly === it).length} × ${it}`,
+      (it) =>
+        `${witness?.counts.get(it) ?? violations.filter(({ anomaly }) => anomaly === it).length} × ${it}`,
     );
     const row = {
       name,
@@ -34,8 +39,14 @@ export function guaranteesOf(judgement: Judgement): { readonly heading: string; 
       isBroken: found.length > 0,
     };
     if (row.isBroken) return { ...row, result: `BROKEN: ${found.join(", ")}` };
-    if (needs !== undefined && !has[needs]) return { ...row, evidence: "", result: `not checked: no ${needs}` };
-    return { ...row, result: counts[unit] === 0 ? "not exercised" : verdict === "valid" ? "holds" : "nothing found" };
+    if (needs !== undefined && !has[needs]) {
+      return { ...row, evidence: "", result: `not checked: no ${needs}` };
+    }
+    return {
+      ...row,
+      result:
+        counts[unit] === 0 ? "not exercised" : verdict === "valid" ? "holds" : "nothing found",
+    };
   };
   const aside = manifest.promises === "zookeeper" ? " (not part of this verdict)" : "";
   return [
@@ -46,7 +57,9 @@ export function guaranteesOf(judgement: Judgement): { readonly heading: string; 
 
 function countsOf({ history, witness, manifest }: Judgement): Record<Unit, number> {
   const { operations, events, digests } = history;
-  const answered = operations.op.subarray(0, operations.count).filter((_, i) => operations.isAnswered(i));
+  const answered = operations.op
+    .subarray(0, operations.count)
+    .filter((_, i) => operations.isAnswered(i));
   const sessions = operations.session
     .subarray(0, operations.count)
     .filter((_, i) => operations.outcome[i] === Outcome.ok);

@@ -1,4 +1,7 @@
-/** Measures the checker's speed: a million operations for the witness, 50,000 operations on 250 keys for the search. */
+/**
+ * Measures the checker's speed: a million operations for the witness, 50,000 operations on 250 keys
+ * for the search.
+ */
 
 import { mkdtempSync, rmSync } from "node:fs";
 import { tmpdir } from "node:os";
@@ -43,8 +46,10 @@ function measureWitness(folder: string, print: (line: string) => void): boolean 
   const done = clock();
   const resident = (process.resourceUsage().maxRSS / 1024).toFixed(0);
   print(
-    `A: ${history.operations.count} operations, ${log!.count} txns in ${logs.length} logs: ${done} ` +
-      `(of which reading ${read}), at most ${resident} MB resident, ${violations.length} violations`,
+    `A: ${history.operations.count} operations, ` +
+      `${log!.count} txns in ${logs.length} logs: ${done} ` +
+      `(of which reading ${read}), at most ${resident} MB resident, ` +
+      `${violations.length} violations`,
   );
   return violations.length === 0;
 }
@@ -63,6 +68,9 @@ function startClock(): () => string {
   const before = process.cpuUsage();
   return () => {
     const { user, system } = process.cpuUsage(before);
-    return `${((performance.now() - started) / 1000).toFixed(1)} s, CPU ${((user + system) / 1e6).toFixed(1)} s`;
+    return (
+      `${((performance.now() - started) / 1000).toFixed(1)} s, ` +
+      `CPU ${((user + system) / 1e6).toFixed(1)} s`
+    );
   };
 }

@@ -52,7 +52,10 @@ export interface Violation {
   readonly summary: string;
   /** Indices of operations: first the impossible one, then those it contradicts. */
   readonly ops: readonly number[];
-  /** Line of the history where the violation appears; -1 if it is not in the history (logs, digests). */
+  /**
+   * Line of the history where the violation appears; -1 if it is not in the history (logs,
+   * digests).
+   */
   readonly line: number;
   /** Position in the order of txns; -1 if it has none. */
   readonly zxid: number;
@@ -78,7 +81,9 @@ export interface Doubt {
   readonly summary: string;
 }
 
-/** Whether the record itself is incomplete. This is then the result, whatever else the record shows. */
+/**
+ * Whether the record itself is incomplete. This is then the result, whatever else the record shows.
+ */
 export function isRecordBroken({ reason }: Doubt): boolean {
   return reason === "cut off" || reason === "lines missing" || reason === "files missing";
 }
@@ -134,11 +139,12 @@ const ORDER: readonly string[] = [
 const FIRST: readonly Property[] = ["Z2 agreement", "Z3 total order", "I8 log continuity"];
 
 /**
- * Sorts causes before symptoms, and then by time. One fault often causes several violations: if logs diverge, clients
- * also read values that were never written.
+ * Sorts causes before symptoms, and then by time. One fault often causes several violations: if
+ * logs diverge, clients also read values that were never written.
  */
 export function causesFirst(violations: readonly Violation[]): Violation[] {
-  const whenOf = ({ zxid, line }: Violation): number => (zxid > 0 ? zxid : line >= 0 ? line : Number.MAX_SAFE_INTEGER);
+  const whenOf = ({ zxid, line }: Violation): number =>
+    zxid > 0 ? zxid : line >= 0 ? line : Number.MAX_SAFE_INTEGER;
   return [...violations].sort((a, b) => rankOf(a) - rankOf(b) || whenOf(a) - whenOf(b));
 }
 

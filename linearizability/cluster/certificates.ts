@@ -23,8 +23,21 @@ export class Authority {
     this.#directory = directory;
     this.name = name;
     const subject = ["-subj", `/CN=${name}`, "-addext", "keyUsage=critical,keyCertSign,cRLSign"];
-    if (parent !== undefined) subject.push("-CA", `${parent.name}.pem`, "-CAkey", `${parent.name}.key`);
-    this.#run("req", "-x509", ...NEW_KEY, "-keyout", `${name}.key`, "-out", `${name}.pem`, "-days", "30", ...subject);
+    if (parent !== undefined) {
+      subject.push("-CA", `${parent.name}.pem`, "-CAkey", `${parent.name}.key`);
+    }
+    this.#run(
+      "req",
+      "-x509",
+      ...NEW_KEY,
+      "-keyout",
+      `${name}.key`,
+      "-out",
+      `${name}.pem`,
+      "-days",
+      "30",
+      ...subject,
+    );
   }
 
   /** Path of the CA certificate, for trust stores. */
@@ -35,16 +48,33 @@ export class Authority {
   /** Creates NAME.crt, NAME.key and NAME.pem (both together); returns the path of the last. */
   issue(name: string, subject: string, { hosts, days = 30 }: IssueOptions = {}): string {
     this.#run("req", ...NEW_KEY, "-keyout", `${name}.key`, "-out", `${name}.csr`, "-subj", subject);
-    writeFileSync(this.#file(`${name}.ext`), hosts === undefined ? "" : `subjectAltName=${hosts}\n`);
+    writeFileSync(
+      this.#file(`${name}.ext`),
+      hosts === undefined ? "" : `subjectAltName=${hosts}\n`,
+    );
     const signer = ["-CA", `${this.name}.pem`, "-CAkey", `${this.name}.key`, "-CAcreateserial"];
-    const options = ["-in", `${name}.csr`, "-out", `${name}.crt`, "-days", String(days), "-extfile", `${name}.ext`];
+    const options = [
+      "-in",
+      `${name}.csr`,
+      "-out",
+      `${name}.crt`,
+      "-days",
+      String(days),
+      "-extfile",
+      `${name}.ext`,
+    ];
     this.#run("x509", "-req", ...signer, ...options);
-    const both = readFileSync(this.#file(`${name}.key`), "utf8") + readFileSync(this.#file(`${name}.crt`), "utf8");
+    const both =
+      readFileSync(this.#file(`${name}.key`), "utf8") +
+      readFileSync(this.#file(`${name}.crt`), "utf8");
     writeFileSync(this.#file(`${name}.pem`), both);
     return this.#file(`${name}.pem`);
   }
 
-  /** Creates NAME.p12 from NAME.pem and this authority's certificate, with the password "secret"; returns its path. */
+  /**
+   * Creates NAME.p12 from NAME.pem and this authority's certificate, with the password "secret";
+   * returns its path.
+   */
   keyStore(name: string, ...options: readonly string[]): string {
     const files = ["-in", `${name}.pem`, "-certfile", this.certificate, "-out", `${name}.p12`];
     this.#run("pkcs12", "-export", ...files, "-passout", "pass:secret", ...options);

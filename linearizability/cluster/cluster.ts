@@ -1,6 +1,6 @@
 /**
- * What a fault run adds to an ensemble: a network in which faults can be injected, log files, observed roles, and
- * restarts of servers that end by themselves.
+ * What a fault run adds to an ensemble: a network in which faults can be injected, log files,
+ * observed roles, and restarts of servers that end by themselves.
  */
 
 import { createWriteStream, mkdirSync, type WriteStream } from "node:fs";
@@ -18,7 +18,14 @@ import { digestsOf, lastZxidOf, Roles } from "./roles.ts";
 import { ServerProcess } from "./server-process.ts";
 import { SUPER_HEADERS } from "./super-user.ts";
 import type { System } from "./system.ts";
-import { type Facility, type LinkKind, type Machine, REAL_TIME, type Role, type Testbed } from "./testbed.ts";
+import {
+  type Facility,
+  type LinkKind,
+  type Machine,
+  REAL_TIME,
+  type Role,
+  type Testbed,
+} from "./testbed.ts";
 import { sleep, until } from "./until.ts";
 import { type Settings, serverLine, zooCfg } from "./zoo-cfg.ts";
 
@@ -42,7 +49,13 @@ export interface ClusterOptions {
 }
 
 /** `preAllocSize` is in KiB, and small because the run folder keeps all logs. */
-const SETTINGS = ["initLimit=12", "syncLimit=6", "cnxTimeout=2000", "maxClientCnxns=0", "preAllocSize=512"];
+const SETTINGS = [
+  "initLimit=12",
+  "syncLimit=6",
+  "cnxTimeout=2000",
+  "maxClientCnxns=0",
+  "preAllocSize=512",
+];
 /** Delay in ms after which a server that ended by itself is restarted, as by a service manager. */
 const RESTART_AFTER_MS = 800;
 
@@ -65,7 +78,11 @@ export class Cluster extends Ensemble implements Testbed {
   private constructor(options: ClusterOptions, network: Network) {
     super(network.servers.map((ports) => createServer(ports, network, options)));
     this.network = network;
-    this.disks = new ProcessDisks(this.servers, options.facilities, Random.of(options.seed, "disks"));
+    this.disks = new ProcessDisks(
+      this.servers,
+      options.facilities,
+      Random.of(options.seed, "disks"),
+    );
     this.#options = options;
     this.#roles = new Roles(this.servers, options.events.role);
     this.#logs = this.servers.map((server) => this.#supervise(server));
@@ -126,7 +143,10 @@ export class Cluster extends Ensemble implements Testbed {
     return this.#roles.leader(timeoutMs);
   }
 
-  /** Waits until all started servers serve clients. The time limit counts only while they get CPU time. */
+  /**
+   * Waits until all started servers serve clients. The time limit counts only while they get CPU
+   * time.
+   */
   override async serves(timeoutMs: number): Promise<void> {
     const serves = async (server: ServerProcess) => (await this.#roles.ask(server)) !== "looking";
     await until(
@@ -197,20 +217,38 @@ function directoryOf({ id }: ServerPorts, options: ClusterOptions): string {
   return join(options.directory, "servers", String(id));
 }
 
-function createServer(ports: ServerPorts, network: Network, options: ClusterOptions): ServerProcess {
+function createServer(
+  ports: ServerPorts,
+  network: Network,
+  options: ClusterOptions,
+): ServerProcess {
   const { kind, launcher } = options.system;
   const directory = directoryOf(ports, options);
   const dataDir = join(directory, "data");
   mkdirSync(dataDir, { recursive: true });
   const zooCfg = configOf(ports, network, options);
-  return new ServerProcess({ kind, launcher, ports, directory, dataDir, zooCfg, keepsConfig: true });
+  return new ServerProcess({
+    kind,
+    launcher,
+    ports,
+    directory,
+    dataDir,
+    zooCfg,
+    keepsConfig: true,
+  });
 }
 
 /**
- * Each server has its own ports in its configuration, and links instead of the other servers' ports. With
- * `reconfigEnabled` all servers need the same configuration, so there are no links. `ids`: the members; default: all.
+ * Each server has its own ports in its configuration, and links instead of the other servers'
+ * ports. With `reconfigEnabled` all servers need the same configuration, so there are no links.
+ * `ids`: the members; default: all.
  */
-function configOf(own: ServerPorts, network: Network, options: ClusterOptions, ids?: readonly number[]): string {
+function configOf(
+  own: ServerPorts,
+  network: Network,
+  options: ClusterOptions,
+  ids?: readonly number[],
+): string {
   const directory = directoryOf(own, options);
   const linked = (peer: ServerPorts): ServerPorts => {
     if (peer === own || options.settings["reconfigEnabled"] === "true") return peer;
@@ -220,10 +258,14 @@ function configOf(own: ServerPorts, network: Network, options: ClusterOptions, i
   return zooCfg(join(directory, "data"), own.client, [
     ...SETTINGS,
     // Steps of the charts, for trace validation.
-    ...(options.system.kind === "zoetrope" ? [`zoetrope.traceFile=${join(directory, "trace.jsonl")}`] : []),
+    ...(options.system.kind === "zoetrope"
+      ? [`zoetrope.traceFile=${join(directory, "trace.jsonl")}`]
+      : []),
     ...Object.entries(options.settings).map(([key, value]) => `${key}=${value}`),
     `admin.serverPort=${own.admin}`,
     `admin.serverAddress=${HOST}`,
-    ...network.servers.filter(({ id }) => ids?.includes(id) ?? true).map((peer) => serverLine(linked(peer))),
+    ...network.servers
+      .filter(({ id }) => ids?.includes(id) ?? true)
+      .map((peer) => serverLine(linked(peer))),
   ]);
 }

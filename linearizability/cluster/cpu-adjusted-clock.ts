@@ -1,8 +1,9 @@
 import { readFileSync } from "node:fs";
 
 /**
- * A clock that stops while one of the run's processes is ready to run but waits for a processor. Time limits for a
- * healthy ensemble use it, so that a busy machine is not mistaken for a hanging server.
+ * A clock that stops while one of the run's processes is ready to run but waits for a processor.
+ * Time limits for a healthy ensemble use it, so that a busy machine is not mistaken for a hanging
+ * server.
  */
 export class CpuAdjustedClock {
   readonly #pids: () => readonly number[];
@@ -16,8 +17,8 @@ export class CpuAdjustedClock {
   }
 
   /**
-   * Call this about once a second. For longer intervals only the sum of all waits is known, and waits of several
-   * processes overlap.
+   * Call this about once a second. For longer intervals only the sum of all waits is known, and
+   * waits of several processes overlap.
    */
   readonly nowMs = (): number => {
     const nowMs = performance.now();

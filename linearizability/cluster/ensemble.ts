@@ -21,7 +21,10 @@ export interface EnsembleOptions {
   readonly settings?: readonly string[];
   /** Additional lines for one server, whose data is in `home`. */
   readonly ownSettings?: (server: ServerPorts & { readonly home: string }) => readonly string[];
-  /** Whether the configuration is in a separate file, as Apache writes it if the membership can change. */
+  /**
+   * Whether the configuration is in a separate file, as Apache writes it if the membership can
+   * change.
+   */
   readonly dynamicConfigFile?: boolean;
   /** Ids of observers. */
   readonly observers?: readonly number[];
@@ -87,11 +90,14 @@ export class Ensemble implements AsyncDisposable {
 
   /** The leader or standalone server; waits for one if necessary. */
   async leader(timeoutMs = 30_000): Promise<ServerProcess> {
-    const lead = async (server: ServerProcess) => ["leader", "standalone"].includes((await server.mode()) ?? "");
+    const lead = async (server: ServerProcess) =>
+      ["leader", "standalone"].includes((await server.mode()) ?? "");
     return until(
       "a leader",
       async () => {
-        const modes = await Promise.all(this.running.map(async (server) => ((await lead(server)) ? server : null)));
+        const modes = await Promise.all(
+          this.running.map(async (server) => ((await lead(server)) ? server : null)),
+        );
         return modes.find((server) => server !== null);
       },
       { timeoutMs },
@@ -117,7 +123,9 @@ export class Ensemble implements AsyncDisposable {
 
   /** Logs of all servers, for messages of failing tests. */
   get logs(): string {
-    return this.servers.map((server) => `--- server ${server.id} (${server.kind})\n${server.log}`).join("\n");
+    return this.servers
+      .map((server) => `--- server ${server.id} (${server.kind})\n${server.log}`)
+      .join("\n");
   }
 
   async [Symbol.asyncDispose](): Promise<void> {
@@ -128,8 +136,11 @@ export class Ensemble implements AsyncDisposable {
 
   removeFiles(): void {
     if (this.#temporaryDir === null) return;
-    if (process.env["ZOETROPE_KEEP_DATA"] === "1") process.stderr.write(`Kept: ${this.#temporaryDir}\n`);
-    else rmSync(this.#temporaryDir, { recursive: true, force: true });
+    if (process.env["ZOETROPE_KEEP_DATA"] === "1") {
+      process.stderr.write(`Kept: ${this.#temporaryDir}\n`);
+    } else {
+      rmSync(this.#temporaryDir, { recursive: true, force: true });
+    }
   }
 }
 
@@ -138,7 +149,9 @@ export async function startEnsemble(options: EnsembleOptions): Promise<Ensemble>
   const { servers: count, kind = "zoetrope", launcher, settings = [], observers = [] } = options;
   const directory = mkdtempSync(join(options.parentDir ?? tmpdir(), "zoetrope-test-"));
   const all = await serverPorts(count);
-  const members = all.map((ports) => serverLine(ports, observers.includes(ports.id) ? "observer" : "participant"));
+  const members = all.map((ports) =>
+    serverLine(ports, observers.includes(ports.id) ? "observer" : "participant"),
+  );
   if (options.dynamicConfigFile === true) {
     const file = join(directory, "servers.dynamic");
     writeFileSync(file, members.join("\n"));
@@ -146,7 +159,11 @@ export async function startEnsemble(options: EnsembleOptions): Promise<Ensemble>
   }
   const servers = all.map((ports, index) => {
     const home = join(directory, String(ports.id));
-    const lines = [...settings, ...(options.ownSettings?.({ ...ports, home }) ?? []), ...(count > 1 ? members : [])];
+    const lines = [
+      ...settings,
+      ...(options.ownSettings?.({ ...ports, home }) ?? []),
+      ...(count > 1 ? members : []),
+    ];
     options.seed?.(home);
     const own = typeof kind === "string" ? kind : kind[index]!;
     return new ServerProcess({

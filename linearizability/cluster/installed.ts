@@ -1,4 +1,7 @@
-/** Finds other software for tests on this machine: Debian's packages, or a ZooKeeper release in ZOOKEEPER_HOME. */
+/**
+ * Finds other software for tests on this machine: Debian's packages, or a ZooKeeper release in
+ * ZOOKEEPER_HOME.
+ */
 
 import { existsSync, readdirSync } from "node:fs";
 import { homedir } from "node:os";
@@ -26,23 +29,35 @@ export const apacheTlsClassPath: string | null = (() => {
   const jars = readdirSync("/usr/share/java").filter(
     (name) => /^netty-[a-z-]+\.jar$/.test(name) && name !== "netty-all.jar",
   );
-  return jars.length === 0 ? null : [apacheClassPath, ...jars.map((name) => `/usr/share/java/${name}`)].join(":");
+  return jars.length === 0
+    ? null
+    : [apacheClassPath, ...jars.map((name) => `/usr/share/java/${name}`)].join(":");
 })();
 
 /** Class path of the newest Apache ZooKeeper 3.9, which `.ci/fetch-apache` downloads, or null. */
 export const referenceClassPath: string | null = (() => {
-  const home = join(process.env["XDG_CACHE_HOME"] ?? join(homedir(), ".cache"), "zoetrope", "apache-3.9");
-  return existsSync(join(home, "artifacts")) && run("java", ["-version"]) ? join(home, "lib", "*") : null;
+  const home = join(
+    process.env["XDG_CACHE_HOME"] ?? join(homedir(), ".cache"),
+    "zoetrope",
+    "apache-3.9",
+  );
+  return existsSync(join(home, "artifacts")) && run("java", ["-version"])
+    ? join(home, "lib", "*")
+    : null;
 })();
 
 /** Class path of Apache Curator with its recipes and service discovery, or null. */
 export const curatorClassPath: string | null = (() => {
   const home = process.env["CURATOR_HOME"];
   if (home !== undefined) return join(home, "*");
-  const curator = ["client", "framework", "recipes", "x-discovery"].map((part) => `curator-${part}`);
+  const curator = ["client", "framework", "recipes", "x-discovery"].map(
+    (part) => `curator-${part}`,
+  );
   const names = [...curator, "guava", "jackson-core", "jackson-annotations", "jackson-databind"];
   const jars = names.map((name) => `/usr/share/java/${name}.jar`);
-  return apacheClassPath !== null && jars.every((jar) => existsSync(jar)) ? [apacheClassPath, ...jars].join(":") : null;
+  return apacheClassPath !== null && jars.every((jar) => existsSync(jar))
+    ? [apacheClassPath, ...jars].join(":")
+    : null;
 })();
 
 /** Whether Java source files can be run. */
@@ -50,8 +65,8 @@ export const javaCompiler: boolean = apacheClassPath !== null && run("javac", ["
 
 /** ZooKeeper's C client shell, or null. */
 export const cShell: string | null =
-  ["/usr/lib/zookeeper/bin/cli_mt", "/usr/share/zookeeper/bin/cli_mt", "/usr/bin/cli_mt"].find((file) =>
-    existsSync(file),
+  ["/usr/lib/zookeeper/bin/cli_mt", "/usr/share/zookeeper/bin/cli_mt", "/usr/bin/cli_mt"].find(
+    (file) => existsSync(file),
   ) ?? null;
 
 /** Path of a Python interpreter with kazoo, or null. */
@@ -69,6 +84,8 @@ export function unless(installed: boolean, what: string): string {
 export const apacheVersion: string | null = (() => {
   if (apacheClassPath === null) return null;
   const folder = apacheClassPath.endsWith("/*") ? apacheClassPath.slice(0, -2) : "/usr/share/java";
-  const names = readdirSync(folder).map((name) => /^zookeeper-(\d+\.\d+\.\d+)\.jar$/.exec(name)?.[1]);
+  const names = readdirSync(folder).map(
+    (name) => /^zookeeper-(\d+\.\d+\.\d+)\.jar$/.exec(name)?.[1],
+  );
   return names.find((version) => version !== undefined) ?? null;
 })();

@@ -15,9 +15,19 @@ export class InteractiveProgram implements AsyncDisposable {
   #read = 0;
   #exitCode: number | null | undefined;
 
-  constructor(command: string, args: readonly string[], { env = {}, timeoutMs = 20_000 }: ConversationOptions = {}) {
+  constructor(
+    command: string,
+    args: readonly string[],
+    { env = {}, timeoutMs = 20_000 }: ConversationOptions = {},
+  ) {
     this.#timeoutMs = timeoutMs;
-    this.#child = execa(command, args, { env, all: true, reject: false, buffer: false, cleanup: true });
+    this.#child = execa(command, args, {
+      env,
+      all: true,
+      reject: false,
+      buffer: false,
+      cleanup: true,
+    });
     this.#child.all.on("data", (chunk: Buffer) => {
       this.#output += chunk.toString();
     });
@@ -49,8 +59,12 @@ export class InteractiveProgram implements AsyncDisposable {
   /** Waits for output without sending anything. */
   async hears(answer: RegExp, after = ""): Promise<RegExpExecArray> {
     const look = () => {
-      const match = new RegExp(answer.source, answer.flags.replace("g", "")).exec(this.#output.slice(this.#read));
-      if (match === null && this.#exitCode !== undefined) throw new Error(`It ended with ${this.#exitCode}`);
+      const match = new RegExp(answer.source, answer.flags.replace("g", "")).exec(
+        this.#output.slice(this.#read),
+      );
+      if (match === null && this.#exitCode !== undefined) {
+        throw new Error(`It ended with ${this.#exitCode}`);
+      }
       return match;
     };
     try {
@@ -61,7 +75,9 @@ export class InteractiveProgram implements AsyncDisposable {
       this.#read += match.index + match[0].length;
       return match;
     } catch (error) {
-      throw new Error(`${(error as Error).message}\n--- the talk so far:\n${this.#output}`, { cause: error });
+      throw new Error(`${(error as Error).message}\n--- the talk so far:\n${this.#output}`, {
+        cause: error,
+      });
     }
   }
 

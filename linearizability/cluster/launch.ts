@@ -12,9 +12,14 @@ export interface Launch {
   readonly command: string;
   readonly args: readonly string[];
   readonly env?: Readonly<Record<string, string>>;
-  /** Opens an IPC channel. A Zoetrope server with one ends when this process does, even by SIGKILL. */
+  /**
+   * Opens an IPC channel. A Zoetrope server with one ends when this process does, even by SIGKILL.
+   */
   readonly ipc?: boolean;
-  /** Sends a signal to the server, if that is not the process `pid` itself. The process then leads a group of its own. */
+  /**
+   * Sends a signal to the server, if that is not the process `pid` itself. The process then leads a
+   * group of its own.
+   */
   readonly signal?: (name: NodeJS.Signals, pid: number) => void;
 }
 
@@ -37,7 +42,12 @@ interface ZoetropeOptions extends Pick<Launch, "env" | "ipc"> {
   readonly nodeArgs?: readonly string[];
 }
 
-export function zoetropeLauncher({ main, nodeArgs = [], env, ipc = false }: ZoetropeOptions = {}): Launcher {
+export function zoetropeLauncher({
+  main,
+  nodeArgs = [],
+  env,
+  ipc = false,
+}: ZoetropeOptions = {}): Launcher {
   // bin/zoetrope is executed as users do it, and must find this process's version of Node.
   const PATH = `${dirname(process.execPath)}${delimiter}${process.env["PATH"]}`;
   const file = main ?? EXECUTABLE;
@@ -62,7 +72,10 @@ export function apacheLauncher(
     const readOnly = /^readonlymode\.enabled=true$/m.test(readFileSync(configFile, "utf8"));
     const properties = ["-Dzookeeper.jmx.log4j.disable=true", `-Dreadonlymode.enabled=${readOnly}`];
     const main = "org.apache.zookeeper.server.quorum.QuorumPeerMain";
-    return { command: "java", args: [...jvmArgs, ...properties, "-cp", classPath, main, configFile] };
+    return {
+      command: "java",
+      args: [...jvmArgs, ...properties, "-cp", classPath, main, configFile],
+    };
   };
 }
 
@@ -90,6 +103,16 @@ export function zoetropeConversation(...args: readonly string[]): InteractivePro
 
 /** Apache ZooKeeper's own shell, unmodified. */
 export function apacheShell(classPath: string, options: readonly string[]): InteractiveProgram {
-  const java = ["-Xmx64m", "-XX:TieredStopAtLevel=1", "-Dorg.slf4j.simpleLogger.defaultLogLevel=error"];
-  return new InteractiveProgram("java", [...java, "-cp", classPath, "org.apache.zookeeper.ZooKeeperMain", ...options]);
+  const java = [
+    "-Xmx64m",
+    "-XX:TieredStopAtLevel=1",
+    "-Dorg.slf4j.simpleLogger.defaultLogLevel=error",
+  ];
+  return new InteractiveProgram("java", [
+    ...java,
+    "-cp",
+    classPath,
+    "org.apache.zookeeper.ZooKeeperMain",
+    ...options,
+  ]);
 }

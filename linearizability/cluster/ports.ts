@@ -6,13 +6,17 @@ import { portProblem } from "../../src/cli/start/free-ports.ts";
 
 export const HOST = "127.0.0.1";
 
-/** Below the range that Linux uses for outgoing connections (32768–60999), so that no client can occupy the port. */
+/**
+ * Below the range that Linux uses for outgoing connections (32768–60999), so that no client can
+ * occupy the port.
+ */
 const FIRST = 10_000;
 const LAST = 32_000;
 
 /**
- * Directory with one file per reserved port. A port may be unused for seconds before its server listens or between
- * restarts, so the files prevent that another test uses it and that clients reach the wrong ensemble.
+ * Directory with one file per reserved port. A port may be unused for seconds before its server
+ * listens or between restarts, so the files prevent that another test uses it and that clients
+ * reach the wrong ensemble.
  */
 const CLAIMS = join(tmpdir(), "zoetrope-ports");
 
@@ -44,7 +48,12 @@ export interface ServerPorts {
 export function serverPorts(count: number): Promise<ServerPorts[]> {
   return Promise.all(
     Array.from({ length: count }, async (_, index) => {
-      const [client, quorum, election, admin] = (await freePorts(4)) as [number, number, number, number];
+      const [client, quorum, election, admin] = (await freePorts(4)) as [
+        number,
+        number,
+        number,
+        number,
+      ];
       return { id: index + 1, client, quorum, election, admin };
     }),
   );

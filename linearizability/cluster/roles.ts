@@ -15,7 +15,10 @@ export class Roles<Server extends Askable> {
   readonly #poll: NodeJS.Timeout;
 
   /** `changed` gets an epoch only for a leader. */
-  constructor(servers: readonly Server[], changed: (server: Server, role: Role, epoch: number | null) => void) {
+  constructor(
+    servers: readonly Server[],
+    changed: (server: Server, role: Role, epoch: number | null) => void,
+  ) {
     this.#servers = servers;
     this.#changed = changed;
     // A server that does not answer must not delay the questions to the others.
@@ -38,14 +41,20 @@ export class Roles<Server extends Askable> {
   }
 
   leader(timeoutMs = 15_000): Promise<Server> {
-    return until("a leader", () => this.#servers.find((it) => it.healthy && this.of(it) === "leading"), { timeoutMs });
+    return until(
+      "a leader",
+      () => this.#servers.find((it) => it.healthy && this.of(it) === "leading"),
+      { timeoutMs },
+    );
   }
 
   async ask(server: Server): Promise<Role> {
     const answer = await askIfHealthy(server, "srvr");
     const role = ROLE_OF_MODE[/^Mode: (.+)$/m.exec(answer)?.[1] ?? ""] ?? "looking";
     // A missing answer proves nothing: the server may be busy or about to be paused.
-    if (answer !== "" && server.healthy) this.set(server, role, Math.floor((zxidIn(answer) ?? 0) / 2 ** 32));
+    if (answer !== "" && server.healthy) {
+      this.set(server, role, Math.floor((zxidIn(answer) ?? 0) / 2 ** 32));
+    }
     return role;
   }
 
@@ -71,7 +80,8 @@ function zxidIn(answer: string): number | null {
   return zxid === undefined ? null : Number.parseInt(zxid, 16);
 }
 
-export const lastZxidOf = async (server: Askable): Promise<number | null> => zxidIn(await askIfHealthy(server, "srvr"));
+export const lastZxidOf = async (server: Askable): Promise<number | null> =>
+  zxidIn(await askIfHealthy(server, "srvr"));
 
 /** Digest by zxid, for every 128th txn that the server remembers. */
 export async function digestsOf(server: Askable): Promise<ReadonlyMap<number, string>> {

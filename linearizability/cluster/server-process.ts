@@ -1,4 +1,6 @@
-/** A server process of Zoetrope or Apache ZooKeeper that can be started, stopped, paused and killed. */
+/**
+ * A server process of Zoetrope or Apache ZooKeeper that can be started, stopped, paused and killed.
+ */
 
 import { EventEmitter } from "node:events";
 import { mkdirSync, rmSync, writeFileSync } from "node:fs";
@@ -6,7 +8,13 @@ import { join } from "node:path";
 import { createInterface } from "node:readline";
 import { execa } from "execa";
 import { askFourLetterWord, modeOf } from "../../src/cli/four-letter-query.ts";
-import { apacheLauncher, type Launch, type Launcher, type ServerKind, zoetropeLauncher } from "./launch.ts";
+import {
+  apacheLauncher,
+  type Launch,
+  type Launcher,
+  type ServerKind,
+  zoetropeLauncher,
+} from "./launch.ts";
 import { HOST, type ServerPorts } from "./ports.ts";
 import type { Machine } from "./testbed.ts";
 import { until } from "./until.ts";
@@ -23,7 +31,10 @@ interface ServerProcessOptions {
   /** Contains myid and version-2; default: `directory`. */
   readonly dataDir?: string;
   readonly zooCfg: string;
-  /** Whether a restart finds zoo.cfg as the server has rewritten it; otherwise each start writes the file anew. */
+  /**
+   * Whether a restart finds zoo.cfg as the server has rewritten it; otherwise each start writes the
+   * file anew.
+   */
   readonly keepsConfig?: boolean;
 }
 
@@ -107,17 +118,21 @@ export class ServerProcess extends EventEmitter<ServerEvents> implements Machine
   /** Replaces a setting for the next start. */
   set(key: string, value: string | number): void {
     const isOther = (line: string) => !line.startsWith(`${key}=`);
-    this.configure((zooCfg) => [`${key}=${value}`, ...zooCfg.split("\n").filter(isOther)].join("\n"));
+    this.configure((zooCfg) =>
+      [`${key}=${value}`, ...zooCfg.split("\n").filter(isOther)].join("\n"),
+    );
   }
 
   /** Starts the process without waiting until it serves. */
   start(): void {
     if (this.running) throw new Error(`Server ${this.id} runs already`);
-    const launcher = this.#options.launcher ?? (this.kind === "apache" ? apacheLauncher() : zoetropeLauncher());
+    const launcher =
+      this.#options.launcher ?? (this.kind === "apache" ? apacheLauncher() : zoetropeLauncher());
     const launch = this.wrap(launcher(this.#writeConfig()));
     const child = spawn(launch);
-    for (const input of [child.stdout, child.stderr])
+    for (const input of [child.stdout, child.stderr]) {
       createInterface({ input }).on("line", (line) => this.#logged(line));
+    }
     this.#child = child;
     this.#signal = (name) =>
       this.#child === child && (launch.signal ? launch.signal(name, child.pid!) : child.kill(name));
@@ -138,7 +153,10 @@ export class ServerProcess extends EventEmitter<ServerEvents> implements Machine
     await this.ended;
   }
 
-  /** Sends SIGTERM, and SIGKILL after `graceMs`. Returns the exit code; null after a signal, or if it did not run. */
+  /**
+   * Sends SIGTERM, and SIGKILL after `graceMs`. Returns the exit code; null after a signal, or if
+   * it did not run.
+   */
   async stop(graceMs = 5000): Promise<number | null> {
     if (!this.running) return null;
     this.#ending = true;
@@ -178,7 +196,8 @@ export class ServerProcess extends EventEmitter<ServerEvents> implements Machine
 
   /** Waits until it serves clients and returns its mode. */
   serves(timeoutMs = 30_000): Promise<string> {
-    const mode = () => (this.running ? this.mode() : Promise.reject(new Error(`Server ${this.id} has ended`)));
+    const mode = () =>
+      this.running ? this.mode() : Promise.reject(new Error(`Server ${this.id} has ended`));
     return until(`server ${this.id} to serve`, mode, { timeoutMs }).catch((error: Error) => {
       throw this.#failure(error.message);
     });

@@ -5,7 +5,10 @@ import { within } from "./until.ts";
 
 const ANSWER_WITHIN_MS = 10_000;
 
-/** Each is tried below a znode that does not exist. A server that knows it accepts it, or says NONODE. */
+/**
+ * Each is tried below a znode that does not exist. A server that knows it accepts it, or says
+ * NONODE.
+ */
 const OPTIONAL = {
   create2: (zk, path) => zk.create2(path),
   multi: (zk, path) => zk.transaction().check(path, 0).commit(),
@@ -36,11 +39,14 @@ export async function inSession<T>(
 export async function requestsMissingAt(connectString: string): Promise<Set<OptionalRequest>> {
   const missing = new Set<OptionalRequest>();
   // Some servers close the connection after an unknown request.
-  for (const [name, request] of Object.entries(OPTIONAL))
-    await inSession<unknown>(connectString, (zk) => request(zk, `/zoetrope-${randomUUID()}/probe`)).catch(
-      (error: unknown) => {
-        if (!(error instanceof ZooKeeperError && error.code === ErrorCode.NONODE)) missing.add(name as OptionalRequest);
-      },
-    );
+  for (const [name, request] of Object.entries(OPTIONAL)) {
+    await inSession<unknown>(connectString, (zk) =>
+      request(zk, `/zoetrope-${randomUUID()}/probe`),
+    ).catch((error: unknown) => {
+      if (!(error instanceof ZooKeeperError && error.code === ErrorCode.NONODE)) {
+        missing.add(name as OptionalRequest);
+      }
+    });
+  }
   return missing;
 }

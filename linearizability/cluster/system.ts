@@ -1,4 +1,7 @@
-/** The servers that a tool starts and tests: ours, a release of Apache ZooKeeper, a local command, or an image. */
+/**
+ * The servers that a tool starts and tests: ours, a release of Apache ZooKeeper, a local command,
+ * or an image.
+ */
 import { randomUUID } from "node:crypto";
 import { dirname, join, resolve } from "node:path";
 import { InvalidArgumentError, Option } from "@commander-js/extra-typings";
@@ -6,7 +9,14 @@ import { execaSync } from "execa";
 import { UsageError } from "../../src/cli/command-line.ts";
 import { inCheckout } from "../../src/testing/support/checkout.ts";
 import { apacheVersion } from "./installed.ts";
-import { apacheLauncher, entryOf, isBuild, type Launcher, type ServerKind, zoetropeLauncher } from "./launch.ts";
+import {
+  apacheLauncher,
+  entryOf,
+  isBuild,
+  type Launcher,
+  type ServerKind,
+  zoetropeLauncher,
+} from "./launch.ts";
 import { argsOf, containerEngine, quoted } from "./shell.ts";
 
 export interface System {
@@ -35,7 +45,8 @@ const VERSION = /^\d+\.\d+\.\d+$/;
 export const SYSTEM_OPTIONS = {
   peer: new Option(
     "--peer <system>",
-    "zoetrope (default); a version of Apache ZooKeeper, such as 3.9.3, which is downloaded; or apache: the one in ZOOKEEPER_HOME, or Debian's",
+    "zoetrope (default); a version of Apache ZooKeeper, such as 3.9.3, which is downloaded; " +
+      "or apache: the one in ZOOKEEPER_HOME, or Debian's",
   ).conflicts(["command", "image"]),
   serverBuild: new Option("--server-build <dir>", "another build of Zoetrope")
     .argParser(buildIn)
@@ -44,13 +55,24 @@ export const SYSTEM_OPTIONS = {
     "--command <line>",
     `a shell command that runs one server in the foreground; ${CONFIG} stands for its zoo.cfg`,
   ),
-  image: new Option("--image <name>", `runs --command in containers of this image, by default "${IN_AN_IMAGE}"`),
+  image: new Option(
+    "--image <name>",
+    `runs --command in containers of this image, by default "${IN_AN_IMAGE}"`,
+  ),
 };
 
 /** Downloads a release if that is needed. @throws UsageError */
-export function systemOf({ peer = "zoetrope", serverBuild, command, image }: SystemOptions): System {
-  if (command?.includes(CONFIG) === false)
-    throw new UsageError(`--command must contain ${CONFIG}, which stands for the server's zoo.cfg.`);
+export function systemOf({
+  peer = "zoetrope",
+  serverBuild,
+  command,
+  image,
+}: SystemOptions): System {
+  if (command?.includes(CONFIG) === false) {
+    throw new UsageError(
+      `--command must contain ${CONFIG}, which stands for the server's zoo.cfg.`,
+    );
+  }
   const args = argsOf({
     peer: peer === "zoetrope" ? undefined : peer,
     "server-build": serverBuild,
@@ -58,32 +80,54 @@ export function systemOf({ peer = "zoetrope", serverBuild, command, image }: Sys
     image,
   });
   const other = { kind: "apache", isWrapped: (image ?? command) !== undefined, args } as const;
-  if (image !== undefined) return { ...other, name: image, launcher: inContainer(image, command ?? IN_AN_IMAGE) };
+  if (image !== undefined) {
+    return { ...other, name: image, launcher: inContainer(image, command ?? IN_AN_IMAGE) };
+  }
   if (command !== undefined) return { ...other, name: command, launcher: inShell(command) };
   if (peer === "zoetrope") {
-    const launcher = zoetropeLauncher({ main: entryOf(serverBuild ?? inCheckout("build")), ipc: true });
+    const launcher = zoetropeLauncher({
+      main: entryOf(serverBuild ?? inCheckout("build")),
+      ipc: true,
+    });
     return { ...other, name: "Zoetrope", kind: peer, launcher };
   }
-  if (serverBuild !== undefined) throw new UsageError("--server-build is only for Zoetrope's servers.");
-  if (VERSION.test(peer))
-    return { ...other, name: `Apache ZooKeeper ${peer}`, launcher: apacheLauncher(undefined, release(peer)) };
-  if (peer !== "apache" && peer !== "zookeeper")
-    throw new UsageError(`--peer takes zoetrope, apache, or a version such as 3.9.3, and not "${peer}".`);
-  if (apacheVersion === null)
-    throw new UsageError("Apache ZooKeeper is not installed. Set ZOOKEEPER_HOME, or name a version: --peer 3.9.7");
+  if (serverBuild !== undefined) {
+    throw new UsageError("--server-build is only for Zoetrope's servers.");
+  }
+  if (VERSION.test(peer)) {
+    return {
+      ...other,
+      name: `Apache ZooKeeper ${peer}`,
+      launcher: apacheLauncher(undefined, release(peer)),
+    };
+  }
+  if (peer !== "apache" && peer !== "zookeeper") {
+    throw new UsageError(
+      `--peer takes zoetrope, apache, or a version such as 3.9.3, and not "${peer}".`,
+    );
+  }
+  if (apacheVersion === null) {
+    throw new UsageError(
+      "Apache ZooKeeper is not installed. Set ZOOKEEPER_HOME, or name a version: --peer 3.9.7",
+    );
+  }
   return { ...other, name: `Apache ZooKeeper ${apacheVersion}`, launcher: apacheLauncher() };
 }
 
 /** Returns the class path. */
 function release(version: string): string {
-  if (execaSync("java", ["-version"], { reject: false }).failed)
+  if (execaSync("java", ["-version"], { reject: false }).failed) {
     throw new UsageError("Apache ZooKeeper needs Java, which is not installed.");
-  const { failed, stdout, stderr } = execaSync(inCheckout(".ci/fetch-apache"), [version], { reject: false });
+  }
+  const { failed, stdout, stderr } = execaSync(inCheckout(".ci/fetch-apache"), [version], {
+    reject: false,
+  });
   if (failed) throw new UsageError(`Apache ZooKeeper ${version} cannot be downloaded: ${stderr}`);
   return join(stdout, "lib", "*");
 }
 
-const withConfig = (line: string, file: string): string => line.replaceAll(CONFIG, () => quoted(file));
+const withConfig = (line: string, file: string): string =>
+  line.replaceAll(CONFIG, () => quoted(file));
 
 /** The shell and all that it starts are one group of processes, which gets the signals. */
 function inShell(line: string): Launcher {
@@ -97,7 +141,10 @@ function inShell(line: string): Launcher {
   return (file) => ({ command: "sh", args: ["-c", withConfig(line, file)], signal });
 }
 
-/** The container shares the host's network and the server's folder, so that proxies and checks work as for processes. */
+/**
+ * The container shares the host's network and the server's folder, so that proxies and checks work
+ * as for processes.
+ */
 function inContainer(image: string, line: string): Launcher {
   const engine = containerEngine();
   // podman's own limits are higher than a process in another container may ask for.
@@ -121,7 +168,9 @@ function inContainer(image: string, line: string): Launcher {
       command: engine,
       args: ["run", ...options, "--entrypoint=sh", image, "-c", `exec ${withConfig(line, file)}`],
       signal: (signal, pid) => {
-        const { failed } = execaSync(engine, ["kill", `--signal=${signal}`, name], { reject: false });
+        const { failed } = execaSync(engine, ["kill", `--signal=${signal}`, name], {
+          reject: false,
+        });
         if (!failed || signal !== "SIGKILL") return;
         // The container does not run yet.
         execaSync("sh", ["-c", `kill -9 ${pid}`], { reject: false });
@@ -133,5 +182,7 @@ function inContainer(image: string, line: string): Launcher {
 
 function buildIn(directory: string): string {
   if (isBuild(directory)) return resolve(directory);
-  throw new InvalidArgumentError("There is no build of a server: make one with tsc -p tsconfig.build.json --outDir.");
+  throw new InvalidArgumentError(
+    "There is no build of a server: make one with tsc -p tsconfig.build.json --outDir.",
+  );
 }

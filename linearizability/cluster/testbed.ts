@@ -1,6 +1,6 @@
 /**
- * What workloads and nemeses act on. `Cluster` provides it with processes, proxies and real time; the simulator
- * (`SimulatedCluster`) with production's objects on the simulated host.
+ * What workloads and nemeses act on. `Cluster` provides it with processes, proxies and real time;
+ * the simulator (`SimulatedCluster`) with production's objects on the simulated host.
  */
 import { setTimeout as wait } from "node:timers/promises";
 import type { ClientWorld } from "../../src/client/io.ts";
@@ -63,11 +63,17 @@ export interface Route {
   readonly connections: number;
   /** Resets every connection. */
   reset(): unknown;
-  /** The open connections carry nothing more, and nobody is told; new ones work. The result resets the former. */
+  /**
+   * The open connections carry nothing more, and nobody is told; new ones work. The result resets
+   * the former.
+   */
   forget(): Lift;
 }
 
-/** Routes from one group of clients to every server, so that this group can be isolated or moved separately. */
+/**
+ * Routes from one group of clients to every server, so that this group can be isolated or moved
+ * separately.
+ */
 export interface ClientRoutes {
   readonly links: readonly Route[];
   /** As a connect string. */
@@ -102,7 +108,10 @@ export interface Disks {
   /** The servers whose disks can be filled. */
   readonly small: readonly Machine[];
   fill(server: Machine): Lift;
-  /** Kills the server, and undoes a random part of what it has not synced. Returns a sentence about the loss, if known. */
+  /**
+   * Kills the server, and undoes a random part of what it has not synced. Returns a sentence about
+   * the loss, if known.
+   */
   cutPower(server: Machine, random: Random): Promise<string | null>;
   files(server: Machine): DataFiles;
 }
@@ -120,7 +129,9 @@ export const ROLE_OF_MODE: Readonly<Record<string, Role>> = {
   observer: "observing",
 };
 
-/** Where clients work in an ensemble that others use too: below `root`, within the user's `chroot`. */
+/**
+ * Where clients work in an ensemble that others use too: below `root`, within the user's `chroot`.
+ */
 export interface Sandbox {
   readonly chroot: string;
   readonly root: string;
@@ -161,7 +172,9 @@ export interface Testbed {
   memberLine(server: Machine): string;
   /** Orders a leadership transfer. Returns the reason of a refusal, or null. */
   transfer(leader: Machine, successor: Machine): Promise<string | null>;
-  /** Connects to a port, sends the bytes, and disconnects when the server does or the time is over. */
+  /**
+   * Connects to a port, sends the bytes, and disconnects when the server does or the time is over.
+   */
   probe(server: Machine, port: LinkKind, bytes: Buffer, forMs: number): Promise<unknown>;
   /** Lets the server's monotonic clock run at this multiple of the true rate. */
   drift(server: Machine, rate: number): void;

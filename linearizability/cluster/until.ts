@@ -7,8 +7,8 @@ export interface Patience {
 }
 
 /**
- * Calls the function repeatedly until its result is neither null, undefined nor false. Rejects with a description when
- * the time is up.
+ * Calls the function repeatedly until its result is neither null, undefined nor false. Rejects with
+ * a description when the time is up.
  */
 export async function until<T>(
   what: string,
@@ -31,7 +31,10 @@ export function sleep(ms: number): Promise<void> {
 /** The promise's result. Rejects with a description if it takes longer. */
 export function within<T>(timeoutMs: number, what: string, promise: Promise<T>): Promise<T> {
   return new Promise((resolve, reject) => {
-    const timer = setTimeout(() => reject(new Error(`Waited ${timeoutMs} ms in vain: ${what}`)), timeoutMs);
+    const timer = setTimeout(
+      () => reject(new Error(`Waited ${timeoutMs} ms in vain: ${what}`)),
+      timeoutMs,
+    );
     promise.then(resolve, reject).finally(() => clearTimeout(timer));
   });
 }

@@ -16,7 +16,13 @@ const DEFAULTS = [
 
 /** Of several lines with the same key, only the last is written. */
 export function zooCfg(dataDir: string, clientPort: number, lines: readonly string[] = []): string {
-  const all = [...DEFAULTS, `dataDir=${dataDir}`, `clientPort=${clientPort}`, `clientPortAddress=${HOST}`, ...lines];
+  const all = [
+    ...DEFAULTS,
+    `dataDir=${dataDir}`,
+    `clientPort=${clientPort}`,
+    `clientPortAddress=${HOST}`,
+    ...lines,
+  ];
   const byKey = new Map(all.map((line) => [line.split("=")[0], line]));
   return `${[...byKey.values()].join("\n")}\n`;
 }

@@ -1,6 +1,6 @@
 /**
- * The record of a run: written by `npm run faults` and judged by `npm run check:linearizability`. The format is stable
- * (version 1). The reader is in `read-history.ts`.
+ * The record of a run: written by `npm run faults` and judged by `npm run check:linearizability`.
+ * The format is stable (version 1). The reader is in `read-history.ts`.
  *
  * A run folder:
  *
@@ -15,20 +15,21 @@
  *       servers/<id>/server.log           the server's log; there may be other files beside it (traces …)
  *       report/                           written by the checker
  *
- * The first line is a `header`, the last an `end`. Without the latter, the file was truncated and is not sufficient
- * evidence. Lines are sorted by the time at which they were recorded, so `t` never decreases.
+ * The first line is a `header`, the last an `end`. Without the latter, the file was truncated and
+ * is not sufficient evidence. Lines are sorted by the time at which they were recorded, so `t`
+ * never decreases.
  *
- * Times (`t`) are in µs since the start of the run, on one monotonic clock for all clients. A request is stamped
- * *before* its frame is queued, a completion *after* its reply is parsed. Delays therefore only widen the interval and
- * never cause a false violation.
+ * Times (`t`) are in µs since the start of the run, on one monotonic clock for all clients. A
+ * request is stamped *before* its frame is queued, a completion *after* its reply is parsed. Delays
+ * therefore only widen the interval and never cause a false violation.
  *
- * All operations of a recorded client are recorded, including those that prepare the run: a txn of a recorded session
- * without a request counts as a violation. Clients that are not recorded at all (such as an operator's shell) may write
- * anything.
+ * All operations of a recorded client are recorded, including those that prepare the run: a txn of
+ * a recorded session without a request counts as a violation. Clients that are not recorded at all
+ * (such as an operator's shell) may write anything.
  *
- * Session ids are `formatSessionId` text (`0x100001234560000`), `"0x0"` before there is one. Zxids are numbers (epoch *
- * 2^32 + counter), -1 if there is none. Data is text, sent as UTF-8; null differs from empty. Paths are absolute: a
- * client with a chroot records them including the chroot.
+ * Session ids are `formatSessionId` text (`0x100001234560000`), `"0x0"` before there is one. Zxids
+ * are numbers (epoch * 2^32 + counter), -1 if there is none. Data is text, sent as UTF-8; null
+ * differs from empty. Paths are absolute: a client with a chroot records them including the chroot.
  */
 
 import * as ParseResult from "effect/ParseResult";
@@ -42,13 +43,18 @@ export const SUMMARY_FILE = "summary.json";
 export const SIZES_FILE = "files.json";
 export const REPORT_FOLDER = "report";
 
-/** Folder of a server in the run folder. Logs and snapshots in it are found by their names, at any depth. */
+/**
+ * Folder of a server in the run folder. Logs and snapshots in it are found by their names, at any
+ * depth.
+ */
 export function serverFolder(id: number): string {
   return `servers/${id}`;
 }
 
 const optional = <A>(schema: S.Schema<A>) => S.optionalWith(schema, { exact: true });
-const Count = S.Number.pipe(S.filter((n) => Number.isInteger(n) && n >= 0, { description: "a non-negative integer" }));
+const Count = S.Number.pipe(
+  S.filter((n) => Number.isInteger(n) && n >= 0, { description: "a non-negative integer" }),
+);
 const Strings = S.Array(S.String);
 const formatAndVersion = { format: S.Literal(HISTORY_FORMAT), version: S.Literal(HISTORY_VERSION) };
 
@@ -59,7 +65,9 @@ const Floors = S.Struct({
   leaderChanges: optional(S.NonNegative),
   /** Requests per second during the load phase. */
   offeredPerSecond: optional(S.NonNegative),
-  /** Share of the initial throughput that must be reached within `recoveryWithinMs` after each heal. */
+  /**
+   * Share of the initial throughput that must be reached within `recoveryWithinMs` after each heal.
+   */
   recoveredShare: optional(S.NonNegative),
   recoveryWithinMs: optional(S.NonNegative),
   /** Share of operations with a known result, among those requested outside of faults. */
@@ -73,14 +81,22 @@ export const RunManifest = S.Struct({
   /** Command that repeats the schedule. */
   command: S.String,
   seed: S.Number,
-  /** "white": the data directories are complete. "black": only the clients' view is known (a foreign ensemble). */
+  /**
+   * "white": the data directories are complete. "black": only the clients' view is known (a foreign
+   * ensemble).
+   */
   box: S.Literal("white", "black"),
   system: S.String,
-  /** "zookeeper": the verdict counts only what ZooKeeper documents. Default: also what Zoetrope promises. */
+  /**
+   * "zookeeper": the verdict counts only what ZooKeeper documents. Default: also what Zoetrope
+   * promises.
+   */
   promises: S.optional(S.Literal("zookeeper", "zoetrope")),
   /** The runs of one command have the same text here. */
   batch: S.optional(S.String),
-  /** The znode below which the run has stayed, in an ensemble that has other data and clients too. */
+  /**
+   * The znode below which the run has stayed, in an ensemble that has other data and clients too.
+   */
   root: S.optional(S.String),
   /** Whether a session may be known only to its server, until it creates an ephemeral node. */
   localSessions: S.optional(S.Boolean),
@@ -91,7 +107,9 @@ export const RunManifest = S.Struct({
   tickTimeMs: Count,
   /** In bytes, if the run set it. */
   juteMaxBuffer: S.optional(Count),
-  /** The servers' settings. Without them, or without logs, NOAUTH and QUOTAEXCEEDED are believed. */
+  /**
+   * The servers' settings. Without them, or without logs, NOAUTH and QUOTAEXCEEDED are believed.
+   */
   access: S.optional(S.Struct({ skipAcl: S.Boolean, enforceQuota: S.Boolean })),
   /** What a run must reach to count as evidence. Omitted floors are not required. */
   floors: Floors,
@@ -102,7 +120,9 @@ export type RunManifest = typeof RunManifest.Type;
 export const RunSummary = S.partial(
   S.Struct({
     command: S.String,
-    /** Sentences: problems that no fault explains, failures of the tools, and what could not run. */
+    /**
+     * Sentences: problems that no fault explains, failures of the tools, and what could not run.
+     */
     findings: Strings,
     mishaps: Strings,
     skipped: Strings,
@@ -151,7 +171,13 @@ export const MODES = [
 export type CreateMode = (typeof MODES)[number];
 
 /** Without `acl`, everybody has all permissions. */
-const CreateArgs = S.Struct({ path, data, mode: S.Literal(...MODES), ttlMs: optional(Count), acl: optional(acl) });
+const CreateArgs = S.Struct({
+  path,
+  data,
+  mode: S.Literal(...MODES),
+  ttlMs: optional(Count),
+  acl: optional(acl),
+});
 export type CreateArgs = typeof CreateArgs.Type;
 const VersionArgs = S.Struct({ path, version });
 const SetDataArgs = S.Struct({ path, data, version });
@@ -183,34 +209,50 @@ const OPERATIONS = {
   delete: operation(VersionArgs, Nothing),
   setData: operation(SetDataArgs, S.Struct({ stat })),
   setACL: operation(S.Struct({ path, version, acl }), S.Struct({ stat })),
-  multi: operation(S.Struct({ ops: S.Array(SubOperation) }), S.Struct({ results: S.Array(SubResult) })),
+  multi: operation(
+    S.Struct({ ops: S.Array(SubOperation) }),
+    S.Struct({ results: S.Array(SubResult) }),
+  ),
   getData: operation(ReadArgs, S.Struct({ data, stat })),
   exists: operation(ReadArgs, S.Struct({ stat })),
   getChildren: operation(ReadArgs, S.Struct({ children: Strings, stat })),
   getACL: operation(ReadArgs, S.Struct({ acl, stat })),
   sync: operation(ReadArgs, Nothing),
-  addWatch: operation(S.Struct({ path, mode: S.Literal("persistent", "persistentRecursive") }), Nothing),
+  addWatch: operation(
+    S.Struct({ path, mode: S.Literal("persistent", "persistentRecursive") }),
+    Nothing,
+  ),
   removeWatches: operation(S.Struct({ path, type: S.Literal("children", "data", "any") }), Nothing),
-  /** Sent by the client library after a reconnect (setWatches, setWatches2) to set all its watches again. */
+  /**
+   * Sent by the client library after a reconnect (setWatches, setWatches2) to set all its watches
+   * again.
+   */
   setWatches: operation(S.Struct({ relativeZxid: optional(S.Number) }), Nothing),
   closeSession: operation(Nothing, Nothing),
 };
 type Schemas = typeof OPERATIONS;
 export type OpName = keyof Schemas;
 /** An operation with its arguments. */
-export type Operation = { [Op in OpName]: { readonly op: Op } & Schemas[Op]["invoke"]["Type"] }[OpName];
+export type Operation = {
+  [Op in OpName]: { readonly op: Op } & Schemas[Op]["invoke"]["Type"];
+}[OpName];
 export type Arguments = Operation["args"];
 export type Result = Schemas[OpName]["ok"]["Type"]["res"];
 
-/** An `ok` line does not name its operation, so the reader decodes its result when it has found the request. */
+/**
+ * An `ok` line does not name its operation, so the reader decodes its result when it has found the
+ * request.
+ */
 export function resultSchema(op: OpName): S.Schema<{ readonly res: Result }> {
   return OPERATIONS[op].ok as S.Schema.AnyNoContext;
 }
 
 // ---- lines
 
-const line = <const Kind extends string, Fields extends S.Struct.Fields>(kind: Kind, fields: Fields) =>
-  S.Struct({ kind: S.Literal(kind), t: S.NonNegative, ...fields });
+const line = <const Kind extends string, Fields extends S.Struct.Fields>(
+  kind: Kind,
+  fields: Fields,
+) => S.Struct({ kind: S.Literal(kind), t: S.NonNegative, ...fields });
 
 export const Header = S.Struct({
   kind: S.Literal("header"),
@@ -222,8 +264,8 @@ export const Header = S.Struct({
 /** The client and its connection. */
 const where = {
   /**
-   * A thread of the load with its own client. Its operations may overlap (pipelining). When its session ends, it may
-   * continue with a new one. Each has a lane in the report.
+   * A thread of the load with its own client. Its operations may overlap (pipelining). When its
+   * session ends, it may continue with a new one. Each has a lane in the report.
    */
   proc: Count,
   session: Session,
@@ -242,39 +284,54 @@ const request = {
   ...where,
 };
 
-/** Session, connection and server are those at the time of the request; those in the completion are decisive. */
+/**
+ * Session, connection and server are those at the time of the request; those in the completion are
+ * decisive.
+ */
 const Invoke = line("invoke", {
   ...request,
   op: S.Literal(...(Object.keys(OPERATIONS) as OpName[])),
   args: S.make<Arguments>(S.Object.ast),
 }).pipe(
   S.filter((invoke) => {
-    const args = ParseResult.decodeUnknownEither(OPERATIONS[invoke.op].invoke as S.Schema.AnyNoContext)(invoke);
+    const args = ParseResult.decodeUnknownEither(
+      OPERATIONS[invoke.op].invoke as S.Schema.AnyNoContext,
+    )(invoke);
     return args._tag === "Right" || args.left;
   }),
 );
 export type Invoke = typeof Invoke.Type;
 
 /** The connection is the one that answered, and the zxid is ReplyHeader.zxid. */
-const completion = { ...request, zxid: S.Number.pipe(S.lessThanOrEqualTo(Number.MAX_SAFE_INTEGER)) };
+const completion = {
+  ...request,
+  zxid: S.Number.pipe(S.lessThanOrEqualTo(Number.MAX_SAFE_INTEGER)),
+};
 
 const Ok = line("ok", { ...completion, res: S.make<Result>(S.Object.ast) });
 
 /**
- * An error in a reply, or a request that was certainly never sent (zxid -1). `err` is a name of ErrorCode ("NONODE"). A
- * read of a missing node, including `exists`, is a `fail` with NONODE. A multi has the code of each op in `results`,
- * "OK" before the one that failed.
+ * An error in a reply, or a request that was certainly never sent (zxid -1). `err` is a name of
+ * ErrorCode ("NONODE"). A read of a missing node, including `exists`, is a `fail` with NONODE. A
+ * multi has the code of each op in `results`, "OK" before the one that failed.
  */
-const Fail = line("fail", { ...completion, err: S.String, res: optional(S.Struct({ results: Strings })) });
+const Fail = line("fail", {
+  ...completion,
+  err: S.String,
+  res: optional(S.Struct({ results: Strings })),
+});
 
 /**
- * The result is unknown: the connection broke, the session expired, or the run ended. `conn` is the connection on which
- * the request was sent.
+ * The result is unknown: the connection broke, the session expired, or the run ended. `conn` is the
+ * connection on which the request was sent.
  */
 const Info = line("info", { ...completion, err: S.String });
 export type Completion = typeof Ok.Type | typeof Fail.Type | typeof Info.Type;
 
-/** A notification, recorded once per connection, path and type, however many watchers the application has. */
+/**
+ * A notification, recorded once per connection, path and type, however many watchers the
+ * application has.
+ */
 const WatchEvent = line("event", {
   ...where,
   type: S.Literal("created", "deleted", "dataChanged", "childrenChanged"),
@@ -286,7 +343,10 @@ export type WatchEvent = typeof WatchEvent.Type;
 
 const Connection = line("conn", {
   ...where,
-  /** vanished: the client is gone without closing its session, and no server receives anything from it afterwards. */
+  /**
+   * vanished: the client is gone without closing its session, and no server receives anything from
+   * it afterwards.
+   */
   state: S.Literal(
     "connecting",
     "connected",
@@ -301,12 +361,17 @@ const Connection = line("conn", {
   timeoutMs: optional(S.Number),
   /** The last zxid that the client reported to the server; only with "connected". */
   lastZxidSeen: optional(S.Number),
-  /** The invalid answer because of which the client closed the connection; only with "disconnected". */
+  /**
+   * The invalid answer because of which the client closed the connection; only with "disconnected".
+   */
   broken: optional(S.String),
 });
 export type Connection = typeof Connection.Type;
 
-/** An injected fault and its repair have the same `fault`. A fault without a repair (a kill -9) is a "point". */
+/**
+ * An injected fault and its repair have the same `fault`. A fault without a repair (a kill -9) is a
+ * "point".
+ */
 const Fault = line("fault", {
   fault: S.String,
   nemesis: S.String,
@@ -319,18 +384,34 @@ export type Fault = typeof Fault.Type;
 
 const ServerLine = line("server", {
   server: Count,
-  state: S.Literal("started", "looking", "following", "leading", "observing", "exited", "killed", "paused", "resumed"),
+  state: S.Literal(
+    "started",
+    "looking",
+    "following",
+    "leading",
+    "observing",
+    "exited",
+    "killed",
+    "paused",
+    "resumed",
+  ),
   /** Only with "leading". */
   epoch: optional(S.Number),
   detail: optional(S.String),
 });
 export type ServerLine = typeof ServerLine.Type;
 
-/** load: requests with faults. heal: requests without faults. final: synced reads and digests, then the end. */
+/**
+ * load: requests with faults. heal: requests without faults. final: synced reads and digests, then
+ * the end.
+ */
 const Phase = line("phase", { phase: S.Literal("load", "heal", "final") });
 export type Phase = typeof Phase.Type;
 
-/** Any text that is equal for equal trees (from the four-letter words `hash` or `mntr`), and so for equal zxids. */
+/**
+ * Any text that is equal for equal trees (from the four-letter words `hash` or `mntr`), and so for
+ * equal zxids.
+ */
 const Digest = line("digest", { server: Count, zxid: S.Number, digest: S.String });
 export type Digest = typeof Digest.Type;
 

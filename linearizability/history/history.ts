@@ -18,6 +18,9 @@ export interface History {
   /** Time of the last line in µs. */
   readonly endedAt: number;
   readonly lines: number;
-  /** cut off: the `end` line is missing. lines missing: the number of lines differs from the one in `end`. */
+  /**
+   * cut off: the `end` line is missing. lines missing: the number of lines differs from the one in
+   * `end`.
+   */
   readonly ending: "whole" | "cut off" | "lines missing";
 }

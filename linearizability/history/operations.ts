@@ -1,12 +1,22 @@
 /**
- * The operations of a history as columns: a million of them fit into a few hundred megabytes, and iterating over one
- * column is fast. Everything else in a history consists of objects (history.ts). `read-history.ts` fills the columns;
- * both checkers read them.
+ * The operations of a history as columns: a million of them fit into a few hundred megabytes, and
+ * iterating over one column is fast. Everything else in a history consists of objects (history.ts).
+ * `read-history.ts` fills the columns; both checkers read them.
  */
-import type { Arguments, CreateMode, Result, StatRecord, SubOperation, SubResult } from "./format.ts";
+import type {
+  Arguments,
+  CreateMode,
+  Result,
+  StatRecord,
+  SubOperation,
+  SubResult,
+} from "./format.ts";
 import { MODES, type OpName } from "./format.ts";
 
-/** Values of `Operations.op`. Those up to closeSession are writes, the following ones up to getACL are reads. */
+/**
+ * Values of `Operations.op`. Those up to closeSession are writes, the following ones up to getACL
+ * are reads.
+ */
 export const OPS = [
   "create",
   "delete",
@@ -58,13 +68,20 @@ export interface Extra {
   /** For a multi: the result of each op, or the code of each. */
   readonly results?: readonly (SubResult | string)[];
   readonly children?: readonly string[];
-  readonly acl?: readonly { readonly perms: number; readonly scheme: string; readonly id: string }[];
+  readonly acl?: readonly {
+    readonly perms: number;
+    readonly scheme: string;
+    readonly id: string;
+  }[];
   /** For addWatch: its mode. For removeWatches: its type. */
   readonly watches?: "persistent" | "persistentRecursive" | "children" | "data" | "any";
   readonly ttlMs?: number;
 }
 
-/** Positions of the fields in a row of `Operations.stats`; ephemeralOwner is an index into `sessions`. */
+/**
+ * Positions of the fields in a row of `Operations.stats`; ephemeralOwner is an index into
+ * `sessions`.
+ */
 export const STAT_FIELDS = [
   "czxid",
   "mzxid",
@@ -81,7 +98,13 @@ export const STAT_FIELDS = [
 export const STAT_WIDTH = STAT_FIELDS.length;
 const OWNER_AT = 8;
 
-const OF_THE_CLIENT = new Set(["CONNECTIONLOSS", "OPERATIONTIMEOUT", "SESSIONEXPIRED", "AUTHFAILED", "CLOSING"]);
+const OF_THE_CLIENT = new Set([
+  "CONNECTIONLOSS",
+  "OPERATIONTIMEOUT",
+  "SESSIONEXPIRED",
+  "AUTHFAILED",
+  "CLOSING",
+]);
 const NOTHING: Extra = {};
 
 /** Session ids by index. Index 0 means "none". */

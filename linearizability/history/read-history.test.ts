@@ -21,11 +21,53 @@ function read(text: string): History {
 /** All fields of every operation, and the other lists. */
 function contents({ operations, ...rest }: History): unknown {
   const columns = Array.from({ length: operations.count }, (_, i) => {
-    const { id, proc, conn, server, xid, op, outcome, mode, watch, version, invoked, completed, zxid } = operations;
-    const numbers = [id, proc, conn, server, xid, op, outcome, mode, watch, version, invoked, completed, zxid];
-    const { path, created, data, err, extra, invokeLine, completeLine, sessions, session } = operations;
-    const texts = [path[i], created[i], data[i], err[i], extra[i], sessions.text(sessions.ids[session[i]!]!)];
-    return [...numbers.map((column) => column[i]), ...texts, invokeLine[i], completeLine[i], operations.statOf(i)];
+    const {
+      id,
+      proc,
+      conn,
+      server,
+      xid,
+      op,
+      outcome,
+      mode,
+      watch,
+      version,
+      invoked,
+      completed,
+      zxid,
+    } = operations;
+    const numbers = [
+      id,
+      proc,
+      conn,
+      server,
+      xid,
+      op,
+      outcome,
+      mode,
+      watch,
+      version,
+      invoked,
+      completed,
+      zxid,
+    ];
+    const { path, created, data, err, extra, invokeLine, completeLine, sessions, session } =
+      operations;
+    const texts = [
+      path[i],
+      created[i],
+      data[i],
+      err[i],
+      extra[i],
+      sessions.text(sessions.ids[session[i]!]!),
+    ];
+    return [
+      ...numbers.map((column) => column[i]),
+      ...texts,
+      invokeLine[i],
+      completeLine[i],
+      operations.statOf(i),
+    ];
   });
   return { ...rest, columns };
 }
@@ -34,7 +76,9 @@ test("all fields of a history are read", () => {
   for (let seed = 1; seed <= 10; seed++) {
     const lines: Line[] = [];
     const mix = everything(1 + (seed % 3));
-    new LegalWorld({ seed, mix, breaks: 0.02, expires: 0.3, finalReads: true }, (line) => lines.push(line)).run(150);
+    new LegalWorld({ seed, mix, breaks: 0.02, expires: 0.3, finalReads: true }, (line) =>
+      lines.push(line),
+    ).run(150);
     const text = lines.map((line) => `${JSON.stringify(line)}\n`).join("");
     const expected = contents(historyOf(lines));
     expect(contents(read(text))).toEqual(expected);
@@ -49,12 +93,44 @@ test("escapes, fractions of a µs, other orders of fields and unknown fields are
   const data = 'say "ü"\n\\ and more of it';
   const lines = [
     header,
-    { kind: "invoke", t: 1.5, id: 1, xid: 1, ...where, op: "getData", args: { path: "/ä", note: true } },
-    { kind: "ok", t: 2.25, id: 1, xid: 1, zxid: 7, ...where, res: { data, stat: { ...stat, ...rest } } },
+    {
+      kind: "invoke",
+      t: 1.5,
+      id: 1,
+      xid: 1,
+      ...where,
+      op: "getData",
+      args: { path: "/ä", note: true },
+    },
+    {
+      kind: "ok",
+      t: 2.25,
+      id: 1,
+      xid: 1,
+      zxid: 7,
+      ...where,
+      res: { data, stat: { ...stat, ...rest } },
+    },
     { kind: "invoke", id: 2, t: 3, xid: 2, ...where, op: "exists", args: { path: "/b" } },
-    { kind: "ok", t: 4, id: 2, xid: 2, zxid: 2 ** 52, ...where, res: { stat: { ...rest, ...stat, more: 1 } } },
+    {
+      kind: "ok",
+      t: 4,
+      id: 2,
+      xid: 2,
+      zxid: 2 ** 52,
+      ...where,
+      res: { stat: { ...rest, ...stat, more: 1 } },
+    },
     { kind: "invoke", t: 5, id: 3, xid: 3, ...where, op: "getChildren", args: { path: "/b" } },
-    { kind: "ok", t: 6, id: 3, xid: 3, zxid: 8, ...where, res: { children: ["a", "b"], stat: { ...stat, ...rest } } },
+    {
+      kind: "ok",
+      t: 6,
+      id: 3,
+      xid: 3,
+      zxid: 8,
+      ...where,
+      res: { children: ["a", "b"], stat: { ...stat, ...rest } },
+    },
     { kind: "end", t: 7, lines: 8 },
   ] as unknown as Line[];
   const history = read(lines.map((line) => `${JSON.stringify(line)}\n`).join(""));
@@ -68,7 +144,10 @@ test("an invalid or incomplete history is reported with the line number", () => 
   expect(() => read('{"kind":"invoke","t":1}\n')).toThrow(':1: field kind: expected "header"');
   const header = '{"kind":"header","format":"zoetrope-history","version":1,"startedAt":0}\n';
   expect(() => read(`${header}{"kind":"ok","t":\n`)).toThrow(":2: field t: invalid JSON");
-  const ok = '{"kind":"ok","t":2,"id":9,"xid":1,"zxid":7,"proc":1,"session":"0x1","conn":1,"server":2,"res":{}}\n';
-  expect(() => read(`${header}${ok}`)).toThrow(":2: field id: no operation in progress has the id 9");
+  const ok =
+    '{"kind":"ok","t":2,"id":9,"xid":1,"zxid":7,"proc":1,"session":"0x1","conn":1,"server":2,"res":{}}\n';
+  expect(() => read(`${header}${ok}`)).toThrow(
+    ":2: field id: no operation in progress has the id 9",
+  );
   expect(read(header + ok.slice(0, 30)).ending).toBe("cut off");
 });

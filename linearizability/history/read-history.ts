@@ -1,4 +1,7 @@
-/** Reads the lines of a history (format.ts) into columns. An invalid line causes an error with its number. */
+/**
+ * Reads the lines of a history (format.ts) into columns. An invalid line causes an error with its
+ * number.
+ */
 import { statSync } from "node:fs";
 import { decodeJson, decodeValue, readLines } from "../../src/cli/json-files.ts";
 import { FileFormatError } from "../../src/common/errors.ts";
@@ -8,42 +11,57 @@ import type { History, Noted } from "./history.ts";
 import { OPS, Op, Operations, Outcome } from "./operations.ts";
 
 /**
- * Minimum size of an operation's two lines, to estimate the number of operations: columns that are large enough from
- * the start need not be copied, and unused memory costs nothing.
+ * Minimum size of an operation's two lines, to estimate the number of operations: columns that are
+ * large enough from the start need not be copied, and unused memory costs nothing.
  */
 const LEAST_BYTES = 300;
 const NO_HEADER =
-  'expected a history: lines of JSON, of which the first begins with {"kind":"header" (docs/history-format.md).';
+  "expected a history: lines of JSON, " +
+  'of which the first begins with {"kind":"header" (docs/history-format.md).';
 const OF_JEPSEN = " For a history of Jepsen, add --model register or --model kv.";
 
-/** A torn last line is ignored; the `end` line is then missing too. Throws FileFormatError and file system errors. */
+/**
+ * A torn last line is ignored; the `end` line is then missing too. Throws FileFormatError and file
+ * system errors.
+ */
 export function readHistoryFile(file: string): History {
   const builder = new HistoryBuilder(file, Math.ceil(statSync(file).size / LEAST_BYTES));
   const [first = ""] = readLines(file);
-  if (!/^\s*\{.*"kind"/.test(first))
-    throw new FileFormatError(file, 1, "", `${NO_HEADER}${/:invoke\b|jepsen|^\s*[[(;]/.test(first) ? OF_JEPSEN : ""}`);
+  if (!/^\s*\{.*"kind"/.test(first)) {
+    throw new FileFormatError(
+      file,
+      1,
+      "",
+      `${NO_HEADER}${/:invoke\b|jepsen|^\s*[[(;]/.test(first) ? OF_JEPSEN : ""}`,
+    );
+  }
   let number = 0;
   let answeredAt = 0;
   for (const text of readLines(file, { dropTorn: true })) {
-    const line = ++number === 1 ? decodeJson(Header, text, file, number) : decodeJson(Line, text, file, number);
+    const line =
+      ++number === 1
+        ? decodeJson(Header, text, file, number)
+        : decodeJson(Line, text, file, number);
     // A request is stamped a moment before its line is written.
     if (line.kind === "ok" || line.kind === "fail" || line.kind === "invoke") {
-      if (line.kind !== "invoke" && line.t < answeredAt)
+      if (line.kind !== "invoke" && line.t < answeredAt) {
         throw new FileFormatError(
           file,
           number,
           "t",
           `expected ${answeredAt} or later, because lines are in the order of time`,
         );
+      }
       answeredAt = Math.max(answeredAt, line.t);
     }
-    if (line.kind === "fail" && !(line.err in ErrorCode) && !/^(CLOSING|-\d+)$/.test(line.err))
+    if (line.kind === "fail" && !(line.err in ErrorCode) && !/^(CLOSING|-\d+)$/.test(line.err)) {
       throw new FileFormatError(
         file,
         number,
         "err",
         `expected the name of an error in capitals, such as NONODE, and not "${line.err}"`,
       );
+    }
     builder.line(line);
   }
   return builder.finish();
@@ -150,7 +168,9 @@ class HistoryBuilder {
   }
 
   #invoked(line: Invoke, at: number): void {
-    if (this.#open.has(line.id)) throw this.#wrongId(`another operation in progress has the id ${line.id}`);
+    if (this.#open.has(line.id)) {
+      throw this.#wrongId(`another operation in progress has the id ${line.id}`);
+    }
     const operations = this.#operations;
     const i = operations.add(Op[line.op], line.args);
     this.#open.set(line.id, i);

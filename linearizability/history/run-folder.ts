@@ -21,7 +21,9 @@ export interface RunFolder {
   readonly manifest: RunManifest;
 }
 
-/** Manifest for a history without a run folder: the servers are unknown, and no floors are required. */
+/**
+ * Manifest for a history without a run folder: the servers are unknown, and no floors are required.
+ */
 const BARE: Omit<RunManifest, "name"> = {
   format: "zoetrope-history",
   version: 1,
@@ -38,19 +40,30 @@ const BARE: Omit<RunManifest, "name"> = {
 
 /** `path`: a run folder or a history file. Throws UsageError and FileFormatError. */
 export function openRun(path: string): RunFolder {
-  if (!existsSync(path))
-    throw new UsageError(`There is no ${path}. Expected was the folder of a run, or a file with a history.`);
+  if (!existsSync(path)) {
+    throw new UsageError(
+      `There is no ${path}. Expected was the folder of a run, or a file with a history.`,
+    );
+  }
   if (!statSync(path).isDirectory()) {
     const folder = dirname(path);
-    if (basename(path) === HISTORY_FILE && existsSync(join(folder, MANIFEST_FILE))) return openRun(folder);
+    if (basename(path) === HISTORY_FILE && existsSync(join(folder, MANIFEST_FILE))) {
+      return openRun(folder);
+    }
     return { folder: null, historyFile: path, manifest: { ...BARE, name: basename(path) } };
   }
   const historyFile = join(path, HISTORY_FILE);
-  if (!existsSync(historyFile))
+  if (!existsSync(historyFile)) {
     throw new UsageError(
-      `${path} has no ${HISTORY_FILE}. Expected was the folder of a run, or a folder of such folders.`,
+      `${path} has no ${HISTORY_FILE}. ` +
+        "Expected was the folder of a run, or a folder of such folders.",
     );
-  return { folder: path, historyFile, manifest: readManifest(join(path, MANIFEST_FILE), basename(path)) };
+  }
+  return {
+    folder: path,
+    historyFile,
+    manifest: readManifest(join(path, MANIFEST_FILE), basename(path)),
+  };
 }
 
 /** The runs in a folder, oldest first. */
@@ -58,7 +71,9 @@ export function runsUnder(folder: string): string[] {
   if (!existsSync(folder) || !statSync(folder).isDirectory()) return [];
   const endOf = (path: string) => statSync(join(path, HISTORY_FILE)).mtimeMs;
   const paths = readdirSync(folder).map((name) => join(folder, name));
-  return paths.filter((path) => existsSync(join(path, HISTORY_FILE))).sort((a, b) => endOf(a) - endOf(b));
+  return paths
+    .filter((path) => existsSync(join(path, HISTORY_FILE)))
+    .sort((a, b) => endOf(a) - endOf(b));
 }
 
 /** All runs that the latest command has made. */
@@ -88,12 +103,15 @@ function readManifest(file: string, name: string): RunManifest {
   return existsSync(file) ? readJsonFile(RunManifest, file) : { ...BARE, name };
 }
 
-// Lists the logs and snapshots at the end of a run, in order to detect an incomplete copy of the run folder.
+// Lists the logs and snapshots at the end of a run, in order to detect an incomplete copy of the
+// run folder.
 
 const IS_EVIDENCE = /^(log|snapshot)\./;
 
 export function recordLeftFiles(folder: string, servers: readonly number[]): void {
-  const sizes = Object.fromEntries(servers.flatMap((id) => filesBelow(folder, serverPath(folder, id))));
+  const sizes = Object.fromEntries(
+    servers.flatMap((id) => filesBelow(folder, serverPath(folder, id))),
+  );
   writeJsonFile(FileSizes, join(folder, SIZES_FILE), sizes, 1);
 }
 
@@ -103,7 +121,9 @@ export function missingFiles(folder: string, { servers }: RunManifest): string |
   if (!existsSync(file)) {
     // Older runs and those of other tools do not have a list.
     const without = servers.filter((id) => filesBelow(folder, serverPath(folder, id)).length === 0);
-    return without.length === 0 ? null : `There is neither log nor snapshot of server ${without.join(", ")}.`;
+    return without.length === 0
+      ? null
+      : `There is neither log nor snapshot of server ${without.join(", ")}.`;
   }
   const sizes = readJsonFile(FileSizes, file);
   const missing = Object.entries(sizes).filter(([path, size]) => {
@@ -112,8 +132,12 @@ export function missingFiles(folder: string, { servers }: RunManifest): string |
   });
   const [first] = missing;
   if (first === undefined) return null;
-  const others = missing.length === 1 ? "" : `, and ${missing.length - 1} more of ${Object.keys(sizes).length}`;
-  return `Files that the servers had left are missing, or shorter than they were: ${first[0]}${others}.`;
+  const others =
+    missing.length === 1 ? "" : `, and ${missing.length - 1} more of ${Object.keys(sizes).length}`;
+  return (
+    "Files that the servers had left are missing, or shorter than they were: " +
+    `${first[0]}${others}.`
+  );
 }
 
 function filesBelow(folder: string, directory: string): [path: string, size: number][] {

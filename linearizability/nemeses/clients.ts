@@ -9,10 +9,13 @@ const PROBE_MS = 200;
 
 const storm: Nemesis = {
   name: "connection-storm",
-  about: "many sessions open and close at the same time, along with connections that send nothing or random bytes",
+  about:
+    "many sessions open and close at the same time, " +
+    "along with connections that send nothing or random bytes",
   kind: "clients",
   strike: async (context, holdMs) => {
-    const wave = () => Promise.all([several(PROBES, () => probe(context)), several(STORM, () => visit(context))]);
+    const wave = () =>
+      Promise.all([several(PROBES, () => probe(context)), several(STORM, () => visit(context))]);
     const detail = `${STORM} sessions and ${PROBES} connections without a session at a time`;
     await context.fault(context.cluster.ids, detail, {
       inject: () => {},
@@ -62,8 +65,9 @@ const slowReaders: Nemesis = {
         for (const group of groups) lifts.push(group.trickle(2000));
       },
       during: async () => {
-        for (const client of clients)
+        for (const client of clients) {
           void Promise.allSettled(Array.from({ length: 60 }, () => client.zk.getData("/large")));
+        }
         await context.hold(holdMs);
       },
       heal: async () => {

@@ -1,6 +1,7 @@
 /**
- * Damages or removes files of servers. What a server can notice and repair is combined with other faults. For the rest,
- * such as an empty directory, no other fault is injected until the server has caught up.
+ * Damages or removes files of servers. What a server can notice and repair is combined with other
+ * faults. For the rest, such as an empty directory, no other fault is injected until the server has
+ * caught up.
  */
 import { COMMIT_MARK_FILE, markIn } from "../../src/server/persistence/commit-mark.ts";
 import { ACCEPTED_COPY } from "../../src/server/persistence/epoch-files.ts";
@@ -10,14 +11,20 @@ import type { DataFiles, Machine, Testbed } from "../cluster/testbed.ts";
 import type { Nemesis, NemesisContext } from "./nemesis.ts";
 import { startAll } from "./processes.ts";
 
-/** Time in ms for a damaged server of Apache to start serving; after that it gets an empty directory. */
+/**
+ * Time in ms for a damaged server of Apache to start serving; after that it gets an empty
+ * directory.
+ */
 const PATIENCE_MS = 8000;
 const SYNCED_WITHIN_MS = 30_000;
 /** The excuse of a server with damage that it need not notice. */
 export const MAY_NOT_NOTICE = "its files are damaged";
 const NEEDS_OTHERS = "the other servers must be a quorum";
 
-/** Changes files of a stopped member and returns a description, or null if there is nothing to damage. */
+/**
+ * Changes files of a stopped member and returns a description, or null if there is nothing to
+ * damage.
+ */
 type Damage = (files: DataFiles, random: Random) => string | null;
 
 async function damaged(context: NemesisContext, kind: string, damage: Damage): Promise<void> {
@@ -38,8 +45,12 @@ async function damaged(context: NemesisContext, kind: string, damage: Damage): P
       await context.hold(context.random.int(100, 1500));
       member.start();
       if (context.cluster.repairsItself || (await serves(context, member, PATIENCE_MS))) return;
-      // Apache ZooKeeper refuses to start with these files, and the operator replaces them by an empty directory.
-      context.point([member.id], `server ${member.id} does not start on its files, and gets an empty directory`);
+      // Apache ZooKeeper refuses to start with these files, and the operator replaces them by an
+      // empty directory.
+      context.point(
+        [member.id],
+        `server ${member.id} does not start on its files, and gets an empty directory`,
+      );
       await member.kill();
       setAside(files);
     },
@@ -63,12 +74,21 @@ async function everybodyServes(context: NemesisContext, timeoutMs: number): Prom
       () => true,
       () => false,
     );
-    if (allServe && cluster.servers.filter((member) => cluster.role(member) === "leading").length === 1) return true;
+    if (
+      allServe &&
+      cluster.servers.filter((member) => cluster.role(member) === "leading").length === 1
+    ) {
+      return true;
+    }
   }
   return false;
 }
 
-async function serves(context: NemesisContext, member: Machine, timeoutMs: number): Promise<boolean> {
+async function serves(
+  context: NemesisContext,
+  member: Machine,
+  timeoutMs: number,
+): Promise<boolean> {
   const { time } = context.cluster;
   const untilMs = time.nowMs() + timeoutMs;
   while (member.running && time.nowMs() < untilMs && !context.over) {
@@ -222,10 +242,15 @@ const erasedLogEnd: Damage = (files, random) => {
   return `${file} erased from byte ${from} on`;
 };
 
-/** A server does not start if both files with its promise are lost, so one is damaged only while the other is whole. */
+/**
+ * A server does not start if both files with its promise are lost, so one is damaged only while the
+ * other is whole.
+ */
 const unreadableEpoch: Damage = (files, random) => {
   const promises = ["acceptedEpoch", ACCEPTED_COPY];
-  const [first, second] = promises.map((file) => (files.names().includes(file) ? files.read(file).toString() : ""));
+  const [first, second] = promises.map((file) =>
+    files.names().includes(file) ? files.read(file).toString() : "",
+  );
   const isTwice = first === second && /^\d+$/.test(first!);
   const file = random.pick(["currentEpoch", ...(isTwice ? promises : [])]);
   if (!files.names().includes(file)) return null;
@@ -237,18 +262,30 @@ const unreadableEpoch: Damage = (files, random) => {
 /** Does some damage that a server must notice before it matters, and describes it. */
 function noticedDamage(files: DataFiles, random: Random, isRunning: boolean): string {
   const anyTime = [damagedLogMiddle, lostLog, damagedSnapshot, unreadableEpoch];
-  return random.pick(isRunning ? anyTime : [...anyTime, erasedLogEnd])(files, random) ?? "nothing to damage";
+  return (
+    random.pick(isRunning ? anyTime : [...anyTime, erasedLogEnd])(files, random) ??
+    "nothing to damage"
+  );
 }
 
-/** The servers whose disks are bad in this run. Damage can stay unnoticed for long, so they are always the same. */
+/**
+ * The servers whose disks are bad in this run. Damage can stay unnoticed for long, so they are
+ * always the same.
+ */
 const fragile = new WeakMap<Testbed, readonly Machine[]>();
 
 export const BIT_ROT: Nemesis = {
   name: "bit-rot",
-  about: "any file of a fixed minority is damaged, while the server runs or is down, and nobody helps it",
+  about:
+    "any file of a fixed minority is damaged, while the server runs or is down, " +
+    "and nobody helps it",
   kind: "process",
   lacks: ({ kind, servers }) =>
-    kind !== "zoetrope" ? "it needs servers that repair themselves" : servers < 3 ? NEEDS_OTHERS : null,
+    kind !== "zoetrope"
+      ? "it needs servers that repair themselves"
+      : servers < 3
+        ? NEEDS_OTHERS
+        : null,
   prepare: (cluster, random) => {
     const { servers, voters, quorum } = cluster;
     const observers = servers.filter((server) => !voters.includes(server));
@@ -260,33 +297,69 @@ export const BIT_ROT: Nemesis = {
     const files = cluster.disks.files(member);
     // The file is read and written as a whole, so the server must not write to it meanwhile.
     const isPaused = member.healthy && random.chance(0.3);
-    await context.fault([member.id], `files of server ${member.id} while it ${isPaused ? "runs" : "is down"}`, {
-      inject: async () => {
-        if (isPaused) member.pause();
-        else {
-          member.heldDown = true;
-          await member.kill();
-        }
-        await context.hold(20);
-        if (!member.healthy)
-          context.point([member.id], `server ${member.id}: ${noticedDamage(files, random, member.running)}`);
+    await context.fault(
+      [member.id],
+      `files of server ${member.id} while it ${isPaused ? "runs" : "is down"}`,
+      {
+        inject: async () => {
+          if (isPaused) {
+            member.pause();
+          } else {
+            member.heldDown = true;
+            await member.kill();
+          }
+          await context.hold(20);
+          if (!member.healthy) {
+            context.point(
+              [member.id],
+              `server ${member.id}: ${noticedDamage(files, random, member.running)}`,
+            );
+          }
+        },
+        during: async () => isPaused || context.hold(holdMs),
+        heal: () => (isPaused ? member.resume() : startAll([member])),
       },
-      during: async () => isPaused || context.hold(holdMs),
-      heal: () => (isPaused ? member.resume() : startAll([member])),
-    });
+    );
   },
 };
 
 function nemesis(name: string, about: string, kind: string, damage: Damage): Nemesis {
   const lacks: Nemesis["lacks"] = ({ servers }) => (servers < 3 ? NEEDS_OTHERS : null);
-  return { name, about, kind: "process", exclusive: true, lacks, strike: (context) => damaged(context, kind, damage) };
+  return {
+    name,
+    about,
+    kind: "process",
+    exclusive: true,
+    lacks,
+    strike: (context) => damaged(context, kind, damage),
+  };
 }
 
 export const DAMAGE_NEMESES: readonly Nemesis[] = [
-  nemesis("corrupt-log-tail", "the end of a server's log is damaged while it is down", "log tail", damagedLogTail),
-  nemesis("corrupt-log", "a bit somewhere in a server's logs flips while it is down", "log", damagedLogMiddle),
-  nemesis("corrupt-snapshot", "a server's newest snapshot is damaged while it is down", "snapshot", damagedSnapshot),
-  nemesis("corrupt-epoch", "a server's epoch file is damaged while it is down", "epoch file", damagedEpoch),
+  nemesis(
+    "corrupt-log-tail",
+    "the end of a server's log is damaged while it is down",
+    "log tail",
+    damagedLogTail,
+  ),
+  nemesis(
+    "corrupt-log",
+    "a bit somewhere in a server's logs flips while it is down",
+    "log",
+    damagedLogMiddle,
+  ),
+  nemesis(
+    "corrupt-snapshot",
+    "a server's newest snapshot is damaged while it is down",
+    "snapshot",
+    damagedSnapshot,
+  ),
+  nemesis(
+    "corrupt-epoch",
+    "a server's epoch file is damaged while it is down",
+    "epoch file",
+    damagedEpoch,
+  ),
   nemesis("wipe", "a server comes back with an empty data directory", "data directory", wiped),
   BIT_ROT,
 ];

@@ -11,21 +11,29 @@ async function slowSyncs(
   delayMs = context.random.int(100, 400),
 ): Promise<void> {
   const lifts: Lift[] = [];
-  await context.fault(ids(members), `every write to the disk of ${named(members)} takes ${delayMs} ms more`, {
-    inject: async () => {
-      for (const member of members) {
-        if (member.healthy) lifts.push(await context.cluster.disks.slow(member, delayMs));
-      }
+  await context.fault(
+    ids(members),
+    `every write to the disk of ${named(members)} takes ${delayMs} ms more`,
+    {
+      inject: async () => {
+        for (const member of members) {
+          if (member.healthy) lifts.push(await context.cluster.disks.slow(member, delayMs));
+        }
+      },
+      during: () => context.hold(holdMs),
+      heal: () => Promise.all(lifts.map((lift) => lift())),
     },
-    during: () => context.hold(holdMs),
-    heal: () => Promise.all(lifts.map((lift) => lift())),
-  });
+  );
 }
 
-/** The disk is slow afterwards, so that what has piled up is still under way when new work comes. */
+/**
+ * The disk is slow afterwards, so that what has piled up is still under way when new work comes.
+ */
 async function stall(context: NemesisContext, member: Machine, forMs: number): Promise<void> {
   await slowSyncs(context, [member], forMs, Math.round(forMs));
-  if (!context.over) await slowSyncs(context, [member], forMs / 4, Math.ceil(Math.min(forMs / 10, 400)));
+  if (!context.over) {
+    await slowSyncs(context, [member], forMs / 4, Math.ceil(Math.min(forMs / 10, 400)));
+  }
 }
 
 const slowFollower: Nemesis = {
@@ -50,7 +58,9 @@ const slowMajority: Nemesis = {
   kind: "process",
   needs: "failing syncs",
   strike: (context, holdMs) => {
-    const members = context.random.shuffled(context.cluster.voters).slice(0, context.cluster.quorum);
+    const members = context.random
+      .shuffled(context.cluster.voters)
+      .slice(0, context.cluster.quorum);
     return slowSyncs(context, members, holdMs);
   },
 };

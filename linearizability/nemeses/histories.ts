@@ -5,7 +5,9 @@ import { startAll } from "./processes.ts";
 
 const snapshots: Nemesis = {
   name: "snapshots",
-  about: "frequent snapshots and few committed txns in memory, so that a restarted server receives the whole tree",
+  about:
+    "frequent snapshots and few committed txns in memory, " +
+    "so that a restarted server receives the whole tree",
   kind: "process",
   settings: { snapCount: "60", commitLogCount: "20" },
   strike: async (context, holdMs) => {
@@ -14,7 +16,9 @@ const snapshots: Nemesis = {
     await context.fault(ids(members), `${named(members)} away for many snapshots`, {
       inject: async () => {
         for (const member of members) member.heldDown = true;
-        await Promise.all(members.map((member) => (context.random.chance(0.5) ? member.kill() : member.stop())));
+        await Promise.all(
+          members.map((member) => (context.random.chance(0.5) ? member.kill() : member.stop())),
+        );
       },
       during: () => context.hold(holdMs),
       heal: () => startAll(members),
@@ -24,7 +28,9 @@ const snapshots: Nemesis = {
 
 const endOfEpoch: Nemesis = {
   name: "zxid-end",
-  about: "data directories whose last zxid is close to the counter's maximum; then several changes of leader",
+  about:
+    "data directories whose last zxid is close to the counter's maximum; " +
+    "then several changes of leader",
   kind: "process",
   changesLeader: true,
   prepare: ({ servers, disks }, random) => {

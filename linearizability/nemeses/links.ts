@@ -22,7 +22,10 @@ async function disturb(
   let lift: (() => void)[] = [];
   await context.fault(targets, detail, {
     inject: () => {
-      lift = links.flatMap((link) => [link.forth.disturb(disturbance), link.back.disturb(disturbance)]);
+      lift = links.flatMap((link) => [
+        link.forth.disturb(disturbance),
+        link.back.disturb(disturbance),
+      ]);
       if (reset === true) for (const link of links) link.reset();
     },
     during: () => context.hold(holdMs),
@@ -40,10 +43,13 @@ function some(context: NemesisContext): {
 } {
   const { network, servers: members, ids } = context.cluster;
   const clients = context.random.chance(0.5) ? network.clientLinks : [];
-  if (context.random.chance(0.4))
+  if (context.random.chance(0.4)) {
     return { links: [...network.peerLinks, ...clients], targets: ids, where: "everywhere" };
+  }
   const { id } = context.random.pick(members);
-  const links = [...network.peerLinks, ...clients].filter((link) => link.from === id || link.to === id);
+  const links = [...network.peerLinks, ...clients].filter(
+    (link) => link.from === id || link.to === id,
+  );
   return { links, targets: [id], where: `at server ${id}` };
 }
 
@@ -56,7 +62,11 @@ const slow: Nemesis = {
     const delayMs = context.random.int(20, 120);
     const bytesPerSecond = context.random.chance(0.5) ? context.random.int(60_000, 300_000) : 0;
     const detail = `${delayMs} ms late${bytesPerSecond > 0 ? `, ${bytesPerSecond} B/s` : ""} ${where}`;
-    return disturb(context, { targets, detail, links, disturbance: { delayMs, bytesPerSecond } }, holdMs);
+    return disturb(
+      context,
+      { targets, detail, links, disturbance: { delayMs, bytesPerSecond } },
+      holdMs,
+    );
   },
 };
 
@@ -98,7 +108,11 @@ const resetMidFrame: Nemesis = {
       const { links, targets, where } = some(context);
       // Most frames have 20 to 150 bytes, so few cuts are exactly between two frames.
       const disturbance = { cutAfterBytes: () => context.random.int(1, 3000) };
-      await disturb(context, { targets, detail: `resets in mid-frame ${where}`, links, disturbance }, 600);
+      await disturb(
+        context,
+        { targets, detail: `resets in mid-frame ${where}`, links, disturbance },
+        600,
+      );
       await context.hold(context.random.int(500, 1500));
     }
   },
@@ -111,9 +125,15 @@ const tornFrames: Nemesis = {
   strike: (context, holdMs) => {
     const { network, servers: members } = context.cluster;
     const { id } = context.random.pick(members);
-    const links = [...network.peerLinks, ...network.clientLinks].filter((link) => link.from === id || link.to === id);
+    const links = [...network.peerLinks, ...network.clientLinks].filter(
+      (link) => link.from === id || link.to === id,
+    );
     const disturbance = { cutAfterBytes: () => context.random.int(1, 600) };
-    return disturb(context, { targets: [id], detail: `torn frames at server ${id}`, links, disturbance }, holdMs);
+    return disturb(
+      context,
+      { targets: [id], detail: `torn frames at server ${id}`, links, disturbance },
+      holdMs,
+    );
   },
 };
 
@@ -156,18 +176,22 @@ const forgottenLinks: Nemesis = {
     const leader = await context.leader();
     const links = context.cluster.network.peerLinks.filter(({ kind }) => kind === "election");
     let lifts: readonly Lift[] = [];
-    await context.fault([leader.id], `election connections forgotten, and server ${leader.id} killed`, {
-      inject: () => {
-        lifts = links.map((link) => link.forget());
-        leader.heldDown = true;
-        return leader.kill();
+    await context.fault(
+      [leader.id],
+      `election connections forgotten, and server ${leader.id} killed`,
+      {
+        inject: () => {
+          lifts = links.map((link) => link.forget());
+          leader.heldDown = true;
+          return leader.kill();
+        },
+        during: () => context.hold(holdMs),
+        heal: () => {
+          for (const lift of lifts) lift();
+          startAll([leader]);
+        },
       },
-      during: () => context.hold(holdMs),
-      heal: () => {
-        for (const lift of lifts) lift();
-        startAll([leader]);
-      },
-    });
+    );
   },
 };
 

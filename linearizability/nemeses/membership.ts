@@ -1,5 +1,6 @@
 /**
- * Changes of membership: configurations that shrink and grow by restarts, and foreign servers that claim to be members.
+ * Changes of membership: configurations that shrink and grow by restarts, and foreign servers that
+ * claim to be members.
  */
 
 import { invalidMessage } from "../../src/testing/support/invalid-messages.ts";
@@ -11,8 +12,8 @@ import { startAll } from "./processes.ts";
 const UNKNOWN_PEERS = 6;
 
 /**
- * Restarts servers one after the other with another configuration, some by kill -9 and some before the previous one
- * serves again.
+ * Restarts servers one after the other with another configuration, some by kill -9 and some before
+ * the previous one serves again.
  */
 async function restartWith(
   context: NemesisContext,
@@ -31,7 +32,8 @@ async function restartWith(
 const resize: Nemesis = {
   name: "resize",
   about:
-    "the ensemble shrinks to a majority of its servers and grows again, by restarts with a new configuration in random order",
+    "the ensemble shrinks to a majority of its servers and grows again, " +
+    "by restarts with a new configuration in random order",
   kind: "process",
   changesLeader: true,
   exclusive: true,
@@ -61,19 +63,32 @@ const resize: Nemesis = {
 const unknownPeers: Nemesis = {
   name: "unknown-peers",
   about:
-    "foreign connections to the ports between servers: random bytes, ids of running servers, impossible epochs and rounds",
+    "foreign connections to the ports between servers: " +
+    "random bytes, ids of running servers, impossible epochs and rounds",
   kind: "network",
   strike: async (context, holdMs) => {
     const { cluster, random } = context;
     const one = async (): Promise<void> => {
       const port = random.pick(PEER_PORTS);
-      await cluster.probe(random.pick(cluster.servers), port, invalidMessage(port, cluster.ids, random), 300);
+      await cluster.probe(
+        random.pick(cluster.servers),
+        port,
+        invalidMessage(port, cluster.ids, random),
+        300,
+      );
     };
-    await context.fault(cluster.ids, `${UNKNOWN_PEERS} unknown peers at a time at the ports between servers`, {
-      inject: () => {},
-      during: () => context.repeat(holdMs, () => Promise.all([several(UNKNOWN_PEERS, one), context.hold(20)])),
-      heal: () => {},
-    });
+    await context.fault(
+      cluster.ids,
+      `${UNKNOWN_PEERS} unknown peers at a time at the ports between servers`,
+      {
+        inject: () => {},
+        during: () =>
+          context.repeat(holdMs, () =>
+            Promise.all([several(UNKNOWN_PEERS, one), context.hold(20)]),
+          ),
+        heal: () => {},
+      },
+    );
   },
 };
 

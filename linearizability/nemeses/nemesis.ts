@@ -1,6 +1,6 @@
 /**
- * Definition of a nemesis and its context. A strike injects a fault, waits, and heals it; injection and heal are
- * recorded in the history.
+ * Definition of a nemesis and its context. A strike injects a fault, waits, and heals it; injection
+ * and heal are recorded in the history.
  */
 import type { Random } from "../../src/testing/random.ts";
 import type { Facility, Machine, Testbed } from "../cluster/testbed.ts";
@@ -15,8 +15,8 @@ export interface Nemesis {
   /** Whether every strike causes an election. */
   readonly changesLeader?: true;
   /**
-   * Whether it removes durable data from a server. This is safe only while all other servers keep theirs, so no other
-   * fault may happen until that server has caught up.
+   * Whether it removes durable data from a server. This is safe only while all other servers keep
+   * theirs, so no other fault may happen until that server has caught up.
    */
   readonly exclusive?: true;
   /** What it affects; faults of different kinds may overlap. */
@@ -79,7 +79,11 @@ export class NemesisContext {
   async fault(
     targets: readonly number[],
     detail: string,
-    { inject, heal, during }: { inject: () => unknown; heal: () => unknown; during: () => Promise<unknown> },
+    {
+      inject,
+      heal,
+      during,
+    }: { inject: () => unknown; heal: () => unknown; during: () => Promise<unknown> },
   ): Promise<void> {
     const { recorder, nemesis, say } = this.#options;
     const fault = recorder.nextFault(nemesis);
@@ -98,13 +102,21 @@ export class NemesisContext {
   /** Records a fault that cannot be healed. */
   point(targets: readonly number[], detail: string): void {
     const { recorder, nemesis, say } = this.#options;
-    recorder.fault({ fault: recorder.nextFault(nemesis), nemesis, action: "point", targets, detail });
+    recorder.fault({
+      fault: recorder.nextFault(nemesis),
+      nemesis,
+      action: "point",
+      targets,
+      detail,
+    });
     say(`${nemesis}: ${detail}`);
   }
 
   /** The leader as last observed; a random server if there is none. */
   async leader(): Promise<Machine> {
-    return this.#options.aim ?? this.cluster.leader().catch(() => this.random.pick(this.cluster.servers));
+    return (
+      this.#options.aim ?? this.cluster.leader().catch(() => this.random.pick(this.cluster.servers))
+    );
   }
 
   async follower(): Promise<Machine> {

@@ -1,4 +1,7 @@
-/** Changes that an operator makes on purpose while the ensemble serves: another leader, other members. */
+/**
+ * Changes that an operator makes on purpose while the ensemble serves: another leader, other
+ * members.
+ */
 
 import { connect, type ReconfigOptions, ZooKeeperError } from "../../src/client/index.ts";
 import { SUPER_DIGEST } from "../cluster/super-user.ts";
@@ -14,7 +17,10 @@ const transferLeadership: Nemesis = {
   about: "another server is made the leader, again and again (zoetrope lead)",
   kind: "process",
   changesLeader: true,
-  settings: { "admin.enableServer": "true", "DigestAuthenticationProvider.superDigest": SUPER_DIGEST },
+  settings: {
+    "admin.enableServer": "true",
+    "DigestAuthenticationProvider.superDigest": SUPER_DIGEST,
+  },
   lacks: ({ kind, servers }) => {
     if (kind !== "zoetrope") return "Apache ZooKeeper has no such command";
     return servers < 2 ? "there is no other server" : null;
@@ -41,7 +47,9 @@ const transferLeadership: Nemesis = {
 
 const reconfig: Nemesis = {
   name: "reconfig",
-  about: "a server is removed or made an observer by reconfig, restarted, and brought back; not with partitions",
+  about:
+    "a server is removed or made an observer by reconfig, restarted, and brought back; " +
+    "not with partitions",
   kind: "process",
   settings: { reconfigEnabled: "true", skipACL: "yes" },
   lacks: ({ servers }) => (servers < 3 ? "fewer than three servers cannot become fewer" : null),
@@ -51,31 +59,50 @@ const reconfig: Nemesis = {
     const line = context.cluster.memberLine(member);
     const other = line.includes("observer") ? "participant" : "observer";
     const changesRole = context.random.chance(0.4);
-    const change = changesRole ? { joining: [line.replace(/participant|observer/, other)] } : { leaving: [String(id)] };
-    await context.fault([id], `server ${id} ${changesRole ? `made ${other}` : "removed"} by reconfig, and back`, {
-      inject: () => reconfigured(context, member, change),
-      during: async () => {
-        await context.hold(holdMs / 3);
-        member.heldDown = true;
-        await member.stop();
-        await context.hold(holdMs / 3);
-        startAll([member]);
+    const change = changesRole
+      ? { joining: [line.replace(/participant|observer/, other)] }
+      : { leaving: [String(id)] };
+    await context.fault(
+      [id],
+      `server ${id} ${changesRole ? `made ${other}` : "removed"} by reconfig, and back`,
+      {
+        inject: () => reconfigured(context, member, change),
+        during: async () => {
+          await context.hold(holdMs / 3);
+          member.heldDown = true;
+          await member.stop();
+          await context.hold(holdMs / 3);
+          startAll([member]);
+        },
+        heal: async () => {
+          startAll([member]);
+          await reconfigured(context, member, { joining: [line] });
+        },
       },
-      heal: async () => {
-        startAll([member]);
-        await reconfigured(context, member, { joining: [line] });
-      },
-    });
+    );
   },
 };
 
-/** Repeats the request to the other servers until they accept it, for example because the new member is caught up. */
-async function reconfigured({ cluster }: NemesisContext, changed: Machine, change: ReconfigOptions): Promise<void> {
+/**
+ * Repeats the request to the other servers until they accept it, for example because the new member
+ * is caught up.
+ */
+async function reconfigured(
+  { cluster }: NemesisContext,
+  changed: Machine,
+  change: ReconfigOptions,
+): Promise<void> {
   const { time, network } = cluster;
   const routes = await network.openClientLinks();
-  const addresses = routes.links.flatMap(({ to, address }) => (to === changed.id ? [] : [address])).join(",");
+  const addresses = routes.links
+    .flatMap(({ to, address }) => (to === changed.id ? [] : [address]))
+    .join(",");
   const open = () =>
-    connect(addresses, { renewSession: false, localExpiry: false, world: cluster.clientWorld(addresses) });
+    connect(addresses, {
+      renewSession: false,
+      localExpiry: false,
+      world: cluster.clientWorld(addresses),
+    });
   const untilMs = time.nowMs() + CHANGED_WITHIN_MS;
   let zk = open();
   try {

@@ -1,4 +1,7 @@
-/** Network partitions, which either hold back bytes until they heal, or reset connections and refuse new ones. */
+/**
+ * Network partitions, which either hold back bytes until they heal, or reset connections and refuse
+ * new ones.
+ */
 
 import { type Lift, type Machine, PEER_PORTS, type PeerPort } from "../cluster/testbed.ts";
 import { ids, type Nemesis, type NemesisContext, named } from "./nemesis.ts";
@@ -31,20 +34,28 @@ async function partition(context: NemesisContext, plan: Plan, holdMs: number): P
   const isByAdapter = context.cluster.isolate !== undefined && broken.length > 0;
   await context.fault(
     ids(targets),
-    isByAdapter ? detail : `${detail}, ${style === "silent" ? "bytes wait" : "connections are reset"}`,
+    isByAdapter
+      ? detail
+      : `${detail}, ${style === "silent" ? "bytes wait" : "connections are reset"}`,
     {
       inject: () => {
-        const isBroken = (a: number, b: number) => broken.some(([from, to]) => from.id === a && to.id === b);
+        const isBroken = (a: number, b: number) =>
+          broken.some(([from, to]) => from.id === a && to.id === b);
         for (const { from, to, forth, back } of network.peerLinks.filter(({ kind }) =>
           ports.some((it) => it === kind),
         )) {
           if (isBroken(from, to)) lift.push(forth.disturb(fault));
           if (isBroken(to, from)) lift.push(back.disturb(fault));
         }
-        for (const link of network.clientLinks.filter(({ to }) => unreachable.some(({ id }) => id === to)))
+        for (const link of network.clientLinks.filter(({ to }) =>
+          unreachable.some(({ id }) => id === to),
+        )) {
           lift.push(link.forth.disturb(fault), link.back.disturb(fault));
+        }
         if (style === "reset") resetRefused(context);
-        return isByAdapter && context.cluster.isolate!(targets[0]!).then((rejoin) => lift.push(rejoin));
+        return (
+          isByAdapter && context.cluster.isolate!(targets[0]!).then((rejoin) => lift.push(rejoin))
+        );
       },
       during: async () => {
         await plan.first?.();
@@ -59,12 +70,15 @@ async function partition(context: NemesisContext, plan: Plan, holdMs: number): P
 
 function resetRefused(context: NemesisContext): void {
   const { network } = context.cluster;
-  for (const link of [...network.peerLinks, ...network.clientLinks])
+  for (const link of [...network.peerLinks, ...network.clientLinks]) {
     if (link.forth.refuse || link.back.refuse) link.reset();
+  }
 }
 
 function bothWays(some: readonly Machine[], others: readonly Machine[]): Broken {
-  return some.flatMap((one) => others.flatMap((other) => [[one, other] as const, [other, one] as const]));
+  return some.flatMap((one) =>
+    others.flatMap((other) => [[one, other] as const, [other, one] as const]),
+  );
 }
 
 function without(context: NemesisContext, members: readonly Machine[]): Machine[] {
@@ -95,8 +109,8 @@ const isolatedLeader: Nemesis = {
   strike: async (context, holdMs) => {
     const leader = await context.leader();
     const broken = bothWays([leader], without(context, [leader]));
-    // If clients are blocked too, the leader is like a machine without a network; otherwise its clients continue to
-    // rely on it.
+    // If clients are blocked too, the leader is like a machine without a network; otherwise its
+    // clients continue to rely on it.
     const unreachable = context.random.chance(0.3) ? [leader] : [];
     await partition(
       context,
@@ -116,7 +130,12 @@ const deafLeader: Nemesis = {
     const broken = without(context, [leader]).map((other) => [other, leader] as const);
     await partition(
       context,
-      { targets: [leader], detail: `the leader ${leader.id} hears nothing`, broken, style: "silent" },
+      {
+        targets: [leader],
+        detail: `the leader ${leader.id} hears nothing`,
+        broken,
+        style: "silent",
+      },
       holdMs,
     );
   },
@@ -140,7 +159,9 @@ const hub: Nemesis = {
 
 const deposedLeader: Nemesis = {
   name: "deposed-leader",
-  about: "the leader is silently cut off, and the others restart and replace it long before it can notice",
+  about:
+    "the leader is silently cut off, " +
+    "and the others restart and replace it long before it can notice",
   kind: "network",
   changesLeader: true,
   lacks: ({ servers }) => (servers < 3 ? "the other servers must be a quorum" : null),
@@ -154,8 +175,13 @@ const deposedLeader: Nemesis = {
       await Promise.all(running.map((member) => member.kill()));
       startAll(running);
       // The clients of both leaders act when the new one serves.
-      for (let waited = 0; waited < holdMs && !others.some((it) => cluster.role(it) === "leading"); waited += 20)
+      for (
+        let waited = 0;
+        waited < holdMs && !others.some((it) => cluster.role(it) === "leading");
+        waited += 20
+      ) {
         await context.hold(20);
+      }
       for (let round = 0; round < 3; round++) {
         workloadContext.stir(random, Number.POSITIVE_INFINITY);
         await context.hold(holdMs / 8);
@@ -175,7 +201,11 @@ const isolatedOne: Nemesis = {
   strike: async (context, holdMs) => {
     const one = await context.follower();
     const broken = bothWays([one], without(context, [one]));
-    await partition(context, { targets: [one], detail: `server ${one.id} isolated`, broken }, holdMs);
+    await partition(
+      context,
+      { targets: [one], detail: `server ${one.id} isolated`, broken },
+      holdMs,
+    );
   },
 };
 
@@ -187,7 +217,9 @@ const random: Nemesis = {
     const { servers } = context.cluster;
     const share = context.random.next() * 0.6;
     const broken = servers.flatMap((from) =>
-      servers.filter((to) => to !== from && context.random.chance(share)).map((to) => [from, to] as const),
+      servers
+        .filter((to) => to !== from && context.random.chance(share))
+        .map((to) => [from, to] as const),
     );
     const detail = `no traffic ${broken.map(([from, to]) => `${from.id}→${to.id}`).join(" ")}`;
     if (broken.length > 0) await partition(context, { targets: servers, detail, broken }, holdMs);
@@ -199,7 +231,10 @@ const bridge: Nemesis = {
   about: "two halves that only one server in the middle can reach",
   kind: "network",
   strike: (context, holdMs) => {
-    const [middle, ...rest] = context.random.shuffled(context.cluster.servers) as [Machine, ...Machine[]];
+    const [middle, ...rest] = context.random.shuffled(context.cluster.servers) as [
+      Machine,
+      ...Machine[],
+    ];
     const half = Math.ceil(rest.length / 2);
     const broken = bothWays(rest.slice(0, half), rest.slice(half));
     return partition(
@@ -218,9 +253,16 @@ const ring: Nemesis = {
   strike: (context, holdMs) => {
     const order = context.random.shuffled(context.cluster.servers);
     const count = order.length;
-    const apart = (a: number, b: number) => Math.min((a - b + count) % count, (b - a + count) % count) > 1;
-    const broken = order.flatMap((from, a) => order.filter((_, b) => apart(a, b)).map((to) => [from, to] as const));
-    return partition(context, { targets: order, detail: `a ring of ${ids(order).join(", ")}`, broken }, holdMs);
+    const apart = (a: number, b: number) =>
+      Math.min((a - b + count) % count, (b - a + count) % count) > 1;
+    const broken = order.flatMap((from, a) =>
+      order.filter((_, b) => apart(a, b)).map((to) => [from, to] as const),
+    );
+    return partition(
+      context,
+      { targets: order, detail: `a ring of ${ids(order).join(", ")}`, broken },
+      holdMs,
+    );
   },
 };
 
@@ -233,7 +275,9 @@ const oneWay: Nemesis = {
     const one = await context.victim(0.6);
     const others = without(context, [one]);
     const mute = context.random.chance(0.5);
-    const broken = others.map((other) => (mute ? ([one, other] as const) : ([other, one] as const)));
+    const broken = others.map((other) =>
+      mute ? ([one, other] as const) : ([other, one] as const),
+    );
     const detail = mute ? `nobody hears server ${one.id}` : `server ${one.id} hears nobody`;
     await partition(context, { targets: [one], detail, broken }, holdMs);
   },

@@ -1,19 +1,27 @@
 /**
- * Power failures: all servers are killed at once, and data that was written but not synced is lost, as with a page
- * cache. After a plain kill -9, the kernel still writes this data, so a server that acknowledges before it syncs would
- * not be noticed.
+ * Power failures: all servers are killed at once, and data that was written but not synced is lost,
+ * as with a page cache. After a plain kill -9, the kernel still writes this data, so a server that
+ * acknowledges before it syncs would not be noticed.
  */
 import type { Machine } from "../cluster/testbed.ts";
 import { ids, type Nemesis, type NemesisContext, named } from "./nemesis.ts";
 import { startAll } from "./processes.ts";
 
-async function powerFailure(context: NemesisContext, members: readonly Machine[], holdMs: number): Promise<void> {
+async function powerFailure(
+  context: NemesisContext,
+  members: readonly Machine[],
+  holdMs: number,
+): Promise<void> {
   await context.fault(ids(members), `power failure at ${named(members)}`, {
     inject: async () => {
       for (const member of members) member.heldDown = true;
       const { disks } = context.cluster;
-      const losses = await Promise.all(members.map((member) => disks.cutPower(member, context.random)));
-      for (const [at, { id }] of members.entries()) if (losses[at] !== null) context.point([id], losses[at]!);
+      const losses = await Promise.all(
+        members.map((member) => disks.cutPower(member, context.random)),
+      );
+      for (const [at, { id }] of members.entries()) {
+        if (losses[at] !== null) context.point([id], losses[at]!);
+      }
     },
     during: () => context.hold(holdMs),
     heal: () => startAll(members),
@@ -22,13 +30,18 @@ async function powerFailure(context: NemesisContext, members: readonly Machine[]
 
 const lostWrites: Nemesis = {
   name: "lost-writes",
-  about: "the leader or all servers lose power at the same time, and their unsynced writes are lost",
+  about:
+    "the leader or all servers lose power at the same time, and their unsynced writes are lost",
   kind: "process",
   changesLeader: true,
   needs: "power failures",
   strike: async (context, holdMs) => {
     const all = context.random.chance(0.6);
-    await powerFailure(context, all ? context.cluster.servers : [await context.leader()], all ? holdMs / 3 : holdMs);
+    await powerFailure(
+      context,
+      all ? context.cluster.servers : [await context.leader()],
+      all ? holdMs / 3 : holdMs,
+    );
   },
 };
 

@@ -3,7 +3,12 @@ import type { Lift, Machine } from "../cluster/testbed.ts";
 import { ids, type Nemesis, type NemesisContext, named } from "./nemesis.ts";
 
 /** Sends SIGKILL; the servers are restarted after `holdMs`. */
-async function kill(context: NemesisContext, members: readonly Machine[], what: string, holdMs: number): Promise<void> {
+async function kill(
+  context: NemesisContext,
+  members: readonly Machine[],
+  what: string,
+  holdMs: number,
+): Promise<void> {
   await context.fault(ids(members), `${named(members)} killed (${what})`, {
     inject: async () => {
       for (const member of members) member.heldDown = true;
@@ -45,7 +50,8 @@ const killOne: Nemesis = {
   about: "kill -9 of a follower",
   kind: "process",
   aimable: true,
-  strike: async (context, holdMs) => kill(context, [await context.follower()], "a follower", holdMs),
+  strike: async (context, holdMs) =>
+    kill(context, [await context.follower()], "a follower", holdMs),
 };
 
 const killLeader: Nemesis = {
@@ -63,8 +69,15 @@ const killQuorum: Nemesis = {
   changesLeader: true,
   strike: async (context, holdMs) => {
     const leader = await context.leader();
-    const others = context.random.shuffled(context.cluster.voters.filter((member) => member !== leader));
-    await kill(context, [leader, ...others.slice(0, context.cluster.quorum - 1)], "a quorum", holdMs / 2);
+    const others = context.random.shuffled(
+      context.cluster.voters.filter((member) => member !== leader),
+    );
+    await kill(
+      context,
+      [leader, ...others.slice(0, context.cluster.quorum - 1)],
+      "a quorum",
+      holdMs / 2,
+    );
   },
 };
 
@@ -104,13 +117,15 @@ const pauseOne: Nemesis = {
   about: "a follower is paused",
   kind: "process",
   aimable: true,
-  strike: async (context, holdMs) => pause(context, [await context.follower()], "a follower", holdMs),
+  strike: async (context, holdMs) =>
+    pause(context, [await context.follower()], "a follower", holdMs),
 };
 
 const lateRequests: Nemesis = {
   name: "late-requests",
   about:
-    "a server is paused with requests in its sockets, and goes on after their clients have moved, often to a new epoch",
+    "a server is paused with requests in its sockets, " +
+    "and goes on after their clients have moved, often to a new epoch",
   kind: "process",
   strike: async (context, holdMs) => {
     const { cluster, random, workloadContext } = context;
@@ -151,7 +166,12 @@ const pauseAll: Nemesis = {
   strike: (context, holdMs) => pause(context, context.cluster.servers, "all", holdMs),
 };
 
-async function terminate(context: NemesisContext, member: Machine, what: string, holdMs: number): Promise<void> {
+async function terminate(
+  context: NemesisContext,
+  member: Machine,
+  what: string,
+  holdMs: number,
+): Promise<void> {
   await context.fault([member.id], `${named([member])} ${what}`, {
     inject: () => {
       member.heldDown = true;
@@ -179,7 +199,10 @@ const clockDrift: Nemesis = {
     const member = await context.victim();
     const rate = 1 + context.random.int(-20, 20) / 1000;
     context.cluster.drift(member, rate);
-    context.point([member.id], `the clock of server ${member.id} runs at ${rate} times the true rate`);
+    context.point(
+      [member.id],
+      `the clock of server ${member.id} runs at ${rate} times the true rate`,
+    );
   },
 };
 
@@ -190,7 +213,10 @@ const rollingRestart: Nemesis = {
   changesLeader: true,
   strike: async (context) => {
     const leader = await context.leader();
-    const order = [...context.random.shuffled(context.cluster.servers.filter((member) => member !== leader)), leader];
+    const order = [
+      ...context.random.shuffled(context.cluster.servers.filter((member) => member !== leader)),
+      leader,
+    ];
     for (const member of order) {
       if (context.over) return;
       await terminate(context, member, "restarted in order", context.random.int(100, 600));

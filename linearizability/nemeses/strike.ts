@@ -1,4 +1,7 @@
-/** Runs nemeses: one strike at a time, or faults on processes, on the network and on clients at the same time. */
+/**
+ * Runs nemeses: one strike at a time, or faults on processes, on the network and on clients at the
+ * same time.
+ */
 import type { Random } from "../../src/testing/random.ts";
 import type { Nemesis, NemesisContext } from "./nemesis.ts";
 
@@ -11,8 +14,15 @@ export interface Strike {
   readonly say: (text: string) => void;
 }
 
-/** If a fault cannot be injected, for example because there is no leader, this is reported and the run continues. */
-export async function attemptStrike(strike: Strike, nemesis: Nemesis, holdMs: number): Promise<void> {
+/**
+ * If a fault cannot be injected, for example because there is no leader, this is reported and the
+ * run continues.
+ */
+export async function attemptStrike(
+  strike: Strike,
+  nemesis: Nemesis,
+  holdMs: number,
+): Promise<void> {
   try {
     await nemesis.strike(strike.context(nemesis.name), holdMs);
   } catch (error) {
@@ -28,7 +38,9 @@ export class FaultAdmission {
 
   /** @returns a function to call when the fault has ended */
   async enter(alone: boolean): Promise<() => void> {
-    while (this.#alone || (alone && this.#inside > 0)) await new Promise<void>((wake) => this.#waiting.push(wake));
+    while (this.#alone || (alone && this.#inside > 0)) {
+      await new Promise<void>((wake) => this.#waiting.push(wake));
+    }
     this.#inside++;
     this.#alone = alone;
     return () => {

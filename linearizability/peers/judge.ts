@@ -1,6 +1,16 @@
-/** Judges the packets and files of the server under test by Zab's invariants. A history is named by its last zxid. */
+/**
+ * Judges the packets and files of the server under test by Zab's invariants. A history is named by
+ * its last zxid.
+ */
 import { ZAB_INVARIANTS } from "../../spec/invariants/zab.invariants.ts";
-import { counterOf, epochOf, formatZxid, makeZxid, type Vote, type Zxid } from "../../spec/vocabulary.ts";
+import {
+  counterOf,
+  epochOf,
+  formatZxid,
+  makeZxid,
+  type Vote,
+  type Zxid,
+} from "../../spec/vocabulary.ts";
 import { OpCode } from "../../src/common/protocol/opcodes.ts";
 import {
   isHeartbeat,
@@ -38,13 +48,19 @@ class Exchange {
   epoch = 0;
   /** DIFF, TRUNC or SNAP. */
   method = "";
-  /** The learner's history with all that it has been sent, and the committed part that came before NEWLEADER. */
+  /**
+   * The learner's history with all that it has been sent, and the committed part that came before
+   * NEWLEADER.
+   */
   received = 0;
   initial = 0;
   hasNewLeader = false;
   truncatesToEpoch = false;
   acknowledged = 0;
-  /** The packets since the last one of the handshake. UPTODATE counts as that when it has been answered. */
+  /**
+   * The packets since the last one of the handshake. UPTODATE counts as that when it has been
+   * answered.
+   */
   lately = new Set<string>();
 }
 
@@ -89,13 +105,17 @@ export class Judge implements Observer {
 
   /** Apache names a history without txns in its last epoch by the start of that epoch. */
   lastTxn(zxid: number): number {
-    return counterOf(zxid as Zxid) === 0 ? (this.#initialHistories.get(epochOf(zxid as Zxid)) ?? 0) : zxid;
+    return counterOf(zxid as Zxid) === 0
+      ? (this.#initialHistories.get(epochOf(zxid as Zxid)) ?? 0)
+      : zxid;
   }
 
   /** The server looks for a leader, so its files are at rest. */
   voted({ zxid, peerEpoch }: Vote): void {
     const { currentEpoch, last } = this.files();
-    const detail = `It votes with ${hex(zxid)} and epoch ${peerEpoch}. Its files end at ${hex(last)}, in epoch ${currentEpoch}.`;
+    const detail =
+      `It votes with ${hex(zxid)} and epoch ${peerEpoch}. ` +
+      `Its files end at ${hex(last)}, in epoch ${currentEpoch}.`;
     const symptom = (what: string) => `After ${this.#past}, ${what}`;
     if (
       this.require(
@@ -104,13 +124,14 @@ export class Judge implements Observer {
         symptom("its vote is ahead of its files"),
         detail,
       )
-    )
+    ) {
       this.require(
         "MemoryWithinDisk",
         this.#contains(zxid, last) && peerEpoch === currentEpoch,
         symptom("its vote is behind its files"),
         detail,
       );
+    }
     this.require(
       "CommittedLogDurability",
       this.#contains(last, this.#kept),
@@ -136,21 +157,29 @@ export class Judge implements Observer {
       this.require(
         "LogContinuity",
         follows,
-        last > this.lastTxn(zxid - 1) ? "Its log keeps a txn that the leader has removed" : "Its log has a gap",
+        last > this.lastTxn(zxid - 1)
+          ? "Its log keeps a txn that the leader has removed"
+          : "Its log has a gap",
         follows ? "" : `${hex(zxid)} follows ${hex(last)}.`,
       );
       last = zxid;
     }
-    this.require("EpochDiscipline", currentEpoch <= acceptedEpoch, "Its currentEpoch is above its acceptedEpoch");
+    this.require(
+      "EpochDiscipline",
+      currentEpoch <= acceptedEpoch,
+      "Its currentEpoch is above its acceptedEpoch",
+    );
     const initial = this.lastTxn(makeZxid(currentEpoch, 0));
     // A later leader may remove what was never committed.
-    if (currentEpoch === acceptedEpoch)
+    if (currentEpoch === acceptedEpoch) {
       this.require(
         "HistoryBeforeEpoch",
         this.#contains(last, initial),
         "It stores currentEpoch before the history",
-        `currentEpoch is ${currentEpoch}, which began with ${hex(initial)}. Its files end at ${hex(last)}.`,
+        `currentEpoch is ${currentEpoch}, which began with ${hex(initial)}. ` +
+          `Its files end at ${hex(last)}.`,
       );
+    }
     if (this.#contains(last, this.committed)) this.#kept = this.committed;
     this.#onDisk = last;
     return { ...stored, last };
@@ -159,8 +188,9 @@ export class Judge implements Observer {
   /** The server has applied all that is committed. */
   shows(nodes: number): void {
     let expected = FIRST_NODES;
-    for (let zxid = this.committed; zxid > 0; zxid = this.lastTxn(zxid - 1))
+    for (let zxid = this.committed; zxid > 0; zxid = this.lastTxn(zxid - 1)) {
       if (typeOfEntry(this.#entries.get(zxid)!) === OpCode.create) expected++;
+    }
     this.require(
       "DigestAgreement",
       nodes === expected,
@@ -179,14 +209,16 @@ export class Judge implements Observer {
     if (type !== PacketType.ACK) return;
     if (counterOf(zxid) > 0) {
       this.acknowledged = zxid;
-      // Apache's leader takes the first ack for that of NEWLEADER, and then never counts this learner.
+      // Apache's leader takes the first ack for that of NEWLEADER, and then never counts this
+      // learner.
       this.require(
         "NoUnexpectedMessage",
         link.sent === HANDSHAKE_PACKETS,
         "It acknowledges a txn before NEWLEADER",
         `It is ${hex(zxid)}.`,
       );
-      const isStored = this.#contains(this.#onDisk, zxid) || this.#contains(this.files().last, zxid);
+      const isStored =
+        this.#contains(this.#onDisk, zxid) || this.#contains(this.files().last, zxid);
       this.require(
         "DurableBeforeAck",
         isStored,
@@ -195,15 +227,23 @@ export class Judge implements Observer {
       );
     } else if (link.sent < HANDSHAKE_PACKETS) {
       this.#past = "following";
-      this.require("NoUnexpectedMessage", exchange.hasNewLeader, "It acknowledges NEWLEADER before it has it");
+      this.require(
+        "NoUnexpectedMessage",
+        exchange.hasNewLeader,
+        "It acknowledges NEWLEADER before it has it",
+      );
       this.#begins(exchange.epoch, exchange.initial, "acknowledges NEWLEADER");
-    } else exchange.lately = new Set(["UPTODATE"]);
+    } else {
+      exchange.lately = new Set(["UPTODATE"]);
+    }
   }
 
   arrivesAtLeader(link: Link, packet: QuorumPacket): void {
     const exchange = this.#exchangeOf(link);
     if (link.leader === SERVER) this.#tell("gets", link, packet);
-    if (packet.type === PacketType.ACK) exchange.acknowledged = Math.max(exchange.acknowledged, packet.zxid);
+    if (packet.type === PacketType.ACK) {
+      exchange.acknowledged = Math.max(exchange.acknowledged, packet.zxid);
+    }
   }
 
   arrivesAtLearner(link: Link, packet: QuorumPacket): void {
@@ -244,7 +284,10 @@ export class Judge implements Observer {
     }
   }
 
-  /** The start of an epoch names no txn. After a TRUNC to it, a peer connects again to say where its history ends. */
+  /**
+   * The start of an epoch names no txn. After a TRUNC to it, a peer connects again to say where its
+   * history ends.
+   */
   beginsAgain(link: Link): boolean {
     return link.leader === SERVER && this.#exchangeOf(link).truncatesToEpoch;
   }
@@ -254,7 +297,9 @@ export class Judge implements Observer {
     const [last = "connecting", ...txns] = this.#exchangeOf(link).lately;
     const when = `after ${last}${txns.includes("COMMIT") ? " and a COMMIT" : ""}`;
     const who =
-      by !== SERVER ? "A peer gives up a link" : `It drops its ${link.leader === SERVER ? "learner" : "leader"}`;
+      by !== SERVER
+        ? "A peer gives up a link"
+        : `It drops its ${link.leader === SERVER ? "learner" : "leader"}`;
     this.suffers("Progress", `${who} ${when}`, "No fault was injected.");
   }
 
@@ -273,14 +318,21 @@ export class Judge implements Observer {
     this.#past = LEADING;
     this.#tell("sends", link, packet);
     const needsQuorum = (has: (link: Link, exchange: Exchange) => boolean): void => {
-      const learners = new Set([...this.#exchanges].filter((it) => has(...it)).map(([{ learner }]) => learner));
-      this.require("QuorumDecides", learners.size >= ENOUGH_LEARNERS, `It sends ${packetName(type)} without a quorum`);
+      const learners = new Set(
+        [...this.#exchanges].filter((it) => has(...it)).map(([{ learner }]) => learner),
+      );
+      this.require(
+        "QuorumDecides",
+        learners.size >= ENOUGH_LEARNERS,
+        `It sends ${packetName(type)} without a quorum`,
+      );
     };
     const needs = (holds: boolean, txn: number) =>
       this.require(
         "LogContinuity",
         holds,
-        `Its ${exchange.hasNewLeader ? "broadcast" : method} leaves out txns that ${holds || this.files().logged.includes(txn) ? "its log has" : "only its snapshot has"}`,
+        `Its ${exchange.hasNewLeader ? "broadcast" : method} leaves out txns that ` +
+          `${holds || this.files().logged.includes(txn) ? "its log has" : "only its snapshot has"}`,
         `Peer ${link.learner} has got to ${hex(received)}, and needs ${hex(txn)}.`,
       );
     switch (type) {
@@ -302,23 +354,28 @@ export class Judge implements Observer {
           `It is ${hex(zxid)}.`,
         );
         // A snapshot may contain the first txns that follow it.
-        needs(this.lastTxn(zxid - 1) === received || this.#contains(received, zxid), this.lastTxn(zxid - 1));
+        needs(
+          this.lastTxn(zxid - 1) === received || this.#contains(received, zxid),
+          this.lastTxn(zxid - 1),
+        );
         return;
       case PacketType.COMMIT:
-        if (epochOf(zxid) === epoch && zxid > this.committed)
+        if (epochOf(zxid) === epoch && zxid > this.committed) {
           needsQuorum((_, { acknowledged }) => acknowledged >= zxid);
+        }
         return;
       case PacketType.NEWLEADER:
         needsQuorum(({ delivered }) => delivered >= 2);
         // From here on, the leader's own promise is part of the quorum.
         this.#promises(epoch, "NEWLEADER");
-        if (needs(this.#contains(received, this.#leadersHistory), this.#leadersHistory))
+        if (needs(this.#contains(received, this.#leadersHistory), this.#leadersHistory)) {
           this.require(
             "PrefixConsistency",
             this.#contains(this.proposed, received),
             `After its ${method}, the learner has txns that it lacks`,
             `They end at ${hex(received)}.`,
           );
+        }
         return;
       case PacketType.UPTODATE:
         needsQuorum(({ delivered }) => delivered >= HANDSHAKE_PACKETS);
@@ -336,7 +393,11 @@ export class Judge implements Observer {
 
   #begins(epoch: number, history: number, does: string): void {
     const { currentEpoch, last } = this.files();
-    this.require("EpochDiscipline", currentEpoch === epoch, `It ${does} before it has stored currentEpoch`);
+    this.require(
+      "EpochDiscipline",
+      currentEpoch === epoch,
+      `It ${does} before it has stored currentEpoch`,
+    );
     this.require(
       "DurableBeforeAck",
       this.#contains(last, history),
@@ -348,7 +409,9 @@ export class Judge implements Observer {
   #contains(history: number, prefix: number): boolean {
     const wanted = this.lastTxn(prefix) as Zxid;
     let zxid = this.lastTxn(history) as Zxid;
-    while (zxid > 0 && epochOf(zxid) > epochOf(wanted)) zxid = this.lastTxn(makeZxid(epochOf(zxid), 0)) as Zxid;
+    while (zxid > 0 && epochOf(zxid) > epochOf(wanted)) {
+      zxid = this.lastTxn(makeZxid(epochOf(zxid), 0)) as Zxid;
+    }
     return zxid >= wanted;
   }
 
@@ -359,10 +422,12 @@ export class Judge implements Observer {
 
   #tell(verb: "gets" | "sends", { learner }: Link, packet: QuorumPacket): void {
     const peer = learner === SERVER ? "" : ` ${verb === "gets" ? "from" : "to"} peer ${learner}`;
-    if (!isHeartbeat(packet))
+    if (!isHeartbeat(packet)) {
       this.story.push(
-        `    it ${verb} ${packetName(packet.type)}${packet.zxid < 0 ? "" : ` ${hex(packet.zxid)}`}${peer}`,
+        `    it ${verb} ` +
+          `${packetName(packet.type)}${packet.zxid < 0 ? "" : ` ${hex(packet.zxid)}`}${peer}`,
       );
+    }
   }
 }
 

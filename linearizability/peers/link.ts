@@ -1,4 +1,7 @@
-/** The connection between a learner and its leader, packet by packet. A path decides how far its handshake has come. */
+/**
+ * The connection between a learner and its leader, packet by packet. A path decides how far its
+ * handshake has come.
+ */
 import { counterOf } from "../../spec/vocabulary.ts";
 import {
   PacketType,
@@ -42,7 +45,12 @@ export class Link {
   /** The bytes after SNAP, until its signature has come. */
   #snapshot: Buffer | null = null;
 
-  constructor(learner: number, leader: number, ends: { learner: End; leader: End }, observer: LinkObserver) {
+  constructor(
+    learner: number,
+    leader: number,
+    ends: { learner: End; leader: End },
+    observer: LinkObserver,
+  ) {
     this.learner = learner;
     this.leader = leader;
     this.#ends = ends;
@@ -56,7 +64,8 @@ export class Link {
     for (let packet = decoder.next(); packet !== null && this.isOpen; packet = decoder.next()) {
       this.#observer.sentByLearner(this, packet);
       const isHandshake =
-        this.sent < 2 || (this.sent === 2 && packet.type === PacketType.ACK && counterOf(packet.zxid) === 0);
+        this.sent < 2 ||
+        (this.sent === 2 && packet.type === PacketType.ACK && counterOf(packet.zxid) === 0);
       if (isHandshake) this.sent++;
       this.#toLeader.push({ packet: copyOf(packet), stage: this.sent });
     }
@@ -65,17 +74,22 @@ export class Link {
 
   /** @throws JuteError */
   leaderWrote(bytes: Buffer): void {
-    if (this.#snapshot !== null) return this.#snapshotGoesOn(Buffer.concat([this.#snapshot, bytes]));
+    if (this.#snapshot !== null) {
+      return this.#snapshotGoesOn(Buffer.concat([this.#snapshot, bytes]));
+    }
     const decoder = this.#decoders.leader;
     decoder.push(Buffer.from(bytes));
     for (let packet = decoder.next(); packet !== null && this.isOpen; packet = decoder.next()) {
       const { type } = packet;
       this.fromLeader.add(type);
-      // Apache's leader queues NEWLEADER some time after it has begun to forward txns (LearnerHandler.run).
+      // Apache's leader queues NEWLEADER some time after it has begun to forward txns
+      // (LearnerHandler.run).
       const overtakes = type === PacketType.PROPOSAL || type === PacketType.COMMIT;
-      if (this.#holdsNewLeader && this.fromLeader.has(PacketType.NEWLEADER) && !overtakes)
+      if (this.#holdsNewLeader && this.fromLeader.has(PacketType.NEWLEADER) && !overtakes) {
         this.#toLearner.push(copyOf(packet));
-      else this.#passToLearner(packet);
+      } else {
+        this.#passToLearner(packet);
+      }
       if (type === PacketType.SNAP) return this.#snapshotGoesOn(Buffer.from(decoder.takeRest()));
     }
   }
@@ -117,7 +131,10 @@ export class Link {
   }
 }
 
-const copyOf = (packet: QuorumPacket): QuorumPacket => ({ ...packet, data: packet.data && Buffer.from(packet.data) });
+const copyOf = (packet: QuorumPacket): QuorumPacket => ({
+  ...packet,
+  data: packet.data && Buffer.from(packet.data),
+});
 
 const encoded = ({ type, zxid, data, authinfo }: QuorumPacket): Buffer =>
   bytesOf((writer) => writeQuorumPacket(writer, type, zxid, data, authinfo));

@@ -1,9 +1,17 @@
-/** `npm run check:zab`: our charts play the peers of one real server, and our invariants judge it. */
+/**
+ * `npm run check:zab`: our charts play the peers of one real server, and our invariants judge it.
+ */
 import { randomInt } from "node:crypto";
 import { mkdirSync, writeFileSync } from "node:fs";
 import { join } from "node:path";
 import { InvalidArgumentError, Option } from "@commander-js/extra-typings";
-import { atLeast, commandLine, integer, type OptionsOf, runTool } from "../../src/cli/command-line.ts";
+import {
+  atLeast,
+  commandLine,
+  integer,
+  type OptionsOf,
+  runTool,
+} from "../../src/cli/command-line.ts";
 import { formatTable } from "../../src/cli/table.ts";
 import { Random } from "../../src/testing/random.ts";
 import { serverPorts } from "../cluster/ports.ts";
@@ -20,7 +28,10 @@ const PROGRESS_MS = 30_000;
 /** Of a longer row of packets, a story shows the first and the last ones. */
 const PACKETS_IN_A_ROW = 8;
 
-/** The public reports with these symptoms. They only label a finding: no path and no invariant depends on them. */
+/**
+ * The public reports with these symptoms. They only label a finding: no path and no invariant
+ * depends on them.
+ */
 const REPORTS: Readonly<Record<string, number>> = {
   "It drops its leader after NEWLEADER and a COMMIT": 4394,
   "It stores currentEpoch before the history": 4643,
@@ -43,22 +54,33 @@ const command = commandLine(
   .addOption(SYSTEM_OPTIONS.serverBuild)
   .option(
     "--seconds <n>",
-    "how long to search each system (default: until every step has been taken once, which takes some minutes)",
+    "how long to search each system (default: " +
+      "until every step has been taken once, which takes some minutes)",
     atLeast(1),
   )
   .option("--seed <n>", "of the paths (default: a random one)", integer(0))
-  .option("--shrink-seconds <n>", "how long to look for a shorter path to each finding", atLeast(0), 40)
+  .option(
+    "--shrink-seconds <n>",
+    "how long to look for a shorter path to each finding",
+    atLeast(0),
+    40,
+  )
   .addOption(
     new Option("--path <steps>", "plays only this path, and shows its packets")
       .argParser(pathIn)
       .conflicts(["seconds", "seed"]),
   )
   .option("--out <dir>", "directory for the story and the server's log of each finding", "runs")
-  .addHelpText("after", `\nSteps:\n${formatTable(Object.entries(STEPS), { indent: 2 }).join("\n")}`);
+  .addHelpText(
+    "after",
+    `\nSteps:\n${formatTable(Object.entries(STEPS), { indent: 2 }).join("\n")}`,
+  );
 type Options = OptionsOf<typeof command>;
 
 async function main(options: Options): Promise<number> {
-  const systems = (options.peer ?? "zoetrope").split(",").map((peer) => systemOf({ ...options, peer }));
+  const systems = (options.peer ?? "zoetrope")
+    .split(",")
+    .map((peer) => systemOf({ ...options, peer }));
   const ports = await serverPorts(SERVER);
   // The server ends with this process.
   for (const name of ["SIGINT", "SIGTERM", "SIGHUP"]) process.on(name, () => process.exit(130));
@@ -66,8 +88,11 @@ async function main(options: Options): Promise<number> {
   for (const system of systems) {
     const played = options.path && (await play(system, ports, options.path));
     if (played) console.log(storyOf(played));
-    const findings = played?.findings ?? (await search(system, (steps) => play(system, ports, steps), options));
-    rows.push(...findings.map((it) => [system.name, it.invariant, it.symptom, reportOf(system, it)]));
+    const findings =
+      played?.findings ?? (await search(system, (steps) => play(system, ports, steps), options));
+    rows.push(
+      ...findings.map((it) => [system.name, it.invariant, it.symptom, reportOf(system, it)]),
+    );
     if (findings.length === 0) rows.push([system.name, "no violation"]);
   }
   console.log(`\n${formatTable(rows).join("\n")}`);
@@ -88,8 +113,11 @@ async function search(
   let paths = 0;
   let spentMs = 0;
   const totals = () =>
-    `Tour ${tours}: ${tour.size - tour.left} of ${tour.size} steps are taken, in ${paths} paths and ${Math.round(spentMs / 1000)} s.`;
-  console.log(`${system.name}: npm run check:zab -- ${quoted(...system.args, "--seed", String(seed))}`);
+    `Tour ${tours}: ${tour.size - tour.left} of ${tour.size} steps are taken, ` +
+    `in ${paths} paths and ${Math.round(spentMs / 1000)} s.`;
+  console.log(
+    `${system.name}: npm run check:zab -- ${quoted(...system.args, "--seed", String(seed))}`,
+  );
   const progress = setInterval(() => console.log(totals()), PROGRESS_MS).unref();
   while (seconds === undefined ? tour.left > 0 : spentMs < seconds * 1000) {
     if (tour.left === 0) {
@@ -101,7 +129,9 @@ async function search(
     spentMs += performance.now() - startMs;
     paths++;
     for (const [name, count] of played.counts) counts.set(name, (counts.get(name) ?? 0) + count);
-    for (const { symptom } of played.findings.filter((it) => !findings.some((known) => known.symptom === it.symptom))) {
+    for (const { symptom } of played.findings.filter(
+      (it) => !findings.some((known) => known.symptom === it.symptom),
+    )) {
       const shortest = await shortened(played, symptom, run, shrinkSeconds * 1000);
       const finding = shortest.findings.find((it) => it.symptom === symptom)!;
       const file = join(
@@ -109,7 +139,8 @@ async function search(
         `zab-${system.name.replaceAll(/[^\w.]+/g, "-").slice(0, 40)}-${seed}-${findings.push(finding)}.txt`,
       );
       const text = [
-        `VIOLATION of ${finding.invariant} after ${Math.round(spentMs / 1000)} s: ${SENTENCES[finding.invariant]}`,
+        `VIOLATION of ${finding.invariant} after ${Math.round(spentMs / 1000)} s: ` +
+          `${SENTENCES[finding.invariant]}`,
         `  ${symptom}. ${finding.detail} ${reportOf(system, finding)}`,
         `  replay: npm run check:zab -- ${quoted(...system.args, "--path", shortest.path.join())}`,
       ].join("\n");
@@ -120,7 +151,8 @@ async function search(
   }
   clearInterval(progress);
   console.log(
-    `${totals()}\nEvaluated: ${[...counts].map(([name, count]) => `${name} ${count.toLocaleString("en")}`).join(", ")}.`,
+    `${totals()}\nEvaluated: ` +
+      `${[...counts].map(([name, count]) => `${name} ${count.toLocaleString("en")}`).join(", ")}.`,
   );
   return findings;
 }
@@ -138,10 +170,16 @@ function storyOf({ story }: Played): string {
 function pathIn(text: string): Step[] {
   const steps = text.split(",") as Step[];
   const unknown = steps.find((step) => !STEP_NAMES.includes(step));
-  if (unknown !== undefined) throw new InvalidArgumentError(`There is no step "${unknown}"; --help lists them.`);
+  if (unknown !== undefined) {
+    throw new InvalidArgumentError(`There is no step "${unknown}"; --help lists them.`);
+  }
   const { path } = walked(steps);
   const at = steps.findIndex((step, index) => step !== path[index]);
-  if (at >= 0) throw new InvalidArgumentError(`Step ${at + 1}, ${steps[at]}, is not possible after those before it.`);
+  if (at >= 0) {
+    throw new InvalidArgumentError(
+      `Step ${at + 1}, ${steps[at]}, is not possible after those before it.`,
+    );
+  }
   return steps;
 }
 

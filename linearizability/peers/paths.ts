@@ -1,6 +1,7 @@
 /**
- * Generates paths from the learner-handler chart, which describes the link between a leader and one learner. The server under test is
- * either end of that link. In each state of the chart a path may also propose, commit, break the link, or crash one side.
+ * Generates paths from the learner-handler chart, which describes the link between a leader and one
+ * learner. The server under test is either end of that link. In each state of the chart a path may
+ * also propose, commit, break the link, or crash one side.
  */
 import type { AnyMachineSnapshot } from "xstate";
 import { ChartCoverage } from "../../model-tests/checker/chart-coverage.ts";
@@ -40,7 +41,10 @@ export interface Position {
   readonly leader: "peer" | "server" | null;
   readonly decisions: number;
   readonly hasProposal: boolean;
-  /** The rest is an estimate, which only tells situations apart: whether the server lacks committed txns, or has some that are lost. */
+  /**
+   * The rest is an estimate, which only tells situations apart: whether the server lacks committed
+   * txns, or has some that are lost.
+   */
   readonly isBehind: boolean;
   readonly isAhead: boolean;
   /** The last thing that has happened to txns while the link is in this state. */
@@ -49,8 +53,16 @@ export interface Position {
 
 const INPUT = { epochAnnounced: null, synchronizing: false, serving: false, initLimitMs: 1 };
 const graph = new PairGraph(learnerHandlerMachine, INPUT, new ChartCoverage(learnerHandlerMachine));
-const DATA = { sid: 1, acceptedEpoch: 0, currentEpoch: 0, lastZxid: 0, epoch: 1, zxid: makeZxid(1, 0) };
-const stepped = (chart: AnyMachineSnapshot, type: Step) => graph.after(chart, { ...DATA, type }).snapshot;
+const DATA = {
+  sid: 1,
+  acceptedEpoch: 0,
+  currentEpoch: 0,
+  lastZxid: 0,
+  epoch: 1,
+  zxid: makeZxid(1, 0),
+};
+const stepped = (chart: AnyMachineSnapshot, type: Step) =>
+  graph.after(chart, { ...DATA, type }).snapshot;
 
 const NO_LEADER = {
   chart: graph.first.snapshot as AnyMachineSnapshot,
@@ -66,7 +78,11 @@ export function after(from: Position, step: Step): Position | null {
   const { chart, leader, decisions, hasProposal, traffic } = from;
   if (step === "peer-leads" || step === "server-leads") {
     if (leader !== null) return null;
-    return step === "peer-leads" ? { ...from, leader: "peer" } : from.isBehind ? null : { ...START, leader: "server" };
+    return step === "peer-leads"
+      ? { ...from, leader: "peer" }
+      : from.isBehind
+        ? null
+        : { ...START, leader: "server" };
   }
   if (leader === null) return null;
   const isEstablished = decisions === DECISIONS.length;
@@ -103,18 +119,35 @@ export function after(from: Position, step: Step): Position | null {
       return { ...left, ...NO_LEADER, isAhead: left.isAhead || traffic === "acknowledged" };
   }
   if (!listedIn(chart).includes(step)) return null;
-  if (step === "ACK" && isStreaming)
-    return leader === "peer" && traffic === "proposed" ? { ...from, traffic: "acknowledged" } : null;
+  if (step === "ACK" && isStreaming) {
+    return leader === "peer" && traffic === "proposed"
+      ? { ...from, traffic: "acknowledged" }
+      : null;
+  }
   const isDecision = DECISIONS.includes(step);
   const next = stepped(chart, step);
   if (isDecision ? DECISIONS[decisions] !== step : next.value === chart.value) return null;
   // A leader that is not established would yield to a longer history.
   if (step === "ACKEPOCH" && from.isAhead && !isEstablished) return null;
   const synchronized = step === "ACK" && { isBehind: false, isAhead: false };
-  return { ...from, chart: next, decisions: decisions + Number(isDecision), traffic: "none", ...synchronized };
+  return {
+    ...from,
+    chart: next,
+    decisions: decisions + Number(isDecision),
+    traffic: "none",
+    ...synchronized,
+  };
 }
 
-const keyOf = ({ chart, leader, decisions, hasProposal, isBehind, isAhead, traffic }: Position): string =>
+const keyOf = ({
+  chart,
+  leader,
+  decisions,
+  hasProposal,
+  isBehind,
+  isAhead,
+  traffic,
+}: Position): string =>
   [chart.value, leader, decisions, hasProposal, isBehind, isAhead, traffic].join();
 
 /** A shortest path to each position, by its key. */
@@ -123,11 +156,14 @@ function waysFrom(
   steps: () => readonly Step[],
 ): Map<string, { readonly end: Position; readonly path: Step[] }> {
   const ways = new Map([[keyOf(start), { end: start, path: [] as Step[] }]]);
-  for (const { end: from, path } of ways.values())
+  for (const { end: from, path } of ways.values()) {
     for (const step of steps()) {
       const end = after(from, step);
-      if (end !== null && !ways.has(keyOf(end))) ways.set(keyOf(end), { end, path: [...path, step] });
+      if (end !== null && !ways.has(keyOf(end))) {
+        ways.set(keyOf(end), { end, path: [...path, step] });
+      }
     }
+  }
   return ways;
 }
 
@@ -144,7 +180,8 @@ export function walked(steps: readonly Step[]): { readonly end: Position; readon
   return { end, path };
 }
 
-export const shortcutFor = (path: readonly Step[]): Step[] => SHORTEST.get(keyOf(walked(path).end))!.path;
+export const shortcutFor = (path: readonly Step[]): Step[] =>
+  SHORTEST.get(keyOf(walked(path).end))!.path;
 
 /** A transition tour: it goes on until every step has been taken at every position. */
 export class Tour {
@@ -154,8 +191,11 @@ export class Tour {
 
   constructor(random: Random) {
     this.#random = random;
-    for (const [key, { end }] of SHORTEST)
-      for (const step of STEP_NAMES) if (after(end, step) !== null) this.#open.set(key + step, [key, step]);
+    for (const [key, { end }] of SHORTEST) {
+      for (const step of STEP_NAMES) {
+        if (after(end, step) !== null) this.#open.set(key + step, [key, step]);
+      }
+    }
     this.size = this.#open.size;
   }
 
@@ -163,7 +203,10 @@ export class Tour {
     return this.#open.size;
   }
 
-  /** A path from the start through some of the open steps. Each counts as taken when it has been drawn. */
+  /**
+   * A path from the start through some of the open steps. Each counts as taken when it has been
+   * drawn.
+   */
   *path(targets: number): Generator<Step> {
     const random = this.#random;
     // A crash and a large write take long, so they are seldom a mere way to somewhere.
@@ -174,7 +217,8 @@ export class Tour {
     let position = START;
     for (let left = targets; left > 0 && this.left > 0; left--) {
       const [key, last] = random.pick([...this.#open.values()]);
-      const way = waysFrom(position, cheap).get(key) ?? waysFrom(position, () => STEP_NAMES).get(key)!;
+      const way =
+        waysFrom(position, cheap).get(key) ?? waysFrom(position, () => STEP_NAMES).get(key)!;
       for (const step of [...way.path, last]) {
         this.#open.delete(keyOf(position) + step);
         position = after(position, step)!;

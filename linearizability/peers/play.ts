@@ -1,6 +1,7 @@
 /**
- * Plays a path: one real server process among four peers, which are production's servers on the simulated host. The path decides the
- * elections, when each packet of a handshake arrives, and when the peers' disks work. So the server gets only what correct peers can send.
+ * Plays a path: one real server process among four peers, which are production's servers on the
+ * simulated host. The path decides the elections, when each packet of a handshake arrives, and when
+ * the peers' disks work. So the server gets only what correct peers can send.
  */
 import { mkdirSync, mkdtempSync, watch } from "node:fs";
 import { tmpdir } from "node:os";
@@ -27,11 +28,20 @@ import { after, DECISIONS, type Position, START, STEPS, type Step } from "./path
 import { readStored } from "./stored.ts";
 import { SERVER, Switchboard } from "./switchboard.ts";
 
-/** These peers take part in every epoch, and are a quorum. The straggler joins only when the server leads. */
+/**
+ * These peers take part in every epoch, and are a quorum. The straggler joins only when the server
+ * leads.
+ */
 const [STRAGGLER, ...REGULARS] = [1, 2, 3, 4] as const;
 const MANY = 200;
 /** No timeout of Zab ends within the time that the server has for an answer. */
-const SETTINGS = ["tickTime=100", "initLimit=3000", "syncLimit=3000", "preAllocSize=64", "zoetrope.suspectAfter=0"];
+const SETTINGS = [
+  "tickTime=100",
+  "initLimit=3000",
+  "syncLimit=3000",
+  "preAllocSize=64",
+  "zoetrope.suspectAfter=0",
+];
 const ANSWER_WITHIN_MS = 20_000;
 const SESSION_MS = 3_600_000;
 /** The server gets so long to act on the last packets, before a fault and after a finding. */
@@ -46,7 +56,11 @@ export interface Played extends Pick<Judge, "findings" | "counts" | "story"> {
 class Ended extends Error {}
 
 /** `ports`: of five servers. @throws UsageError if the server does not start */
-export async function play(system: System, ports: readonly ServerPorts[], steps: Iterable<Step>): Promise<Played> {
+export async function play(
+  system: System,
+  ports: readonly ServerPorts[],
+  steps: Iterable<Step>,
+): Promise<Played> {
   const directory = mkdtempSync(join(tmpdir(), "zoetrope-peers-"));
   const server = new ServerProcess({
     ...system,
@@ -59,7 +73,10 @@ export async function play(system: System, ports: readonly ServerPorts[], steps:
 }
 
 function configOf(id: number, ports: readonly ServerPorts[], dataDir: string): string {
-  return zooCfg(dataDir, ports[id - 1]!.client, [...SETTINGS, ...ports.map((it) => serverLine(it))]);
+  return zooCfg(dataDir, ports[id - 1]!.client, [
+    ...SETTINGS,
+    ...ports.map((it) => serverLine(it)),
+  ]);
 }
 
 const isMoreRecent = (one: Vote, other: Vote): boolean =>
@@ -71,8 +88,10 @@ class Player {
   readonly #clock = new VirtualClock();
   readonly #judge = new Judge(() => this.#frozen(() => readStored(this.#server.filesDir)));
   readonly #network: Switchboard;
-  readonly #patienceMs = new CpuAdjustedClock(() => [process.pid, ...(this.#server.running ? [this.#server.pid] : [])])
-    .nowMs;
+  readonly #patienceMs = new CpuAdjustedClock(() => [
+    process.pid,
+    ...(this.#server.running ? [this.#server.pid] : []),
+  ]).nowMs;
   #position = START;
   /** The leader's vote. */
   #elected!: Vote;
@@ -96,12 +115,13 @@ class Player {
             String(id),
           ).config,
           report: ({ level, message, data }) => {
-            if (level === "error" && data?.["code"] !== "DISK_STALLED")
+            if (level === "error" && data?.["code"] !== "DISK_STALLED") {
               this.#judge.suffers(
                 "NoUnexpectedMessage",
                 "A peer reports an error",
                 `${message} ${JSON.stringify(data)}`,
               );
+            }
           },
         }),
     );
@@ -126,7 +146,11 @@ class Player {
       server.start();
       for (const peer of this.#peers) peer.start();
       await this.#ballot().catch(() =>
-        Promise.reject(new UsageError(`The server does not start to vote. Its output:\n${server.log.slice(-2000)}`)),
+        Promise.reject(
+          new UsageError(
+            `The server does not start to vote. Its output:\n${server.log.slice(-2000)}`,
+          ),
+        ),
       );
       for (const step of steps) {
         path.push(step);
@@ -140,13 +164,27 @@ class Player {
       watcher.close();
       this.#network.close();
     }
-    return { findings: judge.findings, counts: judge.counts, story: judge.story, path, log: server.log };
+    return {
+      findings: judge.findings,
+      counts: judge.counts,
+      story: judge.story,
+      path,
+      log: server.log,
+    };
   }
 
   /** Whatever has happened, the server must come to serve the committed tree. */
   async #finish(): Promise<void> {
     this.#judge.story.push("The path is over. All goes on without faults.");
-    const ending: Step[] = ["peer-leads", ...DECISIONS, "FOLLOWERINFO", "ACKEPOCH", "HISTORY_SENT", "ACK", "commit"];
+    const ending: Step[] = [
+      "peer-leads",
+      ...DECISIONS,
+      "FOLLOWERINFO",
+      "ACKEPOCH",
+      "HISTORY_SENT",
+      "ACK",
+      "commit",
+    ];
     for (const step of ending) if (after(this.#position, step) !== null) await this.#take(step);
     await this.#compareTree();
   }
@@ -158,7 +196,9 @@ class Player {
     await this.#perform(step, from, to);
     this.#position = to;
     if (!to.chart.hasTag("handshake")) await this.#history();
-    if (to.chart.matches("streaming") && !from.chart.matches("streaming")) await this.#compareTree();
+    if (to.chart.matches("streaming") && !from.chart.matches("streaming")) {
+      await this.#compareTree();
+    }
     this.#settle();
   }
 
@@ -196,19 +236,28 @@ class Player {
   /** Only a server with the most recent history of a quorum is elected. */
   async #elect(wantsServer: boolean): Promise<void> {
     const own = await this.#ballot();
-    await this.#until("let its peers start", () => REGULARS.every((id) => this.#election(id) !== null));
-    const best = REGULARS.map((id) => this.#election(id)!.context.initialVote as Vote).reduce((a, b) =>
-      isMoreRecent(b, a) ? b : a,
+    await this.#until("let its peers start", () =>
+      REGULARS.every((id) => this.#election(id) !== null),
+    );
+    const best = REGULARS.map((id) => this.#election(id)!.context.initialVote as Vote).reduce(
+      (a, b) => (isMoreRecent(b, a) ? b : a),
     );
     const serverLeads = wantsServer && !isMoreRecent(best, own);
-    if (wantsServer && !serverLeads) this.#judge.story.push("  Its history is too old for that, so a peer leads.");
+    if (wantsServer && !serverLeads) {
+      this.#judge.story.push("  Its history is too old for that, so a peer leads.");
+    }
     this.#elected = serverLeads ? own : best;
     this.#judge.elected(this.#elected.zxid);
     this.#session = null;
-    if (serverLeads) this.#network.answer(new Map(REGULARS.map((id) => [id, "LOOKING"])), own);
-    else this.#appoint(best.leader);
+    if (serverLeads) {
+      this.#network.answer(new Map(REGULARS.map((id) => [id, "LOOKING"])), own);
+    } else {
+      this.#appoint(best.leader);
+    }
     for (const id of this.#followers) this.#appoint(id);
-    await this.#until("listen as the leader", () => this.#followers.every((id) => this.#hasConnected(id)));
+    await this.#until("listen as the leader", () =>
+      this.#followers.every((id) => this.#hasConnected(id)),
+    );
   }
 
   /** Lets the followers' handshakes go on, until the leader has made so many decisions. */
@@ -219,24 +268,34 @@ class Player {
       link.allow(decisions);
     }
     await this.#until(`get to ${DECISIONS[decisions - 1]}`, () =>
-      links.every(({ sent, fromLeader }) => sent > decisions || fromLeader.has(PacketType.UPTODATE)),
+      links.every(
+        ({ sent, fromLeader }) => sent > decisions || fromLeader.has(PacketType.UPTODATE),
+      ),
     );
   }
 
   async #join(): Promise<void> {
     const { leader } = this.#elected;
-    if (leader === SERVER) await this.#until("let its learner go", () => this.#election(STRAGGLER) !== null);
-    const vote = leader === SERVER ? (this.#election(STRAGGLER)!.context.initialVote as Vote) : await this.#ballot();
+    if (leader === SERVER) {
+      await this.#until("let its learner go", () => this.#election(STRAGGLER) !== null);
+    }
+    const vote =
+      leader === SERVER
+        ? (this.#election(STRAGGLER)!.context.initialVote as Vote)
+        : await this.#ballot();
     // The leader would yield, unless it is established.
     if (isMoreRecent(vote, this.#elected)) await this.#decide(DECISIONS.length);
-    if (leader === SERVER) this.#appoint(STRAGGLER);
-    else {
+    if (leader === SERVER) {
+      this.#appoint(STRAGGLER);
+    } else {
       const peerEpoch = Math.max(
         this.#elected.peerEpoch,
         this.#peers[leader - 1]!.server!.member.peer.context.currentEpoch,
       ) as Epoch;
       this.#network.answer(
-        new Map(REGULARS.map((id): [number, PeerState] => [id, id === leader ? "LEADING" : "FOLLOWING"])),
+        new Map(
+          REGULARS.map((id): [number, PeerState] => [id, id === leader ? "LEADING" : "FOLLOWING"]),
+        ),
         { ...this.#elected, peerEpoch },
       );
     }
@@ -259,7 +318,10 @@ class Player {
   }
 
   async #pass(packets: number): Promise<void> {
-    await this.#until(`answer ${packets === 2 ? "LEADERINFO" : "NEWLEADER"}`, () => this.#link.sent >= packets);
+    await this.#until(
+      `answer ${packets === 2 ? "LEADERINFO" : "NEWLEADER"}`,
+      () => this.#link.sent >= packets,
+    );
     this.#link.allow(packets);
   }
 
@@ -272,12 +334,19 @@ class Player {
     for (let left = count; left > 0; left--) {
       const cxid = ++this.#requests;
       const [op, write]: RawRequest =
-        this.#session === null ? [OpCode.createSession, (writer) => writer.int(SESSION_MS)] : create(`/n${cxid}`);
+        this.#session === null
+          ? [OpCode.createSession, (writer) => writer.int(SESSION_MS)]
+          : create(`/n${cxid}`);
       this.#session ??= ((BigInt(follower) << 56n) + BigInt(cxid)) as SessionId;
       const request = { sessionId: this.#session, cxid, op, body: bytesOf(write) };
-      this.#network.links.get(follower)!.learnerWrote(bytesOf((writer) => writeRequestPacket(writer, request, [])));
+      this.#network.links
+        .get(follower)!
+        .learnerWrote(bytesOf((writer) => writeRequestPacket(writer, request, [])));
     }
-    await this.#until("propose", () => this.#judge.proposed > before && this.#judge.proposed % 2 ** 32 >= last);
+    await this.#until(
+      "propose",
+      () => this.#judge.proposed > before && this.#judge.proposed % 2 ** 32 >= last,
+    );
   }
 
   async #fault(step: Step, endsEpoch: boolean): Promise<void> {
@@ -305,7 +374,8 @@ class Player {
     let nodes = 0;
     await this.#until("serve what is committed", async () => {
       const [, zxid, count] =
-        /^Zxid: (\w+).*^Node count: (\d+)/ms.exec(await this.#server.ask("srvr").catch(() => "")) ?? [];
+        /^Zxid: (\w+).*^Node count: (\d+)/ms.exec(await this.#server.ask("srvr").catch(() => "")) ??
+        [];
       nodes = Number(count);
       return zxid !== undefined && this.#judge.lastTxn(Number(zxid)) === this.#judge.committed;
     });
@@ -374,8 +444,14 @@ class Player {
   async #until(what: string, holds: () => boolean | Promise<boolean>): Promise<void> {
     const untilMs = this.#patienceMs() + ANSWER_WITHIN_MS;
     for (this.#settle(); !(await holds()); this.#settle()) {
-      if (this.#patienceMs() > untilMs)
-        this.#judge.require("Progress", false, `It does not ${what}`, `It had ${ANSWER_WITHIN_MS / 1000} s.`);
+      if (this.#patienceMs() > untilMs) {
+        this.#judge.require(
+          "Progress",
+          false,
+          `It does not ${what}`,
+          `It had ${ANSWER_WITHIN_MS / 1000} s.`,
+        );
+      }
       await sleep(3);
     }
   }

@@ -17,7 +17,10 @@ export interface Stored {
   readonly txns: readonly { readonly zxid: number; readonly entry: Buffer }[];
 }
 
-/** The server may go on writing. So whatever relies on another file is read before that file: epochs, then logs, then snapshots. */
+/**
+ * The server may go on writing. So whatever relies on another file is read before that file:
+ * epochs, then logs, then snapshots.
+ */
 export function readStored(folder: string): Stored {
   const read = (name: string): Buffer => {
     try {
@@ -27,7 +30,8 @@ export function readStored(folder: string): Stored {
       return Buffer.alloc(0);
     }
   };
-  const list = () => (existsSync(folder) ? readdirSync(folder) : []).map((name) => ({ name, size: 1 }));
+  const list = () =>
+    (existsSync(folder) ? readdirSync(folder) : []).map((name) => ({ name, size: 1 }));
   const epoch = (name: string) => Number.parseInt(String(read(name)), 10) || 0;
   const currentEpoch = epoch("currentEpoch");
   const acceptedEpoch = epoch("acceptedEpoch");
@@ -41,7 +45,9 @@ export function readStored(folder: string): Stored {
     .flatMap((file) => parseSnapshotName(file) ?? [])
     .sort((a, b) => b.zxid - a.zxid);
   const snapshotZxid = snapshots.find(({ name }) => isComplete(read(name)))?.zxid ?? 0;
-  const txns = [...log.zxids].flatMap((zxid, at) => (zxid > snapshotZxid ? { zxid, entry: entryAt(log, at) } : []));
+  const txns = [...log.zxids].flatMap((zxid, at) =>
+    zxid > snapshotZxid ? { zxid, entry: entryAt(log, at) } : [],
+  );
   return { currentEpoch, acceptedEpoch, snapshotZxid, logged: log.zxids, txns };
 }
 

@@ -1,4 +1,7 @@
-/** The network of a play: the peers' simulated sockets, and real TCP between them and the server under test. */
+/**
+ * The network of a play: the peers' simulated sockets, and real TCP between them and the server
+ * under test.
+ */
 import { once } from "node:events";
 import { connect, createServer, type Server, type Socket } from "node:net";
 import type { PeerState, Vote } from "../../spec/vocabulary.ts";
@@ -15,7 +18,10 @@ import { bytesOf } from "../../src/testing/support/raw-requests.ts";
 import { HOST, type ServerPorts } from "../cluster/ports.ts";
 import { type End, Link, type LinkObserver } from "./link.ts";
 
-/** The id of the server under test. It is the highest, so the server opens all connections of the election. */
+/**
+ * The id of the server under test. It is the highest, so the server opens all connections of the
+ * election.
+ */
 export const SERVER = 5;
 const RETRY_MS = 10;
 
@@ -46,11 +52,12 @@ export class Switchboard implements Sockets {
   }
 
   async open(): Promise<void> {
-    for (const { id, quorum, election } of this.#ports.filter((it) => it.id !== SERVER))
+    for (const { id, quorum, election } of this.#ports.filter((it) => it.id !== SERVER)) {
       this.#listeners.push(
         createServer((socket) => this.#serverFollows(id, this.#own(socket))).listen(quorum, HOST),
         createServer((socket) => this.#serverVotes(id, this.#own(socket))).listen(election, HOST),
       );
+    }
     await Promise.all(this.#listeners.map((listener) => once(listener, "listening")));
   }
 
@@ -74,12 +81,15 @@ export class Switchboard implements Sockets {
     } = this.ballot!;
     this.ballot = null;
     this.#answeredRound = electionEpoch;
-    for (const [id, state] of states)
+    for (const [id, state] of states) {
       this.#electors
         .get(id)!
         .write(
-          bytesOf((writer) => writeNotification(writer, { state, version, config, vote: { ...vote, electionEpoch } })),
+          bytesOf((writer) =>
+            writeNotification(writer, { state, version, config, vote: { ...vote, electionEpoch } }),
+          ),
         );
+    }
   }
 
   /** The server's next process counts its rounds anew. */
@@ -101,17 +111,20 @@ export class Switchboard implements Sockets {
 
   /** Hosts are named by their ids. */
   crash(host: string): void {
-    for (const link of this.links.values()) if ([link.leader, link.learner].includes(Number(host))) link.close();
+    for (const link of this.links.values()) {
+      if ([link.leader, link.learner].includes(Number(host))) link.close();
+    }
   }
 
   connect(address: string, end: StreamEnd): Stream {
     const leader = this.#ports.find(({ quorum }) => address.endsWith(`:${quorum}`));
     // The path decides the elections, so the peers' votes reach nobody.
-    if (leader === undefined)
+    if (leader === undefined) {
       return streamOf(
         () => {},
         () => {},
       );
+    }
     const link = this.#link(Number(end.host), leader.id, this.#simulated(end), () =>
       this.#clock.after(0, () => end.connected()),
     );
@@ -144,15 +157,19 @@ export class Switchboard implements Sockets {
         connected();
       });
     };
-    if (leader === SERVER) dial();
-    else {
+    if (leader === SERVER) {
+      dial();
+    } else {
       const stream = streamOf(
         (bytes) => link.leaderWrote(bytes),
         () => this.#closed(link, leader),
       );
       const accepted = this.#accepts.get(`${leader}:${quorum}`)?.(String(learner), stream);
-      if (accepted === undefined) link.close();
-      else ends.leader = this.#simulated(accepted);
+      if (accepted === undefined) {
+        link.close();
+      } else {
+        ends.leader = this.#simulated(accepted);
+      }
       connected();
     }
     return link;
@@ -171,7 +188,9 @@ export class Switchboard implements Sockets {
       for (let message = decoder.next(); message !== null; message = decoder.next()) {
         if (message.type !== "NOTIFICATION") continue;
         const { state, vote } = message.notification;
-        if (state === "LOOKING" && vote.electionEpoch > this.#answeredRound) this.ballot = message.notification;
+        if (state === "LOOKING" && vote.electionEpoch > this.#answeredRound) {
+          this.ballot = message.notification;
+        }
       }
     });
   }
@@ -205,6 +224,14 @@ export class Switchboard implements Sockets {
 }
 
 /** What was written before the end still arrives. */
-const real = (socket: Socket): End => ({ write: (bytes) => socket.write(bytes), close: () => socket.end() });
+const real = (socket: Socket): End => ({
+  write: (bytes) => socket.write(bytes),
+  close: () => socket.end(),
+});
 
-const streamOf = (write: Stream["write"], end: () => void): Stream => ({ write, end, destroy: end, pause: () => {} });
+const streamOf = (write: Stream["write"], end: () => void): Stream => ({
+  write,
+  end,
+  destroy: end,
+  pause: () => {},
+});

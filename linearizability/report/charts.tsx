@@ -25,7 +25,11 @@ export function Charts({ history }: { history: History }) {
   const { count, outcome, invoked, completed } = history.operations;
   const endUs = Math.max(1, history.endedAt);
   const bands = bandsOf(history);
-  const x = { domain: [0, endUs / 1e6], transform: (us: number) => Math.min(us, endUs) / 1e6, label: "time (s)" };
+  const x = {
+    domain: [0, endUs / 1e6],
+    transform: (us: number) => Math.min(us, endUs) / 1e6,
+    label: "time (s)",
+  };
   const shared = { width: WIDTH, marginLeft: 70, marginBottom: 36, marginTop: 28, height: 220, x };
   const faults = rectX(bands, {
     x1: "from",
@@ -38,10 +42,16 @@ export function Charts({ history }: { history: History }) {
   });
   const interval = Math.ceil(endUs / MAX_BINS / BUCKET_US) * BUCKET_US;
   // Operations are counted when they were answered, or else when they were requested.
-  const bins = { x: (i: number) => (outcome[i] === Outcome.info ? invoked : completed)[i], interval };
+  const bins = {
+    x: (i: number) => (outcome[i] === Outcome.info ? invoked : completed)[i],
+    interval,
+  };
   const perSecond = ({ length }: unknown[]): number => (length * 1e6) / interval;
   const stacked = { ...bins, fill: (i: number) => outcome[i], order: OUTCOMES.domain };
-  const rates = binX({ y: perSecond, title: (ops: unknown[]) => `${whole(perSecond(ops))} a second` }, stacked);
+  const rates = binX(
+    { y: perSecond, title: (ops: unknown[]) => `${whole(perSecond(ops))} a second` },
+    stacked,
+  );
   const answered = range(count).filter((i) => history.operations.isAnswered(i));
   const latencies = { ...bins, y: (i: number) => (completed[i]! - invoked[i]!) / 1000 };
   // Empty bins are kept, so that a curve has a gap where nothing was answered.
@@ -67,7 +77,9 @@ export function Charts({ history }: { history: History }) {
             faults,
             faultNames(bands, endUs),
             rectY(
-              range(count).filter((i) => outcome[i] === Outcome.info || history.operations.isAnswered(i)),
+              range(count).filter(
+                (i) => outcome[i] === Outcome.info || history.operations.isAnswered(i),
+              ),
               rates,
             ),
           ]}
@@ -75,11 +87,21 @@ export function Charts({ history }: { history: History }) {
       </Figure>
       <Figure caption="Latency of answers">
         <Legend
-          entries={Object.entries({ "half were faster": "var(--blue)", "99 of 100 were faster": "var(--orange)" })}
+          entries={Object.entries({
+            "half were faster": "var(--blue)",
+            "99 of 100 were faster": "var(--orange)",
+          })}
         />
         <Plot
           {...shared}
-          y={{ type: "log", label: "latency (ms)", ticks: 4, tickFormat: ",~f", grid: true, nice: true }}
+          y={{
+            type: "log",
+            label: "latency (ms)",
+            ticks: 4,
+            tickFormat: ",~f",
+            grid: true,
+            nice: true,
+          }}
           marks={[faults, curve("p99", "var(--orange)"), curve("p50", "var(--blue)")]}
         />
       </Figure>
@@ -88,7 +110,13 @@ export function Charts({ history }: { history: History }) {
           {...shared}
           height={42 + servers.length * 22}
           marginTop={6}
-          y={{ domain: servers, label: null, tickFormat: (id) => `server ${id}`, grid: true, padding: 0.2 }}
+          y={{
+            domain: servers,
+            label: null,
+            tickFormat: (id) => `server ${id}`,
+            grid: true,
+            padding: 0.2,
+          }}
           marks={[
             faults,
             barX(reigns, {
@@ -98,7 +126,8 @@ export function Charts({ history }: { history: History }) {
               insetRight: -1,
               rx: 3,
               fill: "var(--blue)",
-              title: (it: Reign) => `server ${it.server}, ${nameOf(it)}: ${clock(it.from)} to ${clock(it.to)}`,
+              title: (it: Reign) =>
+                `server ${it.server}, ${nameOf(it)}: ${clock(it.from)} to ${clock(it.to)}`,
             }),
             text(
               reigns.filter((it) => (it.to - it.from) / endUs > (nameOf(it).length + 1) * LETTER),
@@ -120,7 +149,13 @@ function faultNames(bands: readonly Band[], endUs: number): Markish {
     if (level >= 0) ends[level] = from + (name.length + 1) * LETTER * endUs;
     return { from, name, level };
   });
-  const style = { x: "from", text: "name", frameAnchor: "top", textAnchor: "start", fill: "var(--bad)" } as const;
+  const style = {
+    x: "from",
+    text: "name",
+    frameAnchor: "top",
+    textAnchor: "start",
+    fill: "var(--bad)",
+  } as const;
   return LABEL_LEVELS.map((level) =>
     text(
       labels.filter((it) => it.level === level),

@@ -1,4 +1,7 @@
-/** No excerpt of a valid history is a violation. Otherwise a report could show one that never happened. */
+/**
+ * No excerpt of a valid history is a violation. Otherwise a report could show one that never
+ * happened.
+ */
 import fc from "fast-check";
 import { expect, test } from "vitest";
 import { Random } from "../../src/testing/random.ts";
@@ -20,16 +23,24 @@ test.each([everything, smallMix, familyMix].map((mix) => [mix.name, mix] as cons
     const property = fc.property(fc.noShrink(fc.noBias(fc.nat())), (seed) => {
       const random = new Random(seed);
       const lines: Line[] = [];
-      const load = { mix: mix(random.int(1, 3)), procs: random.int(2, 4), pipeline: random.int(1, 3) };
-      new LegalWorld({ seed, ...load, breaks: random.pick([0, 0.005, 0.02]), expires: 0.3 }, (line) =>
-        lines.push(line),
+      const load = {
+        mix: mix(random.int(1, 3)),
+        procs: random.int(2, 4),
+        pipeline: random.int(1, 3),
+      };
+      new LegalWorld(
+        { seed, ...load, breaks: random.pick([0, 0.005, 0.02]), expires: 0.3 },
+        (line) => lines.push(line),
       ).run(80);
       expect(violationsOf(lines), "the whole history").toEqual([]);
       const history = historyOf(lines);
       const excerpts = new Excerpts(history, random.chance(0.7));
       for (let left = 15; left > 0; left--) {
-        const ops = Array.from({ length: random.pick([1, 2, 4, 10]) }, () => random.below(history.operations.count));
-        const watcher = history.events.length > 0 && random.chance(0.3) ? random.pick(history.events) : undefined;
+        const ops = Array.from({ length: random.pick([1, 2, 4, 10]) }, () =>
+          random.below(history.operations.count),
+        );
+        const watcher =
+          history.events.length > 0 && random.chance(0.3) ? random.pick(history.events) : undefined;
         const selection = { ops, isExact: random.chance(0.5), watcher };
         expect(violationsOf(excerpts.of(selection).lines), JSON.stringify(selection)).toEqual([]);
       }

@@ -1,7 +1,8 @@
 /**
- * Cuts some operations out of a history, together with every write that their answers can depend on. No value is adjusted: what would
- * need further writes is left out, such as a Stat or a condition that was met. So an order that explains the whole history explains each
- * excerpt, and an excerpt without an order proves a violation, whatever the other operations did.
+ * Cuts some operations out of a history, together with every write that their answers can depend
+ * on. No value is adjusted: what would need further writes is left out, such as a Stat or a
+ * condition that was met. So an order that explains the whole history explains each excerpt, and an
+ * excerpt without an order proves a violation, whatever the other operations did.
  */
 import { parentOf } from "../../spec/models/znode-tree.ts";
 import { effectsOf, withoutNumber } from "../checker/witness/effects.ts";
@@ -33,7 +34,10 @@ export interface Excerpt {
   readonly events: History["events"];
 }
 
-/** What a write can change: whether a znode exists, its data and ACL, its children, the names with a prefix, or a session. */
+/**
+ * What a write can change: whether a znode exists, its data and ACL, its children, the names with a
+ * prefix, or a session.
+ */
 type Aspect = `${"exists" | "content" | "children" | "numbered" | "session"} ${string}`;
 
 export class Excerpts {
@@ -48,7 +52,8 @@ export class Excerpts {
     this.#usesZxids = usesZxids;
     const { operations } = history;
     this.#history = history;
-    const add = (aspect: Aspect, i: number) => this.#writers.get(aspect)?.push(i) ?? this.#writers.set(aspect, [i]);
+    const add = (aspect: Aspect, i: number) =>
+      this.#writers.get(aspect)?.push(i) ?? this.#writers.set(aspect, [i]);
     for (let i = 0; i < operations.count; i++) {
       if (operations.outcome[i] === Outcome.fail) continue;
       if (operations.op[i] === Op.closeSession) add(`session ${operations.session[i]}`, i);
@@ -75,13 +80,18 @@ export class Excerpts {
       needed.add(aspect);
       for (const i of this.#writers.get(aspect) ?? []) if (isEarly(i)) kept.add(i);
     };
-    for (const watched of watches.paths) [...existenceOf(watched), ...statOf(watched)].forEach(need);
+    for (const watched of watches.paths) {
+      [...existenceOf(watched), ...statOf(watched)].forEach(need);
+    }
     // The set grows meanwhile.
     for (const i of kept) {
       aspectsOf(operations, i, isWhole(i)).forEach(need);
       if (op[i] !== Op.getData || outcome[i] !== Outcome.ok) continue;
-      for (const writer of this.#writers.get(`content ${path[i]}`) ?? [])
-        if (isEarly(writer) && effectsOf(operations, writer).some((it) => it.data === data[i])) kept.add(writer);
+      for (const writer of this.#writers.get(`content ${path[i]}`) ?? []) {
+        if (isEarly(writer) && effectsOf(operations, writer).some((it) => it.data === data[i])) {
+          kept.add(writer);
+        }
+      }
     }
     const isLeftOut = (child: string) =>
       !needed.has(`children ${parentOf(child)}`) &&
@@ -90,14 +100,18 @@ export class Excerpts {
     const ops = [...kept].sort((a, b) => a - b);
     const procs = new Set(ops.map((i) => operations.proc[i]));
     const placed = [
-      ...ops.flatMap((i) => linesOf(operations, i, { isWhole: isWhole(i), watches: watches.ops.has(i), isLeftOut })),
+      ...ops.flatMap((i) =>
+        linesOf(operations, i, { isWhole: isWhole(i), watches: watches.ops.has(i), isLeftOut }),
+      ),
       ...watches.events,
       // When a session should have expired depends on the whole run.
       ...connections.filter(({ proc }) => procs.has(proc)).map(({ timeoutMs: _, ...rest }) => rest),
     ].sort((a, b) => a.line - b.line);
     const lines = [
       { kind: "header", format: HISTORY_FORMAT, version: HISTORY_VERSION, startedAt },
-      ...placed.map(({ line: _, ...rest }) => ("zxid" in rest && !this.#usesZxids ? { ...rest, zxid: -1 } : rest)),
+      ...placed.map(({ line: _, ...rest }) =>
+        "zxid" in rest && !this.#usesZxids ? { ...rest, zxid: -1 } : rest,
+      ),
       { kind: "end", t: endedAt, lines: placed.length + 2 },
     ] as Line[];
     return { lines, ops, events: watches.events };
@@ -108,15 +122,25 @@ export class Excerpts {
     const { operations } = this.#history;
     const { zxid, invoked, completed, outcome, op } = operations;
     if (!this.#usesZxids || chosen.some((i) => zxid[i]! <= 0)) return () => true;
-    const lastZxid = Math.max(...chosen.map((i) => Math.max(zxid[i]!, operations.statOf(i)?.mzxid ?? 0)));
+    const lastZxid = Math.max(
+      ...chosen.map((i) => Math.max(zxid[i]!, operations.statOf(i)?.mzxid ?? 0)),
+    );
     const lastUs = Math.max(...chosen.map((i) => completed[i]!));
     // A later close proves that the session had not expired.
     return (i) =>
-      outcome[i] === Outcome.info ? invoked[i]! <= lastUs : zxid[i]! <= lastZxid || op[i] === Op.closeSession;
+      outcome[i] === Outcome.info
+        ? invoked[i]! <= lastUs
+        : zxid[i]! <= lastZxid || op[i] === Op.closeSession;
   }
 
-  /** An event does not name its watch. So a recursive watch is kept with all other watches below it. */
-  #watchesOf(watcher: Selection["watcher"]): { ops: Set<number>; paths: string[]; events: History["events"] } {
+  /**
+   * An event does not name its watch. So a recursive watch is kept with all other watches below it.
+   */
+  #watchesOf(watcher: Selection["watcher"]): {
+    ops: Set<number>;
+    paths: string[];
+    events: History["events"];
+  } {
     if (watcher === undefined) return { ops: new Set(), paths: [], events: [] };
     const { count, proc, op, watch, path, extra } = this.#history.operations;
     const own = Array.from({ length: count }, (_, i) => i).filter(
@@ -124,18 +148,29 @@ export class Excerpts {
     );
     const isBelow = (one: string, root: string) => root === "/" || `${one}/`.startsWith(`${root}/`);
     const roots = own.flatMap((i) =>
-      extra[i]!.watches === "persistentRecursive" && isBelow(watcher.path, path[i]!) ? path[i]! : [],
+      extra[i]!.watches === "persistentRecursive" && isBelow(watcher.path, path[i]!)
+        ? path[i]!
+        : [],
     );
-    const isWatched = (one: string) => one === watcher.path || roots.some((root) => isBelow(one, root));
+    const isWatched = (one: string) =>
+      one === watcher.path || roots.some((root) => isBelow(one, root));
     return {
       ops: new Set(own.filter((i) => op[i] === Op.setWatches || isWatched(path[i]!))),
-      paths: [watcher.path, ...[...this.#writers.keys()].map((it) => it.slice(it.indexOf(" ") + 1)).filter(isWatched)],
-      events: this.#history.events.filter((event) => event.proc === watcher.proc && isWatched(event.path)),
+      paths: [
+        watcher.path,
+        ...[...this.#writers.keys()].map((it) => it.slice(it.indexOf(" ") + 1)).filter(isWatched),
+      ],
+      events: this.#history.events.filter(
+        (event) => event.proc === watcher.proc && isWatched(event.path),
+      ),
     };
   }
 }
 
-const existenceOf = (path: string): Aspect[] => [`exists ${path}`, `numbered ${withoutNumber(path)}`];
+const existenceOf = (path: string): Aspect[] => [
+  `exists ${path}`,
+  `numbered ${withoutNumber(path)}`,
+];
 const statOf = (path: string): Aspect[] => [`content ${path}`, `children ${path}`];
 
 /** What the effect and the answer of an operation depend on, apart from the data that it reads. */
@@ -143,7 +178,9 @@ function aspectsOf(operations: Operations, i: number, isWhole: boolean): Aspect[
   const op = operations.op[i]!;
   const path = operations.path[i]!;
   const hasFailed = operations.outcome[i] === Outcome.fail;
-  if (isRead(op)) return [...existenceOf(path), ...(isWhole || op === Op.getACL ? statOf(path) : [])];
+  if (isRead(op)) {
+    return [...existenceOf(path), ...(isWhole || op === Op.getACL ? statOf(path) : [])];
+  }
   return partsOf(operations, i).flatMap(({ op: name, args, created = args.path }): Aspect[] => {
     if (name === "create") {
       const parent = parentOf(args.path);
@@ -170,12 +207,18 @@ type Part = SubOperation & { readonly created?: string | undefined };
 function partsOf(operations: Operations, i: number): Part[] {
   const op = operations.op[i]!;
   const { ops = [], results, ...more } = operations.extra[i]!;
-  if (op >= Op.multi)
-    return ops.map((part, at) => ({ ...part, created: (results?.[at] as SubResult | undefined)?.path }));
+  if (op >= Op.multi) {
+    return ops.map((part, at) => ({
+      ...part,
+      created: (results?.[at] as SubResult | undefined)?.path,
+    }));
+  }
   const args = {
     path: operations.path[i],
     ...((op === Op.create || op === Op.setData) && { data: operations.data[i] }),
-    ...(op === Op.create ? { mode: MODES[operations.mode[i]!] } : { version: operations.version[i] }),
+    ...(op === Op.create
+      ? { mode: MODES[operations.mode[i]!] }
+      : { version: operations.version[i] }),
     ...more,
   };
   return [{ op: OPS[op], args, created: operations.created[i] ?? undefined } as Part];
@@ -190,7 +233,10 @@ export function pathsOf(operations: Operations, i: number): string[] {
 /** The same effect without a condition, and under the name that was given. */
 function unconditional({ op, args, created = args.path }: Part): SubOperation {
   if (op !== "create") return { op, args: { ...args, version: -1 } } as SubOperation;
-  return { op, args: { ...args, path: created, mode: args.mode.replace("Sequential", "") as CreateMode } };
+  return {
+    op,
+    args: { ...args, path: created, mode: args.mode.replace("Sequential", "") as CreateMode },
+  };
 }
 
 interface Detail {
@@ -219,13 +265,29 @@ function linesOf(
     conn: conn[i],
     server: server[i],
   };
-  const parts = partsOf(operations, i).map((it) => (isWhole ? { op: it.op, args: it.args } : unconditional(it)));
+  const parts = partsOf(operations, i).map((it) =>
+    isWhole ? { op: it.op, args: it.args } : unconditional(it),
+  );
   const ofWatch =
-    op === Op.addWatch ? { mode: kind } : op === Op.removeWatches ? { type: kind } : watches && { watch: true };
-  const args = op === Op.multi ? { ops: parts } : (parts[0]?.args ?? (path === "" ? {} : { path, ...ofWatch }));
+    op === Op.addWatch
+      ? { mode: kind }
+      : op === Op.removeWatches
+        ? { type: kind }
+        : watches && { watch: true };
+  const args =
+    op === Op.multi
+      ? { ops: parts }
+      : (parts[0]?.args ?? (path === "" ? {} : { path, ...ofWatch }));
   // Of a watch whose events are left out, only its place among the client's requests remains.
-  const request = op === Op.addWatch && !watches ? { op: "setWatches", args: {} } : { op: OPS[op], args };
-  const invoke = { line: operations.invokeLine[i]!, kind: "invoke", t: operations.invoked[i], ...who, ...request };
+  const request =
+    op === Op.addWatch && !watches ? { op: "setWatches", args: {} } : { op: OPS[op], args };
+  const invoke = {
+    line: operations.invokeLine[i]!,
+    kind: "invoke",
+    t: operations.invoked[i],
+    ...who,
+    ...request,
+  };
   if (isLost) return [invoke];
   const stat = isWhole ? operations.statOf(i) : null;
   const res = {
@@ -233,8 +295,12 @@ function linesOf(
     ...(op === Op.getData && { data: data[i] }),
     ...(op === Op.getACL && { acl }),
     ...(stat && { stat }),
-    ...(children && { children: children.filter((name) => !isLeftOut(`${path === "/" ? "" : path}/${name}`)) }),
-    ...(results && { results: isWhole ? results : (results as SubResult[]).map(({ stat: _, ...rest }) => rest) }),
+    ...(children && {
+      children: children.filter((name) => !isLeftOut(`${path === "/" ? "" : path}/${name}`)),
+    }),
+    ...(results && {
+      results: isWhole ? results : (results as SubResult[]).map(({ stat: _, ...rest }) => rest),
+    }),
   };
   const end =
     outcome[i] === Outcome.ok

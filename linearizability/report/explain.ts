@@ -1,4 +1,7 @@
-/** Explains a violation: the few operations that prove it, how far they can be ordered, and why not further. */
+/**
+ * Explains a violation: the few operations that prove it, how far they can be ordered, and why not
+ * further.
+ */
 
 import { formatZxid, type Zxid } from "../../spec/vocabulary.ts";
 import { checkHistory } from "../checker/check-history.ts";
@@ -47,7 +50,8 @@ export function explain(judgement: Judgement): Explanation[] {
   const { violations } = judgement;
   // The search mostly repeats what the witness has said better.
   const isFirst = (it: Violation, at: number) =>
-    at === 0 || (it.rule !== "search" && it === violations.find(({ property }) => property === it.property));
+    at === 0 ||
+    (it.rule !== "search" && it === violations.find(({ property }) => property === it.property));
   return violations
     .filter(isFirst)
     .slice(0, MOST_EXPLAINED)
@@ -58,11 +62,18 @@ function explanationOf(judgement: Judgement, first: Violation): Explanation {
   const { violation, minimal } = bestExample(judgement, first);
   const placed = orderOf(judgement, minimal, violation);
   // A sync belongs behind all that was answered before it, whatever its zxid says.
-  const rankOf = ({ op, fits }: Placed) => (fits ? Number(judgement.history.operations.op[op] === Op.sync) : 2);
+  const rankOf = ({ op, fits }: Placed) =>
+    fits ? Number(judgement.history.operations.op[op] === Op.sync) : 2;
   const order = placed.toSorted((a, b) => rankOf(a) - rankOf(b));
   const why = whyOf(judgement, violation, order);
   const events = minimal.proof?.events ?? [];
-  const explained = { violation, minimal, order, why, events: nearMinimal(judgement, minimal, events) };
+  const explained = {
+    violation,
+    minimal,
+    order,
+    why,
+    events: nearMinimal(judgement, minimal, events),
+  };
   return { ...explained, story: storyOf(judgement, explained) };
 }
 
@@ -87,22 +98,41 @@ function nearMinimal(
   events: readonly Noted<WatchEvent>[],
 ): Noted<WatchEvent>[] {
   const first = Math.min(...ops.map((i) => operations.invokeLine[i]!));
-  const last = Math.max(...ops.map((i) => Math.max(operations.completeLine[i]!, operations.invokeLine[i]!)));
+  const last = Math.max(
+    ...ops.map((i) => Math.max(operations.completeLine[i]!, operations.invokeLine[i]!)),
+  );
   return events.filter(({ line }) => line >= first && line <= last + 200).slice(0, 12);
 }
 
 /** Uses the search over the few operations, which ends where it gets stuck, or else the zxids. */
-function orderOf({ history, witness, manifest }: Judgement, { proof, ops }: Minimal, violation: Violation): Placed[] {
+function orderOf(
+  { history, witness, manifest }: Judgement,
+  { proof, ops }: Minimal,
+  violation: Violation,
+): Placed[] {
   const { operations } = history;
   const culprit = violation.ops[0] ?? -1;
-  const placeOf = (i: number): number => (witness === null ? operations.zxid[i]! : witness.timeline.place[i]!);
+  const placeOf = (i: number): number =>
+    witness === null ? operations.zxid[i]! : witness.timeline.place[i]!;
   const options = { logs: null, tickTimeMs: manifest.tickTimeMs, only: "search" } as const;
-  const stuck = proof?.ops.length === ops.length ? checkHistory(historyOf(proof.lines), options).search!.stuck : null;
-  if (stuck !== null && stuck.op >= 0 && (violation.rule === "search" || ops[stuck.op] === culprit)) {
+  const stuck =
+    proof?.ops.length === ops.length
+      ? checkHistory(historyOf(proof.lines), options).search!.stuck
+      : null;
+  if (
+    stuck !== null &&
+    stuck.op >= 0 &&
+    (violation.rule === "search" || ops[stuck.op] === culprit)
+  ) {
     const legal = stuck.order.filter((i) => i >= 0).map((i) => ops[i]!);
-    // Operations that the search judges in another partition (such as those on a parent) are placed first.
+    // Operations that the search judges in another partition (such as those on a parent) are placed
+    // first.
     const apart = ops.filter(
-      (i) => !legal.includes(i) && i !== ops[stuck.op] && i < ops[stuck.op]! && !stuck.ops.includes(ops.indexOf(i)),
+      (i) =>
+        !legal.includes(i) &&
+        i !== ops[stuck.op] &&
+        i < ops[stuck.op]! &&
+        !stuck.ops.includes(ops.indexOf(i)),
     );
     const placed = [...apart, ...legal].map((op) => ({ op, zxid: placeOf(op), fits: true }));
     return [...placed, { op: ops[stuck.op]!, zxid: placeOf(ops[stuck.op]!), fits: false }];
@@ -114,28 +144,45 @@ function orderOf({ history, witness, manifest }: Judgement, { proof, ops }: Mini
   return culprit < 0 ? placed : [...placed, { op: culprit, zxid: placeOf(culprit), fits: false }];
 }
 
-function whyOf({ history: { operations } }: Judgement, violation: Violation, order: readonly Placed[]): string {
+function whyOf(
+  { history: { operations } }: Judgement,
+  violation: Violation,
+  order: readonly Placed[],
+): string {
   const last = order.at(-1);
   if (violation.rule !== "search" || last === undefined || last.fits) return violation.summary;
   const before = order.length - 1;
-  return `After these ${before} operations, in this order or any other that the clocks and the sessions allow, ${describeOp(operations, last.op)} cannot be what a correct service answers.`;
+  return (
+    `After these ${before} operations, in this order or any other that the clocks and the ` +
+    `sessions allow, ${describeOp(operations, last.op)} cannot be what a correct service answers.`
+  );
 }
 
-function storyOf(judgement: Judgement, { violation, minimal, events }: Omit<Explanation, "story">): string[] {
+function storyOf(
+  judgement: Judgement,
+  { violation, minimal, events }: Omit<Explanation, "story">,
+): string[] {
   const { history, manifest } = judgement;
   const { operations } = history;
   const happened: { readonly t: number; readonly text: string }[] = [];
   for (const i of minimal.ops) {
     const place =
       operations.zxid[i]! > 0
-        ? ` (zxid ${hex(operations.zxid[i]!)}${operations.server[i] ? `, server ${operations.server[i]}` : ""})`
+        ? " (zxid " +
+          `${hex(operations.zxid[i]!)}${operations.server[i] ? `, server ${operations.server[i]}` : ""})`
         : "";
     const mark = i === violation.ops[0] ? `  ← ${verdictOf(violation)}` : "";
     const took = operations.completed[i]! - operations.invoked[i]!;
-    const end = took === Number.POSITIVE_INFINITY ? "never answered" : `answered ${(took / 1000).toFixed(1)} ms later`;
+    const end =
+      took === Number.POSITIVE_INFINITY
+        ? "never answered"
+        : `answered ${(took / 1000).toFixed(1)} ms later`;
     happened.push({
       t: operations.invoked[i]!,
-      text: `${at(operations.invoked[i]!)}  p${operations.proc[i]}  ${shortened(describeRequest(operations, i))} ${describeAnswer(operations, i)}, ${end}${place}${mark}`,
+      text:
+        `${at(operations.invoked[i]!)}  p${operations.proc[i]}  ` +
+        `${shortened(describeRequest(operations, i))} ${describeAnswer(operations, i)}, ` +
+        `${end}${place}${mark}`,
     });
   }
   for (const { t, proc, type, path, line } of events.slice(-2)) {
@@ -156,7 +203,9 @@ function storyOf(judgement: Judgement, { violation, minimal, events }: Omit<Expl
       ? "It shows in nothing that a client did: the servers' logs, digests, traces or ends tell."
       : surroundingsOf(history, end),
     ...serverOf(judgement, violation),
-    manifest.command === "" ? "There is no command that repeats the run." : `Repeat the schedule: ${manifest.command}`,
+    manifest.command === ""
+      ? "There is no command that repeats the run."
+      : `Repeat the schedule: ${manifest.command}`,
   ];
 }
 
@@ -173,34 +222,46 @@ function differenceOf({ summary, expected, actual }: Violation): string[] {
 }
 
 /** Refers to the server's log by wall-clock time. */
-function serverOf({ history, manifest, violations }: Judgement, { ops, anomaly }: Violation): string[] {
+function serverOf(
+  { history, manifest, violations }: Judgement,
+  { ops, anomaly }: Violation,
+): string[] {
   const { operations, startedAt, servers } = history;
   const culprit = ops[0] ?? -1;
   const server = operations.server[culprit] ?? 0;
   const answered = operations.completed[culprit] ?? Number.POSITIVE_INFINITY;
   if (server === 0 || startedAt === 0 || answered === Number.POSITIVE_INFINITY) return [];
   const moment = new Date(startedAt + Math.round(answered / 1000)).toISOString();
-  const starts = servers.filter((one) => one.server === server && one.state === "started" && one.t <= answered);
+  const starts = servers.filter(
+    (one) => one.server === server && one.state === "started" && one.t <= answered,
+  );
   const since = ((answered - (starts.at(-1)?.t ?? 0)) / 1e6).toFixed(1);
   const again = starts.length > 1 ? `, ${since} s after it had been started again` : "";
   const role = servers.findLast(
     (one) => one.server === server && one.t <= answered && one.state.endsWith("ing"),
   )?.state;
   const log =
-    manifest.root === undefined && manifest.servers.length > 0 ? `: see ${serverFolder(server)}/server.log` : "";
+    manifest.root === undefined && manifest.servers.length > 0
+      ? `: see ${serverFolder(server)}/server.log`
+      : "";
   const alike = violations.filter((other) => other.anomaly === anomaly && other.ops.length > 0);
-  const isAlone = alike.length > 2 && alike.every((other) => operations.server[other.ops[0]!] === server);
+  const isAlone =
+    alike.length > 2 && alike.every((other) => operations.server[other.ops[0]!] === server);
   return [
-    `Server ${server} gave the answer marked above${role ? ` while it was ${role}` : ""}, at ${moment}${again}${log}.`,
-    ...(isAlone ? [`The ${alike.length - 1} other answers that are wrong in this way are that server's, too.`] : []),
+    `Server ${server} gave the answer marked above${role ? ` while it was ${role}` : ""}, ` +
+      `at ${moment}${again}${log}.`,
+    ...(isAlone
+      ? [`The ${alike.length - 1} other answers that are wrong in this way are that server's, too.`]
+      : []),
   ];
 }
 
 /** Why the operation does not fit. */
 function verdictOf({ rule, property }: Violation): string {
   if (rule === "1 logs" || rule === "2 unknown writes") return "the logs say otherwise";
-  if (property === "W4 no lost event" || property === "W1 event before reply")
+  if (property === "W4 no lost event" || property === "W1 event before reply") {
     return "an event was due before this answer";
+  }
   return "this one cannot be";
 }
 
@@ -222,7 +283,10 @@ interface Happening {
   readonly text: string;
 }
 
-/** Faults and changes of leader around a moment. Later ones count too: a write can be lost after it was answered. */
+/**
+ * Faults and changes of leader around a moment. Later ones count too: a write can be lost after it
+ * was answered.
+ */
 function surroundingsOf(history: History, moment: number): string {
   const faults = bandsOf(history).map(({ from, to, fault, detail }): Happening => {
     const what = detail.replace(/^over: /, "");
@@ -231,7 +295,9 @@ function surroundingsOf(history: History, moment: number): string {
   const leaders = history.servers
     .filter(({ state }) => state === "leading")
     .slice(1)
-    .map(({ t, server }): Happening => ({ from: t, to: t, text: `server ${server} begins to lead` }));
+    .map(
+      ({ t, server }): Happening => ({ from: t, to: t, text: `server ${server} begins to lead` }),
+    );
   const distance = ({ from, to }: Happening): number => Math.max(from - moment, moment - to, 0);
   const near = [...faults, ...leaders]
     .filter((happening) => distance(happening) <= NEAR)
@@ -240,7 +306,9 @@ function surroundingsOf(history: History, moment: number): string {
     .sort((a, b) => a.from - b.from);
   if (near.length === 0) return "No fault and no new leader within ten seconds before or after.";
   const when = ({ from, to }: Happening): string => {
-    if (from <= moment && to >= moment) return to === from ? "at the same moment" : "going on at the time";
+    if (from <= moment && to >= moment) {
+      return to === from ? "at the same moment" : "going on at the time";
+    }
     return from > moment ? `${seconds(from - moment)} later` : `${seconds(moment - to)} before`;
   };
   return `Around it: ${near.map((happening) => `${happening.text}, ${when(happening)}`).join("; ")}.`;

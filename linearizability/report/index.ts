@@ -1,4 +1,7 @@
-/** The report of a run: an HTML page, a story for terminals, JSON, and the smallest history that shows a violation. */
+/**
+ * The report of a run: an HTML page, a story for terminals, JSON, and the smallest history that
+ * shows a violation.
+ */
 import { mkdirSync, readdirSync, rmSync, writeFileSync } from "node:fs";
 import { join, relative } from "node:path";
 import type { Judgement } from "../checker/check-run.ts";
@@ -19,13 +22,18 @@ export async function writeReport(judgement: Judgement, folder: string): Promise
   const [explanation = null] = explanations;
   mkdirSync(folder, { recursive: true });
   const page = join(folder, PAGE_FILE);
-  for (const name of readdirSync(folder)) if (/^smallest.*\.jsonl$/.test(name)) rmSync(join(folder, name));
+  for (const name of readdirSync(folder)) {
+    if (/^smallest.*\.jsonl$/.test(name)) rmSync(join(folder, name));
+  }
   const alone = explanations.map((it, at) =>
     writeSmallest(it, join(folder, `smallest${at > 0 ? `-${at + 1}` : ""}.jsonl`)),
   );
   const { pageOf } = await import("./page.tsx");
   writeFileSync(page, await pageOf(judgement, explanations, alone));
-  writeFileSync(join(folder, JSON_FILE), `${JSON.stringify(dataOf(judgement, explanation), null, 2)}\n`);
+  writeFileSync(
+    join(folder, JSON_FILE),
+    `${JSON.stringify(dataOf(judgement, explanation), null, 2)}\n`,
+  );
   const story = [...storyOf(judgement, explanation)];
   for (const [at, command] of alone.entries()) {
     if (at > 0) story.push("", ...explanations[at]!.story);
@@ -50,7 +58,9 @@ function storyOf(
   const broken = doubts.find(isRecordBroken);
   if (explanation !== null) {
     const first =
-      broken === undefined ? [] : [`No verdict, ${broken.reason}: ${broken.summary} What is there already shows:`];
+      broken === undefined
+        ? []
+        : [`No verdict, ${broken.reason}: ${broken.summary} What is there already shows:`];
     return [...first, ...explanation.story];
   }
   return [

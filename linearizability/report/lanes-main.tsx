@@ -1,4 +1,7 @@
-/** The script of a report's page: draws the lanes (lanes.ts) in the browser, and lets the reader move and zoom. */
+/**
+ * The script of a report's page: draws the lanes (lanes.ts) in the browser, and lets the reader
+ * move and zoom.
+ */
 // biome-ignore-all lint/a11y: The buttons and the tables of the page offer the same without a pointer.
 import { tickStep, ticks } from "d3-array";
 import { render } from "preact";
@@ -52,15 +55,19 @@ function Timeline() {
     setView([start, start + length]);
   };
   const move = (us: number): void => show(from + us, to + us);
-  const zoom = (factor: number, at = (from + to) / 2): void => show(at - (at - from) * factor, at + (to - at) * factor);
+  const zoom = (factor: number, at = (from + to) / 2): void =>
+    show(at - (at - from) * factor, at + (to - at) * factor);
   // Of the operations without an answer, only those of the violation stay in view.
   const inView = data.ops.filter(
-    ([, , asked, end, , , isFew]) => asked <= to && (end < 0 ? isFew || asked >= from : end >= from),
+    ([, , asked, end, , , isFew]) =>
+      asked <= to && (end < 0 ? isFew || asked >= from : end >= from),
   );
   const ops = sampleOf(inView, ([, , , , , , isFew]) => isFew === 1);
   // The height of a lane depends on the operations in view.
   const rows = data.lanes.map(() => 0);
-  for (const [lane, us] of [...data.events, ...data.hops]) if (us >= from && us <= to) rows[lane] = 1;
+  for (const [lane, us] of [...data.events, ...data.hops]) {
+    if (us >= from && us <= to) rows[lane] = 1;
+  }
   for (const [lane, row] of ops) rows[lane] = Math.max(rows[lane]!, row + 1);
   const tops = [HEAD];
   for (const count of rows) tops.push(tops.at(-1)! + (count && count * ROW + 9));
@@ -79,7 +86,10 @@ function Timeline() {
         <button onClick={() => show(...data.focus)}>{place.dataset["home"]}</button>
         <button onClick={() => show(0, data.endUs)}>the whole run</button>
         {Boolean(data.sights?.length) && (
-          <select value="" onChange={({ currentTarget }) => show(...(JSON.parse(currentTarget.value) as Period))}>
+          <select
+            value=""
+            onChange={({ currentTarget }) => show(...(JSON.parse(currentTarget.value) as Period))}
+          >
             <option value="" disabled>
               go to a fault or violation
             </option>
@@ -88,7 +98,11 @@ function Timeline() {
             ))}
           </select>
         )}
-        <output>{`${inView.length} operations in view${ops.length < inView.length ? " (zoom in to see all)" : ""}, ${clock(from, 3)} to ${clock(to, 3)}`}</output>
+        <output>
+          {`${inView.length} operations in ` +
+            `view${ops.length < inView.length ? " (zoom in to see all)" : ""}, ` +
+            `${clock(from, 3)} to ${clock(to, 3)}`}
+        </output>
       </div>
       <svg
         class="lanes"
@@ -112,7 +126,8 @@ function Timeline() {
 
 /** The whole run: faults, leaders, the number of operations, and the part that is in view. */
 function Strip({ view }: { view: Period }) {
-  const span = (from: number, to: number, least?: number) => extent([0, data.endUs], from, to, least);
+  const span = (from: number, to: number, least?: number) =>
+    extent([0, data.endUs], from, to, least);
   const most = Math.max(1, ...data.strip);
   const sectionUs = data.endUs / data.strip.length;
   return (
@@ -194,7 +209,13 @@ function Background({ view, tops }: Layout) {
           return (
             end >= from &&
             begin <= to && (
-              <rect fill={server ? `var(--server${server % 6})` : "var(--line)"} x={x} y={y} width={width} height={4}>
+              <rect
+                fill={server ? `var(--server${server % 6})` : "var(--line)"}
+                x={x}
+                y={y}
+                width={width}
+                height={4}
+              >
                 <title>{server ? `connected to server ${server}` : "not connected"}</title>
               </rect>
             )
@@ -214,7 +235,10 @@ function Operations({ view, tops, ops }: Layout & Pick<LanesData, "ops">) {
       const [lane, row, asked, end] = op;
       return [
         op,
-        { ...extent(view, asked, end < 0 ? asked + (to - from) / 12 : end, 1.5), y: tops[lane]! + row * ROW + 1 },
+        {
+          ...extent(view, asked, end < 0 ? asked + (to - from) / 12 : end, 1.5),
+          y: tops[lane]! + row * ROW + 1,
+        },
       ];
     }),
   );
@@ -223,8 +247,16 @@ function Operations({ view, tops, ops }: Layout & Pick<LanesData, "ops">) {
     const times = `asked ${clock(asked, 6)}, ${end < 0 ? "never answered" : `answered ${answer}`}`;
     return (
       <g>
-        <rect class={isFew ? "op few" : "op"} fill={`var(--${OUTCOMES[outcome]})`} {...box} height={ROW - 3} rx={2}>
-          <title>{`${data.lanes[lane]}: ${words}\n${times}${server ? `, server ${server}` : ""}`}</title>
+        <rect
+          class={isFew ? "op few" : "op"}
+          fill={`var(--${OUTCOMES[outcome]})`}
+          {...box}
+          height={ROW - 3}
+          rx={2}
+        >
+          <title>
+            {`${data.lanes[lane]}: ${words}\n${times}${server ? `, server ${server}` : ""}`}
+          </title>
         </rect>
         {box.width > 60 && (
           <text class="words" x={box.x + 4} y={box.y + 10}>

@@ -17,8 +17,20 @@ export interface LanesData {
   readonly focus: readonly [from: number, to: number];
   /** Names. */
   readonly lanes: readonly string[];
-  /** lane, row, requested, completed (-1: never), outcome, server, whether it is one of the few operations, text. */
-  readonly ops: readonly (readonly [number, number, number, number, number, number, number, string])[];
+  /**
+   * lane, row, requested, completed (-1: never), outcome, server, whether it is one of the few
+   * operations, text.
+   */
+  readonly ops: readonly (readonly [
+    number,
+    number,
+    number,
+    number,
+    number,
+    number,
+    number,
+    string,
+  ])[];
   /** lane, time, index of the causing operation or -1, text. */
   readonly events: readonly (readonly [number, number, number, string])[];
   /** lane, time, server (0: not connected). */
@@ -31,11 +43,15 @@ export interface LanesData {
   readonly sights?: readonly (readonly [string, number, number])[];
 }
 
-export function lanesOf({ history, witness }: Judgement, explanations: readonly Explanation[]): LanesData {
+export function lanesOf(
+  { history, witness }: Judgement,
+  explanations: readonly Explanation[],
+): LanesData {
   const { operations, endedAt } = history;
   const { count, invoked, completed, outcome, proc } = operations;
   const few = explanations.flatMap(({ minimal }) => minimal.ops);
-  const focusOn = (some: readonly number[], moment = 0) => focusOf(invoked, completed, some, moment, endedAt);
+  const focusOn = (some: readonly number[], moment = 0) =>
+    focusOf(invoked, completed, some, moment, endedAt);
   const bands = bandsOf(history);
   const drawn = Array.from({ length: count }, (_, i) => i);
   // The affected clients come first.
@@ -51,12 +67,23 @@ export function lanesOf({ history, witness }: Judgement, explanations: readonly 
     const zxid = operations.zxid[i]! > 0 ? ` @ ${hex(operations.zxid[i]!)}` : "";
     const words = `${describeRequest(operations, i)} ${describeAnswer(operations, i)}${zxid}`;
     const isFew = few.includes(i) ? 1 : 0;
-    return [lane, row, invoked[i]!, never ? -1 : completed[i]!, outcome[i]!, operations.server[i]!, isFew, words];
+    return [
+      lane,
+      row,
+      invoked[i]!,
+      never ? -1 : completed[i]!,
+      outcome[i]!,
+      operations.server[i]!,
+      isFew,
+      words,
+    ];
   });
   const writers = new Map<number, number>();
-  for (const i of drawn)
-    if (witness !== null && witness.timeline.place[i]! > 0 && operations.op[i]! <= 5)
+  for (const i of drawn) {
+    if (witness !== null && witness.timeline.place[i]! > 0 && operations.op[i]! <= 5) {
       writers.set(witness.timeline.place[i]!, i);
+    }
+  }
   return {
     isTimed: true,
     endUs: endedAt,
@@ -66,7 +93,8 @@ export function lanesOf({ history, witness }: Judgement, explanations: readonly 
         .filter(({ minimal }) => minimal.ops.length > 0)
         .map((it) => [it.violation.anomaly, ...focusOn(it.minimal.ops)] as const),
       ...bands.map(
-        ({ fault, detail, from, to }) => [`${fault}: ${detail}`, from - 1e6, Math.min(to + 2e6, endedAt)] as const,
+        ({ fault, detail, from, to }) =>
+          [`${fault}: ${detail}`, from - 1e6, Math.min(to + 2e6, endedAt)] as const,
       ),
     ],
     lanes: procs.map((one) => `p${one}`),
@@ -82,7 +110,11 @@ export function lanesOf({ history, witness }: Judgement, explanations: readonly 
       if (lane === undefined || state === "connecting") return [];
       return [[lane, t, state === "connected" ? server : 0] as const];
     }),
-    bands: bands.map((band) => [band.from, Math.min(band.to, endedAt), `${band.fault}: ${band.detail}`]),
+    bands: bands.map((band) => [
+      band.from,
+      Math.min(band.to, endedAt),
+      `${band.fault}: ${band.detail}`,
+    ]),
     reigns: reignsOf(history).map((reign) => [reign.from, reign.to, reign.server]),
     strip: stripOf(invoked.subarray(0, count), endedAt),
   };
@@ -127,7 +159,8 @@ export class Rows {
     const ends = this.#ends[lane]!;
     const free = ends.findIndex((end) => end <= from);
     const row = free >= 0 ? free : ends.length < MAX_ROWS ? ends.length : MAX_ROWS - 1;
-    // An operation without an answer would occupy its row forever, so others may be drawn over its end.
+    // An operation without an answer would occupy its row forever, so others may be drawn over its
+    // end.
     ends[row] = to === Number.POSITIVE_INFINITY ? from + 1 : to;
     return row;
   }
@@ -136,7 +169,9 @@ export class Rows {
 /** Number of requests in each section of the run. */
 export function stripOf(invoked: Iterable<number>, endedAt: number): number[] {
   const strip = new Array<number>(STRIP).fill(0);
-  for (const t of invoked) strip[Math.min(STRIP - 1, Math.floor((t / Math.max(1, endedAt)) * STRIP))]!++;
+  for (const t of invoked) {
+    strip[Math.min(STRIP - 1, Math.floor((t / Math.max(1, endedAt)) * STRIP))]!++;
+  }
   return strip;
 }
 

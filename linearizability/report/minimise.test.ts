@@ -16,7 +16,12 @@ interface Loose {
   op?: string;
   id: number;
   zxid: number;
-  res: { data?: string; children?: string[]; path?: string; stat?: { version: number; mzxid: number } };
+  res: {
+    data?: string;
+    children?: string[];
+    path?: string;
+    stat?: { version: number; mzxid: number };
+  };
 }
 
 type Plant = (line: Loose, asked: Loose) => boolean;
@@ -87,8 +92,13 @@ test("a wrong NOTEMPTY is shown with the child and the close that has removed it
 });
 
 test("answers that follow from a wrong refusal are no further anomalies", () => {
-  const { lines } = play("1 create /p 0\n1 get /p watch\n1 delete /p v7\n1 ls /\n1 create /p/c 0\n1 get /p/c", "legal");
-  const history = historyOf(JSON.parse(JSON.stringify(lines).replace('"version":7', '"version":0')));
+  const { lines } = play(
+    "1 create /p 0\n1 get /p watch\n1 delete /p v7\n1 ls /\n1 create /p/c 0\n1 get /p/c",
+    "legal",
+  );
+  const history = historyOf(
+    JSON.parse(JSON.stringify(lines).replace('"version":7', '"version":0')),
+  );
   const { violations } = checkHistory(history, OPTIONS);
   expect(new Set(violations.map(({ ops }) => describeOp(history.operations, ops[0]!)))).toEqual(
     new Set(["p1: delete /p if version 0 → BADVERSION"]),
@@ -97,7 +107,9 @@ test("answers that follow from a wrong refusal are no further anomalies", () => 
 
 function planted(seed: number, plant: Plant): Line[] {
   const lines: Line[] = [];
-  const world = new LegalWorld({ seed, mix: everything(3), procs: 4, pipeline: 3 }, (line) => lines.push(line));
+  const world = new LegalWorld({ seed, mix: everything(3), procs: 4, pipeline: 3 }, (line) =>
+    lines.push(line),
+  );
   world.run(500);
   const asked = new Map<number, Loose>();
   const loose = structuredClone(lines) as unknown as Loose[];

@@ -10,7 +10,9 @@ import { type Drawing, SmallDiagram } from "./small-diagram.tsx";
 import { STYLE } from "./style.ts";
 
 const OUTCOME_WORDS = { ok: "ok", fail: "failed", info: "unknown" };
-export const OUTCOME_LEGEND = Object.entries(OUTCOME_WORDS).map(([kind, word]) => [word, `var(--${kind})`] as const);
+export const OUTCOME_LEGEND = Object.entries(OUTCOME_WORDS).map(
+  ([kind, word]) => [word, `var(--${kind})`] as const,
+);
 
 /** A self-contained HTML file. */
 export async function documentOf(title: string, body: ComponentChildren): Promise<string> {
@@ -70,12 +72,26 @@ export function Story(props: {
   );
 }
 
-/** `how`: relation of these operations to the whole history. `alone`: command that judges them separately. */
-export function Smallest({ how, drawing, alone }: { how: string; drawing: Drawing; alone: string | null }) {
+/**
+ * `how`: relation of these operations to the whole history. `alone`: command that judges them
+ * separately.
+ */
+export function Smallest({
+  how,
+  drawing,
+  alone,
+}: {
+  how: string;
+  drawing: Drawing;
+  alone: string | null;
+}) {
   return (
     <Section
       title="The smallest history that shows it"
-      note={`${how} Time runs downwards, in the order of the clock but not to its scale; a bar lasts from the request to its answer. Numbers are places in the legal order below; ✗ has none.`}
+      note={
+        `${how} Time runs downwards, in the order of the clock but not to its scale; a bar lasts ` +
+        "from the request to its answer. Numbers are places in the legal order below; ✗ has none."
+      }
     >
       {alone !== null && (
         <p>
@@ -92,7 +108,15 @@ export interface OrderRow {
   readonly cells: readonly string[];
 }
 
-export function Order({ why, head, rows }: { why: string; head: readonly string[]; rows: readonly OrderRow[] }) {
+export function Order({
+  why,
+  head,
+  rows,
+}: {
+  why: string;
+  head: readonly string[];
+  rows: readonly OrderRow[];
+}) {
   const numbered = rows.map(({ fits, cells }, at) =>
     fits ? { cells: [at + 1, ...cells] } : { cells: ["✗", ...cells], class: "culprit" },
   );
@@ -118,9 +142,16 @@ export function Lanes({ data, title, about, home, legend = [] }: LanesProps) {
   return (
     <Section
       title={title}
-      note={`Scroll to zoom, drag to move, hover for details; click into the strip to go elsewhere. ${about}`}
+      note={
+        "Scroll to zoom, drag to move, hover for details; " +
+        `click into the strip to go elsewhere. ${about}`
+      }
     >
-      <div id="lanes" data-home={home} data-lanes={gzipSync(JSON.stringify(data)).toString("base64")} />
+      <div
+        id="lanes"
+        data-home={home}
+        data-lanes={gzipSync(JSON.stringify(data)).toString("base64")}
+      />
       <Legend entries={[...OUTCOME_LEGEND, ...legend]} />
     </Section>
   );

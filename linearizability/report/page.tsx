@@ -40,7 +40,10 @@ export function pageOf(
   ]);
 }
 
-function head({ manifest, verdict, figures, doubts, history, logs }: Judgement, explanation: Explanation | null) {
+function head(
+  { manifest, verdict, figures, doubts, history, logs }: Judgement,
+  explanation: Explanation | null,
+) {
   const titles = {
     valid: `Valid under ${MODEL}`,
     violation: "Violation",
@@ -56,7 +59,10 @@ function head({ manifest, verdict, figures, doubts, history, logs }: Judgement, 
       : "There is an order of the operations that explains every answer.");
   const tiles: [string, string][] = [
     [whole(figures.operations), "operations"],
-    [`${whole(figures.ok)} · ${whole(figures.failed)} · ${whole(figures.unknown)}`, "ok · failed · unknown"],
+    [
+      `${whole(figures.ok)} · ${whole(figures.failed)} · ${whole(figures.unknown)}`,
+      "ok · failed · unknown",
+    ],
     [clock(history.endedAt), "long"],
     [whole(figures.faults), "faults"],
     [whole(figures.leaderChanges), "leader changes"],
@@ -67,7 +73,10 @@ function head({ manifest, verdict, figures, doubts, history, logs }: Judgement, 
     logs === null
       ? "without the servers' logs"
       : `with the logs of ${new Set(logs.map(({ server }) => server)).size} servers`;
-  const about = `Run ${manifest.name}: ${manifest.system}, ${manifest.servers.length} servers, seed ${manifest.seed}. Workloads: ${manifest.workloads.join(", ") || "unknown"}. Faults: ${manifest.nemeses.join(", ") || "none"}. Judged ${box}.`;
+  const about =
+    `Run ${manifest.name}: ${manifest.system}, ${manifest.servers.length} servers, ` +
+    `seed ${manifest.seed}. Workloads: ${manifest.workloads.join(", ") || "unknown"}. ` +
+    `Faults: ${manifest.nemeses.join(", ") || "none"}. Judged ${box}.`;
   return (
     <Head verdict={verdict} title={title} lead={lead} tiles={tiles}>
       <p>{about}</p>
@@ -82,7 +91,10 @@ function head({ manifest, verdict, figures, doubts, history, logs }: Judgement, 
 
 function guarantees(judgement: Judgement) {
   return (
-    <Section title="What was checked" note={`The consistency model is ${MODEL}: ${MODEL_IN_WORDS}.`}>
+    <Section
+      title="What was checked"
+      note={`The consistency model is ${MODEL}: ${MODEL_IN_WORDS}.`}
+    >
       <Table
         head={["guarantee", "meaning", "checked on", "result"]}
         rows={guaranteesOf(judgement).flatMap(({ heading, checked }) => [
@@ -111,9 +123,20 @@ function violationParts(judgement: Judgement, explanation: Explanation, alone: s
   if (minimal.ops.length === 0) return [what];
   const total = judgement.history.operations.count;
   const how = minimal.proof
-    ? `Of ${whole(total)} operations ${minimal.proof.ops.length} suffice, of which ${minimal.ops.length} are drawn. The marked answer is wrong whatever the others did.`
-    : `Of ${whole(total)} operations these ${minimal.ops.length} are concerned. What is wrong with them is seen only beside the servers' logs, or all that came before.`;
-  const names = ["client", "asked", "answer", "zxid", "server", "asked at", "answered at", "lines of history.jsonl"];
+    ? `Of ${whole(total)} operations ${minimal.proof.ops.length} suffice, of which ` +
+      `${minimal.ops.length} are drawn. The marked answer is wrong whatever the others did.`
+    : `Of ${whole(total)} operations these ${minimal.ops.length} are concerned. ` +
+      "What is wrong with them is seen only beside the servers' logs, or all that came before.";
+  const names = [
+    "client",
+    "asked",
+    "answer",
+    "zxid",
+    "server",
+    "asked at",
+    "answered at",
+    "lines of history.jsonl",
+  ];
   return [
     what,
     <Smallest how={how} drawing={drawingOf(judgement, explanation)} alone={alone} />,
@@ -123,7 +146,9 @@ function violationParts(judgement: Judgement, explanation: Explanation, alone: s
 
 function orderRows({ history: { operations } }: Judgement, { order }: Explanation): OrderRow[] {
   return order.map(({ op, zxid, fits }) => {
-    const lines = [operations.invokeLine[op]!, operations.completeLine[op]!].filter((line) => line >= 0);
+    const lines = [operations.invokeLine[op]!, operations.completeLine[op]!].filter(
+      (line) => line >= 0,
+    );
     const cells = [
       `p${operations.proc[op]}`,
       describeRequest(operations, op),
@@ -152,15 +177,28 @@ function recoveries({ history, figures }: Judgement) {
       ) : (
         `${(ms / 1000).toFixed(1)} s`
       );
-    const lasted = to === Number.POSITIVE_INFINITY ? "not repaired" : to === from ? "at once" : clock(to - from);
+    const lasted =
+      to === Number.POSITIVE_INFINITY ? "not repaired" : to === from ? "at once" : clock(to - from);
     return {
-      cells: [`${fault}: ${detail}`, clock(from), lasted, stalledMs === null ? "–" : `${whole(stalledMs)} ms`, took],
+      cells: [
+        `${fault}: ${detail}`,
+        clock(from),
+        lasted,
+        stalledMs === null ? "–" : `${whole(stalledMs)} ms`,
+        took,
+      ],
     };
   });
   if (rows.length === 0) return <p>There was no fault.</p>;
   return (
     <Table
-      head={["fault", "at", "lasted", "longest time without a write", "time from its end to 80 % throughput"]}
+      head={[
+        "fault",
+        "at",
+        "lasted",
+        "longest time without a write",
+        "time from its end to 80 % throughput",
+      ]}
       rows={rows}
       numbersFrom={3}
     />
@@ -179,8 +217,12 @@ function outcomes({ history: { operations } }: Judgement) {
     reasonOf,
   );
   const rows = OPS.flatMap((name, code) => {
-    const [info, ok, fail] = Object.values(Outcome).map((it) => [...(counts.get(code)?.get(it) ?? [])]);
-    const reasons = [fail!, info!].map((list) => list.map(([reason, times]) => `${whole(times)} ${reason}`).join(", "));
+    const [info, ok, fail] = Object.values(Outcome).map((it) => [
+      ...(counts.get(code)?.get(it) ?? []),
+    ]);
+    const reasons = [fail!, info!].map((list) =>
+      list.map(([reason, times]) => `${whole(times)} ${reason}`).join(", "),
+    );
     const totals = [ok!, fail!, info!].map((list) => whole(sum(list, ([, times]) => times)));
     return counts.has(code) ? { cells: [name, ...reasons, ...totals] } : [];
   });
@@ -195,7 +237,9 @@ function outcomes({ history: { operations } }: Judgement) {
 
 function lanes(judgement: Judgement, explanations: readonly Explanation[]) {
   const data = lanesOf(judgement, explanations);
-  const servers = judgement.manifest.servers.map((id) => [`server ${id}`, `var(--server${id % 6})`] as const);
+  const servers = judgement.manifest.servers.map(
+    (id) => [`server ${id}`, `var(--server${id % 6})`] as const,
+  );
   return (
     <Lanes
       data={data}
@@ -203,13 +247,20 @@ function lanes(judgement: Judgement, explanations: readonly Explanation[]) {
       about="The line under a client's operations is the server it is connected to; dots are watch events, with a line from their cause."
       legend={[["fault", "var(--band)"], ...servers]}
       home={
-        explanations[0]?.minimal.ops.length ? "the violation" : data.bands.length > 0 ? "the first fault" : "the start"
+        explanations[0]?.minimal.ops.length
+          ? "the violation"
+          : data.bands.length > 0
+            ? "the first fault"
+            : "the start"
       }
     />
   );
 }
 
-function remarks({ violations, doubts, remarks: said, history }: Judgement, explanation: Explanation | null) {
+function remarks(
+  { violations, doubts, remarks: said, history }: Judgement,
+  explanation: Explanation | null,
+) {
   const others = violations.filter((violation) => violation !== explanation?.violation);
   const items = [
     ...doubts.map(({ reason, summary }) => [<b>Doubt, {reason}: </b>, summary]),
@@ -225,7 +276,9 @@ function remarks({ violations, doubts, remarks: said, history }: Judgement, expl
         </ul>
       </details>
     )),
-    ...(others.length > MAX_OTHERS ? [`… and ${others.length - MAX_OTHERS} more (report.json)`] : []),
+    ...(others.length > MAX_OTHERS
+      ? [`… and ${others.length - MAX_OTHERS} more (report.json)`]
+      : []),
   ];
   if (items.length === 0) return null;
   return (

@@ -72,7 +72,13 @@ async function report(
     const story = readFileSync(join(folder, "story.txt"), "utf8");
     const smallest = join(folder, "smallest.jsonl");
     const alone = existsSync(smallest) ? checkRun(openRun(smallest)) : null;
-    return { page, story, files, alone, data: JSON.parse(readFileSync(join(folder, "report.json"), "utf8")) };
+    return {
+      page,
+      story,
+      files,
+      alone,
+      data: JSON.parse(readFileSync(join(folder, "report.json"), "utf8")),
+    };
   } finally {
     rmSync(folder, { recursive: true });
   }
@@ -94,10 +100,15 @@ test("a violation is explained by the few operations that show it", async () => 
   expect(judge).toBe("Judge these operations alone");
   expect(command).toMatch(/^npm run check:linearizability -- --black-box .*smallest.jsonl$/);
   expect(page).toContain(command);
-  expect(story).toMatch(/Server \d gave the answer marked above, at \d{4}-.*Z: see servers\/\d\/server.log/);
+  expect(story).toMatch(
+    /Server \d gave the answer marked above, at \d{4}-.*Z: see servers\/\d\/server.log/,
+  );
   expect(alone!.history.operations.count).toBe(5);
   expect(alone!.violations.map(({ anomaly }) => anomaly)).toContain("stale read after sync");
-  const { smallest, refusedAlone } = data["explanation"] as { smallest: { is: string }[]; refusedAlone: boolean };
+  const { smallest, refusedAlone } = data["explanation"] as {
+    smallest: { is: string }[];
+    refusedAlone: boolean;
+  };
   expect(refusedAlone).toBe(true);
   expect(smallest.map(({ is }) => is)).toEqual([
     'p1: create /a "0" → ok',

@@ -6,10 +6,17 @@ import { type Explanation, hex } from "./explain.ts";
 import { moment } from "./numbers.ts";
 import type { Drawing, DrawnEvent, DrawnOperation } from "./small-diagram.tsx";
 
-const OUTCOME_NAMES = { [Outcome.ok]: "ok", [Outcome.fail]: "fail", [Outcome.info]: "info" } as const;
+const OUTCOME_NAMES = {
+  [Outcome.ok]: "ok",
+  [Outcome.fail]: "fail",
+  [Outcome.info]: "info",
+} as const;
 
 /** Moments are line numbers of the history. */
-export function drawingOf({ history: { operations } }: Judgement, explanation: Explanation): Drawing {
+export function drawingOf(
+  { history: { operations } }: Judgement,
+  explanation: Explanation,
+): Drawing {
   const { minimal, violation, order } = explanation;
   const { ops } = minimal;
   const procs = [...new Set(ops.map((i) => operations.proc[i]!))].sort((a, b) => a - b);
@@ -21,10 +28,15 @@ export function drawingOf({ history: { operations } }: Judgement, explanation: E
     }
   }
   const lanes = procs.map((proc) => {
-    const sessions = new Set(ops.filter((i) => operations.proc[i] === proc).map((i) => operations.session[i]!));
+    const sessions = new Set(
+      ops.filter((i) => operations.proc[i] === proc).map((i) => operations.session[i]!),
+    );
     const [first] = sessions;
     const name = operations.sessions.text(operations.sessions.ids[first!]!);
-    return { name: `client p${proc}`, note: sessions.size === 1 ? `session ${name}` : `${sessions.size} sessions` };
+    return {
+      name: `client p${proc}`,
+      note: sessions.size === 1 ? `session ${name}` : `${sessions.size} sessions`,
+    };
   });
   const bars = ops.map((op): DrawnOperation => {
     const answered = operations.outcome[op] !== Outcome.info;

@@ -1,9 +1,14 @@
-/** Delta debugging: finds the operations that can be removed from a history without losing the violation. */
+/**
+ * Delta debugging: finds the operations that can be removed from a history without losing the
+ * violation.
+ */
 
 export interface Shrinkable {
   /** Operations that are removed together first, such as all of one znode, or all reads. */
   readonly groups: Iterable<(i: number) => boolean>;
-  /** The remaining operations after a removal; returns `kept` itself if nothing useful would remain. */
+  /**
+   * The remaining operations after a removal; returns `kept` itself if nothing useful would remain.
+   */
   readonly without: (kept: number[], gone: (i: number) => boolean) => number[];
   /** Whether to stop because the effort is used up. */
   readonly isSpent: () => boolean;
@@ -13,7 +18,11 @@ export interface Shrinkable {
 export function shrink(all: number[], { groups, without, isSpent }: Shrinkable): number[] {
   let kept = all;
   for (const group of groups) kept = without(kept, group);
-  for (let size = Math.ceil(kept.length / 2); size >= 1 && !isSpent(); size = Math.floor(size / 2)) {
+  for (
+    let size = Math.ceil(kept.length / 2);
+    size >= 1 && !isSpent();
+    size = Math.floor(size / 2)
+  ) {
     for (let at = kept.length - size; at > -size; at -= size) {
       const gone = new Set(kept.slice(Math.max(0, at), at + size));
       kept = without(kept, (i) => gone.has(i));

@@ -1,7 +1,7 @@
 /**
- * Diagram of the few operations that show a violation: one lane per client, time runs down. The order of requests and
- * answers is correct, but distances are not to scale, so that all texts are readable. The numbers are positions in the
- * longest valid order.
+ * Diagram of the few operations that show a violation: one lane per client, time runs down. The
+ * order of requests and answers is correct, but distances are not to scale, so that all texts are
+ * readable. The numbers are positions in the longest valid order.
  */
 
 const LEFT = 92;
@@ -61,7 +61,10 @@ interface Bar {
 }
 
 export function SmallDiagram({ lanes, bars: operations, events, moments }: Drawing) {
-  const all = [...operations.flatMap(({ from, to }) => [from, to ?? from]), ...events.map(({ at }) => at)];
+  const all = [
+    ...operations.flatMap(({ from, to }) => [from, to ?? from]),
+    ...events.map(({ at }) => at),
+  ];
   const rows = [...new Set(all)].sort((a, b) => a - b);
   const bars = operations.map((drawn) => barOf(drawn, rows));
   const widths = lanes.map((_, lane) =>
@@ -84,12 +87,24 @@ export function SmallDiagram({ lanes, bars: operations, events, moments }: Drawi
       viewBox={`0 0 ${width} ${height}`}
       aria-label="The operations by client"
     >
-      <marker id="tip" viewBox="0 0 8 8" refX="8" refY="4" markerWidth="7" markerHeight="7" orient="auto">
+      <marker
+        id="tip"
+        viewBox="0 0 8 8"
+        refX="8"
+        refY="4"
+        markerWidth="7"
+        markerHeight="7"
+        orient="auto"
+      >
         <path d="M0 0L8 4L0 8z" />
       </marker>
       {lanes.map(({ name, note }, lane) => (
         <g transform={`translate(${xs[lane]})`}>
-          <rect class={lane % 2 === 0 ? "lane" : "lane odd"} width={xs[lane + 1]! - xs[lane]! - 2} height={height} />
+          <rect
+            class={lane % 2 === 0 ? "lane" : "lane odd"}
+            width={xs[lane + 1]! - xs[lane]! - 2}
+            height={height}
+          />
           <text class="client" x={PADDING} y={18}>
             {name}
           </text>
@@ -108,7 +123,10 @@ export function SmallDiagram({ lanes, bars: operations, events, moments }: Drawi
       ))}
       {bars.map((bar) => (
         <g
-          transform={`translate(${xs[bar.lane]! + PADDING + bar.column * (widths[bar.lane]! + PADDING)} ${ys[bar.from]})`}
+          transform={
+            `translate(${xs[bar.lane]! + PADDING + bar.column * (widths[bar.lane]! + PADDING)} ` +
+            `${ys[bar.from]})`
+          }
         >
           <Operation
             {...bar}
@@ -139,11 +157,21 @@ export function SmallDiagram({ lanes, bars: operations, events, moments }: Drawi
   );
 }
 
-function Operation({ drawn: { outcome, isCulprit, place, tip }, labels, width, height }: Bar & { height: number }) {
+function Operation({
+  drawn: { outcome, isCulprit, place, tip },
+  labels,
+  width,
+  height,
+}: Bar & { height: number }) {
   return (
     <>
       <title>{tip}</title>
-      <rect class={`bar ${outcome}${isCulprit ? " culprit" : ""}`} width={width} height={height} rx={4} />
+      <rect
+        class={`bar ${outcome}${isCulprit ? " culprit" : ""}`}
+        width={width}
+        height={height}
+        rx={4}
+      />
       {["request", "answer", "small"].map((kind, at) => (
         <text class={kind} x={20} y={19 + 15 * at}>
           {labels[at]}
@@ -170,7 +198,10 @@ function barOf(drawn: DrawnOperation, rows: readonly number[]): Bar {
     column: 0,
     from: rows.indexOf(drawn.from),
     to: drawn.to === null ? rows.length : rows.indexOf(drawn.to),
-    width: Math.ceil(Math.max(labels[0]!.length * BOLD, labels[1]!.length * PLAIN, labels[2]!.length * PLAIN)) + 30,
+    width:
+      Math.ceil(
+        Math.max(labels[0]!.length * BOLD, labels[1]!.length * PLAIN, labels[2]!.length * PLAIN),
+      ) + 30,
     labels,
   };
 }
@@ -179,7 +210,9 @@ function shortened(label: string): string {
   return label.length <= MAX_LABEL ? label : `${label.slice(0, MAX_LABEL - 1)}…`;
 }
 
-/** Places overlapping operations of one client side by side. Returns the number of columns per lane. */
+/**
+ * Places overlapping operations of one client side by side. Returns the number of columns per lane.
+ */
 function stack(bars: readonly Bar[], lanes: number): number[] {
   return Array.from({ length: lanes }, (_, lane) => {
     const ends: number[] = [];

@@ -1,6 +1,8 @@
 import { REPORT_STYLE } from "../../src/web/report/document.tsx";
 
-/** The colours are distinguishable for colour-blind readers, and results differ in more than colour. */
+/**
+ * The colours are distinguishable for colour-blind readers, and results differ in more than colour.
+ */
 export const STYLE = `${REPORT_STYLE}
 :root { --ok: #4f9d83; --fail: #e0a43a; --info: #8d87b8; --event: #6a4c93;
   --server0: #aab4bf; --server1: #2a6f97; --server2: #b0643c; --server3: #6a4c93; --server4: #5b8c5a; --server5: #b5577d; }

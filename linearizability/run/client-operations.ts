@@ -1,6 +1,15 @@
-/** Converts the client's operations to the format of the history: arguments and successful results. */
+/**
+ * Converts the client's operations to the format of the history: arguments and successful results.
+ */
 import { formatSessionId } from "../../spec/vocabulary.ts";
-import type { CreateOptions, Data, MultiResult, Stat, TransactionOp, ZooKeeper } from "../../src/client/index.ts";
+import type {
+  CreateOptions,
+  Data,
+  MultiResult,
+  Stat,
+  TransactionOp,
+  ZooKeeper,
+} from "../../src/client/index.ts";
 import type {
   Arguments,
   CreateArgs,
@@ -47,7 +56,8 @@ export const CLIENT_OPERATIONS: readonly Wrap[] = [
   },
   (zk, run) => {
     const plain = zk.delete.bind(zk);
-    zk.delete = (path, version = -1) => run("delete", { path, version }, () => plain(path, version), nothing);
+    zk.delete = (path, version = -1) =>
+      run("delete", { path, version }, () => plain(path, version), nothing);
   },
   (zk, run) => {
     const plain = zk.setData.bind(zk);
@@ -154,10 +164,21 @@ export const CLIENT_OPERATIONS: readonly Wrap[] = [
 
 function createArgs(path: string, data: Data, options: CreateOptions): CreateArgs {
   const { acl, ttlMs } = options;
-  return { path, data: text(data), mode: createMode(options), ...(acl && { acl }), ...(ttlMs && { ttlMs }) };
+  return {
+    path,
+    data: text(data),
+    mode: createMode(options),
+    ...(acl && { acl }),
+    ...(ttlMs && { ttlMs }),
+  };
 }
 
-function createMode({ ephemeral = false, sequential = false, container = false, ttlMs }: CreateOptions): CreateMode {
+function createMode({
+  ephemeral = false,
+  sequential = false,
+  container = false,
+  ttlMs,
+}: CreateOptions): CreateMode {
   if (container) return "container";
   if (ttlMs) return sequential ? "persistentSequentialWithTTL" : "persistentWithTTL";
   if (ephemeral) return sequential ? "ephemeralSequential" : "ephemeral";
@@ -184,7 +205,9 @@ function subOperation(op: TransactionOp): SubOperation {
 function subResult(result: MultiResult): SubResult {
   switch (result.type) {
     case "create":
-      return result.stat === null ? { path: result.path } : { path: result.path, stat: statRecord(result.stat) };
+      return result.stat === null
+        ? { path: result.path }
+        : { path: result.path, stat: statRecord(result.stat) };
     case "setData":
       return { stat: statRecord(result.stat) };
     default:
@@ -193,7 +216,10 @@ function subResult(result: MultiResult): SubResult {
 }
 
 function statRecord(stat: Stat): StatRecord {
-  return { ...stat, ephemeralOwner: formatSessionId(stat.ephemeralOwner as Parameters<typeof formatSessionId>[0]) };
+  return {
+    ...stat,
+    ephemeralOwner: formatSessionId(stat.ephemeralOwner as Parameters<typeof formatSessionId>[0]),
+  };
 }
 
 function text(data: Data): string | null {

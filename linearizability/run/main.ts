@@ -1,4 +1,6 @@
-/** `npm run faults`: injects faults into ensembles of real processes and records what clients see. */
+/**
+ * `npm run faults`: injects faults into ensembles of real processes and records what clients see.
+ */
 import { randomUUID } from "node:crypto";
 import { join, relative, resolve } from "node:path";
 import { type OptionsOf, runTool, UsageError } from "../../src/cli/command-line.ts";
@@ -16,7 +18,10 @@ import type { Recorder } from "./recorder.ts";
 import { type RunResult, run } from "./run.ts";
 import type { RunPlan } from "./tiers.ts";
 
-/** 0: all runs count and no problem was found. 1: a problem was found. 2: a run does not count, or the tools failed. */
+/**
+ * 0: all runs count and no problem was found. 1: a problem was found. 2: a run does not count, or
+ * the tools failed.
+ */
 const EXIT = { fine: 0, found: 1, invalid: 2, interrupted: 130 } as const;
 const SIGNALS = ["SIGINT", "SIGTERM", "SIGHUP"] as const;
 const BATCH = randomUUID();
@@ -29,17 +34,25 @@ async function main(options: OptionsOf<typeof command>): Promise<number> {
   if (options.compare !== undefined) {
     // The servers end with this process.
     for (const name of SIGNALS) process.on(name, () => process.exit(EXIT.interrupted));
-    return EXIT[await compare(comparisonOf(options, options.compare), (line) => process.stdout.write(`${line}\n`))];
+    return EXIT[
+      await compare(comparisonOf(options, options.compare), (line) =>
+        process.stdout.write(`${line}\n`),
+      )
+    ];
   }
   const plans = await plansOf(options);
   const interruption = new AbortController();
   // Faults must be healed even if the terminal or the reader of a pipe has gone.
-  for (const stream of [process.stdout, process.stderr])
+  for (const stream of [process.stdout, process.stderr]) {
     stream.removeAllListeners("error").on("error", () => interruption.abort());
+  }
   for (const name of SIGNALS) {
     process.on(name, () => {
-      if (!interruption.signal.aborted)
-        process.stdout.write(`\n${name}: faults are healed, and what the run has started or created is removed.\n`);
+      if (!interruption.signal.aborted) {
+        process.stdout.write(
+          `\n${name}: faults are healed, and what the run has started or created is removed.\n`,
+        );
+      }
       interruption.abort();
     });
   }
@@ -52,7 +65,12 @@ async function main(options: OptionsOf<typeof command>): Promise<number> {
   return interruption.signal.aborted ? EXIT.interrupted : worst;
 }
 
-async function one(plan: RunPlan, out: string, title: string, signal: AbortSignal): Promise<number> {
+async function one(
+  plan: RunPlan,
+  out: string,
+  title: string,
+  signal: AbortSignal,
+): Promise<number> {
   const directory = join(out, folderName(plan.seed));
   const progress = new Progress();
   progress.say(`${title}${plan.command}`);
@@ -60,7 +78,14 @@ async function one(plan: RunPlan, out: string, title: string, signal: AbortSigna
   const started = (recorder: Recorder, cluster: Testbed): void => progress.watch(recorder, cluster);
   let result: RunResult;
   try {
-    result = await run({ plan, batch: BATCH, directory, signal, say: (text) => progress.say(text), started });
+    result = await run({
+      plan,
+      batch: BATCH,
+      directory,
+      signal,
+      say: (text) => progress.say(text),
+      started,
+    });
   } catch (error) {
     progress.end();
     if (signal.aborted) return EXIT.interrupted;
@@ -74,11 +99,19 @@ async function one(plan: RunPlan, out: string, title: string, signal: AbortSigna
     process.stdout.write("Interrupted: the history has no end, so it is no evidence.\n");
     return EXIT.interrupted;
   }
-  writeJsonFile(RunSummary, join(directory, SUMMARY_FILE), { command: plan.command, findings, mishaps, skipped });
+  writeJsonFile(RunSummary, join(directory, SUMMARY_FILE), {
+    command: plan.command,
+    findings,
+    mishaps,
+    skipped,
+  });
   const { historyFile, manifest } = openRun(directory);
   const history = readHistoryFile(historyFile);
   const figures = figuresOf(history, manifest);
-  const doubts = [...mishaps, ...doubtsOf(history, manifest, figures).map(({ summary }) => summary)];
+  const doubts = [
+    ...mishaps,
+    ...doubtsOf(history, manifest, figures).map(({ summary }) => summary),
+  ];
   const under = out === resolve("runs") ? "" : ` -- --under ${quoted(out)}`;
   const lines = [
     describeFigures(figures),

@@ -1,7 +1,14 @@
 /** The command line of `npm run faults`. */
 import { resolve } from "node:path";
 import { InvalidArgumentError, Option } from "@commander-js/extra-typings";
-import { atLeast, commaList, commandLine, integer, type OptionsOf, UsageError } from "../../src/cli/command-line.ts";
+import {
+  atLeast,
+  commaList,
+  commandLine,
+  integer,
+  type OptionsOf,
+  UsageError,
+} from "../../src/cli/command-line.ts";
 import { formatTable } from "../../src/cli/table.ts";
 import type { ComparisonPlan } from "../calm/compare.ts";
 import { SCENARIOS } from "../calm/scenarios.ts";
@@ -10,7 +17,15 @@ import { givenOf } from "../cluster/given/options.ts";
 import { SYSTEM_OPTIONS, systemOf } from "../cluster/system.ts";
 import { EVERYTHING, NEMESES, NONE } from "../nemeses/index.ts";
 import { WORKLOADS } from "../workloads/index.ts";
-import { FAULT_SECONDS, planRun, type RunPlan, strikesIn, TIERS, type Tier, tierPlans } from "./tiers.ts";
+import {
+  FAULT_SECONDS,
+  planRun,
+  type RunPlan,
+  strikesIn,
+  TIERS,
+  type Tier,
+  tierPlans,
+} from "./tiers.ts";
 
 interface Described {
   readonly name: string;
@@ -39,14 +54,29 @@ export const command = commandLine(
   .addOption(
     new Option(
       "--compare [a,b]",
-      "shows how much lasting faults disturb Zoetrope and Apache ZooKeeper (ZOOKEEPER_HOME, or Debian's); takes --seconds and --servers; all scenarios take half an hour",
+      "shows how much lasting faults disturb Zoetrope and Apache ZooKeeper (ZOOKEEPER_HOME, " +
+        "or Debian's); takes --seconds and --servers; all scenarios take half an hour",
     )
       .argParser(namesOf(SCENARIOS))
       .preset("all")
-      .conflicts(["tier", "peer", "command", "image", "connect", "load", "workload", "nemesis", "faultSeconds"]),
+      .conflicts([
+        "tier",
+        "peer",
+        "command",
+        "image",
+        "connect",
+        "load",
+        "workload",
+        "nemesis",
+        "faultSeconds",
+      ]),
   )
   .optionsGroup("One run instead of a tier:")
-  .option("--workload <a,b>", "the workloads", namesOf(WORKLOADS), ["register", "pipeline", "watch"])
+  .option("--workload <a,b>", "the workloads", namesOf(WORKLOADS), [
+    "register",
+    "pipeline",
+    "watch",
+  ])
   .option(
     "--nemesis <a,b>",
     `kinds of faults, one after the other; "${EVERYTHING}": all at once, "${NONE}": no faults`,
@@ -61,7 +91,9 @@ export const command = commandLine(
   .addOption(SYSTEM_OPTIONS.command)
   .addOption(SYSTEM_OPTIONS.image)
   .addOption(SYSTEM_OPTIONS.serverBuild)
-  .optionsGroup("An ensemble that runs already; in commands, {id}, {host} and {port} stand for the server:")
+  .optionsGroup(
+    "An ensemble that runs already; in commands, {id}, {host} and {port} stand for the server:",
+  )
   .addOption(
     new Option(
       "--connect <string>",
@@ -75,8 +107,16 @@ export const command = commandLine(
   .option("--isolate <command>", "cuts a server off from the others")
   .option("--rejoin <command>", "connects it again")
   .option("--adapter <file>", "a JavaScript module that exports some of these six as functions")
-  .option("--containers <a,b>", "the servers' containers, which podman or docker then stops and pauses", commaList)
-  .option("--data-dirs <a,b>", "the servers' data, from which the logs are copied as witnesses", commaList)
+  .option(
+    "--containers <a,b>",
+    "the servers' containers, which podman or docker then stops and pauses",
+    commaList,
+  )
+  .option(
+    "--data-dirs <a,b>",
+    "the servers' data, from which the logs are copied as witnesses",
+    commaList,
+  )
   .addHelpText("after", `\nTiers:\n${tableOf(TIER_LIST)}`);
 
 /** @throws UsageError */
@@ -98,17 +138,30 @@ export async function plansOf(options: OptionsOf<typeof command>): Promise<reado
   for (const name of nemeses.filter((it) => it !== NONE && it !== EVERYTHING)) {
     const reason = given && adapterLacks(given.adapter, name);
     if (reason !== null) throw new UsageError(`The nemesis ${name} cannot run: ${reason}.`);
-    if (strikesIn({ ...plan, seconds: seconds - 0.5 }) < 1)
-      throw new UsageError(`No fault fits into ${seconds} seconds. Ask for more --seconds, or for --nemesis none.`);
+    if (strikesIn({ ...plan, seconds: seconds - 0.5 }) < 1) {
+      throw new UsageError(
+        `No fault fits into ${seconds} seconds. Ask for more --seconds, or for --nemesis none.`,
+      );
+    }
   }
   return [plan];
 }
 
-export function comparisonOf(options: OptionsOf<typeof command>, names: readonly string[]): ComparisonPlan {
+export function comparisonOf(
+  options: OptionsOf<typeof command>,
+  names: readonly string[],
+): ComparisonPlan {
   const { seed = anySeed(), seconds, servers, serverBuild = null, out } = options;
   if (servers < 3) command.error("A comparison needs at least 3 servers.");
   const scenarios = SCENARIOS.filter(({ name }) => names.includes(name));
-  return { scenarios, seed, seconds, servers, serverBuild, directory: resolve(out, "comparisons", folderName(seed)) };
+  return {
+    scenarios,
+    seed,
+    seconds,
+    servers,
+    serverBuild,
+    directory: resolve(out, "comparisons", folderName(seed)),
+  };
 }
 
 export function folderName(seed: number): string {
@@ -120,7 +173,10 @@ function anySeed(): number {
 }
 
 export function list(): string {
-  return `Workloads\n${tableOf(WORKLOADS)}\n\nNemeses\n${tableOf(NEMESES)}\n\nScenarios for --compare\n${tableOf(SCENARIOS)}\n`;
+  return (
+    `Workloads\n${tableOf(WORKLOADS)}\n\nNemeses\n${tableOf(NEMESES)}\n\n` +
+    `Scenarios for --compare\n${tableOf(SCENARIOS)}\n`
+  );
 }
 
 function tableOf(items: readonly Described[]): string {
@@ -134,7 +190,9 @@ function namesOf(items: readonly { readonly name: string }[]): (text: string) =>
   return (text) => {
     const asked = text === "all" ? known : text.split(",");
     const unknown = asked.find((name) => !known.includes(name));
-    if (unknown !== undefined) throw new InvalidArgumentError(`There is no "${unknown}"; --list shows the names.`);
+    if (unknown !== undefined) {
+      throw new InvalidArgumentError(`There is no "${unknown}"; --list shows the names.`);
+    }
     return asked;
   };
 }

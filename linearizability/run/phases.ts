@@ -1,10 +1,17 @@
-/** The phases of every run, on processes and in the simulator: load with faults, load without them, final reads. */
+/**
+ * The phases of every run, on processes and in the simulator: load with faults, load without them,
+ * final reads.
+ */
 
 import { UsageError } from "../../src/cli/command-line.ts";
 import { messageOf } from "../../src/common/errors.ts";
 import type { Sandbox, Testbed } from "../cluster/testbed.ts";
 import { vanishing } from "../workloads/vanishing.ts";
-import { type Workload, WorkloadContext, type WorkloadContextOptions } from "../workloads/workload-context.ts";
+import {
+  type Workload,
+  WorkloadContext,
+  type WorkloadContextOptions,
+} from "../workloads/workload-context.ts";
 import { finalPhase } from "./final-phase.ts";
 import type { Recorder } from "./recorder.ts";
 
@@ -13,7 +20,10 @@ const SETTLED_WITHIN_MS = 30_000;
 const LOOKED_AT_EVERY_MS = 500;
 
 export interface Phases
-  extends Pick<WorkloadContextOptions, "seed" | "load" | "leastPerSecond" | "sessionMs" | "missingRequests"> {
+  extends Pick<
+    WorkloadContextOptions,
+    "seed" | "load" | "leastPerSecond" | "sessionMs" | "missingRequests"
+  > {
   readonly cluster: Testbed;
   readonly recorder: Recorder;
   readonly workloads: readonly Workload[];
@@ -37,12 +47,18 @@ async function createRoot(
   for (const [at, { address, to }] of cluster.network.clientLinks.entries()) {
     const client = context.open(context.random("root"), { addresses: address, isOutside: true });
     const { zk } = client;
-    const problem = await (at === 0 ? zk.create(root) : zk.setData(root, null)).then(() => null, messageOf);
+    const problem = await (at === 0 ? zk.create(root) : zk.setData(root, null)).then(
+      () => null,
+      messageOf,
+    );
     await context.close(client);
     if (problem === null) continue;
-    if (at > 0) throw new UsageError(`Server ${to} seems not to be in the ensemble of server 1: ${problem}`);
+    if (at > 0) {
+      throw new UsageError(`Server ${to} seems not to be in the ensemble of server 1: ${problem}`);
+    }
     throw new UsageError(
-      `${chroot}${root} cannot be created: ${problem}. End the connect string with a znode below which anybody may create.`,
+      `${chroot}${root} cannot be created: ${problem}. ` +
+        "End the connect string with a znode below which anybody may create.",
     );
   }
   say(`all work is below ${chroot}${root}`);
@@ -53,11 +69,19 @@ export async function runPhases(phases: Phases): Promise<string[]> {
   const { cluster, recorder, signal, say } = phases;
   const findings: string[] = [];
 
-  /** Clients should work without faults. If they do not, this is reported, and the run continues. */
+  /**
+   * Clients should work without faults. If they do not, this is reported, and the run continues.
+   */
   async function within<T>(promise: Promise<T>, what: string): Promise<T | null> {
     const late = Symbol("late");
-    for (const untilMs = cluster.patienceMs() + SETTLED_WITHIN_MS; cluster.patienceMs() < untilMs; ) {
-      const outcome = await Promise.race([promise, cluster.time.sleep(LOOKED_AT_EVERY_MS).then(() => late)]);
+    for (
+      const untilMs = cluster.patienceMs() + SETTLED_WITHIN_MS;
+      cluster.patienceMs() < untilMs;
+    ) {
+      const outcome = await Promise.race([
+        promise,
+        cluster.time.sleep(LOOKED_AT_EVERY_MS).then(() => late),
+      ]);
       if (typeof outcome !== "symbol") return outcome;
     }
     findings.push(`${SETTLED_WITHIN_MS / 1000} s without faults, and still ${what}.`);
@@ -81,10 +105,12 @@ export async function runPhases(phases: Phases): Promise<string[]> {
   recorder.phase("load");
   say(`load: ${phases.workloads.map(({ name }) => name).join(", ")}`);
   let failure: unknown = null;
-  const load = Promise.all(workloads.map((workload) => workload.run(context))).catch((error: unknown) => {
-    failure = error;
-    context.stop();
-  });
+  const load = Promise.all(workloads.map((workload) => workload.run(context))).catch(
+    (error: unknown) => {
+      failure = error;
+      context.stop();
+    },
+  );
   await phases.faults(context);
   recorder.phase("heal");
   say("heal: no more faults");
@@ -100,9 +126,14 @@ export async function runPhases(phases: Phases): Promise<string[]> {
   try {
     await cluster.serves(SERVING_WITHIN_MS);
   } catch {
-    const silent = cluster.servers.filter((member) => cluster.role(member) === "looking").map(({ id }) => id);
+    const silent = cluster.servers
+      .filter((member) => cluster.role(member) === "looking")
+      .map(({ id }) => id);
     const verb = silent.length > 1 ? "do" : "does";
-    return [...findings, `Not every server serves after the last fault: ${silent.join(", ")} ${verb} not.`];
+    return [
+      ...findings,
+      `Not every server serves after the last fault: ${silent.join(", ")} ${verb} not.`,
+    ];
   }
   for (const workload of workloads) await workload.finish?.();
   const found = await within(

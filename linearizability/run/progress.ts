@@ -1,4 +1,6 @@
-/** Progress of a run: one line that is updated on a terminal, or a line every few seconds elsewhere. */
+/**
+ * Progress of a run: one line that is updated on a terminal, or a line every few seconds elsewhere.
+ */
 import type { Testbed } from "../cluster/testbed.ts";
 import type { Recorder } from "./recorder.ts";
 
@@ -19,7 +21,10 @@ export class Progress {
   }
 
   watch(recorder: Recorder, cluster: Testbed): void {
-    this.#timer = setInterval(() => this.#show(recorder, cluster), this.#terminal ? TERMINAL_MS : PLAIN_MS);
+    this.#timer = setInterval(
+      () => this.#show(recorder, cluster),
+      this.#terminal ? TERMINAL_MS : PLAIN_MS,
+    );
   }
 
   end(): void {
@@ -33,8 +38,8 @@ export class Progress {
       return `${member.id}:${member.healthy ? cluster.role(member) : "paused"}`;
     });
     const text =
-      `${counts.invoked} operations, ${Math.round(tally.throughput)}/s answered, ${counts.info} unknown, ` +
-      `${tally.leaderChanges} leader changes  [${servers.join(" ")}]`;
+      `${counts.invoked} operations, ${Math.round(tally.throughput)}/s answered, ` +
+      `${counts.info} unknown, ${tally.leaderChanges} leader changes  [${servers.join(" ")}]`;
     if (!this.#terminal) return this.say(text);
     this.#clear();
     process.stdout.write(text.slice(0, Math.max(20, (process.stdout.columns ?? 80) - 1)));

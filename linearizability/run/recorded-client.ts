@@ -1,7 +1,7 @@
 /**
- * A client that records all its operations, replies, watch events and connection changes in the history, in the order
- * of the protocol. The methods of the ZooKeeper object are replaced in place, so that recipes that use it are recorded
- * too.
+ * A client that records all its operations, replies, watch events and connection changes in the
+ * history, in the order of the protocol. The methods of the ZooKeeper object are replaced in place,
+ * so that recipes that use it are recorded too.
  */
 import { formatSessionId } from "../../spec/vocabulary.ts";
 import {
@@ -19,7 +19,15 @@ import {
 import type { Reporter } from "../../src/common/io/environment.ts";
 import type { Random } from "../../src/testing/random.ts";
 import type { Testbed } from "../cluster/testbed.ts";
-import type { Arguments, Connection, Line, Operation, Result, WatchEvent, Where } from "../history/format.ts";
+import type {
+  Arguments,
+  Connection,
+  Line,
+  Operation,
+  Result,
+  WatchEvent,
+  Where,
+} from "../history/format.ts";
 import { CLIENT_OPERATIONS } from "./client-operations.ts";
 import type { Recorder } from "./recorder.ts";
 
@@ -76,8 +84,8 @@ const CODE_NAMES = new Map<number, string>([
 ]);
 
 /**
- * The client reconnects soon after a fault, but not too often if servers are overloaded: each abandoned attempt leaves
- * a session, which costs two txns.
+ * The client reconnects soon after a fault, but not too often if servers are overloaded: each
+ * abandoned attempt leaves a session, which costs two txns.
  */
 const BACKOFF = { firstMs: 20, longestMs: 2000 };
 
@@ -87,7 +95,9 @@ export class RecordedClient {
   readonly proc: number;
   readonly #recorder: Recorder;
   readonly #serverOf: (address: string) => number;
-  /** By xid. The setWatches requests of the client library share one xid and are answered in order. */
+  /**
+   * By xid. The setWatches requests of the client library share one xid and are answered in order.
+   */
   readonly #pending = new Map<number, Pending[]>();
   #call: Call | null = null;
   /** The call whose request has just failed, which the client may now make again. */
@@ -120,7 +130,8 @@ export class RecordedClient {
     const report: Reporter = ({ level, message, data }) => {
       if (level === "error") this.#broken = String(data?.["reason"] ?? message);
     };
-    // A lane of the history is one session, and the checker holds the servers to what they say of its expiry.
+    // A lane of the history is one session, and the checker holds the servers to what they say of
+    // its expiry.
     const oneSession = { renewSession: false, localExpiry: false };
     this.zk = connect(addresses + chroot + this.#root, {
       ...oneSession,
@@ -131,18 +142,26 @@ export class RecordedClient {
       report,
       backoff: BACKOFF,
     });
-    for (const wrap of CLIENT_OPERATIONS) wrap(this.zk, (op, args, call, result) => this.#run(op, args, call, result));
+    for (const wrap of CLIENT_OPERATIONS) {
+      wrap(this.zk, (op, args, call, result) => this.#run(op, args, call, result));
+    }
   }
 
   /** Whether the session is neither expired nor closed. */
   get alive(): boolean {
     const { state } = this.zk;
-    return state === "connecting" || state === "connected" || state === "readOnly" || state === "disconnected";
+    return (
+      state === "connecting" ||
+      state === "connected" ||
+      state === "readOnly" ||
+      state === "disconnected"
+    );
   }
 
   /**
-   * Simulates a client whose process or machine is gone: servers receive nothing from it any more, and nothing is
-   * recorded. Call it after its connections were blocked for good, when no operation is in progress.
+   * Simulates a client whose process or machine is gone: servers receive nothing from it any more,
+   * and nothing is recorded. Call it after its connections were blocked for good, when no operation
+   * is in progress.
    */
   vanish(): void {
     const { sessionId } = this.zk;
@@ -159,7 +178,12 @@ export class RecordedClient {
     void this.zk.close();
   }
 
-  #run<T>(op: Operation["op"], args: Arguments, call: () => Promise<T>, result: (value: T) => Result): Promise<T> {
+  #run<T>(
+    op: Operation["op"],
+    args: Arguments,
+    call: () => Promise<T>,
+    result: (value: T) => Result,
+  ): Promise<T> {
     const outer = this.#call;
     const current: Call = { t: this.#recorder.now(), op, args, result, pending: null };
     this.#call = current;
@@ -189,34 +213,53 @@ export class RecordedClient {
     const name = own ?? call?.op;
     if (name === undefined) throw new Error(`A request with opcode ${op} that nobody called`);
     const id = this.#recorder.nextId();
-    const args = own === "setWatches" ? { relativeZxid: this.zk.lastZxid } : own === undefined ? call!.args : {};
+    const args =
+      own === "setWatches"
+        ? { relativeZxid: this.zk.lastZxid }
+        : own === undefined
+          ? call!.args
+          : {};
     const t = own === undefined && call!.pending === null ? call!.t : this.#recorder.now();
     const serving = own !== undefined || this.zk.state === "connected";
     const sent = serving ? { conn: generation, server: this.#serverOf(server) } : null;
     const pending: Pending = { id, own: own !== undefined, call, sent, fill: null };
     const waiting = this.#pending.get(xid);
-    if (waiting === undefined) this.#pending.set(xid, [pending]);
-    else waiting.push(pending);
+    if (waiting === undefined) {
+      this.#pending.set(xid, [pending]);
+    } else {
+      waiting.push(pending);
+    }
     if (own === undefined) call!.pending = pending;
     const where = this.#where({ sessionId, generation, server });
-    this.#recorder.write({ kind: "invoke", t, id, xid, ...where, op: name, args: below(this.#root, args) });
+    this.#recorder.write({
+      kind: "invoke",
+      t,
+      id,
+      xid,
+      ...where,
+      op: name,
+      args: below(this.#root, args),
+    });
   }
 
   #replied({ xid, sessionId, generation, server, err, zxid }: ReplyInfo): void {
     if (this.#vanished) return;
     const waiting = this.#pending.get(xid);
     const pending = waiting?.shift();
-    if (waiting === undefined || pending === undefined) throw new Error(`A reply to ${xid}, which was not asked`);
+    if (waiting === undefined || pending === undefined) {
+      throw new Error(`A reply to ${xid}, which was not asked`);
+    }
     if (waiting.length === 0) this.#pending.delete(xid);
     const { id } = pending;
     const answered = this.#where({ sessionId, generation, server });
     const completion = { t: this.#recorder.now(), id, xid, zxid };
     if (zxid < 0) {
       this.#failed = pending.call;
-      // There is no reply. A request that was never sent did not take effect; for all others this is unknown.
-      // OPERATIONTIMEOUT: it was withdrawn before the end of the turn.
+      // There is no reply. A request that was never sent did not take effect; for all others this
+      // is unknown. OPERATIONTIMEOUT: it was withdrawn before the end of the turn.
       const sent = err === ErrorCode.OPERATIONTIMEOUT ? null : pending.sent;
-      const where = sent === null ? answered : { ...answered, conn: sent.conn, server: sent.server };
+      const where =
+        sent === null ? answered : { ...answered, conn: sent.conn, server: sent.server };
       const kind = sent === null ? "fail" : "info";
       this.#recorder.write({ kind, ...completion, ...where, err: errorName(err) });
       return;
@@ -226,13 +269,17 @@ export class RecordedClient {
       return;
     }
     const fill = this.#recorder.reserve();
-    const ok = (res: Result): void => fill({ kind: "ok", ...completion, ...answered, res: below(this.#root, res) });
+    const ok = (res: Result): void =>
+      fill({ kind: "ok", ...completion, ...answered, res: below(this.#root, res) });
     if (pending.own) return ok({});
     this.#answered = pending;
     pending.fill = (outcome) => {
       pending.fill = null;
-      if ("value" in outcome) ok(pending.call!.result(outcome.value as never));
-      else fill({ kind: "fail", ...completion, ...answered, ...failure(outcome.error) } as Line);
+      if ("value" in outcome) {
+        ok(pending.call!.result(outcome.value as never));
+      } else {
+        fill({ kind: "fail", ...completion, ...answered, ...failure(outcome.error) } as Line);
+      }
     };
   }
 
@@ -253,7 +300,12 @@ export class RecordedClient {
   #stateChanged(state: string, connection: ConnectionInfo): void {
     if (state === "closing" || this.#vanished) return;
     const where = this.#where(connection);
-    const line: Connection = { kind: "conn", t: this.#recorder.now(), ...where, state: state as Connection["state"] };
+    const line: Connection = {
+      kind: "conn",
+      t: this.#recorder.now(),
+      ...where,
+      state: state as Connection["state"],
+    };
     if (state !== "connected") {
       this.#recorder.write(this.#broken === null ? line : { ...line, broken: this.#broken });
       this.#broken = null;
@@ -262,8 +314,9 @@ export class RecordedClient {
     const { sessionTimeoutMs: timeoutMs, lastZxid: lastZxidSeen } = this.zk;
     this.#recorder.write({ ...line, timeoutMs, lastZxidSeen });
     // All waiting requests are sent now.
-    for (const waiting of this.#pending.values())
+    for (const waiting of this.#pending.values()) {
       for (const pending of waiting) pending.sent ??= { conn: where.conn, server: where.server };
+    }
   }
 
   #where({ sessionId, generation, server }: ConnectionInfo): Where {
@@ -276,14 +329,19 @@ export class RecordedClient {
 /** Puts `root` before each field `path`, at any depth. */
 function below<T>(root: string, value: T): T {
   if (root === "") return value;
-  return JSON.parse(JSON.stringify(value), (key, field) => (key === "path" ? root + field.replace(/^\/$/, "") : field));
+  return JSON.parse(JSON.stringify(value), (key, field) =>
+    key === "path" ? root + field.replace(/^\/$/, "") : field,
+  );
 }
 
 function errorName(code: number): string {
   return CODE_NAMES.get(code) ?? String(code);
 }
 
-function failure(error: unknown): { readonly err: string; readonly res?: { readonly results: readonly string[] } } {
+function failure(error: unknown): {
+  readonly err: string;
+  readonly res?: { readonly results: readonly string[] };
+} {
   if (!(error instanceof ZooKeeperError)) throw error;
   const err = errorName(error.code);
   return error.results === null ? { err } : { err, res: { results: error.results.map(errorName) } };

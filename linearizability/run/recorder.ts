@@ -1,6 +1,6 @@
 /**
- * Collects the history of a run (history/format.ts). Lines are in the order in which events were observed. A
- * completion whose result is not available yet reserves its position.
+ * Collects the history of a run (history/format.ts). Lines are in the order in which events were
+ * observed. A completion whose result is not available yet reserves its position.
  */
 import type { Time } from "../cluster/testbed.ts";
 import {
@@ -31,7 +31,15 @@ export interface Counts {
 
 export class Recorder {
   readonly tally = new Tally();
-  readonly counts: Counts = { invoked: 0, ok: 0, fail: 0, info: 0, events: 0, expired: 0, faults: 0 };
+  readonly counts: Counts = {
+    invoked: 0,
+    ok: 0,
+    fail: 0,
+    info: 0,
+    events: 0,
+    expired: 0,
+    faults: 0,
+  };
   /** Receives each line as soon as it is known. */
   observed: (line: Line) => void = () => {};
   readonly #time: Time;
@@ -45,7 +53,12 @@ export class Recorder {
   constructor(time: Time) {
     this.#time = time;
     this.#startedMs = time.nowMs();
-    this.write({ kind: "header", format: HISTORY_FORMAT, version: HISTORY_VERSION, startedAt: time.wallMs() });
+    this.write({
+      kind: "header",
+      format: HISTORY_FORMAT,
+      version: HISTORY_VERSION,
+      startedAt: time.wallMs(),
+    });
   }
 
   /** Time in µs since the start; all lines use this clock. */

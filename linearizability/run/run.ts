@@ -1,4 +1,7 @@
-/** One run: starts an ensemble or takes a given one, applies load, injects faults, and writes the run folder. */
+/**
+ * One run: starts an ensemble or takes a given one, applies load, injects faults, and writes the
+ * run folder.
+ */
 import { appendFileSync, mkdirSync } from "node:fs";
 import { join } from "node:path";
 import { UsageError } from "../../src/cli/command-line.ts";
@@ -23,7 +26,8 @@ import { Recorder } from "./recorder.ts";
 import { QUIET_MS, type RunPlan } from "./tiers.ts";
 
 /**
- * Minimum number of operations per second that all workloads request together; more than the required floor (tiers.ts).
+ * Minimum number of operations per second that all workloads request together; more than the
+ * required floor (tiers.ts).
  */
 const LEAST_PER_SECOND = 420;
 /** Shorter than a fault lasts, so that a paused server misses the end of sessions. */
@@ -44,7 +48,8 @@ export interface RunOptions {
 
 export interface RunResult {
   /**
-   * Sentences about problems that no fault explains: a server that ended, did not come back, or has a different tree.
+   * Sentences about problems that no fault explains: a server that ended, did not come back, or has
+   * a different tree.
    */
   readonly findings: readonly string[];
   /** Sentences about failures of the adapter, or of the cleanup. */
@@ -63,14 +68,24 @@ export async function run(options: RunOptions): Promise<RunResult> {
     if (reason === null) return true;
     const detail = `${name}: ${reason}`;
     say(`skipped: ${detail}`);
-    recorder.fault({ fault: `skipped#${skipped.push(detail)}`, nemesis: name, action: "skipped", targets: [], detail });
+    recorder.fault({
+      fault: `skipped#${skipped.push(detail)}`,
+      nemesis: name,
+      action: "skipped",
+      targets: [],
+      detail,
+    });
     return false;
   };
   const nemeses = askedNemeses(plan).filter((it) => isPossible(it.name, nemesisLacks(it, plan)));
   const asked = WORKLOADS.filter(
-    (it) => plan.workloads.includes(it.name) && isPossible(it.name, it.lacks?.(system.kind) ?? null),
+    (it) =>
+      plan.workloads.includes(it.name) && isPossible(it.name, it.lacks?.(system.kind) ?? null),
   );
-  const settings: Settings = Object.assign({}, ...[...asked, ...nemeses].map((one) => one.settings ?? {}));
+  const settings: Settings = Object.assign(
+    {},
+    ...[...asked, ...nemeses].map((one) => one.settings ?? {}),
+  );
   const flush = (): void => {
     const lines = recorder.take().map((line) => `${JSON.stringify(line)}\n`);
     appendFileSync(join(directory, HISTORY_FILE), lines.join(""));
@@ -90,17 +105,28 @@ export async function run(options: RunOptions): Promise<RunResult> {
     options.started(recorder, cluster);
     await cluster.serves(SERVING_WITHIN_MS).catch(() => {
       throw new UsageError(
-        `The servers do not begin to serve.${given ? "" : ` Their output is in ${directory}/servers/*/server.log.`}`,
+        "The servers do not begin to " +
+          `serve.${given ? "" : ` Their output is in ${directory}/servers/*/server.log.`}`,
       );
     });
     const missingRequests =
-      system.kind === "zoetrope" ? new Set<OptionalRequest>() : await requestsMissingAt(cluster.addresses);
-    if (missingRequests.size > 0) say(`the servers do not have these requests: ${[...missingRequests].join(", ")}`);
+      system.kind === "zoetrope"
+        ? new Set<OptionalRequest>()
+        : await requestsMissingAt(cluster.addresses);
+    if (missingRequests.size > 0) {
+      say(`the servers do not have these requests: ${[...missingRequests].join(", ")}`);
+    }
     const workloads = asked.filter(({ name, uses }) =>
       isPossible(name, uses && missingRequests.has(uses) ? `it needs ${uses}` : null),
     );
-    if (workloads.length === 0) throw new UsageError("None of these workloads can run on these servers.");
-    writeJsonFile(RunManifest, join(directory, MANIFEST_FILE), manifest(options, given, settings, workloads));
+    if (workloads.length === 0) {
+      throw new UsageError("None of these workloads can run on these servers.");
+    }
+    writeJsonFile(
+      RunManifest,
+      join(directory, MANIFEST_FILE),
+      manifest(options, given, settings, workloads),
+    );
     findings = await runPhases({
       ...plan,
       cluster,
@@ -115,7 +141,9 @@ export async function run(options: RunOptions): Promise<RunResult> {
       faults: (context) => faults(options, { cluster, recorder, random, nemeses }, context),
     });
     if (given) copiedUs = recorder.now();
-    if (!signal.aborted) await (cluster instanceof Cluster ? cluster.stopAll() : cluster.copyLogs());
+    if (!signal.aborted) {
+      await (cluster instanceof Cluster ? cluster.stopAll() : cluster.copyLogs());
+    }
     interrupted = signal.aborted;
   } finally {
     await cluster[Symbol.asyncDispose]();
@@ -139,10 +167,14 @@ function open(
   const { system, servers, seed } = plan;
   const events: ClusterOptions["events"] = {
     started: ({ id }) => recorder.server({ server: id, state: "started" }),
-    ended: ({ id }, detail, expected) => recorder.server({ server: id, state: expected ? "killed" : "exited", detail }),
-    role: ({ id }, state, epoch) => recorder.server({ server: id, state, ...(epoch !== null && { epoch }) }),
+    ended: ({ id }, detail, expected) =>
+      recorder.server({ server: id, state: expected ? "killed" : "exited", detail }),
+    role: ({ id }, state, epoch) =>
+      recorder.server({ server: id, state, ...(epoch !== null && { epoch }) }),
   };
-  if (system.kind === "given") return GivenEnsemble.attach(system, { seed, directory, events, say });
+  if (system.kind === "given") {
+    return GivenEnsemble.attach(system, { seed, directory, events, say });
+  }
   return Cluster.start({
     system,
     servers,
@@ -164,30 +196,42 @@ interface Scene {
   readonly nemeses: readonly Nemesis[];
 }
 
-async function faults({ plan, say }: RunOptions, scene: Scene, workloadContext: WorkloadContext): Promise<void> {
+async function faults(
+  { plan, say }: RunOptions,
+  scene: Scene,
+  workloadContext: WorkloadContext,
+): Promise<void> {
   const { cluster, recorder, random, nemeses } = scene;
   const untilMs = performance.now() + plan.seconds * 1000;
   const given = cluster instanceof GivenEnsemble ? cluster : null;
-  const signal = given ? AbortSignal.any([workloadContext.signal, given.halted]) : workloadContext.signal;
+  const signal = given
+    ? AbortSignal.any([workloadContext.signal, given.halted])
+    : workloadContext.signal;
   const strike: Strike = {
     random,
     get over() {
       return signal.aborted;
     },
-    context: (nemesis) => new NemesisContext({ cluster, workloadContext, recorder, random, nemesis, signal, say }),
+    context: (nemesis) =>
+      new NemesisContext({ cluster, workloadContext, recorder, random, nemesis, signal, say }),
     rest: async (ms) => {
       await cluster.time.sleep(ms, signal);
-      if (!signal.aborted)
+      if (!signal.aborted) {
         await given
           ?.serves(SERVING_WITHIN_MS)
           .catch(() => say("a server has not come back, so no further fault begins"));
+      }
     },
     say,
   };
   await strike.rest(QUIET_MS);
   const { holdMs, calmMs } = plan;
   if (plan.nemeses.includes(EVERYTHING)) {
-    await everything(nemeses, strike, { forMs: untilMs - performance.now(), holdMs, calmMs: calmMs / 3 });
+    await everything(nemeses, strike, {
+      forMs: untilMs - performance.now(),
+      holdMs,
+      calmMs: calmMs / 3,
+    });
   } else {
     const order = random.shuffled(nemeses);
     for (let turn = 0; order.length > 0 && !strike.over; turn++) {
@@ -206,14 +250,20 @@ function askedNemeses({ nemeses }: RunPlan): Nemesis[] {
 }
 
 /** Why a nemesis cannot run here; null if it can. */
-function nemesisLacks({ name, needs, lacks }: Nemesis, { system, servers }: RunPlan): string | null {
-  const ofSystem = system.kind === "given" ? adapterLacks(system.adapter, name) : needs && processesLack(needs, system);
+function nemesisLacks(
+  { name, needs, lacks }: Nemesis,
+  { system, servers }: RunPlan,
+): string | null {
+  const ofSystem =
+    system.kind === "given"
+      ? adapterLacks(system.adapter, name)
+      : needs && processesLack(needs, system);
   return ofSystem ?? lacks?.({ kind: system.kind, servers }) ?? null;
 }
 
 /**
- * Nemeses whose preparations exclude others, such as two tracers on a process, a directory that is a mount point, or
- * servers without links between them.
+ * Nemeses whose preparations exclude others, such as two tracers on a process, a directory that is
+ * a mount point, or servers without links between them.
  */
 const NOT_TOGETHER: readonly string[] = [
   "lost-writes",
@@ -250,7 +300,10 @@ function manifest(
     ...(given && { root: given.sandbox.root, localSessions: true, tickTimeMs: 2000 }),
     ...(juteMaxBuffer === undefined ? {} : { juteMaxBuffer: Number(juteMaxBuffer) }),
     ...(system.kind === "zoetrope" && {
-      access: { skipAcl: settings["skipACL"] === "yes", enforceQuota: settings["enforceQuota"] === "true" },
+      access: {
+        skipAcl: settings["skipACL"] === "yes",
+        enforceQuota: settings["enforceQuota"] === "true",
+      },
     }),
     floors: plan.floors,
   };

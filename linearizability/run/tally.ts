@@ -1,4 +1,7 @@
-/** What is known of a run while it goes on. Its final figures are the checker's (checker/figures.ts). */
+/**
+ * What is known of a run while it goes on. Its final figures are the checker's
+ * (checker/figures.ts).
+ */
 import type { Line } from "../history/format.ts";
 
 const BUCKET_US = 500_000;
@@ -23,10 +26,11 @@ export class Tally {
         if (line.zxid >= 0) this.#answered(line.t);
         return;
       case "fault":
-        if (line.action === "inject")
+        if (line.action === "inject") {
           this.#bands.push({ fault: line.fault, from: line.t, to: Number.POSITIVE_INFINITY });
-        else if (line.action === "heal")
+        } else if (line.action === "heal") {
           for (const band of this.#bands) if (band.fault === line.fault) band.to = line.t;
+        }
         return;
       case "server":
         if (line.state === "leading") this.#elections++;
@@ -43,7 +47,9 @@ export class Tally {
   /** Whether no fault was active during the period over which `throughput` is averaged. */
   get isQuiet(): boolean {
     const since = this.#now - WINDOW * BUCKET_US;
-    return this.#loadFrom !== null && this.#loadFrom < since && this.#bands.every(({ to }) => to < since);
+    return (
+      this.#loadFrom !== null && this.#loadFrom < since && this.#bands.every(({ to }) => to < since)
+    );
   }
 
   /** Answers per second, averaged over the last few buckets. */

@@ -6,7 +6,8 @@ import { planRun, tierPlans } from "./tiers.ts";
 const subject = { seed: 1, load: 1, system: systemOf({}) } as const;
 
 function floorOf(seconds: number, nemeses: readonly string[]): number | undefined {
-  return planRun({ ...subject, servers: 3, seconds, workloads: ["register"], nemeses }).floors.leaderChanges;
+  return planRun({ ...subject, servers: 3, seconds, workloads: ["register"], nemeses }).floors
+    .leaderChanges;
 }
 
 test("a run with faults of leaders requires a leader change, however short it is", () => {
@@ -17,5 +18,7 @@ test("a run with faults of leaders requires a leader change, however short it is
 
 test("a run without such faults requires none", () => {
   expect(floorOf(60, ["slow-disk-leader"])).toBe(0);
-  for (const { floors } of tierPlans("nightly", subject)) expect(floors.leaderChanges).toBeGreaterThanOrEqual(0);
+  for (const { floors } of tierPlans("nightly", subject)) {
+    expect(floors.leaderChanges).toBeGreaterThanOrEqual(0);
+  }
 });

@@ -28,15 +28,27 @@ export type Tier = "smoke" | "standard" | "nightly" | "soak";
 export const TIERS: Readonly<Record<Tier, { readonly about: string }>> = {
   smoke: {
     about:
-      "one run of 100 seconds: 3 servers; registers, pipelines, watches, short sessions; kill, pause, partition, SNAP",
+      "one run of 100 seconds: 3 servers; registers, pipelines, watches, short sessions; " +
+      "kill, pause, partition, SNAP",
   },
-  standard: { about: "20 runs, 24 minutes: 5 servers; all workloads, each under kill, pause, partition and slow disk" },
-  nightly: { about: "all workloads under every nemesis, a minute each, and under all of them at once: some 6 hours" },
-  soak: { about: "a million operations and more under everything at once, 5 servers: some 90 minutes" },
+  standard: {
+    about:
+      "20 runs, 24 minutes: 5 servers; " +
+      "all workloads, each under kill, pause, partition and slow disk",
+  },
+  nightly: {
+    about:
+      "all workloads under every nemesis, a minute each, " +
+      "and under all of them at once: some 6 hours",
+  },
+  soak: {
+    about: "a million operations and more under everything at once, 5 servers: some 90 minutes",
+  },
 };
 
 /**
- * A few workloads share an ensemble: together they produce enough load, and each remains small enough for the search.
+ * A few workloads share an ensemble: together they produce enough load, and each remains small
+ * enough for the search.
  */
 const GROUPS: readonly (readonly string[])[] = [
   ["register", "set", "queue", "handover"],
@@ -45,7 +57,10 @@ const GROUPS: readonly (readonly string[])[] = [
   ["register", "containers", "permissions", "read-only"],
   ["register", "limits"],
 ];
-/** Without the last group, whose low jute.maxbuffer would prevent some nemeses from writing what they need. */
+/**
+ * Without the last group, whose low jute.maxbuffer would prevent some nemeses from writing what
+ * they need.
+ */
 const ALL = GROUPS.slice(0, -1).flat();
 
 const SMOKE_NEMESES = ["kill-leader", "pause-leader", "partition-leader", "pause-one", "snapshots"];
@@ -75,12 +90,19 @@ export function tierPlans(tier: Tier, subject: Subject): readonly RunPlan[] {
       return [plan(0, 3, 80, GROUPS_OF_SMOKE, SMOKE_NEMESES)];
     case "standard":
       return GROUPS.flatMap((group, g) =>
-        STANDARD_NEMESES.map((nemesis, n) => plan(g * STANDARD_NEMESES.length + n, 5, 50, group, [nemesis])),
+        STANDARD_NEMESES.map((nemesis, n) =>
+          plan(g * STANDARD_NEMESES.length + n, 5, 50, group, [nemesis]),
+        ),
       );
     case "nightly": {
-      const names = [...NEMESES.filter(({ needs }) => needs !== "clocks").map(({ name }) => name), EVERYTHING];
+      const names = [
+        ...NEMESES.filter(({ needs }) => needs !== "clocks").map(({ name }) => name),
+        EVERYTHING,
+      ];
       return names.flatMap((nemesis, n) =>
-        GROUPS.map((group, g) => plan(n * GROUPS.length + g, n % 3 === 0 ? 3 : 5, 60, group, [nemesis])),
+        GROUPS.map((group, g) =>
+          plan(n * GROUPS.length + g, n % 3 === 0 ? 3 : 5, 60, group, [nemesis]),
+        ),
       );
     }
     case "soak":
@@ -125,8 +147,8 @@ export function strikesIn(asked: Asked): number {
 }
 
 /**
- * Workloads with many unknown results, because they break connections themselves or lose many requests with each broken
- * connection.
+ * Workloads with many unknown results, because they break connections themselves or lose many
+ * requests with each broken connection.
  */
 const UNCERTAIN = ["sessions", "pipeline", "limits"];
 
@@ -136,13 +158,18 @@ function floorsOf(asked: Asked): Floors {
   const leaderNemeses = nemeses.filter((name) =>
     NEMESES.some((one) => one.name === name && one.changesLeader === true),
   );
-  // Nemeses alternate, so at least this many strikes affect a leader; one of them may fall into an election.
+  // Nemeses alternate, so at least this many strikes affect a leader; one of them may fall into an
+  // election.
   const share = leaderNemeses.length / Math.max(1, nemeses.length);
   const expected = everything ? seconds / 60 : Math.floor(strikesIn(asked) * share) - 1;
   const aimsAtLeaders = everything || leaderNemeses.length > 0;
   // How fast another system works and recovers is its own affair.
-  if (system.kind !== "zoetrope")
-    return { completed: Math.ceil(10 * seconds * load), leaderChanges: Number(leaderNemeses.length > 0) };
+  if (system.kind !== "zoetrope") {
+    return {
+      completed: Math.ceil(10 * seconds * load),
+      leaderChanges: Number(leaderNemeses.length > 0),
+    };
+  }
   // Clients wait for each answer, so they send no requests while a fault stops the service.
   const calmShare = everything ? 0.4 : 1 - (strikesIn(asked) * holdMsOf(asked)) / (seconds * 1000);
   return {

@@ -1,4 +1,7 @@
-/** What a step of a schedule can do besides the nemeses: what clients do, and faults too exact for real processes. */
+/**
+ * What a step of a schedule can do besides the nemeses: what clients do, and faults too exact for
+ * real processes.
+ */
 import type { ServerId } from "../../spec/vocabulary.ts";
 import { OpCode } from "../../src/common/protocol/opcodes.ts";
 import { COMMANDS } from "../../src/server/admin/commands/index.ts";
@@ -37,9 +40,12 @@ function ask({ requests, random }: Scene, client: WireClient, count: number): vo
 export const ORDINARY_ACTS = {
   request: (scene) => ask(scene, scene.client, scene.random.int(1, 3)),
   pipeline: (scene) => ask(scene, scene.client, scene.random.int(4, 24)),
-  "all request": (scene) => scene.clients.map((client) => ask(scene, client, scene.random.int(1, 3))),
+  "all request": (scene) =>
+    scene.clients.map((client) => ask(scene, client, scene.random.int(1, 3))),
   "steady requests": async (scene) => {
-    for (let left = 12; left > 0; left--, await scene.sleep(scene.holdMs / 12)) ask(scene, scene.client, 1);
+    for (let left = 12; left > 0; left--, await scene.sleep(scene.holdMs / 12)) {
+      ask(scene, scene.client, 1);
+    }
   },
   move: (scene) => {
     scene.client.move(scene.random.chance(0.4));
@@ -50,7 +56,9 @@ export const ORDINARY_ACTS = {
     for (let left = random.int(2, 4); left > 0; left--) {
       client.move(random.chance(0.4));
       ask(scene, client, random.int(0, 2));
-      await (random.chance(0.7) ? cluster.until(() => client.isIdle, holdMs / 4) : sleep(random.next() * 3));
+      await (random.chance(0.7)
+        ? cluster.until(() => client.isIdle, holdMs / 4)
+        : sleep(random.next() * 3));
     }
   },
   close: (scene) => {
@@ -63,11 +71,20 @@ export const ORDINARY_ACTS = {
     client.silentUntilMs = cluster.time.nowMs() + holdMs;
     return sleep(holdMs);
   },
-  guests: ({ client, random }) => Array.from({ length: random.int(1, 7) }, () => client.bringGuest()),
+  guests: ({ client, random }) =>
+    Array.from({ length: random.int(1, 7) }, () => client.bringGuest()),
   impostor: ({ client }) => client.impersonate(),
   "unknown request": ({ client, random }) =>
     client.send([
-      { type: random.pick<number>([OpCode.check, OpCode.deleteContainer, OpCode.createSession, 55, 999]) } as Request,
+      {
+        type: random.pick<number>([
+          OpCode.check,
+          OpCode.deleteContainer,
+          OpCode.createSession,
+          55,
+          999,
+        ]),
+      } as Request,
     ]),
   "four-letter word": ({ cluster, server, random }) =>
     cluster.probe(server, "client", Buffer.from(random.pick(WORDS)), 20),
@@ -80,12 +97,16 @@ async function lasting({ sleep, holdMs }: Scene, lifts: readonly Lift[]): Promis
   for (const lift of lifts) lift();
 }
 
-/** The routes over which a server learns or leads; sometimes only some of them, or those of its elections too. */
+/**
+ * The routes over which a server learns or leads; sometimes only some of them, or those of its
+ * elections too.
+ */
 function linksOf({ cluster, server: { id }, random }: Scene): Route[] {
   const share = random.pick([1, 1, 0.5]);
   const withElections = random.chance(0.3);
   return cluster.network.peerLinks.filter(
-    ({ from, to, kind }) => (from === id || to === id) && (kind === "quorum" || withElections) && random.chance(share),
+    ({ from, to, kind }) =>
+      (from === id || to === id) && (kind === "quorum" || withElections) && random.chance(share),
   );
 }
 
@@ -100,17 +121,21 @@ export const EXACT_FAULTS = {
   "broken links": (scene) => linksOf(scene).map((link) => link.reset()),
   "links that only the others give up": (scene) => {
     const { cluster, server } = scene;
-    for (const { id } of cluster.servers)
+    for (const { id } of cluster.servers) {
       if (id !== server.id) cluster.network.abandon(`s${id}`, `s${server.id}`, scene.holdMs);
-    const own = cluster.network.peerLinks.filter(({ from, to }) => from === server.id || to === server.id);
+    }
+    const own = cluster.network.peerLinks.filter(
+      ({ from, to }) => from === server.id || to === server.id,
+    );
     return lasting(
       scene,
       own.map(({ forth }) => forth.disturb({ refuse: true })),
     );
   },
   "late client": ({ cluster, client, holdMs, sleep, random }) => {
-    for (const id of random.pick([[client.server], [client.server], cluster.ids]))
+    for (const id of random.pick([[client.server], [client.server], cluster.ids])) {
       cluster.network.stall(client.host, `s${id}`, holdMs);
+    }
     return sleep(holdMs);
   },
   "client does not read": ({ client, holdMs, sleep }) => {
@@ -135,7 +160,9 @@ export const EXACT_FAULTS = {
   },
   "outage, after which only a quorum starts": (scene) => {
     const { servers, quorum } = scene.cluster;
-    const starts = scene.random.shuffled(servers).map((server) => () => server.heldDown || server.start());
+    const starts = scene.random
+      .shuffled(servers)
+      .map((server) => () => server.heldDown || server.start());
     for (const server of servers) server.cutPower();
     for (const start of starts.slice(0, quorum)) start();
     return lasting(scene, starts);
@@ -146,8 +173,9 @@ export const EXACT_FAULTS = {
     const deposed = cluster.servers.find((it) => cluster.role(it) === "leading") ?? server;
     const favour = ({ id }: SimulatedMachine, forMs: number): Promise<void> => {
       const cut = random.pick([server.id, deposed.id, random.pick(cluster.ids), null]);
-      for (const link of cluster.network.peerLinks)
+      for (const link of cluster.network.peerLinks) {
         if (link.kind === "quorum" && [link.from, link.to, null].includes(cut)) link.reset();
+      }
       return lasting(
         { ...scene, holdMs: forMs },
         cluster.servers.map((it) => it.favour(id as ServerId)),
@@ -158,19 +186,34 @@ export const EXACT_FAULTS = {
     await favour(deposed, Math.min(holdMs, 60));
   },
   transfer: ({ cluster, server, random }) => {
-    const successor = (cluster.role(server) === "leading" ? random.pick(cluster.ids) : server.id) as ServerId;
-    for (const other of cluster.servers)
-      if (cluster.role(other) === "leading") other.process.input({ type: "TRANSFER_ORDERED", successor });
+    const successor = (
+      cluster.role(server) === "leading" ? random.pick(cluster.ids) : server.id
+    ) as ServerId;
+    for (const other of cluster.servers) {
+      if (cluster.role(other) === "leading") {
+        other.process.input({ type: "TRANSFER_ORDERED", successor });
+      }
+    }
   },
   "other roles": ({ cluster, client, server, random }) => {
     const { voters } = cluster.oracle.ledger;
     const changed = cluster.servers.filter((it) => it === server || random.chance(0.25));
     const lines = changed.map((it) =>
-      cluster.memberLine(it).replace(/participant|observer/, voters.includes(it.id) ? "observer" : "participant"),
+      cluster
+        .memberLine(it)
+        .replace(/participant|observer/, voters.includes(it.id) ? "observer" : "participant"),
     );
     client.send([
-      ...(random.chance(0.9) ? [{ type: OpCode.auth, kind: 0, scheme: "digest", auth: Buffer.from(SUPER_LOGIN) }] : []),
-      { type: OpCode.reconfig, joiningServers: lines.join(), leavingServers: null, newMembers: null, curConfigId: -1 },
+      ...(random.chance(0.9)
+        ? [{ type: OpCode.auth, kind: 0, scheme: "digest", auth: Buffer.from(SUPER_LOGIN) }]
+        : []),
+      {
+        type: OpCode.reconfig,
+        joiningServers: lines.join(),
+        leavingServers: null,
+        newMembers: null,
+        curConfigId: -1,
+      },
     ]);
   },
 } satisfies Record<string, Act>;

@@ -1,6 +1,7 @@
 /**
- * Calm as a property: each scenario runs in the simulator with heartbeats, and with syncLimit alone. Both have leases, so
- * sessions are judged by themselves too: every client keeps trying, and none may expire.
+ * Calm as a property: each scenario runs in the simulator with heartbeats, and with syncLimit
+ * alone. Both have leases, so sessions are judged by themselves too: every client keeps trying, and
+ * none may expire.
  */
 import assert from "node:assert/strict";
 import { type Measurement, measure, needless, USUAL_LIMITS } from "../calm/measure.ts";
@@ -12,7 +13,11 @@ import { VirtualTime } from "./virtual-time.ts";
 
 const FAULT_MS = 30_000;
 
-async function simulated(scenario: Scenario, seed: number, ...settings: string[]): Promise<Measurement> {
+async function simulated(
+  scenario: Scenario,
+  seed: number,
+  ...settings: string[]
+): Promise<Measurement> {
   const time = new VirtualTime();
   const cluster = new SimulatedCluster({
     seed,
@@ -24,7 +29,11 @@ async function simulated(scenario: Scenario, seed: number, ...settings: string[]
     sliceBytes: null,
     networkMs: 1,
     diskMs: 2,
-    settings: [...Object.entries(USUAL_LIMITS).map((pair) => pair.join("=")), "preAllocSize=64", ...settings],
+    settings: [
+      ...Object.entries(USUAL_LIMITS).map((pair) => pair.join("=")),
+      "preAllocSize=64",
+      ...settings,
+    ],
     logged: process.env["CALM_LOG"]
       ? (line) => process.stderr.write(`${Math.round(time.nowMs())} ${line}\n`)
       : undefined,
@@ -49,11 +58,15 @@ export async function disturbances(name: string, seed: number): Promise<string[]
   const scenario = SCENARIOS.find((it) => it.name === name)!;
   const ours = await simulated(scenario, seed);
   const wrong =
-    ours.elections === 0 ? [] : needless(scenario, ours, await simulated(scenario, seed, "zoetrope.suspectAfter=0"));
+    ours.elections === 0
+      ? []
+      : needless(scenario, ours, await simulated(scenario, seed, "zoetrope.suspectAfter=0"));
   if (ours.expiredSessions > 0) wrong.push(`${ours.expiredSessions} sessions have expired`);
-  if (scenario === FROZEN_LEADER && ours.writeWaitMs > 1000)
+  if (scenario === FROZEN_LEADER && ours.writeWaitMs > 1000) {
     wrong.push(`the leader was replaced after ${ours.writeWaitMs} ms`);
-  if (ours.readWaitMs > (scenario.mostReadWaitMs ?? 2 * FAULT_MS))
+  }
+  if (ours.readWaitMs > (scenario.mostReadWaitMs ?? 2 * FAULT_MS)) {
     wrong.push(`a read has waited for ${ours.readWaitMs} ms`);
+  }
   return wrong;
 }

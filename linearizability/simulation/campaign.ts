@@ -36,13 +36,13 @@ export class Campaign {
           resourceLimits: { maxYoungGenerationSizeMb: 96, maxOldGenerationSizeMb: 1500 },
         });
         worker.postMessage(schedule);
-        const [outcome] = (await once(worker, "message", { signal: AbortSignal.timeout(LONGEST_RUN_MS) }).catch(
-          (error: Error) => {
-            void worker!.terminate();
-            worker = null;
-            return [brokenOff(error)];
-          },
-        )) as [Outcome];
+        const [outcome] = (await once(worker, "message", {
+          signal: AbortSignal.timeout(LONGEST_RUN_MS),
+        }).catch((error: Error) => {
+          void worker!.terminate();
+          worker = null;
+          return [brokenOff(error)];
+        })) as [Outcome];
         this.#add(outcome);
         if (outcome.failures.length > 0) failed(schedule, outcome);
       }
@@ -73,7 +73,9 @@ export const BROKEN_OFF = "RunEnds";
 
 function brokenOff(error: Error): Outcome {
   const detail =
-    error.name === "AbortError" ? `The run is in a loop, after ${LONGEST_RUN_MS / 1000} s.` : String(error);
+    error.name === "AbortError"
+      ? `The run is in a loop, after ${LONGEST_RUN_MS / 1000} s.`
+      : String(error);
   return {
     failures: [{ name: BROKEN_OFF, detail }],
     counts: new Map(),

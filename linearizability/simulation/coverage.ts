@@ -1,4 +1,7 @@
-/** The chart states that a run reaches, and the turns in which something changes. Steps of a schedule can wait for either. */
+/**
+ * The chart states that a run reaches, and the turns in which something changes. Steps of a
+ * schedule can wait for either.
+ */
 import type { AnyStateNode } from "xstate";
 import { machineOf } from "../../model-tests/conformance/traces/life.ts";
 import { before } from "../../model-tests/refinement/intercept.ts";
@@ -42,7 +45,9 @@ const UNTRACED = [
 /** Without the states that a chart only passes through within a step. */
 function leavesOf({ states, always, path }: AnyStateNode): string[] {
   if (always?.some(({ guard, target }) => guard === undefined && target !== undefined)) return [];
-  return Object.keys(states).length === 0 ? [path.join(".")] : Object.values(states).flatMap(leavesOf);
+  return Object.keys(states).length === 0
+    ? [path.join(".")]
+    : Object.values(states).flatMap(leavesOf);
 }
 
 export const STATES: readonly string[] = charts

@@ -1,6 +1,7 @@
 /**
- * Backup and restore. A backup follows one server through the faults. After the run has been judged, all servers lose their
- * files and are restored to an earlier moment, while a client that knows the old history is still there.
+ * Backup and restore. A backup follows one server through the faults. After the run has been
+ * judged, all servers lose their files and are restored to an earlier moment, while a client that
+ * knows the old history is still there.
  */
 import { formatZxid, type Zxid } from "../../spec/vocabulary.ts";
 import { Backup } from "../../src/cli/backup/backup.ts";
@@ -65,8 +66,12 @@ export class Disaster {
     const moment = old.lastZxid as Zxid;
     await old.create(LOCK, null, { ephemeral: true });
     const waitsUntilMs = time.nowMs() + WITHIN_MS;
-    while ((this.#source.process.server?.storage.durable ?? 0) < old.lastZxid && time.nowMs() < waitsUntilMs)
+    while (
+      (this.#source.process.server?.storage.durable ?? 0) < old.lastZxid &&
+      time.nowMs() < waitsUntilMs
+    ) {
       await time.sleep(10);
+    }
     await this.#backup.pass();
     const committed = cluster.oracle.ledger.txns();
 
@@ -82,13 +87,15 @@ export class Disaster {
     const at = this.#random.chance(0.5) ? moment : this.#random.pick(committed).zxid;
     const backup = lookInto(this.#disk);
     // The backup has gaps where its source has received a snapshot.
-    const restored = (await unlessRefused(backup.treeAt(at))) === null ? (await backup.treeAt(null)).zxid : at;
+    const restored =
+      (await unlessRefused(backup.treeAt(at))) === null ? (await backup.treeAt(null)).zxid : at;
     const expected = new Database({ extendedTypes: true });
     for (const txn of committed) if (txn.zxid <= restored) expected.apply(txn);
     const { database, mayLackEphemerals } = await backup.treeAt(restored);
     if (mayLackEphemerals) for (const one of [database, expected]) removeEphemerals(one, restored);
-    if (restored <= committed.at(-1)!.zxid && !database.agreesWith(expected.digest!))
+    if (restored <= committed.at(-1)!.zxid && !database.agreesWith(expected.digest!)) {
       return `the backup's tree at ${formatZxid(restored)} is not the one that was committed`;
+    }
 
     cluster.oracle.stop();
     for (const server of servers) await server.kill();

@@ -1,4 +1,7 @@
-/** What a run requires when its faults are over. A failure ends the run, so nothing here goes on after one. */
+/**
+ * What a run requires when its faults are over. A failure ends the run, so nothing here goes on
+ * after one.
+ */
 import { peerStates } from "../../spec/peer/peer.machine.ts";
 import { OpCode } from "../../src/common/protocol/opcodes.ts";
 import type { Random } from "../../src/testing/random.ts";
@@ -60,7 +63,9 @@ export class Endings {
     const rest = () =>
       this.#await(
         () =>
-          cluster.isWhole && cluster.isCaughtUp && [...cluster.oracle.files.values()].every(({ isAtRest }) => isAtRest),
+          cluster.isWhole &&
+          cluster.isCaughtUp &&
+          [...cluster.oracle.files.values()].every(({ isAtRest }) => isAtRest),
         "a snapshot or purge does not end",
       );
     await this.#scrubs();
@@ -152,7 +157,10 @@ export function whoWaits({ servers }: SimulatedCluster): string {
     if (server === null) return `server ${id} is down`;
     const { state, description, context } = server.member.peer;
     const leader = context.leader === null ? "" : ` (leader ${context.leader})`;
-    return `server ${id} is ${healthy ? "" : "paused "}in ${state}${leader}${peerStates.hasTag(state, "established") ? "" : `: ${description?.replace(/\.$/, "")}`}`;
+    return (
+      `server ${id} is ${healthy ? "" : "paused "}in ` +
+      `${state}${leader}${peerStates.hasTag(state, "established") ? "" : `: ${description?.replace(/\.$/, "")}`}`
+    );
   });
   return `\n${lines.map((line) => `    ${line}`).join("\n")}`;
 }

@@ -18,7 +18,12 @@ import {
 } from "./schedule.ts";
 
 const EXACT = Object.keys(EXACT_FAULTS);
-const CRASHES = ["kill-one", "power-one", "outage, after which only a quorum starts", "txn that nobody gets"];
+const CRASHES = [
+  "kill-one",
+  "power-one",
+  "outage, after which only a quorum starts",
+  "txn that nobody gets",
+];
 const DELAYS = [
   "late output",
   "late output",
@@ -42,7 +47,10 @@ const upsets = (act: string) => [...CRASHES, ...UPHEAVALS, "wrong leader"].inclu
 const REQUESTS = ["request", "all request", "pipeline"];
 const ANY_NEMESIS = [...AIMABLE, ...NEMESES.map(({ name }) => name)];
 
-/** What a run is mostly about. Its episode has one act from each list. It is played again and again, with variations. */
+/**
+ * What a run is mostly about. Its episode has one act from each list. It is played again and again,
+ * with variations.
+ */
 // biome-ignore format: one line per theme
 const THEMES = {
   requests: { steps: 70, longestMs: [5, 30], acts: [["pipeline"], ["all request"], ["move", "close", "close", "request"], ["all request"], REQUESTS, ["snapshot", "pipeline", "pipeline", "all request", "kill-one"]] },
@@ -73,7 +81,13 @@ const FEATURE_SHARES: Partial<Record<keyof typeof THEMES, Record<string, number>
   leaders: { "syncLimit alone": 0.75, [PREFERS_SNAPSHOTS]: 0.6 },
   minorities: { "read-only mode": 0.9, "syncLimit alone": 0.7 },
 };
-const ENDING_SHARES = { calm: 0.04, files: 0.4, "clients vanish": 0.12, outage: 0.15, restore: 0.03 };
+const ENDING_SHARES = {
+  calm: 0.04,
+  files: 0.4,
+  "clients vanish": 0.12,
+  outage: 0.15,
+  restore: 0.03,
+};
 
 /** Production's client gives up on these, and the history checker does not know them. */
 const NOT_WITH_WORKLOADS = [
@@ -85,7 +99,10 @@ const NOT_WITH_WORKLOADS = [
   "constant snapshots",
   "unused containers go",
 ];
-/** With these, large values would take thousands of disk operations or round trips, and longer than any timeout. */
+/**
+ * With these, large values would take thousands of disk operations or round trips, and longer than
+ * any timeout.
+ */
 const NOT_WITH_LARGE = [
   FUZZY_SNAPSHOTS,
   "log chunk",
@@ -110,7 +127,8 @@ export function scheduleOf(
     random.pick(isQuiet ? [1, 1, 1, 1, 3] : [...new Array<number>(14).fill(3), 5, 5, 4, 2, 1]),
   );
   const observers = voters === 1 ? 0 : random.pick([0, 0, 0, 0, 0, 1, 1, 1, 2]);
-  const workloads = withWorkload || (name === "outages" && random.chance(0.1)) ? [random.pick(WORKLOADS).name] : [];
+  const workloads =
+    withWorkload || (name === "outages" && random.chance(0.1)) ? [random.pick(WORKLOADS).name] : [];
   const mix =
     workloads.length > 0
       ? "simple"
@@ -126,13 +144,15 @@ export function scheduleOf(
     observers,
   );
   const hasLargeValues = mix === "large" || workloads.length > 0 || acts.includes("slow-readers");
-  const hasCrowds = workloads.length > 0 || NEMESES.some((it) => it.kind === "clients" && acts.includes(it.name));
+  const hasCrowds =
+    workloads.length > 0 || NEMESES.some((it) => it.kind === "clients" && acts.includes(it.name));
   const fits = (it: string) =>
     !(hasLargeValues && NOT_WITH_LARGE.includes(it)) &&
     !(hasCrowds && NOT_WITH_WORKLOADS.includes(it)) &&
     (isQuiet || it !== "frequent removals") &&
     !(voters < 3 && it === "the leader serves no clients");
-  const tickTimeMs = name === "sessions" ? 100 : random.pick(name === "outages" ? [200, 500, 2000] : [100, 200]);
+  const tickTimeMs =
+    name === "sessions" ? 100 : random.pick(name === "outages" ? [200, 500, 2000] : [100, 200]);
   const lowered = random.pick([0, 0.15, 0.6]);
   const schedule: Schedule = {
     seed,
@@ -154,30 +174,47 @@ export function scheduleOf(
     ),
     clients: name === "leaders" ? random.int(1, 2) : random.int(name === "moves" ? 1 : 2, 4),
     features: Object.keys(FEATURES).filter(
-      (feature) => random.chance(FEATURE_SHARES[name]?.[feature] ?? FEATURES[feature]![0]) && fits(feature),
+      (feature) =>
+        random.chance(FEATURE_SHARES[name]?.[feature] ?? FEATURES[feature]![0]) && fits(feature),
     ),
     thresholds: [...THRESHOLDS.keys()].sort().filter((it) => random.chance(lowered) && fits(it)),
     syncLimitTicks: random.pick(name === "sessions" ? [5, 15] : [3, 5]),
     sessionMs: tickTimeMs * random.pick(name === "sessions" ? [3, 5] : [4, 10]),
     networkMs: random.pick(name === "outages" ? [0.3, 1, tickTimeMs / 100] : [0.3, 1]),
-    diskMs: random.pick(name === "outages" ? [0.3, 1, tickTimeMs / 100] : isQuiet ? [0.3, 2, 4] : [0.1, 0.3, 1]),
+    diskMs: random.pick(
+      name === "outages" ? [0.3, 1, tickTimeMs / 100] : isQuiet ? [0.3, 2, 4] : [0.1, 0.3, 1],
+    ),
     checksTraces: random.chance(0.05),
   };
   if (schedule.features.includes("few connections")) acts.push("guests");
-  return { ...schedule, steps: stepsOf(schedule, random.int(theme.steps / 2, theme.steps), random) };
+  return {
+    ...schedule,
+    steps: stepsOf(schedule, random.int(theme.steps / 2, theme.steps), random),
+  };
 }
 
-/** An episode concerns one client. Most begin when the last one is over, because faults on top of faults meet no requests. */
-function stepsOf({ acts, longestMs, networkMs, diskMs, workloads }: Schedule, count: number, random: Random): Step[] {
+/**
+ * An episode concerns one client. Most begin when the last one is over, because faults on top of
+ * faults meet no requests.
+ */
+function stepsOf(
+  { acts, longestMs, networkMs, diskMs, workloads }: Schedule,
+  count: number,
+  random: Random,
+): Step[] {
   const rounded = (ms: number) => Math.round(ms * 100) / 100;
   const recovers = random.pick([0.3, 0.9, 0.9]);
   // Most can go wrong between a history and its currentEpoch.
-  const phases = [PHASES, PHASES.filter((it) => /logging|persistingCurrent/i.test(it))].map((it) => random.pick(it));
+  const phases = [PHASES, PHASES.filter((it) => /logging|persistingCurrent/i.test(it))].map((it) =>
+    random.pick(it),
+  );
   const steps: Step[] = [];
   while (steps.length < count) {
     const client = random.below(12);
     const aim = random.weighted({ "the leader": 1, "the client's server": 2 });
-    const episode = (random.chance(0.3) ? random.shuffled(acts) : acts).filter(() => random.chance(0.8));
+    const episode = (random.chance(0.3) ? random.shuffled(acts) : acts).filter(() =>
+      random.chance(0.8),
+    );
     for (const [at, act] of episode.entries()) {
       const pace =
         at > 0
@@ -206,7 +243,9 @@ function stepsOf({ acts, longestMs, networkMs, diskMs, workloads }: Schedule, co
         ...(pace === "phase" && { until: random.pick(phases) }),
         ...(pace === "turns" && { until: random.int(1, random.pick([4, 20, 70])) }),
         ...(DELAYS.includes(act) &&
-          random.chance(0.5) && { endsAt: random.pick([...Object.keys(CUES), "the end of a session"]) }),
+          random.chance(0.5) && {
+            endsAt: random.pick([...Object.keys(CUES), "the end of a session"]),
+          }),
         act,
         client,
         seed: random.below(2 ** 31),
@@ -228,10 +267,15 @@ function compatible(acts: readonly string[], voters: number, observers: number):
   const nemesisOf = (act: string) => NEMESES.find(({ name }) => name === act);
   // Each of these relies on who the voters are, or on the others' files.
   const rivals = acts.filter(
-    (act) => nemesisOf(act)?.exclusive || [BIT_ROT.name, "reconfig", "other roles", "wrong leader"].includes(act),
+    (act) =>
+      nemesisOf(act)?.exclusive ||
+      [BIT_ROT.name, "reconfig", "other roles", "wrong leader"].includes(act),
   );
   return acts.filter((act) => {
     if (rivals.includes(act) && (act !== rivals[0] || voters === 1)) return false;
-    return !nemesisOf(act)?.lacks?.({ kind: "zoetrope", servers: voters }) && (act !== "resize" || observers === 0);
+    return (
+      !nemesisOf(act)?.lacks?.({ kind: "zoetrope", servers: voters }) &&
+      (act !== "resize" || observers === 0)
+    );
   });
 }

@@ -1,4 +1,7 @@
-/** `npm run simulate`: runs whole ensembles with clients and faults in virtual time, and shrinks what fails. */
+/**
+ * `npm run simulate`: runs whole ensembles with clients and faults in virtual time, and shrinks
+ * what fails.
+ */
 import { randomInt } from "node:crypto";
 import { existsSync, mkdirSync, writeFileSync } from "node:fs";
 import { availableParallelism } from "node:os";
@@ -7,7 +10,14 @@ import { setFlagsFromString } from "node:v8";
 import { Option } from "@commander-js/extra-typings";
 import { execa } from "execa";
 import { TraceRecorder } from "../../model-tests/conformance/traces/recorder.ts";
-import { atLeast, commandLine, integer, type OptionsOf, runTool, UsageError } from "../../src/cli/command-line.ts";
+import {
+  atLeast,
+  commandLine,
+  integer,
+  type OptionsOf,
+  runTool,
+  UsageError,
+} from "../../src/cli/command-line.ts";
 import { readJsonFile, writeJsonFile } from "../../src/cli/json-files.ts";
 import { formatTable } from "../../src/cli/table.ts";
 import { inCheckout } from "../../src/testing/support/checkout.ts";
@@ -33,15 +43,33 @@ const command = commandLine(
   Exit code: 0 nothing failed, 1 a run did, 2 wrong usage.`,
 )
   .option("--seconds <n>", "how much CPU time to use, in all threads together", atLeast(1), 240)
-  .addOption(new Option("--runs <n>", "makes so many runs instead").argParser(integer(1)).conflicts("seconds"))
+  .addOption(
+    new Option("--runs <n>", "makes so many runs instead")
+      .argParser(integer(1))
+      .conflicts("seconds"),
+  )
   .option("--from <n>", "the first seed (default: a random one)", integer(0, MOST_SEED))
-  .option("--threads <n>", "number of runs at the same time", integer(1), Math.min(4, availableParallelism()))
+  .option(
+    "--threads <n>",
+    "number of runs at the same time",
+    integer(1),
+    Math.min(4, availableParallelism()),
+  )
   .addOption(new Option("--focus <act>", "every run has this act or fault").choices(ACT_NAMES))
   .option("--keep-going", "lists all failures, and shrinks none")
   .option("--counts", "shows how often each rule, excuse, act and result has occurred")
   .optionsGroup("One run:")
-  .addOption(new Option("--seed <n>", "the run of this seed").argParser(integer(0, MOST_SEED)).conflicts(OF_A_SEARCH))
-  .addOption(new Option("--schedule <file>", "the run of a saved schedule").conflicts([...OF_A_SEARCH, "seed"]))
+  .addOption(
+    new Option("--seed <n>", "the run of this seed")
+      .argParser(integer(0, MOST_SEED))
+      .conflicts(OF_A_SEARCH),
+  )
+  .addOption(
+    new Option("--schedule <file>", "the run of a saved schedule").conflicts([
+      ...OF_A_SEARCH,
+      "seed",
+    ]),
+  )
   .option("--verbose", "shows its faults, requests, answers and logs, and shrinks nothing")
   .optionsGroup("After a failure:")
   .option("--no-explain", "only says how to repeat it")
@@ -62,7 +90,9 @@ async function main(options: Options): Promise<number> {
   const outcome = await simulate(schedule, verbose ? { tell: console.log } : {});
   if (options.counts) printCounts(outcome.counts);
   console.log(`${totalsOf(outcome.counts)}: ${verdictOf(outcome)}`);
-  if (outcome.failures.length > 0 && !verbose && options.explain) await explain(schedule, outcome, options);
+  if (outcome.failures.length > 0 && !verbose && options.explain) {
+    await explain(schedule, outcome, options);
+  }
   return Math.sign(outcome.failures.length);
 }
 
@@ -71,32 +101,43 @@ async function search(options: Options): Promise<number> {
   const campaign = new Campaign();
   const failing: [Schedule, Outcome][] = [];
   const totals = () =>
-    `${grouped(campaign.runs)} runs in ${cpuSeconds().toFixed(1)} CPU seconds, ${totalsOf(campaign.counts)}`;
-  console.log(`Seeds from ${from} on, for ${runs === undefined ? `${seconds} CPU seconds` : `${runs} runs`}.`);
+    `${grouped(campaign.runs)} runs in ${cpuSeconds().toFixed(1)} CPU seconds, ` +
+    `${totalsOf(campaign.counts)}`;
+  console.log(
+    `Seeds from ${from} on, for ${runs === undefined ? `${seconds} CPU seconds` : `${runs} runs`}.`,
+  );
   const progress = setInterval(() => console.log(totals()), PROGRESS_MS).unref();
   await campaign.run({
     from,
     threads,
     focus,
     goesOn: (begun) =>
-      (keepGoing || failing.length === 0) && (runs === undefined ? cpuSeconds() < seconds : begun < runs),
+      (keepGoing || failing.length === 0) &&
+      (runs === undefined ? cpuSeconds() < seconds : begun < runs),
     failed: (schedule, outcome) => {
       failing.push([schedule, outcome]);
       console.log(
-        `\n${verdictOf(outcome)}\n  replay: npm run simulate -- ${quoted(...argsOf({ seed: schedule.seed, focus }))} --verbose\n`,
+        `\n${verdictOf(outcome)}\n  replay: ` +
+          `npm run simulate -- ${quoted(...argsOf({ seed: schedule.seed, focus }))} --verbose\n`,
       );
     },
   });
   clearInterval(progress);
   if (options.counts) printCounts(campaign.counts);
-  for (const [kind, names] of failing.length === 0 || keepGoing ? Object.entries(campaign.missing) : []) {
-    const list = names.length > FEW && !options.counts ? `${names.length} (--counts lists them)` : names.join("; ");
+  for (const [kind, names] of failing.length === 0 || keepGoing
+    ? Object.entries(campaign.missing)
+    : []) {
+    const list =
+      names.length > FEW && !options.counts
+        ? `${names.length} (--counts lists them)`
+        : names.join("; ");
     if (names.length > 0) console.log(`These ${kind} have never occurred: ${list}`);
   }
   console.log(`${totals()}; ${failing.length} failed`);
   const [first] = failing;
-  if (first && !keepGoing && options.explain && first[1].failures[0]!.name !== BROKEN_OFF)
+  if (first && !keepGoing && options.explain && first[1].failures[0]!.name !== BROKEN_OFF) {
     await explain(...first, options);
+  }
   return Math.sign(failing.length);
 }
 
@@ -107,14 +148,21 @@ function verdictOf({ failures: [first] }: Outcome): string {
 const grouped = (count = 0): string => count.toLocaleString("en");
 const cpuSeconds = (): number => (process.cpuUsage().user + process.cpuUsage().system) / 1e6;
 const totalsOf = (counts: Outcome["counts"]): string =>
-  `${grouped(counts.get("AnswerFollowsModel"))} answers, ${grouped(counts.get("TxnFollowsModel"))} txns`;
+  `${grouped(counts.get("AnswerFollowsModel"))} answers, ` +
+  `${grouped(counts.get("TxnFollowsModel"))} txns`;
 
 function printCounts(counts: Outcome["counts"]): void {
-  console.log(formatTable([...counts].sort().map(([name, count]) => [name, grouped(count)])).join("\n"));
+  console.log(
+    formatTable([...counts].sort().map(([name, count]) => [name, grouped(count)])).join("\n"),
+  );
 }
 
 /** Shrinks the schedule, and writes a folder with all that is known about the smallest. */
-async function explain(failing: Schedule, outcome: Outcome, { out, shrinkSeconds }: Options): Promise<void> {
+async function explain(
+  failing: Schedule,
+  outcome: Outcome,
+  { out, shrinkSeconds }: Options,
+): Promise<void> {
   console.log(`\nShrinking ${failing.steps.length} steps, for ${shrinkSeconds} s at most.`);
   const schedule = await shrink(failing, outcome, shrinkSeconds * 1000);
   const folder = join(out, `simulated-${failing.seed}`);
@@ -135,11 +183,15 @@ async function explain(failing: Schedule, outcome: Outcome, { out, shrinkSeconds
   console.log(`Requests, answers and logs: ${shown}/story.txt`);
   console.log(film.failed ? `There is no film: ${film.stderr}` : `The film: ${shown}/film.html`);
   console.log(`Replay: npm run simulate -- --schedule ${shown}/schedule.json --verbose`);
-  console.log("To keep it as a test, copy this schedule to linearizability/simulation/regressions.");
+  console.log(
+    "To keep it as a test, copy this schedule to linearizability/simulation/regressions.",
+  );
 }
 
-// The profile is flat, so Node 20 would spend a third of the CPU time on optimizing it. Later versions lack one of these flags.
-if (process.versions.node.startsWith("20."))
+// The profile is flat, so Node 20 would spend a third of the CPU time on optimizing it. Later
+// versions lack one of these flags.
+if (process.versions.node.startsWith("20.")) {
   setFlagsFromString("--max-inlined-bytecode-size-cumulative=200 --interrupt-budget=500000");
+}
 
 await runTool(command, main);

@@ -1,6 +1,7 @@
 /**
- * Draws requests of every kind from the reference tree. They stay near the last path, so that they meet writes that are
- * still under way. Each run has its own kinds, names and sizes (swarm testing: Groce et al., ISSTA 2012).
+ * Draws requests of every kind from the reference tree. They stay near the last path, so that they
+ * meet writes that are still under way. Each run has its own kinds, names and sizes (swarm testing:
+ * Groce et al., ISSTA 2012).
  */
 import { parentOf, QUOTAS, ZnodeTree } from "../../spec/models/znode-tree.ts";
 import type { Acl, SessionId, Zxid } from "../../spec/vocabulary.ts";
@@ -15,7 +16,10 @@ import type { Version } from "./oracle/facts.ts";
 import type { Ledger } from "./oracle/ledger.ts";
 import type { Request } from "./oracle/messages.ts";
 
-/** simple: mostly writes that succeed. varied: every kind. large: also long values, names and multis. */
+/**
+ * simple: mostly writes that succeed. varied: every kind. large: also long values, names and
+ * multis.
+ */
 export const MIXES = ["simple", "varied", "large"] as const;
 export type Mix = (typeof MIXES)[number];
 
@@ -58,12 +62,18 @@ const KINDS = {
   setData: (draw) => draw.setData(),
   getData: (draw) => draw.read(OpCode.getData),
   sync: (draw) => ({ type: OpCode.sync, path: draw.path() }),
-  addWatch: (draw) => ({ type: OpCode.addWatch, path: draw.watched(), mode: draw.rarely ? 2 : draw.random.below(2) }),
+  addWatch: (draw) => ({
+    type: OpCode.addWatch,
+    path: draw.watched(),
+    mode: draw.rarely ? 2 : draw.random.below(2),
+  }),
   exists: (draw) => draw.read(OpCode.exists),
   getChildren: (draw) => draw.read(draw.random.pick([OpCode.getChildren, OpCode.getChildren2])),
   setACL: (draw) => {
     const path = draw.existing();
-    return path === "/" ? [] : { type: OpCode.setACL, path, acl: draw.acl(), version: draw.version(path, "aversion") };
+    return path === "/"
+      ? []
+      : { type: OpCode.setACL, path, acl: draw.acl(), version: draw.version(path, "aversion") };
   },
   getACL: (draw) => ({ type: OpCode.getACL, path: draw.existing() }),
   multi: (draw) => ({
@@ -74,7 +84,9 @@ const KINDS = {
   multiRead: (draw) => ({
     type: OpCode.multiRead,
     ops: draw.some(4, () =>
-      draw.rarely ? draw.change() : draw.read(draw.random.pick([OpCode.getData, OpCode.getChildren])),
+      draw.rarely
+        ? draw.change()
+        : draw.read(draw.random.pick([OpCode.getData, OpCode.getChildren])),
     ),
   }),
   getEphemerals: (draw) => ({
@@ -114,11 +126,30 @@ const KINDS = {
 /** Kinds and create flags that show a bug only together. A run has more of one such group. */
 const TOPICS: readonly { weights: Weights; flags: number[] }[] = [
   {
-    weights: { setACL: 6, auth: 1, getACL: 1, exists: 3, getData: 2, getChildren: 1, addWatch: 1, removeWatches: 1 },
+    weights: {
+      setACL: 6,
+      auth: 1,
+      getACL: 1,
+      exists: 3,
+      getData: 2,
+      getChildren: 1,
+      addWatch: 1,
+      removeWatches: 1,
+    },
     flags: [],
   },
   { weights: { setACL: 4, auth: 1, getACL: 1, multi: 3, multiRead: 1, setWatches: 1 }, flags: [] },
-  { weights: { exists: 3, getData: 2, getChildren: 3, addWatch: 2, removeWatches: 4, setWatches: 1 }, flags: [] },
+  {
+    weights: {
+      exists: 3,
+      getData: 2,
+      getChildren: 3,
+      addWatch: 2,
+      removeWatches: 4,
+      setWatches: 1,
+    },
+    flags: [],
+  },
   { weights: { multi: 10, getChildren: 1 }, flags: [] },
   { weights: { quota: 1, multi: 3 }, flags: [1] },
   { weights: { getEphemerals: 1, delete: 6, bulk: 0.5, multi: 2 }, flags: [1, 1, 1, 3] },
@@ -126,7 +157,13 @@ const TOPICS: readonly { weights: Weights; flags: number[] }[] = [
 ];
 type Weights = Partial<Record<keyof typeof KINDS, number>>;
 
-const ANYBODY = { session: 1n as SessionId, zxid: 0, time: 0, extendedTypesEnabled: true, refusal: () => 0 };
+const ANYBODY = {
+  session: 1n as SessionId,
+  zxid: 0,
+  time: 0,
+  extendedTypesEnabled: true,
+  refusal: () => 0,
+};
 
 export class RequestSource {
   random: Random;
@@ -156,7 +193,14 @@ export class RequestSource {
     this.#mix = mix;
     this.#weights =
       mix === "simple"
-        ? { setData: 6, create: 2, delete: 0.5, getData: random.int(1, 4), sync: random.pick([0, 1, 5]), addWatch: 0.3 }
+        ? {
+            setData: 6,
+            create: 2,
+            delete: 0.5,
+            getData: random.int(1, 4),
+            sync: random.pick([0, 1, 5]),
+            addWatch: 0.3,
+          }
         : {
             ...Object.fromEntries(chosen),
             create: random.int(3, 8),
@@ -164,13 +208,27 @@ export class RequestSource {
             setData: random.int(1, 4),
             ...topic.weights,
           };
-    this.#names = random.pick([["a"], ["a", "ab"], ["a", "b", "é€"], [long, `${long}é`], ["zookeepers", "zookeeper"]]);
+    this.#names = random.pick([
+      ["a"],
+      ["a", "ab"],
+      ["a", "b", "é€"],
+      [long, `${long}é`],
+      ["zookeepers", "zookeeper"],
+    ]);
     this.#flags =
       mix === "simple"
         ? [0, 1, 3]
-        : [0, ...topic.flags, ...[0, 0, 0, 1, 2, 3, 4, 4, 5, 5, 6].filter(() => random.chance(0.3))];
+        : [
+            0,
+            ...topic.flags,
+            ...[0, 0, 0, 1, 2, 3, 4, 4, 5, 5, 6].filter(() => random.chance(0.3)),
+          ];
     this.#holders = this.#weights.setACL
-      ? ["world:anyone", `digest:${digestOf(LOGINS[0]!)}`, ...HOLDERS.filter(() => random.chance(0.15))]
+      ? [
+          "world:anyone",
+          `digest:${digestOf(LOGINS[0]!)}`,
+          ...HOLDERS.filter(() => random.chance(0.15)),
+        ]
       : [];
     this.#depth = random.int(2, 4);
   }
@@ -209,10 +267,15 @@ export class RequestSource {
   path(): string {
     const { random } = this;
     const near = random.weighted({ same: 5, parent: 2, child: 3, any: 2 });
-    if (near === "parent") this.#last = parentOf(this.#last);
-    else if (near === "child" || (near === "same" && this.#last === "/")) this.#last = this.#below(this.#last);
-    else if (near === "any")
-      this.#last = random.pick([...this.#tree.nodes.keys()].filter((path) => !/^\/zookeeper\b/.test(path)));
+    if (near === "parent") {
+      this.#last = parentOf(this.#last);
+    } else if (near === "child" || (near === "same" && this.#last === "/")) {
+      this.#last = this.#below(this.#last);
+    } else if (near === "any") {
+      this.#last = random.pick(
+        [...this.#tree.nodes.keys()].filter((path) => !/^\/zookeeper\b/.test(path)),
+      );
+    }
     return this.#last;
   }
 
@@ -240,7 +303,9 @@ export class RequestSource {
   acl(): readonly Acl[] {
     const { random } = this;
     const entry = (): Acl => {
-      const [, scheme, id] = /^(\w+):(.*)$/.exec(random.pick(this.rarely ? INVALID_HOLDERS : this.#holders))!;
+      const [, scheme, id] = /^(\w+):(.*)$/.exec(
+        random.pick(this.rarely ? INVALID_HOLDERS : this.#holders),
+      )!;
       return {
         perms: random.pick([31 - 2 ** random.below(5), 16 + random.below(16), random.below(32)]),
         scheme: scheme!,
@@ -248,7 +313,9 @@ export class RequestSource {
       };
     };
     if (this.#holders.length === 0 || random.chance(0.3)) return OPEN;
-    return this.rarely ? [] : [entry(), ...this.some(this.#mix === "large" && random.chance(0.2) ? 40 : 3, entry)];
+    return this.rarely
+      ? []
+      : [entry(), ...this.some(this.#mix === "large" && random.chance(0.2) ? 40 : 3, entry)];
   }
 
   read<Type extends number>(type: Type): { type: Type; path: string; watch: boolean } {
@@ -268,12 +335,21 @@ export class RequestSource {
     const { nodes } = this.#tree;
     const flags = random.pick(this.#flags);
     const path = this.#spoilt(
-      this.#prefer((it) => (!nodes.has(it) || [2, 3, 6].includes(flags)) && nodes.has(parentOf(it))),
+      this.#prefer(
+        (it) => (!nodes.has(it) || [2, 3, 6].includes(flags)) && nodes.has(parentOf(it)),
+      ),
     );
     const acl = random.chance(0.5) ? OPEN : this.acl();
-    const fields = { path, data: this.#data(), acl, flags: this.rarely ? random.pick([-1, 0, 1, 5, 7]) : flags };
+    const fields = {
+      path,
+      data: this.#data(),
+      acl,
+      flags: this.rarely ? random.pick([-1, 0, 1, 5, 7]) : flags,
+    };
     if (flags === CreateFlags.container) return { type: OpCode.createContainer, ...fields };
-    if (flags < CreateFlags.container) return { type: random.pick([OpCode.create, OpCode.create2]), ...fields };
+    if (flags < CreateFlags.container) {
+      return { type: random.pick([OpCode.create, OpCode.create2]), ...fields };
+    }
     return {
       type: OpCode.createTTL,
       ...fields,
@@ -298,9 +374,17 @@ export class RequestSource {
     const leaves = this.#tree
       .subtree(parent)
       .filter((path) => /\d$/.test(path) && this.#tree.children(path).length === 0);
-    if (leaves.length > 8 || this.#tree.nodes.size > 100)
-      return leaves.filter(() => random.chance(0.8)).map((path) => ({ type: OpCode.delete, path, version: -1 }));
-    const fields = { type: OpCode.create2, path: this.#below(parent), acl: this.acl(), flags: random.pick([2, 3]) };
+    if (leaves.length > 8 || this.#tree.nodes.size > 100) {
+      return leaves
+        .filter(() => random.chance(0.8))
+        .map((path) => ({ type: OpCode.delete, path, version: -1 }));
+    }
+    const fields = {
+      type: OpCode.create2,
+      path: this.#below(parent),
+      acl: this.acl(),
+      flags: random.pick([2, 3]),
+    };
     return this.some(this.#mix === "large" && parent.length < 300 ? 150 : 12, () => ({
       ...fields,
       data: this.#text(random.below(40)),
@@ -316,14 +400,26 @@ export class RequestSource {
     const bytes = random.pick([-1, random.int(0, 60)]);
     const limits = Buffer.from(`count=1,bytes=1=;byteHardLimit=${bytes};countHardLimit=${count}`);
     const data = [null, limits, Buffer.from("count=0,bytes=0")];
-    if (!this.#tree.nodes.has(top))
+    if (!this.#tree.nodes.has(top)) {
       return {
         type: OpCode.multi,
-        ops: paths.map((path, at) => ({ type: OpCode.create, path, data: data[at]!, acl: OPEN, flags: 0 })),
+        ops: paths.map((path, at) => ({
+          type: OpCode.create,
+          path,
+          data: data[at]!,
+          acl: OPEN,
+          flags: 0,
+        })),
       };
+    }
     if (random.chance(0.7)) return { type: OpCode.getData, path: paths[2]!, watch: false };
-    if (random.chance(0.7)) return { type: OpCode.setData, path: paths[1]!, data: limits, version: -1 };
-    return { type: OpCode.multi, ops: paths.toReversed().map((path) => ({ type: OpCode.delete, path, version: -1 })) };
+    if (random.chance(0.7)) {
+      return { type: OpCode.setData, path: paths[1]!, data: limits, version: -1 };
+    }
+    return {
+      type: OpCode.multi,
+      ops: paths.toReversed().map((path) => ({ type: OpCode.delete, path, version: -1 })),
+    };
   }
 
   /** Later requests are drawn as if this one had been executed. */
@@ -354,8 +450,9 @@ export class RequestSource {
   #data(): Buffer | null {
     const { random } = this;
     if (this.#mix === "simple") return this.#text(8);
-    if (this.#mix === "large" && random.chance(0.3))
+    if (this.#mix === "large" && random.chance(0.3)) {
       return this.#text(random.pick(LARGE_SIZES) + random.pick([0, random.below(99)]));
+    }
     return random.chance(0.1) ? null : this.#text(random.below(random.pick([2, 12, 12, 90])));
   }
 

@@ -11,10 +11,14 @@ import { WORKLOADS } from "../workloads/index.ts";
 import { ACTS } from "./acts.ts";
 import { MIXES } from "./requests.ts";
 
-/** A leader sends a snapshot where it would read its log, as it does if the missing txns are many. */
+/**
+ * A leader sends a snapshot where it would read its log, as it does if the missing txns are many.
+ */
 export const PREFERS_SNAPSHOTS = "snapshots instead of the log";
 
-/** Snapshots take many turns, as those of large trees do, so that they contain parts of later txns. */
+/**
+ * Snapshots take many turns, as those of large trees do, so that they contain parts of later txns.
+ */
 export const FUZZY_SNAPSHOTS = "fuzzy snapshots";
 
 /** The servers begin shortly before an epoch whose number has other digits. */
@@ -32,7 +36,11 @@ export const FEATURES: Readonly<Record<string, readonly [share: number, ...setti
   "local sessions": [0.15, "localSessionsEnabled=true", "localSessionsUpgradingEnabled=true"],
   "sessions that stay local": [0.05, "localSessionsEnabled=true"],
   "read-only mode": [0.2, "readonlymode.enabled=true"],
-  "observers wait before they reconnect": [0.1, "observer.reconnectDelayMs=50", "observer.election.DelayMs=50"],
+  "observers wait before they reconnect": [
+    0.1,
+    "observer.reconnectDelayMs=50",
+    "observer.election.DelayMs=50",
+  ],
   "observers keep no log": [0.15, "syncEnabled=false"],
   "old files are purged": [0.2, "autopurge.purgeInterval=1"],
   "hasty suspicion": [0.15, "zoetrope.suspectAfter=150"],
@@ -58,8 +66,13 @@ export const FEATURES: Readonly<Record<string, readonly [share: number, ...setti
 /** What may follow when all servers serve again, in this order. */
 export const ENDINGS = ["calm", "files", "clients vanish", "outage", "restore"] as const;
 
-export const ACT_NAMES: readonly string[] = [...Object.keys(ACTS), ...NEMESES.map(({ name }) => name)];
-export const AIMABLE: readonly string[] = NEMESES.filter(({ aimable }) => aimable).map(({ name }) => name);
+export const ACT_NAMES: readonly string[] = [
+  ...Object.keys(ACTS),
+  ...NEMESES.map(({ name }) => name),
+];
+export const AIMABLE: readonly string[] = NEMESES.filter(({ aimable }) => aimable).map(
+  ({ name }) => name,
+);
 const AIMS = ["the leader", "the client's server", "the last to act", "any server"] as const;
 
 /** The states of the peer chart between an election and the broadcast. */
@@ -67,7 +80,10 @@ export const PHASES = STATES.flatMap(
   (it) => /^peer: ((lead|follow)ing\.(discovery|synchronization).*)/.exec(it)?.[1] ?? [],
 );
 
-/** A fault can end when such a txn is proposed, so that what it has delayed meets that txn under way. */
+/**
+ * A fault can end when such a txn is proposed, so that what it has delayed meets that txn under
+ * way.
+ */
 export const CUES: Readonly<Record<string, (txn: Txn) => boolean>> = {
   "a move": ({ cxid }) => cxid === MOVE_CXID,
   "the end of a session": ({ type }) => type === OpCode.closeSession,
@@ -80,7 +96,10 @@ const oneOf = (names: Iterable<string>) => S.Literal(...names);
 const Step = S.Struct({
   /** Since the step before. */
   waitMs: S.NonNegative,
-  /** With this, the wait ends early: when all is well again, a server is in this state, or charts or files have changed in so many turns. */
+  /**
+   * With this, the wait ends early: when all is well again, a server is in this state, or charts or
+   * files have changed in so many turns.
+   */
   until: S.optional(S.Union(oneOf(["recovery", ...PHASES]), Natural)),
   act: oneOf(ACT_NAMES),
   /** Counted from 0, and taken modulo the number of clients. */
@@ -119,27 +138,43 @@ export const Schedule = S.Struct({
   /** The longest one-way delay and the longest disk operation without faults. */
   networkMs: S.Positive,
   diskMs: S.Positive,
-  /** Whether the servers' traces are replayed through the charts, which doubles the cost of a run. */
+  /**
+   * Whether the servers' traces are replayed through the charts, which doubles the cost of a run.
+   */
   checksTraces: S.Boolean,
   /** Decides delays, and the clients' habits. */
   seed: Natural,
 });
 export type Schedule = typeof Schedule.Type;
 
-/** A few lines for the ensemble, and one for each step. Clients are named by their hosts, from g2 on. */
+/**
+ * A few lines for the ensemble, and one for each step. Clients are named by their hosts, from g2
+ * on.
+ */
 export function describeSchedule(schedule: Schedule): string[] {
-  const { voters, observers, clients, mix, tickTimeMs, syncLimitTicks, sessionMs, lasting } = schedule;
+  const { voters, observers, clients, mix, tickTimeMs, syncLimitTicks, sessionMs, lasting } =
+    schedule;
   const listed = (title: string, items: readonly string[]) =>
     items.length > 0 ? [`${title}: ${items.join(", ")}`] : [];
   return [
-    `${voters} voters, ${observers} observers, ${clients} clients with ${mix} requests; tickTime ${tickTimeMs}, syncLimit ${syncLimitTicks}, sessions of ${sessionMs} ms`,
+    `${voters} voters, ${observers} observers, ${clients} clients with ${mix} requests; ` +
+      `tickTime ${tickTimeMs}, syncLimit ${syncLimitTicks}, sessions of ${sessionMs} ms`,
     ...listed("Features", schedule.features),
     ...listed("Lowered thresholds", schedule.thresholds),
     ...listed("Workloads", schedule.workloads),
     ...schedule.steps.map(({ waitMs, until, act, client, server, holdMs, endsAt }) => {
-      const wait = `${waitMs.toFixed(1)} ms${until === undefined ? "" : ` or ${until}${typeof until === "string" ? "" : " turns"}`}`;
-      return `  after ${wait}: ${act} (g${2 + (client % clients)}, ${typeof server === "number" ? "s" : ""}${server}, ${holdMs} ms${endsAt ? ` or until ${endsAt}` : ""})`;
+      const wait =
+        `${waitMs.toFixed(1)} ` +
+        `ms${until === undefined ? "" : ` or ${until}${typeof until === "string" ? "" : " turns"}`}`;
+      return (
+        `  after ${wait}: ${act} (g${2 + (client % clients)}, ` +
+        `${typeof server === "number" ? "s" : ""}${server}, ` +
+        `${holdMs} ms${endsAt ? ` or until ${endsAt}` : ""})`
+      );
     }),
-    ...listed("Then", [...(lasting === null ? [] : [`${lasting} stays on a minority`]), ...schedule.endings]),
+    ...listed("Then", [
+      ...(lasting === null ? [] : [`${lasting} stays on a minority`]),
+      ...schedule.endings,
+    ]),
   ];
 }

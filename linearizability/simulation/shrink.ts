@@ -4,11 +4,16 @@ import type { Schedule } from "./schedule.ts";
 import { type Outcome, simulate } from "./simulate.ts";
 
 /** Returns the smallest failing schedule that it has found within the time. */
-export async function shrink(schedule: Schedule, outcome: Outcome, withinMs: number): Promise<Schedule> {
+export async function shrink(
+  schedule: Schedule,
+  outcome: Outcome,
+  withinMs: number,
+): Promise<Schedule> {
   const untilMs = performance.now() + withinMs;
   let smallest = schedule;
   const passes = async (parts: Partial<Schedule>): Promise<boolean> => {
-    // Any change shifts all later delays, and with them a rare race. So slightly different ones are tried too.
+    // Any change shifts all later delays, and with them a rare race. So slightly different ones are
+    // tried too.
     for (const factor of [1, 0.9, 1.1]) {
       if (performance.now() > untilMs) break;
       const changed = {

@@ -54,13 +54,19 @@ test.each(ACT_NAMES)("servers bear the act %s", async (act) => {
   expect(counts.get(act)).toBeGreaterThan(0);
 });
 
-test.each(WORKLOADS.map(({ name }) => name))("the workload %s runs through a change of the leader", async (name) => {
-  const steps = ["request", "kill-leader", "request"].map((act) => ({ ...step(act, 1), waitMs: 2500 }));
-  const { failures, counts, states } = await simulate({ ...CALM, workloads: [name], steps });
-  expect(failures).toEqual([]);
-  expect(states).toContain("peer: settling");
-  expect(counts.get("AnswerFollowsModel")).toBeGreaterThan(50);
-});
+test.each(WORKLOADS.map(({ name }) => name))(
+  "the workload %s runs through a change of the leader",
+  async (name) => {
+    const steps = ["request", "kill-leader", "request"].map((act) => ({
+      ...step(act, 1),
+      waitMs: 2500,
+    }));
+    const { failures, counts, states } = await simulate({ ...CALM, workloads: [name], steps });
+    expect(failures).toEqual([]);
+    expect(states).toContain("peer: settling");
+    expect(counts.get("AnswerFollowsModel")).toBeGreaterThan(50);
+  },
+);
 
 test("a step that is aimed at a state of the charts hits a server in that state", async () => {
   const aimed = {
@@ -70,7 +76,10 @@ test("a step that is aimed at a state of the charts hits a server in that state"
     waitMs: 5000,
   } as const;
   const lines: string[] = [];
-  await simulate({ ...CALM, steps: [step("kill-leader", 1), aimed] }, { tell: (line) => lines.push(line) });
+  await simulate(
+    { ...CALM, steps: [step("kill-leader", 1), aimed] },
+    { tell: (line) => lines.push(line) },
+  );
   const between = lines.join("\n").split(/>>> kill-\w+/)[1];
   expect(between).toContain("synchronizing a learner");
   expect(between).not.toContain(": leading {");
@@ -85,6 +94,8 @@ test("some thousand seeds have every act, feature and workload", () => {
     ]),
   );
   expect(
-    [...ACT_NAMES, ...Object.keys(FEATURES), ...WORKLOADS.map(({ name }) => name)].filter((name) => !drawn.has(name)),
+    [...ACT_NAMES, ...Object.keys(FEATURES), ...WORKLOADS.map(({ name }) => name)].filter(
+      (name) => !drawn.has(name),
+    ),
   ).toEqual([]);
 });

@@ -1,4 +1,7 @@
-/** One simulated run: the steps of a schedule, then recovery, then its endings. The oracle judges all of it. */
+/**
+ * One simulated run: the steps of a schedule, then recovery, then its endings. The oracle judges
+ * all of it.
+ */
 import { checkTraces } from "../../model-tests/conformance/traces/check.ts";
 import { TraceRecorder } from "../../model-tests/conformance/traces/recorder.ts";
 import { formatViolation } from "../../model-tests/conformance/traces/violation.ts";
@@ -48,7 +51,9 @@ const LONGEST_RUN_MS = 900_000;
 const SEARCH_BUDGET = 2000;
 
 export interface SimulateOptions {
-  /** Receives what happens, line by line: faults, requests, answers, txns, and the servers' logs. */
+  /**
+   * Receives what happens, line by line: faults, requests, answers, txns, and the servers' logs.
+   */
   readonly tell?: (line: string) => void;
   /** Records the servers' traces. */
   readonly traces?: TraceRecorder;
@@ -59,7 +64,10 @@ export interface SimulateOptions {
 export interface Outcome {
   /** Causes first. */
   readonly failures: readonly Failure[];
-  /** How often each rule was evaluated, each excuse used, each act done and each request answered with each result. */
+  /**
+   * How often each rule was evaluated, each excuse used, each act done and each request answered
+   * with each result.
+   */
   readonly counts: ReadonlyMap<string, number>;
   /** See `Coverage`. */
   readonly states: ReadonlySet<string>;
@@ -68,8 +76,13 @@ export interface Outcome {
 }
 
 /** Only one run may be under way in a thread, because thresholds are global. */
-export async function simulate(schedule: Schedule, options: SimulateOptions = {}): Promise<Outcome> {
-  for (const [name, it] of THRESHOLDS) if (schedule.thresholds.includes(name)) it.value = it.lowered;
+export async function simulate(
+  schedule: Schedule,
+  options: SimulateOptions = {},
+): Promise<Outcome> {
+  for (const [name, it] of THRESHOLDS) {
+    if (schedule.thresholds.includes(name)) it.value = it.lowered;
+  }
   try {
     return await new Simulation(schedule, {
       ...(schedule.checksTraces && { traces: new TraceRecorder() }),
@@ -102,7 +115,9 @@ class Simulation {
     this.#options = options;
     this.#nemeses = NEMESES.filter(({ name }) => acts.includes(name));
     this.#workloads = WORKLOADS.filter(({ name }) => schedule.workloads.includes(name));
-    const needed = [...this.#workloads, ...this.#nemeses].flatMap(({ settings = {} }) => Object.entries(settings));
+    const needed = [...this.#workloads, ...this.#nemeses].flatMap(({ settings = {} }) =>
+      Object.entries(settings),
+    );
     const hasWorkloads = this.#workloads.length > 0 || options.workloadOf !== undefined;
     this.#cluster = new SimulatedCluster({
       ...schedule,
@@ -119,7 +134,9 @@ class Simulation {
         SUPER_SETTING,
         "znode.container.checkIntervalMs=400",
         "znode.container.maxPerMinute=1000000",
-        ...(acts.includes("other roles") ? ["reconfigEnabled=true", "standaloneEnabled=false"] : []),
+        ...(acts.includes("other roles")
+          ? ["reconfigEnabled=true", "standaloneEnabled=false"]
+          : []),
         ...features.flatMap((name) => FEATURES[name]!.slice(1) as string[]),
         ...needed.map(([key, value]) => `${key}=${value}`),
       ],
@@ -152,13 +169,15 @@ class Simulation {
   async #run(): Promise<void> {
     const cluster = this.#cluster;
     const { seed, endings, acts, features, beginsCold, sessionMs } = this.#schedule;
-    const isOld = features.includes(OLD_ENSEMBLE) && cluster.voters.length > 1 && !acts.includes("zxid-end");
+    const isOld =
+      features.includes(OLD_ENSEMBLE) && cluster.voters.length > 1 && !acts.includes("zxid-end");
     const first = makeZxid(Random.of(seed, OLD_ENSEMBLE).pick([8, 14, 18, 98, 254, 65_534]), 1);
     for (const { files } of isOld ? cluster.servers : []) seedDataDir(files, first);
     for (const nemesis of this.#nemeses) nemesis.prepare?.(cluster, Random.of(seed, nemesis.name));
     for (const server of cluster.servers) server.start();
     if (!beginsCold) await this.#endings.recovery();
-    // A restored ensemble has the members of its zoo.cfg, and a backup refuses a source that has lost its history.
+    // A restored ensemble has the members of its zoo.cfg, and a backup refuses a source that has
+    // lost its history.
     const canRestore =
       cluster.voters.length > 1 &&
       !isOld &&
@@ -166,10 +185,20 @@ class Simulation {
       !acts.includes("other roles") &&
       !this.#nemeses.some(({ exclusive, prepare }) => exclusive || prepare);
     const disaster =
-      endings.includes("restore") && canRestore ? new Disaster(cluster, Random.of(seed, "disaster")) : null;
-    const load = { seed, cluster, recorder: this.#recorder, sessionMs, load: 0.1, leastPerSecond: 0 };
-    if (this.#workloads.length > 0) await this.#runWorkloads(load, disaster);
-    else {
+      endings.includes("restore") && canRestore
+        ? new Disaster(cluster, Random.of(seed, "disaster"))
+        : null;
+    const load = {
+      seed,
+      cluster,
+      recorder: this.#recorder,
+      sessionMs,
+      load: 0.1,
+      leastPerSecond: 0,
+    };
+    if (this.#workloads.length > 0) {
+      await this.#runWorkloads(load, disaster);
+    } else {
       const { addresses } = await cluster.network.openClientLinks();
       await this.#play(new WorkloadContext({ ...load, addresses, perSecond: 0 }), disaster);
     }
@@ -177,7 +206,9 @@ class Simulation {
       this.#tell(`>>> ${ending}`);
       if (ending !== "restore") await this.#endings[ending]();
     }
-    for (const { id, isTraceable } of cluster.servers) if (!isTraceable) this.#options.traces?.forget(id);
+    for (const { id, isTraceable } of cluster.servers) {
+      if (!isTraceable) this.#options.traces?.forget(id);
+    }
     if (this.#schedule.checksTraces) this.#checkTraces();
     if (disaster !== null) await this.#endings.restore(disaster);
   }
@@ -186,9 +217,12 @@ class Simulation {
     const cluster = this.#cluster;
     const { seed, steps, clients, sessionMs, beginsCold, longestMs } = this.#schedule;
     // Their requests would disturb the nodes of a workload.
-    for (let at = 0; at < clients && this.#workloads.length === 0; at++)
+    for (let at = 0; at < clients && this.#workloads.length === 0; at++) {
       await this.#addClient(sessionMs, Random.of(seed, `client ${at}`));
-    if (!beginsCold) await cluster.until(() => this.#clients.every(({ isIdle }) => isIdle), sessionMs);
+    }
+    if (!beginsCold) {
+      await cluster.until(() => this.#clients.every(({ isIdle }) => isIdle), sessionMs);
+    }
     const end = new AbortController();
     void disaster?.keepBackup(longestMs, end.signal).catch(this.#crashed);
     const begun: Promise<void>[] = [];
@@ -220,8 +254,12 @@ class Simulation {
 
   #wait({ waitMs, until }: Step): Promise<unknown> {
     const cluster = this.#cluster;
-    if (until === "recovery")
-      return cluster.until(() => cluster.isQuiet && this.#clients.every(({ isIdle }) => isIdle), waitMs);
+    if (until === "recovery") {
+      return cluster.until(
+        () => cluster.isQuiet && this.#clients.every(({ isIdle }) => isIdle),
+        waitMs,
+      );
+    }
     const { clock, woken } = this.#time;
     let turns = 0;
     return new Promise((resolve) => {
@@ -229,7 +267,12 @@ class Simulation {
       clock.after(waitMs, wake);
       this.#coverage.turned = (server) => {
         this.#lastToAct = server;
-        if (until === ++turns || until === cluster.servers[server - 1]!.process.server?.member.peer.state) wake();
+        if (
+          until === ++turns ||
+          until === cluster.servers[server - 1]!.process.server?.member.peer.state
+        ) {
+          wake();
+        }
       };
     });
   }
@@ -238,7 +281,9 @@ class Simulation {
     if (endsAt === undefined) return endOfAll;
     const end = new AbortController();
     void this.#time.sleep(LONGEST_RUN_MS, endOfAll).then(() => end.abort());
-    this.#cluster.oracle.ledger.watchers.add((txn) => !end.signal.aborted && CUES[endsAt]!(txn) && end.abort(endsAt));
+    this.#cluster.oracle.ledger.watchers.add(
+      (txn) => !end.signal.aborted && CUES[endsAt]!(txn) && end.abort(endsAt),
+    );
     return end.signal;
   }
 
@@ -250,7 +295,9 @@ class Simulation {
     const client = this.#clients[step.client % this.#clients.length];
     if (client === undefined && nemesis === undefined) return workloadContext.stir(random, 4);
     const lifts =
-      act in ORDINARY_ACTS ? [] : [cluster.disturb(), await this.#admission.enter(nemesis?.exclusive === true)];
+      act in ORDINARY_ACTS
+        ? []
+        : [cluster.disturb(), await this.#admission.enter(nemesis?.exclusive === true)];
     const server = this.#target(step, client, random);
     if (!signal.aborted) {
       cluster.oracle.verdict.count(act);
@@ -280,7 +327,8 @@ class Simulation {
           say: this.#tell,
         });
         await nemesis.strike(context, holdMs).catch((error: Error) => {
-          // A nemesis may give up, for example if no leader appears. A failed assertion is something else.
+          // A nemesis may give up, for example if no leader appears. A failed assertion is
+          // something else.
           if (error.name !== "Error" && !(error instanceof ZooKeeperError)) throw error;
           this.#tell(`${act} did not come about: ${error.message}`);
         });
@@ -291,7 +339,9 @@ class Simulation {
 
   #target({ server }: Step, client: WireClient | undefined, random: Random): SimulatedMachine {
     const { servers } = this.#cluster;
-    const leader = random.shuffled(servers).find(({ process }) => process.server?.member.peer.matches("leading"));
+    const leader = random
+      .shuffled(servers)
+      .find(({ process }) => process.server?.member.peer.matches("leading"));
     const named = {
       "the leader": leader?.id,
       "the client's server": client?.server,
@@ -299,22 +349,33 @@ class Simulation {
       "any server": 0,
     };
     return (
-      servers.find(({ id }) => id === (typeof server === "number" ? server : named[server])) ?? random.pick(servers)
+      servers.find(({ id }) => id === (typeof server === "number" ? server : named[server])) ??
+      random.pick(servers)
     );
   }
 
-  /** A quorum is healed, while a fault stays on the other servers. The quorum must then take writes. */
+  /**
+   * A quorum is healed, while a fault stays on the other servers. The quorum must then take writes.
+   */
   async #lastingFault(context: WorkloadContext): Promise<void> {
     const { seed, lasting: act, acts, sessionMs, longestMs } = this.#schedule;
     const cluster = this.#cluster;
     if (act === null) return;
     // A reconfig or a repair may still be under way, which would change who can be a quorum.
-    if (["reconfig", "other roles", "bit-rot"].some((name) => acts.includes(name))) await this.#endings.recovery();
+    if (["reconfig", "other roles", "bit-rot"].some((name) => acts.includes(name))) {
+      await this.#endings.recovery();
+    }
     const random = Random.of(seed, "lasting");
-    const core = random.shuffled(cluster.voters.filter(({ isDamaged }) => !isDamaged)).slice(0, cluster.quorum);
-    if (core.length < cluster.quorum || (core.length < 2 && !cluster.oracle.config.leaderServes)) return;
+    const core = random
+      .shuffled(cluster.voters.filter(({ isDamaged }) => !isDamaged))
+      .slice(0, cluster.quorum);
+    if (core.length < cluster.quorum || (core.length < 2 && !cluster.oracle.config.leaderServes)) {
+      return;
+    }
     // The quorum must then know from its own files that it is one.
-    for (const server of random.chance(0.4) ? cluster.servers : []) await server.kill().then(() => server.start());
+    for (const server of random.chance(0.4) ? cluster.servers : []) {
+      await server.kill().then(() => server.start());
+    }
     const end = new AbortController();
     const faults = cluster.servers
       .filter((server) => !core.includes(server))
@@ -331,7 +392,10 @@ class Simulation {
     // A fault may do its harm only when it has lasted for a while.
     for (const pauseMs of [0, longestMs]) {
       await this.#time.sleep(pauseMs);
-      await this.#endings.writes([client], `with ${act} on all servers but ${client.servers.join(", ")}`);
+      await this.#endings.writes(
+        [client],
+        `with ${act} on all servers but ${client.servers.join(", ")}`,
+      );
     }
     end.abort();
     await Promise.all(faults);
@@ -362,7 +426,8 @@ class Simulation {
     await this.#endings["clients vanish"]();
     this.#recorder.end();
     const logs = cluster.servers.flatMap((server) => server.logs());
-    // What the leaders have committed fills the gaps that snapshots, purges and wiped disks leave in the servers' logs.
+    // What the leaders have committed fills the gaps that snapshots, purges and wiped disks leave
+    // in the servers' logs.
     logs.push({ ...serverLogOf(0, [logOf(ledger.txns())]), name: "what was committed" });
     const options = {
       ...config,
@@ -372,16 +437,19 @@ class Simulation {
       budgets: [SEARCH_BUDGET],
     };
     const { violations, doubts } = checkHistory(historyOf(this.#recorder.take()), options);
-    for (const { property, anomaly, summary } of causesFirst(violations))
+    for (const { property, anomaly, summary } of causesFirst(violations)) {
       verdict.fail(property, `${anomaly}: ${summary}`);
-    for (const { reason, summary } of doubts)
+    }
+    for (const { reason, summary } of doubts) {
       if (reason !== "search too long") verdict.fail(`no verdict: ${reason}`, summary);
+    }
   }
 
   #checkTraces(): void {
     const { violation } = checkTraces(this.#options.traces!.sources());
-    if (violation !== null)
+    if (violation !== null) {
       this.#cluster.oracle.verdict.fail("T1 traces follow the charts", formatViolation(violation));
+    }
   }
 
   readonly #crashed = (error: unknown): void =>

@@ -1,4 +1,7 @@
-/** The testbed of the simulator: production's servers and clients with simulated time, network and disks. */
+/**
+ * The testbed of the simulator: production's servers and clients with simulated time, network and
+ * disks.
+ */
 
 import { hasListedRole } from "../../model-tests/models/servers/commit-ghost.ts";
 import { peerStates } from "../../spec/peer/peer.machine.ts";
@@ -96,7 +99,8 @@ export class SimulatedCluster implements Testbed {
             this.oracle.ended(id);
             recorder.server({ server: id, state: expected ? "killed" : "exited", detail });
           },
-          reported: (_, { message, data }) => logged?.(`s${id}: ${message} ${data ? JSON.stringify(data) : ""}`),
+          reported: (_, { message, data }) =>
+            logged?.(`s${id}: ${message} ${data ? JSON.stringify(data) : ""}`),
         }),
     );
     this.disks = {
@@ -113,17 +117,28 @@ export class SimulatedCluster implements Testbed {
     this.#watchQuiet();
   }
 
-  /** Whether all servers serve under one leader in their roles, and their links and disks show no trace of a fault. */
+  /**
+   * Whether all servers serve under one leader in their roles, and their links and disks show no
+   * trace of a fault.
+   */
   get isWhole(): boolean {
     const { voters } = this.oracle.ledger;
     const roles = this.servers.map((it) =>
-      it.healthy && it.hasSoundDisk && !it.process.server!.transfer.isUnderWay ? this.role(it) : "looking",
+      it.healthy && it.hasSoundDisk && !it.process.server!.transfer.isUnderWay
+        ? this.role(it)
+        : "looking",
     );
     return (
-      roles.every((role, at) => role !== "looking" && (role !== "observing" || !voters.includes(at + 1))) &&
+      roles.every(
+        (role, at) => role !== "looking" && (role !== "observing" || !voters.includes(at + 1)),
+      ) &&
       roles.filter((role) => role === "leading").length === 1 &&
-      this.servers.every(({ process }) => this.oracle.config.standalone || hasListedRole(process.server!)) &&
-      [...this.network.endsAt(PORTS.quorum)].every(({ owner, isEnding }) => owner !== null && !isEnding)
+      this.servers.every(
+        ({ process }) => this.oracle.config.standalone || hasListedRole(process.server!),
+      ) &&
+      [...this.network.endsAt(PORTS.quorum)].every(
+        ({ owner, isEnding }) => owner !== null && !isEnding,
+      )
     );
   }
 
@@ -135,7 +150,8 @@ export class SimulatedCluster implements Testbed {
 
   get isCaughtUp(): boolean {
     return this.servers.every(
-      ({ process }) => process.server?.database.lastProcessedZxid === this.oracle.ledger.committed.zxid,
+      ({ process }) =>
+        process.server?.database.lastProcessedZxid === this.oracle.ledger.committed.zxid,
     );
   }
 
@@ -154,8 +170,9 @@ export class SimulatedCluster implements Testbed {
       const look = (): void => {
         const holds = condition();
         const waitedMs = clock.nowMs - sinceMs;
-        if (!holds && waitedMs <= withinMs)
+        if (!holds && waitedMs <= withinMs) {
           return void clock.after(Math.max(everyMs, Math.min(waitedMs / 20, 50)), look);
+        }
         woken();
         resolve(holds);
       };
@@ -186,26 +203,34 @@ export class SimulatedCluster implements Testbed {
   }
 
   leader(timeoutMs = 1000): Promise<SimulatedMachine> {
-    const leader = () => this.servers.find((server) => server.healthy && this.role(server) === "leading");
+    const leader = () =>
+      this.servers.find((server) => server.healthy && this.role(server) === "leading");
     return this.#until("a leader", leader, timeoutMs);
   }
 
   async serves(timeoutMs: number): Promise<void> {
     // A follower may not have noticed yet that its leader is gone.
-    const epochs = () => new Set(this.servers.map(({ process }) => process.server!.member.peer.context.currentEpoch));
+    const epochs = () =>
+      new Set(this.servers.map(({ process }) => process.server!.member.peer.context.currentEpoch));
     const serve = () =>
-      this.servers.every((server) => server.healthy && this.role(server) !== "looking") && epochs().size === 1;
+      this.servers.every((server) => server.healthy && this.role(server) !== "looking") &&
+      epochs().size === 1;
     await this.#until("every server to serve", () => serve() || undefined, timeoutMs);
   }
 
   async lastZxid(server: SimulatedMachine): Promise<number | null> {
-    return this.role(server) === "looking" ? null : server.process.server!.database.lastProcessedZxid;
+    return this.role(server) === "looking"
+      ? null
+      : server.process.server!.database.lastProcessedZxid;
   }
 
   /** Unlike a process, a simulated server tells the digest of its present tree, too. */
   async digests({ process: { server } }: SimulatedMachine): Promise<ReadonlyMap<number, string>> {
     const { digest = null, lastProcessedZxid = 0 } = server?.database ?? {};
-    const all = digest === null ? [] : [...server!.view.digestHistory(), { ...digest, zxid: lastProcessedZxid }];
+    const all =
+      digest === null
+        ? []
+        : [...server!.view.digestHistory(), { ...digest, zxid: lastProcessedZxid }];
     return new Map(all.map(({ zxid, hi, lo }) => [zxid, `${hi} ${lo}`]));
   }
 
@@ -220,7 +245,9 @@ export class SimulatedCluster implements Testbed {
 
   async transfer({ process }: SimulatedMachine, successor: Machine): Promise<string | null> {
     process.input({ type: "TRANSFER_ORDERED", successor: successor.id as ServerId });
-    return process.server?.transfer.isUnderWay ? null : "the server does not transfer the leadership";
+    return process.server?.transfer.isUnderWay
+      ? null
+      : "the server does not transfer the leadership";
   }
 
   async probe({ id }: Machine, port: LinkKind, bytes: Buffer, forMs: number): Promise<void> {
@@ -243,7 +270,12 @@ export class SimulatedCluster implements Testbed {
 
   #configOf(id: number, members: readonly number[]): ServerConfig {
     const lines = members.length > 1 ? members.map((other) => this.memberLine({ id: other })) : [];
-    const text = ["dataDir=/data", `clientPort=${PORTS.client}`, ...this.#options.settings, ...lines].join("\n");
+    const text = [
+      "dataDir=/data",
+      `clientPort=${PORTS.client}`,
+      ...this.#options.settings,
+      ...lines,
+    ].join("\n");
     return withMyId(parseConfig(text, "zoo.cfg"), String(id)).config;
   }
 
@@ -251,7 +283,9 @@ export class SimulatedCluster implements Testbed {
     const { recorder, started } = this.#options;
     this.oracle.started(machine.id, server, machine.process.disk);
     started?.(machine.id, server);
-    if (this.#options.prefersSnapshots) Object.defineProperty(server.replica, "mostLogBytes", { value: 1 });
+    if (this.#options.prefersSnapshots) {
+      Object.defineProperty(server.replica, "mostLogBytes", { value: 1 });
+    }
     server.database.sliceBytes = this.#options.sliceBytes ?? server.database.sliceBytes;
     recorder.server({ server: machine.id, state: "started" });
     let before = "";
@@ -264,8 +298,11 @@ export class SimulatedCluster implements Testbed {
 
   #watchQuiet(): void {
     const { oracle, time } = this;
-    if (this.isQuiet) oracle.quiet();
-    else if (oracle.quietSinceMs < time.nowMs()) oracle.disturbed();
+    if (this.isQuiet) {
+      oracle.quiet();
+    } else if (oracle.quietSinceMs < time.nowMs()) {
+      oracle.disturbed();
+    }
     time.clock.after(POLL_MS, () => this.#watchQuiet());
   }
 
@@ -274,8 +311,11 @@ export class SimulatedCluster implements Testbed {
     const role = (["leading", "following", "observing"] as const).find((it) =>
       peerStates.matches(state, `${it}.broadcast`),
     );
-    if (role !== undefined) recorder.server({ server: id, state: role, epoch: member.peer.context.newEpoch });
-    else if (peerStates.hasTag(before, "established")) recorder.server({ server: id, state: "looking" });
+    if (role !== undefined) {
+      recorder.server({ server: id, state: role, epoch: member.peer.context.newEpoch });
+    } else if (peerStates.hasTag(before, "established")) {
+      recorder.server({ server: id, state: "looking" });
+    }
   }
 
   async #until<T>(what: string, ask: () => T | undefined, timeoutMs: number): Promise<T> {

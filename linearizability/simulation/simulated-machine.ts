@@ -96,28 +96,47 @@ export class SimulatedMachine implements Machine {
         },
       },
       diskDelayMs: () => {
-        const delayMs = [...this.#diskDelays].reduce((sum, { ms }) => sum + ms, options.diskDelayMs());
-        if (this.#diskDelays.size > 0) this.#delayedUntilMs = Math.max(this.#delayedUntilMs, clock.nowMs + delayMs);
+        const delayMs = [...this.#diskDelays].reduce(
+          (sum, { ms }) => sum + ms,
+          options.diskDelayMs(),
+        );
+        if (this.#diskDelays.size > 0) {
+          this.#delayedUntilMs = Math.max(this.#delayedUntilMs, clock.nowMs + delayMs);
+        }
         return delayMs;
       },
       report: (report) => {
         // An operation that a fault has delayed may end long after that fault.
-        oracle.excuses.note(this.id, "slow disk", this.#diskDelays.size > 0 ? 0 : this.#delayedUntilMs - clock.nowMs);
+        oracle.excuses.note(
+          this.id,
+          "slow disk",
+          this.#diskDelays.size > 0 ? 0 : this.#delayedUntilMs - clock.nowMs,
+        );
         this.#isRepairing ||= report.data?.["code"] === "DAMAGED";
         oracle.reported(this.id, report);
         options.reported(this, report);
       },
       observed: ({ server }, input, effects) => {
-        if (input.type === "DISK_FAILED" && (input.code === "EIO" || input.code === "ENOSPC"))
+        if (input.type === "DISK_FAILED" && (input.code === "EIO" || input.code === "ENOSPC")) {
           oracle.excuses.note(this.id, input.code);
+        }
         oracle.stepped(this.id);
-        if (input.type === "TURN_ENDED") oracle.turnEnded(this.id, nowMs());
-        else if (this.#favourite !== null) this.#appoint(server!, this.#favourite);
-        if (this.#isRepairing && server!.member.peer.hasTag("established") && server!.storage.damage === null) {
+        if (input.type === "TURN_ENDED") {
+          oracle.turnEnded(this.id, nowMs());
+        } else if (this.#favourite !== null) {
+          this.#appoint(server!, this.#favourite);
+        }
+        if (
+          this.#isRepairing &&
+          server!.member.peer.hasTag("established") &&
+          server!.storage.damage === null
+        ) {
           this.isDamaged = this.#isRepairing = false;
           oracle.excuses.note(this.id, "damage");
         }
-        for (const effect of effects) if (effect.type === "process.exit") this.#exits(effect.reason);
+        for (const effect of effects) {
+          if (effect.type === "process.exit") this.#exits(effect.reason);
+        }
       },
     });
     this.process.disk.fault = ({ type }) => {
@@ -137,7 +156,10 @@ export class SimulatedMachine implements Machine {
 
   /** Whether nothing is left of a fault of its disk. */
   get hasSoundDisk(): boolean {
-    return this.#options.time.nowMs() > this.#delayedUntilMs && this.process.server?.storage.disk.isFull === false;
+    return (
+      this.#options.time.nowMs() > this.#delayedUntilMs &&
+      this.process.server?.storage.disk.isFull === false
+    );
   }
 
   /** As if autopurge's interval had passed. */
@@ -147,8 +169,16 @@ export class SimulatedMachine implements Machine {
 
   /** A leader makes a txn that changes nothing. Clients would often be too late for it. */
   propose(): void {
-    const request = { sessionId: 0n as SessionId, cxid: 0, op: OpCode.error, body: Buffer.alloc(0), authInfo: [] };
-    this.#within(({ member }) => member.primary?.submit({ ...request, owner: this.id as ServerId }));
+    const request = {
+      sessionId: 0n as SessionId,
+      cxid: 0,
+      op: OpCode.error,
+      body: Buffer.alloc(0),
+      authInfo: [],
+    };
+    this.#within(({ member }) =>
+      member.primary?.submit({ ...request, owner: this.id as ServerId }),
+    );
   }
 
   /** Whenever the server looks for a leader, it is told to take this one. */
@@ -184,8 +214,13 @@ export class SimulatedMachine implements Machine {
     this.#isEnding = true;
     this.process.input({ type: "STOP" });
     this.resume();
-    for (const untilMs = time.nowMs() + GRACE_MS; this.process.server === server; await time.sleep(5))
+    for (
+      const untilMs = time.nowMs() + GRACE_MS;
+      this.process.server === server;
+      await time.sleep(5)
+    ) {
       if (time.nowMs() > untilMs) this.#crash(false);
+    }
   }
 
   pause(): void {
@@ -193,12 +228,17 @@ export class SimulatedMachine implements Machine {
     this.process.pause();
   }
 
-  /** Like Node, the process finds its timers first, and then its sockets, one after the other in any order. */
+  /**
+   * Like Node, the process finds its timers first, and then its sockets, one after the other in any
+   * order.
+   */
   resume(): void {
     const ranks = new Map<number | string, number>();
     const rankOf = (input: Input): number => {
       const source = "socket" in input ? input.socket : input.type.slice(0, 4);
-      if (!ranks.has(source)) ranks.set(source, input.type === "TIMER" ? 0 : this.#options.random.next());
+      if (!ranks.has(source)) {
+        ranks.set(source, input.type === "TIMER" ? 0 : this.#options.random.next());
+      }
       return ranks.get(source)!;
     };
     this.#isPaused = false;
@@ -212,7 +252,11 @@ export class SimulatedMachine implements Machine {
 
   drift(rate: number): void {
     const sinceMs = this.#options.time.nowMs();
-    this.#drift = { rate, sinceMs, atMs: this.#drift.atMs + (sinceMs - this.#drift.sinceMs) * this.#drift.rate };
+    this.#drift = {
+      rate,
+      sinceMs,
+      atMs: this.#drift.atMs + (sinceMs - this.#drift.sinceMs) * this.#drift.rate,
+    };
   }
 
   slowDisk(ms: number): Lift {
@@ -248,7 +292,8 @@ export class SimulatedMachine implements Machine {
   get files(): DataFiles {
     return {
       ...filesOn(this.process.disk, () => this.#damaged()),
-      keep: (names) => void this.#copies.push(this.#log(`before-${this.#copies.length + 1}`, names)),
+      keep: (names) =>
+        void this.#copies.push(this.#log(`before-${this.#copies.length + 1}`, names)),
     };
   }
 
@@ -268,8 +313,9 @@ export class SimulatedMachine implements Machine {
     const election = member.election?.chart;
     // Nobody takes an observer, and a server without a history never takes itself.
     if (!election?.matches("looking") || !member.quorum.voters.includes(leader)) return;
-    if (leader !== this.id || election.context.initialVote.zxid >= 0)
+    if (leader !== this.id || election.context.initialVote.zxid >= 0) {
       election.send({ type: "APPOINTED", vote: { ...election.context.proposal, leader } });
+    }
   }
 
   #damaged(): void {

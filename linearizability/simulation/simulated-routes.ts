@@ -1,15 +1,29 @@
 /**
- * The simulated network as nemeses see it, with the same routes as the proxies of a fault run have. Servers are the hosts
- * `s1`, `s2`, …; each group of clients is a host `g1`, `g2`, …, and calls server 2 `g1.s2`.
+ * The simulated network as nemeses see it, with the same routes as the proxies of a fault run have.
+ * Servers are the hosts `s1`, `s2`, …; each group of clients is a host `g1`, `g2`, …, and calls
+ * server 2 `g1.s2`.
  */
 import { CLIENT_PORT } from "../../src/testing/ensemble-config.ts";
 import { type NetworkOptions, SimNetwork } from "../../src/testing/host/network.ts";
 import type { Accept, Path, Stream, StreamEnd } from "../../src/testing/host/tcp.ts";
-import { type ClientRoutes, type LinkKind, PEER_PORTS, type Route, type Routes } from "../cluster/testbed.ts";
+import {
+  type ClientRoutes,
+  type LinkKind,
+  PEER_PORTS,
+  type Route,
+  type Routes,
+} from "../cluster/testbed.ts";
 
-export const PORTS: Readonly<Record<LinkKind, number>> = { client: CLIENT_PORT, quorum: 2888, election: 3888 };
+export const PORTS: Readonly<Record<LinkKind, number>> = {
+  client: CLIENT_PORT,
+  quorum: 2888,
+  election: 3888,
+};
 
-/** Stands between a server and the socket of a client. `order` grows with the time at which the client began to connect. */
+/**
+ * Stands between a server and the socket of a client. `order` grows with the time at which the
+ * client began to connect.
+ */
 export type Tap = (server: number, order: number, accept: Accept) => Accept;
 
 export class SimulatedRoutes extends SimNetwork implements Routes {
@@ -24,9 +38,11 @@ export class SimulatedRoutes extends SimNetwork implements Routes {
     super(options);
     this.#tap = tap;
     this.#ids = ids;
-    for (const from of ids)
-      for (const to of ids.filter((id) => id !== from))
+    for (const from of ids) {
+      for (const to of ids.filter((id) => id !== from)) {
         for (const kind of PEER_PORTS) this.peerLinks.push(this.#route(`s${from}`, to, kind));
+      }
+    }
   }
 
   get clientLinks(): readonly Route[] {

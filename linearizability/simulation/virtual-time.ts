@@ -4,7 +4,10 @@ import type { Time } from "../cluster/testbed.ts";
 
 export class VirtualTime implements Time {
   readonly clock = new VirtualClock();
-  /** Those who sleep until a signal at most. One listener per signal is much cheaper than one per sleep. */
+  /**
+   * Those who sleep until a signal at most. One listener per signal is much cheaper than one per
+   * sleep.
+   */
   readonly #sleepers = new WeakMap<AbortSignal, Set<() => void>>();
   #hasWoken = true;
 
@@ -31,7 +34,9 @@ export class VirtualTime implements Time {
     });
   }
 
-  /** The present event may have settled a promise, whose callbacks must run before the next event. */
+  /**
+   * The present event may have settled a promise, whose callbacks must run before the next event.
+   */
   readonly woken = (): void => {
     this.#hasWoken = true;
   };
@@ -40,7 +45,8 @@ export class VirtualTime implements Time {
   async runUntil(condition: () => boolean, untilMs: number): Promise<boolean> {
     await Promise.resolve();
     for (;;) {
-      // A callback that a promise callback passes to nextTick runs only when no promise callback is left.
+      // A callback that a promise callback passes to nextTick runs only when no promise callback is
+      // left.
       if (this.#hasWoken) await new Promise((resolve) => process.nextTick(resolve));
       this.#hasWoken = false;
       if (condition()) return true;

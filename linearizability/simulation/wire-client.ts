@@ -1,6 +1,6 @@
 /**
- * A client that sends any request, and has the habits of other people's libraries. It only keeps its session going;
- * the oracle judges what it gets.
+ * A client that sends any request, and has the habits of other people's libraries. It only keeps
+ * its session going; the oracle judges what it gets.
  */
 import type { SessionId, Zxid } from "../../spec/vocabulary.ts";
 import type { JuteReader } from "../../src/common/protocol/jute/jute-reader.ts";
@@ -16,7 +16,10 @@ import type { SimulatedCluster } from "./simulated-cluster.ts";
 import { PORTS } from "./simulated-routes.ts";
 
 const NO_SESSION = { sessionId: 0n as SessionId, passwd: Buffer.alloc(16) as Buffer | null };
-const FIXED_XIDS: Readonly<Record<number, number>> = { [OpCode.ping]: Xid.ping, [OpCode.auth]: Xid.auth };
+const FIXED_XIDS: Readonly<Record<number, number>> = {
+  [OpCode.ping]: Xid.ping,
+  [OpCode.auth]: Xid.auth,
+};
 const writer = new JuteWriter(65_536);
 
 interface Link {
@@ -41,8 +44,13 @@ export class WireClient {
   readonly #cluster: SimulatedCluster;
   readonly #random: Random;
   readonly #requests: RequestSource | null;
-  /** eager: sends requests right behind the ConnectRequest, as Java's client. renumbers: begins its xids anew, as kazoo. */
-  readonly #habits: Readonly<Record<"eager" | "renumbers" | "patient" | "loyal" | "fickle", boolean>>;
+  /**
+   * eager: sends requests right behind the ConnectRequest, as Java's client. renumbers: begins its
+   * xids anew, as kazoo.
+   */
+  readonly #habits: Readonly<
+    Record<"eager" | "renumbers" | "patient" | "loyal" | "fickle", boolean>
+  >;
   readonly #readOnly: boolean | null;
   readonly #askedMs: number;
   /** `cut`: so many bytes are missing at the end. */
@@ -55,7 +63,9 @@ export class WireClient {
   #failures = 0;
   #isGone = false;
 
-  /** `requests`: what it sends on each new connection, as an application that goes on with its work. */
+  /**
+   * `requests`: what it sends on each new connection, as an application that goes on with its work.
+   */
   constructor(
     cluster: SimulatedCluster,
     host: string,
@@ -69,7 +79,13 @@ export class WireClient {
     this.#cluster = cluster;
     this.#random = random;
     const has = (share: number) => random.chance(share);
-    this.#habits = { eager: has(0.5), renumbers: has(0.3), patient: has(0.3), loyal: has(0.3), fickle: has(0.15) };
+    this.#habits = {
+      eager: has(0.5),
+      renumbers: has(0.3),
+      patient: has(0.3),
+      loyal: has(0.3),
+      fickle: has(0.15),
+    };
     this.#readOnly = random.pick([true, true, false, null]);
     this.#askedMs = this.#timeoutMs = sessionMs * random.pick([1, 1, 1, 2]);
     this.#connect();
@@ -82,11 +98,16 @@ export class WireClient {
   }
 
   send(requests: readonly Request[], cut = 0): void {
-    for (const request of requests) if (this.#unsent.length < 200) this.#unsent.push({ request, cut });
+    for (const request of requests) {
+      if (this.#unsent.length < 200) this.#unsent.push({ request, cut });
+    }
     this.#flush();
   }
 
-  /** Takes its session to a new connection. If it `tells` nobody, the old one stays open for a while. */
+  /**
+   * Takes its session to a new connection. If it `tells` nobody, the old one stays open for a
+   * while.
+   */
   move(tells: boolean): void {
     const link = this.#link;
     if (link === null) return;
@@ -105,7 +126,10 @@ export class WireClient {
     const { sessionId, passwd } = this.#session;
     const wrong = Buffer.from(passwd!);
     wrong[this.#random.below(wrong.length)]! ^= 1;
-    this.#greet({ sessionId, passwd: this.#random.pick([wrong, wrong, passwd!.subarray(0, 8), null]) });
+    this.#greet({
+      sessionId,
+      passwd: this.#random.pick([wrong, wrong, passwd!.subarray(0, 8), null]),
+    });
     void this.#cluster.probe(this.#random.pick(this.#cluster.servers), "client", writer.take(), 50);
   }
 
@@ -137,7 +161,9 @@ export class WireClient {
     this.#link = null;
     if (this.#isGone) return;
     if (this.#nowMs < this.silentUntilMs) return void time.clock.after(20, () => this.#connect());
-    if (this.server === 0 || !this.#habits.loyal || this.#failures > 3) this.server = this.#random.pick(this.servers);
+    if (this.server === 0 || !this.#habits.loyal || this.#failures > 3) {
+      this.server = this.#random.pick(this.servers);
+    }
     if (this.#habits.renumbers) this.#xid = 0;
     const frames = new Frames();
     const stream = network.connect(`s${this.server}:${PORTS.client}`, {
@@ -149,31 +175,52 @@ export class WireClient {
         this.send((this.#unsent.length === 0 && this.#requests?.first(this.#random)) || []);
       },
       data: (chunk) => {
-        for (const frame of frames.of(chunk, 2 ** 28)) if (this.#link === link) this.#received(link, frame);
+        for (const frame of frames.of(chunk, 2 ** 28)) {
+          if (this.#link === link) this.#received(link, frame);
+        }
       },
       closed: () => {
         if (this.#link !== link) return;
         this.#link = null;
-        time.clock.after(Math.min(2 * 3 ** this.#failures++, 150) * this.#random.next(), () => this.#connect());
+        time.clock.after(Math.min(2 * 3 ** this.#failures++, 150) * this.#random.next(), () =>
+          this.#connect(),
+        );
       },
     });
-    const link: Link = { stream, phase: "connecting", open: 0, heardMs: this.#nowMs, sentMs: this.#nowMs };
+    const link: Link = {
+      stream,
+      phase: "connecting",
+      open: 0,
+      heardMs: this.#nowMs,
+      sentMs: this.#nowMs,
+    };
     this.#link = link;
   }
 
   #greet(session: typeof NO_SESSION): void {
-    const timeOut = this.#habits.fickle ? this.#random.pick([1, this.#askedMs, 1e6]) : this.#askedMs;
+    const timeOut = this.#habits.fickle
+      ? this.#random.pick([1, this.#askedMs, 1e6])
+      : this.#askedMs;
     const lastZxidSeen = this.#lastZxidSeen as Zxid;
     framed(() =>
-      ConnectRequest.write(writer, { protocolVersion: 0, lastZxidSeen, timeOut, ...session, readOnly: this.#readOnly }),
+      ConnectRequest.write(writer, {
+        protocolVersion: 0,
+        lastZxidSeen,
+        timeOut,
+        ...session,
+        readOnly: this.#readOnly,
+      }),
     );
   }
 
   #flush(): void {
     const link = this.#link;
     if (link === null || link.phase === "connecting") return;
-    const isEarly = link.phase === "greeted" && !(this.#habits.eager && this.#session !== NO_SESSION);
-    for (const { request, cut } of isEarly || this.#nowMs < this.silentUntilMs ? [] : this.#unsent.splice(0)) {
+    const isEarly =
+      link.phase === "greeted" && !(this.#habits.eager && this.#session !== NO_SESSION);
+    for (const { request, cut } of isEarly || this.#nowMs < this.silentUntilMs
+      ? []
+      : this.#unsent.splice(0)) {
       link.open++;
       framed(() => {
         writer.int(FIXED_XIDS[request.type] ?? ++this.#xid);
@@ -186,8 +233,13 @@ export class WireClient {
     if (writer.offset === 0) return;
     link.sentMs = this.#nowMs;
     let bytes = writer.take();
-    for (let single = this.#random.chance(0.03) ? 6 : 0; single > 0; single--, bytes = bytes.subarray(1))
+    for (
+      let single = this.#random.chance(0.03) ? 6 : 0;
+      single > 0;
+      single--, bytes = bytes.subarray(1)
+    ) {
       link.stream.write(bytes.subarray(0, 1));
+    }
     link.stream.write(bytes);
   }
 
@@ -206,8 +258,11 @@ export class WireClient {
     this.#session = { sessionId, passwd };
     this.#timeoutMs = timeOut;
     this.#failures = 0;
-    if (this.#random.chance(0.04)) this.move(true);
-    else this.#flush();
+    if (this.#random.chance(0.04)) {
+      this.move(true);
+    } else {
+      this.#flush();
+    }
   }
 
   #keepAlive(): void {
@@ -215,11 +270,15 @@ export class WireClient {
     if (this.#isGone) return;
     this.#cluster.time.clock.after(Math.min(50, this.#timeoutMs / 12), () => this.#keepAlive());
     if (link === null || this.#nowMs < this.silentUntilMs) return;
-    if (this.#nowMs - link.heardMs > this.#timeoutMs * (this.#habits.patient && link.phase === "served" ? 3 : 2 / 3)) {
+    if (
+      this.#nowMs - link.heardMs >
+      this.#timeoutMs * (this.#habits.patient && link.phase === "served" ? 3 : 2 / 3)
+    ) {
       this.#failures += 2;
       this.move(true);
-    } else if (link.phase !== "connecting" && link.phase !== "greeted")
+    } else if (link.phase !== "connecting" && link.phase !== "greeted") {
       this.send(this.#nowMs - link.sentMs > this.#timeoutMs / 4 ? [{ type: OpCode.ping }] : []);
+    }
   }
 }
 

@@ -6,4 +6,6 @@ import { simulate } from "./simulate.ts";
 // Clients get thousands of errors, and a failure is replayed anyway.
 Error.stackTraceLimit = 0;
 
-parentPort!.on("message", async (schedule: Schedule) => parentPort!.postMessage(await simulate(schedule)));
+parentPort!.on("message", async (schedule: Schedule) =>
+  parentPort!.postMessage(await simulate(schedule)),
+);

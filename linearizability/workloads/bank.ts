@@ -1,4 +1,7 @@
-/** A bank: each transaction transfers money between accounts, and the total must be the same at every zxid. */
+/**
+ * A bank: each transaction transfers money between accounts, and the total must be the same at
+ * every zxid.
+ */
 import type { Random } from "../../src/testing/random.ts";
 import type { RecordedClient } from "../run/recorded-client.ts";
 import { prepare, type Workload } from "./workload-context.ts";
@@ -26,8 +29,11 @@ export const bank: Workload = {
     await context.crowd(ACTORS, (index) =>
       context.actor(`bank ${index}`, async (client, random) => {
         await context.paced(PER_SECOND, random, client, async () => {
-          if (random.chance(0.25)) await readAll(client, random);
-          else await transfer(client, random);
+          if (random.chance(0.25)) {
+            await readAll(client, random);
+          } else {
+            await transfer(client, random);
+          }
         });
       }),
     );
@@ -37,16 +43,27 @@ export const bank: Workload = {
 async function transfer(client: RecordedClient, random: Random): Promise<void> {
   const { zk } = client;
   const [from, to, witness] = random.shuffled(ACCOUNTS) as [string, string, string];
-  const [source, target, third] = await Promise.all([zk.getData(from), zk.getData(to), zk.getData(witness)]);
+  const [source, target, third] = await Promise.all([
+    zk.getData(from),
+    zk.getData(to),
+    zk.getData(witness),
+  ]);
   const balance = Number(source.data);
   const amount = random.int(1, 10);
-  // Transactions that would overdraw an account are sometimes sent too: a failed transaction changes nothing.
+  // Transactions that would overdraw an account are sometimes sent too: a failed transaction
+  // changes nothing.
   const transaction = zk
     .transaction()
-    .setData(from, String(balance - amount), balance < amount ? source.stat.version + 1 : source.stat.version)
+    .setData(
+      from,
+      String(balance - amount),
+      balance < amount ? source.stat.version + 1 : source.stat.version,
+    )
     .setData(to, String(Number(target.data) + amount), target.stat.version);
   // Checks an unrelated account: if this check fails, the whole transaction must fail.
-  if (random.chance(0.3)) transaction.check(witness, third.stat.version + (random.chance(0.2) ? 1 : 0));
+  if (random.chance(0.3)) {
+    transaction.check(witness, third.stat.version + (random.chance(0.2) ? 1 : 0));
+  }
   await transaction.commit();
 }
 

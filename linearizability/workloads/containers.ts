@@ -1,15 +1,22 @@
-/** Container nodes and nodes with a time to live, which the leader deletes while clients still use them. */
+/**
+ * Container nodes and nodes with a time to live, which the leader deletes while clients still use
+ * them.
+ */
 import { prepare, type Workload } from "./workload-context.ts";
 
 const ROOT = "/containers";
 const ACTORS = 3;
 const PER_SECOND = 15;
-/** All clients move to other nodes after so many operations, so that each history is small enough for the search. */
+/**
+ * All clients move to other nodes after so many operations, so that each history is small enough
+ * for the search.
+ */
 const USES = 150;
 
 export const containers: Workload = {
   name: "containers",
-  about: "clients add and remove children of containers, and write nodes that have a short time to live",
+  about:
+    "clients add and remove children of containers, and write nodes that have a short time to live",
   uses: "createContainer",
   perSecond: 60,
   settings: { extendedTypesEnabled: "true", "znode.container.checkIntervalMs": "100" },
@@ -25,7 +32,11 @@ export const containers: Workload = {
           const actions = [
             () => zk.create(path, null, { container: true }),
             () =>
-              zk.create(path, null, context.has("createTTL") ? { ttlMs: random.int(50, 1000) } : { container: true }),
+              zk.create(
+                path,
+                null,
+                context.has("createTTL") ? { ttlMs: random.int(50, 1000) } : { container: true },
+              ),
             () => zk.create(child, null, { ephemeral: random.chance(0.3) }),
             () => zk.delete(child),
             () => zk.setData(path, String(client.proc)),

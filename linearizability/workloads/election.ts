@@ -1,4 +1,7 @@
-/** Leader election among clients (with the client's recipe): the leader writes its fence to /leader, others read it. */
+/**
+ * Leader election among clients (with the client's recipe): the leader writes its fence to /leader,
+ * others read it.
+ */
 import { currentLeader, lead } from "../../src/client/recipes/election.ts";
 import { attempt, prepare, several, type Workload } from "./workload-context.ts";
 

@@ -1,6 +1,6 @@
 /**
- * A client acts on the very answer that another client has got from another server. A server that has not applied that write yet then
- * has the least time to catch up.
+ * A client acts on the very answer that another client has got from another server. A server that
+ * has not applied that write yet then has the least time to catch up.
  */
 import { attempt, prepare, type Workload } from "./workload-context.ts";
 
@@ -10,7 +10,9 @@ const PER_SECOND = 4;
 
 export const handover: Workload = {
   name: "handover",
-  about: "as soon as one client's write or close is acknowledged, another client reads after a sync, or writes",
+  about:
+    "as soon as one client's write or close is acknowledged, " +
+    "another client reads after a sync, or writes",
   perSecond: 12 * ACTORS * PER_SECOND,
   setUp: (_, client) => prepare(client, [[ROOT]]),
   run: (context) =>

@@ -1,7 +1,8 @@
 /**
- * Records near and above jute.maxbuffer: large data, ACLs and multis whose stored form is longer than the request, and
- * sessions with more ephemeral nodes than a closeSession can list. The limit is set low, so that such records are
- * cheap. Acknowledged data must survive every restart, and a record that is too long must not affect other clients.
+ * Records near and above jute.maxbuffer: large data, ACLs and multis whose stored form is longer
+ * than the request, and sessions with more ephemeral nodes than a closeSession can list. The limit
+ * is set low, so that such records are cheap. Acknowledged data must survive every restart, and a
+ * record that is too long must not affect other clients.
  */
 
 import type { Random } from "../../src/testing/random.ts";
@@ -22,7 +23,10 @@ const KEYS = 12;
 const WRITERS = 2;
 const OWNERS = 2;
 const READERS = 2;
-/** Number of identities of a client; an ACL entry `auth` is stored as this many entries of about 50 bytes. */
+/**
+ * Number of identities of a client; an ACL entry `auth` is stored as this many entries of about 50
+ * bytes.
+ */
 const IDENTITIES = 8;
 const SESSION_TIMEOUT_MS = 1500;
 /** About 80 such names fill a closeSession. */
@@ -38,9 +42,13 @@ export const limits: Workload = {
   async run(context) {
     const writers = several(WRITERS, (index) =>
       context.actor(`limits writer ${index}`, async (client, random) => {
-        for (let i = 0; i < IDENTITIES; i++) await attempt(() => client.zk.addAuth("digest", `user${i}:secret`));
+        for (let i = 0; i < IDENTITIES; i++) {
+          await attempt(() => client.zk.addAuth("digest", `user${i}:secret`));
+        }
         let count = 0;
-        await context.paced(5, random, client, () => write(client, random, `${client.proc}.${++count} `));
+        await context.paced(5, random, client, () =>
+          write(client, random, `${client.proc}.${++count} `),
+        );
       }),
     );
     const owners = several(OWNERS, async (index) => {
@@ -54,8 +62,11 @@ export const limits: Workload = {
         const { zk } = client;
         await context.paced(20, random, client, async () => {
           const path = `${ROOT}/d${random.int(1, KEYS)}`;
-          if (random.chance(0.05)) await Promise.all([zk.sync(path), zk.getData(path)]);
-          else await zk.exists(path);
+          if (random.chance(0.05)) {
+            await Promise.all([zk.sync(path), zk.getData(path)]);
+          } else {
+            await zk.exists(path);
+          }
         });
       }),
     );
@@ -68,8 +79,8 @@ async function write({ zk }: RecordedClient, random: Random, value: string): Pro
   switch (random.weighted({ data: 60, acl: 20, multi: 20 })) {
     case "data": {
       const path = `${ROOT}/d${key}`;
-      // The rest of the request has about 30 bytes, so one in ten requests is too long and the server closes the
-      // connection.
+      // The rest of the request has about 30 bytes, so one in ten requests is too long and the
+      // server closes the connection.
       const data = value.padEnd(JUTE_MAX_BUFFER - random.int(0, 300), "x");
       if ((await attempt(() => zk.setData(path, data))) === null) await zk.create(path, data);
       return;
@@ -83,8 +94,9 @@ async function write({ zk }: RecordedClient, random: Random, value: string): Pro
     case "multi": {
       const path = `${ROOT}/m${key}`;
       const transaction = zk.transaction().create(path, value);
-      for (let i = random.int(4, 16); i > 0; i--)
+      for (let i = random.int(4, 16); i > 0; i--) {
         transaction.create(`${path}/${i}`, value, { acl: growing(8) }).delete(`${path}/${i}`);
+      }
       await transaction.delete(path).commit();
     }
   }
@@ -92,13 +104,22 @@ async function write({ zk }: RecordedClient, random: Random, value: string): Pro
 
 /** Everybody has all permissions; the other entries only make the list longer. */
 function growing(entries: number): AclRecord[] {
-  const auth = Array.from({ length: entries }, (_, i) => ({ perms: 31, scheme: "auth", id: String(i) }));
+  const auth = Array.from({ length: entries }, (_, i) => ({
+    perms: 31,
+    scheme: "auth",
+    id: String(i),
+  }));
   return [{ perms: 31, scheme: "world", id: "anyone" }, ...auth];
 }
 
-/** A session that owns about as many nodes as its closeSession can list, and is closed or expires. */
+/**
+ * A session that owns about as many nodes as its closeSession can list, and is closed or expires.
+ */
 async function own(context: WorkloadContext, random: Random, links: PrivateLinks): Promise<void> {
-  const client = context.open(random, { timeoutMs: SESSION_TIMEOUT_MS, addresses: links.addresses });
+  const client = context.open(random, {
+    timeoutMs: SESSION_TIMEOUT_MS,
+    addresses: links.addresses,
+  });
   const { zk } = client;
   await attempt(() => zk.connected());
   const home = `${ROOT}/e${client.proc}`;

@@ -1,7 +1,13 @@
 /** Locks (the client's recipe): the client that holds /lock/<name> writes to /guarded/<name>. */
 import { acquireLock, type Lease } from "../../src/client/recipes/index.ts";
 import type { RecordedClient } from "../run/recorded-client.ts";
-import { attempt, prepare, several, type Workload, type WorkloadContext } from "./workload-context.ts";
+import {
+  attempt,
+  prepare,
+  several,
+  type Workload,
+  type WorkloadContext,
+} from "./workload-context.ts";
 
 const LOCKS = 2;
 const ACTORS_PER_LOCK = 4;
@@ -25,13 +31,19 @@ export const lock: Workload = {
         context.actor(`lock ${index} ${place}`, async (client, random) => {
           const lease = await leased(context, client, queue);
           if (lease === null) return;
-          for (let writes = random.int(1, 4); writes > 0 && !lease.lost.aborted && context.running; writes--) {
+          for (
+            let writes = random.int(1, 4);
+            writes > 0 && !lease.lost.aborted && context.running;
+            writes--
+          ) {
             await attempt(() => client.zk.setData(guarded, `${client.proc} ${lease.fence}`));
             await attempt(() => client.zk.getData(guarded));
             await context.sleep(random.int(5, 40));
           }
-          // A server without a leader could go on answering reads, and so let the holder believe in its lock.
-          const untilMs = context.time.nowMs() + (random.chance(LONG_HOLDS) ? 2 * context.sessionMs : 0);
+          // A server without a leader could go on answering reads, and so let the holder believe in
+          // its lock.
+          const untilMs =
+            context.time.nowMs() + (random.chance(LONG_HOLDS) ? 2 * context.sessionMs : 0);
           while (context.time.nowMs() < untilMs && !lease.lost.aborted && context.running) {
             await attempt(() => client.zk.getData(guarded));
             await context.sleep(random.int(5, 40));
@@ -43,13 +55,19 @@ export const lock: Workload = {
     }),
 };
 
-/** Paths of one lock: the parent of the waiting clients' nodes, and the node that its holder writes. */
+/**
+ * Paths of one lock: the parent of the waiting clients' nodes, and the node that its holder writes.
+ */
 function nodesOf(index: number): [queue: [string], guarded: [string]] {
   return [[`/lock/l${index}`], [`/guarded/l${index}`]];
 }
 
 /** Returns null when the load or the session has ended. */
-async function leased(context: WorkloadContext, client: RecordedClient, path: string): Promise<Lease | null> {
+async function leased(
+  context: WorkloadContext,
+  client: RecordedClient,
+  path: string,
+): Promise<Lease | null> {
   const over = new AbortController();
   const give = (): void => over.abort();
   context.signal.addEventListener("abort", give, { once: true });

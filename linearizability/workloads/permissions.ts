@@ -28,7 +28,10 @@ export const permissions: Workload = {
           const { zk } = client;
           const path = `${GUARDED}/${random.below(2)}`;
           const actions: (() => Promise<unknown>)[] = [
-            () => zk.setAcl(path, [{ perms: Perms.ADMIN | random.below(4), scheme: "world", id: "anyone" }]),
+            () =>
+              zk.setAcl(path, [
+                { perms: Perms.ADMIN | random.below(4), scheme: "world", id: "anyone" },
+              ]),
             () => zk.getAcl(path),
             () => zk.setData(path, String(values++)),
             () => zk.getData(path),

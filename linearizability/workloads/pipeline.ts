@@ -1,11 +1,17 @@
 /**
- * Bursts of a hundred or more requests of every kind without waiting for each answer. Each burst uses its own parent
- * node, so that its history is small enough for the search. If a connection breaks in the middle, the applied requests
- * must be a prefix.
+ * Bursts of a hundred or more requests of every kind without waiting for each answer. Each burst
+ * uses its own parent node, so that its history is small enough for the search. If a connection
+ * breaks in the middle, the applied requests must be a prefix.
  */
 import type { Random } from "../../src/testing/random.ts";
 import type { RecordedClient } from "../run/recorded-client.ts";
-import { attempt, prepare, several, type Workload, type WorkloadContext } from "./workload-context.ts";
+import {
+  attempt,
+  prepare,
+  several,
+  type Workload,
+  type WorkloadContext,
+} from "./workload-context.ts";
 
 const ROOT = "/pipeline";
 const ACTORS = 3;
@@ -22,13 +28,20 @@ export const pipeline: Workload = {
     await several(ACTORS, (index) =>
       context.actor(`pipeline ${index}`, async (client, random) => {
         let burst = 0;
-        await context.paced(BURSTS_PER_SECOND, random, client, () => fire(context, client, random, ++burst));
+        await context.paced(BURSTS_PER_SECOND, random, client, () =>
+          fire(context, client, random, ++burst),
+        );
       }),
     );
   },
 };
 
-async function fire(context: WorkloadContext, client: RecordedClient, random: Random, burst: number): Promise<void> {
+async function fire(
+  context: WorkloadContext,
+  client: RecordedClient,
+  random: Random,
+  burst: number,
+): Promise<void> {
   const { zk } = client;
   const home = `${ROOT}/p${client.proc}.${burst}`;
   const made: string[] = [];
@@ -58,7 +71,8 @@ async function fire(context: WorkloadContext, client: RecordedClient, random: Ra
         all.push(zk.create(own, value));
         break;
       case "append":
-        // Each value of the log is one step of this session; their order is the order of the requests.
+        // Each value of the log is one step of this session; their order is the order of the
+        // requests.
         all.push(zk.setData(`${home}/${LOG}`, value));
         break;
       case "set":
@@ -80,7 +94,9 @@ async function fire(context: WorkloadContext, client: RecordedClient, random: Ra
         all.push(zk.create(`${home}/s-`, value, { sequential: true, ephemeral: true }));
         break;
       case "multi":
-        all.push(zk.transaction().create(`${own}m`, value).setData(some, value).delete(`${own}m`).commit());
+        all.push(
+          zk.transaction().create(`${own}m`, value).setData(some, value).delete(`${own}m`).commit(),
+        );
         break;
       case "sync":
         all.push(zk.sync(home));

@@ -1,4 +1,6 @@
-/** A queue: elements are sequential children of /queue; the client that deletes one has taken it. */
+/**
+ * A queue: elements are sequential children of /queue; the client that deletes one has taken it.
+ */
 import { prepare, type Workload } from "./workload-context.ts";
 
 const ROOT = "/queue";
@@ -19,8 +21,11 @@ export const queue: Workload = {
         let element = 0;
         await context.paced(PRODUCED_PER_SECOND, random, client, async () => {
           const data = `${client.proc}.${++element}`;
-          if (random.chance(0.5)) await client.zk.create(`${ROOT}/q-`, data, { sequential: true });
-          else await client.zk.create2(`${ROOT}/q-`, data, { sequential: true });
+          if (random.chance(0.5)) {
+            await client.zk.create(`${ROOT}/q-`, data, { sequential: true });
+          } else {
+            await client.zk.create2(`${ROOT}/q-`, data, { sequential: true });
+          }
         });
       }),
     );
@@ -29,7 +34,8 @@ export const queue: Workload = {
         const { zk } = client;
         await context.paced(TAKEN_PER_SECOND, random, client, async () => {
           const names = [...(await zk.getChildren(ROOT))].sort();
-          const first = names[random.chance(0.8) ? 0 : Math.min(names.length - 1, random.int(0, 3))];
+          const first =
+            names[random.chance(0.8) ? 0 : Math.min(names.length - 1, random.int(0, 3))];
           if (first === undefined) return;
           const path = `${ROOT}/${first}`;
           // Sent together: the delete succeeds only if the element still existed at the read.

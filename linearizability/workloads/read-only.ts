@@ -1,6 +1,6 @@
 /**
- * Clients that accept a server without a quorum, one for each server. What they read there must be committed, and their
- * writes must be refused.
+ * Clients that accept a server without a quorum, one for each server. What they read there must be
+ * committed, and their writes must be refused.
  */
 import { attempt, prepare, several, type Workload } from "./workload-context.ts";
 

@@ -1,6 +1,7 @@
 /**
- * Registers: get, set, and compare-and-set by version on nodes below /register. A key is abandoned after a random
- * number of operations, so that its history is small enough for the search and keys do not end at the same time.
+ * Registers: get, set, and compare-and-set by version on nodes below /register. A key is abandoned
+ * after a random number of operations, so that its history is small enough for the search and keys
+ * do not end at the same time.
  */
 import type { Random } from "../../src/testing/random.ts";
 import type { RecordedClient } from "../run/recorded-client.ts";
@@ -22,11 +23,16 @@ class Keys {
 
   /** Returns a key in use, and counts this use. */
   take(): string {
-    while (this.#left.size < LIVE_KEYS) this.#left.set(`${ROOT}/k${this.#next++}`, this.#random.int(60, 200));
+    while (this.#left.size < LIVE_KEYS) {
+      this.#left.set(`${ROOT}/k${this.#next++}`, this.#random.int(60, 200));
+    }
     const key = this.#random.pick([...this.#left.keys()]);
     const left = this.#left.get(key)! - 1;
-    if (left > 0) this.#left.set(key, left);
-    else this.#left.delete(key);
+    if (left > 0) {
+      this.#left.set(key, left);
+    } else {
+      this.#left.delete(key);
+    }
     return key;
   }
 }
@@ -44,7 +50,12 @@ export const register: Workload = {
   },
 };
 
-async function work(context: WorkloadContext, client: RecordedClient, random: Random, keys: Keys): Promise<void> {
+async function work(
+  context: WorkloadContext,
+  client: RecordedClient,
+  random: Random,
+  keys: Keys,
+): Promise<void> {
   const versions = new Map<string, number>();
   let value = 0;
   await context.paced(PER_SECOND, random, client, async () => {
@@ -54,7 +65,9 @@ async function work(context: WorkloadContext, client: RecordedClient, random: Ra
     const next = `${client.proc}.${++value}`;
     // If the client does not know the key yet, it first reads or creates it.
     if (known === undefined && random.chance(0.5)) {
-      await attempt<unknown>(() => (context.has("create2") ? zk.create2(key, next) : zk.create(key, next)));
+      await attempt<unknown>(() =>
+        context.has("create2") ? zk.create2(key, next) : zk.create(key, next),
+      );
       versions.set(key, 0);
       return;
     }

@@ -1,7 +1,8 @@
 /**
- * Sessions that end in all ways: closed, expired while their client is isolated, moved between servers, or nearly
- * expired. Each creates ephemeral nodes below its own parent, which must be deleted with the session. Separate parents
- * keep the search feasible, since half of the requests have an unknown result.
+ * Sessions that end in all ways: closed, expired while their client is isolated, moved between
+ * servers, or nearly expired. Each creates ephemeral nodes below its own parent, which must be
+ * deleted with the session. Separate parents keep the search feasible, since half of the requests
+ * have an unknown result.
  */
 import type { Random } from "../../src/testing/random.ts";
 import type { RecordedClient } from "../run/recorded-client.ts";
@@ -62,8 +63,9 @@ async function live(
   homes[index] = home;
   // The old parent is not empty until the previous session has expired; it then remains.
   if (before !== ROOT) await attempt(() => client.zk.delete(before));
-  for (let i = random.int(1, 3); i > 0 && client.alive && context.running; i--)
+  for (let i = random.int(1, 3); i > 0 && client.alive && context.running; i--) {
     await leaveNode(client, random, home, i);
+  }
   for (let act = 0; act < 4 && client.alive && context.running; act++) {
     const end: End = random.weighted({ close: 30, expire: 20, move: 35, nearly: 15 });
     if (end === "close") break;
@@ -72,10 +74,18 @@ async function live(
   await context.close(client);
 }
 
-async function leaveNode(client: RecordedClient, random: Random, home: string, i: number): Promise<void> {
+async function leaveNode(
+  client: RecordedClient,
+  random: Random,
+  home: string,
+  i: number,
+): Promise<void> {
   const { zk } = client;
   await attempt(() =>
-    zk.create(`${home}/e${i}`, String(client.proc), { ephemeral: true, sequential: random.chance(0.3) }),
+    zk.create(`${home}/e${i}`, String(client.proc), {
+      ephemeral: true,
+      sequential: random.chance(0.3),
+    }),
   );
 }
 
@@ -97,7 +107,9 @@ async function disturb(
     await context.sleep(random.int(100, 500));
   } else {
     const restore = links.cutOff();
-    await context.sleep(TIMEOUT_MS * (how === "expire" ? 1.3 + random.next() : 0.4 + random.next() * 0.3));
+    await context.sleep(
+      TIMEOUT_MS * (how === "expire" ? 1.3 + random.next() : 0.4 + random.next() * 0.3),
+    );
     restore();
     await context.sleep(random.int(100, 600));
   }

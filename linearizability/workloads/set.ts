@@ -22,7 +22,11 @@ export const set: Workload = {
           const parent = `${ROOT}/s${position.set}`;
           const choice = random.weighted({ add: 90, read: 6, syncedRead: 4 });
           if (choice === "add") {
-            await openNext(context, position, async (path) => void (await attempt(() => zk.create(path))));
+            await openNext(
+              context,
+              position,
+              async (path) => void (await attempt(() => zk.create(path))),
+            );
             await zk.create(`${parent}/${client.proc}.${++element}`, String(element));
           } else {
             const sync = choice === "syncedRead" ? zk.sync(parent) : Promise.resolve();

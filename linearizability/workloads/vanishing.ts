@@ -1,7 +1,7 @@
 /**
- * Clients that disappear for good; part of every run. One after the other creates an ephemeral node and is never heard
- * of again. Half of them also lose their connections, like a killed process; the others just fall silent, like a
- * machine without power.
+ * Clients that disappear for good; part of every run. One after the other creates an ephemeral node
+ * and is never heard of again. Half of them also lose their connections, like a killed process; the
+ * others just fall silent, like a machine without power.
  */
 import { attempt, prepare, type Workload, type WorkloadContext } from "./workload-context.ts";
 
@@ -24,7 +24,10 @@ export const vanishing: Workload = {
 
 async function vanish(context: WorkloadContext, silently: boolean): Promise<void> {
   const links = await context.openLinks();
-  const client = context.open(context.random("vanishing"), { timeoutMs: TIMEOUT_MS, addresses: links.addresses });
+  const client = context.open(context.random("vanishing"), {
+    timeoutMs: TIMEOUT_MS,
+    addresses: links.addresses,
+  });
   await attempt(() => client.zk.connected());
   await attempt(() => client.zk.create(`${ROOT}/c${client.proc}`, null, { ephemeral: true }));
   if (!client.alive) return links.close();

@@ -1,7 +1,8 @@
 /**
- * Watches of every kind on a few nodes that are created, changed and deleted. Every watcher sets its one-shot watches
- * again when they have fired, on whichever connection it has then; some also have persistent ones. After some hundred
- * operations all clients move to a new set of nodes, so that each history is small enough for the search.
+ * Watches of every kind on a few nodes that are created, changed and deleted. Every watcher sets
+ * its one-shot watches again when they have fired, on whichever connection it has then; some also
+ * have persistent ones. After some hundred operations all clients move to a new set of nodes, so
+ * that each history is small enough for the search.
  */
 import type { Random } from "../../src/testing/random.ts";
 import type { RecordedClient } from "../run/recorded-client.ts";
@@ -45,17 +46,23 @@ class Grounds {
 
 export const watch: Workload = {
   name: "watch",
-  about: "one-shot, exists, child, persistent and recursive watches on nodes that are created, changed and deleted",
+  about:
+    "one-shot, exists, child, persistent and recursive watches on nodes that are created, " +
+    "changed and deleted",
   uses: "multi",
   perSecond: 200,
   setUp: (_stage, client) => prepare(client, [[ROOT]]),
   async run(context) {
     const grounds = new Grounds();
     const writers = context.crowd(WRITERS, (index) =>
-      context.actor(`watch writer ${index}`, (client, random) => write(context, client, random, grounds)),
+      context.actor(`watch writer ${index}`, (client, random) =>
+        write(context, client, random, grounds),
+      ),
     );
     const watchers = context.crowd(WATCHERS, (index) =>
-      context.actor(`watcher ${index}`, (client, random) => observe(context, client, random, grounds, index)),
+      context.actor(`watcher ${index}`, (client, random) =>
+        observe(context, client, random, grounds, index),
+      ),
     );
     await Promise.all([writers, watchers]);
   },
@@ -89,12 +96,21 @@ async function layOut({ zk }: RecordedClient, { root, tree, branches }: Ground):
 
 async function clear({ zk }: RecordedClient, { nodes, branches }: Ground): Promise<void> {
   const twigs = branches.flatMap((branch) => [0, 1, 2, 3].map((twig) => `${branch}/n${twig}`));
-  await Promise.all([...nodes, ...twigs, ...branches].map((path) => attempt(() => zk.delete(path))));
+  await Promise.all(
+    [...nodes, ...twigs, ...branches].map((path) => attempt(() => zk.delete(path))),
+  );
 }
 
-async function change({ zk }: RecordedClient, random: Random, ground: Ground, data: string): Promise<void> {
+async function change(
+  { zk }: RecordedClient,
+  random: Random,
+  ground: Ground,
+  data: string,
+): Promise<void> {
   const { nodes, branches } = ground;
-  const path = random.chance(0.7) ? random.pick(nodes) : `${random.pick(branches)}/n${random.int(0, 2)}`;
+  const path = random.chance(0.7)
+    ? random.pick(nodes)
+    : `${random.pick(branches)}/n${random.int(0, 2)}`;
   switch (random.weighted({ create: 30, set: 40, remove: 20, again: 5, multi: 5 })) {
     case "create":
       await zk.create(path, data, { ephemeral: random.chance(0.15) });
@@ -136,7 +152,9 @@ async function observe(
   await context.paced(PER_SECOND * 2, random, client, async () => {
     const current = grounds.take();
     if (current !== ground) {
-      if (index % 2 === 1 && context.has("addWatch")) await persist(client, random, current, ground, index);
+      if (index % 2 === 1 && context.has("addWatch")) {
+        await persist(client, random, current, ground, index);
+      }
       ground = current;
       wanted = wantedOf(current, random);
     }
@@ -146,11 +164,14 @@ async function observe(
       await set(client, path, kind, wanted);
       return;
     }
-    // If a connection is lost between a watch and its event, nothing would set the watch again, so it is also set at
-    // random times.
+    // If a connection is lost between a watch and its event, nothing would set the watch again, so
+    // it is also set at random times.
     const path = random.pick(current.nodes);
-    if (random.chance(0.3)) await set(client, path, random.pick(["data", "exists"] as const), wanted);
-    else await zk.getData(path);
+    if (random.chance(0.3)) {
+      await set(client, path, random.pick(["data", "exists"] as const), wanted);
+    } else {
+      await zk.getData(path);
+    }
   });
 }
 
@@ -176,13 +197,20 @@ async function persist(
 }
 
 /** One-shot: after it has fired, it is marked to be set again. */
-async function set({ zk }: RecordedClient, path: string, kind: Kind, wanted: Set<string>): Promise<void> {
+async function set(
+  { zk }: RecordedClient,
+  path: string,
+  kind: Kind,
+  wanted: Set<string>,
+): Promise<void> {
   const again = (): void => {
     wanted.add(`${kind} ${path}`);
   };
-  if (kind === "exists") await attempt(() => zk.exists(path, again));
-  else if (kind === "child") await attempt(() => zk.getChildren(path, again));
-  else if ((await attempt(() => zk.getData(path, again))) === null) {
+  if (kind === "exists") {
+    await attempt(() => zk.exists(path, again));
+  } else if (kind === "child") {
+    await attempt(() => zk.getChildren(path, again));
+  } else if ((await attempt(() => zk.getData(path, again))) === null) {
     // The node does not exist yet, so wait for its creation.
     await attempt(() => zk.exists(path, again));
   }

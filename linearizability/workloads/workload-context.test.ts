@@ -5,16 +5,37 @@ import { Tally } from "../run/tally.ts";
 import { WorkloadContext } from "./workload-context.ts";
 
 /** Simulates clients that get `answered` answers per second, without faults. */
-async function crowdOf(count: number, { answered, perSecond }: { answered: number; perSecond: number }) {
+async function crowdOf(
+  count: number,
+  { answered, perSecond }: { answered: number; perSecond: number },
+) {
   const tally = new Tally();
   tally.line({ kind: "phase", t: 0, phase: "load" });
   for (let i = 1; i <= 4 * answered; i++) {
     const t = (i / answered) * 1e6;
-    tally.line({ kind: "ok", t, id: i, xid: i, zxid: i, proc: 1, session: "0x1", conn: 1, server: 1, res: {} });
+    tally.line({
+      kind: "ok",
+      t,
+      id: i,
+      xid: i,
+      zxid: i,
+      proc: 1,
+      session: "0x1",
+      conn: 1,
+      server: 1,
+      res: {},
+    });
   }
   const nobody = { addresses: "", sessionMs: 3000, cluster: { time: REAL_TIME } as Testbed };
   const recorder = { tally } as Recorder;
-  const context = new WorkloadContext({ recorder, seed: 1, load: 1, perSecond, leastPerSecond: 400, ...nobody });
+  const context = new WorkloadContext({
+    recorder,
+    seed: 1,
+    load: 1,
+    perSecond,
+    leastPerSecond: 400,
+    ...nobody,
+  });
   let actors = 0;
   const ended = context.crowd(count, async () => {
     actors++;

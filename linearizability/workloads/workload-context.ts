@@ -30,7 +30,9 @@ export interface WorkloadContextOptions {
 /** One client's own links to every server, which can be blocked or moved separately. */
 export interface PrivateLinks {
   readonly addresses: string;
-  /** Resets its connections and refuses new ones for a while, so that the client changes its server. */
+  /**
+   * Resets its connections and refuses new ones for a while, so that the client changes its server.
+   */
   move(forMs: number): void;
   /** Blocks all traffic until the returned function is called. */
   cutOff(): () => void;
@@ -86,10 +88,23 @@ export class WorkloadContext {
 
   open(
     random: Random,
-    { timeoutMs = this.sessionMs, addresses = this.#options.addresses, readOnly = false, isOutside = false } = {},
+    {
+      timeoutMs = this.sessionMs,
+      addresses = this.#options.addresses,
+      readOnly = false,
+      isOutside = false,
+    } = {},
   ): RecordedClient {
     const { recorder, cluster } = this.#options;
-    const client = new RecordedClient({ recorder, cluster, addresses, timeoutMs, readOnly, isOutside, random });
+    const client = new RecordedClient({
+      recorder,
+      cluster,
+      addresses,
+      timeoutMs,
+      readOnly,
+      isOutside,
+      random,
+    });
     this.#clients.add(client);
     return client;
   }
@@ -113,15 +128,22 @@ export class WorkloadContext {
   }
 
   /**
-   * Starts `count` clients, or more if the workload must produce the whole load alone. Each client waits for its
-   * answers, so further clients are added if answers take long on a busy machine.
+   * Starts `count` clients, or more if the workload must produce the whole load alone. Each client
+   * waits for its answers, so further clients are added if answers take long on a busy machine.
    */
   async crowd(count: number, actor: (index: number) => Promise<void>): Promise<void> {
     const first = this.#crowdOf(count);
-    await Promise.all([several(first, actor), this.#join(first, this.largestCrowdOf(count), actor)]);
+    await Promise.all([
+      several(first, actor),
+      this.#join(first, this.largestCrowdOf(count), actor),
+    ]);
   }
 
-  async #join(present: number, most: number, actor: (index: number) => Promise<void>): Promise<void> {
+  async #join(
+    present: number,
+    most: number,
+    actor: (index: number) => Promise<void>,
+  ): Promise<void> {
     await this.sleep(JOIN_EVERY_MS);
     if (!this.running || present >= most) return;
     const { isQuiet, throughput } = this.#options.recorder.tally;
@@ -146,10 +168,13 @@ export class WorkloadContext {
   }
 
   /**
-   * Runs clients one after the other, each until its session ends. `life` is called repeatedly with the same client
-   * until its session or the load ends.
+   * Runs clients one after the other, each until its session ends. `life` is called repeatedly with
+   * the same client until its session or the load ends.
    */
-  async actor(name: string, life: (client: RecordedClient, random: Random) => Promise<void>): Promise<void> {
+  async actor(
+    name: string,
+    life: (client: RecordedClient, random: Random) => Promise<void>,
+  ): Promise<void> {
     const random = this.random(name);
     while (this.running) {
       const client = this.open(random);
@@ -159,23 +184,36 @@ export class WorkloadContext {
     }
   }
 
-  /** Calls `act` sequentially with an average rate of `perSecond`; time lost by a slow call is not made up for. */
-  async paced(perSecond: number, random: Random, client: RecordedClient, act: () => Promise<void>): Promise<void> {
+  /**
+   * Calls `act` sequentially with an average rate of `perSecond`; time lost by a slow call is not
+   * made up for.
+   */
+  async paced(
+    perSecond: number,
+    random: Random,
+    client: RecordedClient,
+    act: () => Promise<void>,
+  ): Promise<void> {
     const everyMs = 1000 / (perSecond * this.load);
     let nextMs = this.time.nowMs() + random.next() * everyMs;
     while (this.running && client.alive) {
       const lateMs = this.time.nowMs() - nextMs;
       if (lateMs < 0) await this.#rest(-lateMs, perSecond);
       nextMs =
-        Math.min(this.time.nowMs(), Math.max(nextMs, this.time.nowMs() - everyMs)) + everyMs * (0.5 + random.next());
+        Math.min(this.time.nowMs(), Math.max(nextMs, this.time.nowMs() - everyMs)) +
+        everyMs * (0.5 + random.next());
       await attempt(act);
     }
   }
 
-  /** Lets some paced clients act at once, the busy ones rather, so that a fault meets requests even under a light load. */
+  /**
+   * Lets some paced clients act at once, the busy ones rather, so that a fault meets requests even
+   * under a light load.
+   */
   stir(random: Random, count: number): void {
-    for (const [wake, perSecond] of random.shuffled([...this.#resting]).slice(0, count))
+    for (const [wake, perSecond] of random.shuffled([...this.#resting]).slice(0, count)) {
       if (random.chance(perSecond / BUSY_PER_SECOND)) wake();
+    }
   }
 
   #rest(ms: number, perSecond: number): Promise<void> {
@@ -205,8 +243,14 @@ function privateLinks(group: ClientRoutes, time: Time): PrivateLinks {
       void time.sleep(forMs).then(lift);
     },
     cutOff: () =>
-      liftAll(links.flatMap((link) => [link.forth.disturb({ hold: true }), link.back.disturb({ hold: true })])),
-    trickle: (bytesPerSecond) => liftAll(links.map((link) => link.back.disturb({ bytesPerSecond, sliceBytes: 4096 }))),
+      liftAll(
+        links.flatMap((link) => [
+          link.forth.disturb({ hold: true }),
+          link.back.disturb({ hold: true }),
+        ]),
+      ),
+    trickle: (bytesPerSecond) =>
+      liftAll(links.map((link) => link.back.disturb({ bytesPerSecond, sliceBytes: 4096 }))),
     close: () => group.close(),
   };
 }
@@ -227,7 +271,9 @@ export async function prepare(
   paths: readonly (readonly [path: string, data?: string])[],
 ): Promise<void> {
   await client.zk.connected();
-  await Promise.all(paths.map(([path, data]) => attempt(() => client.zk.create(path, data ?? null))));
+  await Promise.all(
+    paths.map(([path, data]) => attempt(() => client.zk.create(path, data ?? null))),
+  );
 }
 
 export interface Workload {

@@ -1,6 +1,6 @@
 /**
- * Counts the transitions of a chart that were taken. Keys are the same as in the diagrams, "path EVENT#index" ("always"
- * for eventless transitions), so that the counts can be shown there.
+ * Counts the transitions of a chart that were taken. Keys are the same as in the diagrams, "path
+ * EVENT#index" ("always" for eventless transitions), so that the counts can be shown there.
  */
 
 import type { AnyStateMachine, AnyStateNode, AnyTransitionDefinition } from "xstate";
@@ -32,14 +32,19 @@ export class ChartCoverage {
   }
 
   get coverage(): Coverage {
-    const missing = [...this.taken].filter(([, count]) => count === 0).map(([key]) => `${this.chart}: ${key}`);
+    const missing = [...this.taken]
+      .filter(([, count]) => count === 0)
+      .map(([key]) => `${this.chart}: ${key}`);
     const counts = { [this.chart]: Object.fromEntries(this.taken) };
     return { fired: this.taken.size - missing.length, total: this.taken.size, missing, counts };
   }
 
   #enter(node: AnyStateNode): void {
     const path = node.path.join(".");
-    for (const [eventType, transitions] of [...node.transitions, ["always", node.always ?? []] as const]) {
+    for (const [eventType, transitions] of [
+      ...node.transitions,
+      ["always", node.always ?? []] as const,
+    ]) {
       for (const [index, transition] of transitions.entries()) {
         const key = `${path} ${eventType}#${index}`;
         this.#keys.set(transition, key);

@@ -60,7 +60,9 @@ function door() {
 test("effects are returned as data, hot events return their handler, and unhandled events are reported", () => {
   const { send, path } = door();
   expect(send({ type: "KNOCK" })).toEqual([{ type: "hot", handler: "door.knock" }]);
-  expect(send({ type: "OPEN" })).toEqual([{ type: "effect", effect: { type: "bell.ring", times: 1 } }]);
+  expect(send({ type: "OPEN" })).toEqual([
+    { type: "effect", effect: { type: "bell.ring", times: 1 } },
+  ]);
   expect(path()).toBe("open");
   expect(send({ type: "KNOCK" })).toEqual([{ type: "unexpected", state: "open", event: "KNOCK" }]);
 });
@@ -99,14 +101,19 @@ test("a state that was made outside the interpreter behaves like one of its own"
     structuredClone(there.chart.state(id)),
   );
   const state = here.parts.snapshots.intern(opened.find(({ value }) => value === "open")!);
-  expect(here.path(here.parts.next(here.parts.step(state, here.parts.events.intern({ type: "CLOSE" }))))).toBe(
-    "closed",
-  );
+  expect(
+    here.path(here.parts.next(here.parts.step(state, here.parts.events.intern({ type: "CLOSE" })))),
+  ).toBe("closed");
 });
 
 test("a production chart with eventless transitions behaves in the same way", () => {
   const chart = new ChartMachine(learnerHandlerMachine);
-  const input = { epochAnnounced: 1 as Epoch, synchronizing: true, serving: false, initLimitMs: 1000 };
+  const input = {
+    epochAnnounced: 1 as Epoch,
+    synchronizing: true,
+    serving: false,
+    initLimitMs: 1000,
+  };
   let { state } = chart.initial(input);
   const effects = (event: Parameters<typeof chart.parts.events.intern>[0]) => {
     const transition = chart.parts.step(state, chart.parts.events.intern(event));
@@ -116,8 +123,12 @@ test("a production chart with eventless transitions behaves in the same way", ()
       .map((output) => (output.type === "effect" ? output.effect.type : output.type));
   };
   effects({ type: "FOLLOWERINFO", sid: 2 as ServerId, acceptedEpoch: 0 as Epoch });
-  expect(effects({ type: "ACKEPOCH", currentEpoch: 0, lastZxid: 0 as Zxid })).toContain("history.send");
+  expect(effects({ type: "ACKEPOCH", currentEpoch: 0, lastZxid: 0 as Zxid })).toContain(
+    "history.send",
+  );
   expect(effects({ type: "HISTORY_SENT" })).toEqual(["packet.send"]);
   expect(effects({ type: "ACK", zxid: makeZxid(1, 0) })).toContain("newLeaderAcked.tell");
-  expect([...chart.coverage.taken].filter(([key, count]) => key.includes("always") && count > 0)).not.toEqual([]);
+  expect(
+    [...chart.coverage.taken].filter(([key, count]) => key.includes("always") && count > 0),
+  ).not.toEqual([]);
 });

@@ -1,7 +1,7 @@
 /**
- * A production chart as a part of a model. Its states are interned and its steps memoised, so the interpreter runs only
- * once for each pair of state and event. It uses the same step functions as production (`src/common`: chart-step.ts,
- * hot-table.ts).
+ * A production chart as a part of a model. Its states are interned and its steps memoised, so the
+ * interpreter runs only once for each pair of state and event. It uses the same step functions as
+ * production (`src/common`: chart-step.ts, hot-table.ts).
  *
  * Time is abstract: a running timer can fire at any moment, so delays are not part of the state.
  */
@@ -26,7 +26,11 @@ import {
   step,
   watchTransitions,
 } from "../../src/common/charts/chart-step.ts";
-import { type Configuration, compileHotTable, type HotTable } from "../../src/common/charts/hot-table.ts";
+import {
+  type Configuration,
+  compileHotTable,
+  type HotTable,
+} from "../../src/common/charts/hot-table.ts";
 import { ChartCoverage } from "./chart-coverage.ts";
 import { LocalMachine, type LocalStep } from "./local-machine.ts";
 
@@ -70,7 +74,10 @@ export class ChartMachine<M extends AnyStateMachine, TEffect = EffectOf<M>> {
   readonly #beginnings = new Map<string, Beginning<TEffect>>();
   /** By id of the state. */
   readonly #configurations: Configuration[] = [];
-  /** The interpreter's own snapshots. Those of states that a model has made itself are resolved on first use. */
+  /**
+   * The interpreter's own snapshots. Those of states that a model has made itself are resolved on
+   * first use.
+   */
   readonly #snapshots = new WeakMap<ChartState, SnapshotFrom<M>>();
 
   constructor(machine: M) {
@@ -90,7 +97,9 @@ export class ChartMachine<M extends AnyStateMachine, TEffect = EffectOf<M>> {
     const key = JSON.stringify(input) ?? "";
     const known = this.#beginnings.get(key);
     if (known !== undefined) return known;
-    const { next, outputs } = this.#watched(() => this.#arrived([], initialStep(this.#machine, input)));
+    const { next, outputs } = this.#watched(() =>
+      this.#arrived([], initialStep(this.#machine, input)),
+    );
     const made = { state: this.parts.snapshots.intern(next), outputs };
     this.#beginnings.set(key, made);
     return made;
@@ -140,7 +149,10 @@ export class ChartMachine<M extends AnyStateMachine, TEffect = EffectOf<M>> {
     return configuration;
   }
 
-  #step(state: ChartState, event: EventFromLogic<M> | TimerFired): LocalStep<ChartState, ChartOutput<TEffect>> {
+  #step(
+    state: ChartState,
+    event: EventFromLogic<M> | TimerFired,
+  ): LocalStep<ChartState, ChartOutput<TEffect>> {
     const { type } = event as EventObject;
     if (type === "TIMER_FIRED") {
       const timer = state.armed.find(({ id }) => id === (event as TimerFired).id);
@@ -161,12 +173,16 @@ export class ChartMachine<M extends AnyStateMachine, TEffect = EffectOf<M>> {
       this.coverage.note(this.#machine.getTransitionData(snapshot, event) ?? []);
       return { next: state, outputs: [{ type: "hot" as const, handler }] };
     }
-    if ((snapshot as AnyMachineSnapshot).status !== "active" || !lists(type))
+    if ((snapshot as AnyMachineSnapshot).status !== "active" || !lists(type)) {
       return { next: state, outputs: [{ type: "unexpected" as const, state: path, event: type }] };
+    }
     return this.#watched(() => this.#arrived(armed, step(this.#machine, snapshot, event)));
   }
 
-  #arrived(before: readonly ArmedTimer[], { snapshot, actions }: Step<M>): LocalStep<ChartState, ChartOutput<TEffect>> {
+  #arrived(
+    before: readonly ArmedTimer[],
+    { snapshot, actions }: Step<M>,
+  ): LocalStep<ChartState, ChartOutput<TEffect>> {
     const armed = new Map(before.map((timer) => [timer.id, timer]));
     const outputs: ChartOutput<TEffect>[] = [];
     for (const action of actions) this.#perform(action, armed, outputs);
@@ -177,12 +193,20 @@ export class ChartMachine<M extends AnyStateMachine, TEffect = EffectOf<M>> {
     return { next, outputs };
   }
 
-  #perform(action: ChartAction, armed: Map<string, ArmedTimer>, outputs: ChartOutput<TEffect>[]): void {
+  #perform(
+    action: ChartAction,
+    armed: Map<string, ArmedTimer>,
+    outputs: ChartOutput<TEffect>[],
+  ): void {
     const { type, params } = action;
     if (isEffect(type)) {
       outputs.push({ type: "effect", effect: effectOf(action) });
     } else if (type === "xstate.raise") {
-      const { event, id, delay } = params as unknown as { event: EventObject; id: string; delay: number | undefined };
+      const { event, id, delay } = params as unknown as {
+        event: EventObject;
+        id: string;
+        delay: number | undefined;
+      };
       // A raised event without a delay was processed within the step.
       if (delay !== undefined) armed.set(id, { id, event });
     } else if (type === "xstate.cancel") {
@@ -202,7 +226,10 @@ export class ChartMachine<M extends AnyStateMachine, TEffect = EffectOf<M>> {
   #snapshotOf(state: ChartState): SnapshotFrom<M> {
     const known = this.#snapshots.get(state);
     if (known !== undefined) return known;
-    const restored = this.#machine.resolveState({ value: state.value, context: state.context }) as SnapshotFrom<M>;
+    const restored = this.#machine.resolveState({
+      value: state.value,
+      context: state.context,
+    }) as SnapshotFrom<M>;
     this.#snapshots.set(state, restored);
     return restored;
   }

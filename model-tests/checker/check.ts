@@ -35,8 +35,8 @@ export interface Mutant {
   /** The invariant that must fail, or the goal that must not be reached. */
   readonly killer: string;
   /**
-   * Number of states in the shortest trace, including the initial one; if the killer is a goal, the number of levels
-   * searched.
+   * Number of states in the shortest trace, including the initial one; if the killer is a goal, the
+   * number of levels searched.
    */
   readonly depth: number;
 }

@@ -1,9 +1,17 @@
-/** A counterexample as a page: its sequence diagram, and above it the charts of the model in the viewer, step by step. */
+/**
+ * A counterexample as a page: its sequence diagram, and above it the charts of the model in the
+ * viewer, step by step.
+ */
 import { inCheckout } from "../../src/testing/support/checkout.ts";
 import type { Frame } from "../../src/web/counterexample/frames.ts";
 import { bundle } from "../../src/web/report/bundle.ts";
 import { htmlDocument, REPORT_STYLE } from "../../src/web/report/document.tsx";
-import { Data, storedAtlas, stylesOf, viewerDocument } from "../../src/web/report/viewer-document.tsx";
+import {
+  Data,
+  storedAtlas,
+  stylesOf,
+  viewerDocument,
+} from "../../src/web/report/viewer-document.tsx";
 import { leavesOf } from "../../src/web/viewer/walk.ts";
 import type { Model } from "./model.ts";
 import { SEQUENCE_STYLE, SequenceDiagram } from "./sequence-diagram.tsx";
@@ -30,12 +38,17 @@ export async function counterexamplePages(): Promise<CounterexamplePage> {
       </h1>
     );
     const { lanes } = model.storyboard;
-    const diagram = <SequenceDiagram lanes={lanes.length > 0 ? lanes : [model.name]} steps={steps} />;
-    const pictures = trace.map(({ words }) => model.storyboard.charts?.(model.decode(words, undefined)) ?? []);
+    const diagram = (
+      <SequenceDiagram lanes={lanes.length > 0 ? lanes : [model.name]} steps={steps} />
+    );
+    const pictures = trace.map(
+      ({ words }) => model.storyboard.charts?.(model.decode(words, undefined)) ?? [],
+    );
     const atlas = storedAtlas(pictures[0]?.map(({ chart }) => chart) ?? []);
     if (atlas.charts.length === 0) return htmlDocument({ title, style }, [heading, diagram]);
     const pathsOf = (id: string, name: string): string[] => {
-      const paths = atlas.charts.find((chart) => chart.id === id)?.states.map(({ path }) => path) ?? [];
+      const paths =
+        atlas.charts.find((chart) => chart.id === id)?.states.map(({ path }) => path) ?? [];
       return paths.includes(name) ? [name] : paths.filter((path) => path.endsWith(`.${name}`));
     };
     const frames = pictures.map(
@@ -48,7 +61,12 @@ export async function counterexamplePages(): Promise<CounterexamplePage> {
         })),
       }),
     );
-    const body = [heading, <div id="charts" />, diagram, <Data id="frames" json={JSON.stringify(frames)} />];
+    const body = [
+      heading,
+      <div id="charts" />,
+      diagram,
+      <Data id="frames" json={JSON.stringify(frames)} />,
+    ];
     return viewerDocument({ title, style, ...script }, atlas, body);
   };
 }

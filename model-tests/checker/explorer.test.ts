@@ -24,7 +24,11 @@ function jugs() {
         { action: "empty", detail: "small", next: { small: 0, big } },
         { action: "empty", detail: "big", next: { small, big: 0 } },
         { action: "pour", detail: "into big", next: { small: small - toBig, big: big + toBig } },
-        { action: "pour", detail: "into small", next: { small: small + toSmall, big: big - toSmall } },
+        {
+          action: "pour",
+          detail: "into small",
+          next: { small: small + toSmall, big: big - toSmall },
+        },
       ];
     },
     properties: { always: [always("NotSolved", ({ big }) => big !== 4)] },
@@ -49,7 +53,10 @@ test("counts states, successors and levels as TLC does", () => {
 });
 
 test("the search is incomplete if it reaches a limit of states or levels", () => {
-  expect(explore(jugs(), { keepGoing: true, maxStates: 10 })).toMatchObject({ complete: false, distinct: 10 });
+  expect(explore(jugs(), { keepGoing: true, maxStates: 10 })).toMatchObject({
+    complete: false,
+    distinct: 10,
+  });
   const shallow = explore(jugs(), { keepGoing: true, maxDepth: 3 });
   expect(shallow).toMatchObject({ complete: false, depth: 3 });
   expect(shallow.queue).toBeGreaterThan(0);
@@ -62,9 +69,12 @@ interface Peterson {
   readonly turn: number;
 }
 
-/** Peterson's mutual exclusion for two processes. The faulty variant sets `turn` before its flag. */
+/**
+ * Peterson's mutual exclusion for two processes. The faulty variant sets `turn` before its flag.
+ */
 function peterson(canary: boolean) {
-  const set = <T>(list: readonly T[], i: number, value: T) => list.map((old, at) => (at === i ? value : old));
+  const set = <T>(list: readonly T[], i: number, value: T) =>
+    list.map((old, at) => (at === i ? value : old));
   return plainModel<Peterson>({
     name: "peterson",
     initial: [0, 1].map((turn) => ({ at: [0, 0], wants: [false, false], turn })),
@@ -76,10 +86,16 @@ function peterson(canary: boolean) {
         const at = s.at[lane] as number;
         const move = { ...s, at: set(s.at, lane, (at + 1) % 4) };
         const yields = at === (canary ? 0 : 1);
-        if (at < 2 && !yields) yield { action: "want", lane, next: { ...move, wants: set(s.wants, lane, true) } };
+        if (at < 2 && !yields) {
+          yield { action: "want", lane, next: { ...move, wants: set(s.wants, lane, true) } };
+        }
         if (at < 2 && yields) yield { action: "yield", lane, next: { ...move, turn: other } };
-        if (at === 2 && (s.wants[other] === false || s.turn === lane)) yield { action: "enter", lane, next: move };
-        if (at === 3) yield { action: "leave", lane, next: { ...move, wants: set(s.wants, lane, false) } };
+        if (at === 2 && (s.wants[other] === false || s.turn === lane)) {
+          yield { action: "enter", lane, next: move };
+        }
+        if (at === 3) {
+          yield { action: "leave", lane, next: { ...move, wants: set(s.wants, lane, false) } };
+        }
       }
     },
     properties: {
@@ -87,7 +103,13 @@ function peterson(canary: boolean) {
       sometimes: [sometimes("the second is inside", ({ at }) => at[1] === 3)],
       reachable: [reachable("the first is inside", ({ at }) => at[0] === 3)],
     },
-    renamings: [({ at, wants, turn }) => ({ at: [...at].reverse(), wants: [...wants].reverse(), turn: 1 - turn })],
+    renamings: [
+      ({ at, wants, turn }) => ({
+        at: [...at].reverse(),
+        wants: [...wants].reverse(),
+        turn: 1 - turn,
+      }),
+    ],
   });
 }
 
@@ -106,7 +128,9 @@ test("symmetry counts equivalent states once and finds the same violations, with
   expect(half.distinct).toBeGreaterThanOrEqual(one.distinct / 2);
   expect(half.depth).toBe(one.depth);
   const canary = explore(peterson(true), { symmetry: true });
-  expect(canary.violations[0]?.trace).toHaveLength(explore(peterson(true)).violations[0]?.trace.length as number);
+  expect(canary.violations[0]?.trace).toHaveLength(
+    explore(peterson(true)).violations[0]?.trace.length as number,
+  );
 });
 
 test("the verdict is vacuous if a goal is never reached", () => {
@@ -126,7 +150,9 @@ test("a forbidden step is found even if it leads to a known state", () => {
     initial: [0],
     actions: ["next"],
     steps: (state: number) => [{ action: "next", next: (state + 1) % 4 }],
-    properties: { neverStep: [neverStep<number>("it falls back", (before, after) => after < before)] },
+    properties: {
+      neverStep: [neverStep<number>("it falls back", (before, after) => after < before)],
+    },
   });
   const [violation] = explore(model).violations;
   expect(violation).toMatchObject({ property: "it falls back", kind: "neverStep" });
@@ -154,5 +180,6 @@ test("liveness: the counterexample is the nearest state from which no goal can b
   });
   const [violation] = explore(model).violations;
   expect(violation).toMatchObject({ property: "home", kind: "reachable" });
-  expect(violation?.trace.map(({ words }) => words[0])).toEqual([0, 2]); // ids of the states 0 and 3
+  // ids of the states 0 and 3
+  expect(violation?.trace.map(({ words }) => words[0])).toEqual([0, 2]);
 });

@@ -1,4 +1,7 @@
-/** Visits every reachable state of a model breadth first, so the first counterexample of a property is a shortest one. */
+/**
+ * Visits every reachable state of a model breadth first, so the first counterexample of a property
+ * is a shortest one.
+ */
 
 import { Fingerprinter } from "./fingerprint.ts";
 import { EXEMPT, type RecordedGraph, unreachableGoals } from "./liveness.ts";
@@ -11,9 +14,14 @@ import { VisitedSet } from "./visited-set.ts";
 export interface ExploreOptions {
   /** Whether states that differ only by a renaming of servers count as one. Default false. */
   readonly symmetry?: boolean;
-  /** Whether to continue after a violation and report the first one of each property. Default false. */
+  /**
+   * Whether to continue after a violation and report the first one of each property. Default false.
+   */
   readonly keepGoing?: boolean;
-  /** Limits for distinct states, seconds and levels, after which the search stops incomplete. Default: none. */
+  /**
+   * Limits for distinct states, seconds and levels, after which the search stops incomplete.
+   * Default: none.
+   */
   readonly maxStates?: number;
   readonly maxSeconds?: number;
   readonly maxDepth?: number;
@@ -65,8 +73,15 @@ export function explore<State>(model: Model<State>, options: ExploreOptions = {}
     counterexampleAt(model, property, kind, [...search.ancestry.ordinalsTo(parent), ordinal]),
   );
   if (complete && search.graph !== null) {
-    for (const { property, state } of unreachableGoals(model.properties.reachable, search.graph, search.distinct))
-      violations.push(counterexampleAt(model, property, "reachable", search.ancestry.ordinalsTo(state)));
+    for (const { property, state } of unreachableGoals(
+      model.properties.reachable,
+      search.graph,
+      search.distinct,
+    )) {
+      violations.push(
+        counterexampleAt(model, property, "reachable", search.ancestry.ordinalsTo(state)),
+      );
+    }
   }
   const seconds = elapsed();
   return {
@@ -79,7 +94,10 @@ export function explore<State>(model: Model<State>, options: ExploreOptions = {}
     terminal: search.terminal,
     bytes: search.bytes,
     actions: model.actionKinds.map((name, kind) => ({ name, taken: search.taken[kind] ?? 0 })),
-    sometimes: model.properties.sometimes.map(({ name }, goal) => ({ name, reached: search.reached[goal] ?? false })),
+    sometimes: model.properties.sometimes.map(({ name }, goal) => ({
+      name,
+      reached: search.reached[goal] ?? false,
+    })),
     coverage: model.coverage?.() ?? null,
     seconds,
     statesPerSecond: Math.round(search.generated / Math.max(seconds, 0.001)),
@@ -96,7 +114,10 @@ interface Finding {
   readonly ordinal: number;
 }
 
-/** States are numbered in the order in which they are found and expanded, so a level is a range of numbers. */
+/**
+ * States are numbered in the order in which they are found and expanded, so a level is a range of
+ * numbers.
+ */
 class BreadthFirstSearch<State> {
   generated = 0;
   /** Number of states without a successor. */
@@ -120,7 +141,8 @@ class BreadthFirstSearch<State> {
   #levelStart = 0;
   #position = 0;
 
-  // The state being expanded. These are fields instead of arguments, so that callbacks are created only once.
+  // The state being expanded. These are fields instead of arguments, so that callbacks are created
+  // only once.
   readonly #words: Words;
   #number = 0;
   #ordinal = 0;
@@ -133,7 +155,10 @@ class BreadthFirstSearch<State> {
     this.#model = model;
     this.#keepGoing = options.keepGoing ?? false;
     this.#maxStates = options.maxStates ?? Number.POSITIVE_INFINITY;
-    this.#fingerprinter = new Fingerprinter(model.width, options.symmetry ? (model.symmetry ?? null) : null);
+    this.#fingerprinter = new Fingerprinter(
+      model.width,
+      options.symmetry ? (model.symmetry ?? null) : null,
+    );
     this.#visited = new VisitedSet(recordGraph);
     this.#current = new LevelQueue(model.width);
     this.#next = new LevelQueue(model.width);
@@ -141,7 +166,9 @@ class BreadthFirstSearch<State> {
     this.taken = new Float64Array(model.actionKinds.length);
     this.reached = model.properties.sometimes.map(() => false);
     this.#unreached = [...model.properties.sometimes];
-    this.graph = recordGraph ? { offsets: new NumberList(), targets: new NumberList(), goals: new NumberList() } : null;
+    this.graph = recordGraph
+      ? { offsets: new NumberList(), targets: new NumberList(), goals: new NumberList() }
+      : null;
   }
 
   get distinct(): number {
@@ -197,7 +224,9 @@ class BreadthFirstSearch<State> {
     this.#count(action);
     if (this.#before !== undefined) this.#checkStep(words, action, ordinal);
     const number = this.#admit(words, this.#number, ordinal);
-    if (this.graph !== null && this.#model.isFault?.(action) !== true) this.graph.targets.push(number);
+    if (this.graph !== null && this.#model.isFault?.(action) !== true) {
+      this.graph.targets.push(number);
+    }
   };
 
   #count(action: number): void {
@@ -246,8 +275,9 @@ class BreadthFirstSearch<State> {
     const after = this.#model.decode(words, this.#after);
     this.#after = after;
     for (const property of this.#model.properties.neverStep) {
-      if (property.happens(this.#before as State, after, action))
+      if (property.happens(this.#before as State, after, action)) {
         this.#found("neverStep", property.name, this.#number, ordinal);
+      }
     }
   }
 

@@ -1,12 +1,16 @@
 /**
- * 64-bit fingerprints of states, as two 32-bit halves (JavaScript has no fast 64-bit integers). The visited set
- * contains only these, so two different states with the same fingerprint would be treated as one. With n states, the
- * probability is about n² / 2⁶⁵: 1 in 3,700 for 100 million states. The report contains it.
+ * 64-bit fingerprints of states, as two 32-bit halves (JavaScript has no fast 64-bit integers). The
+ * visited set contains only these, so two different states with the same fingerprint would be
+ * treated as one. With n states, the probability is about n² / 2⁶⁵: 1 in 3,700 for 100 million
+ * states. The report contains it.
  */
 
 import type { Symmetry, Words } from "./model.ts";
 
-/** Murmur3's mixing steps, with different constants for the second half so that the halves are independent. */
+/**
+ * Murmur3's mixing steps, with different constants for the second half so that the halves are
+ * independent.
+ */
 function mixLo(hash: number, word: number): number {
   let k = Math.imul(word, 0xcc9e2d51);
   k = (k << 15) | (k >>> 17);
@@ -46,8 +50,8 @@ export function hashOf(text: string): string {
 }
 
 /**
- * Computes the fingerprints of a model's states. `lo` and `hi` contain the last result, to avoid allocating an object
- * for it.
+ * Computes the fingerprints of a model's states. `lo` and `hi` contain the last result, to avoid
+ * allocating an object for it.
  */
 export class Fingerprinter {
   lo = 0;
@@ -65,8 +69,8 @@ export class Fingerprinter {
   }
 
   /**
-   * With symmetry, the smallest fingerprint over all renamings identifies the whole class. The state that is stored is
-   * the one that was actually reached, so traces remain real runs.
+   * With symmetry, the smallest fingerprint over all renamings identifies the whole class. The
+   * state that is stored is the one that was actually reached, so traces remain real runs.
    */
   of(words: Words): void {
     const symmetry = this.#symmetry;

@@ -1,4 +1,7 @@
-/** Numbers values that occur in many states: a state contains the number, and the value is stored once. */
+/**
+ * Numbers values that occur in many states: a state contains the number, and the value is stored
+ * once.
+ */
 
 import { assert } from "../../src/common/assert.ts";
 

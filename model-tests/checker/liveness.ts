@@ -1,15 +1,17 @@
 /**
- * Checks "from every reachable state, a goal can still be reached" without relying on faults. It works backwards: marks
- * the goal states, then all states with a step into a marked state, until nothing changes. An unmarked state is a dead
- * end (or belongs to a set of states that only lead to each other).
+ * Checks "from every reachable state, a goal can still be reached" without relying on faults. It
+ * works backwards: marks the goal states, then all states with a step into a marked state, until
+ * nothing changes. An unmarked state is a dead end (or belongs to a set of states that only lead to
+ * each other).
  */
 
 import type { StateProperty } from "./model.ts";
 import type { NumberList } from "./state-store.ts";
 
 /**
- * Steps by state number: the targets of state n are `targets[offsets[n] .. offsets[n + 1])`. `goals` are bit sets: the
- * lower half has the goals that hold in the state, the upper half those that need not be reachable from it.
+ * Steps by state number: the targets of state n are `targets[offsets[n] .. offsets[n + 1])`.
+ * `goals` are bit sets: the lower half has the goals that hold in the state, the upper half those
+ * that need not be reachable from it.
  */
 export interface RecordedGraph {
   readonly offsets: NumberList;
@@ -27,7 +29,9 @@ export interface DeadEnd {
   readonly count: number;
 }
 
-/** The violated properties, each with its closest dead end. `states`: number of states in the graph. */
+/**
+ * The violated properties, each with its closest dead end. `states`: number of states in the graph.
+ */
 export function unreachableGoals<State>(
   goals: readonly StateProperty<State>[],
   graph: RecordedGraph,
@@ -44,15 +48,21 @@ export function unreachableGoals<State>(
       work.push(state);
     }
     for (let state = work.pop(); state !== undefined; state = work.pop()) {
-      for (let edge = reverse.offsets[state] as number; edge < (reverse.offsets[state + 1] as number); edge++) {
+      for (
+        let edge = reverse.offsets[state] as number;
+        edge < (reverse.offsets[state + 1] as number);
+        edge++
+      ) {
         const source = reverse.sources[edge] as number;
         if (marked[source] === 1) continue;
         marked[source] = 1;
         work.push(source);
       }
     }
-    // Numbers increase with the distance from the start, so the first unmarked state has a shortest trace.
-    const isDeadEnd = (mark: number, state: number) => mark === 0 && (graph.goals.at(state) & (EXEMPT << index)) === 0;
+    // Numbers increase with the distance from the start, so the first unmarked state has a shortest
+    // trace.
+    const isDeadEnd = (mark: number, state: number) =>
+      mark === 0 && (graph.goals.at(state) & (EXEMPT << index)) === 0;
     const nearest = marked.findIndex(isDeadEnd);
     if (nearest === -1) return;
     const count = marked.reduce((sum, mark, state) => sum + (isDeadEnd(mark, state) ? 1 : 0), 0);
@@ -73,8 +83,9 @@ function reversed(graph: RecordedGraph, states: number): ReverseGraph {
     const target = targets.at(edge);
     starts[target + 1] = (starts[target + 1] as number) + 1;
   }
-  for (let state = 0; state < states; state++)
+  for (let state = 0; state < states; state++) {
     starts[state + 1] = (starts[state + 1] as number) + (starts[state] as number);
+  }
   const sources = new Uint32Array(targets.size);
   const filled = starts.slice();
   for (let state = 0; state < states; state++) {

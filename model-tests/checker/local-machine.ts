@@ -1,7 +1,7 @@
 /**
- * Makes the search over statecharts fast. A part of the world (such as a server's charts with its log) has few distinct
- * local states, even if there are many global ones. Each local state and each event is interned, and the result of an
- * event in a local state is computed only once.
+ * Makes the search over statecharts fast. A part of the world (such as a server's charts with its
+ * log) has few distinct local states, even if there are many global ones. Each local state and each
+ * event is interned, and the result of an event in a local state is computed only once.
  */
 
 import { InternPool } from "./intern-pool.ts";
@@ -68,18 +68,22 @@ export interface LocalStep<Snapshot, Output> {
 
 export interface LocalMachineOptions<Snapshot, Event, Output> {
   readonly name: string;
-  /** Must be equal only for equal values. `JSON.stringify` is sufficient if the order of fields is fixed. */
+  /**
+   * Must be equal only for equal values. `JSON.stringify` is sufficient if the order of fields is
+   * fixed.
+   */
   readonly snapshotKey: (snapshot: Snapshot) => string;
   readonly eventKey: (event: Event) => string;
   /**
-   * Must be pure: the same pair always gives the same result. It runs once per pair, so it may also record coverage.
+   * Must be pure: the same pair always gives the same result. It runs once per pair, so it may also
+   * record coverage.
    */
   readonly step: (snapshot: Snapshot, event: Event) => LocalStep<Snapshot, Output>;
 }
 
 /**
- * One kind of part, shared by all servers that have it. A global state contains ids of `snapshots`; `events` are
- * used only within steps.
+ * One kind of part, shared by all servers that have it. A global state contains ids of `snapshots`;
+ * `events` are used only within steps.
  */
 export class LocalMachine<Snapshot, Event, Output> {
   readonly snapshots: InternPool<Snapshot>;
@@ -100,7 +104,9 @@ export class LocalMachine<Snapshot, Event, Output> {
     return this.#next.length;
   }
 
-  /** Takes ids in `snapshots` and `events`; returns a transition for use with `next` and `outputs`. */
+  /**
+   * Takes ids in `snapshots` and `events`; returns a transition for use with `next` and `outputs`.
+   */
   step(snapshot: number, event: number): number {
     const known = this.#memo.get(snapshot, event);
     if (known !== -1) return known;

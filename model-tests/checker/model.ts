@@ -1,9 +1,10 @@
 /**
- * The interface between the explorer and a model. A state is a fixed tuple of 32-bit words: numbers, or ids of values
- * in an intern pool. Only the tuple is copied, hashed and queued; `decode` converts it for properties.
+ * The interface between the explorer and a model. A state is a fixed tuple of 32-bit words:
+ * numbers, or ids of values in an intern pool. Only the tuple is copied, hashed and queued;
+ * `decode` converts it for properties.
  *
- * Traces rely on one rule: `initial` and `successors` emit in an order that depends only on the state's content, never
- * on an intern id.
+ * Traces rely on one rule: `initial` and `successors` emit in an order that depends only on the
+ * state's content, never on an intern id.
  */
 
 import type { StateValue } from "xstate";
@@ -20,13 +21,13 @@ export interface Model<State> {
   readonly width: number;
   initial(emit: EmitInitial): void;
   /**
-   * Emits every enabled step. If two steps lead to the same successor, it is emitted twice, which is how TLC counts
-   * generated states.
+   * Emits every enabled step. If two steps lead to the same successor, it is emitted twice, which
+   * is how TLC counts generated states.
    */
   successors(words: Words, emit: EmitSuccessor): void;
   /**
-   * Decodes a tuple. `reuse` is an earlier result of this function that may be overwritten instead of allocating a new
-   * object.
+   * Decodes a tuple. `reuse` is an earlier result of this function that may be overwritten instead
+   * of allocating a new object.
    */
   decode(words: Words, reuse: State | undefined): State;
   readonly properties: Properties<State>;
@@ -36,7 +37,10 @@ export interface Model<State> {
   readonly actionKinds: readonly string[];
   /** Index into `actionKinds`. */
   kindOf(action: number): number;
-  /** Whether the action is a crash, a broken link or a timeout, which liveness properties must not rely on. */
+  /**
+   * Whether the action is a crash, a broken link or a timeout, which liveness properties must not
+   * rely on.
+   */
   isFault?(action: number): boolean;
   /** Transitions of the production charts taken so far, for the report. */
   coverage?(): Coverage;
@@ -50,17 +54,22 @@ export interface Coverage {
   readonly counts: FiredCounts;
 }
 
-/** Chart → transition ("path EVENT#index") → how often it was taken; a memoised step counts once. */
+/**
+ * Chart → transition ("path EVENT#index") → how often it was taken; a memoised step counts once.
+ */
 export type FiredCounts = Readonly<Record<string, Readonly<Record<string, number>>>>;
 
-/** Renamings of interchangeable parts (servers) that leave the model unchanged. Number 0 is the identity. */
+/**
+ * Renamings of interchangeable parts (servers) that leave the model unchanged. Number 0 is the
+ * identity.
+ */
 export interface Symmetry {
   readonly size: number;
   permute(words: Words, permutation: number, into: Words): void;
   /**
-   * Optional optimization: the renamings to try for this state, at least one. For all states of a class, they must lead
-   * to the same set of states. Renamings that sort the parts by a property that renaming does not change have this
-   * effect.
+   * Optional optimization: the renamings to try for this state, at least one. For all states of a
+   * class, they must lead to the same set of states. Renamings that sort the parts by a property
+   * that renaming does not change have this effect.
    */
   candidates?(words: Words): readonly number[];
 }
@@ -81,7 +90,10 @@ export interface Properties<State> {
 export interface StateProperty<State> {
   readonly name: string;
   holds(state: State): boolean;
-  /** For `reachable` properties: whether the goal must be reachable from this state. Default: from every one. */
+  /**
+   * For `reachable` properties: whether the goal must be reachable from this state. Default: from
+   * every one.
+   */
   applies?(state: State): boolean;
 }
 
@@ -90,15 +102,24 @@ export interface StepProperty<State> {
   happens(before: State, after: State, action: number): boolean;
 }
 
-export function always<State>(name: string, holds: (state: State) => boolean): StateProperty<State> {
+export function always<State>(
+  name: string,
+  holds: (state: State) => boolean,
+): StateProperty<State> {
   return { name, holds };
 }
 
-export function sometimes<State>(name: string, holds: (state: State) => boolean): StateProperty<State> {
+export function sometimes<State>(
+  name: string,
+  holds: (state: State) => boolean,
+): StateProperty<State> {
   return { name, holds };
 }
 
-export function reachable<State>(name: string, holds: (state: State) => boolean): StateProperty<State> {
+export function reachable<State>(
+  name: string,
+  holds: (state: State) => boolean,
+): StateProperty<State> {
   return { name, holds };
 }
 
@@ -120,7 +141,9 @@ export interface Storyboard<State> {
   channels(state: State): readonly ChannelPicture[];
   /** The production charts that the model runs, the same ones in every state. */
   charts?(state: State): readonly ChartPicture[];
-  /** For a model in which much happens between two steps: all of it up to this state, line by line. */
+  /**
+   * For a model in which much happens between two steps: all of it up to this state, line by line.
+   */
   history?(state: State): readonly string[];
 }
 

@@ -1,7 +1,7 @@
 /**
- * Creates a model from plain values: a state is any value that JSON can represent, and `steps` lists the possible
- * steps. The whole state is interned as text, which is fast enough for up to a million states. Larger models should
- * divide their states into words themselves.
+ * Creates a model from plain values: a state is any value that JSON can represent, and `steps`
+ * lists the possible steps. The whole state is interned as text, which is fast enough for up to a
+ * million states. Larger models should divide their states into words themselves.
  */
 
 import { assert } from "../../src/common/assert.ts";
@@ -27,8 +27,8 @@ export interface PlainModelOptions<State> {
   /** The order must depend only on the state. */
   readonly steps: (state: State) => Iterable<PlainStep<State>>;
   /**
-   * Must be equal only for equal states. Default: `JSON.stringify`, which requires that all states have the same order
-   * of fields.
+   * Must be equal only for equal states. Default: `JSON.stringify`, which requires that all states
+   * have the same order of fields.
    */
   readonly key?: (state: State) => string;
   readonly properties?: Partial<Properties<State>>;
@@ -44,8 +44,15 @@ export interface PlainModelOptions<State> {
 
 export function plainModel<State>(options: PlainModelOptions<State>): Model<State> {
   const { actions, faults = [], renamings = [], properties = {} } = options;
-  const pool = new InternPool<State>(options.name, options.key ?? ((state) => JSON.stringify(state)));
-  const described: { readonly kind: number; readonly text: string; readonly lane: number | null }[] = [];
+  const pool = new InternPool<State>(
+    options.name,
+    options.key ?? ((state) => JSON.stringify(state)),
+  );
+  const described: {
+    readonly kind: number;
+    readonly text: string;
+    readonly lane: number | null;
+  }[] = [];
   const known = new Map<string, number>();
   const words = new Int32Array(1);
 
@@ -103,5 +110,7 @@ export function plainModel<State>(options: PlainModelOptions<State>): Model<Stat
 
 function factsOf(state: unknown): Map<string, string> {
   if (typeof state !== "object" || state === null) return new Map([["state", String(state)]]);
-  return new Map(Object.entries(state).map(([name, value]) => [name, JSON.stringify(value) ?? "-"]));
+  return new Map(
+    Object.entries(state).map(([name, value]) => [name, JSON.stringify(value) ?? "-"]),
+  );
 }

@@ -11,7 +11,9 @@ interface Mail {
   readonly wire: readonly string[];
 }
 
-/** A sender sends numbered letters to a receiver; the line can break and lose letters in transit. */
+/**
+ * A sender sends numbered letters to a receiver; the line can break and lose letters in transit.
+ */
 function mail(limit: number) {
   return plainModel<Mail>({
     name: "mail",
@@ -20,9 +22,16 @@ function mail(limit: number) {
     faults: ["break"],
     lanes: ["a", "b"],
     steps: function* ({ sent, got, wire }) {
-      if (sent <= limit)
-        yield { action: "send", lane: 0, next: { sent: sent + 1, got, wire: [...wire, `LETTER ${sent + 1}`] } };
-      if (wire.length > 0) yield { action: "take", lane: 1, next: { sent, got: got + 1, wire: wire.slice(1) } };
+      if (sent <= limit) {
+        yield {
+          action: "send",
+          lane: 0,
+          next: { sent: sent + 1, got, wire: [...wire, `LETTER ${sent + 1}`] },
+        };
+      }
+      if (wire.length > 0) {
+        yield { action: "take", lane: 1, next: { sent, got: got + 1, wire: wire.slice(1) } };
+      }
       if (wire.length > 0) yield { action: "break", next: { sent, got, wire: [] } };
     },
     facts: ({ sent, got }) =>
@@ -32,7 +41,12 @@ function mail(limit: number) {
       ]),
     channels: ({ wire }) => [{ from: 0, to: 1, packets: wire }],
     properties: {
-      always: [always("Few", ({ got, wire, sent }) => !(got === limit && wire.length === 0 && sent > limit))],
+      always: [
+        always(
+          "Few",
+          ({ got, wire, sent }) => !(got === limit && wire.length === 0 && sent > limit),
+        ),
+      ],
     },
   });
 }
@@ -69,8 +83,9 @@ test("the sequence diagram has one lane per part, one box per step and one arrow
   const [violation] = explore(model).violations;
   const html = (await counterexamplePages())(model, violation!.trace, "Few <1>");
   expect(html).toContain("<title>Few &lt;1></title>");
-  for (const text of [">a<", ">b<", "1. send", "3. take", "4. break", "LETTER 1", "LETTER 2"])
+  for (const text of [">a<", ">b<", "1. send", "3. take", "4. break", "LETTER 1", "LETTER 2"]) {
     expect(html).toContain(text);
+  }
   expect(html.match(/url\(#head\)/g)).toHaveLength(1);
   expect(html.match(/url\(#gone\)/g)).toHaveLength(1);
 });

@@ -1,4 +1,7 @@
-/** Prints a counterexample: one line per step with its changes, at most 25 lines, then its history if any. */
+/**
+ * Prints a counterexample: one line per step with its changes, at most 25 lines, then its history
+ * if any.
+ */
 
 import { formatRow } from "../../src/cli/table.ts";
 import type { Model } from "./model.ts";
@@ -10,8 +13,8 @@ const MAX_LINES = 24;
 const MAX_WIDTH = 200;
 
 /**
- * The last steps are the most important and have a line each. If there are too many steps, the first ones share lines
- * and show only their names.
+ * The last steps are the most important and have a line each. If there are too many steps, the
+ * first ones share lines and show only their names.
  */
 export function printTrace<State>(model: Model<State>, counterexample: Counterexample): string[] {
   const steps = changesOf(model, counterexample.trace);
@@ -33,8 +36,8 @@ export function printTrace<State>(model: Model<State>, counterexample: Counterex
 }
 
 /**
- * A line with p steps saves p - 1 lines. Chooses the smallest p for which two thirds of the lines remain for single
- * steps.
+ * A line with p steps saves p - 1 lines. Chooses the smallest p for which two thirds of the lines
+ * remain for single steps.
  */
 function foldSize(steps: number): number {
   let perLine = 2;
@@ -42,7 +45,11 @@ function foldSize(steps: number): number {
   return perLine;
 }
 
-function headline<State>(model: Model<State>, { property, kind }: Counterexample, steps: number): string {
+function headline<State>(
+  model: Model<State>,
+  { property, kind }: Counterexample,
+  steps: number,
+): string {
   const after = `after ${steps} step${steps === 1 ? "" : "s"}`;
   if (kind === "always") return `${model.name}: ${property} fails ${after}`;
   if (kind === "neverStep") return `${model.name}: "${property}" happens in step ${steps}`;
@@ -62,6 +69,8 @@ function packets(moves: readonly PacketMove[], lanes: readonly string[]): string
 
 /** The line of the steps from `first` to `last`. */
 function row(first: number, last: number, ...cells: readonly string[]): string {
-  const line = formatRow([first === last ? `${first}` : `${first}–${last}`, ...cells], [5, 34], { right: [0] });
+  const line = formatRow([first === last ? `${first}` : `${first}–${last}`, ...cells], [5, 34], {
+    right: [0],
+  });
   return line.length <= MAX_WIDTH ? line : `${line.slice(0, MAX_WIDTH - 1)}…`;
 }

@@ -1,6 +1,6 @@
 /**
- * Random runs of a model from its initial states, for models that are too large to explore and for depths that
- * breadth-first search reaches too late. The same seed gives the same runs.
+ * Random runs of a model from its initial states, for models that are too large to explore and for
+ * depths that breadth-first search reaches too late. The same seed gives the same runs.
  */
 
 import { Random } from "../../src/testing/random.ts";
@@ -23,7 +23,10 @@ export interface WalkReport {
   readonly steps: number;
   readonly seconds: number;
   readonly sometimes: readonly { readonly name: string; readonly reached: boolean }[];
-  /** The first violation ends the search. Loops are removed from its trace, but it need not be a shortest one. */
+  /**
+   * The first violation ends the search. Loops are removed from its trace, but it need not be a
+   * shortest one.
+   */
   readonly violation: Counterexample | null;
 }
 
@@ -33,11 +36,18 @@ export function randomWalks<State>(model: Model<State>, options: WalkOptions): W
   const seconds = () => (performance.now() - started) / 1000;
   let walks = 0;
   let violation: Counterexample | null = null;
-  while (walks < options.walks && violation === null && seconds() < (options.maxSeconds ?? Number.POSITIVE_INFINITY)) {
+  while (
+    walks < options.walks &&
+    violation === null &&
+    seconds() < (options.maxSeconds ?? Number.POSITIVE_INFINITY)
+  ) {
     violation = walker.walk(options.maxSteps);
     walks += 1;
   }
-  const sometimes = model.properties.sometimes.map(({ name }, i) => ({ name, reached: walker.reached[i] ?? false }));
+  const sometimes = model.properties.sometimes.map(({ name }, i) => ({
+    name,
+    reached: walker.reached[i] ?? false,
+  }));
   return {
     model: model.name,
     seed: options.seed,
@@ -79,9 +89,13 @@ class Walker<State> {
       marks.push(`${this.#fingerprinter.lo},${this.#fingerprinter.hi}`);
       this.#after = this.#model.decode(this.#words, this.#after);
       this.#noteGoals(this.#after);
-      return this.#model.properties.always.find((property) => !property.holds(this.#after as State));
+      return this.#model.properties.always.find(
+        (property) => !property.holds(this.#after as State),
+      );
     };
-    const broken = enter(this.#choose((emit) => this.#model.initial((words) => emit(words, -1))).ordinal);
+    const broken = enter(
+      this.#choose((emit) => this.#model.initial((words) => emit(words, -1))).ordinal,
+    );
     if (broken !== undefined) return counterexampleAt(this.#model, broken.name, "always", ordinals);
 
     for (let step = 0; step < maxSteps; step++) {
@@ -90,8 +104,14 @@ class Walker<State> {
       if (ordinal === -1) return null;
       this.steps += 1;
       const failed = enter(ordinal);
-      if (failed !== undefined)
-        return counterexampleAt(this.#model, failed.name, "always", withoutDetours(ordinals, marks));
+      if (failed !== undefined) {
+        return counterexampleAt(
+          this.#model,
+          failed.name,
+          "always",
+          withoutDetours(ordinals, marks),
+        );
+      }
       const happened = this.#model.properties.neverStep.find((property) =>
         property.happens(this.#before as State, this.#after as State, action),
       );
@@ -100,17 +120,26 @@ class Walker<State> {
     return null;
   }
 
-  /** The last step is the violation, so it remains in the trace even if it leads back to an earlier state. */
+  /**
+   * The last step is the violation, so it remains in the trace even if it leads back to an earlier
+   * state.
+   */
   #stepCounterexample(property: string, ordinals: number[], marks: string[]): Counterexample {
     const before = withoutDetours(ordinals.slice(0, -1), marks.slice(0, -1));
-    return counterexampleAt(this.#model, property, "neverStep", [...before, ordinals.at(-1) as number]);
+    return counterexampleAt(this.#model, property, "neverStep", [
+      ...before,
+      ordinals.at(-1) as number,
+    ]);
   }
 
   /**
-   * Chooses one of the emitted states with equal probability, without storing all: the n-th one replaces the choice
-   * with probability 1/n.
+   * Chooses one of the emitted states with equal probability, without storing all: the n-th one
+   * replaces the choice with probability 1/n.
    */
-  #choose(emitAll: (emit: (words: Words, action: number) => void) => void): { ordinal: number; action: number } {
+  #choose(emitAll: (emit: (words: Words, action: number) => void) => void): {
+    ordinal: number;
+    action: number;
+  } {
     let count = 0;
     const choice = { ordinal: -1, action: -1 };
     emitAll((words, action) => {
@@ -133,8 +162,9 @@ class Walker<State> {
 /** Removes the steps between two visits of the same state. */
 function withoutDetours(ordinals: readonly number[], marks: readonly string[]): number[] {
   const kept: number[] = [];
-  for (let at = 0; at < ordinals.length; at = marks.lastIndexOf(marks[at] as string) + 1)
+  for (let at = 0; at < ordinals.length; at = marks.lastIndexOf(marks[at] as string) + 1) {
     kept.push(ordinals[at] as number);
+  }
   return kept;
 }
 
@@ -147,7 +177,9 @@ export function randomTrace(model: Model<unknown>, seed: number, steps: number):
   const trace: TraceStep[] = [{ action: null, words: random.pick(initial) }];
   while (trace.length <= steps) {
     const next: TraceStep[] = [];
-    model.successors((trace.at(-1) as TraceStep).words, (words, action) => next.push({ action, words: words.slice() }));
+    model.successors((trace.at(-1) as TraceStep).words, (words, action) =>
+      next.push({ action, words: words.slice() }),
+    );
     // There are many possible faults in every state, so other steps are preferred most of the time.
     const useful = next.filter(({ action }) => model.isFault?.(action as number) !== true);
     const pool = useful.length > 0 && random.chance(0.85) ? useful : next;

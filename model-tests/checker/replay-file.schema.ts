@@ -1,4 +1,7 @@
-/** A counterexample as a file: the model checker writes it, and model-tests/conformance/replay repeats it on real servers. */
+/**
+ * A counterexample as a file: the model checker writes it, and model-tests/conformance/replay
+ * repeats it on real servers.
+ */
 import * as S from "effect/Schema";
 
 export const ReplayFile = S.Struct({

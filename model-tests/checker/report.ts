@@ -31,7 +31,8 @@ export interface Report {
 export type Verdict = "holds" | "violated" | "vacuous" | "incomplete";
 
 /**
- * `vacuous`: nothing failed, but a `sometimes` goal was never reached, so the bounds are too small to prove anything.
+ * `vacuous`: nothing failed, but a `sometimes` goal was never reached, so the bounds are too small
+ * to prove anything.
  */
 export function verdictOf(report: Report): Verdict {
   if (report.violations.length > 0) return "violated";
@@ -69,15 +70,22 @@ export function detailLines(report: Report): string[] {
       `chance of a fingerprint collision ${collisionChance(report.distinct).toExponential(1)}`,
   );
   const unmet = report.sometimes.filter(({ reached }) => !reached);
-  if (report.sometimes.length > 0)
+  if (report.sometimes.length > 0) {
     lines.push(
-      `  sometimes: ${report.sometimes.length - unmet.length} of ${report.sometimes.length} goals reached${listed(unmet)}`,
+      `  sometimes: ${report.sometimes.length - unmet.length} of ${report.sometimes.length} ` +
+        `goals reached${listed(unmet)}`,
     );
+  }
   const idle = report.actions.filter(({ taken }) => taken === 0);
-  lines.push(`  actions: ${report.actions.length - idle.length} of ${report.actions.length} taken${listed(idle)}`);
+  lines.push(
+    `  actions: ${report.actions.length - idle.length} of ` +
+      `${report.actions.length} taken${listed(idle)}`,
+  );
   if (report.coverage !== null) {
     const { fired, total, missing } = report.coverage;
-    lines.push(`  chart transitions: ${fired} of ${total} fired${listed(missing.map((name) => ({ name })))}`);
+    lines.push(
+      `  chart transitions: ${fired} of ${total} fired${listed(missing.map((name) => ({ name })))}`,
+    );
   }
   return lines;
 }

@@ -1,4 +1,6 @@
-/** Explores faulty variants of models. Each must be detected by the property that is assigned to it. */
+/**
+ * Explores faulty variants of models. Each must be detected by the property that is assigned to it.
+ */
 
 import { formatRow } from "../../src/cli/table.ts";
 import type { Mutant } from "./check.ts";
@@ -9,7 +11,10 @@ import type { Counterexample } from "./trace.ts";
 
 export interface MutantResult {
   readonly mutant: Mutant;
-  /** The properties that failed first (several can fail in the same state), or the goals that were not reached. */
+  /**
+   * The properties that failed first (several can fail in the same state), or the goals that were
+   * not reached.
+   */
   readonly failed: readonly string[];
   readonly depth: number;
   readonly distinct: number;
@@ -25,20 +30,32 @@ export async function runMutant(mutant: Mutant): Promise<MutantResult> {
   const report = explore(model, { symmetry: mutant.symmetry ?? false });
   const { violations, distinct, seconds, sometimes } = report;
   if (sometimes.some(({ name }) => name === mutant.killer)) {
-    const missed = report.complete ? sometimes.filter(({ reached }) => !reached).map(({ name }) => name) : [];
+    const missed = report.complete
+      ? sometimes.filter(({ reached }) => !reached).map(({ name }) => name)
+      : [];
     const killed = missed.includes(mutant.killer) && report.depth === mutant.depth;
-    return { mutant, failed: missed, depth: report.depth, distinct, seconds, killed, model, counterexample: null };
+    return {
+      mutant,
+      failed: missed,
+      depth: report.depth,
+      distinct,
+      seconds,
+      killed,
+      model,
+      counterexample: null,
+    };
   }
   const failed = violations.map(({ property }) => property);
-  const counterexample = violations.find(({ property }) => property === mutant.killer) ?? violations[0] ?? null;
+  const counterexample =
+    violations.find(({ property }) => property === mutant.killer) ?? violations[0] ?? null;
   const depth = counterexample?.trace.length ?? 0;
   const killed = counterexample?.property === mutant.killer && depth === mutant.depth;
   return { mutant, failed, depth, distinct, seconds, killed, model, counterexample };
 }
 
 /**
- * Prints one line per mutant and the total; returns those that were detected as expected. `tell` can print more about
- * each.
+ * Prints one line per mutant and the total; returns those that were detected as expected. `tell`
+ * can print more about each.
  */
 export async function runMutants(
   mutants: readonly Mutant[],
@@ -50,7 +67,10 @@ export async function runMutants(
     const result = await runMutant(mutant);
     if (result.killed) killed.add(mutant);
     tell(result);
-    const noticed = result.failed.length === 0 ? "nothing" : `${result.failed.join(", ")} at depth ${result.depth}`;
+    const noticed =
+      result.failed.length === 0
+        ? "nothing"
+        : `${result.failed.join(", ")} at depth ${result.depth}`;
     const row = [
       result.killed ? "killed" : "SURVIVED",
       mutant.name,
@@ -63,7 +83,12 @@ export async function runMutants(
     print(formatRow(row, [8, 45, 20, 8, 16], { right: [4] }));
   }
   // Several variants can represent the same known bug.
-  const known = new Set([...killed].map(({ name }) => /^M\d\d/.exec(name)?.[0]).filter((bug) => bug !== undefined));
-  print(`${killed.size} of ${mutants.length} mutants killed, ${known.size} of the 41 known bugs among them`);
+  const known = new Set(
+    [...killed].map(({ name }) => /^M\d\d/.exec(name)?.[0]).filter((bug) => bug !== undefined),
+  );
+  print(
+    `${killed.size} of ${mutants.length} mutants killed, ` +
+      `${known.size} of the 41 known bugs among them`,
+  );
   return killed;
 }

@@ -1,6 +1,6 @@
 /**
- * A trace as a sequence diagram: one lane per server, time runs down, a box for each step, and an arrow from the
- * sending of a packet to its delivery.
+ * A trace as a sequence diagram: one lane per server, time runs down, a box for each step, and an
+ * arrow from the sending of a packet to its delivery.
  */
 
 import type { PacketMove, StepChanges } from "./trace-changes.ts";
@@ -46,8 +46,21 @@ export function SequenceDiagram({
           <b style={{ width: `${(100 * LANE_WIDTH) / width}%` }}>{name}</b>
         ))}
       </div>
-      <svg viewBox={`0 0 ${width} ${height}`} width={width} height={height} aria-label="Sequence diagram">
-        <marker id="head" viewBox="0 0 8 8" refX="7" refY="4" markerWidth="8" markerHeight="8" orient="auto">
+      <svg
+        viewBox={`0 0 ${width} ${height}`}
+        width={width}
+        height={height}
+        aria-label="Sequence diagram"
+      >
+        <marker
+          id="head"
+          viewBox="0 0 8 8"
+          refX="7"
+          refY="4"
+          markerWidth="8"
+          markerHeight="8"
+          orient="auto"
+        >
           <path d="M0 0 8 4 0 8z" />
         </marker>
         <marker id="gone" viewBox="0 0 10 10" refX="5" refY="5" markerWidth="10" markerHeight="10">
@@ -101,7 +114,16 @@ function Step({
   );
 }
 
-function Packet({ from, to, packet, sentAt, fromBox, endedAt, lost, rows }: Arrow & { rows: number }) {
+function Packet({
+  from,
+  to,
+  packet,
+  sentAt,
+  fromBox,
+  endedAt,
+  lost,
+  rows,
+}: Arrow & { rows: number }) {
   const towards = to > from ? 1 : -1;
   const arrives = !lost && endedAt !== null;
   const x1 = laneX(from) + (fromBox ? towards * BOX_HALF : 0);
@@ -111,7 +133,11 @@ function Packet({ from, to, packet, sentAt, fromBox, endedAt, lost, rows }: Arro
   const end = arrives ? "url(#head)" : lost ? "url(#gone)" : "none";
   return (
     <g class={lost ? "packet lost" : "packet"}>
-      <path d={`M${x1} ${y1}L${x2} ${y2}`} stroke-dasharray={arrives ? "none" : "5 4"} marker-end={end} />
+      <path
+        d={`M${x1} ${y1}L${x2} ${y2}`}
+        stroke-dasharray={arrives ? "none" : "5 4"}
+        marker-end={end}
+      />
       <text x={x1 + towards * 6} y={y1 + 22} text-anchor={towards === 1 ? "start" : "end"}>
         {clipped(packet, 44)}
       </text>
@@ -119,7 +145,10 @@ function Packet({ from, to, packet, sentAt, fromBox, endedAt, lost, rows }: Arro
   );
 }
 
-/** Matches the sending of each packet with its end. Channels are FIFO, so the oldest packet of a channel ends first. */
+/**
+ * Matches the sending of each packet with its end. Channels are FIFO, so the oldest packet of a
+ * channel ends first.
+ */
 function arrowsOf(steps: readonly StepChanges[]): Arrow[] {
   const arrows: Arrow[] = [];
   const underWay = new Map<string, Pick<Arrow, keyof PacketMove | "sentAt" | "fromBox">[]>();
@@ -136,9 +165,13 @@ function arrowsOf(steps: readonly StepChanges[]): Arrow[] {
     };
     for (const move of step.delivered) end(move, false);
     for (const move of step.lost) end(move, true);
-    for (const move of step.sent) queue(move).push({ ...move, sentAt: row, fromBox: step.lane === move.from });
+    for (const move of step.sent) {
+      queue(move).push({ ...move, sentAt: row, fromBox: step.lane === move.from });
+    }
   });
-  for (const rest of underWay.values()) for (const sent of rest) arrows.push({ ...sent, endedAt: null, lost: false });
+  for (const rest of underWay.values()) {
+    for (const sent of rest) arrows.push({ ...sent, endedAt: null, lost: false });
+  }
   return arrows;
 }
 

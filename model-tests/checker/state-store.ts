@@ -1,6 +1,6 @@
 /**
- * Storage for states that wait to be expanded, and for the way in which each was first reached. It consists of chunks,
- * so that growing copies nothing.
+ * Storage for states that wait to be expanded, and for the way in which each was first reached. It
+ * consists of chunks, so that growing copies nothing.
  */
 
 import { assert } from "../../src/common/assert.ts";
@@ -8,7 +8,10 @@ import type { Words } from "./model.ts";
 
 const CHUNK_STATES = 1 << 12;
 
-/** The states of one breadth-first level: written once, read once by position, then cleared for reuse. */
+/**
+ * The states of one breadth-first level: written once, read once by position, then cleared for
+ * reuse.
+ */
 export class LevelQueue {
   size = 0;
   readonly #width: number;
@@ -20,7 +23,9 @@ export class LevelQueue {
 
   push(words: Words): void {
     const chunk = this.size >> 12;
-    if (chunk === this.#chunks.length) this.#chunks.push(new Int32Array(CHUNK_STATES * this.#width));
+    if (chunk === this.#chunks.length) {
+      this.#chunks.push(new Int32Array(CHUNK_STATES * this.#width));
+    }
     (this.#chunks[chunk] as Int32Array).set(words, (this.size & (CHUNK_STATES - 1)) * this.#width);
     this.size += 1;
   }
@@ -44,8 +49,9 @@ const MAX_ORDINAL = 0xffff;
 const CHUNK = 1 << 18;
 
 /**
- * For each state, the number of its parent and its position among the parent's successors: 6 bytes per state. A trace
- * is reconstructed by following the parents and then executing the model with these positions.
+ * For each state, the number of its parent and its position among the parent's successors: 6 bytes
+ * per state. A trace is reconstructed by following the parents and then executing the model with
+ * these positions.
  */
 export class Ancestry {
   size = 0;
@@ -69,7 +75,10 @@ export class Ancestry {
     this.size += 1;
   }
 
-  /** The choices that lead to a state: the index of the initial state, then of each successor. Empty for NO_PARENT. */
+  /**
+   * The choices that lead to a state: the index of the initial state, then of each successor. Empty
+   * for NO_PARENT.
+   */
   ordinalsTo(state: number): number[] {
     const ordinals: number[] = [];
     for (let at = state; at !== NO_PARENT; at = this.#parent(at)) ordinals.push(this.#ordinal(at));

@@ -1,4 +1,7 @@
-/** Describes the changes of each step in a trace: values, and packets that were sent, delivered or lost. */
+/**
+ * Describes the changes of each step in a trace: values, and packets that were sent, delivered or
+ * lost.
+ */
 
 import type { ChannelPicture, Model } from "./model.ts";
 import type { TraceStep } from "./trace.ts";
@@ -33,7 +36,8 @@ export function changesOf<State>(model: Model<State>, trace: readonly TraceStep[
   let before = picture(first);
   for (const step of trace.slice(1)) {
     const after = picture(step);
-    const { text, lane } = step.action === null ? { text: "", lane: null } : storyboard.describe(step.action);
+    const { text, lane } =
+      step.action === null ? { text: "", lane: null } : storyboard.describe(step.action);
     const moves = movesOf(before.channels, after.channels, lane);
     changes.push({ text, lane, facts: differences(before.facts, after.facts), ...moves });
     before = after;
@@ -41,15 +45,26 @@ export function changesOf<State>(model: Model<State>, trace: readonly TraceStep[
   return changes;
 }
 
-function differences(before: ReadonlyMap<string, string>, after: ReadonlyMap<string, string>): StepChanges["facts"] {
+function differences(
+  before: ReadonlyMap<string, string>,
+  after: ReadonlyMap<string, string>,
+): StepChanges["facts"] {
   const names = new Set([...before.keys(), ...after.keys()]);
   return [...names]
     .map((name) => ({ name, from: before.get(name) ?? "-", to: after.get(name) ?? "-" }))
     .filter(({ from, to }) => from !== to);
 }
 
-function movesOf(before: readonly ChannelPicture[], after: readonly ChannelPicture[], lane: number | null) {
-  const moves = { sent: [] as PacketMove[], delivered: [] as PacketMove[], lost: [] as PacketMove[] };
+function movesOf(
+  before: readonly ChannelPicture[],
+  after: readonly ChannelPicture[],
+  lane: number | null,
+) {
+  const moves = {
+    sent: [] as PacketMove[],
+    delivered: [] as PacketMove[],
+    lost: [] as PacketMove[],
+  };
   const old = new Map(before.map((channel) => [keyOf(channel), channel.packets]));
   const now = new Map(after.map((channel) => [keyOf(channel), channel.packets]));
   for (const channel of new Map([...before, ...after].map((c) => [keyOf(c), c])).values()) {
@@ -61,8 +76,11 @@ function movesOf(before: readonly ChannelPicture[], after: readonly ChannelPictu
     while (gone < was.length && !startsWith(is, was.slice(gone))) gone += 1;
     const removed = was.slice(0, gone).map((packet) => ({ from, to, packet }));
     // A packet removed by the receiver's own step was delivered; all others were lost.
-    if (gone === 1 && lane === to) moves.delivered.push(...removed);
-    else moves.lost.push(...removed);
+    if (gone === 1 && lane === to) {
+      moves.delivered.push(...removed);
+    } else {
+      moves.lost.push(...removed);
+    }
     moves.sent.push(...is.slice(was.length - gone).map((packet) => ({ from, to, packet })));
   }
   return moves;

@@ -14,7 +14,10 @@ export interface Counterexample {
   readonly kind: "always" | "neverStep" | "reachable";
   /** The choices along the trace, from which `traceOf` reconstructs it. */
   readonly ordinals: readonly number[];
-  /** Starts with the initial state. A state property fails in the last state, a step property in the last step. */
+  /**
+   * Starts with the initial state. A state property fails in the last state, a step property in the
+   * last step.
+   */
   readonly trace: readonly TraceStep[];
 }
 
@@ -37,9 +40,15 @@ export function traceOf<State>(model: Model<State>, ordinals: readonly number[])
     const emit = (words: Words, action: number | null) => {
       if (count++ === ordinal) step = { action, words: words.slice() };
     };
-    if (last === undefined) model.initial((words) => emit(words, null));
-    else model.successors(last.words, emit);
-    assert(step !== undefined, "A trace follows successors that exist: the model must emit in an order of its own.");
+    if (last === undefined) {
+      model.initial((words) => emit(words, null));
+    } else {
+      model.successors(last.words, emit);
+    }
+    assert(
+      step !== undefined,
+      "A trace follows successors that exist: the model must emit in an order of its own.",
+    );
     trace.push(step);
   }
   return trace;

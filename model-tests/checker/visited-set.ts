@@ -1,7 +1,7 @@
 /**
- * The set of visited states, as 64-bit fingerprints in a hash table with linear probing over typed arrays. A JavaScript
- * `Set` is limited to 2^24 entries and needs about 50 bytes for each; this takes 8 bytes per slot, or 12 with the
- * states' numbers.
+ * The set of visited states, as 64-bit fingerprints in a hash table with linear probing over typed
+ * arrays. A JavaScript `Set` is limited to 2^24 entries and needs about 50 bytes for each; this
+ * takes 8 bytes per slot, or 12 with the states' numbers.
  */
 
 const MAX_LOAD = 0.8;
@@ -14,8 +14,8 @@ export class VisitedSet {
   #limit: number;
 
   /**
-   * `numbered`: whether to store each state's number too, which is needed to record the graph. Capacities are powers of
-   * two.
+   * `numbered`: whether to store each state's number too, which is needed to record the graph.
+   * Capacities are powers of two.
    */
   constructor(numbered: boolean, capacity = 1 << 16) {
     this.#slots = new Int32Array(capacity * 2);
@@ -28,7 +28,10 @@ export class VisitedSet {
     return this.#slots.byteLength + (this.#numbers?.byteLength ?? 0);
   }
 
-  /** Returns -1 if the state is new, and adds it with this number. Otherwise returns its number (0 if not numbered). */
+  /**
+   * Returns -1 if the state is new, and adds it with this number. Otherwise returns its number (0
+   * if not numbered).
+   */
   add(lo: number, hi: number, number: number): number {
     if (this.size >= this.#limit) this.#grow();
     // (0, 0) marks an empty slot, so the state with this fingerprint is stored as (1, 0).
@@ -38,7 +41,9 @@ export class VisitedSet {
     for (;;) {
       const a = slots[slot * 2] as number;
       const b = slots[slot * 2 + 1] as number;
-      if (a === low && b === hi) return this.#numbers === null ? 0 : (this.#numbers[slot] as number);
+      if (a === low && b === hi) {
+        return this.#numbers === null ? 0 : (this.#numbers[slot] as number);
+      }
       if (a === 0 && b === 0) break;
       slot = (slot + 1) & this.#mask;
     }
@@ -62,10 +67,14 @@ export class VisitedSet {
       const hi = old[from + 1] as number;
       if (lo === 0 && hi === 0) continue;
       let slot = lo & this.#mask;
-      while (this.#slots[slot * 2] !== 0 || this.#slots[slot * 2 + 1] !== 0) slot = (slot + 1) & this.#mask;
+      while (this.#slots[slot * 2] !== 0 || this.#slots[slot * 2 + 1] !== 0) {
+        slot = (slot + 1) & this.#mask;
+      }
       this.#slots[slot * 2] = lo;
       this.#slots[slot * 2 + 1] = hi;
-      if (this.#numbers !== null && oldNumbers !== null) this.#numbers[slot] = oldNumbers[from >> 1] as number;
+      if (this.#numbers !== null && oldNumbers !== null) {
+        this.#numbers[slot] = oldNumbers[from >> 1] as number;
+      }
     }
   }
 }

@@ -1,11 +1,19 @@
 /**
- * Production's chart of a contender, with its client, its caller and the servers as simple models. Time passes in
- * fifths of the session timeout. Other contenders are one node, which may stand before this one's. Faults are not
- * bounded. The code that performs the chart's effects is checked in linearizability/simulation/recipes.
+ * Production's chart of a contender, with its client, its caller and the servers as simple models.
+ * Time passes in fifths of the session timeout. Other contenders are one node, which may stand
+ * before this one's. Faults are not bounded. The code that performs the chart's effects is checked
+ * in linearizability/simulation/recipes.
  */
 import type { SnapshotFrom } from "xstate";
-import { CONTENDER_INVARIANTS, type ContenderView } from "../../spec/invariants/contender.invariants.ts";
-import { type ContenderEffect, type ContenderEvent, contenderMachine } from "../../spec/recipes/contender.machine.ts";
+import {
+  CONTENDER_INVARIANTS,
+  type ContenderView,
+} from "../../spec/invariants/contender.invariants.ts";
+import {
+  type ContenderEffect,
+  type ContenderEvent,
+  contenderMachine,
+} from "../../spec/recipes/contender.machine.ts";
 import { effectsIn, initialStep, type Step, step } from "../../src/common/charts/chart-step.ts";
 import type { Check } from "../checker/check.ts";
 import { always, type Model, reachable, sometimes } from "../checker/model.ts";
@@ -17,7 +25,8 @@ const TIMEOUT_TICKS = 5;
 /** The first tick after 2T/3. */
 const EXPIRY_TICKS = 4;
 
-export const CONTENDER_BOUNDS = "1 contender and 1 rival; any number of delays, breaks, expiries and deletions";
+export const CONTENDER_BOUNDS =
+  "1 contender and 1 rival; any number of delays, breaks, expiries and deletions";
 export const CALLER_IS_ANSWERED = "CallerIsAnswered";
 export const CLEANS_UP = "CleansUp";
 
@@ -48,12 +57,19 @@ interface State {
 }
 
 export const CONTENDER_CHECKS: readonly Check[] = [
-  { name: "contender/one", bounds: CONTENDER_BOUNDS, length: "quick", load: async () => contenderModel() },
+  {
+    name: "contender/one",
+    bounds: CONTENDER_BOUNDS,
+    length: "quick",
+    load: async () => contenderModel(),
+  },
 ];
 
 export function contenderModel(machine: Machine = contenderMachine): Model<State> {
   const send = (state: State, event: { readonly type: string }): State =>
-    state.chart.status === "active" ? performed(state, step(machine, state.chart, event as ContenderEvent)) : state;
+    state.chart.status === "active"
+      ? performed(state, step(machine, state.chart, event as ContenderEvent))
+      : state;
   const start = initialStep(machine);
   const blank: State = {
     chart: start.snapshot,
@@ -74,38 +90,80 @@ export function contenderModel(machine: Machine = contenderMachine): Model<State
   return plainModel<State>({
     name: "contender",
     initial: [performed(blank, start)],
-    actions: [...FAULTS, "Timer", "Tick", "Execute", "Answer", "Event", "Reconnect", "Rival leaves", "Old node goes"],
+    actions: [
+      ...FAULTS,
+      "Timer",
+      "Tick",
+      "Execute",
+      "Answer",
+      "Event",
+      "Reconnect",
+      "Rival leaves",
+      "Old node goes",
+    ],
     faults: FAULTS,
     steps: (state) => stepsOf(state, send),
     key: (state) => JSON.stringify({ ...state, chart: [state.chart.value, state.chart.context] }),
     properties: {
-      always: CONTENDER_INVARIANTS.map(({ id, name, holds }) => always(`${id} ${name}`, (it) => holds(viewOf(it)))),
+      always: CONTENDER_INVARIANTS.map(({ id, name, holds }) =>
+        always(`${id} ${name}`, (it) => holds(viewOf(it))),
+      ),
       sometimes: [
         sometimes("a holder is suspended", ({ chart }) => chart.matches({ held: "suspended" })),
-        sometimes("the session of a former holder expires", ({ expired, timedOut }) => expired && timedOut),
+        sometimes(
+          "the session of a former holder expires",
+          ({ expired, timedOut }) => expired && timedOut,
+        ),
       ],
       reachable: [
         {
           ...reachable(CALLER_IS_ANSWERED, ({ caller }) => caller !== "waits"),
           applies: (it) => it.client !== "ended",
         },
-        { ...reachable(CLEANS_UP, isClean), applies: (it) => it.client === "ended" || !/waits|holds/.test(it.caller) },
+        {
+          ...reachable(CLEANS_UP, isClean),
+          applies: (it) => it.client === "ended" || !/waits|holds/.test(it.caller),
+        },
       ],
     },
     charts: ({ chart }) => [{ name: "contender", lane: 0, chart: "contender", value: chart.value }],
     facts: ({ chart, timers: _, ...rest }) =>
-      new Map(Object.entries({ chart: chart.value, ...rest }).map(([name, value]) => [name, JSON.stringify(value)])),
+      new Map(
+        Object.entries({ chart: chart.value, ...rest }).map(([name, value]) => [
+          name,
+          JSON.stringify(value),
+        ]),
+      ),
   });
 }
 
 /** What liveness must not rely on. */
-const FAULTS = ["Delay", "Break", "Expire", "Give up", "Delete", "Refuse", "Rival comes", "Release", "Close"];
+const FAULTS = [
+  "Delay",
+  "Break",
+  "Expire",
+  "Give up",
+  "Delete",
+  "Refuse",
+  "Rival comes",
+  "Release",
+  "Close",
+];
 
-function* stepsOf(state: State, send: (state: State, event: { type: string }) => State): Generator<PlainStep<State>> {
+function* stepsOf(
+  state: State,
+  send: (state: State, event: { type: string }) => State,
+): Generator<PlainStep<State>> {
   const { work, client, queue, caller } = state;
-  const to = (action: string, changes: Partial<State>, ...events: { type: string }[]): PlainStep<State> => ({
+  const to = (
+    action: string,
+    changes: Partial<State>,
+    ...events: { type: string }[]
+  ): PlainStep<State> => ({
     action,
-    ...(events.length > 0 && { detail: events.map(({ type }) => type.replace(/^xstate\./, "")).join(", ") }),
+    ...(events.length > 0 && {
+      detail: events.map(({ type }) => type.replace(/^xstate\./, "")).join(", "),
+    }),
     next: events.reduce(send, { ...state, ...changes }),
   });
   const without = (kind: string) => queue.filter((node) => node !== kind);
@@ -116,18 +174,34 @@ function* stepsOf(state: State, send: (state: State, event: { type: string }) =>
   }
   if (client === "ended") return;
 
-  const answer = work !== null && work.answer === null && !state.expired ? executed(state, work) : null;
-  const isBusy = client === "disconnected" || answer !== null || work?.answer != null || state.expired || state.robbed;
+  const answer =
+    work !== null && work.answer === null && !state.expired ? executed(state, work) : null;
+  const isBusy =
+    client === "disconnected" ||
+    answer !== null ||
+    work?.answer != null ||
+    state.expired ||
+    state.robbed;
   yield to(isBusy ? "Delay" : "Tick", {
-    timers: Object.fromEntries(Object.entries(state.timers).map(([type, left]) => [type, left - 1])),
-    work: work?.type === "lease.confirm" ? { ...work, ageTicks: Math.min(EXPIRY_TICKS, work.ageTicks + 1) } : work,
+    timers: Object.fromEntries(
+      Object.entries(state.timers).map(([type, left]) => [type, left - 1]),
+    ),
+    work:
+      work?.type === "lease.confirm"
+        ? { ...work, ageTicks: Math.min(EXPIRY_TICKS, work.ageTicks + 1) }
+        : work,
     quietTicks: Math.min(EXPIRY_TICKS, state.quietTicks + 1),
     wasSlow: state.wasSlow || isBusy,
   });
-  if (queue.includes("rival")) yield to("Rival leaves", { queue: without("rival") });
-  else if (queue.length === 0) yield to("Rival comes", { queue: ["rival"] });
+  if (queue.includes("rival")) {
+    yield to("Rival leaves", { queue: without("rival") });
+  } else if (queue.length === 0) {
+    yield to("Rival comes", { queue: ["rival"] });
+  }
   if (queue.includes("old")) yield to("Old node goes", { queue: without("old") });
-  if (state.quietTicks === EXPIRY_TICKS && !state.expired) yield to("Expire", { expired: true, queue: without("own") });
+  if (state.quietTicks === EXPIRY_TICKS && !state.expired) {
+    yield to("Expire", { expired: true, queue: without("own") });
+  }
   if (queue.includes("own")) yield to("Delete", { queue: without("own"), robbed: state.watched });
   if (caller !== "left") yield to("Release", { caller: "left" }, { type: "RELEASE_REQUESTED" });
   yield to("Close", { client: "ended", queue: without("own") }, { type: "CLIENT_ENDED" });
@@ -135,10 +209,14 @@ function* stepsOf(state: State, send: (state: State, event: { type: string }) =>
   const renewed = { expired: false, quietTicks: 0, watched: false, robbed: false };
   if (client === "disconnected") {
     const given = [...new Set(queue.map((node) => (node === "own" ? "old" : node)))];
-    // A client gives up after 4T/3. Earlier is what a closed session looks like to a client that has not heard of it.
+    // A client gives up after 4T/3. Earlier is what a closed session looks like to a client that
+    // has not heard of it.
     yield to("Give up", { ...renewed, queue: given }, { type: "SESSION_ENDED" });
-    if (state.expired) yield to("Reconnect", { ...renewed, client: "connected" }, { type: "SESSION_ENDED" });
-    else yield to("Reconnect", { client: "connected" });
+    if (state.expired) {
+      yield to("Reconnect", { ...renewed, client: "connected" }, { type: "SESSION_ENDED" });
+    } else {
+      yield to("Reconnect", { client: "connected" });
+    }
     return;
   }
   const isLost = work?.type === "node.create";
@@ -153,7 +231,9 @@ function* stepsOf(state: State, send: (state: State, event: { type: string }) =>
   }
   if (state.robbed) yield to("Event", { robbed: false, watched: false }, { type: "NODE_DELETED" });
   // A contender that may not delete its node cannot help leaving it.
-  if (work !== null && work.type !== "nodes.remove") yield to("Refuse", { work: null }, { type: "REFUSED" });
+  if (work !== null && work.type !== "nodes.remove") {
+    yield to("Refuse", { work: null }, { type: "REFUSED" });
+  }
 }
 
 /** What a server does with the work; null if it has to wait. */
@@ -165,8 +245,12 @@ function executed({ queue, robbed }: State, work: Work): Partial<State> | null {
   // An event comes before the replies that reflect it.
   if (robbed) return null;
   if (work.type === "node.create") return answered("CREATED", { queue: [...queue, "own"] });
-  if (work.type === "nodes.remove") return answered("NODES_REMOVED", { queue: queue.filter((it) => it === "rival") });
-  if (queue[0] === "old") return answered(work.type === "turn.await" ? "TURN_CAME" : "SESSION_ENDED");
+  if (work.type === "nodes.remove") {
+    return answered("NODES_REMOVED", { queue: queue.filter((it) => it === "rival") });
+  }
+  if (queue[0] === "old") {
+    return answered(work.type === "turn.await" ? "TURN_CAME" : "SESSION_ENDED");
+  }
   if (queue.every((node) => node === "rival")) return answered("NODE_DELETED");
   if (work.type === "lease.confirm") return answered("CONFIRMED", { quietTicks: 0, watched: true });
   return queue[0] === "own" ? answered("TURN_CAME") : null;
@@ -181,12 +265,17 @@ function performed(before: State, { snapshot, actions }: Step<Machine>): State {
     if (type === "xstate.cancel") delete timers[sendId];
   }
   for (const effect of effectsIn<ContenderEffect>(actions)) {
-    if (effect.type === "caller.grant") state.caller = "holds";
-    else if (effect.type === "caller.refuse") state.caller = state.caller === "waits" ? "refused" : state.caller;
-    else if (effect.type === "holder.stop") {
+    if (effect.type === "caller.grant") {
+      state.caller = "holds";
+    } else if (effect.type === "caller.refuse") {
+      state.caller = state.caller === "waits" ? "refused" : state.caller;
+    } else if (effect.type === "holder.stop") {
       state.caller = "stopped";
       state.timedOut ||= effect.reason === "lease";
-    } else state.work = effect.type === "work.stop" ? null : { type: effect.type, answer: null, ageTicks: 0 };
+    } else {
+      state.work =
+        effect.type === "work.stop" ? null : { type: effect.type, answer: null, ageTicks: 0 };
+    }
     if (effect.type === "nodes.remove") Object.assign(state, { watched: false, robbed: false });
   }
   state.hasty = state.timedOut && !before.timedOut && state.work?.type === "nodes.remove";

@@ -1,7 +1,7 @@
 /**
- * A fuzzy snapshot is taken while txns are applied, so its nodes are of different ages. Wherever txns fall between its
- * slices, loading it and replaying the txns after its zxid must give the same tree as replaying all txns (verification
- * property I9).
+ * A fuzzy snapshot is taken while txns are applied, so its nodes are of different ages. Wherever
+ * txns fall between its slices, loading it and replaying the txns after its zxid must give the same
+ * tree as replaying all txns (verification property I9).
  */
 import fc from "fast-check";
 import { describe, expect, test, vi } from "vitest";
@@ -16,7 +16,10 @@ vi.setConfig({ testTimeout: 120_000 });
 
 const newDatabase = () => new Database({ extendedTypes: true });
 
-/** The start of the snapshot, the number of nodes in each slice, and the number of txns between slices. */
+/**
+ * The start of the snapshot, the number of nodes in each slice, and the number of txns between
+ * slices.
+ */
 const cuts = fc.record({
   start: fc.nat({ max: 40 }),
   slices: fc.array(fc.record({ nodes: fc.integer({ min: 1, max: 3 }), txns: fc.nat({ max: 6 }) }), {
@@ -26,10 +29,14 @@ const cuts = fc.record({
   }),
 });
 /**
- * closeSession lists the nodes that it deletes. Without a list, as written by old servers, a parent in the snapshot
- * keeps an old pzxid if the deleted child is missing in the snapshot (ZOOKEEPER-3145).
+ * closeSession lists the nodes that it deletes. Without a list, as written by old servers, a parent
+ * in the snapshot keeps an old pzxid if the deleted child is missing in the snapshot
+ * (ZOOKEEPER-3145).
  */
-const listedSteps = fc.oneof(steps(70, { listed: true }), steps(40, { listed: true, fewPaths: true }));
+const listedSteps = fc.oneof(
+  steps(70, { listed: true }),
+  steps(40, { listed: true, fewPaths: true }),
+);
 
 /** Sizes in bytes of the chunks passed to the loader, used in turn. */
 const chunkSizes = fc.array(fc.integer({ min: 1, max: 90 }), { minLength: 1, maxLength: 8 });
@@ -132,7 +139,9 @@ describe("a fuzzy snapshot and the txns after its zxid", () => {
         for (const txn of performAll(all).txns) database.apply(txn);
         const snapshotter = new TreeSnapshotter(database);
         const parts: Buffer[] = [];
-        for (let part = snapshotter.next(5); part !== null; part = snapshotter.next(5)) parts.push(part);
+        for (let part = snapshotter.next(5); part !== null; part = snapshotter.next(5)) {
+          parts.push(part);
+        }
         const { loaded } = load(Buffer.concat(parts), sizes);
         loaded.lastProcessedZxid = snapshotter.zxid;
         expectSame(loaded, database);

@@ -1,9 +1,15 @@
 /**
- * The agreement on an ensemble's id (spec/ensemble/identity.ts). Each step is an epoch: any server leads, any quorum
- * accepts the epoch, any servers store the proposal, and any of those learn the outcome. Any server can be Apache's in any
- * epoch; it then keeps its file and ignores it.
+ * The agreement on an ensemble's id (spec/ensemble/identity.ts). Each step is an epoch: any server
+ * leads, any quorum accepts the epoch, any servers store the proposal, and any of those learn the
+ * outcome. Any server can be Apache's in any epoch; it then keeps its file and ignores it.
  */
-import { accept, decide, decidedId, type Identity, proposalOf } from "../../spec/ensemble/identity.ts";
+import {
+  accept,
+  decide,
+  decidedId,
+  type Identity,
+  proposalOf,
+} from "../../spec/ensemble/identity.ts";
 import type { Epoch, ServerId } from "../../spec/vocabulary.ts";
 import type { Check, Mutant } from "../checker/check.ts";
 import { type PlainStep, plainModel } from "../checker/plain-model.ts";
@@ -35,15 +41,24 @@ function* epochs(rules: Rules, { epoch: last, stored }: State): Iterable<PlainSt
     for (const storing of subsets(quorum.voters)) {
       const outcome = rules.decide(quorum, proposal, (id) => storing.includes(id));
       for (const learning of subsets(storing)) {
-        const told = (id: ServerId) => (learning.includes(id) ? outcome : storing.includes(id) ? proposal : null);
-        const next = { epoch, stored: quorum.voters.map((id) => rules.accept(stored[id]!, told(id))) };
-        yield { action: "Epoch", detail: `[${promised}] promise, [${storing}] store, [${learning}] learn`, next };
+        const told = (id: ServerId) =>
+          learning.includes(id) ? outcome : storing.includes(id) ? proposal : null;
+        const next = {
+          epoch,
+          stored: quorum.voters.map((id) => rules.accept(stored[id]!, told(id))),
+        };
+        yield {
+          action: "Epoch",
+          detail: `[${promised}] promise, [${storing}] store, [${learning}] learn`,
+          next,
+        };
       }
     }
   }
 }
 
-const decisions = ({ stored }: State) => new Set(stored.flatMap((identity) => decidedId(identity) ?? []));
+const decisions = ({ stored }: State) =>
+  new Set(stored.flatMap((identity) => decidedId(identity) ?? []));
 
 const identityModel = (servers: number, mostEpochs: number, rules: Rules) =>
   plainModel<State>({
@@ -74,9 +89,15 @@ const mutant = (name: string, story: string, depth: number, rules: Partial<Rules
 });
 
 export const IDENTITY_MUTANTS: readonly Mutant[] = [
-  mutant("an id is proposed without a quorum of promises", "The others are Apache's, and cannot tell of the id.", 3, {
-    proposalOf: (_, promises, ...rest) => proposalOf({ voters: [...promises.keys()] }, promises, ...rest),
-  }),
+  mutant(
+    "an id is proposed without a quorum of promises",
+    "The others are Apache's, and cannot tell of the id.",
+    3,
+    {
+      proposalOf: (_, promises, ...rest) =>
+        proposalOf({ voters: [...promises.keys()] }, promises, ...rest),
+    },
+  ),
   mutant("an id is decided without a quorum", "The next leader does not hear of it.", 3, {
     decide: (quorum, proposal) => decide(quorum, proposal, () => true),
   }),

@@ -1,7 +1,7 @@
 /**
- * Simulates how Apache ZooKeeper takes a snapshot while txns are applied (DataTree.serializeNode): ACLs and sessions
- * first, then each node. The names of a node's children are read when the node is written, and each child is looked up
- * later.
+ * Simulates how Apache ZooKeeper takes a snapshot while txns are applied (DataTree.serializeNode):
+ * ACLs and sessions first, then each node. The names of a node's children are read when the node is
+ * written, and each child is looked up later.
  */
 import { JuteWriter } from "../../src/common/protocol/jute/jute-writer.ts";
 import type { Database } from "../../src/server/tree/database.ts";
@@ -18,8 +18,11 @@ export function javaSnapshot(database: Database): (nodes: number) => Buffer | nu
     first = null;
     for (let i = 0; i < nodes && !ended; i++) {
       const part = parts.next();
-      if (part.done === true) ended = true;
-      else slice.push(part.value);
+      if (part.done === true) {
+        ended = true;
+      } else {
+        slice.push(part.value);
+      }
     }
     return Buffer.concat(slice);
   };
@@ -63,5 +66,7 @@ function* serializeNode(database: Database, path: string): Generator<Buffer, und
   writer.long(stat.pzxid);
   const names = tree.childNames(node);
   yield writer.take();
-  for (const name of names) yield* serializeNode(database, path === "/" ? `/${name}` : `${path}/${name}`);
+  for (const name of names) {
+    yield* serializeNode(database, path === "/" ? `/${name}` : `${path}/${name}`);
+  }
 }

@@ -1,13 +1,22 @@
 /**
- * Searches the real Storage. Each script starts jobs that overlap. At every operation of the disk, the power fails, the
- * process dies, or the operation does; and after the script, each file is damaged in each way.
+ * Searches the real Storage. Each script starts jobs that overlap. At every operation of the disk,
+ * the power fails, the process dies, or the operation does; and after the script, each file is
+ * damaged in each way.
  *
  * - Crashes and errors alone never count as damage, and lose nothing that was acknowledged.
- * - Whatever has happened to a file, a server that starts has everything that it knew to be committed.
+ * - Whatever has happened to a file, a server that starts has everything that it knew to be
+ *   committed.
  * - What a running server reads from its files for a learner has no gap.
  */
 import assert from "node:assert/strict";
-import { counterOf, type Epoch, epochOf, makeZxid, ZERO_ZXID, type Zxid } from "../../spec/vocabulary.ts";
+import {
+  counterOf,
+  type Epoch,
+  epochOf,
+  makeZxid,
+  ZERO_ZXID,
+  type Zxid,
+} from "../../spec/vocabulary.ts";
 import type { Txn } from "../../src/common/protocol/txn.ts";
 import { COMMIT_MARK_FILE } from "../../src/server/persistence/commit-mark.ts";
 import { logName } from "../../src/server/persistence/file-names.ts";
@@ -18,7 +27,17 @@ import { FakeDisk } from "../../src/testing/host/fake-disk.ts";
 import { Random } from "../../src/testing/random.ts";
 import { createTxn, StorageHarness, treeAfter } from "../../src/testing/support/storage-harness.ts";
 
-const WEIGHTS = { write: 8, commit: 4, snapshot: 3, purge: 2, scrub: 1, epoch: 3, restart: 2, trunc: 1, snap: 1 };
+const WEIGHTS = {
+  write: 8,
+  commit: 4,
+  snapshot: 3,
+  purge: 2,
+  scrub: 1,
+  epoch: 3,
+  restart: 2,
+  trunc: 1,
+  snap: 1,
+};
 const STEPS = 24;
 
 /** One server's script. It yields before each operation of the disk. */
@@ -47,7 +66,9 @@ class Script {
     yield* this.epoch();
     for (let step = 0; step < STEPS; step++) {
       yield* this[this.#random.weighted(WEIGHTS)]() ?? [];
-      for (let left = this.#random.below(6); left > 0 && this.disk.pending > 0; left--) yield* this.#step();
+      for (let left = this.#random.below(6); left > 0 && this.disk.pending > 0; left--) {
+        yield* this.#step();
+      }
     }
     for (let round = 0; round < 2; round++) {
       this.commit();
@@ -179,25 +200,36 @@ function wrongWith(
 ): string | null {
   if (lastZxid === undefined) return `it does not start: ${failure}`;
   if (lastZxid < least) return `it lacks ${epochOf(least)}.${counterOf(least)}`;
-  const isPrefix = histories.some((txns) => treeAfter(txns.filter(({ zxid }) => zxid <= lastZxid)) === treeState);
+  const isPrefix = histories.some(
+    (txns) => treeAfter(txns.filter(({ zxid }) => zxid <= lastZxid)) === treeState,
+  );
   return isPrefix ? null : "its tree never existed";
 }
 
-function expectRecovery(script: Script, fault: "crash" | "kill", seed: number, where: string): void {
+function expectRecovery(
+  script: Script,
+  fault: "crash" | "kill",
+  seed: number,
+  where: string,
+): void {
   const disk = script.disk.clone(new Random(seed), { withPending: true });
   disk[fault]();
   const server = StorageHarness.started(disk);
   const wrong = wrongWith(server, script, script.acknowledged);
   assert(wrong === null, `${fault} ${where}: ${wrong}`);
-  assert(server.last("RECOVERED")!.acceptedEpoch >= script.promised, `${fault} ${where}: a promise is lost`);
+  assert(
+    server.last("RECOVERED")!.acceptedEpoch >= script.promised,
+    `${fault} ${where}: a promise is lost`,
+  );
 }
 
 export function crashes(seed: number): void {
   const script = new Script(seed);
   let operation = 0;
   for (const _ of script.run()) {
-    for (const [index, fault] of (["kill", "crash", "crash", "crash"] as const).entries())
+    for (const [index, fault] of (["kill", "crash", "crash", "crash"] as const).entries()) {
       expectRecovery(script, fault, seed + 4 * operation + index, `at operation ${operation}`);
+    }
     operation++;
   }
   assert(operation > 30);
@@ -214,28 +246,45 @@ export function errors(seed: number): void {
   }
 }
 
-function* damagesOf(content: Buffer, older: readonly Buffer[], random: Random): Generator<[string, Buffer | null]> {
+function* damagesOf(
+  content: Buffer,
+  older: readonly Buffer[],
+  random: Random,
+): Generator<[string, Buffer | null]> {
   yield ["removed", null];
-  for (const version of older) yield [`replaced by its version of ${lengthWithoutZeros(version)} bytes`, version];
+  for (const version of older) {
+    yield [`replaced by its version of ${lengthWithoutZeros(version)} bytes`, version];
+  }
   const used = lengthWithoutZeros(content);
   for (const at of used === 0 ? [] : [0, used - 1, random.below(used), random.below(used)]) {
     yield [`shortened to ${at} bytes`, content.subarray(0, at)];
     yield [`flipped at ${at}`, Buffer.from(content).fill(content[at]! ^ 16, at, at + 1)];
     const sector = at - (at % 512);
-    yield [`without the sector at ${sector}`, Buffer.from(content).fill(0, sector, Math.min(sector + 512, used))];
+    yield [
+      `without the sector at ${sector}`,
+      Buffer.from(content).fill(0, sector, Math.min(sector + 512, used)),
+    ];
   }
 }
 
-/** What is wrong with the txns that this server would send to learners, if one lags to the start of each log. */
+/**
+ * What is wrong with the txns that this server would send to learners, if one lags to the start of
+ * each log.
+ */
 function wrongWithDiffs(server: StorageHarness, { histories }: Script): string | null {
   const history = histories[0]!.map(({ zxid }) => zxid);
   for (const name of server.names("log")) {
     const at = history.findIndex((zxid) => logName(zxid) === name);
     if (at === -1) continue;
     const sent: Zxid[] = [];
-    server.storage.readLog(history[at]!, history.at(-1)!, { entry: (zxid) => sent.push(zxid) > 0, end: () => {} });
+    server.storage.readLog(history[at]!, history.at(-1)!, {
+      entry: (zxid) => sent.push(zxid) > 0,
+      end: () => {},
+    });
     server.settle();
-    if (sent.length > 0 && sent.join() !== history.slice(at).join()) return `the DIFF from ${name} has a gap`;
+    if (sent.length > 0 && sent.join() !== history.slice(at).join()) {
+      return `the DIFF from ${name} has a gap`;
+    }
   }
   return null;
 }
@@ -244,7 +293,9 @@ export function damage(seed: number): void {
   const script = new Script(seed);
   const versions = new Map<string, Buffer[]>();
   const files = () =>
-    (["log", "snap"] as const).flatMap((area) => [...script.disk.files(area)].map((file) => [area, ...file] as const));
+    (["log", "snap"] as const).flatMap((area) =>
+      [...script.disk.files(area)].map((file) => [area, ...file] as const),
+    );
   for (const _ of script.run()) {
     for (const [, name, content] of files()) {
       const known = versions.get(name) ?? [];
@@ -257,13 +308,18 @@ export function damage(seed: number): void {
   for (const [area, name, content] of files()) {
     for (const [how, damaged] of damagesOf(content, versions.get(name) ?? [], new Random(seed))) {
       const disk = script.disk.clone();
-      if (damaged === null) disk.remove(area, name);
-      else disk.put(area, name, damaged);
+      if (damaged === null) {
+        disk.remove(area, name);
+      } else {
+        disk.put(area, name, damaged);
+      }
       running.disk.restore(disk);
       const server = StorageHarness.started(disk);
       const starts = server.failure === undefined;
       if (!starts) noticed++;
-      const wrong = wrongWithDiffs(running, script) ?? (starts ? wrongWith(server, script, script.committed) : null);
+      const wrong =
+        wrongWithDiffs(running, script) ??
+        (starts ? wrongWith(server, script, script.committed) : null);
       assert(wrong === null, `${name} ${how}: ${wrong}`);
     }
   }

@@ -1,6 +1,6 @@
 /**
- * Helpers for tests of the tree: random writes, the txns that a leader would create for them, and dumps for
- * comparisons.
+ * Helpers for tests of the tree: random writes, the txns that a leader would create for them, and
+ * dumps for comparisons.
  */
 import { crc32 } from "node:zlib";
 import fc from "fast-check";
@@ -20,7 +20,9 @@ import { CONTAINER_OWNER, ttlOwner } from "../../src/server/tree/ephemeral-owner
 import type { Znode } from "../../src/server/tree/store/znode-records.ts";
 import { txnBodyOf } from "../../src/testing/support/model-txns.ts";
 
-const SESSIONS = [0x0100000000000001n, -0x7000000000000000n, 0x02ffffffffffffffn].map((id) => id as SessionId);
+const SESSIONS = [0x0100000000000001n, -0x7000000000000000n, 0x02ffffffffffffffn].map(
+  (id) => id as SessionId,
+);
 
 const ACLS: readonly (readonly Acl[])[] = [
   [{ perms: 31, scheme: "world", id: "anyone" }],
@@ -33,8 +35,31 @@ const ACLS: readonly (readonly Acl[])[] = [
 ];
 
 /** Few names, so that writes affect the same nodes; some are not ASCII, and some are invalid. */
-const GOOD_PATHS = ["/a", "/b", "/é", "/a/a", "/a/b", "/b/a", "/é/日本", "/a/a/a", "/a/a/b", "/a/b/a", "/b/a/a"];
-const ODD_PATHS = ["/", "", "a", "/a/", "//", "/a/..", "/b/\u0001", "/zookeeper", "/zookeeper/config", "/zookeeper/x"];
+const GOOD_PATHS = [
+  "/a",
+  "/b",
+  "/é",
+  "/a/a",
+  "/a/b",
+  "/b/a",
+  "/é/日本",
+  "/a/a/a",
+  "/a/a/b",
+  "/a/b/a",
+  "/b/a/a",
+];
+const ODD_PATHS = [
+  "/",
+  "",
+  "a",
+  "/a/",
+  "//",
+  "/a/..",
+  "/b/\u0001",
+  "/zookeeper",
+  "/zookeeper/config",
+  "/zookeeper/x",
+];
 /** Data sizes for cells of one size class, of several, and for cells with their own slab. */
 const SIZES = [0, 1, 5, 40, 100, 101, 700, 9000];
 
@@ -47,9 +72,14 @@ const fewPaths = fc.constantFrom("/a", "/a/b", "/a/b", "/b", "/b/c");
 
 const data = fc.oneof(
   fc.constant(null),
-  fc.tuple(fc.constantFrom(...SIZES), fc.constantFrom("x", "y")).map(([size, letter]) => letter.repeat(size)),
+  fc
+    .tuple(fc.constantFrom(...SIZES), fc.constantFrom("x", "y"))
+    .map(([size, letter]) => letter.repeat(size)),
 );
-const version = fc.oneof({ weight: 3, arbitrary: fc.constant(-1) }, { weight: 1, arbitrary: fc.nat({ max: 2 }) });
+const version = fc.oneof(
+  { weight: 3, arbitrary: fc.constant(-1) },
+  { weight: 1, arbitrary: fc.nat({ max: 2 }) },
+);
 const acl = fc.constantFrom(...ACLS);
 const mode = fc.constantFrom<CreateMode[]>(
   "persistent",
@@ -64,18 +94,33 @@ const mode = fc.constantFrom<CreateMode[]>(
 
 function writes(path: fc.Arbitrary<string>): fc.Arbitrary<Write> {
   const sub: fc.Arbitrary<SubWrite> = fc.oneof(
-    { weight: 5, arbitrary: fc.record({ op: fc.constant("create" as const), path, data, acl, mode }) },
+    {
+      weight: 5,
+      arbitrary: fc.record({ op: fc.constant("create" as const), path, data, acl, mode }),
+    },
     { weight: 3, arbitrary: fc.record({ op: fc.constant("delete" as const), path, version }) },
-    { weight: 2, arbitrary: fc.record({ op: fc.constant("setData" as const), path, data, version }) },
+    {
+      weight: 2,
+      arbitrary: fc.record({ op: fc.constant("setData" as const), path, data, version }),
+    },
     { weight: 1, arbitrary: fc.record({ op: fc.constant("check" as const), path, version }) },
   );
   return fc.oneof(
     { weight: 12, arbitrary: sub.filter(({ op }) => op !== "check") },
     { weight: 2, arbitrary: fc.record({ op: fc.constant("setACL" as const), path, acl, version }) },
-    { weight: 2, arbitrary: fc.record({ op: fc.constant("multi" as const), ops: fc.array(sub, { maxLength: 4 }) }) },
+    {
+      weight: 2,
+      arbitrary: fc.record({
+        op: fc.constant("multi" as const),
+        ops: fc.array(sub, { maxLength: 4 }),
+      }),
+    },
     {
       weight: 1,
-      arbitrary: fc.record({ op: fc.constant("createSession" as const), timeoutMs: fc.nat({ max: 9000 }) }),
+      arbitrary: fc.record({
+        op: fc.constant("createSession" as const),
+        timeoutMs: fc.nat({ max: 9000 }),
+      }),
     },
     { weight: 1, arbitrary: fc.constant<Write>({ op: "closeSession" }) },
   );
@@ -101,17 +146,31 @@ export function steps(maxLength: number, options: StepsOptions = {}): fc.Arbitra
 }
 
 /** Executes the step on the model and returns the txn that a leader would have logged for it. */
-export function perform(model: ZnodeTree, step: Step, index: number): { readonly outcome: Outcome; readonly txn: Txn } {
-  const stamp: Stamp = { session: step.session, zxid: 2 ** 32 + index + 1, time: 1_700_000_000_000 + index };
+export function perform(
+  model: ZnodeTree,
+  step: Step,
+  index: number,
+): { readonly outcome: Outcome; readonly txn: Txn } {
+  const stamp: Stamp = {
+    session: step.session,
+    zxid: 2 ** 32 + index + 1,
+    time: 1_700_000_000_000 + index,
+  };
   const before = model.clone();
   const outcome = model.write(step.write, stamp);
   const owned = step.listed ? before.ephemeralsOf(step.session) : null;
-  const body = txnBodyOf(step.write, outcome, { owned, parentCVersions: parentCVersions(before, step.write, stamp) });
+  const body = txnBodyOf(step.write, outcome, {
+    owned,
+    parentCVersions: parentCVersions(before, step.write, stamp),
+  });
   return { outcome, txn: makeTxn(step.session, index, stamp.zxid as Zxid, stamp.time, body, null) };
 }
 
 /** The model and the txns after all steps. */
-export function performAll(all: readonly Step[]): { readonly model: ZnodeTree; readonly txns: readonly Txn[] } {
+export function performAll(all: readonly Step[]): {
+  readonly model: ZnodeTree;
+  readonly txns: readonly Txn[];
+} {
   const model = new ZnodeTree();
   return { model, txns: all.map((step, index) => perform(model, step, index).txn) };
 }
@@ -140,7 +199,9 @@ export function dumpDatabase(database: Database): unknown {
     tree.forEachChild(node, visit);
   };
   visit(tree.root);
-  const ephemerals = [...database.ephemeralOwners()].map((id) => [id, database.ephemeralsOf(id).sort()] as const);
+  const ephemerals = [...database.ephemeralOwners()].map(
+    (id) => [id, database.ephemeralsOf(id).sort()] as const,
+  );
   return { nodes, sessions: sortById(database.sessions), ephemerals: sortById(ephemerals) };
 }
 
@@ -151,7 +212,9 @@ export function dumpModel(model: ZnodeTree): unknown {
     const { data: text, acl: list, owner, ...stat } = node;
     const children = model.children(at).sort();
     nodes[at] = { data: text, acl: list, ...stat, ephemeralOwner: storedOwner(owner), children };
-    if (typeof owner === "bigint") ephemerals.set(owner, [...(ephemerals.get(owner) ?? []), at].sort());
+    if (typeof owner === "bigint") {
+      ephemerals.set(owner, [...(ephemerals.get(owner) ?? []), at].sort());
+    }
   }
   return { nodes, sessions: sortById(model.sessions), ephemerals: sortById(ephemerals) };
 }
@@ -177,9 +240,15 @@ export function digestByDefinition(database: Database): bigint {
       const tail = Buffer.alloc(60);
       const longs = [stat.czxid, stat.mzxid, stat.pzxid, stat.ctime, stat.mtime];
       for (const [i, long] of longs.entries()) tail.writeBigInt64BE(BigInt(long), i * 8);
-      for (const [i, int] of [stat.version, stat.cversion, stat.aversion].entries()) tail.writeInt32BE(int, 40 + i * 4);
+      for (const [i, int] of [stat.version, stat.cversion, stat.aversion].entries()) {
+        tail.writeInt32BE(int, 40 + i * 4);
+      }
       tail.writeBigInt64BE(stat.ephemeralOwner, 52);
-      const bytes = Buffer.concat([Buffer.from(at === "/" ? "" : at), tree.data(node) ?? Buffer.alloc(0), tail]);
+      const bytes = Buffer.concat([
+        Buffer.from(at === "/" ? "" : at),
+        tree.data(node) ?? Buffer.alloc(0),
+        tail,
+      ]);
       sum += BigInt(crc32(bytes));
     }
     tree.forEachChild(node, visit);

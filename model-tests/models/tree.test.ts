@@ -1,6 +1,6 @@
 /**
- * Compares the production Database with the reference model: the same writes must give the same results and the same
- * tree.
+ * Compares the production Database with the reference model: the same writes must give the same
+ * results and the same tree.
  */
 import fc from "fast-check";
 import { describe, expect, test, vi } from "vitest";
@@ -12,7 +12,15 @@ import { EventType } from "../../src/common/protocol/watch-events.ts";
 import { type ApplyResult, Database } from "../../src/server/tree/database.ts";
 import { WatchTable } from "../../src/server/tree/watches/watch-table.ts";
 import { codeOf } from "../../src/testing/support/model-txns.ts";
-import { digestByDefinition, digestOf, dumpDatabase, dumpModel, perform, performAll, steps } from "./tree-world.ts";
+import {
+  digestByDefinition,
+  digestOf,
+  dumpDatabase,
+  dumpModel,
+  perform,
+  performAll,
+  steps,
+} from "./tree-world.ts";
 
 // Runs hundreds of cases, possibly on a busy machine.
 vi.setConfig({ testTimeout: 120_000 });
@@ -45,7 +53,9 @@ describe("the tree and its model", () => {
       fc.property(steps(30, { listed: true }), (all) => {
         const told = new Map<string, string[]>();
         const watches = new WatchTable<{ readonly name: string }>((watchers, type, path) => {
-          for (const { name } of watchers) told.set(name, [...(told.get(name) ?? []), `${NAMES[type]} ${path}`]);
+          for (const { name } of watchers) {
+            told.set(name, [...(told.get(name) ?? []), `${NAMES[type]} ${path}`]);
+          }
         });
         const database = newDatabase();
         database.watches = watches;
@@ -67,8 +77,9 @@ describe("the tree and its model", () => {
     );
   });
 
-  // A closeSession without a list (in logs of old servers) cannot be replayed over its own result, since a deleted node
-  // may have been created again by another session (ZOOKEEPER-3145). Our leaders always write the list.
+  // A closeSession without a list (in logs of old servers) cannot be replayed over its own result,
+  // since a deleted node may have been created again by another session (ZOOKEEPER-3145). Our
+  // leaders always write the list.
   test("a log replayed over its own result changes nothing", () => {
     fc.assert(
       fc.property(steps(40, { listed: true }), fc.nat(), (all, cut) => {
@@ -145,11 +156,14 @@ function expectCounts(database: Database, model: ZnodeTree): void {
   const pathBytes = paths.map((path) => Buffer.byteLength(path));
   expect(database.nodeCount).toBe(paths.length + 1);
   expect(database.ephemeralCount).toBe(ephemerals.length);
-  expect(database.approximateDataSize).toBe([...bytes, ...pathBytes].reduce((sum, size) => sum + size, 0));
+  expect(database.approximateDataSize).toBe(
+    [...bytes, ...pathBytes].reduce((sum, size) => sum + size, 0),
+  );
   for (const path of paths) {
     const node = database.tree.get(path)!;
     expect(database.tree.descendantCount(node)).toBe(
-      paths.filter((other) => other !== path && (path === "/" || other.startsWith(`${path}/`))).length,
+      paths.filter((other) => other !== path && (path === "/" || other.startsWith(`${path}/`)))
+        .length,
     );
   }
 }

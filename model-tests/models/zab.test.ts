@@ -1,5 +1,9 @@
 import { expect, test, vi } from "vitest";
-import { ZAB_INVARIANTS, ZAB_LIVENESS, ZAB_STEP_INVARIANTS } from "../../spec/invariants/zab.invariants.ts";
+import {
+  ZAB_INVARIANTS,
+  ZAB_LIVENESS,
+  ZAB_STEP_INVARIANTS,
+} from "../../spec/invariants/zab.invariants.ts";
 import { explore } from "../checker/explorer.ts";
 import type { Words } from "../checker/model.ts";
 import { ZAB_PRODUCTION_MUTANTS } from "../mutants/zab-mutants.ts";
@@ -19,8 +23,8 @@ test("Zab's invariants hold for three servers and a txn, whoever crashes at what
 });
 
 /**
- * A state that mc1/whole found: a truncation corrects a currentEpoch that is behind the log, and the leader is lost at
- * that moment. Each step as printed by `trace-display.ts`.
+ * A state that mc1/whole found: a truncation corrects a currentEpoch that is behind the log, and
+ * the leader is lost at that moment. Each step as printed by `trace-display.ts`.
  */
 const EPOCH_PUT_RIGHT = `
 elect s1 by s1 s2
@@ -79,7 +83,11 @@ s3 notices that s2 is gone
 `;
 
 test("after a truncation, a server votes with the epoch on its disk", () => {
-  const model = zabModel({ bounds: MC1, everyTake: true, parts: { ...PRODUCTION, HistorySender: TruncatingSender } });
+  const model = zabModel({
+    bounds: MC1,
+    everyTake: true,
+    parts: { ...PRODUCTION, HistorySender: TruncatingSender },
+  });
   let words: Words = new Int32Array(model.width);
   model.initial((start) => words.set(start));
   for (const text of EPOCH_PUT_RIGHT.trim().split("\n")) {
@@ -91,11 +99,15 @@ test("after a truncation, a server votes with the epoch on its disk", () => {
     words = taken[0]!;
   }
   const state = model.decode(words, undefined);
-  expect(model.properties.always.filter((property) => !property.holds(state)).map(({ name }) => name)).toEqual([]);
+  expect(
+    model.properties.always.filter((property) => !property.holds(state)).map(({ name }) => name),
+  ).toEqual([]);
 });
 
 test("each of Zab's invariants detects a faulty variant", () => {
   const killers = new Set(ZAB_PRODUCTION_MUTANTS.map(({ killer }) => killer));
-  const names = [...ZAB_INVARIANTS, ...ZAB_STEP_INVARIANTS, ...ZAB_LIVENESS].map(({ id, name }) => `${id} ${name}`);
+  const names = [...ZAB_INVARIANTS, ...ZAB_STEP_INVARIANTS, ...ZAB_LIVENESS].map(
+    ({ id, name }) => `${id} ${name}`,
+  );
   expect(names.filter((name) => !killers.has(name))).toEqual([]);
 });

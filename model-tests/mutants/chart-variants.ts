@@ -1,5 +1,6 @@
 /**
- * Creates faulty variants of production charts by changing their configuration; everything else remains production's.
+ * Creates faulty variants of production charts by changing their configuration; everything else
+ * remains production's.
  */
 
 import { type AnyStateMachine, createMachine } from "xstate";
@@ -24,12 +25,17 @@ export function changed<M extends AnyStateMachine>(
   changes: { readonly [Path in StateOf<NoInfer<M>> | ""]?: Change },
 ): M {
   const config = copy(machine.config) as ChartNode;
-  for (const [path, change] of Object.entries(changes as Record<string, Change>)) change(nodeAt(config, path));
+  for (const [path, change] of Object.entries(changes as Record<string, Change>)) {
+    change(nodeAt(config, path));
+  }
   return createMachine(config as never, machine.implementations as never) as unknown as M;
 }
 
 /** The same chart with other guards. */
-export function withGuards<M extends AnyStateMachine>(machine: M, guards: Readonly<Record<string, () => boolean>>): M {
+export function withGuards<M extends AnyStateMachine>(
+  machine: M,
+  guards: Readonly<Record<string, () => boolean>>,
+): M {
   return machine.provide({ guards } as never) as M;
 }
 
@@ -43,9 +49,18 @@ function nodeAt(config: ChartNode, path: string): ChartNode {
   return node;
 }
 
-/** Functions are kept by reference; objects and lists are copied, since charts share parts of their configuration. */
+/**
+ * Functions are kept by reference; objects and lists are copied, since charts share parts of their
+ * configuration.
+ */
 function copy(value: unknown): unknown {
   if (Array.isArray(value)) return value.map(copy);
-  if (typeof value !== "object" || value === null || Object.getPrototypeOf(value) !== Object.prototype) return value;
+  if (
+    typeof value !== "object" ||
+    value === null ||
+    Object.getPrototypeOf(value) !== Object.prototype
+  ) {
+    return value;
+  }
   return Object.fromEntries(Object.entries(value).map(([key, child]) => [key, copy(child)]));
 }

@@ -3,7 +3,12 @@
 import type { StateOf } from "../../spec/chart-states.ts";
 import { contenderMachine } from "../../spec/recipes/contender.machine.ts";
 import type { Mutant } from "../checker/check.ts";
-import { CALLER_IS_ANSWERED, CLEANS_UP, CONTENDER_BOUNDS, contenderModel } from "../models/contender-model.ts";
+import {
+  CALLER_IS_ANSWERED,
+  CLEANS_UP,
+  CONTENDER_BOUNDS,
+  contenderModel,
+} from "../models/contender-model.ts";
 import { type ChartNode, changed, withGuards } from "./chart-variants.ts";
 
 type Machine = typeof contenderMachine;
@@ -18,7 +23,9 @@ const set = (state: StateOf<typeof contenderMachine> | "", fields: object): Mach
 const on = (state: StateOf<typeof contenderMachine> | "", events: object): Machine =>
   changed(contenderMachine, { [state]: (node: ChartNode) => Object.assign(node.on ?? {}, events) });
 const lease = (ticks: (ageTicks: number) => number): Machine =>
-  contenderMachine.provide({ delays: { lease: ({ context }) => Math.max(0, ticks(context.ageMs)) } });
+  contenderMachine.provide({
+    delays: { lease: ({ context }) => Math.max(0, ticks(context.ageMs)) },
+  });
 const stops = { type: "holder.stop", params: { reason: "lease" } };
 
 // biome-ignore format: one line per mutant
@@ -46,11 +53,13 @@ const VARIANTS: readonly (readonly [name: string, story: string, killer: string,
   ["cleaning up outlives the client", "The contender never ends.", CLEANS_UP, 3, on("leaving", { CLIENT_ENDED: {} })],
 ];
 
-export const CONTENDER_MUTANTS: readonly Mutant[] = VARIANTS.map(([name, story, killer, depth, machine]) => ({
-  story,
-  killer,
-  depth,
-  name: `contender: ${name}`,
-  bounds: CONTENDER_BOUNDS,
-  load: async () => contenderModel(machine),
-}));
+export const CONTENDER_MUTANTS: readonly Mutant[] = VARIANTS.map(
+  ([name, story, killer, depth, machine]) => ({
+    story,
+    killer,
+    depth,
+    name: `contender: ${name}`,
+    bounds: CONTENDER_BOUNDS,
+    load: async () => contenderModel(machine),
+  }),
+);

@@ -50,7 +50,10 @@ function guarded(guards: Readonly<Record<string, (step: Step) => boolean>>): Ele
 }
 
 /** Changes the result of an `assign` action of the chart. */
-function reassigned(action: unknown, change: (made: Partial<ElectionContext>, step: Step) => Partial<ElectionContext>) {
+function reassigned(
+  action: unknown,
+  change: (made: Partial<ElectionContext>, step: Step) => Partial<ElectionContext>,
+) {
   const production = (action as { readonly assignment: Assigner }).assignment;
   return assign((args) => {
     const step = args as unknown as Step;
@@ -59,9 +62,17 @@ function reassigned(action: unknown, change: (made: Partial<ElectionContext>, st
 }
 
 /** Changes one transition of a node, identified by its guard. */
-function transitionWith(node: ChartNode, event: string, guard: string, change: (old: Transition) => Transition): void {
+function transitionWith(
+  node: ChartNode,
+  event: string,
+  guard: string,
+  change: (old: Transition) => Transition,
+): void {
   const transitions = node.on?.[event] as Transition[];
-  node.on = { ...node.on, [event]: transitions.map((old) => (old.guard === guard ? change(old) : old)) };
+  node.on = {
+    ...node.on,
+    [event]: transitions.map((old) => (old.guard === guard ? change(old) : old)),
+  };
 }
 
 /** Its states leave every notification to the node itself. */
@@ -114,14 +125,17 @@ export const ELECTION_MUTANTS: readonly Mutant[] = [
   }),
   mutant("M40 a server decides after it has lost its quorum", {
     story:
-      "Found by this model: a voter changed its vote while the server waited, and the server decided nevertheless.",
+      "Found by this model: " +
+      "a voter changed its vote while the server waited, and the server decided nevertheless.",
     chart: guarded({ quorumLost: () => false }),
     bounds: { patient: false },
     killer: "E2 DecidesWithQuorum",
     depth: 7,
   }),
   mutant("M40 followers' votes suffice without the leader's", {
-    story: "A server joins a leader that has not confirmed itself that it leads: it may be dead, or be this server.",
+    story:
+      "A server joins a leader that has not confirmed itself that it leads: " +
+      "it may be dead, or be this server.",
     chart: guarded({
       runningEnsemble: ({ context, event }) => {
         const it = heard({ context, event }, "FOLLOWING", "LEADING");
@@ -139,7 +153,8 @@ export const ELECTION_MUTANTS: readonly Mutant[] = [
   }),
   mutant("M40 a vote changes after the election has ended", {
     story:
-      "A server that has decided receives a better vote and adopts it, while its peer already connects to the old leader.",
+      "A server that has decided receives a better vote and adopts it, " +
+      "while its peer already connects to the old leader.",
     chart: changed(electionMachine, {
       settled: (node) => {
         const better = {
@@ -147,9 +162,14 @@ export const ELECTION_MUTANTS: readonly Mutant[] = [
             const it = heard({ context, event }, "LOOKING");
             return it !== null && beats(context.quorum, it.vote, context.proposal);
           },
-          actions: assign(({ event }) => (event.type === "NOTIFICATION" ? { proposal: event.vote } : {}) as never),
+          actions: assign(
+            ({ event }) => (event.type === "NOTIFICATION" ? { proposal: event.vote } : {}) as never,
+          ),
         };
-        node.on = { ...node.on, NOTIFICATION: [better, ...((node.on?.["NOTIFICATION"] ?? []) as unknown[])] };
+        node.on = {
+          ...node.on,
+          NOTIFICATION: [better, ...((node.on?.["NOTIFICATION"] ?? []) as unknown[])],
+        };
         node.states = withoutAnswers(node);
       },
     }),
@@ -157,7 +177,9 @@ export const ELECTION_MUTANTS: readonly Mutant[] = [
     depth: 8,
   }),
   mutant("M40 votes carry the election epoch instead of the peer epoch", {
-    story: "The server confuses the two epochs of a vote: it sends its election round instead of its history's epoch.",
+    story:
+      "The server confuses the two epochs of a vote: " +
+      "it sends its election round instead of its history's epoch.",
     chart: changed(electionMachine, {
       looking: (node) => {
         const [assigned, ...rest] = node.entry as unknown[];
@@ -185,7 +207,8 @@ export const ELECTION_MUTANTS: readonly Mutant[] = [
   }),
   mutant("M40 the logical clock goes back", {
     story:
-      "As in Apache ZooKeeper: a server that joins a running ensemble adopts its round, even if its own round is later.",
+      "As in Apache ZooKeeper: " +
+      "a server that joins a running ensemble adopts its round, even if its own round is later.",
     chart: changed(electionMachine, {
       looking: (node) =>
         transitionWith(node, "NOTIFICATION", "runningEnsemble", (old) => ({
@@ -205,7 +228,9 @@ export const ELECTION_MUTANTS: readonly Mutant[] = [
     depth: 5,
   }),
   mutant("M40 a server that has decided answers nobody", {
-    story: "ZOOKEEPER-569, -1419: a server that is looking on its own never learns that an ensemble exists.",
+    story:
+      "ZOOKEEPER-569, -1419: " +
+      "a server that is looking on its own never learns that an ensemble exists.",
     chart: changed(electionMachine, {
       settled: (node) => {
         node.on = { ...node.on, NOTIFICATION: {} };
@@ -218,7 +243,8 @@ export const ELECTION_MUTANTS: readonly Mutant[] = [
   }),
   mutant("M40 followers do not report the new epoch", {
     story:
-      "ZOOKEEPER-1732: followers' votes keep the election's epoch, but the leader's does not, so a new server finds no quorum.",
+      "ZOOKEEPER-1732: followers' votes keep the election's epoch, but the leader's does not, " +
+      "so a new server finds no quorum.",
     chart: changed(electionMachine, {
       settled: (node) => {
         const established = node.on?.["EPOCH_ESTABLISHED"] as Transition;

@@ -1,6 +1,7 @@
 /**
- * Bugs that occur only with elections and Zab together: wrong or missing notifications from a server to its election.
- * In MC1, the oracle reads the servers' states directly; in MC4, the model itself sends the notifications.
+ * Bugs that occur only with elections and Zab together: wrong or missing notifications from a
+ * server to its election. In MC1, the oracle reads the servers' states directly; in MC4, the model
+ * itself sends the notifications.
  */
 
 import { peerMachine } from "../../spec/peer/peer.machine.ts";
@@ -22,7 +23,9 @@ interface JoinedMutant {
 }
 
 /** A peer chart that reports another vote to its election. */
-function telling(vote: (context: PeerContext) => Pick<PeerContext, "currentEpoch" | "lastZxid">): Partial<ZabParts> {
+function telling(
+  vote: (context: PeerContext) => Pick<PeerContext, "currentEpoch" | "lastZxid">,
+): Partial<ZabParts> {
   const peer = changed(peerMachine, {
     looking: (node) => {
       const [forget] = node.entry as unknown[];
@@ -48,21 +51,26 @@ function silent(isLost: (output: ServerOutput, member: Member) => boolean): Part
 }
 
 function mutant(name: string, { parts, bounds, ...known }: JoinedMutant): Mutant {
-  const load = async () => joinedModel({ bounds, parts: { ...PRODUCTION, ...parts }, goals: [], only: known.killer });
+  const load = async () =>
+    joinedModel({ bounds, parts: { ...PRODUCTION, ...parts }, goals: [], only: known.killer });
   return { name, bounds: joinedBoundsText(bounds), load, ...known };
 }
 
 export const JOINED_PARTS = {
   promised: telling(({ acceptedEpoch, lastZxid }) => ({ currentEpoch: acceptedEpoch, lastZxid })),
   empty: telling(({ currentEpoch }) => ({ currentEpoch, lastZxid: ZERO_ZXID })),
-  leaderSilent: silent(({ type }, member) => type === "serves" && member.peer.chart.matches("leading")),
+  leaderSilent: silent(
+    ({ type }, member) => type === "serves" && member.peer.chart.matches("leading"),
+  ),
   stays: silent(({ type }) => type === "looks"),
 } satisfies Record<string, Partial<ZabParts>>;
 
 export const JOINED_MUTANTS: readonly Mutant[] = [
   mutant("M40 a server votes with its accepted epoch", {
     story:
-      "A server votes with its accepted epoch instead of the epoch of its history, so the server that accepted an epoch last wins, whatever its log contains. Discovery rejects such a leader, and the next election elects it again.",
+      "A server votes with its accepted epoch instead of the epoch of its history, " +
+      "so the server that accepted an epoch last wins, whatever its log contains. " +
+      "Discovery rejects such a leader, and the next election elects it again.",
     parts: JOINED_PARTS.promised,
     bounds: CRASH,
     killer: "E3 ElectedIsMostRecent",
@@ -77,7 +85,8 @@ export const JOINED_MUTANTS: readonly Mutant[] = [
   }),
   mutant("M40 a leader answers with its election's epoch", {
     story:
-      "The leader still answers with the vote that elected it. Together with the answers of its followers this is no quorum.",
+      "The leader still answers with the vote that elected it. " +
+      "Together with the answers of its followers this is no quorum.",
     parts: JOINED_PARTS.leaderSilent,
     bounds: LATE,
     killer: "L1 AllServersConverge",
@@ -85,7 +94,8 @@ export const JOINED_MUTANTS: readonly Mutant[] = [
   }),
   mutant("M40 a server keeps its vote after its role has ended", {
     story:
-      "A server that has given up its role does not start a new election. Its old vote misleads servers that ask for it.",
+      "A server that has given up its role does not start a new election. " +
+      "Its old vote misleads servers that ask for it.",
     parts: JOINED_PARTS.stays,
     bounds: START,
     killer: "L1 AllServersConverge",

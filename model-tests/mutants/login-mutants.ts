@@ -27,15 +27,20 @@ interface Variant extends Pick<Mutant, "name" | "story" | "killer" | "depth"> {
 }
 
 const opens = { target: "#login.open", actions: "connection.announce" };
-const guard = (name: string, value: boolean) => ({ machine: withGuards(loginMachine, { [name]: () => value }) });
+const guard = (name: string, value: boolean) => ({
+  machine: withGuards(loginMachine, { [name]: () => value }),
+});
 const replaced = (state: StateOf<typeof loginMachine> | "", fields: object) => ({
   machine: changed(loginMachine, { [state]: (node: ChartNode) => Object.assign(node, fields) }),
 });
 const on = (state: StateOf<typeof loginMachine> | "", events: object) => ({
-  machine: changed(loginMachine, { [state]: (node: ChartNode) => Object.assign(node.on ?? {}, events) }),
+  machine: changed(loginMachine, {
+    [state]: (node: ChartNode) => Object.assign(node.on ?? {}, events),
+  }),
 });
 const sameNonceAt = (end: LoginEnd["side"]): Partial<LoginRules> => ({
-  cryptography: (side, connection) => PRODUCTION_LOGIN.cryptography(side, side === end ? 0 : connection),
+  cryptography: (side, connection) =>
+    PRODUCTION_LOGIN.cryptography(side, side === end ? 0 : connection),
 });
 
 const VARIANTS: readonly Variant[] = [
@@ -47,7 +52,9 @@ const VARIANTS: readonly Variant[] = [
     rules: {
       machine: changed(guard("proved", true).machine, {
         connecting: (node) =>
-          Object.assign(node.on ?? {}, { SUCCESS: node.states?.["awaitingProof"]?.on?.["SUCCESS"] }),
+          Object.assign(node.on ?? {}, {
+            SUCCESS: node.states?.["awaitingProof"]?.on?.["SUCCESS"],
+          }),
       }),
     },
   },
@@ -160,7 +167,10 @@ const VARIANTS: readonly Variant[] = [
         const usual = PRODUCTION_LOGIN.cryptography(side, connection);
         const ofProof = Buffer.from(`:${QUORUM_LOGIN.uri}`);
         const ofResponse = Buffer.from(`AUTHENTICATE${ofProof}`);
-        return { ...usual, hash: (name, bytes) => usual.hash(name, ofProof.equals(bytes) ? ofResponse : bytes) };
+        return {
+          ...usual,
+          hash: (name, bytes) => usual.hash(name, ofProof.equals(bytes) ? ofResponse : bytes),
+        };
       },
     },
   },
@@ -200,13 +210,17 @@ const VARIANTS: readonly Variant[] = [
     killer: LOGIN_IS_INVISIBLE,
     depth: 3,
     peers: "servers",
-    rules: replaced("accepting", { always: { guard: not("serverRequireSasl"), target: "anonymous" } }),
+    rules: replaced("accepting", {
+      always: { guard: not("serverRequireSasl"), target: "anonymous" },
+    }),
   },
 ];
 
-export const LOGIN_MUTANTS: readonly Mutant[] = VARIANTS.map(({ name, peers = "impostor", rules, ...rest }) => ({
-  ...rest,
-  name: `login: ${name}`,
-  bounds: LOGIN_BOUNDS[peers],
-  load: async () => loginModel(peers, { ...PRODUCTION_LOGIN, ...rules }),
-}));
+export const LOGIN_MUTANTS: readonly Mutant[] = VARIANTS.map(
+  ({ name, peers = "impostor", rules, ...rest }) => ({
+    ...rest,
+    name: `login: ${name}`,
+    bounds: LOGIN_BOUNDS[peers],
+    load: async () => loginModel(peers, { ...PRODUCTION_LOGIN, ...rules }),
+  }),
+);

@@ -1,6 +1,7 @@
 /**
- * Mistakes that protocols for changing the members of an ensemble have had, planted in production's configurations
- * (src/server/replication/membership) and in the reconfig chart, each of whose rules is deleted once.
+ * Mistakes that protocols for changing the members of an ensemble have had, planted in production's
+ * configurations (src/server/replication/membership) and in the reconfig chart, each of whose rules
+ * is deleted once.
  */
 
 import type { StateOf } from "../../spec/chart-states.ts";
@@ -25,7 +26,11 @@ import {
   TWO_CHANGES,
   TWO_TO_THREE,
 } from "../models/reconfig/reconfig-checks.ts";
-import { type ReconfigBounds, reconfigBoundsText, reconfigModel } from "../models/reconfig/reconfig-model.ts";
+import {
+  type ReconfigBounds,
+  reconfigBoundsText,
+  reconfigModel,
+} from "../models/reconfig/reconfig-model.ts";
 import type { ZabParts } from "../models/zab/server/member.ts";
 import { ModelDisk } from "../models/zab/server/model-disk.ts";
 import { type ChartNode, changed, withGuards } from "./chart-variants.ts";
@@ -47,7 +52,13 @@ class NewConfigurationOnly extends LiveReconfiguration {
 /** The primary proposes a reconfig like any other txn. */
 class Secretive extends Primary {
   constructor(...[options, ...rest]: ConstructorParameters<typeof Primary>) {
-    super({ ...options, reconfig: { admitsWrite: () => options.reconfig.admitsWrite(), proposed: () => {} } }, ...rest);
+    super(
+      {
+        ...options,
+        reconfig: { admitsWrite: () => options.reconfig.admitsWrite(), proposed: () => {} },
+      },
+      ...rest,
+    );
   }
 }
 
@@ -58,7 +69,10 @@ class Forgetful extends JointConfiguration {
   }
 }
 
-/** The tree was loaded again, after a truncation: the configuration that it contained before stays in force. */
+/**
+ * The tree was loaded again, after a truncation: the configuration that it contained before stays
+ * in force.
+ */
 class NeverUndone extends EnsembleMembership {
   override reloaded(text: string | null): void {
     const found = text === null ? null : parseMembership(text);
@@ -73,13 +87,19 @@ class StaysMember extends LiveReconfiguration {
     const { replica, config } = options;
     const { reconfigured } = replica;
     replica.reconfigured = (configuration) => {
-      if (parseMembership(configuration)?.servers.some(({ id }) => id === config.serverId) === true)
+      if (
+        parseMembership(configuration)?.servers.some(({ id }) => id === config.serverId) === true
+      ) {
         reconfigured(configuration);
+      }
     };
   }
 }
 
-/** What a leader sends to synchronize a server counts as committed, although its epoch may never be established. */
+/**
+ * What a leader sends to synchronize a server counts as committed, although its epoch may never be
+ * established.
+ */
 class Hasty extends EnsembleMembership {
   override activate(text: string): string | null {
     return super.activate(text, true);
@@ -110,7 +130,10 @@ const never = (guard: string): Partial<ZabParts> => ({
   reconfig: withGuards(reconfigMachine, { [guard]: () => false }),
 });
 
-/** The leader serves, and changes the configuration, before a quorum has the initial history of its epoch. */
+/**
+ * The leader serves, and changes the configuration, before a quorum has the initial history of its
+ * epoch.
+ */
 const hasty = peerMachine.provide({
   guards: { quorumSynced: ({ context }) => context.currentEpoch === context.newEpoch },
 });
@@ -128,13 +151,21 @@ interface ReconfigMutant {
 function mutant(name: string, { parts, bounds, only = false, ...known }: ReconfigMutant): Mutant {
   const liveness = known.killer.startsWith("L");
   const load = async () =>
-    reconfigModel({ bounds, parts, goals: [known.killer], liveness, only: only ? known.killer : undefined });
+    reconfigModel({
+      bounds,
+      parts,
+      goals: [known.killer],
+      liveness,
+      only: only ? known.killer : undefined,
+    });
   return { name, bounds: reconfigBoundsText(bounds), load, ...known };
 }
 
 export const RECONFIG_MUTANTS: readonly Mutant[] = [
   mutant("a change needs only the new configuration", {
-    story: "The servers of the old configuration that have not heard of the change elect a leader without it.",
+    story:
+      "The servers of the old configuration that have not heard of the change " +
+      "elect a leader without it.",
     parts: { LiveReconfiguration: NewConfigurationOnly },
     bounds: TWO_TO_THREE,
     killer: "R1 JointQuorum",
@@ -150,7 +181,8 @@ export const RECONFIG_MUTANTS: readonly Mutant[] = [
   }),
   mutant("an uncommitted configuration decides alone", {
     story:
-      "A server that has logged a change is elected by the new configuration, while the old one elects another leader.",
+      "A server that has logged a change is elected by the new configuration, " +
+      "while the old one elects another leader.",
     parts: { JointConfiguration: Forgetful },
     bounds: THERE_AND_BACK,
     killer: "R1 JointQuorum",
@@ -158,7 +190,8 @@ export const RECONFIG_MUTANTS: readonly Mutant[] = [
   }),
   mutant("a truncated change stays in force", {
     story:
-      "The change was in the log of its proposer only. A later leader removes it there, but the configuration is still used.",
+      "The change was in the log of its proposer only. " +
+      "A later leader removes it there, but the configuration is still used.",
     parts: { EnsembleMembership: NeverUndone },
     bounds: REPLACED,
     killer: "R2 ServesWithCommittedConfiguration",
@@ -173,8 +206,10 @@ export const RECONFIG_MUTANTS: readonly Mutant[] = [
   }),
   mutant("a synchronized server relies on the change at once", {
     story:
-      "A bug in production until this model found it: the leader dies before its epoch is established. The server then leads " +
-      "by the new configuration alone, and a quorum of the old configuration elects another leader.",
+      "A bug in production until this model found it: " +
+      "the leader dies before its epoch is established. The server then leads " +
+      "by the new configuration alone, " +
+      "and a quorum of the old configuration elects another leader.",
     parts: { EnsembleMembership: Hasty },
     bounds: ALL_REPLACED,
     killer: "R1 JointQuorum",
@@ -182,7 +217,8 @@ export const RECONFIG_MUTANTS: readonly Mutant[] = [
   }),
   mutant("the next change overtakes the note about this one", {
     story:
-      "A bug in production until this model found it: after a crash, the log contains two changes, and currentEpoch the configuration " +
+      "A bug in production until this model found it: " +
+      "after a crash, the log contains two changes, and currentEpoch the configuration " +
       "before them. The configuration in between is not asked.",
     parts: { Disk: Overtaking },
     bounds: ONE_TO_TWO,
@@ -199,7 +235,8 @@ export const RECONFIG_MUTANTS: readonly Mutant[] = [
   }),
   mutant("only the old configuration elects", {
     story:
-      "A bug in production until this model found it: a single server is replaced by another, and leaves before that one hears of " +
+      "A bug in production until this model found it: " +
+      "a single server is replaced by another, and leaves before that one hears of " +
       "the commit. Each of them then waits for the other.",
     parts: never("reconfigLogged"),
     bounds: MOVED,
@@ -208,7 +245,8 @@ export const RECONFIG_MUTANTS: readonly Mutant[] = [
   }),
   mutant("a removed leader goes on proposing", {
     story:
-      "A bug in production: the only server of the new configuration crashes before it has logged the next txn. It cannot lead, because " +
+      "A bug in production: the only server of the new configuration crashes before it has " +
+      "logged the next txn. It cannot lead, because " +
       "the removed server has a longer history, and that one has no vote.",
     parts: without("joint.removing", "WRITE"),
     bounds: THERE_AND_BACK,
@@ -217,7 +255,8 @@ export const RECONFIG_MUTANTS: readonly Mutant[] = [
   }),
   mutant("a new leader changes the configuration at once", {
     story:
-      "Raft's bug of 2015: it has committed nothing in its epoch yet, so a leader with another uncommitted configuration can still be " +
+      "Raft's bug of 2015: it has committed nothing in its epoch yet, " +
+      "so a leader with another uncommitted configuration can still be " +
       "elected without any of its voters.",
     parts: { peer: hasty },
     bounds: TWO_CHANGES,
@@ -232,7 +271,8 @@ export const RECONFIG_MUTANTS: readonly Mutant[] = [
     depth: 3,
   }),
   mutant("a second reconfig is not refused", {
-    story: "It is committed by the quorums of the first one, without a quorum of its own configuration.",
+    story:
+      "It is committed by the quorums of the first one, without a quorum of its own configuration.",
     parts: without("joint", "RECONFIG"),
     bounds: REPLACED,
     killer: "R1 JointQuorum",
@@ -242,7 +282,9 @@ export const RECONFIG_MUTANTS: readonly Mutant[] = [
   mutant("the joint quorum outlasts the commit", {
     story: "The leader refuses every later reconfig.",
     parts: {
-      reconfig: changed(reconfigMachine, { "joint.proposed": (node) => Object.assign(node, { on: { APPLIED: {} } }) }),
+      reconfig: changed(reconfigMachine, {
+        "joint.proposed": (node) => Object.assign(node, { on: { APPLIED: {} } }),
+      }),
     },
     bounds: { ...ONE_TO_TWO, crashes: 0 },
     killer: "the configuration changes twice",

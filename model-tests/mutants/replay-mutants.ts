@@ -1,4 +1,7 @@
-/** Known bugs of snapshots and replay, as variants of production's parts, each with the invariant that detects it. */
+/**
+ * Known bugs of snapshots and replay, as variants of production's parts, each with the invariant
+ * that detects it.
+ */
 
 import { ErrorCode } from "../../src/common/protocol/error-codes.ts";
 import { OpCode } from "../../src/common/protocol/opcodes.ts";
@@ -27,7 +30,10 @@ interface ReplayMutant {
   readonly alone?: boolean;
 }
 
-function mutant(name: string, { rules, bounds = QUICK_REPLAY_BOUNDS, alone, ...known }: ReplayMutant): Mutant {
+function mutant(
+  name: string,
+  { rules, bounds = QUICK_REPLAY_BOUNDS, alone, ...known }: ReplayMutant,
+): Mutant {
   const only = alone === true ? known.killer : undefined;
   const load = async () => replayModel({ bounds, rules: { ...PRODUCTION_REPLAY, ...rules }, only });
   return { name, bounds: replayBoundsText(bounds), load, ...known };
@@ -46,7 +52,8 @@ function edited(change: (database: Database) => void): () => Database {
 function deleteNeedsNode(database: Database): void {
   const { edits } = database;
   const production = edits.delete.bind(edits);
-  edits.delete = (path, zxid) => (database.tree.get(path) === undefined ? ErrorCode.NONODE : production(path, zxid));
+  edits.delete = (path, zxid) =>
+    database.tree.get(path) === undefined ? ErrorCode.NONODE : production(path, zxid);
 }
 
 /** A create computes the parent's cversion itself instead of using the one in the txn. */
@@ -61,12 +68,16 @@ function createCountsAnew(database: Database): void {
 class ForgetfulDatabase extends Database {
   override apply(txn: Txn): ApplyResult {
     const unknown = txn.type === OpCode.closeSession && !this.sessions.has(txn.sessionId);
-    return super.apply(unknown ? makeTxn(txn.sessionId, txn.cxid, txn.zxid, txn.time, NOTHING, null) : txn);
+    return super.apply(
+      unknown ? makeTxn(txn.sessionId, txn.cxid, txn.zxid, txn.time, NOTHING, null) : txn,
+    );
   }
 }
 const NOTHING = { type: OpCode.error, err: ErrorCode.OK } as const;
 
-/** Nodes are written as in production, but sessions and ACLs are those at the end of the snapshot. */
+/**
+ * Nodes are written as in production, but sessions and ACLs are those at the end of the snapshot.
+ */
 function sessionsLast(database: Database) {
   const snapshotter = new TreeSnapshotter(database);
   snapshotter.next(1);
@@ -92,14 +103,19 @@ class LateClosingTracker extends SessionTracker {
   override setClosing(): void {}
 }
 
-/** Refuses requests after a closeSession that it has applied itself; a restarted server has not applied it. */
+/**
+ * Refuses requests after a closeSession that it has applied itself; a restarted server has not
+ * applied it.
+ */
 class RememberingDatabase extends Database {
   readonly #closed = new Set<bigint>();
 
   override apply(txn: Txn): ApplyResult {
     if (txn.type === OpCode.closeSession) this.#closed.add(txn.sessionId);
     const refused = txn.type !== OpCode.closeSession && this.#closed.has(txn.sessionId);
-    return super.apply(refused ? makeTxn(txn.sessionId, txn.cxid, txn.zxid, txn.time, NOTHING, null) : txn);
+    return super.apply(
+      refused ? makeTxn(txn.sessionId, txn.cxid, txn.zxid, txn.time, NOTHING, null) : txn,
+    );
   }
 
   override clear(): void {
@@ -111,25 +127,31 @@ class RememberingDatabase extends Database {
 export const REPLAY_MUTANTS: readonly Mutant[] = [
   mutant("M21 a multi's first operation already sets the zxid", {
     story:
-      "ZOOKEEPER-3127: a snapshot that starts during a multi contains half of it, and the replay skips the other half.",
+      "ZOOKEEPER-3127: a snapshot that starts during a multi contains half of it, " +
+      "and the replay skips the other half.",
     killer: "MultiIsAtomic",
     depth: 8,
     rules: {
       steps: (txn) =>
         txn.body.type === OpCode.multi && txn.body.txns.every(({ type }) => type !== OpCode.error)
-          ? txn.body.txns.map((sub) => makeTxn(txn.sessionId, txn.cxid, txn.zxid, txn.time, sub, null))
+          ? txn.body.txns.map((sub) =>
+              makeTxn(txn.sessionId, txn.cxid, txn.zxid, txn.time, sub, null),
+            )
           : [txn],
     },
   }),
   mutant("M22 a replayed delete does not update the parent's pzxid", {
-    story: "ZOOKEEPER-3249: the snapshot contains the parent as it was before the delete, but no longer the child.",
+    story:
+      "ZOOKEEPER-3249: the snapshot contains the parent as it was before the delete, " +
+      "but no longer the child.",
     killer: "ReplayIdempotence",
     depth: 6,
     rules: { database: edited(deleteNeedsNode) },
   }),
   mutant("M22 a replayed closeSession relies on the session list", {
     story:
-      "ZOOKEEPER-3144: a snapshot stores the sessions after the nodes. If a session is no longer listed, the replay of its closeSession deletes nothing.",
+      "ZOOKEEPER-3144: a snapshot stores the sessions after the nodes. " +
+      "If a session is no longer listed, the replay of its closeSession deletes nothing.",
     killer: "EphemeralsHaveSessions",
     depth: 10,
     alone: true,
@@ -138,7 +160,8 @@ export const REPLAY_MUTANTS: readonly Mutant[] = [
   }),
   mutant("M23 a replayed create counts the child again", {
     story:
-      "ZOOKEEPER-1046: the snapshot contains the parent as it was after a create, and the replay counts this create again.",
+      "ZOOKEEPER-1046: the snapshot contains the parent as it was after a create, " +
+      "and the replay counts this create again.",
     killer: "SequentialNamesNotReused",
     depth: 8,
     rules: { database: edited(createCountsAnew) },
@@ -149,17 +172,21 @@ export const REPLAY_MUTANTS: readonly Mutant[] = [
     bounds: counterBoundsText(COUNTER_BOUNDS),
     killer: "CounterBound",
     depth: 5,
-    load: async () => counterModel(COUNTER_BOUNDS, (broadcast) => (Number(broadcast.lastProposed) + 1) as never),
+    load: async () =>
+      counterModel(COUNTER_BOUNDS, (broadcast) => (Number(broadcast.lastProposed) + 1) as never),
   },
   mutant("M27 TRUNC keeps newer snapshots", {
-    story: "ZOOKEEPER-4837: after TRUNC the server loads a snapshot with txns that it should have removed.",
+    story:
+      "ZOOKEEPER-4837: after TRUNC the server loads a snapshot with txns that " +
+      "it should have removed.",
     killer: "ReplayIdempotence",
     depth: 7,
     rules: { survivesTrunc: () => true },
   }),
   mutant("M32 writes after a closeSession are rejected only by the server that prepared it", {
     story:
-      "ClickHouse Keeper 65198: after a closeSession was prepared, a server that restarted in the meantime applies a later write of this session.",
+      "ClickHouse Keeper 65198: after a closeSession was prepared, " +
+      "a server that restarted in the meantime applies a later write of this session.",
     killer: "DigestAgreement",
     depth: 7,
     rules: {

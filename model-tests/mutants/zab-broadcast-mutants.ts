@@ -1,4 +1,6 @@
-/** Known bugs of leader selection and broadcast: who leads, what is committed, and in which order. */
+/**
+ * Known bugs of leader selection and broadcast: who leads, what is committed, and in which order.
+ */
 
 import { lastZxid, type Txn } from "../../spec/invariants/zab-view.ts";
 import { peerMachine } from "../../spec/peer/peer.machine.ts";
@@ -36,11 +38,19 @@ class HastyLearner extends LearnerBroadcast {
   override appended(): void {}
 }
 
-/** M39: counts the leader's own ack twice, so that one of three servers can commit alone, and two of five. */
+/**
+ * M39: counts the leader's own ack twice, so that one of three servers can commit alone, and two of
+ * five.
+ */
 class DoubleVote extends LeaderBroadcast {
   readonly #other: ServerId;
 
-  constructor(self: ServerId, quorum: QuorumConfig, lastZxid: Zxid, options: LeaderBroadcastOptions) {
+  constructor(
+    self: ServerId,
+    quorum: QuorumConfig,
+    lastZxid: Zxid,
+    options: LeaderBroadcastOptions,
+  ) {
     super(self, quorum, lastZxid, options);
     this.#other = quorum.voters.find((id) => id !== self) ?? self;
   }
@@ -79,7 +89,10 @@ class LastCommitLink extends LearnerLink {
 class SkippingLearner extends LearnerBroadcast {
   override commit(zxid: Zxid): void {
     const { proposals } = this.state;
-    this.resume({ ...this.state, proposals: proposals.filter((proposal) => proposal.zxid >= zxid) });
+    this.resume({
+      ...this.state,
+      proposals: proposals.filter((proposal) => proposal.zxid >= zxid),
+    });
     super.commit(zxid);
   }
 }
@@ -90,8 +103,12 @@ class NewestEntryLearner extends LearnerBroadcast {
     const { proposals } = this.state;
     const newest = proposals[proposals.length - 1];
     const first = proposals[0];
-    if (first !== undefined && newest !== undefined)
-      this.resume({ ...this.state, proposals: [{ ...first, entry: newest.entry }, ...proposals.slice(1)] });
+    if (first !== undefined && newest !== undefined) {
+      this.resume({
+        ...this.state,
+        proposals: [{ ...first, entry: newest.entry }, ...proposals.slice(1)],
+      });
+    }
     super.commit(zxid);
   }
 }
@@ -137,7 +154,8 @@ export const BROADCAST_MUTANTS: readonly ZabMutant[] = [
   {
     name: "a learner skips txns that were not committed",
     story:
-      "Like M35, but a commit also commits all earlier txns of the follower, although it may be meant for only one of them.",
+      "Like M35, but a commit also commits all earlier txns of the follower, " +
+      "although it may be meant for only one of them.",
     parts: { LearnerLink: LastCommitLink, LearnerBroadcast: SkippingLearner },
     bounds: { serving: 2, txns: 3, crashes: 0, epochs: 1 },
     killer: "Z3 TotalOrder",
@@ -173,7 +191,8 @@ export const BROADCAST_MUTANTS: readonly ZabMutant[] = [
   },
   {
     name: "M38 a proposal is acknowledged before the fsync",
-    story: "After a restart the server lacks the last txns, although the leader has counted its acks.",
+    story:
+      "After a restart the server lacks the last txns, although the leader has counted its acks.",
     parts: { LearnerBroadcast: HastyLearner },
     bounds: { serving: 2, txns: 2 },
     killer: "I2 CommittedLogMonotonicity",
@@ -199,7 +218,9 @@ export const BROADCAST_MUTANTS: readonly ZabMutant[] = [
   },
   {
     name: "a learner's acks outlive its connection",
-    story: "The learner returned without some txns that it had acknowledged, but its acks are still counted.",
+    story:
+      "The learner returned without some txns that it had acknowledged, " +
+      "but its acks are still counted.",
     parts: { LeaderBroadcast: RememberedAcks },
     bounds: { serving: 2 },
     killer: "I4 CommittedLogDurability",

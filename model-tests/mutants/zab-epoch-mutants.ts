@@ -8,7 +8,11 @@ import { changed, withGuards } from "./chart-variants.ts";
 import type { ZabMutant } from "./zab-mutant.ts";
 
 interface Context {
-  readonly context: { readonly newEpoch: number; readonly currentEpoch: number; readonly lastZxid: number };
+  readonly context: {
+    readonly newEpoch: number;
+    readonly currentEpoch: number;
+    readonly lastZxid: number;
+  };
 }
 
 /** M17: the leader relies on its epoch without having written it to disk. */
@@ -16,7 +20,10 @@ const unwrittenByLeader = changed(peerMachine, {
   "leading.discovery.awaitingEpochAcks": (node) => {
     node.entry = [
       peerSetup.assign({ acceptedEpoch: ({ context }) => context.newEpoch }),
-      { type: "learners.announceEpoch", params: ({ context }: Context) => ({ epoch: context.newEpoch }) },
+      {
+        type: "learners.announceEpoch",
+        params: ({ context }: Context) => ({ epoch: context.newEpoch }),
+      },
     ];
   },
 });
@@ -29,7 +36,11 @@ const unwrittenByFollower = changed(peerMachine, {
       target: "#peer.following.synchronization",
       actions: {
         type: "packet.send",
-        params: ({ context }: Context) => ({ packet: "ACKEPOCH", epoch: context.currentEpoch, zxid: context.lastZxid }),
+        params: ({ context }: Context) => ({
+          packet: "ACKEPOCH",
+          epoch: context.currentEpoch,
+          zxid: context.lastZxid,
+        }),
       },
     };
   },
@@ -41,7 +52,12 @@ class ImpatientPromise extends Peer {
     super.perform(effect);
     if (effect.type !== "acceptedEpoch.write" || !this.chart.matches("following")) return;
     const { currentEpoch, lastZxid } = this.chart.context;
-    this.sendToLeader({ type: "packet.send", packet: "ACKEPOCH", epoch: currentEpoch, zxid: lastZxid });
+    this.sendToLeader({
+      type: "packet.send",
+      packet: "ACKEPOCH",
+      epoch: currentEpoch,
+      zxid: lastZxid,
+    });
   }
 }
 
@@ -72,7 +88,9 @@ class ContentLeader extends LeaderRole {
 export const EPOCH_MUTANTS: readonly ZabMutant[] = [
   {
     name: "M17 a leader does not store its epoch",
-    story: "ZOOKEEPER-335, -790, -1081: after a crash the epoch is used again, so different txns have the same zxids.",
+    story:
+      "ZOOKEEPER-335, -790, -1081: " +
+      "after a crash the epoch is used again, so different txns have the same zxids.",
     parts: { peer: unwrittenByLeader },
     killer: "I5 EpochDiscipline",
     depth: 6,
@@ -86,7 +104,9 @@ export const EPOCH_MUTANTS: readonly ZabMutant[] = [
   },
   {
     name: "M36 a follower does not store its accepted epoch",
-    story: "The follower forgets the epoch that it accepted, and helps a second leader to establish the same epoch.",
+    story:
+      "The follower forgets the epoch that it accepted, " +
+      "and helps a second leader to establish the same epoch.",
     parts: { peer: unwrittenByFollower },
     bounds: { serving: 2 },
     killer: "Z9 Leadership2",

@@ -1,4 +1,6 @@
-/** A variant of the Zab model in which some parts are replaced, and the search that must detect it. */
+/**
+ * A variant of the Zab model in which some parts are replaced, and the search that must detect it.
+ */
 
 import { ZAB_LIVENESS } from "../../spec/invariants/zab.invariants.ts";
 import type { Mutant } from "../checker/check.ts";
@@ -21,7 +23,8 @@ export interface ZabMutant {
 }
 
 function withKillerOnly(killer: string, { always, neverStep }: ZabProperties): ZabProperties {
-  const isKiller = ({ id, name }: { readonly id: string; readonly name: string }) => `${id} ${name}` === killer;
+  const isKiller = ({ id, name }: { readonly id: string; readonly name: string }) =>
+    `${id} ${name}` === killer;
   return {
     always: always.filter(isKiller),
     neverStep: neverStep.filter(isKiller),

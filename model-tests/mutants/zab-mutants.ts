@@ -1,6 +1,7 @@
 /**
- * Known bugs of synchronization, recovery and broadcast (M01 to M20, M33 to M39) and some own ones, as variants of
- * production's charts and cores or of the model's disk and wiring, each with the invariant that detects it.
+ * Known bugs of synchronization, recovery and broadcast (M01 to M20, M33 to M39) and some own ones,
+ * as variants of production's charts and cores or of the model's disk and wiring, each with the
+ * invariant that detects it.
  */
 
 import { LeaderRole } from "../../src/server/replication/leader/leader-role.ts";
@@ -39,8 +40,9 @@ class ForgetfulRole extends LeaderRole {
 class HastyLeader extends Peer {
   protected override perform(effect: Parameters<Peer["perform"]>[0]): void {
     super.perform(effect);
-    if (effect.type === "acceptedEpoch.write" && this.roles.leader !== null)
+    if (effect.type === "acceptedEpoch.write" && this.roles.leader !== null) {
       this.chart.send({ type: "ACCEPTED_EPOCH_WRITTEN", epoch: effect.epoch });
+    }
   }
 }
 
@@ -63,7 +65,9 @@ const WIRING_MUTANTS: readonly ZabMutant[] = [
   },
   {
     name: "a role reports an epoch as stored too early",
-    story: "The chart waits until acceptedEpoch is stored, but it is told so while the disk is still writing.",
+    story:
+      "The chart waits until acceptedEpoch is stored, " +
+      "but it is told so while the disk is still writing.",
     parts: { Peer: HastyLeader },
     killer: "I5 EpochDiscipline",
     depth: 6,
@@ -79,4 +83,7 @@ const ZAB_CORE_MUTANTS: readonly ZabMutant[] = [
   ...WIRING_MUTANTS,
 ];
 
-export const ZAB_PRODUCTION_MUTANTS: readonly Mutant[] = [...ZAB_CORE_MUTANTS.map(asMutant), ...PLAN_MUTANTS];
+export const ZAB_PRODUCTION_MUTANTS: readonly Mutant[] = [
+  ...ZAB_CORE_MUTANTS.map(asMutant),
+  ...PLAN_MUTANTS,
+];

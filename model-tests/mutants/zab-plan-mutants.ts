@@ -1,9 +1,15 @@
-/** M19: known bugs of the choice between DIFF, TRUNC and SNAP, and of the log from which a DIFF is read. */
+/**
+ * M19: known bugs of the choice between DIFF, TRUNC and SNAP, and of the log from which a DIFF is
+ * read.
+ */
 
 import type { SyncPlan } from "../../spec/ensemble/sync-plan.ts";
 import { lastZxid } from "../../spec/invariants/zab-view.ts";
 import { ZERO_ZXID, type Zxid } from "../../spec/vocabulary.ts";
-import { HistorySender, type HistorySenderOptions } from "../../src/server/replication/leader/history-sender.ts";
+import {
+  HistorySender,
+  type HistorySenderOptions,
+} from "../../src/server/replication/leader/history-sender.ts";
 import type { Mutant } from "../checker/check.ts";
 import { ModelDisk } from "../models/zab/server/model-disk.ts";
 import { MC10, syncTable, type TableParts, tableBoundsText } from "../models/zab/sync-table.ts";
@@ -27,9 +33,14 @@ function planning(wrong: Wrong): typeof HistorySender {
   };
 }
 
-/** A leader that has just loaded its data has no txns in memory. The end of this range is taken for 0, … */
+/**
+ * A leader that has just loaded its data has no txns in memory. The end of this range is taken for
+ * 0, …
+ */
 const endIsZero = planning((reported, committed, upTo) =>
-  committed.length === 0 && reported !== upTo && reported > 0 ? { kind: "TRUNC", to: ZERO_ZXID, upTo } : null,
+  committed.length === 0 && reported !== upTo && reported > 0
+    ? { kind: "TRUNC", to: ZERO_ZXID, upTo }
+    : null,
 );
 
 /** … or its start is, so that every learner's zxid seems to be within it. */
@@ -47,7 +58,10 @@ class HolesPassedOver extends ModelDisk {
   }
 }
 
-/** Notices gaps within an epoch, but not those between two epochs, which result from a leader's snapshot. */
+/**
+ * Notices gaps within an epoch, but not those between two epochs, which result from a leader's
+ * snapshot.
+ */
 class HolesBetweenEpochs extends ModelDisk {
   override stretch(from: Zxid, to: Zxid): ReturnType<ModelDisk["stretch"]> {
     return new ModelDisk({ ...this.state, snapshots: [] }, null as never).stretch(from, to);
@@ -69,33 +83,40 @@ interface PlanMutant extends Pick<Mutant, "name" | "story" | "killer"> {
 const VARIANTS: readonly PlanMutant[] = [
   {
     name: "M19 an empty window ends at zero",
-    story: "ZOOKEEPER-3526: the learner must truncate its whole history, and receives nothing instead.",
+    story:
+      "ZOOKEEPER-3526: the learner must truncate its whole history, and receives nothing instead.",
     parts: { HistorySender: endIsZero },
     killer: "I1 ProcessConsistency",
   },
   {
     name: "M19 an empty window begins at zero",
-    story: "ZOOKEEPER-4352: the learner receives only the txns in memory, although it also lacks older ones.",
+    story:
+      "ZOOKEEPER-4352: the learner receives only the txns in memory, " +
+      "although it also lacks older ones.",
     parts: { HistorySender: beginningIsZero },
     killer: "I1 ProcessConsistency",
   },
   {
     name: "M19 the log is read across its gaps",
-    story: "ZOOKEEPER-2846: the learner does not receive txns that the leader has only as part of a snapshot.",
+    story:
+      "ZOOKEEPER-2846: the learner does not receive txns that the leader has only " +
+      "as part of a snapshot.",
     parts: { Disk: HolesPassedOver },
     killer: "Z10 NoUnexpectedMessage",
   },
   {
     name: "M19 the log is read across a gap between epochs",
     story:
-      "The leader received the last txns of an epoch as part of a snapshot, so the next epoch's first txn seems to follow directly.",
+      "The leader received the last txns of an epoch as part of a snapshot, " +
+      "so the next epoch's first txn seems to follow directly.",
     parts: { Disk: HolesBetweenEpochs },
     killer: "I1 ProcessConsistency",
   },
   {
     name: "M19 a gap is found while sending",
     story:
-      "The learner receives txns that only a deposed leader had logged, as committed txns. Only then does the gap behind them end the connection.",
+      "The learner receives txns that only a deposed leader had logged, as committed txns. " +
+      "Only then does the gap behind them end the connection.",
     parts: { Disk: HolesMetOnTheWay },
     killer: "I1 ProcessConsistency",
   },

@@ -30,20 +30,27 @@ class LeakyDisk extends ModelDisk {
   static override readonly mayLoseAppends = true;
 }
 
-/** No bug: it plans as Apache's leader does, where ours answers a learner's second attempt with a SNAP. */
+/**
+ * No bug: it plans as Apache's leader does, where ours answers a learner's second attempt with a
+ * SNAP.
+ */
 export class TruncatingSender extends HistorySender {
   constructor(...[link, options]: ConstructorParameters<typeof HistorySender>) {
     super(link, { ...options, learnersEpoch: undefined });
   }
 }
 
-/** M13: a snapshot gets its name before it is complete, and an incomplete one is loaded after a crash. */
+/**
+ * M13: a snapshot gets its name before it is complete, and an incomplete one is loaded after a
+ * crash.
+ */
 class PartialSnapshotDisk extends ModelDisk {
   override crash(kept: number): void {
     const { snapshot, snapshots } = this.state;
     super.crash(kept);
-    if (snapshot !== null && !snapshot.cutting)
+    if (snapshot !== null && !snapshot.cutting) {
       this.now = { ...this.now, snapshots: [...snapshots, snapshot.tree.slice(1)] };
+    }
   }
 }
 
@@ -83,8 +90,8 @@ class TrustingDisk extends ModelDisk {
 }
 
 /**
- * M20 after a restart: the disk does not record that the history was lost, so a later snapshot counts as a complete
- * history.
+ * M20 after a restart: the disk does not record that the history was lost, so a later snapshot
+ * counts as a complete history.
  */
 class ForgetfulDisk extends ModelDisk {
   override recover(): Recovered | null {
@@ -130,7 +137,8 @@ export const RECOVERY_MUTANTS: readonly ZabMutant[] = [
   },
   {
     name: "M08 the log still writes for a role that has ended",
-    story: "ZOOKEEPER-4712: a late write of the old role is appended to the history of the next leader.",
+    story:
+      "ZOOKEEPER-4712: a late write of the old role is appended to the history of the next leader.",
     parts: { Log: ImpatientLog },
     bounds: { serving: 2 },
     killer: "I7 MemoryWithinDisk",
@@ -139,7 +147,8 @@ export const RECOVERY_MUTANTS: readonly ZabMutant[] = [
   },
   {
     name: "M10 a failed append is ignored",
-    story: "ZOOKEEPER-4882: the txn is in memory but not in the log, and the log continues after it.",
+    story:
+      "ZOOKEEPER-4882: the txn is in memory but not in the log, and the log continues after it.",
     parts: { Disk: LeakyDisk },
     bounds: { serving: 2, txns: 2 },
     killer: "I8 LogContinuity",
@@ -148,7 +157,9 @@ export const RECOVERY_MUTANTS: readonly ZabMutant[] = [
   },
   {
     name: "M13 an incomplete snapshot is loaded after a crash",
-    story: "ZOOKEEPER-2872: the snapshot is named after the last txn but lacks an earlier one, which is lost.",
+    story:
+      "ZOOKEEPER-2872: the snapshot is named after the last txn but lacks an earlier one, " +
+      "which is lost.",
     parts: { Disk: PartialSnapshotDisk },
     bounds: { serving: 2, txns: 2, epochs: 1 },
     killer: "I10 DigestAgreement",
@@ -158,7 +169,8 @@ export const RECOVERY_MUTANTS: readonly ZabMutant[] = [
   {
     name: "M15 logged txns are not replayed when a role ends",
     story:
-      "ZOOKEEPER-2845: the server votes with less than its log contains, and keeps a txn that its leader does not know.",
+      "ZOOKEEPER-2845: the server votes with less than its log contains, " +
+      "and keeps a txn that its leader does not know.",
     parts: { Peer: UnreplayedPeer },
     bounds: { serving: 2, epochs: 3 },
     killer: "I1 ProcessConsistency",
@@ -167,7 +179,9 @@ export const RECOVERY_MUTANTS: readonly ZabMutant[] = [
   },
   {
     name: "M16 truncation removes too much",
-    story: "ZOOKEEPER-1154, -1156: when a server removes the txns of a deposed leader, it also removes committed ones.",
+    story:
+      "ZOOKEEPER-1154, -1156: " +
+      "when a server removes the txns of a deposed leader, it also removes committed ones.",
     parts: { Disk: GreedyDisk },
     bounds: { serving: 2, history: 1, epochs: 3 },
     killer: "I4 CommittedLogDurability",
@@ -176,7 +190,9 @@ export const RECOVERY_MUTANTS: readonly ZabMutant[] = [
   },
   {
     name: "M18 a truncation that fails is ignored",
-    story: "ZOOKEEPER-3701: the server continues although its log still contains what it should have removed.",
+    story:
+      "ZOOKEEPER-3701: the server continues although its log still contains what " +
+      "it should have removed.",
     parts: { Disk: StubbornDisk },
     bounds: { serving: 2 },
     killer: "I1 ProcessConsistency",
@@ -185,7 +201,9 @@ export const RECOVERY_MUTANTS: readonly ZabMutant[] = [
   },
   {
     name: "M20 a server that lost its disk votes",
-    story: "ZOOKEEPER-261, -2325: a server with an empty history helps to elect a leader that lacks a committed txn.",
+    story:
+      "ZOOKEEPER-261, -2325: " +
+      "a server with an empty history helps to elect a leader that lacks a committed txn.",
     parts: { Disk: TrustingDisk },
     bounds: { serving: 2, crashes: 0, breaks: 1, wipes: 1 },
     killer: "I3 LeaderLogCompleteness",
@@ -195,7 +213,8 @@ export const RECOVERY_MUTANTS: readonly ZabMutant[] = [
   {
     name: "M20 a lost history is not recorded",
     story:
-      "After receiving the leader's snapshot the server may vote again, although it has not acknowledged NEWLEADER.",
+      "After receiving the leader's snapshot the server may vote again, " +
+      "although it has not acknowledged NEWLEADER.",
     parts: { Disk: ForgetfulDisk },
     bounds: { serving: 2, crashes: 0, breaks: 1, wipes: 1 },
     killer: "I7 MemoryWithinDisk",

@@ -57,7 +57,8 @@ export const REPAIR_MUTANTS: readonly ZabMutant[] = [
   {
     name: "a repair does not revoke the vote",
     story:
-      "The emptied directory counts as that of a new server, which helps to elect a leader without a committed txn.",
+      "The emptied directory counts as that of a new server, " +
+      "which helps to elect a leader without a committed txn.",
     parts: { Disk: UnmarkedRepair },
     bounds: DAMAGE,
     killer: "D1 CommittedIsNotOutvoted",

@@ -1,10 +1,16 @@
-/** Known bugs of synchronization: what a learner makes durable, applies and acknowledges, and in which order. */
+/**
+ * Known bugs of synchronization: what a learner makes durable, applies and acknowledges, and in
+ * which order.
+ */
 
 import { learnerHandlerMachine } from "../../spec/ensemble/learner-handler.machine.ts";
 import type { Txn } from "../../spec/invariants/zab-view.ts";
 import { peerMachine } from "../../spec/peer/peer.machine.ts";
 import type { Zxid } from "../../spec/vocabulary.ts";
-import { LearnerHistory, type LearnerHistoryOptions } from "../../src/server/replication/learner/learner-history.ts";
+import {
+  LearnerHistory,
+  type LearnerHistoryOptions,
+} from "../../src/server/replication/learner/learner-history.ts";
 import { LearnerRole } from "../../src/server/replication/learner/learner-role.ts";
 import type { Recovered } from "../models/zab/server/model-disk.ts";
 import { LearnerLink } from "../models/zab/server/model-links.ts";
@@ -17,7 +23,10 @@ const onNewLeader = (target: string) => ({ guard: "wantedEpoch", target });
 
 const newLeaderAck = {
   type: "packet.send",
-  params: ({ context }: { context: { newEpoch: number } }) => ({ packet: "ACK", epoch: context.newEpoch }),
+  params: ({ context }: { context: { newEpoch: number } }) => ({
+    packet: "ACK",
+    epoch: context.newEpoch,
+  }),
 };
 
 function retarget(node: ChartNode, event: string, target: string): void {
@@ -53,8 +62,14 @@ const epochBeforeHistory = changed(peerMachine, {
   },
   "following.synchronization.persistingCurrentEpoch": (node) => {
     const { CURRENT_EPOCH_WRITTEN, ...live } = node.on ?? {};
-    const { guard, actions } = CURRENT_EPOCH_WRITTEN as { guard: string; actions: [unknown, unknown] };
-    node.on = { ...live, CURRENT_EPOCH_WRITTEN: { guard, target: "loggingHistory", actions: [actions[0]] } };
+    const { guard, actions } = CURRENT_EPOCH_WRITTEN as {
+      guard: string;
+      actions: [unknown, unknown];
+    };
+    node.on = {
+      ...live,
+      CURRENT_EPOCH_WRITTEN: { guard, target: "loggingHistory", actions: [actions[0]] },
+    };
   },
   "following.synchronization.loggingHistory": (node) => {
     node.on = { ...node.on, HISTORY_LOGGED: { target: "awaitingUpToDate", actions: newLeaderAck } };
@@ -73,7 +88,10 @@ class LoggingHistory extends LearnerHistory {
   }
 }
 
-/** M05: at NEWLEADER, the buffer is emptied including uncommitted txns, so that their COMMIT finds nothing. */
+/**
+ * M05: at NEWLEADER, the buffer is emptied including uncommitted txns, so that their COMMIT finds
+ * nothing.
+ */
 class EmptiedHistory extends LearnerHistory {
   readonly #options: LearnerHistoryOptions;
 
@@ -88,8 +106,11 @@ class EmptiedHistory extends LearnerHistory {
   }
 
   override commit(zxid: Zxid): void {
-    if (this.state.waiting.length === 0) this.#options.broken("a commit finds no proposal");
-    else super.commit(zxid);
+    if (this.state.waiting.length === 0) {
+      this.#options.broken("a commit finds no proposal");
+    } else {
+      super.commit(zxid);
+    }
   }
 }
 
@@ -111,7 +132,10 @@ const strictAboutAcks = changed(learnerHandlerMachine, {
   },
 });
 
-/** M07: txns that were outstanding at synchronization are acknowledged when they are passed to the log. */
+/**
+ * M07: txns that were outstanding at synchronization are acknowledged when they are passed to the
+ * log.
+ */
 class TrustingLearner extends LearnerRole {
   override open(): void {
     const outstanding = this.state.history?.waiting ?? [];
@@ -169,8 +193,8 @@ class CommitsOnlyLink extends LearnerLink {
 }
 
 /**
- * M34: a leader of another implementation may send a proposal twice, with the history and again later. Production's
- * learner accepts this …
+ * M34: a leader of another implementation may send a proposal twice, with the history and again
+ * later. Production's learner accepts this …
  */
 class DoublingLink extends LearnerLink {
   protected override put(packet: DownPacket): void {
@@ -189,8 +213,11 @@ class SensitiveHistory extends LearnerHistory {
   }
 
   override proposal(zxid: Zxid, entry: Buffer): void {
-    if (zxid <= this.state.lastReceived) this.#options.broken("a proposal came twice");
-    else super.proposal(zxid, entry);
+    if (zxid <= this.state.lastReceived) {
+      this.#options.broken("a proposal came twice");
+    } else {
+      super.proposal(zxid, entry);
+    }
   }
 }
 
@@ -198,7 +225,8 @@ export const SYNC_MUTANTS: readonly ZabMutant[] = [
   {
     name: "M01 history is logged after UPTODATE",
     story:
-      "ZOOKEEPER-3911: NEWLEADER is acknowledged while the history is only in memory, but the leader relies on it.",
+      "ZOOKEEPER-3911: NEWLEADER is acknowledged while the history is only in memory, " +
+      "but the leader relies on it.",
     parts: { peer: loggedAfterUpToDate },
     bounds: { serving: 2, history: 1, epochs: 3 },
     killer: "I4 CommittedLogDurability",
@@ -206,7 +234,9 @@ export const SYNC_MUTANTS: readonly ZabMutant[] = [
   },
   {
     name: "M02 NEWLEADER is acknowledged before the fsync",
-    story: "ZOOKEEPER-4646: the history was passed to the log's thread, but not written before the crash.",
+    story:
+      "ZOOKEEPER-4646: the history was passed to the log's thread, " +
+      "but not written before the crash.",
     parts: { LearnerHistory: HastyHistory },
     bounds: { serving: 2, history: 1, epochs: 3 },
     killer: "I6 DurableBeforeAck",
@@ -215,7 +245,8 @@ export const SYNC_MUTANTS: readonly ZabMutant[] = [
   {
     name: "M03 currentEpoch is written before the history",
     story:
-      "ZOOKEEPER-4643: after a crash between both writes, a server with an incomplete log has the newest epoch and wins the next election.",
+      "ZOOKEEPER-4643: after a crash between both writes, " +
+      "a server with an incomplete log has the newest epoch and wins the next election.",
     parts: { peer: epochBeforeHistory },
     bounds: { serving: 3, history: 1, epochs: 4, breaks: 1 },
     killer: "I3 LeaderLogCompleteness",
@@ -224,7 +255,8 @@ export const SYNC_MUTANTS: readonly ZabMutant[] = [
   },
   {
     name: "M04 history is acknowledged and not applied",
-    story: "ZOOKEEPER-3023: the follower is considered synchronized, but clients read old data from it.",
+    story:
+      "ZOOKEEPER-3023: the follower is considered synchronized, but clients read old data from it.",
     parts: { LearnerHistory: LoggingHistory },
     bounds: { serving: 2, history: 1, epochs: 3 },
     killer: "I1 ProcessConsistency",
@@ -241,7 +273,8 @@ export const SYNC_MUTANTS: readonly ZabMutant[] = [
   },
   {
     name: "M06 a proposal's ack overtakes the ack of NEWLEADER",
-    story: "ZOOKEEPER-4685: the leader receives an unexpected ack and closes the follower's connection.",
+    story:
+      "ZOOKEEPER-4685: the leader receives an unexpected ack and closes the follower's connection.",
     parts: { LearnerRole: EagerLearner, handler: strictAboutAcks },
     bounds: { serving: 2 },
     killer: "Z10 NoUnexpectedMessage",
@@ -259,7 +292,9 @@ export const SYNC_MUTANTS: readonly ZabMutant[] = [
   },
   {
     name: "M09 synchronization leaves a gap in the committed log",
-    story: "ZOOKEEPER-4925: when this server becomes the leader, it sends a history with this gap to others.",
+    story:
+      "ZOOKEEPER-4925: when this server becomes the leader, " +
+      "it sends a history with this gap to others.",
     parts: { State: ForgetfulState },
     bounds: { serving: 2, history: 1, epochs: 3 },
     killer: "I8 LogContinuity",
@@ -268,7 +303,8 @@ export const SYNC_MUTANTS: readonly ZabMutant[] = [
   {
     name: "M11 after TRUNC the tree still has the removed txns",
     story:
-      "ZOOKEEPER-5094: the leader is lost before NEWLEADER, and the server votes with txns that its disk does not have.",
+      "ZOOKEEPER-5094: the leader is lost before NEWLEADER, " +
+      "and the server votes with txns that its disk does not have.",
     parts: { State: AheadOfDisk },
     bounds: { serving: 2 },
     killer: "I7 MemoryWithinDisk",
@@ -286,7 +322,9 @@ export const SYNC_MUTANTS: readonly ZabMutant[] = [
   },
   {
     name: "M14 the sent tree is older than the zxid in SNAP",
-    story: "ZOOKEEPER-3104, -3589: a txn that was committed in between is neither in the tree nor sent separately.",
+    story:
+      "ZOOKEEPER-3104, -3589: " +
+      "a txn that was committed in between is neither in the tree nor sent separately.",
     parts: { State: StaleSnapshot },
     bounds: { serving: 2, txns: 2, crashes: 0, epochs: 1 },
     killer: "Z4 LocalPrimaryOrder",
@@ -295,7 +333,9 @@ export const SYNC_MUTANTS: readonly ZabMutant[] = [
   },
   {
     name: "M33 no proposals before NEWLEADER is acknowledged",
-    story: "A follower that has not acknowledged NEWLEADER yet misses a proposal, but receives its commit.",
+    story:
+      "A follower that has not acknowledged NEWLEADER yet misses a proposal, " +
+      "but receives its commit.",
     parts: { LearnerLink: CommitsOnlyLink },
     bounds: { serving: 2, txns: 2, crashes: 0, epochs: 1 },
     killer: "I10 DigestAgreement",
@@ -304,7 +344,9 @@ export const SYNC_MUTANTS: readonly ZabMutant[] = [
   },
   {
     name: "M34 a repeated proposal stops the server",
-    story: "A txn that is being proposed during synchronization may be sent twice: with the history and as a proposal.",
+    story:
+      "A txn that is being proposed during synchronization may be sent twice: " +
+      "with the history and as a proposal.",
     parts: { LearnerLink: DoublingLink, LearnerHistory: SensitiveHistory },
     bounds: { serving: 2 },
     killer: "Z10 NoUnexpectedMessage",

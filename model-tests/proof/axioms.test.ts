@@ -20,15 +20,21 @@ const logs = fc.array(log, { maxLength: 4 });
 
 const majority = fc.record({ voters: fc.subarray(SERVERS, { minLength: 1 }) });
 const hierarchy = fc
-  .tuple(...SERVERS.map((id) => fc.record({ group: fc.nat(2), weight: fc.integer({ min: id === 1 ? 1 : 0, max: 3 }) })))
+  .tuple(
+    ...SERVERS.map((id) =>
+      fc.record({ group: fc.nat(2), weight: fc.integer({ min: id === 1 ? 1 : 0, max: 3 }) }),
+    ),
+  )
   .map((of) => ({
     voters: SERVERS,
     groups: [0, 1, 2].map((group) => SERVERS.filter((id) => of[id - 1]!.group === group)),
     weights: Object.fromEntries(SERVERS.map((id) => [id, of[id - 1]!.weight])),
   }));
 
-const add = (histories: Histories, txns: readonly (readonly [(typeof ZXIDS)[number], number])[]): number =>
-  txns.reduce((before, txn) => histories.extend(before, ...txn), EMPTY);
+const add = (
+  histories: Histories,
+  txns: readonly (readonly [(typeof ZXIDS)[number], number])[],
+): number => txns.reduce((before, txn) => histories.extend(before, ...txn), EMPTY);
 
 test("the axioms hold for any logs, and for majorities, groups and weights", () => {
   fc.assert(
@@ -41,7 +47,10 @@ test("the axioms hold for any logs, and for majorities, groups and weights", () 
         servers: SERVERS,
         histories,
         isQuorum: (set) => isQuorum(config, (id) => isIn(id, set)),
-        domains: { ...small.domains, Servers: Array.from({ length: 2 ** SERVERS.length }, (_, bits) => bits << 1) },
+        domains: {
+          ...small.domains,
+          Servers: Array.from({ length: 2 ** SERVERS.length }, (_, bits) => bits << 1),
+        },
       });
       expect(violation(new State(world), PROTOCOL.axioms)).toBeNull();
     }),
@@ -53,11 +62,13 @@ test("a numbered history is a prefix of another exactly if its txns are", () => 
     fc.property(logs, (all) => {
       const histories = new Histories();
       const lists = [0, ...ZXIDS].flatMap((_, length) => all.map((txns) => txns.slice(0, length)));
-      for (const a of lists)
-        for (const b of lists)
+      for (const a of lists) {
+        for (const b of lists) {
           expect(histories.isPrefix(add(histories, a), add(histories, b))).toBe(
             String(b.slice(0, a.length)) === String(a),
           );
+        }
+      }
     }),
   );
 });

@@ -1,6 +1,7 @@
 /**
- * Counterexamples to the induction: a state in which all invariants hold, and a step after which one does not. The solver
- * looks for them in a small world, and state.ts confirms each, so the two readings of the formulas check each other.
+ * Counterexamples to the induction: a state in which all invariants hold, and a step after which
+ * one does not. The solver looks for them in a small world, and state.ts confirms each, so the two
+ * readings of the formulas check each other.
  */
 import { type Action, and, not, type Protocol, type Statements } from "../../spec/proof/logic.ts";
 import { assert } from "../../src/common/assert.ts";
@@ -15,12 +16,15 @@ export const withoutGuard = (action: Action, guard: string): Action => {
   return { ...action, guards };
 };
 
-/** The first statement that does not hold, with the values for which it does not; null if all hold. */
+/**
+ * The first statement that does not hold, with the values for which it does not; null if all hold.
+ */
 export function violation(state: State, statements: Statements): string | null {
   for (const [name, statement] of Object.entries(statements)) {
     const bindings: Bindings = {};
-    if (!state.evaluate(closed(statement), bindings))
+    if (!state.evaluate(closed(statement), bindings)) {
       return `"${name}" for ${describeBindings(state.interpretation, freeNames(statement), bindings)}`;
+    }
   }
   return null;
 }
@@ -38,7 +42,10 @@ export class Counterexamples {
     this.#world = world;
     this.#smt = smt;
     this.#invariants = claimsOf(protocol, "invariants");
-    this.#goodState = [...smt.anyState(), ...Object.values(this.#invariants).map((it) => smt.assert(closed(it)))];
+    this.#goodState = [
+      ...smt.anyState(),
+      ...Object.values(this.#invariants).map((it) => smt.assert(closed(it))),
+    ];
   }
 
   /**
@@ -55,7 +62,10 @@ export class Counterexamples {
       ...smt.step(action),
       smt.assert(not(and(...affected.map((it) => closed(it)))), true),
     ];
-    const { verdict, values } = await this.#solve(commands, size === "smallest" ? smt.preferInitial() : []);
+    const { verdict, values } = await this.#solve(
+      commands,
+      size === "smallest" ? smt.preferInitial() : [],
+    );
     if (verdict !== "sat") return null;
     const params = Object.values(action.params);
     const args = Object.fromEntries(

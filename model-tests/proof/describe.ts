@@ -4,14 +4,26 @@ import type { Bindings, Cell, Interpretation, State } from "./state.ts";
 import { freeNames, isVariable, partsOf, tuples } from "./terms.ts";
 
 /** `s = s1, e = 2` */
-export const describeBindings = ({ show }: Interpretation, names: readonly Name[], bindings: Bindings): string =>
-  names.map(({ name, sort }) => `${name} = ${show(sort, bindings[name]!)}`).join(", ");
+export const describeBindings = (
+  { show }: Interpretation,
+  names: readonly Name[],
+  bindings: Bindings,
+): string => names.map(({ name, sort }) => `${name} = ${show(sort, bindings[name]!)}`).join(", ");
 
 /** `acceptedEpoch(s1) = 2`, `not intact(s2)` */
-export function describeCell({ show }: Interpretation, [{ name, params, sort }, args, value]: Cell): string {
+export function describeCell(
+  { show }: Interpretation,
+  [{ name, params, sort }, args, value]: Cell,
+): string {
   const entry =
-    args.length === 0 ? name : `${name}(${params.map((param, at) => show(param.sort, args[at]!)).join(", ")})`;
-  return typeof value === "number" ? `${entry} = ${show(sort, value)}` : value ? entry : `not ${entry}`;
+    args.length === 0
+      ? name
+      : `${name}(${params.map((param, at) => show(param.sort, args[at]!)).join(", ")})`;
+  return typeof value === "number"
+    ? `${entry} = ${show(sort, value)}`
+    : value
+      ? entry
+      : `not ${entry}`;
 }
 
 /** The entries of the state that these guards of an action read. */

@@ -9,23 +9,39 @@ interface Entry {
   /** Tells txns with the same zxid apart. */
   readonly checksum: number;
   readonly parent: number;
-  /** The nearest ancestor that is not a first child, or the entry itself. Between the two, the tree is a line. */
+  /**
+   * The nearest ancestor that is not a first child, or the entry itself. Between the two, the tree
+   * is a line.
+   */
   readonly branch: number;
   readonly children: number[];
 }
 
 export class Histories {
   readonly all = [EMPTY];
-  readonly #entries: Entry[] = [{ zxid: ZERO_ZXID, checksum: 0, parent: -1, branch: EMPTY, children: [] }];
+  readonly #entries: Entry[] = [
+    { zxid: ZERO_ZXID, checksum: 0, parent: -1, branch: EMPTY, children: [] },
+  ];
 
-  /** The history with one more txn. @throws RangeError unless its zxid is larger, which the axioms assume */
+  /**
+   * The history with one more txn.
+   * @throws RangeError unless its zxid is larger, which the axioms assume
+   */
   extend(parent: number, zxid: Zxid, checksum = 0): number {
     const { children, branch, zxid: last } = this.#entries[parent]!;
     if (zxid <= last) throw new RangeError(`The txn ${short(zxid)} comes after ${short(last)}.`);
-    const known = children.find((child) => this.zxidOf(child) === zxid && this.#entries[child]!.checksum === checksum);
+    const known = children.find(
+      (child) => this.zxidOf(child) === zxid && this.#entries[child]!.checksum === checksum,
+    );
     if (known !== undefined) return known;
     const id = this.#entries.length;
-    this.#entries.push({ zxid, checksum, parent, branch: children.length === 0 ? branch : id, children: [] });
+    this.#entries.push({
+      zxid,
+      checksum,
+      parent,
+      branch: children.length === 0 ? branch : id,
+      children: [],
+    });
     children.push(id);
     this.all.push(id);
     return id;
@@ -43,7 +59,9 @@ export class Histories {
   isPrefix(prefix: number, history: number): boolean {
     const { branch } = this.#entries[prefix]!;
     let at = history;
-    while (at > prefix && this.#entries[at]!.branch !== branch) at = this.parentOf(this.#entries[at]!.branch);
+    while (at > prefix && this.#entries[at]!.branch !== branch) {
+      at = this.parentOf(this.#entries[at]!.branch);
+    }
     return at >= prefix;
   }
 

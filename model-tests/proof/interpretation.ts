@@ -1,4 +1,7 @@
-/** What the sorts and constants of spec/proof mean. A set of servers is a mask with one bit for each id, and times are in ms. */
+/**
+ * What the sorts and constants of spec/proof mean. A set of servers is a mask with one bit for each
+ * id, and times are in ms.
+ */
 import type { Sort } from "../../spec/proof/logic.ts";
 import { isQuorum } from "../../spec/quorum.ts";
 import { epochOf, makeZxid, type ServerId } from "../../spec/vocabulary.ts";
@@ -6,7 +9,8 @@ import { required } from "../../src/common/assert.ts";
 import { EMPTY, Histories } from "./histories.ts";
 import type { Interpretation } from "./state.ts";
 
-export const setOf = (ids: readonly number[]): number => ids.reduce((mask, id) => mask | (1 << id), 0);
+export const setOf = (ids: readonly number[]): number =>
+  ids.reduce((mask, id) => mask | (1 << id), 0);
 export const isIn = (id: number, set: number): boolean => (set & (1 << id)) !== 0;
 
 export interface World {
@@ -44,18 +48,22 @@ export function interpret(world: World): Interpretation {
     show(sort, value) {
       if (typeof value === "boolean") return String(value);
       if (sort === "History") return histories.show(value);
-      if (sort === "Servers")
+      if (sort === "Servers") {
         return `{${servers
           .filter((id) => isIn(id, value))
           .map((id) => `s${id}`)
           .join(" ")}}`;
+      }
       if (sort === "Time") return `${Number(value.toFixed(2))} ms`;
       return sort === "Server" ? `s${value}` : sort === "Session" ? `x${value}` : String(value);
     },
   };
 }
 
-/** Three servers with majorities, a few histories that diverge, and a session that the txn 1.2 expires. */
+/**
+ * Three servers with majorities, a few histories that diverge, and a session that the txn 1.2
+ * expires.
+ */
 export function smallWorld(epochs: readonly number[]): World {
   const voters = [1, 2, 3] as ServerId[];
   const histories = new Histories();

@@ -21,10 +21,14 @@ const command = commandLine(
   Exit code: 0 all of that holds, 1 something does not or the solver cannot tell, 2 wrong usage.`,
 )
   .option("--quick", "do not delete the guards")
-  .option("--why <name>", "only print what goes wrong without each guard of this action, or in this known bug")
+  .option(
+    "--why <name>",
+    "only print what goes wrong without each guard of this action, or in this known bug",
+  )
   .addHelpText(
     "after",
-    `\nActions: ${Object.keys(actions).join(", ")}\nKnown bugs: ${Object.keys(KNOWN_BUGS).join(", ")}`,
+    `\nActions: ${Object.keys(actions).join(", ")}\n` +
+      `Known bugs: ${Object.keys(KNOWN_BUGS).join(", ")}`,
   );
 
 let failures = 0;
@@ -44,11 +48,17 @@ async function prove(solve: Solve): Promise<void> {
       action === undefined
         ? null
         : await new Counterexamples(solve, PROTOCOL, smallerWorld).find(group, action, "smallest");
-    return report(false, `${group}: "${claim}" is not proved; the solver says ${verdict}`, lines ?? []);
+    return report(
+      false,
+      `${group}: "${claim}" is not proved; the solver says ${verdict}`,
+      lines ?? [],
+    );
   }
   const invariants = Object.keys(claimsOf(PROTOCOL, "invariants"));
   report(true, `${invariants.length} invariants are inductive (${obligations.length} queries)`);
-  for (const theorem of Object.keys(claimsOf(PROTOCOL, "theorems"))) report(true, `proved: ${theorem}`);
+  for (const theorem of Object.keys(claimsOf(PROTOCOL, "theorems"))) {
+    report(true, `proved: ${theorem}`);
+  }
 }
 
 function checkModel(): void {
@@ -59,8 +69,12 @@ function checkModel(): void {
     wrong === null ? [] : [wrong],
   );
   const { lines, refused, broken } = play(TOUR, world);
-  const missing = Object.keys(actions).filter((name) => !TOUR.steps.some(([taken]) => taken === name));
-  const problems = [...missing, refused && `${lines.at(-1)} needs: ${refused}`, broken].filter((it) => it !== null);
+  const missing = Object.keys(actions).filter(
+    (name) => !TOUR.steps.some(([taken]) => taken === name),
+  );
+  const problems = [...missing, refused && `${lines.at(-1)} needs: ${refused}`, broken].filter(
+    (it) => it !== null,
+  );
   report(problems.length === 0, `one run has all ${Object.keys(actions).length} actions`, problems);
 }
 
@@ -72,9 +86,13 @@ function checkBug(name: string, isVerbose: boolean): void {
   report(broken !== null && refused !== null, text, isVerbose ? lines : []);
 }
 
-async function checkGuards(solve: Solve, names: readonly string[], isVerbose: boolean): Promise<void> {
+async function checkGuards(
+  solve: Solve,
+  names: readonly string[],
+  isVerbose: boolean,
+): Promise<void> {
   const counterexamples = new Counterexamples(solve, PROTOCOL, smallerWorld);
-  for (const name of names)
+  for (const name of names) {
     for (const guard of Object.keys(actions[name]!.guards)) {
       const lines = await counterexamples.find(
         name,
@@ -83,10 +101,11 @@ async function checkGuards(solve: Solve, names: readonly string[], isVerbose: bo
       );
       report(lines !== null, `${name} needs "${guard}"`, isVerbose ? (lines ?? []) : []);
     }
+  }
 }
 
 await runTool(command, async ({ quick, why }) => {
-  if (why === undefined)
+  if (why === undefined) {
     await withSolver(async (solve) => {
       await prove(solve);
       if (failures > 0) return;
@@ -94,11 +113,14 @@ await runTool(command, async ({ quick, why }) => {
       for (const name of Object.keys(KNOWN_BUGS)) checkBug(name, false);
       if (!quick) await checkGuards(solve, Object.keys(actions), false);
     });
-  else if (Object.hasOwn(KNOWN_BUGS, why)) checkBug(why, true);
-  else if (!Object.hasOwn(actions, why))
+  } else if (Object.hasOwn(KNOWN_BUGS, why)) {
+    checkBug(why, true);
+  } else if (!Object.hasOwn(actions, why)) {
     throw new UsageError(`There is no action or known bug ${why}; --help lists them.`);
-  else if (Object.keys(actions[why]!.guards).length === 0)
+  } else if (Object.keys(actions[why]!.guards).length === 0) {
     console.log(`${why} has no guard: it can happen at any time.`);
-  else await withSolver((solve) => checkGuards(solve, [why], true));
+  } else {
+    await withSolver((solve) => checkGuards(solve, [why], true));
+  }
   return failures === 0 ? 0 : 1;
 });

@@ -10,7 +10,9 @@ import { withSolver } from "./solver.ts";
 const obligations = (changes: Partial<Protocol>) => [...obligationsOf({ ...PROTOCOL, ...changes })];
 
 test("a proof may neither assume anything about the state nor go in a circle", () => {
-  expect(() => obligations({ axioms: ZAB_PROOF.oneHistory.theorems })).toThrow("mentions the state variable");
+  expect(() => obligations({ axioms: ZAB_PROOF.oneHistory.theorems })).toThrow(
+    "mentions the state variable",
+  );
   expect(() => obligations({ proof: PROTOCOL.proof.toReversed() })).toThrow("not proved before it");
 });
 
@@ -22,9 +24,12 @@ test("a false claim fails where it is false", async () => {
   ];
   const refuted: string[] = [];
   await withSolver(async (solve) => {
-    for (const { group, commands } of obligations({ proof }))
+    for (const { group, commands } of obligations({ proof })) {
       if ((await solve(commands)).verdict === "sat") refuted.push(group);
-    await expect(solve(["(assert false)", "(assert unheardOf)"])).rejects.toThrow("refuses a command");
+    }
+    await expect(solve(["(assert false)", "(assert unheardOf)"])).rejects.toThrow(
+      "refuses a command",
+    );
   });
   expect(refuted).toEqual(["lead", "start", "theorems"]);
 });

@@ -9,7 +9,10 @@ import { setOf } from "./interpretation.ts";
 import { type Interpretation, State } from "./state.ts";
 import { claimsOf } from "./terms.ts";
 
-export type ArgumentsOf<Name extends ActionName> = Record<keyof (typeof PROTOCOL.actions)[Name]["params"], number>;
+export type ArgumentsOf<Name extends ActionName> = Record<
+  keyof (typeof PROTOCOL.actions)[Name]["params"],
+  number
+>;
 type Step = { [Name in ActionName]: readonly [Name, ArgumentsOf<Name>] }[ActionName];
 
 export interface Run {
@@ -128,7 +131,9 @@ export const KNOWN_BUGS: Readonly<Record<string, Run>> = {
   },
 };
 
-/** `refused`: the guard that has ended the run. `broken`: a theorem that does not hold at its end. */
+/**
+ * `refused`: the guard that has ended the run. `broken`: a theorem that does not hold at its end.
+ */
 export function play(
   { steps, hasty = [] }: Run,
   world: Interpretation,

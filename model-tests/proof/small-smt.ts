@@ -1,5 +1,15 @@
-/** Writes a protocol in SMT-LIB for one small world, without quantifiers. The solver decides such a question quickly. */
-import { type Declaration, type Name, named, type Protocol, type Sort, type Term } from "../../spec/proof/logic.ts";
+/**
+ * Writes a protocol in SMT-LIB for one small world, without quantifiers. The solver decides such a
+ * question quickly.
+ */
+import {
+  type Declaration,
+  type Name,
+  named,
+  type Protocol,
+  type Sort,
+  type Term,
+} from "../../spec/proof/logic.ts";
 import { call, define, list, real, SmtWriter } from "./smt.ts";
 import { type Cell, type Interpretation, State, type Value } from "./state.ts";
 import { isVariable, tuples } from "./terms.ts";
@@ -25,7 +35,9 @@ export class SmallSmtWriter extends SmtWriter {
   /** Each entry of a variable has a name of its own, under which the solver reports its value. */
   override anyState(): string[] {
     const tables = this.variables.flatMap((variable) => [
-      ...this.choose(this.#argumentsOf(variable).map((args) => named(variable.sort, entryName(variable, args)))),
+      ...this.choose(
+        this.#argumentsOf(variable).map((args) => named(variable.sort, entryName(variable, args))),
+      ),
       this.#table(variable, (args) => entryName(variable, args)),
     ]);
     return [...this.world(), ...tables];
@@ -41,11 +53,12 @@ export class SmallSmtWriter extends SmtWriter {
   }
 
   *cellsIn(values: ReadonlyMap<string, string>): Generator<Cell> {
-    for (const variable of this.variables)
+    for (const variable of this.variables) {
       for (const args of this.#argumentsOf(variable)) {
         const value = parse(values.get(entryName(variable, args)));
         if (value !== undefined) yield [variable, args, value];
       }
+    }
   }
 
   /** The entries of the state should have their initial values. */
@@ -53,7 +66,14 @@ export class SmallSmtWriter extends SmtWriter {
     const initial = new State(this.#world);
     return this.variables.flatMap((variable) =>
       this.#argumentsOf(variable).map((args) =>
-        list("assert-soft", list("=", entryName(variable, args), literal(variable.sort, initial.read(variable, args)))),
+        list(
+          "assert-soft",
+          list(
+            "=",
+            entryName(variable, args),
+            literal(variable.sort, initial.read(variable, args)),
+          ),
+        ),
       ),
     );
   }
@@ -67,17 +87,21 @@ export class SmallSmtWriter extends SmtWriter {
     if (term.kind === "name") return bound.get(term) ?? term.name;
     if (term.kind === "literal") return term.value;
     if (term.kind === "forAll") {
-      const instances = tuples(term.names.map(({ sort }) => this.#world.domain(sort))).map((values) => {
-        for (const [at, name] of term.names.entries()) bound.set(name, values[at]!);
-        return this.#ground(term.body, isNext, bound);
-      });
+      const instances = tuples(term.names.map(({ sort }) => this.#world.domain(sort))).map(
+        (values) => {
+          for (const [at, name] of term.names.entries()) bound.set(name, values[at]!);
+          return this.#ground(term.body, isNext, bound);
+        },
+      );
       return junction("and", instances);
     }
     const args = term.args.map((arg) => this.#ground(arg, isNext, bound));
     const texts = () => args.map((arg, at) => textOf(term.args[at]!.sort, arg));
     if (term.kind === "operation") {
       if (term.operator === "and" || term.operator === "or") return junction(term.operator, args);
-      return term.operator === "not" && typeof args[0] === "boolean" ? !args[0] : list(term.operator, ...texts());
+      return term.operator === "not" && typeof args[0] === "boolean"
+        ? !args[0]
+        : list(term.operator, ...texts());
     }
     const { of } = term;
     if (isNext && isVariable(of)) return call(`${of.name}.next`, texts());
@@ -91,7 +115,9 @@ export class SmallSmtWriter extends SmtWriter {
       ...this.sorts.map((sort) =>
         list("declare-datatype", sort, list(...domain(sort).map((it) => list(literal(sort, it))))),
       ),
-      ...this.constants.map((it) => this.#table(it, (args) => literal(it.sort, constants[it.name]!(...args)))),
+      ...this.constants.map((it) =>
+        this.#table(it, (args) => literal(it.sort, constants[it.name]!(...args))),
+      ),
     ];
   }
 
@@ -106,7 +132,12 @@ export class SmallSmtWriter extends SmtWriter {
       const [first, ...others] = this.#world.domain(param.sort);
       return others.reduce(
         (otherwise, it) =>
-          list("ite", list("=", param.name, literal(param.sort, it)), choice([...args, it]), otherwise),
+          list(
+            "ite",
+            list("=", param.name, literal(param.sort, it)),
+            choice([...args, it]),
+            otherwise,
+          ),
         choice([...args, first!]),
       );
     };
@@ -114,7 +145,8 @@ export class SmallSmtWriter extends SmtWriter {
   }
 }
 
-const entryName = ({ name }: Declaration, args: readonly number[]): string => [name, "at", ...args].join(".");
+const entryName = ({ name }: Declaration, args: readonly number[]): string =>
+  [name, "at", ...args].join(".");
 
 const textOf = (sort: Sort, value: Value | string): string =>
   typeof value === "string" ? value : literal(sort, value);

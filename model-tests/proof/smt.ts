@@ -3,14 +3,19 @@ import type { Action, Declaration, Name, Protocol, Sort, Term } from "../../spec
 import { declarationsOf, isVariable } from "./terms.ts";
 
 export const list = (...items: readonly string[]): string => `(${items.join(" ")})`;
-export const call = (name: string, args: readonly string[]): string => (args.length === 0 ? name : list(name, ...args));
-export const real = (value: number): string => (value < 0 ? list("-", real(-value)) : value.toFixed(17));
+export const call = (name: string, args: readonly string[]): string =>
+  args.length === 0 ? name : list(name, ...args);
+export const real = (value: number): string =>
+  value < 0 ? list("-", real(-value)) : value.toFixed(17);
 
 const sortName = (sort: Sort): string => (sort === "Time" ? "Real" : sort);
-const binders = (names: readonly Name[]): string => list(...names.map(({ name, sort }) => list(name, sortName(sort))));
+const binders = (names: readonly Name[]): string =>
+  list(...names.map(({ name, sort }) => list(name, sortName(sort))));
 
-export const define = ({ name, params, sort }: Omit<Declaration, "initially">, body: string): string =>
-  list("define-fun", name, binders(params), sortName(sort), body);
+export const define = (
+  { name, params, sort }: Omit<Declaration, "initially">,
+  body: string,
+): string => list("define-fun", name, binders(params), sortName(sort), body);
 
 const declare = ({ name, params, sort }: Omit<Declaration, "initially">): string =>
   list("declare-fun", name, list(...params.map((param) => sortName(param.sort))), sortName(sort));
@@ -73,7 +78,10 @@ export class SmtWriter {
 
   /** Sorts and constants. */
   protected world(): string[] {
-    return [...this.sorts.map((sort) => list("declare-sort", sort, "0")), ...this.constants.map(declare)];
+    return [
+      ...this.sorts.map((sort) => list("declare-sort", sort, "0")),
+      ...this.constants.map(declare),
+    ];
   }
 
   protected term(term: Term, isNext = false): string {

@@ -7,13 +7,18 @@ interface Answer {
   readonly values: ReadonlyMap<string, string>;
 }
 
-/** Takes declarations and assertions in SMT-LIB, and soft assertions of which it meets as many as it can. @throws Error if the solver does not accept one */
+/**
+ * Takes declarations and assertions in SMT-LIB, and soft assertions of which it meets as many as it
+ * can.
+ * @throws Error if the solver does not accept one
+ */
 export type Solve = (commands: readonly string[], soft?: readonly string[]) => Promise<Answer>;
 
 const SETTINGS = {
   /** A limit in Z3's own units of work, so that the verdict is the same on every machine. */
   rlimit: "100000000",
-  // Axioms are applied to terms of limited depth first. Otherwise each new term would lead to another one.
+  // Axioms are applied to terms of limited depth first. Otherwise each new term would lead to
+  // another one.
   "smt.qi.eager_threshold": "3.5",
   "smt.qi.lazy_threshold": "6",
 };
@@ -33,13 +38,18 @@ export async function withSolver<T>(use: (solve: Solve) => Promise<T>): Promise<
         [...commands, ...soft].join("\n"),
       );
       const code = Z3.get_error_code(context);
-      if (code !== Z3_error_code.Z3_OK)
+      if (code !== Z3_error_code.Z3_OK) {
         throw new Error(`The solver refuses a command: ${Z3.get_error_msg(context, code)}`);
+      }
       const result = await check();
-      if (result !== Z3_lbool.Z3_L_TRUE)
+      if (result !== Z3_lbool.Z3_L_TRUE) {
         return { verdict: result === Z3_lbool.Z3_L_FALSE ? "unsat" : "unknown", values: new Map() };
+      }
       const lines = Z3.model_to_string(context, model()).matchAll(/^(\S+) -> (.*)$/gm);
-      return { verdict: "sat", values: new Map([...lines].map(([, name, value]) => [name!, value!])) };
+      return {
+        verdict: "sat",
+        values: new Map([...lines].map(([, name, value]) => [name!, value!])),
+      };
     } finally {
       Z3.del_context(context);
     }
@@ -51,12 +61,17 @@ export async function withSolver<T>(use: (solve: Solve) => Promise<T>): Promise<
   }
 }
 
-/** This does not use eval_smtlib2_string, whose thread reads the text after its memory was released. */
+/**
+ * This does not use eval_smtlib2_string, whose thread reads the text after its memory was released.
+ */
 function solverFor(Z3: Api, context: Z3_context, text: string) {
   const solver = Z3.mk_simple_solver(context);
   Z3.solver_inc_ref(context, solver);
   Z3.solver_from_string(context, solver, text);
-  return { check: () => Z3.solver_check(context, solver), model: () => Z3.solver_get_model(context, solver) };
+  return {
+    check: () => Z3.solver_check(context, solver),
+    model: () => Z3.solver_get_model(context, solver),
+  };
 }
 
 function optimizerFor(Z3: Api, context: Z3_context, text: string) {

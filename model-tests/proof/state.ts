@@ -104,7 +104,9 @@ function compile(term: Term): Compiled {
       const { of } = term;
       return (state, bindings) => {
         const values = args.map((arg) => arg(state, bindings) as number);
-        return of.initially === null ? state.interpretation.constants[of.name]!(...values) : state.read(of, values);
+        return of.initially === null
+          ? state.interpretation.constants[of.name]!(...values)
+          : state.read(of, values);
       };
     }
     case "forAll":

@@ -1,18 +1,31 @@
 /** What occurs in the formulas of spec/proof. */
-import type { Action, Declaration, Formula, Name, Protocol, Statements, Term } from "../../spec/proof/logic.ts";
+import type {
+  Action,
+  Declaration,
+  Formula,
+  Name,
+  Protocol,
+  Statements,
+  Term,
+} from "../../spec/proof/logic.ts";
 
 /** The term and all terms in it. */
 export function* partsOf(term: Term): Generator<Term> {
   yield term;
-  if (term.kind === "forAll") yield* partsOf(term.body);
-  else if ("args" in term) for (const arg of term.args) yield* partsOf(arg);
+  if (term.kind === "forAll") {
+    yield* partsOf(term.body);
+  } else if ("args" in term) {
+    for (const arg of term.args) yield* partsOf(arg);
+  }
 }
 
 /** The names that no quantifier binds. */
 export function freeNames(term: Term): Name[] {
   const parts = [...partsOf(term)];
   const bound = parts.flatMap((part) => (part.kind === "forAll" ? part.names : []));
-  return [...new Set(parts.filter((part) => part.kind === "name"))].filter((name) => !bound.includes(name));
+  return [...new Set(parts.filter((part) => part.kind === "name"))].filter(
+    (name) => !bound.includes(name),
+  );
 }
 
 /** The statement for all values of its names, except the `fixed` ones. */
@@ -33,15 +46,18 @@ export const claimsOf = ({ proof }: Protocol, kind: "invariants" | "theorems"): 
 export function declarationsOf(protocol: Protocol): Declaration[] {
   const { axioms, actions } = protocol;
   const terms = [
-    ...[axioms, claimsOf(protocol, "invariants"), claimsOf(protocol, "theorems")].flatMap((statements) =>
-      Object.values(statements),
+    ...[axioms, claimsOf(protocol, "invariants"), claimsOf(protocol, "theorems")].flatMap(
+      (statements) => Object.values(statements),
     ),
     ...Object.values(actions).flatMap(({ guards, effects }) => [
       ...Object.values(guards),
       ...effects.flatMap(({ target, value }) => [target, value]),
     ]),
   ];
-  const all = declarationsIn([...terms, ...declarationsIn(terms).flatMap(({ initially }) => initially ?? [])]);
+  const all = declarationsIn([
+    ...terms,
+    ...declarationsIn(terms).flatMap(({ initially }) => initially ?? []),
+  ]);
   return [...all.filter((it) => !isVariable(it)), ...all.filter(isVariable)];
 }
 
@@ -55,5 +71,8 @@ export function affects({ effects }: Action, formula: Formula): boolean {
 
 /** All lists with one value from each domain. */
 export function tuples<T>(domains: readonly (readonly T[])[]): T[][] {
-  return domains.reduce<T[][]>((heads, domain) => heads.flatMap((head) => domain.map((it) => [...head, it])), [[]]);
+  return domains.reduce<T[][]>(
+    (heads, domain) => heads.flatMap((head) => domain.map((it) => [...head, it])),
+    [[]],
+  );
 }

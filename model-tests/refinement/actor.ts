@@ -36,14 +36,18 @@ export class Actor {
     const params = Object.values(action.params);
     const guards = Object.values(action.guards);
     const guard = action.guards[refusal]!;
-    const readBy = (formulas: typeof guards) => describeReads(this.#state, formulas, params, args).join("; ");
+    const readBy = (formulas: typeof guards) =>
+      describeReads(this.#state, formulas, params, args).join("; ");
     // A set of servers is too small because of the guards that follow.
     const facts = readBy([guard]) || readBy(guards.slice(guards.indexOf(guard)));
     const step = `${name}(${describeBindings(this.#state.interpretation, params, args)})`;
     this.#judge.wrong(name, `${step} needs "${refusal}". But: ${facts}.`);
   }
 
-  /** For what a server does without a message or a write, such as a leader's own ack: it counts if it is possible. */
+  /**
+   * For what a server does without a message or a write, such as a leader's own ack: it counts if
+   * it is possible.
+   */
   attempt<Name extends ActionName>(name: Name, args: ArgumentsOf<Name>): void {
     this.#state.take(PROTOCOL.actions[name], args);
   }
@@ -60,7 +64,10 @@ export class Actor {
     return this.#state.read(declaration, args) as boolean;
   }
 
-  /** Changes the state without an action. The proof does not cover what follows; docs/proof.md lists each use. */
+  /**
+   * Changes the state without an action. The proof does not cover what follows; docs/proof.md lists
+   * each use.
+   */
   assume({ declaration }: Variable, args: number[], value: Value): void {
     this.#state.write(declaration, args, value);
   }

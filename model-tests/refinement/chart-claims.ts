@@ -1,4 +1,7 @@
-/** Holds one server to the actions that its charts name (spec/abstract-actions.ts), and says where a wrong step has happened. */
+/**
+ * Holds one server to the actions that its charts name (spec/abstract-actions.ts), and says where a
+ * wrong step has happened.
+ */
 import type { AnyStateMachine, AnyStateNode, AnyTransitionDefinition } from "xstate";
 import { type ActionName, actionsIn } from "../../spec/abstract-actions.ts";
 import { learnerHandlerMachine } from "../../spec/ensemble/learner-handler.machine.ts";
@@ -17,11 +20,16 @@ const MACHINES: Readonly<Record<string, AnyStateMachine>> = {
 /** No chart decides these: damage can come at any time, and the others depend on times alone. */
 const UNNAMED: readonly ActionName[] = ["loseHistory", "wait", "follow", "grantLease", "answer"];
 
-/** The transitions with actions that the chart which is stepping has taken. One chart steps at a time. */
+/**
+ * The transitions with actions that the chart which is stepping has taken. One chart steps at a
+ * time.
+ */
 const justTaken = new Set<AnyTransitionDefinition>();
 
 watchTransitions((transitions) => {
-  for (const transition of transitions) if (transition.meta !== undefined) justTaken.add(transition);
+  for (const transition of transitions) {
+    if (transition.meta !== undefined) justTaken.add(transition);
+  }
 });
 
 /** An action, and the transition that names it, in words. */
@@ -53,14 +61,17 @@ export class ChartClaims implements Judge {
     this.#states.set(chart, to);
     if (justTaken.size === 0 && (machine === undefined || from === to)) return from;
     const where = `${chart}: ${from} --${event}--> ${to}`;
-    for (const { meta } of justTaken) for (const action of actionsIn(meta)) this.#due.set(action, where);
+    for (const { meta } of justTaken) {
+      for (const action of actionsIn(meta)) this.#due.set(action, where);
+    }
     justTaken.clear();
     if (machine === peerMachine) {
       this.#hot = hotClaims(to);
       this.#lastOfPeer = `after ${where}`;
     }
-    for (const { meta } of machine === undefined ? [] : lineage(machine, to))
+    for (const { meta } of machine === undefined ? [] : lineage(machine, to)) {
       for (const action of actionsIn(meta)) this.#started.set(action, `after ${where}`);
+    }
     return from;
   }
 
@@ -69,18 +80,28 @@ export class ChartClaims implements Judge {
     this.#started.clear();
   }
 
-  /** Runs `step` as a transition of a chart that is compiled to a table. It may take its actions for any number of clients. */
+  /**
+   * Runs `step` as a transition of a chart that is compiled to a table. It may take its actions for
+   * any number of clients.
+   */
   during(machine: AnyStateMachine, state: string, event: string, step: () => void): void {
     const outer = this.#hot;
-    const transitions = lineage(machine, state).flatMap((node) => node.transitions.get(event) ?? []);
+    const transitions = lineage(machine, state).flatMap(
+      (node) => node.transitions.get(event) ?? [],
+    );
     this.#hot = new Map(
-      transitions.flatMap(({ meta }) => actionsIn(meta).map((it) => [it, `${machine.id}: ${state} on ${event}`])),
+      transitions.flatMap(({ meta }) =>
+        actionsIn(meta).map((it) => [it, `${machine.id}: ${state} on ${event}`]),
+      ),
     );
     step();
     this.#hot = outer;
   }
 
-  /** The transition has happened at a server for which it is none of these actions, such as one without a vote. */
+  /**
+   * The transition has happened at a server for which it is none of these actions, such as one
+   * without a vote.
+   */
   waive(...actions: ActionName[]): void {
     for (const action of actions) this.#due.delete(action);
   }
@@ -91,14 +112,21 @@ export class ChartClaims implements Judge {
   }
 
   stepEnded(): void {
-    for (const [action, where] of this.#due)
+    for (const [action, where] of this.#due) {
       this.#fail(`${where}: the transition names ${action}, which has not happened.`);
+    }
     this.#due.clear();
   }
 
   taken(action: ActionName): void {
-    if (this.#due.delete(action) || this.#hot.has(action) || this.#started.has(action) || UNNAMED.includes(action))
+    if (
+      this.#due.delete(action) ||
+      this.#hot.has(action) ||
+      this.#started.has(action) ||
+      UNNAMED.includes(action)
+    ) {
       return;
+    }
     this.wrong(action, `${action} has happened, which the charts do not name here.`);
   }
 
@@ -121,11 +149,14 @@ function hotClaims(state: string): Claims {
     [...node.transitions.values()].flat(),
   )) {
     if (!actions.some((action) => typeof action === "object" && action.type === "hot")) continue;
-    for (const action of actionsIn(meta))
+    for (const action of actionsIn(meta)) {
       claims.set(
         action,
-        claims.has(action) ? `${claims.get(action)} or ${eventType}` : `peer: ${state} on ${eventType}`,
+        claims.has(action)
+          ? `${claims.get(action)} or ${eventType}`
+          : `peer: ${state} on ${eventType}`,
       );
+    }
   }
   return claims;
 }

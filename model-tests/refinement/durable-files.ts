@@ -1,6 +1,7 @@
 /**
- * Reads from the bytes of a simulated disk what its server has made durable, without recovery's code and without asking the
- * server. Damage from outside is left out: a server must go on as if it had these files, or give up its vote.
+ * Reads from the bytes of a simulated disk what its server has made durable, without recovery's
+ * code and without asking the server. Damage from outside is left out: a server must go on as if it
+ * had these files, or give up its vote.
  */
 import { ZERO_ZXID, type Zxid } from "../../spec/vocabulary.ts";
 import type { DiskArea } from "../../src/common/io/disk-io.ts";
@@ -54,9 +55,11 @@ export class DurableFiles implements Durable {
     this.#logs.clear();
     if (withEpochs) this.#epochs.clear();
     this.history = EMPTY;
-    for (const area of ["snap", "log"] as const)
-      for (const name of this.#disk.files(area).keys())
+    for (const area of ["snap", "log"] as const) {
+      for (const name of this.#disk.files(area).keys()) {
         if (withEpochs || !EPOCH_FILES.includes(name)) this.read(area, name);
+      }
+    }
   }
 
   /** The server has changed this file. */
@@ -67,8 +70,11 @@ export class DurableFiles implements Durable {
     if (EPOCH_FILES.includes(name)) this.#readEpoch(name, bytes);
     if (log !== null) this.#readLog(log.zxid, bytes);
     if (snapshot === null) return "other";
-    if (bytes === null) this.#snapshots.delete(name);
-    else this.#snapshots.set(name, snapshot.zxid);
+    if (bytes === null) {
+      this.#snapshots.delete(name);
+    } else {
+      this.#snapshots.set(name, snapshot.zxid);
+    }
     this.#replay();
     return "snapshot";
   }
@@ -87,17 +93,20 @@ export class DurableFiles implements Durable {
   #readLog(first: Zxid, bytes: PagedBytes | null): void {
     const records = this.#logs.get(first) ?? [];
     const end = records.at(-1)?.end ?? LOG_HEADER_BYTES;
-    if (bytes === null) this.#logs.delete(first);
-    else if (bytes.length < end)
+    if (bytes === null) {
+      this.#logs.delete(first);
+    } else if (bytes.length < end) {
       this.#logs.set(
         first,
         records.filter((record) => record.end <= bytes.length),
       );
-    else {
+    } else {
       const added = recordsIn(bytes, end);
       records.push(...added);
       this.#logs.set(first, records);
-      if (added.every(({ zxid }) => zxid > this.#histories.zxidOf(this.history))) return this.#apply(added);
+      if (added.every(({ zxid }) => zxid > this.#histories.zxidOf(this.history))) {
+        return this.#apply(added);
+      }
     }
     this.#replay();
   }
@@ -106,27 +115,35 @@ export class DurableFiles implements Durable {
   #replay(): void {
     const newest = Math.max(ZERO_ZXID, ...this.#snapshots.values()) as Zxid;
     this.history = this.#named(newest);
-    for (const [, records] of [...this.#logs].sort(([a], [b]) => a - b))
+    for (const [, records] of [...this.#logs].sort(([a], [b]) => a - b)) {
       this.#apply(records.filter(({ zxid }) => zxid > newest));
+    }
   }
 
   #apply(records: readonly LogRecord[]): void {
-    for (const { zxid, checksum } of records) this.history = this.#histories.extend(this.history, zxid, checksum);
+    for (const { zxid, checksum } of records) {
+      this.history = this.#histories.extend(this.history, zxid, checksum);
+    }
   }
 }
 
 function recordsIn(bytes: PagedBytes, from: number): LogRecord[] {
   const records: LogRecord[] = [];
   const scanner = new RecordScanner(bytes.length);
-  for (let at = from; scanner.stop === "more" && at + scanner.needed <= bytes.length; at += scanner.offset) {
+  for (
+    let at = from;
+    scanner.stop === "more" && at + scanner.needed <= bytes.length;
+    at += scanner.offset
+  ) {
     const chunk = bytes.read(at, scanner.needed + CHUNK_BYTES);
     scanner.reset(chunk, 0);
-    while (scanner.next())
+    while (scanner.next()) {
       records.push({
         zxid: scanner.zxid,
         checksum: chunk.readUInt32BE(scanner.recordAt + 4),
         end: at + scanner.offset,
       });
+    }
   }
   return records;
 }

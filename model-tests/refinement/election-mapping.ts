@@ -27,20 +27,36 @@ export class ElectionMapping {
     { self: s, quorum, proposal, ballots }: ElectionContext,
   ): void {
     if (event.type !== "LOOK" && !from.startsWith("looking")) return;
-    const joins = event.type === "APPOINTED" || (event.type === "NOTIFICATION" && event.state !== "LOOKING");
+    const joins =
+      event.type === "APPOINTED" || (event.type === "NOTIFICATION" && event.state !== "LOOKING");
     const actor = this.#actor;
     const { electionEpoch: r, leader: l, peerEpoch: d } = proposal;
     const h = this.#zab.named(proposal.zxid);
     // A non-voter repeats what it hears. Servers with another configuration count that.
     if (!isVoter(quorum, s)) actor.assume(voted, [s, r, l, d, h], true);
-    if (joins || proposal.zxid === NO_ZXID || !isVoter(quorum, s)) return this.#claims.waive("stand", "vote", "elect");
+    if (joins || proposal.zxid === NO_ZXID || !isVoter(quorum, s)) {
+      return this.#claims.waive("stand", "vote", "elect");
+    }
     if (event.type === "LOOK") actor.take("stand", { s, d, h });
     if (proposal !== this.#proposal) actor.take("vote", { s, r, l, d, h });
     this.#proposal = proposal;
     if (to.startsWith("looking")) return;
     // Those that have a leader already may have joined it without a vote.
-    if (Object.values(ballots).some(({ state, vote }) => state !== "LOOKING" && sameVote(vote, proposal)))
+    if (
+      Object.values(ballots).some(
+        ({ state, vote }) => state !== "LOOKING" && sameVote(vote, proposal),
+      )
+    ) {
       this.#claims.waive("elect");
-    else actor.take("elect", { s, r, l, d, h, q: actor.those((voter) => actor.is(voted, voter, r, l, d, h)) });
+    } else {
+      actor.take("elect", {
+        s,
+        r,
+        l,
+        d,
+        h,
+        q: actor.those((voter) => actor.is(voted, voter, r, l, d, h)),
+      });
+    }
   }
 }

@@ -17,7 +17,10 @@ import { before } from "./intercept.ts";
 
 const LEASE_STATES = compileTable(leaseRenewalMachine, { runsTimers: true }).states;
 
-/** The sessions of a run that the proof is about: global ones, until their clients close them or change their timeouts. */
+/**
+ * The sessions of a run that the proof is about: global ones, until their clients close them or
+ * change their timeouts.
+ */
 export class Sessions {
   readonly timeoutsMs: number[] = [];
   /** By history. */
@@ -60,12 +63,17 @@ export class LeaseMapping {
       if (event.type === "SESSION_REQUESTED") this.#forgetNewTimeouts();
       if (event.type !== "REPORT_CONFIRMED") return send(event);
       const state = LEASE_STATES[leases.state]!;
-      const connections = [...options.server.service.connections()].filter((it) => this.#leased(it) !== undefined);
+      const connections = [...options.server.service.connections()].filter(
+        (it) => this.#leased(it) !== undefined,
+      );
       send(event);
       options.claims.during(leaseRenewalMachine, state, event.type, () => {
         // A server that makes a lease older only uses less of it.
-        for (const connection of connections)
-          if (connection.lease.fromMs > this.#leases.get(connection)!) this.#lease("renewLease", connection);
+        for (const connection of connections) {
+          if (connection.lease.fromMs > this.#leases.get(connection)!) {
+            this.#lease("renewLease", connection);
+          }
+        }
       });
     };
   }
@@ -74,7 +82,9 @@ export class LeaseMapping {
     const { server, sessions } = this.#options;
     this.#epoch = e;
     if (!isLeader) return;
-    for (const [id] of server.database.sessions) this.#asLeader("track", sessions.numbers.get(id as SessionId));
+    for (const [id] of server.database.sessions) {
+      this.#asLeader("track", sessions.numbers.get(id as SessionId));
+    }
   }
 
   /** To be called when the role of a leader may have got its tracker, before that is used. */
@@ -87,15 +97,18 @@ export class LeaseMapping {
     before(
       tracker,
       "touch",
-      (id) => server.member.primary?.tracker === tracker && this.#asLeader("touch", sessions.numbers.get(id)),
+      (id) =>
+        server.member.primary?.tracker === tracker &&
+        this.#asLeader("touch", sessions.numbers.get(id)),
     );
     const expire = tracker.expire.bind(tracker);
     tracker.expire = (nowMs) => {
       const expired = expire(nowMs);
-      for (const id of expired)
+      for (const id of expired) {
         claims.during(sessionMachine, "alive", "DEADLINE_PASSED", () =>
           this.#asLeader("expire", sessions.numbers.get(id)),
         );
+      }
       return expired;
     };
   }
@@ -108,8 +121,9 @@ export class LeaseMapping {
       this.#asLeader("track", numbers.get(sessionId));
     }
     if (body.type !== OpCode.closeSession || !numbers.has(sessionId)) return;
-    if (cxid === 0) expiries.set(history, numbers.get(sessionId)!);
-    else {
+    if (cxid === 0) {
+      expiries.set(history, numbers.get(sessionId)!);
+    } else {
       numbers.delete(sessionId);
       closed.add(sessionId);
     }
@@ -122,25 +136,37 @@ export class LeaseMapping {
 
   wrote(effects: readonly Effect[]): void {
     const { service, database } = this.#options.server;
-    const sockets = effects.flatMap((effect) => (effect.type === "socket.write" ? [effect.socket] : []));
+    const sockets = effects.flatMap((effect) =>
+      effect.type === "socket.write" ? [effect.socket] : [],
+    );
     if (sockets.length === 0) return;
     for (const connection of service.connections()) {
       const x = sockets.includes(connection.socket) ? this.#leased(connection) : undefined;
       if (x === undefined) continue;
-      // A client that has fallen silent still gets its watch events, unless it has ephemeral nodes to lose.
-      if (connection.heardMs <= this.#leases.get(connection)! && !database.ownsEphemerals(connection.sessionId))
+      // A client that has fallen silent still gets its watch events, unless it has ephemeral nodes
+      // to lose.
+      if (
+        connection.heardMs <= this.#leases.get(connection)! &&
+        !database.ownsEphemerals(connection.sessionId)
+      ) {
         continue;
+      }
       const actor = this.#now();
       actor.take("answer", { s: actor.id, x });
     }
   }
 
-  /** The number of its session, if the connection is served under a lease. A new one gets its first lease here. */
+  /**
+   * The number of its session, if the connection is served under a lease. A new one gets its first
+   * lease here.
+   */
   #leased(connection: ClientConnection): number | undefined {
     const { server, sessions } = this.#options;
     const { peer } = server.member;
     const { state, sessionId } = connection;
-    if (peer.hasTag("established") && server.database.sessions.has(sessionId)) sessions.everGlobal.add(sessionId);
+    if (peer.hasTag("established") && server.database.sessions.has(sessionId)) {
+      sessions.everGlobal.add(sessionId);
+    }
     const mayBeLocal = server.config.localSessionsEnabled && !sessions.everGlobal.has(sessionId);
     if (!isServed[state] || mayBeLocal || peer.matches("looking.readOnly")) return undefined;
     const x = sessions.numbers.get(sessionId);
@@ -154,7 +180,13 @@ export class LeaseMapping {
     const t = connection.lease.fromMs;
     const x = this.#options.sessions.numbers.get(connection.sessionId)!;
     this.#leases.set(connection, t);
-    actor.take(action, { s: actor.id, e, x, t, q: actor.those((s) => actor.get(followedAt, s, e) >= t) });
+    actor.take(action, {
+      s: actor.id,
+      e,
+      x,
+      t,
+      q: actor.those((s) => actor.get(followedAt, s, e) >= t),
+    });
   }
 
   #asLeader(action: "track" | "touch" | "expire", x: number | undefined): void {
@@ -166,8 +198,9 @@ export class LeaseMapping {
 
   #forgetNewTimeouts(): void {
     const { numbers, timeoutsMs } = this.#options.sessions;
-    for (const { sessionId, timeoutMs } of this.#options.server.service.connections())
+    for (const { sessionId, timeoutMs } of this.#options.server.service.connections()) {
       if (timeoutMs !== timeoutsMs[numbers.get(sessionId) ?? -1]) numbers.delete(sessionId);
+    }
   }
 
   /** The actor, after the time has advanced. */

@@ -1,4 +1,7 @@
-/** Watches one process of a production server, and tells the mappings what it sends, logs and applies. */
+/**
+ * Watches one process of a production server, and tells the mappings what it sends, logs and
+ * applies.
+ */
 import type { ElectionContext, ElectionEvent } from "../../spec/election/counting.ts";
 import { peerStates } from "../../spec/peer/peer.machine.ts";
 import type { QuorumConfig } from "../../spec/quorum.ts";
@@ -52,18 +55,28 @@ export class ProcessProbe {
     const election = new ElectionMapping(actor, zab, claims);
     this.#options = options;
     this.#leases = new LeaseMapping(options);
-    this.#listed = server.config.reconfigEnabled ? null : quorumOf(server.member.membership.current);
+    this.#listed = server.config.reconfigEnabled
+      ? null
+      : quorumOf(server.member.membership.current);
     if (this.#listed !== null) rules.list(this.#listed);
     claims.processStarts();
     server.trace.watchers.add((chart, to, { context }, event) => {
       const from = claims.chartStepped(chart, to, event.type);
-      if (chart === "election") election.stepped(from, event as ElectionEvent, to, context as ElectionContext);
-      else if (chart === "peer") this.#peerStepped(from, event.type);
-      else if (chart === "serving") this.#leases.watchTracker();
-      else if (event.type === "ACKEPOCH")
+      if (chart === "election") {
+        election.stepped(from, event as ElectionEvent, to, context as ElectionContext);
+      } else if (chart === "peer") {
+        this.#peerStepped(from, event.type);
+      } else if (chart === "serving") {
+        this.#leases.watchTracker();
+      } else if (event.type === "ACKEPOCH") {
         this.#watchLearner(server.member.leaderRole?.handler(Number(chart.split(".")[1])));
+      }
     });
-    before(server.storage, "append", (zxid, entry) => this.#peer.matches("leading") && this.#proposes(zxid, entry));
+    before(
+      server.storage,
+      "append",
+      (zxid, entry) => this.#peer.matches("leading") && this.#proposes(zxid, entry),
+    );
     before(server.replica, "deliverTxn", ({ zxid }, entry) => this.#applies(zxid, entry));
     const step = server.step.bind(server);
     server.step = (input, effects) => {
@@ -93,14 +106,17 @@ export class ProcessProbe {
     const e = this.#epoch;
     const enters = (state: Parameters<typeof peer.matches>[0]) =>
       peer.matches(state) && !peerStates.matches(from, state);
-    const gains = (tag: Parameters<typeof peer.hasTag>[0]) => peer.hasTag(tag) && !peerStates.hasTag(from, tag);
+    const gains = (tag: Parameters<typeof peer.hasTag>[0]) =>
+      peer.hasTag(tag) && !peerStates.hasTag(from, tag);
     for (const state of ROLES) if (enters(state)) entered(state);
     if (enters("looking")) zab.looks();
-    // A damaged server leaves its files alone, so they may have writes of an earlier process that are not synced.
+    // A damaged server leaves its files alone, so they may have writes of an earlier process that
+    // are not synced.
     if (enters("looking") && !peer.context.damaged) claims.settled();
     if (enters("looking.readOnly")) zab.shows(latest.establishedEpoch, this.#tree);
-    if (event === "LEADER_CONNECTED" && peer.matches("following"))
+    if (event === "LEADER_CONNECTED" && peer.matches("following")) {
       this.#watchLeader(server.member.roles.learner!.connection.link);
+    }
     if (gains("epochAccepted")) {
       this.#decides(this.#tree, false, () => zab.leads(e, peer.context.epochAcked, this.#tree));
       theorems.led(claims, server.config.serverId, e);
@@ -116,8 +132,12 @@ export class ProcessProbe {
     const { zab, claims } = this.#options;
     const { leader } = this.#peer.context;
     before(link, "send", (type, zxid, data) => {
-      if (type === PacketType.ACKEPOCH && !zab.sendsAckEpoch(leader!, this.#epoch, data!.readInt32BE(), zxid as Zxid))
+      if (
+        type === PacketType.ACKEPOCH &&
+        !zab.sendsAckEpoch(leader!, this.#epoch, data!.readInt32BE(), zxid as Zxid)
+      ) {
         claims.waive("promise");
+      }
       if (type === PacketType.ACK) zab.sendsAck(this.#epoch, zxid as Zxid);
       if (type === PacketType.ACK || type === PacketType.PING) this.#leases.follows(this.#epoch);
     });
@@ -134,16 +154,28 @@ export class ProcessProbe {
       afterDiff = null;
     };
     before(handler.link, "sendBulk", (type, zxid, data) => {
-      if (type === PacketType.TRUNC || type === PacketType.SNAP) zab.offers(e, handler.sid, zab.named(zxid as Zxid));
-      else if (type === PacketType.DIFF) afterDiff = zab.named(handler.chart.context.learnerZxid);
-      else if (type === PacketType.NEWLEADER) endsHistory();
-      else if (type === PacketType.PROPOSAL && afterDiff !== null && zxid > histories.zxidOf(afterDiff))
+      if (type === PacketType.TRUNC || type === PacketType.SNAP) {
+        zab.offers(e, handler.sid, zab.named(zxid as Zxid));
+      } else if (type === PacketType.DIFF) {
+        afterDiff = zab.named(handler.chart.context.learnerZxid);
+      } else if (type === PacketType.NEWLEADER) {
+        endsHistory();
+      } else if (
+        type === PacketType.PROPOSAL &&
+        afterDiff !== null &&
+        zxid > histories.zxidOf(afterDiff)
+      ) {
         afterDiff = histories.extend(afterDiff, zxid as Zxid, checksumOf(data!));
+      }
     });
     before(handler.link, "send", (type, zxid, data) => {
-      if (type === PacketType.NEWLEADER) endsHistory();
-      else if (type === PacketType.PROPOSAL) this.#proposes(zxid as Zxid, data!);
-      else if (COMMITS.includes(type)) this.#commits(zab.named(zxid as Zxid));
+      if (type === PacketType.NEWLEADER) {
+        endsHistory();
+      } else if (type === PacketType.PROPOSAL) {
+        this.#proposes(zxid as Zxid, data!);
+      } else if (COMMITS.includes(type)) {
+        this.#commits(zab.named(zxid as Zxid));
+      }
     });
   }
 
@@ -152,7 +184,9 @@ export class ProcessProbe {
     const history = zab.newProposal(this.#epoch, zxid, () => checksumOf(entry));
     if (history === null) return;
     const txn = decodeTxn(entry);
-    if (txn.body.type === OpCode.reconfig) rules.proposed(history, quorumOf(parseMembership(String(txn.body.data))!));
+    if (txn.body.type === OpCode.reconfig) {
+      rules.proposed(history, quorumOf(parseMembership(String(txn.body.data))!));
+    }
     this.#leases.proposes(history, txn);
     zab.proposes(this.#epoch, history);
   }

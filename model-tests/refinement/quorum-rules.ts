@@ -1,6 +1,6 @@
 /**
- * What `quorum` means in a run. The proof has one configuration. If that changes, the rule of each action comes from the
- * reconfig txns in its history, and never from a server's opinion.
+ * What `quorum` means in a run. The proof has one configuration. If that changes, the rule of each
+ * action comes from the reconfig txns in its history, and never from a server's opinion.
  */
 import { isQuorum, type QuorumConfig } from "../../spec/quorum.ts";
 import type { Histories } from "../proof/histories.ts";
@@ -10,7 +10,11 @@ export class QuorumRules {
   readonly #histories: Histories;
   /** What decides before the first reconfig. */
   #listed: QuorumConfig;
-  readonly #reconfigs: { readonly history: number; readonly next: QuorumConfig; isCommitted: boolean }[] = [];
+  readonly #reconfigs: {
+    readonly history: number;
+    readonly next: QuorumConfig;
+    isCommitted: boolean;
+  }[] = [];
   readonly #ever: QuorumConfig[];
   /** For the action that is being taken; null: any configuration of this run will do. */
   #needed: readonly QuorumConfig[] | null = null;
@@ -26,7 +30,10 @@ export class QuorumRules {
     return this.#needed?.every(isOf) ?? this.#ever.some(isOf);
   }
 
-  /** Without `reconfigEnabled`, an operator changes the members in the files. `config` is that of the server that acts. */
+  /**
+   * Without `reconfigEnabled`, an operator changes the members in the files. `config` is that of
+   * the server that acts.
+   */
   list(config: QuorumConfig): void {
     this.#listed = config;
     if (!this.#ever.includes(config)) this.#ever.push(config);
@@ -37,7 +44,10 @@ export class QuorumRules {
     this.#ever.push(next);
   }
 
-  /** Runs `step` with the rule for this history: its last committed configuration, and each one after that. */
+  /**
+   * Runs `step` with the rule for this history: its last committed configuration, and each one
+   * after that.
+   */
   decide(history: number, step: () => void, { commits }: { readonly commits: boolean }): void {
     const within = this.#reconfigs.filter((it) => this.#histories.isPrefix(it.history, history));
     const configurations = [this.#listed, ...within.map(({ next }) => next)];

@@ -1,6 +1,7 @@
 /**
- * Checks that production's servers on the simulated host follow spec/proof: each of their steps is a sequence of actions
- * whose guards hold, or changes nothing (Abadi and Lamport, "The Existence of Refinement Mappings", 1991).
+ * Checks that production's servers on the simulated host follow spec/proof: each of their steps is
+ * a sequence of actions whose guards hold, or changes nothing (Abadi and Lamport, "The Existence of
+ * Refinement Mappings", 1991).
  */
 import { NO_EPOCH, type ServerId } from "../../spec/vocabulary.ts";
 import type { Server } from "../../src/server/server.ts";
@@ -76,12 +77,16 @@ export class Refinement {
       // An observer has no vote, may keep no log, and may get its history from a follower.
       entered: (state) => {
         machine.isExempt =
-          state === "observing" || (state === "looking" && server.member.peer.context.kind === "observer");
+          state === "observing" ||
+          (state === "looking" && server.member.peer.context.kind === "observer");
       },
     });
   }
 
-  /** The files of a stopped server were changed in a way that it need not notice. They count as they are now. */
+  /**
+   * The files of a stopped server were changed in a way that it need not notice. They count as they
+   * are now.
+   */
   acceptFiles(id: number): void {
     const machine = this.#machines.get(id);
     if (machine === undefined || this.#isStopped) return;
@@ -118,9 +123,14 @@ export class Refinement {
     disk.changed = (area, name) => {
       if (this.#isStopped) return;
       const cause = files.read(area, name);
-      if (name === "currentEpoch" && files.currentEpoch === NO_EPOCH) files.readAnew({ withEpochs: false });
-      if (machine.isExempt) zab.assumeDisk(files);
-      else zab.diskChanged(files, cause);
+      if (name === "currentEpoch" && files.currentEpoch === NO_EPOCH) {
+        files.readAnew({ withEpochs: false });
+      }
+      if (machine.isExempt) {
+        zab.assumeDisk(files);
+      } else {
+        zab.diskChanged(files, cause);
+      }
     };
     return machine;
   }

@@ -1,4 +1,7 @@
-/** Evaluates the theorems about leaders in a run. The guards imply them only without a reconfig or an emptied disk. */
+/**
+ * Evaluates the theorems about leaders in a run. The guards imply them only without a reconfig or
+ * an emptied disk.
+ */
 import { ZAB_PROOF } from "../../spec/proof/zab.proof.ts";
 import { committed } from "../../spec/proof/zab.ts";
 import { describeBindings, describeReads } from "../proof/describe.ts";
@@ -17,18 +20,31 @@ export class TheoremWatch {
   }
 
   led(judge: Judge, l: number, e: number): void {
-    for (const k of this.#state.interpretation.domain("Server"))
+    for (const k of this.#state.interpretation.domain("Server")) {
       this.#expect(judge, "lead", "OneLeaderPerEpoch", { l, k, e });
-    for (const d of this.#begun)
-      this.#expect(judge, "lead", "LeaderCompleteness", { d, h: this.#state.read(committed.declaration, [d]), e });
+    }
+    for (const d of this.#begun) {
+      this.#expect(judge, "lead", "LeaderCompleteness", {
+        d,
+        h: this.#state.read(committed.declaration, [d]),
+        e,
+      });
+    }
     this.#begun.push(e);
   }
 
   delivered(judge: Judge, d: number, h: number): void {
-    for (const e of this.#begun) if (e > d) this.#expect(judge, "deliver", "LeaderCompleteness", { d, h, e });
+    for (const e of this.#begun) {
+      if (e > d) this.#expect(judge, "deliver", "LeaderCompleteness", { d, h, e });
+    }
   }
 
-  #expect(judge: Judge, action: "lead" | "deliver", name: keyof typeof THEOREMS, bindings: Bindings): void {
+  #expect(
+    judge: Judge,
+    action: "lead" | "deliver",
+    name: keyof typeof THEOREMS,
+    bindings: Bindings,
+  ): void {
     const state = this.#state;
     const theorem = THEOREMS[name];
     if (state.evaluate(theorem, bindings)) return;
@@ -36,7 +52,8 @@ export class TheoremWatch {
     const facts = describeReads(state, [theorem], names, bindings).join("; ");
     judge.wrong(
       action,
-      `${action} breaks ${name} for ${describeBindings(state.interpretation, names, bindings)}: ${facts}.`,
+      `${action} breaks ${name} for ` +
+        `${describeBindings(state.interpretation, names, bindings)}: ${facts}.`,
     );
   }
 }

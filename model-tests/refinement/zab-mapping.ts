@@ -1,7 +1,8 @@
 /**
- * The refinement mapping: which actions of spec/proof/zab.ts a server takes when its disk changes, when it sends a packet
- * and when it shows a txn. It has no state but the abstract one, and serves whole servers and the models of Zab alike.
- * It chooses parameters, and decides nothing: only the guards say whether a step is right.
+ * The refinement mapping: which actions of spec/proof/zab.ts a server takes when its disk changes,
+ * when it sends a packet and when it shows a txn. It has no state but the abstract one, and serves
+ * whole servers and the models of Zab alike. It chooses parameters, and decides nothing: only the
+ * guards say whether a step is right.
  */
 import * as zab from "../../spec/proof/zab.ts";
 import { counterOf, epochOf, NO_EPOCH, NO_ZXID, type Zxid } from "../../spec/vocabulary.ts";
@@ -38,7 +39,9 @@ export class ZabMapping {
   named(zxid: Zxid): number {
     if (zxid <= 0) return EMPTY;
     const found = this.#histories.upTo(this.#actor.get(zab.proposed, epochOf(zxid)), zxid);
-    return this.#histories.zxidOf(found) === zxid ? found : this.#histories.extend(found, zxid, UNKNOWN);
+    return this.#histories.zxidOf(found) === zxid
+      ? found
+      : this.#histories.extend(found, zxid, UNKNOWN);
   }
 
   // --- The disk
@@ -46,14 +49,25 @@ export class ZabMapping {
   diskChanged({ acceptedEpoch, currentEpoch, history: h }: Durable, cause: Cause): void {
     const actor = this.#actor;
     const s = this.#s;
-    if (acceptedEpoch !== actor.get(zab.acceptedEpoch, s)) actor.take("acceptEpoch", { s, e: acceptedEpoch });
-    if (!actor.is(zab.intact, s)) actor.attempt("loseHistory", { s, h });
-    else if (currentEpoch === NO_EPOCH) actor.take("loseHistory", { s, h });
-    else this.#historyChanged(h, cause);
-    if (currentEpoch === NO_EPOCH || (actor.is(zab.intact, s) && currentEpoch === actor.get(zab.currentEpoch, s)))
+    if (acceptedEpoch !== actor.get(zab.acceptedEpoch, s)) {
+      actor.take("acceptEpoch", { s, e: acceptedEpoch });
+    }
+    if (!actor.is(zab.intact, s)) {
+      actor.attempt("loseHistory", { s, h });
+    } else if (currentEpoch === NO_EPOCH) {
+      actor.take("loseHistory", { s, h });
+    } else {
+      this.#historyChanged(h, cause);
+    }
+    if (
+      currentEpoch === NO_EPOCH ||
+      (actor.is(zab.intact, s) && currentEpoch === actor.get(zab.currentEpoch, s))
+    ) {
       return;
+    }
     const args = { s, e: currentEpoch };
-    const catchesUp = actor.is(zab.intact, s) && !actor.can("enterEpoch", args) && actor.can("catchUpEpoch", args);
+    const catchesUp =
+      actor.is(zab.intact, s) && !actor.can("enterEpoch", args) && actor.can("catchUpEpoch", args);
     actor.take(catchesUp ? "catchUpEpoch" : "enterEpoch", args);
   }
 
@@ -63,11 +77,15 @@ export class ZabMapping {
     const before = actor.get(zab.history, s);
     const e = actor.get(zab.acceptedEpoch, s);
     if (h === before) return;
-    if (cause === "snapshot" && !this.#histories.isPrefix(h, before)) return actor.take("installSnapshot", { s, e, h });
+    if (cause === "snapshot" && !this.#histories.isPrefix(h, before)) {
+      return actor.take("installSnapshot", { s, e, h });
+    }
     if (!this.#histories.isPrefix(before, h)) return actor.take("truncate", { s, e, h });
     // A leader that makes way for a later epoch may store that before its last txns.
     const from = actor.is(zab.synchronizing, s, e) ? e : actor.get(zab.currentEpoch, s);
-    for (const txn of this.#histories.between(before, h)) actor.take("append", { s, e: from, h: txn });
+    for (const txn of this.#histories.between(before, h)) {
+      actor.take("append", { s, e: from, h: txn });
+    }
   }
 
   /** The disk has changed in a way that the proof does not cover. */
@@ -84,7 +102,9 @@ export class ZabMapping {
   assumeCommitted(history: number): void {
     const e = epochOf(this.#histories.zxidOf(history));
     for (const variable of [zab.begun, zab.established]) this.#actor.assume(variable, [e], true);
-    for (const variable of [zab.committed, zab.proposed]) this.#actor.assume(variable, [e], history);
+    for (const variable of [zab.committed, zab.proposed]) {
+      this.#actor.assume(variable, [e], history);
+    }
   }
 
   // --- A follower
@@ -127,7 +147,9 @@ export class ZabMapping {
   /** The history of a proposal that it sends or logs for the first time; null for a later time. */
   newProposal(e: number, zxid: Zxid, checksum: () => number): number | null {
     const last = this.#actor.get(zab.proposed, e);
-    return zxid > this.#histories.zxidOf(last) ? this.#histories.extend(last, zxid, checksum()) : null;
+    return zxid > this.#histories.zxidOf(last)
+      ? this.#histories.extend(last, zxid, checksum())
+      : null;
   }
 
   proposes(e: number, h: number): void {
@@ -140,7 +162,12 @@ export class ZabMapping {
     const l = this.#s;
     if (this.#histories.isPrefix(h, actor.get(zab.committed, e))) return;
     actor.attempt("ack", { s: l, e, h });
-    actor.take("commit", { l, e, h, q: actor.those((s) => this.#histories.isPrefix(h, actor.get(zab.acked, s, e))) });
+    actor.take("commit", {
+      l,
+      e,
+      h,
+      q: actor.those((s) => this.#histories.isPrefix(h, actor.get(zab.acked, s, e))),
+    });
   }
 
   // --- Any server

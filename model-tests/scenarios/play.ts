@@ -78,7 +78,9 @@ class Player {
       case "power-loss":
         return this.#one(args).crash(name === "power-loss");
       case "lead":
-        return this.world.leader()?.input({ type: "TRANSFER_ORDERED", successor: Number(args[0]) as ServerId });
+        return this.world
+          .leader()
+          ?.input({ type: "TRANSFER_ORDERED", successor: Number(args[0]) as ServerId });
       case "stop":
         return this.#one(args).input({ type: "STOP" });
       case "pause":
@@ -114,7 +116,8 @@ class Player {
       observers: this.#observers,
       listed: this.#listed ?? this.#servers + this.#observers,
       tickTimeMs: 500,
-      // The transcripts show Zab as Apache ZooKeeper speaks it. Heartbeats would draw delays from the same seed.
+      // The transcripts show Zab as Apache ZooKeeper speaks it. Heartbeats would draw delays from
+      // the same seed.
       config: ["preAllocSize=64", "zoetrope.suspectAfter=0", ...this.#config].join("\n"),
       network: { minDelayMs: 1, maxDelayMs: 1 },
       disk: { minDelayMs: 1, maxDelayMs: 1 },
@@ -132,8 +135,11 @@ class Player {
   }
 
   async #untilServing(servers: readonly SimServer[]): Promise<void> {
-    const serving = (): boolean => servers.every(({ server }) => server !== null && server.view.mode() !== null);
-    if (!(await this.world.until(serving, SERVING_WITHIN_MS))) this.#recorder.line("not everybody serves");
+    const serving = (): boolean =>
+      servers.every(({ server }) => server !== null && server.view.mode() !== null);
+    if (!(await this.world.until(serving, SERVING_WITHIN_MS))) {
+      this.#recorder.line("not everybody serves");
+    }
     // Allows time for the effects of the last synchronization packets.
     await this.world.run(20);
   }
@@ -144,7 +150,9 @@ class Player {
       const { database } = server;
       const { hi, lo } = database.digest ?? { hi: 0, lo: 0 };
       const hex = (part: number): string => part.toString(16).padStart(8, "0");
-      this.#recorder.line(`${id} at ${formatZxid(database.lastProcessedZxid)} digest ${hex(hi)}${hex(lo)}`);
+      this.#recorder.line(
+        `${id} at ${formatZxid(database.lastProcessedZxid)} digest ${hex(hi)}${hex(lo)}`,
+      );
     }
   }
 
@@ -152,7 +160,11 @@ class Player {
     const [op, path = "/", ...data] = args;
     if (op === "connect") {
       const servers = args.slice(1).map((id) => `s${id}:2181`);
-      const zk = this.world.client({ name, timeoutMs: SESSION_TIMEOUT_MS, servers: servers.join(",") });
+      const zk = this.world.client({
+        name,
+        timeoutMs: SESSION_TIMEOUT_MS,
+        servers: servers.join(","),
+      });
       this.#clients.set(name, zk);
       return this.#told(`${name} connect`, zk.connected(), waits);
     }
@@ -199,7 +211,10 @@ class Player {
         return this.#told(what, zk.sync(path), waits);
       case "add":
       case "remove": {
-        const change = op === "add" ? { joining: [`server.${path}=s${path}:2888:3888;2181`] } : { leaving: [path] };
+        const change =
+          op === "add"
+            ? { joining: [`server.${path}=s${path}:2888:3888;2181`] }
+            : { leaving: [path] };
         return this.#told(
           what,
           zk.reconfig(change).then(() => ""),
@@ -211,7 +226,11 @@ class Player {
       case "watch":
         return this.#told(
           what,
-          zk.exists(path, (event) => this.#recorder.line(`${name} sees ${event.type} ${event.path}`)).then(() => ""),
+          zk
+            .exists(path, (event) =>
+              this.#recorder.line(`${name} sees ${event.type} ${event.path}`),
+            )
+            .then(() => ""),
           waits,
         );
       default:
@@ -221,7 +240,10 @@ class Player {
 
   async #told(what: string, promise: Promise<unknown>, waits: boolean): Promise<void> {
     const outcome = promise.then(
-      (value) => this.#recorder.line(`${what}: ${value === undefined || value === "" ? "ok" : String(value)}`),
+      (value) =>
+        this.#recorder.line(
+          `${what}: ${value === undefined || value === "" ? "ok" : String(value)}`,
+        ),
       (error: Error) => this.#recorder.line(`${what}: ${error.name}`),
     );
     if (!waits) return;
@@ -236,8 +258,9 @@ function wipe(server: SimServer): void {
   }
 }
 
-// Scenario transcripts: prose, commands and, below a line of dashes, the recorded events. A transcript is both a test
-// (the events must be the same again) and documentation (readers who know the Zab paper can follow it).
+// Scenario transcripts: prose, commands and, below a line of dashes, the recorded events. A
+// transcript is both a test (the events must be the same again) and documentation (readers who know
+// the Zab paper can follow it).
 
 export interface Block {
   /** Comment lines, including their `#`. */

@@ -1,4 +1,7 @@
-/** Records the events in a simulated ensemble, one per line: chart steps, packets between servers, and disk writes. */
+/**
+ * Records the events in a simulated ensemble, one per line: chart steps, packets between servers,
+ * and disk writes.
+ */
 import { formatZxid } from "../../spec/vocabulary.ts";
 import type { Effect, Input } from "../../src/common/io/inputs-and-effects.ts";
 import {
@@ -59,10 +62,12 @@ export class Recorder {
     if (server === null || this.#traced.has(server)) return;
     this.#traced.add(server);
     server.trace.sink = (chart, from, event, to) => {
-      if (chart === "peer" && from !== to)
+      if (chart === "peer" && from !== to) {
         this.line(`${sim.id} ${from === "" ? "·" : from} → ${to}  (${cause(event.type)})`);
-      if (chart === "transfer" && from !== to && from !== "")
+      }
+      if (chart === "transfer" && from !== to && from !== "") {
         this.line(`${sim.id} ${entered(from, to)}  (${cause(event.type)})`);
+      }
     };
   }
 
@@ -88,7 +93,10 @@ export class Recorder {
   }
 
   #open(sim: SimServer, socket: number): void {
-    this.#streams.set(`${sim.id} ${socket}`, { decoder: new QuorumPacketDecoder(), snapshot: null });
+    this.#streams.set(`${sim.id} ${socket}`, {
+      decoder: new QuorumPacketDecoder(),
+      snapshot: null,
+    });
   }
 
   #written(sim: SimServer, socket: number, bytes: Buffer): void {
@@ -99,7 +107,9 @@ export class Recorder {
       const rest = afterSnapshot(stream, bytes);
       if (rest === null) return;
       stream.decoder.push(rest);
-    } else stream.decoder.push(bytes);
+    } else {
+      stream.decoder.push(bytes);
+    }
     for (let packet = stream.decoder.next(); packet !== null; packet = stream.decoder.next()) {
       if (!isHeartbeat(packet)) {
         const zxid = WITH_ZXID.has(packet.type) ? ` ${formatZxid(packet.zxid)}` : "";
@@ -114,7 +124,10 @@ export class Recorder {
   }
 }
 
-/** The states of the transfer chart's regions that a step has entered: `transfer.paused.awaitingVote`. */
+/**
+ * The states of the transfer chart's regions that a step has entered:
+ * `transfer.paused.awaitingVote`.
+ */
 function entered(from: string, to: string): string {
   const states = to.split(",").filter((state) => !from.split(",").includes(state));
   return states.join(", ").replaceAll("running.", "");

@@ -1,6 +1,6 @@
 /**
- * Plays every transcript. `UPDATE=1 npx vitest run model-tests/scenarios` updates the recordings: commit only changes
- * that you can explain.
+ * Plays every transcript. `UPDATE=1 npx vitest run model-tests/scenarios` updates the recordings:
+ * commit only changes that you can explain.
  */
 import { readdirSync, readFileSync, writeFileSync } from "node:fs";
 import { join } from "node:path";
@@ -17,8 +17,11 @@ describe("scenarios", () => {
     const path = join(here, file);
     const blocks = parseTranscript(readFileSync(path, "utf8"));
     const played = formatTranscript(await play(blocks));
-    if (process.env["UPDATE"] === "1") writeFileSync(path, played);
-    else expect(played).toBe(formatTranscript(blocks));
+    if (process.env["UPDATE"] === "1") {
+      writeFileSync(path, played);
+    } else {
+      expect(played).toBe(formatTranscript(blocks));
+    }
   });
 });
 

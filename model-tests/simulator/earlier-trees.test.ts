@@ -12,7 +12,13 @@ test.each([
   ["delete", false],
   ["setACL", false],
 ])("a snapshot that shows a later %s is passed over (digests: %s)", async (accident, digests) => {
-  const world = new World({ seed: 1, servers: 3, tickTimeMs: 200, config: `digest.enabled=${digests}`, disk });
+  const world = new World({
+    seed: 1,
+    servers: 3,
+    tickTimeMs: 200,
+    config: `digest.enabled=${digests}`,
+    disk,
+  });
   world.start();
   expect(await world.until(() => world.serving().length === 3, 10_000)).toBe(true);
   const server = world.server(3);
@@ -26,14 +32,22 @@ test.each([
   database.sliceBytes = 1;
   server.input({ type: "SNAPSHOT_ORDERED" });
   await world.run(20);
-  if (accident === "setACL") await world.get(Promise.all(paths.map((path) => zk.setAcl(path, READ_ONLY))));
-  else await world.get(paths.reduce((all, path) => all.delete(path), zk.transaction()).commit());
+  if (accident === "setACL") {
+    await world.get(Promise.all(paths.map((path) => zk.setAcl(path, READ_ONLY))));
+  } else {
+    await world.get(paths.reduce((all, path) => all.delete(path), zk.transaction()).commit());
+  }
   await world.run(2000);
 
   const directory = lookInto(server.disk);
   const { tree } = (await directory.treeAt(before)).database;
-  expect(paths.filter((path) => tree.get(path) === undefined || tree.aversion(tree.get(path)!) > 0)).toEqual([]);
-  expect(await directory.treeAt(null)).toMatchObject({ snapshot: `snapshot.${before.toString(16)}`, remarks: [] });
+  expect(
+    paths.filter((path) => tree.get(path) === undefined || tree.aversion(tree.get(path)!) > 0),
+  ).toEqual([]);
+  expect(await directory.treeAt(null)).toMatchObject({
+    snapshot: `snapshot.${before.toString(16)}`,
+    remarks: [],
+  });
 });
 
 test("before a snapshot from a later leader, the last txns are doubtful, and the moments in the gap unknown", async () => {
@@ -49,7 +63,12 @@ test("before a snapshot from a later leader, the last txns are doubtful, and the
     world.network.cut(other, "s3");
   }
   early.create("/never-committed").catch(() => {});
-  expect(await world.until(() => member.peer.matches("looking") && world.leader()?.name === "s2", 10_000)).toBe(true);
+  expect(
+    await world.until(
+      () => member.peer.matches("looking") && world.leader()?.name === "s2",
+      10_000,
+    ),
+  ).toBe(true);
   const uncommitted = storage.durable;
   const zk = world.client({ servers: "s2:2181", timeoutMs: 1000 });
   for (let count = 0; count < 20; count++) await world.get(zk.setData("/a", "missed"));
@@ -62,10 +81,16 @@ test("before a snapshot from a later leader, the last txns are doubtful, and the
   await world.run(100);
 
   const codesAt = async (id: number, zxid: number) =>
-    (await lookInto(world.server(id).disk).treeAt(zxid as Zxid)).remarks.map(({ data }) => data?.["code"]);
+    (await lookInto(world.server(id).disk).treeAt(zxid as Zxid)).remarks.map(
+      ({ data }) => data?.["code"],
+    );
   expect(await codesAt(3, uncommitted)).toEqual(["MAYBE_UNCOMMITTED"]);
   expect(await codesAt(3, Number(logged.mzxid))).toEqual([]);
   expect(await codesAt(2, uncommitted - 1)).toEqual([]);
-  await expect(lookInto(world.server(3).disk).lastZxidBy(Number(missed.mtime))).rejects.toThrow("have a gap");
-  expect(await lookInto(world.server(2).disk).lastZxidBy(Number(missed.mtime))).toBe(Number(missed.mzxid));
+  await expect(lookInto(world.server(3).disk).lastZxidBy(Number(missed.mtime))).rejects.toThrow(
+    "have a gap",
+  );
+  expect(await lookInto(world.server(2).disk).lastZxidBy(Number(missed.mtime))).toBe(
+    Number(missed.mzxid),
+  );
 });

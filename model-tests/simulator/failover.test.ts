@@ -17,8 +17,14 @@ interface Outcome {
 
 const CLIENTS_PER_SERVER = 2;
 
-/** Kills the leader `afterMs` after clients, all connected to other servers, have begun to write. */
-async function killLeader(seed: number, afterMs: number, spoil: (server: Server) => void = () => {}): Promise<Outcome> {
+/**
+ * Kills the leader `afterMs` after clients, all connected to other servers, have begun to write.
+ */
+async function killLeader(
+  seed: number,
+  afterMs: number,
+  spoil: (server: Server) => void = () => {},
+): Promise<Outcome> {
   const world = new World({ seed, servers: 3, config: "preAllocSize=64" });
   world.start();
   for (const { server } of world.servers) spoil(server as Server);
@@ -60,14 +66,21 @@ async function killLeader(seed: number, afterMs: number, spoil: (server: Server)
   await world.run(100);
   for (const complaint of world.complaints()) violations.push(complaint);
   const steps = world.servers.flatMap(({ server }) => server?.trace.lines() ?? []);
-  const refused = steps.filter(({ event, atMs }) => event === "LEADER_CONNECT_FAILED" && atMs > diedMs).length;
+  const refused = steps.filter(
+    ({ event, atMs }) => event === "LEADER_CONNECT_FAILED" && atMs > diedMs,
+  ).length;
   return { violations, lost, answered, refused };
 }
 
 test("clients of surviving servers keep their connection, and every write happens once and in order", async () => {
   for (let seed = 1; seed <= 6; seed++) {
     const { violations, lost, answered, refused } = await killLeader(seed, 30 + seed * 0.7);
-    expect({ seed, violations, lost, refused }).toEqual({ seed, violations: [], lost: 0, refused: 0 });
+    expect({ seed, violations, lost, refused }).toEqual({
+      seed,
+      violations: [],
+      lost: 0,
+      refused: 0,
+    });
     expect(answered).toBeGreaterThan(20);
   }
 });
@@ -98,18 +111,29 @@ test("a leader whose zxid counter is used up is followed by the next epoch, and 
     await world.run(40);
     const before = answered;
     // Simulates that the zxid counter is exhausted.
-    Object.defineProperty(world.leader()!.server!.member.leaderRole!.broadcast, "exhausted", { value: true });
+    Object.defineProperty(world.leader()!.server!.member.leaderRole!.broadcast, "exhausted", {
+      value: true,
+    });
     await world.run(200);
     expect(world.leader()?.server?.member.peer.context.newEpoch).toBe(epoch);
     expect(answered).toBeGreaterThan(before + 20);
   }
   working = false;
   await world.run(100);
-  expect({ violations, lost, complaints: world.complaints() }).toEqual({ violations: [], lost: 0, complaints: [] });
+  expect({ violations, lost, complaints: world.complaints() }).toEqual({
+    violations: [],
+    lost: 0,
+    complaints: [],
+  });
 });
 
-/** A planted fault: `pass` receives the requests that are submitted to a new leader while its epoch begins. */
-function spoiledResubmission(pass: (requests: WriteRequest[], submit: (request: WriteRequest) => void) => void) {
+/**
+ * A planted fault: `pass` receives the requests that are submitted to a new leader while its epoch
+ * begins.
+ */
+function spoiledResubmission(
+  pass: (requests: WriteRequest[], submit: (request: WriteRequest) => void) => void,
+) {
   return ({ service }: Server): void => {
     const open = service.open.bind(service);
     service.open = (upstream: Upstream, epoch?: number) => {
@@ -143,7 +167,9 @@ test.each([
     ({ service }: Server) => {
       const committed = service.committed.bind(service);
       service.committed = (txn, result) => {
-        const waiting = [...service.connections()].find(({ queue }) => queue.head?.xid === txn.cxid);
+        const waiting = [...service.connections()].find(
+          ({ queue }) => queue.head?.xid === txn.cxid,
+        );
         committed(waiting === undefined ? txn : { ...txn, sessionId: waiting.sessionId }, result);
       };
     },
@@ -153,14 +179,19 @@ test.each([
     ({ service, member }: Server) => {
       const committed = service.committed.bind(service);
       service.committed = (txn, result) => {
-        if (member.peer.matches("leading.broadcast") || member.peer.matches("following.broadcast"))
+        if (
+          member.peer.matches("leading.broadcast") ||
+          member.peer.matches("following.broadcast")
+        ) {
           committed(txn, result);
+        }
       };
     },
   ],
 ] as const)("it is noticed if %s", async (_, spoil) => {
   let noticed = false;
-  for (let seed = 1; seed <= 20 && !noticed; seed++)
+  for (let seed = 1; seed <= 20 && !noticed; seed++) {
     noticed = (await killLeader(seed, 30 + seed * 0.7, spoil)).violations.length > 0;
+  }
   expect(noticed).toBe(true);
 });

@@ -1,6 +1,7 @@
 /**
- * No input from outside reaches an assertion. Servers work and restart while some of their packets to each other are
- * lost, repeated or changed. Zab promises nothing about the data then, but no server may throw.
+ * No input from outside reaches an assertion. Servers work and restart while some of their packets
+ * to each other are lost, repeated or changed. Zab promises nothing about the data then, but no
+ * server may throw.
  */
 import { expect, onTestFinished, test } from "vitest";
 import { PacketType } from "../../src/common/protocol/quorum/quorum-packet.ts";
@@ -12,7 +13,10 @@ import { World } from "./world.ts";
 type Packet = readonly [type: number, zxid: number, data: Buffer | null];
 
 const FIRST_SEED = Number(process.env["TEST_SEED"] ?? 1);
-const SEEDS = Array.from({ length: Number(process.env["GARBLED_SEEDS"] ?? 60) }, (_, i) => FIRST_SEED + i);
+const SEEDS = Array.from(
+  { length: Number(process.env["GARBLED_SEEDS"] ?? 60) },
+  (_, i) => FIRST_SEED + i,
+);
 const SETTINGS = [
   "",
   "observerMasterPort=2191",
@@ -69,7 +73,9 @@ function garblePackets(random: Random): () => number {
         if (type !== PacketType.PING) sent.push(packet);
         if (!random.chance(share)) return send.call(this, ...packet, ids);
         count++;
-        for (const other of garbled(packet, random.pick(sent), random)) send.call(this, ...other, ids);
+        for (const other of garbled(packet, random.pick(sent), random)) {
+          send.call(this, ...other, ids);
+        }
       },
     );
   }
@@ -110,8 +116,11 @@ test.each(SEEDS)("no server throws (repeat with TEST_SEED=%i GARBLED_SEEDS=1)", 
     ]);
     request().catch(() => {});
     const server = random.pick(world.servers);
-    if (server.server === null) server.start();
-    else if (random.chance(0.05)) server.crash(false);
+    if (server.server === null) {
+      server.start();
+    } else if (random.chance(0.05)) {
+      server.crash(false);
+    }
     await world.run(random.pick([1, 5, 100]));
     if (thrown.length > 0) throw thrown[0];
   }

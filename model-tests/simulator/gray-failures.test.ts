@@ -33,16 +33,22 @@ function writeAt(world: World, { name }: SimServer): { done: number } {
 describe.for([3, 5])("of %i servers", (servers) => {
   const FAULTS = {
     freezes: [1000, (_, leader) => leader.pause()],
-    "is cut off": [1000, (world, leader) => world.servers.forEach((it) => void cutBothWays(world, leader, it))],
+    "is cut off": [
+      1000,
+      (world, leader) => world.servers.forEach((it) => void cutBothWays(world, leader, it)),
+    ],
     "sends but hears nothing": [
       2000,
-      (world, leader) => world.servers.forEach((it) => void world.network.cut(it.name, leader.name)),
+      (world, leader) =>
+        world.servers.forEach((it) => void world.network.cut(it.name, leader.name)),
     ],
     "hears but cannot send": [
       1000,
-      (world, leader) => world.servers.forEach((it) => void world.network.cut(leader.name, it.name)),
+      (world, leader) =>
+        world.servers.forEach((it) => void world.network.cut(leader.name, it.name)),
     ],
-    // initLimit until it counts as failed, up to six beats, the finalize wait for its vote, and the synchronization.
+    // initLimit until it counts as failed, up to six beats, the finalize wait for its vote, and the
+    // synchronization.
     "has a disk that hangs": [
       20_000 + 600 + 200 + 50,
       (_, leader) => {
@@ -56,7 +62,11 @@ describe.for([3, 5])("of %i servers", (servers) => {
     async ([, [limitMs, strike]]) => {
       for (let seed = 1; seed <= 4; seed++) {
         const recorder = new TraceRecorder();
-        const { world, leader, followers } = await serving(servers, { seed, observers: 1, traced: recorder.traced });
+        const { world, leader, followers } = await serving(servers, {
+          seed,
+          observers: 1,
+          traced: recorder.traced,
+        });
         const writes = writeAt(world, followers[0]!);
         await world.run(200);
         strike(world, leader);
@@ -80,7 +90,9 @@ test("servers that start one after the other are elected by votes", async () => 
       server.start();
       await world.run(1000 + world.random.below(100));
     }
-    expect(world.servers.map(({ server }) => server?.counters.leaderAppointments)).toEqual([0, 0, 0]);
+    expect(world.servers.map(({ server }) => server?.counters.leaderAppointments)).toEqual([
+      0, 0, 0,
+    ]);
     expect(epochOf(world.leader())).toBe(1);
   }
 });
@@ -126,8 +138,9 @@ test("a server that has lost its history does not help to give up a leader", asy
   wiped.crash(false);
   leader.isDiskStalled = true;
   await world.run(22_000);
-  for (const area of ["log", "snap"] as const)
+  for (const area of ["log", "snap"] as const) {
     for (const file of [...wiped.disk.files(area).keys()]) wiped.disk.remove(area, file);
+  }
   wiped.configure(configOf(wiped.id, [1, 2, 3], { servers: 3, config: "db.autocreate=false" }));
   wiped.start();
   await world.run(8000);
@@ -138,11 +151,14 @@ test("a server that has lost its history does not help to give up a leader", asy
 test("a vote for a server that cannot lead does not block the election if Apache's servers have adopted it", async () => {
   const { world } = await serving(5);
   for (const server of world.servers) server.crash(false);
-  world
-    .server(1)
-    .configure(
-      configOf(1, [1, 2, 3, 4, 5], { servers: 5, initLimit: 10, syncLimit: 5, config: "zoetrope.suspectAfter=0" }),
-    );
+  world.server(1).configure(
+    configOf(1, [1, 2, 3, 4, 5], {
+      servers: 5,
+      initLimit: 10,
+      syncLimit: 5,
+      config: "zoetrope.suspectAfter=0",
+    }),
+  );
   world.start();
   await world.run(2000);
   world.server(4).crash(false);
@@ -202,9 +218,14 @@ test("with zoetrope.suspectAfter=0, a frozen leader is replaced after syncLimit"
 test("a leader without heartbeats, as Apache's, is judged by syncLimit", async () => {
   const { world } = await serving(3);
   for (const server of world.servers) server.crash(false);
-  world
-    .server(3)
-    .configure(configOf(3, [1, 2, 3], { servers: 3, initLimit: 10, syncLimit: 5, config: "zoetrope.suspectAfter=0" }));
+  world.server(3).configure(
+    configOf(3, [1, 2, 3], {
+      servers: 3,
+      initLimit: 10,
+      syncLimit: 5,
+      config: "zoetrope.suspectAfter=0",
+    }),
+  );
   world.start();
   await world.run(1000);
   expect(world.leader()?.id).toBe(3);
@@ -222,7 +243,10 @@ test("a hanging disk is reported, its server is not ready, and it follows when t
   expect(leader.server?.view.mode()).toBeNull();
   leader.isDiskStalled = false;
   await world.run(1000);
-  expect([logged(leader, "The disk works again"), leader.server?.view.mode()]).toEqual([true, "follower"]);
+  expect([logged(leader, "The disk works again"), leader.server?.view.mode()]).toEqual([
+    true,
+    "follower",
+  ]);
 });
 
 test("if all disks hang, the leader stays", async () => {
@@ -245,8 +269,11 @@ test("a pause of all servers, or of all links, causes no election", async () => 
       await world.run(30);
     }
     await world.run(500);
-    for (const a of world.servers)
-      for (const b of world.servers) world.network.stall(a.name, b.name, 2500 + world.random.below(90));
+    for (const a of world.servers) {
+      for (const b of world.servers) {
+        world.network.stall(a.name, b.name, 2500 + world.random.below(90));
+      }
+    }
     await world.run(5000);
     expect(epochOf(world.leader()), `seed ${seed}`).toBe(epoch);
   }

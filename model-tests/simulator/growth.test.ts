@@ -1,4 +1,6 @@
-/** An ensemble that grows and shrinks by restarts with another configuration, while clients write. */
+/**
+ * An ensemble that grows and shrinks by restarts with another configuration, while clients write.
+ */
 import { expect, test } from "vitest";
 import { World } from "./world.ts";
 
@@ -6,7 +8,9 @@ const NEW = [1, 2, 3, 4, 5];
 const QUICK = { tickTimeMs: 200, initLimit: 20, syncLimit: 10 };
 
 const leaders = (world: World): string[] =>
-  world.servers.filter(({ server }) => server?.member.peer.matches("leading.broadcast")).map(({ name }) => name);
+  world.servers
+    .filter(({ server }) => server?.member.peer.matches("leading.broadcast"))
+    .map(({ name }) => name);
 
 /** Writes a node that the standalone server 1 acknowledges. */
 async function written(world: World, path: string): Promise<void> {
@@ -45,7 +49,11 @@ test("new servers and restarted old ones with the larger configuration join the 
   }
   const late = world.client({ servers: "s4:2181", timeoutMs: 4000 });
   await world.get(late.sync("/"));
-  expect((await world.get(late.getChildren("/"))).toSorted()).toEqual(["before", "meanwhile", "zookeeper"]);
+  expect((await world.get(late.getChildren("/"))).toSorted()).toEqual([
+    "before",
+    "meanwhile",
+    "zookeeper",
+  ]);
   expect(world.complaints()).toEqual([]);
   const differences = world.reports.filter(({ report }) =>
     report.message.includes("it lacks server.4; it lacks server.5"),

@@ -22,7 +22,9 @@ interface Load {
 async function loaded(options: Partial<WorldOptions> & { readonly seed: number }): Promise<Load> {
   const world = new World({ servers: 3, config: "preAllocSize=64", ...options });
   world.start();
-  expect(await world.until(() => world.serving().length === world.servers.length, 10_000)).toBe(true);
+  expect(await world.until(() => world.serving().length === world.servers.length, 10_000)).toBe(
+    true,
+  );
   await world.get(world.client().create(SHARED, ""));
   let working = true;
   const load: Load = {
@@ -38,7 +40,8 @@ async function loaded(options: Partial<WorldOptions> & { readonly seed: number }
   };
   for (const { name } of world.servers) {
     const observer = {
-      stateChanged: (state: string) => void (state === "disconnected" && working && load.lost.push(name)),
+      stateChanged: (state: string) =>
+        void (state === "disconnected" && working && load.lost.push(name)),
     };
     for (const path of [`/${name}-1`, `/${name}-2`]) {
       void writeInPipelines({
@@ -61,7 +64,8 @@ function order(leader: SimServer, successor: number): void {
 }
 
 /** The reason why the last order was refused. */
-const refusalOf = ({ server }: SimServer): string | null | undefined => server?.view.leadershipTransfer().refusal;
+const refusalOf = ({ server }: SimServer): string | null | undefined =>
+  server?.view.leadershipTransfer().refusal;
 
 test("each server becomes the leader in turn, and no client of any server notices", async () => {
   const recorder = new TraceRecorder();
@@ -78,7 +82,8 @@ test("each server becomes the leader in turn, and no client of any server notice
       refusal: null,
     });
     expect(load.answered).toBeGreaterThan(before + 20);
-    // The observer may have to ask twice for the leader. If it missed an epoch, it would close its connections.
+    // The observer may have to ask twice for the leader. If it missed an epoch, it would close its
+    // connections.
     expect(await world.until(() => world.serving().length === 4, 200)).toBe(true);
   }
   await load.stop();
@@ -103,7 +108,9 @@ test("if the successor is killed at any moment, the others continue with a leade
     const { violations } = load;
     const lost = load.lost.filter((name) => name !== successor.name);
     // Nobody knows whether a session has moved in an epoch that these servers have not served in.
-    const served = world.reports.filter(({ report }) => ["serving", "leading"].includes(report.message));
+    const served = world.reports.filter(({ report }) =>
+      ["serving", "leading"].includes(report.message),
+    );
     const missedEpoch = (name: string): boolean =>
       served
         .filter(({ server }) => world.server(server).name === name)
@@ -123,7 +130,10 @@ test("if the successor is killed at any moment, the others continue with a leade
 
 test.each([
   ["before", () => true],
-  ["after", ({ server }: SimServer) => server?.member.leaderRole?.broadcast?.outstandingCount === 0],
+  [
+    "after",
+    ({ server }: SimServer) => server?.member.leaderRole?.broadcast?.outstandingCount === 0,
+  ],
 ] as const)(
   "a successor that stops %s all requests are committed is refused in time, and the epoch continues",
   async (_, due) => {
@@ -143,12 +153,20 @@ test.each([
       const before = load.answered;
       await world.run(200);
       expect(load.answered).toBeGreaterThan(before + 20);
-      expect(world.serving().map(({ server }) => server?.member.peer.context.newEpoch)).toEqual([epoch, epoch, epoch]);
+      expect(world.serving().map(({ server }) => server?.member.peer.context.newEpoch)).toEqual([
+        epoch,
+        epoch,
+        epoch,
+      ]);
       order(leader, successor.id);
       await world.run(200);
       expect(world.leader()).toBe(successor);
       await load.stop();
-      expect({ seed, violations: load.violations, lost: load.lost }).toEqual({ seed, violations: [], lost: [] });
+      expect({ seed, violations: load.violations, lost: load.lost }).toEqual({
+        seed,
+        violations: [],
+        lost: [],
+      });
     }
   },
 );
@@ -162,9 +180,13 @@ test.each([3, 5])(
     const successor = world.servers.find((server) => server !== leader)!;
     order(leader, successor.id);
     expect(
-      await world.until(() => leader.server?.member.leaderRole?.follower(successor.id as ServerId) === undefined, 100),
+      await world.until(
+        () => leader.server?.member.leaderRole?.follower(successor.id as ServerId) === undefined,
+        100,
+      ),
     ).toBe(true);
-    // Longer than the others wait for a better vote. An Apache server may need as long to end its role.
+    // Longer than the others wait for a better vote. An Apache server may need as long to end its
+    // role.
     successor.pause();
     await world.run(300);
     successor.resume();
@@ -201,9 +223,14 @@ test("a successor that does not begin the election is refused in time, and the e
   expect(refusalOf(leader)).toBe(`server ${successor.id} did not begin an election within 500 ms`);
   successor.resume();
   await world.run(100);
-  expect(world.serving().map(({ server }) => server?.member.peer.context.newEpoch)).toEqual([1, 1, 1]);
+  expect(world.serving().map(({ server }) => server?.member.peer.context.newEpoch)).toEqual([
+    1, 1, 1,
+  ]);
   await load.stop();
-  expect({ violations: load.violations, lost: load.lost.filter((name) => name !== successor.name) }).toEqual({
+  expect({
+    violations: load.violations,
+    lost: load.lost.filter((name) => name !== successor.name),
+  }).toEqual({
     violations: [],
     lost: [],
   });
@@ -245,7 +272,10 @@ test("a new election connection does not tell the successor that the old leader 
   await world.run(3000);
   order(leader, successor.id);
   expect(
-    await world.until(() => leader.server!.transfer.chart.matches("running.transfer.paused.awaitingVote"), 100),
+    await world.until(
+      () => leader.server!.transfer.chart.matches("running.transfer.paused.awaitingVote"),
+      100,
+    ),
   ).toBe(true);
   successor.pause();
   opened.clear();
@@ -271,7 +301,9 @@ test("a leader that is stopped transfers the leadership first: no client of anot
     expect(load.lost.filter((name) => name !== leader.name)).toEqual([]);
     leader.start();
     // The next round counts the writes of these clients too.
-    expect(await world.until(() => (leader.server?.counters.outstanding ?? 0) > 0, 10_000)).toBe(true);
+    expect(await world.until(() => (leader.server?.counters.outstanding ?? 0) > 0, 10_000)).toBe(
+      true,
+    );
     expect(world.serving().length).toBe(3);
   }
   load.lost.length = 0;
@@ -306,7 +338,8 @@ test("a leader stops without a successor if nobody is caught up, if all servers 
     expect(leader.exit).toMatchObject({ code: 0 });
     return world.clock.nowMs - fromMs;
   };
-  const others = (world: World, leader: SimServer) => world.servers.filter((server) => server !== leader);
+  const others = (world: World, leader: SimServer) =>
+    world.servers.filter((server) => server !== leader);
   expect(
     await stopped((world, leader) => {
       for (const server of others(world, leader)) server.pause();
@@ -344,7 +377,9 @@ test("a request that cannot be executed is refused with a reason, and nothing ch
     `server ${follower.id} is unreachable`,
   ]);
   expect(world.leader()).toBe(leader);
-  expect(await world.get(world.client({ servers: `${leader.name}:2181` }).create("/still", ""))).toBe("/still");
+  expect(
+    await world.get(world.client({ servers: `${leader.name}:2181` }).create("/still", "")),
+  ).toBe("/still");
 });
 
 test("all writes that have waited for a transfer that fails take effect, in order", async () => {
@@ -356,10 +391,14 @@ test("all writes that have waited for a transfer that fails take effect, in orde
   await world.get(zk.create("/a"));
   const successor = world.servers.find((server) => server !== leader)!;
   order(leader, successor.id);
-  expect(await world.until(() => leader.server!.transfer.chart.matches("running.transfer.paused"), 100)).toBe(true);
+  expect(
+    await world.until(() => leader.server!.transfer.chart.matches("running.transfer.paused"), 100),
+  ).toBe(true);
   successor.pause();
   const versions: number[] = [];
-  for (let count = 0; count < 3; count++) void zk.setData("/a", "").then(({ version }) => versions.push(version));
+  for (let count = 0; count < 3; count++) {
+    void zk.setData("/a", "").then(({ version }) => versions.push(version));
+  }
   await world.run(100);
   expect(versions).toEqual([]);
   await world.run(600);

@@ -1,4 +1,7 @@
-/** A lock never has two holders: a client hears from a server only while its session cannot expire (decision 9). */
+/**
+ * A lock never has two holders: a client hears from a server only while its session cannot expire
+ * (decision 9).
+ */
 import { expect, onTestFinished, test, vi } from "vitest";
 import type { SessionId } from "../../spec/vocabulary.ts";
 import { LeadershipProof } from "../../src/server/replication/leader/leadership-proof.ts";
@@ -24,7 +27,11 @@ interface Fault {
 }
 
 /** `reset`: the servers that see their links break; for the others, packets vanish. */
-function cutOff(world: World, inside: readonly SimServer[], reset: "all" | "outside" | "none"): void {
+function cutOff(
+  world: World,
+  inside: readonly SimServer[],
+  reset: "all" | "outside" | "none",
+): void {
   const outside = world.servers.filter((server) => !inside.includes(server));
   for (const a of inside) {
     for (const b of outside) {
@@ -34,9 +41,13 @@ function cutOff(world: World, inside: readonly SimServer[], reset: "all" | "outs
     }
   }
   if (reset !== "outside") return;
-  for (const server of outside)
-    for (const [socket, peer] of server.peers)
-      if (inside.some(({ name }) => name === peer)) server.input({ type: "SOCKET_CLOSED", socket, error: "reset" });
+  for (const server of outside) {
+    for (const [socket, peer] of server.peers) {
+      if (inside.some(({ name }) => name === peer)) {
+        server.input({ type: "SOCKET_CLOSED", socket, error: "reset" });
+      }
+    }
+  }
 }
 
 /** The holder reaches only its own server. */
@@ -45,9 +56,21 @@ function confine({ world, home }: Scene): void {
 }
 
 const FAULTS: Readonly<Record<string, Fault>> = {
-  "its follower's links are reset": { at: "follower", saved: true, strike: (s) => cutOff(s.world, [s.home], "all") },
-  "its follower's packets vanish": { at: "follower", saved: true, strike: (s) => cutOff(s.world, [s.home], "none") },
-  "its observer's packets vanish": { at: "observer", saved: true, strike: (s) => cutOff(s.world, [s.home], "none") },
+  "its follower's links are reset": {
+    at: "follower",
+    saved: true,
+    strike: (s) => cutOff(s.world, [s.home], "all"),
+  },
+  "its follower's packets vanish": {
+    at: "follower",
+    saved: true,
+    strike: (s) => cutOff(s.world, [s.home], "none"),
+  },
+  "its observer's packets vanish": {
+    at: "observer",
+    saved: true,
+    strike: (s) => cutOff(s.world, [s.home], "none"),
+  },
   "its follower only receives": {
     at: "follower",
     saved: true,
@@ -57,7 +80,8 @@ const FAULTS: Readonly<Record<string, Fault>> = {
   "its observer's master is cut off": {
     at: "observer",
     saved: true,
-    strike: ({ world, home }) => cutOff(world, [home, world.server(home.server!.member.learnsFrom!)], "none"),
+    strike: ({ world, home }) =>
+      cutOff(world, [home, world.server(home.server!.member.learnsFrom!)], "none"),
   },
   "its leader is deposed and does not know": {
     at: "leader",
@@ -87,7 +111,10 @@ const FAULTS: Readonly<Record<string, Fault>> = {
   },
 };
 
-/** Returns what went wrong. The seed decides the session's timeout, whether the holder is busy, and all times. */
+/**
+ * Returns what went wrong. The seed decides the session's timeout, whether the holder is busy, and
+ * all times.
+ */
 async function holdLock({ at, strike, saved }: Fault, seed: number): Promise<string[]> {
   const timeoutMs = [6000, 4000, 18_000][seed % 3]!;
   let session = -1n as SessionId;
@@ -99,9 +126,14 @@ async function holdLock({ at, strike, saved }: Fault, seed: number): Promise<str
     syncLimit: 15,
     config: "preAllocSize=64\nobserverMasterPort=2191",
     observed: ({ server }, _, effects) => {
-      for (const { sessionId, socket } of server?.service.connections() ?? [])
-        if (sessionId === session && effects.some((it) => it.type === "socket.write" && it.socket === socket))
+      for (const { sessionId, socket } of server?.service.connections() ?? []) {
+        if (
+          sessionId === session &&
+          effects.some((it) => it.type === "socket.write" && it.socket === socket)
+        ) {
           answeredMs = world.clock.nowMs;
+        }
+      }
     },
   });
   world.start();
@@ -109,7 +141,9 @@ async function holdLock({ at, strike, saved }: Fault, seed: number): Promise<str
   const leader = world.leader()!;
   const home = world.servers.find(({ server }) => server?.view.mode() === at)!;
   // The leader is tried next, since it may be on the wrong side too.
-  const servers = [...new Set([home, leader, ...world.servers])].map(({ name }) => `${name}:2181`).join(",");
+  const servers = [...new Set([home, leader, ...world.servers])]
+    .map(({ name }) => `${name}:2181`)
+    .join(",");
   const holder = world.client({ name: "holder", servers, timeoutMs });
   await world.get(holder.create("/lock", "", { ephemeral: true }));
   await world.get(holder.addWatch("/", () => {}));
@@ -123,12 +157,17 @@ async function holdLock({ at, strike, saved }: Fault, seed: number): Promise<str
   work();
   await world.run(timeoutMs * (1 + world.random.next()));
   strike({ world, home, leader });
-  const isFree = () => world.serving().some(({ server }) => !server?.database.sessions.has(session));
-  if (!(await world.until(isFree, 3 * timeoutMs))) return saved ? world.complaints() : ["the session never expired"];
+  const isFree = () =>
+    world.serving().some(({ server }) => !server?.database.sessions.has(session));
+  if (!(await world.until(isFree, 3 * timeoutMs))) {
+    return saved ? world.complaints() : ["the session never expired"];
+  }
   return [
     ...(saved ? ["the session expired"] : []),
     ...(holder.state === "connected" ? ["the lock has two holders"] : []),
-    ...(world.clock.nowMs - answeredMs < (2 * timeoutMs) / 3 ? ["the holder got an answer too late"] : []),
+    ...(world.clock.nowMs - answeredMs < (2 * timeoutMs) / 3
+      ? ["the holder got an answer too late"]
+      : []),
   ];
 }
 
@@ -136,8 +175,9 @@ test.for(Object.entries(FAULTS))(
   "the holder of a lock is told in time if %s",
   { timeout: 300_000 },
   async ([, fault]) => {
-    for (let seed = SEED; seed < SEED + SEEDS; seed++)
+    for (let seed = SEED; seed < SEED + SEEDS; seed++) {
       expect({ seed, wrong: await holdLock(fault, seed) }).toEqual({ seed, wrong: [] });
+    }
   },
 );
 
@@ -150,7 +190,10 @@ test.for([
   [
     "a leader confirms without a quorum",
     "its follower and the leader are cut off together",
-    () => vi.spyOn(LeadershipProof.prototype, "confirm").mockImplementation((_, complete) => complete()),
+    () =>
+      vi
+        .spyOn(LeadershipProof.prototype, "confirm")
+        .mockImplementation((_, complete) => complete()),
   ],
 ] as const)("two holders are noticed if %s", { timeout: 300_000 }, async ([, fault, plant]) => {
   const planted = plant();

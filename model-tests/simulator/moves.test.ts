@@ -1,4 +1,7 @@
-/** Once a session has been answered on a newer connection, nothing from an older one takes effect (decision 9). */
+/**
+ * Once a session has been answered on a newer connection, nothing from an older one takes effect
+ * (decision 9).
+ */
 
 import { expect, onTestFinished, test, vi } from "vitest";
 import type { SessionId } from "../../spec/vocabulary.ts";
@@ -17,7 +20,8 @@ import { World } from "./world.ts";
 const SEEDS = Number(process.env["SESSION_SEEDS"] ?? 24);
 const SEED = Number(process.env["TEST_SEED"] ?? 1);
 
-const greeting = (sessionId: bigint, lastZxidSeen = 0) => connectFrame({ sessionId, lastZxidSeen, timeOut: 40_000 });
+const greeting = (sessionId: bigint, lastZxidSeen = 0) =>
+  connectFrame({ sessionId, lastZxidSeen, timeOut: 40_000 });
 
 /** A connection that its client never closes, as if the FIN were lost. */
 async function dial(world: World, { name }: SimServer) {
@@ -38,7 +42,8 @@ async function dial(world: World, { name }: SimServer) {
 }
 
 const headerOf = (reply: Buffer | undefined) => replyIn(reply!);
-const sessionIn = ([response]: Buffer[]) => ConnectResponse.read(new JuteReader(response!)).sessionId;
+const sessionIn = ([response]: Buffer[]) =>
+  ConnectResponse.read(new JuteReader(response!)).sessionId;
 
 async function ensemble(seed: number, settings = ""): Promise<World> {
   const config = `preAllocSize=64\nobserverMasterPort=2191\n${settings}`;
@@ -62,7 +67,9 @@ const LATE = {
 const MEANWHILE = {
   nothing: async () => {},
   "the links of the server break": async (world: World, frozen: SimServer) => {
-    for (const other of world.servers) if (other !== frozen) world.network.reset(frozen.name, other.name);
+    for (const other of world.servers) {
+      if (other !== frozen) world.network.reset(frozen.name, other.name);
+    }
   },
   "syncLimit passes": (world: World) => world.run(6000),
   "the leader dies": async (world: World) => {
@@ -72,7 +79,12 @@ const MEANWHILE = {
 } as const;
 
 /** Returns the node's value in the end, or that the session has ended. */
-async function moveAway(from: string, late: keyof typeof LATE, meanwhile: keyof typeof MEANWHILE, seed: number) {
+async function moveAway(
+  from: string,
+  late: keyof typeof LATE,
+  meanwhile: keyof typeof MEANWHILE,
+  seed: number,
+) {
   const world = await ensemble(seed);
   const frozen = world.servers.find(({ server }) => server?.view.mode() === from)!;
   const master = world.server(frozen.server!.member.learnsFrom!);
@@ -84,7 +96,8 @@ async function moveAway(from: string, late: keyof typeof LATE, meanwhile: keyof 
   // The frozen server then learns of the move only with its next synchronization.
   const missesMove = seed % 2 === 1 && meanwhile !== "nothing";
   if (missesMove) world.network.reset(frozen.name, master.name);
-  const target = seed % 4 < 2 ? master : world.servers.find((it) => it !== frozen && it !== master)!;
+  const target =
+    seed % 4 < 2 ? master : world.servers.find((it) => it !== frozen && it !== master)!;
   const moved = await dial(world, target);
   await moved(greeting(sessionId));
   expect(headerOf((await moved(request(4, ...op.setData("/", "new"))))[0]).err).toBe(ErrorCode.OK);
@@ -94,24 +107,35 @@ async function moveAway(from: string, late: keyof typeof LATE, meanwhile: keyof 
   expect(world.complaints()).toEqual([]);
   const leader = world.leader()!;
   if (!leader.server!.database.sessions.has(sessionId)) return "no session";
-  return String((await world.get(world.client({ servers: `${leader.name}:2181` }).getData("/"))).data);
+  return String(
+    (await world.get(world.client({ servers: `${leader.name}:2181` }).getData("/"))).data,
+  );
 }
 
 const keysOf = <T extends object>(table: T) => Object.keys(table) as (keyof T)[];
 
-test.for(["follower", "observer"].flatMap((from) => keysOf(LATE).map((late) => [late, from] as const)))(
+test.for(
+  ["follower", "observer"].flatMap((from) => keysOf(LATE).map((late) => [late, from] as const)),
+)(
   "%s that has waited at a frozen %s has no effect after its session has moved",
   { timeout: 300_000 },
   async ([late, from]) => {
-    for (const meanwhile of keysOf(MEANWHILE))
-      for (let seed = SEED; seed < SEED + SEEDS; seed++)
-        expect([meanwhile, seed, await moveAway(from, late, meanwhile, seed)]).toEqual([meanwhile, seed, "new"]);
+    for (const meanwhile of keysOf(MEANWHILE)) {
+      for (let seed = SEED; seed < SEED + SEEDS; seed++) {
+        expect([meanwhile, seed, await moveAway(from, late, meanwhile, seed)]).toEqual([
+          meanwhile,
+          seed,
+          "new",
+        ]);
+      }
+    }
   },
 );
 
 test("a write behind a ConnectRequest that is older than the last move is refused, and succeeds on the next connection", async () => {
   const world = await ensemble(1);
-  const at = async (id: number, ...frames: Buffer[]) => (await dial(world, world.server(id)))(...frames);
+  const at = async (id: number, ...frames: Buffer[]) =>
+    (await dial(world, world.server(id)))(...frames);
   const sessionId = sessionIn(await at(1, greeting(0n)));
   await at(2, greeting(sessionId));
   const { err, zxid } = headerOf((await at(3, greeting(sessionId), SET_OLD))[1]);
@@ -124,24 +148,40 @@ test("a write behind a ConnectRequest that is older than the last move is refuse
 });
 
 test.for([
-  ["servers ignore moves", "follower", "the leader dies", () => vi.spyOn(SessionOpening.prototype, "moved")],
-  ["the leader forgets when a session moved", "observer", "nothing", () => vi.spyOn(SessionTracker.prototype, "moved")],
+  [
+    "servers ignore moves",
+    "follower",
+    "the leader dies",
+    () => vi.spyOn(SessionOpening.prototype, "moved"),
+  ],
+  [
+    "the leader forgets when a session moved",
+    "observer",
+    "nothing",
+    () => vi.spyOn(SessionTracker.prototype, "moved"),
+  ],
 ] as const)("the old write is noticed if %s", async ([, from, meanwhile, plant]) => {
   const planted = plant().mockImplementation(() => {});
   onTestFinished(() => planted.mockRestore());
   expect(await moveAway(from, "a write", meanwhile, 1)).toBe("old");
 });
 
-test.for([true, false])("an observer keeps its clients only if the next leader records moves: %s", async (records) => {
-  const world = await ensemble(1);
-  const client = await dial(world, world.servers.find(({ server }) => server?.view.mode() === "observer")!);
-  await client(greeting(0n));
-  const next = vi.spyOn(ObserverMaster.prototype, "recordsMoves", "get").mockReturnValue(records);
-  onTestFinished(() => next.mockRestore());
-  world.leader()!.crash(false);
-  await world.run(3000);
-  expect(await client(SET_OLD)).toHaveLength(records ? 1 : 0);
-});
+test.for([true, false])(
+  "an observer keeps its clients only if the next leader records moves: %s",
+  async (records) => {
+    const world = await ensemble(1);
+    const client = await dial(
+      world,
+      world.servers.find(({ server }) => server?.view.mode() === "observer")!,
+    );
+    await client(greeting(0n));
+    const next = vi.spyOn(ObserverMaster.prototype, "recordsMoves", "get").mockReturnValue(records);
+    onTestFinished(() => next.mockRestore());
+    world.leader()!.crash(false);
+    await world.run(3000);
+    expect(await client(SET_OLD)).toHaveLength(records ? 1 : 0);
+  },
+);
 
 test("a local session ends if its observer's last master may still have its write", async () => {
   const world = await ensemble(1, "localSessionsEnabled=true");
@@ -166,7 +206,9 @@ test("a local session is not resumed while the leader has its write from before 
   const old = await dial(world, follower);
   const sessionId = sessionIn(await old(greeting(0n)));
   const leader = world.leader()!;
-  for (const server of world.servers) if (server !== follower) world.network.stall(server.name, leader.name, 1500);
+  for (const server of world.servers) {
+    if (server !== follower) world.network.stall(server.name, leader.name, 1500);
+  }
   await old(SET_OLD);
   world.network.reset(follower.name, leader.name);
   await world.run(500);
@@ -176,16 +218,19 @@ test("a local session is not resumed while the leader has its write from before 
   expect(sessionIn(await resumed())).toBe(sessionId);
 });
 
-test.for([true, false])("a follower keeps its clients only if the last leader recorded moves: %s", async (recorded) => {
-  const world = await ensemble(1);
-  const follower = world.server(1);
-  const client = await dial(world, follower);
-  await client(greeting(0n));
-  follower.server!.member.roles.learner!.connection.recordsMoves = recorded;
-  world.leader()!.crash(false);
-  await world.run(500);
-  expect(await client(SET_OLD)).toHaveLength(recorded ? 1 : 0);
-});
+test.for([true, false])(
+  "a follower keeps its clients only if the last leader recorded moves: %s",
+  async (recorded) => {
+    const world = await ensemble(1);
+    const follower = world.server(1);
+    const client = await dial(world, follower);
+    await client(greeting(0n));
+    follower.server!.member.roles.learner!.connection.recordsMoves = recorded;
+    world.leader()!.crash(false);
+    await world.run(500);
+    expect(await client(SET_OLD)).toHaveLength(recorded ? 1 : 0);
+  },
+);
 
 test("a client that returns is not answered before a quorum has its move", async () => {
   const world = await ensemble(1);
@@ -211,8 +256,11 @@ test.for([true, false])(
       const { revalidateFor } = Primary.prototype;
       const apache = vi.spyOn(Primary.prototype, "revalidateFor");
       apache.mockImplementation(function (this: Primary, owner, id, timeoutMs, answer) {
-        if (id === sessionId) answer(this.tracker.revalidate(id, timeoutMs, owner, world.clock.nowMs));
-        else revalidateFor.call(this, owner, id, timeoutMs, answer);
+        if (id === sessionId) {
+          answer(this.tracker.revalidate(id, timeoutMs, owner, world.clock.nowMs));
+        } else {
+          revalidateFor.call(this, owner, id, timeoutMs, answer);
+        }
       });
       onTestFinished(() => apache.mockRestore());
     }
@@ -226,7 +274,9 @@ test.for([true, false])(
     await returned(greeting(sessionId, master.server!.database.lastProcessedZxid));
     const replies = await returned(request(3, ...op.create("/n-", { flags: 2 })));
     // Under Apache's leader, the server cannot know whose txn it is, and closes the connection.
-    expect([replies.length, master.server!.service.connectionCount]).toEqual(recorded ? [1, 1] : [0, 0]);
+    expect([replies.length, master.server!.service.connectionCount]).toEqual(
+      recorded ? [1, 1] : [0, 0],
+    );
   },
 );
 
@@ -249,7 +299,10 @@ test.for(["leader", "follower", "observer"])(
     const sessionId = sessionIn(await old(greeting(0n)));
     for (const server of world.servers) server.isDiskStalled = true;
     await old(SET_OLD);
-    const moved = await dial(world, world.servers.find(({ server }) => server?.view.mode() === mode)!);
+    const moved = await dial(
+      world,
+      world.servers.find(({ server }) => server?.view.mode() === mode)!,
+    );
     await moved(greeting(sessionId));
     await world.run(200);
     expect(sessionIn(await moved())).toBe(sessionId);

@@ -1,9 +1,17 @@
-/** A reconfig changes the addresses of running servers: their ports move, and nobody loses a connection. */
+/**
+ * A reconfig changes the addresses of running servers: their ports move, and nobody loses a
+ * connection.
+ */
 import { expect, test } from "vitest";
 import type { ZooKeeper } from "../../src/client/zookeeper.ts";
 import { World } from "./world.ts";
 
-const OPTIONS = { tickTimeMs: 200, initLimit: 20, syncLimit: 10, config: "reconfigEnabled=true\nskipACL=yes" };
+const OPTIONS = {
+  tickTimeMs: 200,
+  initLimit: 20,
+  syncLimit: 10,
+  config: "reconfigEnabled=true\nskipACL=yes",
+};
 
 async function startWorld(seed: number, servers = 3): Promise<World> {
   const world = new World({ seed, servers, listed: 3, ...OPTIONS });
@@ -13,7 +21,8 @@ async function startWorld(seed: number, servers = 3): Promise<World> {
 }
 
 function clientOf(world: World, servers: string, lost: string[] = []): ZooKeeper {
-  const stateChanged = (state: string): void => void (state === "disconnected" && lost.push(servers));
+  const stateChanged = (state: string): void =>
+    void (state === "disconnected" && lost.push(servers));
   return world.client({ servers, timeoutMs: 4000, observer: { stateChanged } });
 }
 
@@ -39,7 +48,9 @@ test("a follower that has moved is found by the others when it leads", async () 
   world.server(1).crash(false);
   world.server(3).crash(false);
   world.server(1).start();
-  expect(await world.until(() => world.leader()?.id === 2 && world.serving().length === 2, 10_000)).toBe(true);
+  expect(
+    await world.until(() => world.leader()?.id === 2 && world.serving().length === 2, 10_000),
+  ).toBe(true);
   await world.get(clientOf(world, "s1:2181").create("/a", "1"));
   expect(world.complaints()).toEqual([]);
 });
@@ -69,7 +80,8 @@ test("a port that cannot be opened at its new address stays at the old one", asy
   await world.get(clientOf(world, "s1:2181").create("/a", "1"));
   expect(world.complaints()).toEqual([
     expect.stringContaining(
-      "cannot open the client port at its new address 0.0.0.0:2182: the port is in use. It stays at 0.0.0.0:2181",
+      "cannot open the client port at its new address 0.0.0.0:2182: the port is in use. " +
+        "It stays at 0.0.0.0:2181",
     ),
   ]);
 });

@@ -8,24 +8,37 @@ import { World, type WorldOptions } from "./world.ts";
 
 const MASTERS = "observerMasterPort=2191\npreAllocSize=64";
 
-async function startWorld(options: Partial<WorldOptions> & { readonly seed: number }): Promise<World> {
+async function startWorld(
+  options: Partial<WorldOptions> & { readonly seed: number },
+): Promise<World> {
   const world = new World({ servers: 3, observers: 2, config: MASTERS, ...options });
   world.start();
-  expect(await world.until(() => world.serving().length === world.servers.length, 10_000)).toBe(true);
+  expect(await world.until(() => world.serving().length === world.servers.length, 10_000)).toBe(
+    true,
+  );
   return world;
 }
 
-const observersOf = ({ server }: SimServer): number[] => (server?.view.observers() ?? []).map(({ id }) => id).sort();
+const observersOf = ({ server }: SimServer): number[] =>
+  (server?.view.observers() ?? []).map(({ id }) => id).sort();
 const masterOf = ({ server }: SimServer): number | null => server?.view.observedServerId() ?? null;
 
 test("observers learn from followers, and their clients miss nothing", async () => {
   const recorder = new TraceRecorder();
   const world = await startWorld({ seed: 1, traced: recorder.traced });
-  const [s1, s2, s3, s4, s5] = world.servers as [SimServer, SimServer, SimServer, SimServer, SimServer];
+  const [s1, s2, s3, s4, s5] = world.servers as [
+    SimServer,
+    SimServer,
+    SimServer,
+    SimServer,
+    SimServer,
+  ];
   expect(world.leader()).toBe(s3);
   expect(observersOf(s3)).toEqual([]);
   expect([...observersOf(s1), ...observersOf(s2)].sort()).toEqual([4, 5]);
-  for (const observer of [s4, s5]) expect(observersOf(world.server(masterOf(observer)!))).toContain(observer.id);
+  for (const observer of [s4, s5]) {
+    expect(observersOf(world.server(masterOf(observer)!))).toContain(observer.id);
+  }
 
   const zk = world.client({ servers: "s4:2181", timeoutMs: 4000 });
   await world.get(zk.create("/e", "1", { ephemeral: true }));
@@ -157,7 +170,11 @@ test("when the leader dies, observers find the followers of the next one, and th
 
 test("an observer returns from the leader to a follower, and its clients notice nothing", async () => {
   // A write takes longer than the pause between two, so some are always in progress.
-  const world = await startWorld({ seed: 1, observers: 1, network: { minDelayMs: 4, maxDelayMs: 8 } });
+  const world = await startWorld({
+    seed: 1,
+    observers: 1,
+    network: { minDelayMs: 4, maxDelayMs: 8 },
+  });
   const observer = world.server(4);
   const followers = world.servers.filter((each) => each !== observer && each !== world.leader());
   // With one follower left, the ensemble goes on, but that one does not serve observers.
@@ -207,12 +224,19 @@ test("an observer returns from the leader to a follower, and its clients notice 
 test("observers wait for a random time before they look for a leader again", async () => {
   const delays = "observer.election.DelayMs=600\nobserver.reconnectDelayMs=400";
   const recorder = new TraceRecorder();
-  const world = await startWorld({ seed: 3, observers: 8, config: delays, traced: recorder.traced });
+  const world = await startWorld({
+    seed: 3,
+    observers: 8,
+    config: delays,
+    traced: recorder.traced,
+  });
   const observers = world.servers.slice(3);
   const isServing = (server: SimServer): boolean => world.serving().includes(server);
   world.leader()!.crash(false);
   expect(await world.until(() => !observers.some(isServing), 1000)).toBe(true);
-  expect(await world.until(() => world.leader() !== undefined && world.leader() !== null, 1000)).toBe(true);
+  expect(
+    await world.until(() => world.leader() !== undefined && world.leader() !== null, 1000),
+  ).toBe(true);
   const electedMs = world.clock.nowMs;
   const returned: number[] = [];
   for (const count of [1, 8]) {
@@ -244,9 +268,11 @@ test("an observer that was away gets the history from a follower, also as a snap
   for (let i = 0; i < 3; i++) await world.get(zk.create(`/a${i}`, "1"));
   for (const many of [3, 20]) {
     observer.crash(false);
-    if (many === 20)
-      for (const area of ["log", "snap"] as const)
+    if (many === 20) {
+      for (const area of ["log", "snap"] as const) {
         for (const file of [...observer.disk.files(area).keys()]) observer.disk.remove(area, file);
+      }
+    }
     for (let i = 0; i < many; i++) await world.get(zk.create(`/b${many}-${i}`, Buffer.alloc(1000)));
     observer.start();
     expect(await world.until(() => world.serving().length === 4, 10_000)).toBe(true);

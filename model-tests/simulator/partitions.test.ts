@@ -1,4 +1,7 @@
-/** Every set of working links. A set in which the leader keeps a quorum must keep the leader; else a server with a quorum must take over. */
+/**
+ * Every set of working links. A set in which the leader keeps a quorum must keep the leader; else a
+ * server with a quorum must take over.
+ */
 import { describe, expect, test } from "vitest";
 import { serving, untilReplaced } from "./leader-change.ts";
 
@@ -7,14 +10,18 @@ describe.for([
   { servers: 5, directed: false, parts: 13 },
 ])("all partitions of $servers servers", ({ servers, directed, parts }) => {
   const ids = Array.from({ length: servers }, (_, at) => at + 1);
-  const links = ids.flatMap((a) => ids.filter((b) => (directed ? a !== b : a < b)).map((b) => [a, b] as const));
+  const links = ids.flatMap((a) =>
+    ids.filter((b) => (directed ? a !== b : a < b)).map((b) => [a, b] as const),
+  );
 
   test.for(Array.from({ length: parts }, (_, part) => part))("part %i", async (part) => {
     const wrong: string[] = [];
     for (let broken = part; broken < 2 ** links.length; broken += parts) {
       const cut = links.filter((_, bit) => (broken >> bit) & 1);
-      const works = (a: number, b: number) => !cut.some((link) => link.includes(a) && link.includes(b));
-      const hasQuorum = (a: number) => ids.filter((b) => a === b || works(a, b)).length > servers / 2;
+      const works = (a: number, b: number) =>
+        !cut.some((link) => link.includes(a) && link.includes(b));
+      const hasQuorum = (a: number) =>
+        ids.filter((b) => a === b || works(a, b)).length > servers / 2;
       const { world, leader } = await serving(servers, { seed: broken });
       for (const [a, b] of cut) {
         world.network.cut(`s${a}`, `s${b}`);
@@ -23,10 +30,13 @@ describe.for([
       const tookMs = await untilReplaced(world, 4000);
       const isReplaced = tookMs < 3999;
       const staysMs = isReplaced ? await untilReplaced(world, 2000) : 2000;
-      if (isReplaced !== (!hasQuorum(leader.id) && ids.some(hasQuorum)) || staysMs < 1999)
+      if (isReplaced !== (!hasQuorum(leader.id) && ids.some(hasQuorum)) || staysMs < 1999) {
         wrong.push(
-          `leader ${leader.id}, without ${cut.map((link) => link.join(directed ? ">" : "-")).join(" ")}: ${Math.round(tookMs)} ms, then ${Math.round(staysMs)}`,
+          `leader ${leader.id}, without ` +
+            `${cut.map((link) => link.join(directed ? ">" : "-")).join(" ")}: ` +
+            `${Math.round(tookMs)} ms, then ${Math.round(staysMs)}`,
         );
+      }
     }
     expect(wrong).toEqual([]);
   });

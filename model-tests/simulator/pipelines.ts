@@ -1,7 +1,7 @@
 /**
- * Clients that write without waiting for answers, each to its own node, and read in between. The n-th write sets the
- * value n, so value and version are equal if every write happens exactly once and in the order of its session. The
- * version of a shared node must never decrease for any client.
+ * Clients that write without waiting for answers, each to its own node, and read in between. The
+ * n-th write sets the value n, so value and version are equal if every write happens exactly once
+ * and in the order of its session. The version of a shared node must never decrease for any client.
  */
 import type { ZooKeeper } from "../../src/client/zookeeper.ts";
 import type { World } from "./world.ts";
@@ -30,7 +30,9 @@ export async function writeInPipelines(options: PipelineOptions): Promise<void> 
   let sharedVersion = 0;
   const shared = async (write: boolean): Promise<void> => {
     const { version } = write ? await zk.setData(SHARED, path) : (await zk.getData(SHARED)).stat;
-    if (version < sharedVersion) wrong(`${path}: ${SHARED} is at version ${version}, it has seen ${sharedVersion}`);
+    if (version < sharedVersion) {
+      wrong(`${path}: ${SHARED} is at version ${version}, it has seen ${sharedVersion}`);
+    }
     sharedVersion = version;
   };
   while (working()) {
@@ -40,10 +42,14 @@ export async function writeInPipelines(options: PipelineOptions): Promise<void> 
         const answers: Promise<void>[] = [];
         for (let i = 0; i < BURST; i++) answers.push(i % 4 === 3 ? own.read(zk) : own.write(zk));
         answers.push(shared(true), shared(false));
-        const lost = (await Promise.allSettled(answers)).find((answer) => answer.status === "rejected");
+        const lost = (await Promise.allSettled(answers)).find(
+          (answer) => answer.status === "rejected",
+        );
         if (lost !== undefined) throw lost.reason;
         answered();
-        await new Promise<void>((wake) => void world.clock.after(world.random.next() * pauseMs, wake));
+        await new Promise<void>(
+          (wake) => void world.clock.after(world.random.next() * pauseMs, wake),
+        );
       }
     } catch (error) {
       const { name } = error as Error;
@@ -64,7 +70,8 @@ class OwnNode {
   }
 
   /**
-   * After a lost connection, only a prefix of the pending requests has taken effect, and none of the others ever will.
+   * After a lost connection, only a prefix of the pending requests has taken effect, and none of
+   * the others ever will.
    */
   async begin(zk: ZooKeeper): Promise<void> {
     await zk.sync(this.#path);
@@ -88,6 +95,8 @@ class OwnNode {
 
   #check(value: number, version: number, written: number): void {
     if (value === written && version === written) return;
-    this.#wrong(`${this.#path}: after write ${written} its value is ${value}, its version ${version}`);
+    this.#wrong(
+      `${this.#path}: after write ${written} its value is ${value}, its version ${version}`,
+    );
   }
 }

@@ -13,8 +13,14 @@ interface Cut {
   readonly others: readonly SimServer[];
 }
 
-/** Starts three servers, creates `/a`, and stops two of the servers. `before` is called just before that. */
-async function cutOff(config = READ_ONLY, before: (world: World, alone: SimServer) => Promise<void> = async () => {}) {
+/**
+ * Starts three servers, creates `/a`, and stops two of the servers. `before` is called just before
+ * that.
+ */
+async function cutOff(
+  config = READ_ONLY,
+  before: (world: World, alone: SimServer) => Promise<void> = async () => {},
+) {
   const world = new World({ seed: 5, servers: 3, config });
   world.start();
   expect(await world.until(() => world.serving().length === 3, 30_000)).toBe(true);
@@ -49,7 +55,9 @@ test("clients that allow read-only servers can read, their writes are refused, a
   const lent = zk.sessionId;
 
   for (const server of others) server.start();
-  expect(await world.until(() => zk.state === "connected" && other.state === "connected", 30_000)).toBe(true);
+  expect(
+    await world.until(() => zk.state === "connected" && other.state === "connected", 30_000),
+  ).toBe(true);
   expect(zk.sessionId).not.toBe(lent);
   await world.get(zk.create("/b", "", { ephemeral: true }));
   expect(world.complaints()).toEqual([]);
@@ -80,7 +88,9 @@ test("txns that are logged but not committed are not visible, also after a resta
     await world.get(zk.close());
   }
   for (const server of others) server.start();
-  expect(await world.until(() => world.serving().length === 3 && modeOf(alone) !== "read-only", 30_000)).toBe(true);
+  expect(
+    await world.until(() => world.serving().length === 3 && modeOf(alone) !== "read-only", 30_000),
+  ).toBe(true);
   expect(alone.server?.database.digest).toEqual(world.leader()?.server?.database.digest);
   expect(world.complaints()).toEqual([]);
 });
@@ -88,12 +98,16 @@ test("txns that are logged but not committed are not visible, also after a resta
 test("after a restart no client is served until it is known what is committed", async () => {
   const { world, alone } = await cutOff();
   alone.crash(false);
-  for (const name of alone.disk.files("snap").keys()) if (name === "lastCommitted") alone.disk.remove("snap", name);
+  for (const name of alone.disk.files("snap").keys()) {
+    if (name === "lastCommitted") alone.disk.remove("snap", name);
+  }
   alone.start();
   await world.run(10_000);
   expect(modeOf(alone)).toBe(null);
   expect(
-    alone.reports.filter(({ message }) => message.startsWith("read-only clients are not served yet")),
+    alone.reports.filter(({ message }) =>
+      message.startsWith("read-only clients are not served yet"),
+    ),
   ).toHaveLength(1);
 });
 
@@ -110,7 +124,10 @@ test("the txns of a standalone server count as committed, also after it has join
   world.relist(1, [1, 2, 3]);
   server.start();
   expect(await world.until(() => modeOf(server) === "read-only", 5000)).toBe(true);
-  expect(await world.get(world.client({ readOnly: true }).getChildren("/"))).toEqual(["a", "zookeeper"]);
+  expect(await world.get(world.client({ readOnly: true }).getChildren("/"))).toEqual([
+    "a",
+    "zookeeper",
+  ]);
 });
 
 test("a server that has lost its data does not show an empty tree", async () => {

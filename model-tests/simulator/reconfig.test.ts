@@ -11,7 +11,8 @@ const OPTIONS = {
   syncLimit: 10,
   config: "reconfigEnabled=true\nskipACL=yes\n4lw.commands.whitelist=*",
 };
-const member = (id: number, role = "participant"): string => `server.${id}=s${id}:2888:3888:${role};2181`;
+const member = (id: number, role = "participant"): string =>
+  `server.${id}=s${id}:2888:3888:${role};2181`;
 
 async function startWorld(seed: number, servers = 5): Promise<World> {
   const world = new World({ seed, servers, listed: 3, ...OPTIONS });
@@ -20,7 +21,8 @@ async function startWorld(seed: number, servers = 5): Promise<World> {
   return world;
 }
 
-const clientOf = (world: World, id: number): ZooKeeper => world.client({ servers: `s${id}:2181`, timeoutMs: 4000 });
+const clientOf = (world: World, id: number): ZooKeeper =>
+  world.client({ servers: `s${id}:2181`, timeoutMs: 4000 });
 const votersOf = (world: World, id: number): readonly number[] =>
   world.server(id).server?.member.membership.quorum.voters ?? [];
 
@@ -33,7 +35,9 @@ test("a server joins, the leader leaves, and after a restart all servers have th
   expect(await world.until(() => world.serving().length === 4, 10_000)).toBe(true);
 
   const joined = await world.get(zk.reconfig({ joining: [member(4)] }));
-  expect(joined.data?.toString()).toContain("server.4=s4:2888:3888:participant;0.0.0.0:2181\nversion=1");
+  expect(joined.data?.toString()).toContain(
+    "server.4=s4:2888:3888:participant;0.0.0.0:2181\nversion=1",
+  );
   await world.run(500);
   for (const id of [1, 2, 3, 4]) {
     expect(votersOf(world, id)).toEqual([1, 2, 3, 4]);
@@ -42,7 +46,9 @@ test("a server joins, the leader leaves, and after a restart all servers have th
 
   expect(world.leader()?.name).toBe("s3");
   await world.get(zk.reconfig({ leaving: ["3"] }));
-  expect(await world.until(() => world.leader() !== undefined && world.leader()?.name !== "s3", 10_000)).toBe(true);
+  expect(
+    await world.until(() => world.leader() !== undefined && world.leader()?.name !== "s3", 10_000),
+  ).toBe(true);
   expect(await world.until(() => world.serving().length === 4, 10_000)).toBe(true);
   await world.get(clientOf(world, 2).create("/b", "2"));
 
@@ -57,7 +63,14 @@ test("a server joins, the leader leaves, and after a restart all servers have th
 });
 
 test("joiners that list themselves as observers can be made voters as soon as they serve", async () => {
-  const world = new World({ seed: 2, servers: 2, observers: 2, listed: 2, ...OPTIONS, tickTimeMs: 2000 });
+  const world = new World({
+    seed: 2,
+    servers: 2,
+    observers: 2,
+    listed: 2,
+    ...OPTIONS,
+    tickTimeMs: 2000,
+  });
   world.start();
   expect(await world.until(() => world.serving().length === 2, 10_000)).toBe(true);
   const zk = clientOf(world, 1);
@@ -220,10 +233,15 @@ test("a server that hears of a change from a leader that never served does not l
 
   // It is elected again, but dies when only server 4 has its history.
   s3.start();
-  expect(await world.until(() => s3.server!.member.peer.matches("leading.synchronization"), 10_000)).toBe(true);
+  expect(
+    await world.until(() => s3.server!.member.peer.matches("leading.synchronization"), 10_000),
+  ).toBe(true);
   world.network.cut("s3", "s2");
   expect(
-    await world.until(() => s4.server!.member.peer.matches("following.synchronization.awaitingUpToDate"), 5000),
+    await world.until(
+      () => s4.server!.member.peer.matches("following.synchronization.awaitingUpToDate"),
+      5000,
+    ),
   ).toBe(true);
   s3.crash(false);
 
@@ -231,7 +249,9 @@ test("a server that hears of a change from a leader that never served does not l
   s1.start();
   expect(await world.until(() => world.leader() !== undefined, 10_000)).toBe(true);
   await world.run(5000);
-  const leading = world.servers.filter(({ server }) => server?.member.peer.matches("leading.broadcast"));
+  const leading = world.servers.filter(({ server }) =>
+    server?.member.peer.matches("leading.broadcast"),
+  );
   expect(leading.map(({ name }) => name)).toEqual(["s2"]);
 });
 
@@ -251,7 +271,9 @@ test("a leader that removes itself is replaced without a lost connection or writ
         zk: world.client({
           servers: `s${id}:2181`,
           timeoutMs: 4000,
-          observer: { stateChanged: (state) => void (state === "disconnected" && working && lost++) },
+          observer: {
+            stateChanged: (state) => void (state === "disconnected" && working && lost++),
+          },
         }),
         path: `/a${id}`,
         pauseMs: 5,
@@ -275,7 +297,12 @@ test("a leader that removes itself is replaced without a lost connection or writ
 
 test("if a leader removes itself and the last server crashes just then, that one leads again", async () => {
   for (let seed = 1; seed <= 6; seed++) {
-    const world = new World({ seed, servers: 2, ...OPTIONS, config: `${OPTIONS.config}\nstandaloneEnabled=false` });
+    const world = new World({
+      seed,
+      servers: 2,
+      ...OPTIONS,
+      config: `${OPTIONS.config}\nstandaloneEnabled=false`,
+    });
     world.start();
     expect(await world.until(() => world.serving().length === 2, 10_000)).toBe(true);
     const last = world.server(1);
@@ -306,22 +333,26 @@ const IN_STEPS = {
   disk: { minDelayMs: 1, maxDelayMs: 1 },
 };
 
-test.each([1, 2])("two voters serve again if both crash while server %i becomes an observer", async (demoted) => {
-  for (let ms = 0.5; ms < 10; ms++) {
-    const world = new World({ seed: 1, servers: 2, ...IN_STEPS });
-    world.start();
-    expect(await world.until(() => world.serving().length === 2, 10_000)).toBe(true);
-    const zk = clientOf(world, 2);
-    await world.get(zk.create("/a"));
-    zk.reconfig({ joining: [member(demoted, "observer")] }).catch(() => null);
-    await world.run(ms);
-    for (const server of world.servers) server.crash(true);
-    world.start();
-    const serves = () => world.serving().length === 2 && world.servers.every(({ server }) => hasListedRole(server!));
-    expect(await world.until(serves, 30_000), `after ${ms} ms`).toBe(true);
-    expect(world.complaints()).toEqual([]);
-  }
-});
+test.each([1, 2])(
+  "two voters serve again if both crash while server %i becomes an observer",
+  async (demoted) => {
+    for (let ms = 0.5; ms < 10; ms++) {
+      const world = new World({ seed: 1, servers: 2, ...IN_STEPS });
+      world.start();
+      expect(await world.until(() => world.serving().length === 2, 10_000)).toBe(true);
+      const zk = clientOf(world, 2);
+      await world.get(zk.create("/a"));
+      zk.reconfig({ joining: [member(demoted, "observer")] }).catch(() => null);
+      await world.run(ms);
+      for (const server of world.servers) server.crash(true);
+      world.start();
+      const serves = () =>
+        world.serving().length === 2 && world.servers.every(({ server }) => hasListedRole(server!));
+      expect(await world.until(serves, 30_000), `after ${ms} ms`).toBe(true);
+      expect(world.complaints()).toEqual([]);
+    }
+  },
+);
 
 test("an observer that has missed its promotion votes for a leader that needs it", async () => {
   const world = new World({ seed: 1, servers: 2, observers: 1, ...IN_STEPS });
@@ -332,7 +363,9 @@ test("an observer that has missed its promotion votes for a leader that needs it
   await world.run(100);
   world.server(2).crash(true);
   world.server(3).start();
-  expect(await world.until(() => world.leader()?.id === 1 && world.serving().length === 2, 30_000)).toBe(true);
+  expect(
+    await world.until(() => world.leader()?.id === 1 && world.serving().length === 2, 30_000),
+  ).toBe(true);
   expect(votersOf(world, 3)).toEqual([1, 2, 3]);
   expect(world.complaints()).toEqual([]);
 });
@@ -358,17 +391,25 @@ test("a voter that has missed a reconfig votes for the joiner that the others pr
   await world.run(100);
   world.network.cut("s3", "s2");
   zk.reconfig({ joining: [member(4)] }).catch(() => {});
-  // Servers 1 and 4 log the change, and hear no commit. Server 2 does not even know the address of server 4.
+  // Servers 1 and 4 log the change, and hear no commit. Server 2 does not even know the address of
+  // server 4.
   await world.run(2.5);
   world.server(3).crash(true);
-  expect(await world.until(() => world.leader()?.name === "s4" && world.serving().length === 3, 10_000)).toBe(true);
+  expect(
+    await world.until(() => world.leader()?.name === "s4" && world.serving().length === 3, 10_000),
+  ).toBe(true);
   expect(votersOf(world, 2)).toEqual([1, 2, 3, 4]);
   expect(world.complaints()).toEqual([]);
 });
 
 test("a learner needs no quorum of the old configuration after a reconfig that came during its synchronization", async () => {
   for (let ms = 0; ms < 8; ms += 1.5) {
-    const world = new World({ seed: 1, servers: 5, ...IN_STEPS, config: `${IN_STEPS.config}\ncommitLogCount=1` });
+    const world = new World({
+      seed: 1,
+      servers: 5,
+      ...IN_STEPS,
+      config: `${IN_STEPS.config}\ncommitLogCount=1`,
+    });
     world.start();
     expect(await world.until(() => world.serving().length === 5, 10_000)).toBe(true);
     const zk = clientOf(world, 5);
@@ -376,10 +417,14 @@ test("a learner needs no quorum of the old configuration after a reconfig that c
     for (const path of ["/a", "/b", "/c"]) await world.get(zk.create(path));
     Object.defineProperty(world.server(5).server!.replica, "mostLogBytes", { value: 1 });
     world.server(1).start();
-    expect(await world.until(() => world.server(1).server!.member.peer.matches("following"), 10_000)).toBe(true);
+    expect(
+      await world.until(() => world.server(1).server!.member.peer.matches("following"), 10_000),
+    ).toBe(true);
     await world.run(ms);
     await world.get(zk.reconfig({ leaving: ["2"] }));
     await world.run(100);
-    expect(world.server(1).server!.member.quorum, `after ${ms} ms`).toEqual({ voters: [1, 3, 4, 5] });
+    expect(world.server(1).server!.member.quorum, `after ${ms} ms`).toEqual({
+      voters: [1, 3, 4, 5],
+    });
   }
 });

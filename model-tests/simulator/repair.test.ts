@@ -1,4 +1,7 @@
-/** Damaged files and wrong trees (decision 14). `npm run simulate -- --focus bit-rot` combines damage with other faults. */
+/**
+ * Damaged files and wrong trees (decision 14). `npm run simulate -- --focus bit-rot` combines
+ * damage with other faults.
+ */
 import { describe, expect, test } from "vitest";
 import type { DiskArea } from "../../src/common/io/disk-io.ts";
 import type { Txn } from "../../src/common/protocol/txn.ts";
@@ -21,7 +24,9 @@ async function written(options: Partial<WorldOptions> = {}, count = 12) {
 async function write(world: World, count: number, servers?: string): Promise<string[]> {
   const zk = world.client(servers === undefined ? {} : { servers });
   const paths: string[] = [];
-  while (paths.length < count) paths.push(await world.get(zk.create("/n", "data", { sequential: true })));
+  while (paths.length < count) {
+    paths.push(await world.get(zk.create("/n", "data", { sequential: true })));
+  }
   await world.get(zk.close());
   await world.run(20);
   return paths;
@@ -35,18 +40,27 @@ async function allServe(world: World, withinMs = 2000): Promise<void> {
 async function expectKept(world: World, paths: readonly string[]): Promise<void> {
   for (const { name } of world.serving()) {
     const zk = world.client({ servers: `${name}:2181` });
-    for (const path of paths) expect(String((await world.get(zk.getData(path))).data), `${name} ${path}`).toBe("data");
+    for (const path of paths) {
+      expect(String((await world.get(zk.getData(path))).data), `${name} ${path}`).toBe("data");
+    }
     await world.get(zk.close());
   }
   await world.run(50);
-  expect(new Set(world.serving().map(({ server }) => fingerprint(server!.database))).size).toBeLessThanOrEqual(1);
+  expect(
+    new Set(world.serving().map(({ server }) => fingerprint(server!.database))).size,
+  ).toBeLessThanOrEqual(1);
 }
 
 const codes = ({ reports }: SimServer): unknown[] => reports.map(({ data }) => data?.["code"]);
 const filesOf = ({ disk }: SimServer) => new Map([...disk.files("log"), ...disk.files("snap")]);
-const historyOf = (server: SimServer) => [...filesOf(server)].filter(([name]) => /^(log|snapshot)\./.test(name));
+const historyOf = (server: SimServer) =>
+  [...filesOf(server)].filter(([name]) => /^(log|snapshot)\./.test(name));
 
-function change({ disk }: SimServer, prefix: string, how: (bytes: Buffer, end: number) => Buffer): void {
+function change(
+  { disk }: SimServer,
+  prefix: string,
+  how: (bytes: Buffer, end: number) => Buffer,
+): void {
   const area: DiskArea = prefix === "log." ? "log" : "snap";
   const [name, content] = [...disk.files(area)].findLast(
     ([one]) => one === prefix || (prefix.endsWith(".") && one.startsWith(prefix)),
@@ -57,15 +71,20 @@ function change({ disk }: SimServer, prefix: string, how: (bytes: Buffer, end: n
 const flipped = (bytes: Buffer, at: number): Buffer => bytes.fill(bytes[at]! ^ 4, at, at + 1);
 const flip = (prefix: string) => (server: SimServer) =>
   change(server, prefix, (bytes, end) => flipped(bytes, end >> 1));
-const put = (file: string, text: string) => (server: SimServer) => server.disk.put("snap", file, Buffer.from(text));
+const put = (file: string, text: string) => (server: SimServer) =>
+  server.disk.put("snap", file, Buffer.from(text));
 
 const DAMAGES = {
   "a bit in the middle of the log": flip("log."),
-  "a bit in the last record": (server) => change(server, "log.", (bytes, end) => flipped(bytes, end - 9)),
+  "a bit in the last record": (server) =>
+    change(server, "log.", (bytes, end) => flipped(bytes, end - 9)),
   "a bit in the log's header": (server) => change(server, "log.", (bytes) => flipped(bytes, 1)),
-  "a last record that looks torn": (server) => change(server, "log.", (bytes, end) => bytes.fill(0, end - 20)),
-  "half of the log cut off": (server) => change(server, "log.", (bytes, end) => bytes.subarray(0, end >> 1)),
-  "a removed log": ({ disk }) => [...disk.files("log").keys()].forEach((name) => void disk.remove("log", name)),
+  "a last record that looks torn": (server) =>
+    change(server, "log.", (bytes, end) => bytes.fill(0, end - 20)),
+  "half of the log cut off": (server) =>
+    change(server, "log.", (bytes, end) => bytes.subarray(0, end >> 1)),
+  "a removed log": ({ disk }) =>
+    [...disk.files("log").keys()].forEach((name) => void disk.remove("log", name)),
   "a bit in the only snapshot": flip("snapshot."),
   "a removed snapshot": ({ disk }) => disk.remove("snap", "snapshot.0"),
   "an empty currentEpoch": put("currentEpoch", ""),
@@ -95,8 +114,13 @@ describe.for(Object.entries(DAMAGES))("%s", ([, damage]) => {
       victim.start();
       await allServe(world, 1000);
       expect(codes(victim)).toEqual(expect.arrayContaining(["DAMAGED", "SET_ASIDE"]));
-      const aside = [...filesOf(victim)].map(([name, bytes]) => [name.replace(/^damaged-[^-]+-/, "aside "), bytes]);
-      expect(aside).toEqual(expect.arrayContaining(before.map(([name, bytes]) => [`aside ${name}`, bytes])));
+      const aside = [...filesOf(victim)].map(([name, bytes]) => [
+        name.replace(/^damaged-[^-]+-/, "aside "),
+        bytes,
+      ]);
+      expect(aside).toEqual(
+        expect.arrayContaining(before.map(([name, bytes]) => [`aside ${name}`, bytes])),
+      );
       expect(victim.server?.view.damage()).toBeNull();
       expect(filesOf(victim).has("snapshot-5.tmp")).toBe(false);
     }
@@ -121,8 +145,12 @@ describe.for(Object.entries(DAMAGES))("%s", ([, damage]) => {
     for (const server of [victim, lagging]) server.start();
     expect(await world.until(() => world.serving().length > 0, 12_000)).toBe(false);
     expect(filesOf(victim)).toEqual(before);
-    expect(healthOf(victim.server!.view).ready.why).toContain("no vote until a quorum of intact servers");
-    expect(victim.reports.find(({ level }) => level === "error")?.message).toMatch(/up to at least 0x10000002[a-f]/);
+    expect(healthOf(victim.server!.view).ready.why).toContain(
+      "no vote until a quorum of intact servers",
+    );
+    expect(victim.reports.find(({ level }) => level === "error")?.message).toMatch(
+      /up to at least 0x10000002[a-f]/,
+    );
     leader.start();
     await allServe(world, 5000);
     await expectKept(world, paths);
@@ -141,7 +169,11 @@ describe.for(Object.entries(DAMAGES))("%s", ([, damage]) => {
 });
 
 test("a power failure at any moment of a repair gives the server no vote before it has the history", async () => {
-  const unreached = new Set(["repairing", "following.synchronization", "following.broadcast"] as const);
+  const unreached = new Set([
+    "repairing",
+    "following.synchronization",
+    "following.broadcast",
+  ] as const);
   for (let ms = 0; ms < 60; ms += 0.5) {
     const { world, leader, followers } = await written({ seed: 1 + 2 * ms }, 2);
     const [victim, lagging] = followers as [SimServer, SimServer];
@@ -149,7 +181,9 @@ test("a power failure at any moment of a repair gives the server no vote before 
     flip("log.")(victim);
     victim.start();
     await world.run(ms);
-    for (const phase of unreached) if (victim.server!.member.peer.matches(phase)) unreached.delete(phase);
+    for (const phase of unreached) {
+      if (victim.server!.member.peer.matches(phase)) unreached.delete(phase);
+    }
     const last = leader.server!.database.lastProcessedZxid;
     victim.crash(true);
     for (const other of [leader, lagging]) other.pause();
@@ -164,33 +198,41 @@ test("a power failure at any moment of a repair gives the server no vote before 
   expect([...unreached]).toEqual([]);
 });
 
-test.for(["acceptedEpoch", "acceptedEpoch.copy"])("a damaged %s is restored from its twin", async (file) => {
-  const { world, followers } = await written();
-  const victim = followers[0]!;
-  for (const damage of [put(file, "x"), put(file, "0"), () => victim.disk.remove("snap", file)]) {
-    victim.crash(false);
-    damage(victim);
-    victim.start();
-    await allServe(world);
-    expect(String(filesOf(victim).get(file))).toBe("1");
-  }
-  expect([...filesOf(victim)].filter(([name]) => name.startsWith("damaged-")).map(([, it]) => String(it))).toEqual([
-    "x",
-  ]);
-  expect(world.complaints()).toEqual([]);
-});
+test.for(["acceptedEpoch", "acceptedEpoch.copy"])(
+  "a damaged %s is restored from its twin",
+  async (file) => {
+    const { world, followers } = await written();
+    const victim = followers[0]!;
+    for (const damage of [put(file, "x"), put(file, "0"), () => victim.disk.remove("snap", file)]) {
+      victim.crash(false);
+      damage(victim);
+      victim.start();
+      await allServe(world);
+      expect(String(filesOf(victim).get(file))).toBe("1");
+    }
+    expect(
+      [...filesOf(victim)]
+        .filter(([name]) => name.startsWith("damaged-"))
+        .map(([, it]) => String(it)),
+    ).toEqual(["x"]);
+    expect(world.complaints()).toEqual([]);
+  },
+);
 
-test.for([1, 4])("server %i joins a new epoch if its acceptedEpoch has become too high", async (id) => {
-  const recorder = new TraceRecorder();
-  const { world, paths } = await written({ observers: 1, traced: recorder.traced });
-  world.server(id).crash(false);
-  put("acceptedEpoch", "57")(world.server(id));
-  world.server(id).start();
-  await allServe(world, 4000);
-  await expectKept(world, paths);
-  expect(world.leader()?.server?.member.peer.context.currentEpoch).toBe(58);
-  expect(checkTraces(recorder.sources()).violation).toBeNull();
-});
+test.for([1, 4])(
+  "server %i joins a new epoch if its acceptedEpoch has become too high",
+  async (id) => {
+    const recorder = new TraceRecorder();
+    const { world, paths } = await written({ observers: 1, traced: recorder.traced });
+    world.server(id).crash(false);
+    put("acceptedEpoch", "57")(world.server(id));
+    world.server(id).start();
+    await allServe(world, 4000);
+    await expectKept(world, paths);
+    expect(world.leader()?.server?.member.peer.context.currentEpoch).toBe(58);
+    expect(checkTraces(recorder.sources()).violation).toBeNull();
+  },
+);
 
 test.for([
   ["has lost both files with its promise", 3, ["acceptedEpoch", "acceptedEpoch.copy"]],
@@ -206,7 +248,9 @@ test.for([
   victim.start();
   await world.run(1000);
   expect(victim.running).toBe(false);
-  expect(victim.reports.at(-1)?.message).toMatch(/CORRUPT_RECORD: log\/log\.\w+ is damaged at offset \d+.*backup/);
+  expect(victim.reports.at(-1)?.message).toMatch(
+    /CORRUPT_RECORD: log\/log\.\w+ is damaged at offset \d+.*backup/,
+  );
   expect(filesOf(victim)).toEqual(before);
 });
 
@@ -221,7 +265,9 @@ test("the traces of a repair follow the charts", async () => {
 });
 
 test("a leader does not send a learner a log whose damage hides the end of an epoch", async () => {
-  const { world, leader, followers } = await written({ config: "preAllocSize=4\ncommitLogCount=1" });
+  const { world, leader, followers } = await written({
+    config: "preAllocSize=4\ncommitLogCount=1",
+  });
   const [lagging, other] = followers as [SimServer, SimServer];
   lagging.crash(false);
   const paths = await write(world, 40, `${leader.name}:2181`);
@@ -239,7 +285,10 @@ test("a leader does not send a learner a log whose damage hides the end of an ep
 });
 
 test.for([
-  ["cut off", ({ disk }, name, bytes) => disk.put("log", name, bytes.subarray(0, bytes.length - 1000))],
+  [
+    "cut off",
+    ({ disk }, name, bytes) => disk.put("log", name, bytes.subarray(0, bytes.length - 1000)),
+  ],
   ["removed", ({ disk }, name) => disk.remove("log", name)],
 ] satisfies [string, (server: SimServer, name: string, bytes: Buffer) => void][])(
   "a server whose log of an earlier epoch is %s does not lead, although no zxid shows a gap",
@@ -255,7 +304,9 @@ test.for([
     await write(world, 2);
     const victim = world.server(3);
     await restart(() => damage(victim, ...[...victim.disk.files("log")][0]!));
-    expect(victim.reports.find(({ level }) => level === "error")?.data).toMatchObject({ cause: "LOG_GAP" });
+    expect(victim.reports.find(({ level }) => level === "error")?.data).toMatchObject({
+      cause: "LOG_GAP",
+    });
     await expectKept(world, paths);
   },
 );
@@ -296,7 +347,9 @@ describe("a tree that differs", () => {
       expect(await world.until(() => codes(victim).includes("DAMAGED"), 400)).toBe(true);
       await allServe(world);
       await expectKept(world, paths);
-      expect(world.servers.filter(({ server }) => server?.counters.repairs !== 0)).toEqual([victim]);
+      expect(world.servers.filter(({ server }) => server?.counters.repairs !== 0)).toEqual([
+        victim,
+      ]);
     },
   );
 
@@ -352,7 +405,10 @@ describe("under a lasting fault of the disk", () => {
     }
     expect(codes(victim)).toContain("DISK_BEHIND");
     expect(victim.server!.storage.lastAppended - victim.server!.storage.durable).toBeLessThan(50);
-    expect(healthOf(victim.server!.view).ready).toEqual({ ok: false, why: expect.stringContaining("Its disk hangs.") });
+    expect(healthOf(victim.server!.view).ready).toEqual({
+      ok: false,
+      why: expect.stringContaining("Its disk hangs."),
+    });
     victim.isDiskStalled = false;
     await allServe(world, 10_000);
     await expectKept(world, paths);
@@ -369,7 +425,9 @@ describe("under a lasting fault of the disk", () => {
       const zk = world.client({ servers: `${leader.name}:2181` });
       for (let i = 0; i < megabytes; i++) await world.get(zk.create(`/large${i}`, megabyte));
       victim.disk.fault = (effect) => {
-        if (effect.type === "disk.write" && effect.sync && effect.file.startsWith("snapshot")) syncs[at]!++;
+        if (effect.type === "disk.write" && effect.sync && effect.file.startsWith("snapshot")) {
+          syncs[at]!++;
+        }
         return null;
       };
       victim.start();
@@ -399,28 +457,42 @@ describe.for([1, 3])("among %i servers, the scrubber", (servers) => {
     ["a log that is removed", DAMAGES["a removed log"]],
     ...(servers === 1
       ? []
-      : [["currentEpoch", put("currentEpoch", "")] as const, ["acceptedEpoch", put("acceptedEpoch", "3")] as const]),
-  ] as const)("finds damage to %s once, and the server then starts from its own files", async ([, damage]) => {
-    const { world, paths } = await written({ servers });
-    const victim = world.server(1);
-    damage(victim);
-    await world.run(70_000);
-    expect(victim.server?.counters).toMatchObject({ scrubFindings: 1, elections: servers === 1 ? 0 : 1 });
-    expect(victim.server?.counters.scrubRounds).toBeGreaterThan(1);
-    for (const server of world.servers) server.crash(true);
-    world.start();
-    await allServe(world);
-    await expectKept(world, paths);
-    expect(codes(victim)).not.toContain("DAMAGED");
-  });
+      : [
+          ["currentEpoch", put("currentEpoch", "")] as const,
+          ["acceptedEpoch", put("acceptedEpoch", "3")] as const,
+        ]),
+  ] as const)(
+    "finds damage to %s once, and the server then starts from its own files",
+    async ([, damage]) => {
+      const { world, paths } = await written({ servers });
+      const victim = world.server(1);
+      damage(victim);
+      await world.run(70_000);
+      expect(victim.server?.counters).toMatchObject({
+        scrubFindings: 1,
+        elections: servers === 1 ? 0 : 1,
+      });
+      expect(victim.server?.counters.scrubRounds).toBeGreaterThan(1);
+      for (const server of world.servers) server.crash(true);
+      world.start();
+      await allServe(world);
+      await expectKept(world, paths);
+      expect(codes(victim)).not.toContain("DAMAGED");
+    },
+  );
 
   test("finds nothing in whole files, while snapshots are taken and purged", async () => {
-    const { world } = await written({ servers, tickTimeMs: 100, config: "preAllocSize=4\nsnapCount=20" });
+    const { world } = await written({
+      servers,
+      tickTimeMs: 100,
+      config: "preAllocSize=4\nsnapCount=20",
+    });
     const purging = world.server(1);
     for (let round = 0; round < 30; round++) {
       await write(world, 15);
       await world.run(150);
-      // An input begins a turn. Outside of one, the host would not perform the effects of the purge.
+      // An input begins a turn. Outside of one, the host would not perform the effects of the
+      // purge.
       purging.input({ type: "TURN_ENDED" });
       purging.server!.storage.purge();
     }

@@ -1,4 +1,6 @@
-/** SIGTERM or a failing disk at every moment of a start: the exit codes differ, and nothing is lost. */
+/**
+ * SIGTERM or a failing disk at every moment of a start: the exit codes differ, and nothing is lost.
+ */
 import { expect, test } from "vitest";
 import type { SimServer } from "../../src/testing/host/sim-server.ts";
 import { World } from "./world.ts";
@@ -11,7 +13,9 @@ function stoppedAfter(world: World, server: SimServer, steps: number): string {
   for (let step = 0; step < steps; step++) world.clock.next(world.clock.nowMs + 1000);
   const state = server.server?.member.peer.state ?? "";
   server.input({ type: "STOP" });
-  for (let step = 0; server.running && step < 100; step++) world.clock.next(world.clock.nowMs + 1000);
+  for (let step = 0; server.running && step < 100; step++) {
+    world.clock.next(world.clock.nowMs + 1000);
+  }
   expect(server.exit).toMatchObject({ code: 0 });
   return state;
 }
@@ -58,12 +62,16 @@ test("a disk error during a start is reported with the file, and the next start 
       return { code: "EIO" };
     };
     server.start();
-    expect(await world.until(() => server.exit !== null || world.serving().length === 1, 10_000)).toBe(true);
+    expect(
+      await world.until(() => server.exit !== null || world.serving().length === 1, 10_000),
+    ).toBe(true);
     server.disk.fault = null;
     if (server.exit === null && isOnlyMark) continue;
     if (server.exit === null) break;
     expect(server.exit.code).toBe(1);
-    expect(server.exit.reason).toMatch(/^EIO: cannot \w+ (log|snap|data)(\/[\w.-]+)? at offset \d+: /);
+    expect(server.exit.reason).toMatch(
+      /^EIO: cannot \w+ (log|snap|data)(\/[\w.-]+)? at offset \d+: /,
+    );
   }
   expect([...failed].sort()).toEqual(["disk.list", "disk.read", "disk.truncate"]);
   expect(await world.get(zk.getChildren("/"))).toHaveLength(13);

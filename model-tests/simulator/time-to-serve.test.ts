@@ -1,24 +1,31 @@
 /**
- * After a restart or a broken connection, the ensemble must serve again after some round trips, not only after a
- * timeout.
+ * After a restart or a broken connection, the ensemble must serve again after some round trips, not
+ * only after a timeout.
  */
 import { expect, test } from "vitest";
 import { World } from "./world.ts";
 
 const SOON_MS = 450;
 
-// Regression test: a leader could be elected by voters that learned of a better candidate a moment later. It then
-// waited for initLimit, or its voters waited for a connection to it. With these seeds this took 1 to 10 s.
+// Regression test: a leader could be elected by voters that learned of a better candidate a moment
+// later. It then waited for initLimit, or its voters waited for a connection to it. With these
+// seeds this took 1 to 10 s.
 test("an ensemble whose servers start one by one serves shortly after the last start", async () => {
   const late: string[] = [];
   for (const seed of [10, 36, 39, 45, 49, 61, 67, 69, 79]) {
-    const world = new World({ seed, servers: seed % 4 === 0 ? 5 : 3, network: { minDelayMs: 4, maxDelayMs: 12 } });
+    const world = new World({
+      seed,
+      servers: seed % 4 === 0 ? 5 : 3,
+      network: { minDelayMs: 4, maxDelayMs: 12 },
+    });
     const waiting = world.random.shuffled(world.servers);
     for (const server of waiting) {
       await world.run(world.random.next() * 60);
       server.start();
     }
-    if (!(await world.until(() => world.serving().length === world.servers.length, SOON_MS))) late.push(`seed ${seed}`);
+    if (!(await world.until(() => world.serving().length === world.servers.length, SOON_MS))) {
+      late.push(`seed ${seed}`);
+    }
   }
   expect(late).toEqual([]);
 });

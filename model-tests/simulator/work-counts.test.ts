@@ -1,6 +1,7 @@
 /**
- * Counts the work of each server for what most ensembles do. Network and disks have fixed delays, so the counts are exact,
- * and one more packet or disk operation changes the table. `vitest -u` writes it anew.
+ * Counts the work of each server for what most ensembles do. Network and disks have fixed delays,
+ * so the counts are exact, and one more packet or disk operation changes the table. `vitest -u`
+ * writes it anew.
  */
 
 import { readFileSync } from "node:fs";
@@ -15,7 +16,8 @@ import type { SimServer } from "../../src/testing/host/sim-server.ts";
 import { inCheckout } from "../../src/testing/support/checkout.ts";
 import { markdownTable } from "../../src/testing/support/doc-tables.ts";
 
-const DEFAULTS = "tickTime=2000\ninitLimit=10\nsyncLimit=5\nzoetrope.suspectAfter=500\npreAllocSize=1024";
+const DEFAULTS =
+  "tickTime=2000\ninitLimit=10\nsyncLimit=5\nzoetrope.suspectAfter=500\npreAllocSize=1024";
 const COLUMNS = [
   "loop turns",
   "socket writes",
@@ -36,9 +38,13 @@ function add(counts: Counts, input: Input, effects: readonly Effect[]): void {
     if (effect.type === "socket.write") {
       counts["socket writes"]++;
       counts["bytes sent"] += effect.bytes.length;
-    } else if (effect.type === "disk.write" && effect.sync) counts.syncs++;
-    else if (effect.type.startsWith("disk.")) counts["other disk operations"]++;
-    else if (effect.type === "timer.set") counts["timers set"]++;
+    } else if (effect.type === "disk.write" && effect.sync) {
+      counts.syncs++;
+    } else if (effect.type.startsWith("disk.")) {
+      counts["other disk operations"]++;
+    } else if (effect.type === "timer.set") {
+      counts["timers set"]++;
+    }
   }
 }
 
@@ -49,18 +55,25 @@ test("the work of three servers is what docs/evidence/work-counts.md says", asyn
   let counts = SERVER_NAMES.map(nothing);
   const observed = ({ id }: SimServer, input: Input, effects: readonly Effect[]) =>
     add(counts[id - 1]!, input, effects);
-  for (const id of [1, 2, 3]) sim.add({ config: memberConfig(id, 3, 0, DEFAULTS), diskDelayMs: () => 1, observed });
+  for (const id of [1, 2, 3]) {
+    sim.add({ config: memberConfig(id, 3, 0, DEFAULTS), diskDelayMs: () => 1, observed });
+  }
   for (const server of sim.servers) server.start();
   const told = (): void => {
     clock.told = true;
   };
   const world = sim.clientWorld({ host: () => "client", living, told });
-  const clientOf = (id: number) => connect(`s${id}:${CLIENT_PORT}`, { world, sessionTimeoutMs: 600_000 });
+  const clientOf = (id: number) =>
+    connect(`s${id}:${CLIENT_PORT}`, { world, sessionTimeoutMs: 600_000 });
   const waitUntil = (atMs: number) => clock.until(() => false, atMs - clock.nowMs);
   const steps = () => sim.servers.map(({ server }) => server!.counters.chartSteps);
   const rows = [["work", "server", ...COLUMNS]];
   /** Begins just after a beat and a tick, so that a short window has none of them. */
-  const count = async (work: string, windowMs: number, act: () => Promise<unknown>): Promise<void> => {
+  const count = async (
+    work: string,
+    windowMs: number,
+    act: () => Promise<unknown>,
+  ): Promise<void> => {
     const fromMs = Math.ceil(clock.nowMs / 1000) * 1000 + 15;
     await waitUntil(fromMs);
     const before = steps();
@@ -83,19 +96,23 @@ test("the work of three servers is what docs/evidence/work-counts.md says", asyn
   await count("a write at the leader", 80, () => write(atLeader));
   await count("a write at follower 1", 80, () => write(atFollower));
   await count("a read at follower 1", 80, () => atFollower.getData("/node"));
-  await count("50 pipelined writes at follower 1", 80, () => Promise.all(Array(50).fill(atFollower).map(write)));
+  await count("50 pipelined writes at follower 1", 80, () =>
+    Promise.all(Array(50).fill(atFollower).map(write)),
+  );
   await count("a short session at follower 1", 80, async () => {
     await using zk = clientOf(1);
     await zk.create("/visitor", null, { ephemeral: true });
   });
   const steadyWrites = async (number: number): Promise<void> => {
-    for (let left = number; left > 0; left--) await Promise.all([write(atLeader), waitUntil(clock.nowMs + 10)]);
+    for (let left = number; left > 0; left--) {
+      await Promise.all([write(atLeader), waitUntil(clock.nowMs + 10)]);
+    }
   };
   await steadyWrites(600);
   await count("a second with 100 writes at the leader", 1000, () => steadyWrites(100));
 
   const page = inCheckout("docs/evidence/work-counts.md");
-  await expect(readFileSync(page, "utf8").replace(/^\| work .*\n(\|.*\n)*/m, markdownTable(rows))).toMatchFileSnapshot(
-    page,
-  );
+  await expect(
+    readFileSync(page, "utf8").replace(/^\| work .*\n(\|.*\n)*/m, markdownTable(rows)),
+  ).toMatchFileSnapshot(page);
 });

@@ -37,19 +37,26 @@ test("a leader whose disk fails stops, and the others continue", async () => {
   expect(await world.until(() => first.exit !== null, 10_000)).toBe(true);
   expect(await world.until(() => world.leader() !== undefined, 20_000)).toBe(true);
   await world.get(zk.create("/a", Buffer.from("1")));
-  const complaints = world.complaints().filter((complaint) => !complaint.includes("the server stops: EIO"));
+  const complaints = world
+    .complaints()
+    .filter((complaint) => !complaint.includes("the server stops: EIO"));
   expect(complaints).toEqual([]);
 });
 
-// The server's environment is an object with state; a method called without its object once crashed the server.
+// The server's environment is an object with state; a method called without its object once crashed
+// the server.
 test("a client authenticates, and other clients cannot read its nodes", async () => {
   const world = new World({ seed: 2, servers: 1 });
   world.start();
   expect(await world.until(() => world.serving().length === 1, 10_000)).toBe(true);
   const zk = world.client();
   await world.get(zk.addAuth("digest", Buffer.from("ben:secret")));
-  await world.get(zk.create("/mine", Buffer.from("1"), { acl: [{ perms: 31, scheme: "auth", id: "" }] }));
+  await world.get(
+    zk.create("/mine", Buffer.from("1"), { acl: [{ perms: 31, scheme: "auth", id: "" }] }),
+  );
   expect(String((await world.get(zk.getData("/mine"))).data)).toBe("1");
-  await expect(world.get(world.client().getData("/mine"))).rejects.toMatchObject({ name: "NoAuth" });
+  await expect(world.get(world.client().getData("/mine"))).rejects.toMatchObject({
+    name: "NoAuth",
+  });
   expect(world.complaints()).toEqual([]);
 });

@@ -1,6 +1,7 @@
 /**
- * A whole ensemble with clients in one process and in virtual time: production servers and clients with a simulated
- * network, disks and clock. All random decisions depend on the seed, so a run can be repeated.
+ * A whole ensemble with clients in one process and in virtual time: production servers and clients
+ * with a simulated network, disks and clock. All random decisions depend on the seed, so a run can
+ * be repeated.
  */
 
 import { connect } from "../../src/client/connect.ts";
@@ -18,14 +19,21 @@ export interface WorldOptions {
   /** Number of voters. */
   readonly servers: number;
   readonly observers?: number;
-  /** Number of voters in the initial configuration (1: a standalone server); the others start later. Default: all. */
+  /**
+   * Number of voters in the initial configuration (1: a standalone server); the others start later.
+   * Default: all.
+   */
   readonly listed?: number;
   readonly tickTimeMs?: number;
   readonly initLimit?: number;
   readonly syncLimit?: number;
   /** Lines added to every server's configuration. */
   readonly config?: string;
-  readonly network?: { readonly minDelayMs: number; readonly maxDelayMs: number; readonly torn?: boolean };
+  readonly network?: {
+    readonly minDelayMs: number;
+    readonly maxDelayMs: number;
+    readonly torn?: boolean;
+  };
   readonly disk?: { readonly minDelayMs: number; readonly maxDelayMs: number };
   readonly observed?: (server: SimServer, input: Input, effects: readonly Effect[]) => void;
   /** Receives the lines of every server's trace (model-tests/conformance/traces). */
@@ -54,7 +62,8 @@ export class World extends SimEnsemble {
       this.add({
         config: configOf(id, first.includes(id) ? first : [...first, id], options),
         memory: poisonedMemory(this.clock, this.random, options.network?.torn === true),
-        diskDelayMs: () => disk.minDelayMs + this.random.next() * (disk.maxDelayMs - disk.minDelayMs),
+        diskDelayMs: () =>
+          disk.minDelayMs + this.random.next() * (disk.maxDelayMs - disk.minDelayMs),
         observed,
         traced,
       });
@@ -65,7 +74,10 @@ export class World extends SimEnsemble {
     for (const server of this.servers.slice(0, this.#options.listed)) server.start();
   }
 
-  /** Sets the server's configuration for its next start; a configuration with only itself makes it standalone. */
+  /**
+   * Sets the server's configuration for its next start; a configuration with only itself makes it
+   * standalone.
+   */
   relist(id: number, members: readonly number[]): void {
     this.server(id).configure(configOf(id, members, this.#options));
   }
@@ -99,7 +111,10 @@ export class World extends SimEnsemble {
     }
   }
 
-  /** Waits for a promise while virtual time advances. @throws the promise's error, or an error if it takes longer */
+  /**
+   * Waits for a promise while virtual time advances.
+   * @throws the promise's error, or an error if it takes longer
+   */
   async get<T>(promise: Promise<T>, withinMs = 60_000): Promise<T> {
     let outcome: { readonly value: T } | { readonly error: unknown } | undefined;
     promise.then(
@@ -116,23 +131,36 @@ export class World extends SimEnsemble {
     return outcome.value;
   }
 
-  /** Problems that the servers reported themselves: failed assertions, digest mismatches, unexpected events. */
+  /**
+   * Problems that the servers reported themselves: failed assertions, digest mismatches, unexpected
+   * events.
+   */
   complaints(): string[] {
     return this.reports
-      .filter(({ report }) => report.level === "error" || report.message.startsWith("an event that its chart"))
+      .filter(
+        ({ report }) =>
+          report.level === "error" || report.message.startsWith("an event that its chart"),
+      )
       .map(
-        ({ atMs, server, report }) => `${atMs.toFixed(1)} s${server} ${report.message} ${JSON.stringify(report.data)}`,
+        ({ atMs, server, report }) =>
+          `${atMs.toFixed(1)} s${server} ${report.message} ${JSON.stringify(report.data)}`,
       );
   }
 }
 
-/** A callback that a promise callback passes to nextTick runs only when no promise callback is left. */
+/**
+ * A callback that a promise callback passes to nextTick runs only when no promise callback is left.
+ */
 async function settled(): Promise<void> {
   await Promise.resolve();
   await new Promise((resolve) => process.nextTick(resolve));
 }
 
-export function configOf(id: number, members: readonly number[], options: Omit<WorldOptions, "seed">): ServerConfig {
+export function configOf(
+  id: number,
+  members: readonly number[],
+  options: Omit<WorldOptions, "seed">,
+): ServerConfig {
   const lines = [
     `tickTime=${options.tickTimeMs ?? 2000}`,
     `initLimit=${options.initLimit ?? 5}`,

@@ -5,7 +5,9 @@ import { withGenerated } from "../../src/testing/support/doc-tables.ts";
 import { CHECKS } from "./checks.ts";
 
 test("docs/evidence/models.md has the bounds of the searches", async () => {
-  const listed = CHECKS.filter(({ name, length }) => length === "quick" && !/^(servers|zab-tla)\//.test(name));
+  const listed = CHECKS.filter(
+    ({ name, length }) => length === "quick" && !/^(servers|zab-tla)\//.test(name),
+  );
   const lines = listed.map(({ name, bounds }) => `- \`${name}\`: ${bounds}\n`);
   const page = inCheckout("docs/evidence/models.md");
   await expect(withGenerated(readFileSync(page, "utf8"), lines.join(""))).toMatchFileSnapshot(page);

@@ -23,20 +23,26 @@ import { RECONFIG_MUTANTS } from "../mutants/reconfig-mutants.ts";
 import { ZAB_PRODUCTION_MUTANTS } from "../mutants/zab-mutants.ts";
 
 /** ZooKeeper's protocol specification. Its known state counts verify the explorer. */
-const zabTla: Check[] = ZAB_COUNTS.map(({ bounds, epochs, text, symmetry, length, distinct, generated, depth }) => {
-  const [servers, txns, timeouts, restarts] = bounds;
-  const zabBounds = { servers, txns, timeouts, restarts, epochs };
-  const rules = { ...SPECIFIED, restartNeedsTimeoutBudget: text === "apache" };
-  const variant = [bounds.join(","), ...(text === "both" ? [] : [text]), ...(symmetry ? ["symmetry"] : [])].join(" ");
-  return {
-    name: `zab-tla/${variant}`,
-    bounds: boundsText(zabBounds),
-    length,
-    symmetry,
-    load: async () => createModel({ bounds: zabBounds, rules }),
-    expected: { distinct, generated, depth },
-  };
-});
+const zabTla: Check[] = ZAB_COUNTS.map(
+  ({ bounds, epochs, text, symmetry, length, distinct, generated, depth }) => {
+    const [servers, txns, timeouts, restarts] = bounds;
+    const zabBounds = { servers, txns, timeouts, restarts, epochs };
+    const rules = { ...SPECIFIED, restartNeedsTimeoutBudget: text === "apache" };
+    const variant = [
+      bounds.join(","),
+      ...(text === "both" ? [] : [text]),
+      ...(symmetry ? ["symmetry"] : []),
+    ].join(" ");
+    return {
+      name: `zab-tla/${variant}`,
+      bounds: boundsText(zabBounds),
+      length,
+      symmetry,
+      load: async () => createModel({ bounds: zabBounds, rules }),
+      expected: { distinct, generated, depth },
+    };
+  },
+);
 
 export const CHECKS: readonly Check[] = [
   ...zabTla,

@@ -2,7 +2,8 @@ import { expect, test } from "vitest";
 import { MUTANTS } from "./checks.ts";
 import { FAMILIES, killersOf } from "./killers.ts";
 
-// Only checks the declarations; `npm run check:model -- --mutants` checks which mutants are really detected.
+// Only checks the declarations; `npm run check:model -- --mutants` checks which mutants are really
+// detected.
 test("every invariant has a faulty variant that it must detect, or a reason why there is none", () => {
   expect(killersOf(FAMILIES, () => true).bare).toEqual([]);
 });

@@ -1,6 +1,6 @@
 /**
- * Assigns to each invariant the faulty variants that it detects. An invariant that no variant violates may be vacuous,
- * so there must be a written reason why no variant can violate it.
+ * Assigns to each invariant the faulty variants that it detects. An invariant that no variant
+ * violates may be vacuous, so there must be a written reason why no variant can violate it.
  */
 
 import { CONTENDER_INVARIANTS } from "../../spec/invariants/contender.invariants.ts";
@@ -81,8 +81,13 @@ export const FAMILIES: readonly Family[] = [
     ]),
     mutants: ELECTION_MUTANTS,
   },
-  // The invariants are those of elections and of Zab; this lists the ones that only the joined model can violate.
-  { name: "joined", invariants: ["E3 ElectedIsMostRecent", "L1 AllServersConverge"], mutants: JOINED_MUTANTS },
+  // The invariants are those of elections and of Zab; this lists the ones that only the joined
+  // model can violate.
+  {
+    name: "joined",
+    invariants: ["E3 ElectedIsMostRecent", "L1 AllServersConverge"],
+    mutants: JOINED_MUTANTS,
+  },
   {
     name: "reconfig",
     invariants: [
@@ -97,7 +102,11 @@ export const FAMILIES: readonly Family[] = [
     mutants: CONTENDER_MUTANTS,
   },
   { name: "identity", invariants: ["OneIdentity"], mutants: IDENTITY_MUTANTS },
-  { name: "replay", invariants: names([...REPLAY_INVARIANTS, ...COUNTER_INVARIANTS]), mutants: REPLAY_MUTANTS },
+  {
+    name: "replay",
+    invariants: names([...REPLAY_INVARIANTS, ...COUNTER_INVARIANTS]),
+    mutants: REPLAY_MUTANTS,
+  },
   { name: "sync", invariants: names(SYNC_INVARIANTS), mutants: [DEPOSED_SYNC] },
 ];
 
@@ -115,7 +124,8 @@ export function killersOf(
       if (killed.length === 0 && reason === undefined) bare.push(`${name}: ${invariant}`);
       const [first, ...others] = killed;
       const more = others.length === 0 ? "" : ` and ${others.length} more`;
-      const text = first === undefined ? `no mutant: ${reason ?? "NO REASON GIVEN"}` : `${first.name}${more}`;
+      const text =
+        first === undefined ? `no mutant: ${reason ?? "NO REASON GIVEN"}` : `${first.name}${more}`;
       rows.push([name, invariant, text]);
     }
   }

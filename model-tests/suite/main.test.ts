@@ -21,7 +21,12 @@ test("a check ends with its counts and its verdict", async () => {
 });
 
 test("for a single mutant, the trace is printed and a sequence diagram and a replay file are written", async () => {
-  const { stdout, exitCode } = await run("--mutants", "a new leader skips", "--diagrams", join(folder, "out"));
+  const { stdout, exitCode } = await run(
+    "--mutants",
+    "a new leader skips",
+    "--diagrams",
+    join(folder, "out"),
+  );
   expect(stdout).toContain("Leadership1 fails after 2 steps");
   expect(stdout).toContain("1 of 1 mutants killed");
   expect(exitCode).toBe(0);

@@ -1,11 +1,18 @@
 /**
- * `npm run check:model`: explores models and reports the results. With `--mutants` it explores faulty variants,
- * each of which must be detected.
+ * `npm run check:model`: explores models and reports the results. With `--mutants` it explores
+ * faulty variants, each of which must be detected.
  */
 import { mkdirSync, writeFileSync } from "node:fs";
 import { join } from "node:path";
 import { charts } from "../../spec/charts.ts";
-import { atLeast, commandLine, integer, type OptionsOf, runTool, UsageError } from "../../src/cli/command-line.ts";
+import {
+  atLeast,
+  commandLine,
+  integer,
+  type OptionsOf,
+  runTool,
+  UsageError,
+} from "../../src/cli/command-line.ts";
 import { writeJsonFile } from "../../src/cli/json-files.ts";
 import { formatTable } from "../../src/cli/table.ts";
 import { LiveCoverage, summed } from "../checker/chart-coverage.ts";
@@ -39,30 +46,49 @@ const command = commandLine(
   .option("--steps <n>", "maximum length of a walk", integer(1), 200)
   .option(
     "--mutants",
-    "run the wrong variants, each of which must be detected; with a name (or its beginning), show the trace",
+    "run the wrong variants, each of which must be detected; " +
+      "with a name (or its beginning), show the trace",
   )
-  .option("--coverage <file>", 'write how often each transition was run: chart → "path EVENT#index" → count')
+  .option(
+    "--coverage <file>",
+    'write how often each transition was run: chart → "path EVENT#index" → count',
+  )
   .option(
     "--diagrams <dir>",
-    "write a replay file of each counterexample there, and a page with its steps and the model's charts, if it has any",
+    "write a replay file of each counterexample there, " +
+      "and a page with its steps and the model's charts, if it has any",
   );
 
-const MUTANT_NOTE = "This is a mutant's trace. Charts are shown as in production, without its change.";
+const MUTANT_NOTE =
+  "This is a mutant's trace. Charts are shown as in production, without its change.";
 
 async function main(names: readonly string[], options: OptionsOf<typeof command>): Promise<number> {
   if (options.list) {
-    for (const line of formatTable(CHECKS.map(({ name, length, bounds }) => [name, length, bounds]))) print(line);
+    for (const line of formatTable(
+      CHECKS.map(({ name, length, bounds }) => [name, length, bounds]),
+    )) {
+      print(line);
+    }
     return 0;
   }
   const diagrams = options.diagrams === undefined ? null : await diagramsIn(options.diagrams);
   if (options.mutants) {
     const showTrace = ({ mutant, model, counterexample }: MutantResult) => {
-      if (counterexample !== null)
-        show(model, counterexample, `${mutant.name} ${counterexample.property}`, diagrams, MUTANT_NOTE);
+      if (counterexample !== null) {
+        show(
+          model,
+          counterexample,
+          `${mutant.name} ${counterexample.property}`,
+          diagrams,
+          MUTANT_NOTE,
+        );
+      }
     };
     const tell = names.length > 0 || diagrams !== null ? showTrace : undefined;
     const mutants = named(MUTANTS, names);
-    if (mutants.length === 0) throw new UsageError(`No mutant's name begins with ${names.join(" or ")}.`);
+    if (mutants.length === 0) {
+      throw new UsageError(`No mutant's name begins with ${names.join(" or ")}.`);
+    }
     const killed = await runMutants(mutants, print, tell);
     const sound = names.length > 0 || tellKillers(killed);
     return sound && killed.size === mutants.length ? 0 : 1;
@@ -71,7 +97,9 @@ async function main(names: readonly string[], options: OptionsOf<typeof command>
   const checks = CHECKS.filter(
     (check) => isChosen(check, names, options.long === true) && familyOf(check) !== options.except,
   );
-  if (checks.length === 0) throw new UsageError(`No check is named ${names.join(" ")}; --list shows the names.`);
+  if (checks.length === 0) {
+    throw new UsageError(`No check is named ${names.join(" ")}; --list shows the names.`);
+  }
   if (options.walks !== undefined) {
     const walk = { walks: options.walks, seed: options.seed, maxSteps: options.steps };
     let sound = true;
@@ -90,7 +118,9 @@ async function main(names: readonly string[], options: OptionsOf<typeof command>
     // Models that run their own charts also count hot events.
     counts = summed(counts, { ...live.counts, ...done.counts });
   }
-  if (options.coverage !== undefined) writeFileSync(options.coverage, `${JSON.stringify(counts, null, 1)}\n`);
+  if (options.coverage !== undefined) {
+    writeFileSync(options.coverage, `${JSON.stringify(counts, null, 1)}\n`);
+  }
   print("");
   for (const line of lines) print(line);
   return sound ? 0 : 1;
@@ -101,7 +131,11 @@ function tellKillers(killed: ReadonlySet<Mutant>): boolean {
   const { lines, bare } = killersOf(FAMILIES, (mutant) => killed.has(mutant));
   print("");
   for (const line of lines) print(line);
-  print(bare.length === 0 ? `all ${lines.length} invariants accounted for` : `no mutant offends ${bare.join(", ")}`);
+  print(
+    bare.length === 0
+      ? `all ${lines.length} invariants accounted for`
+      : `no mutant offends ${bare.join(", ")}`,
+  );
   return bare.length === 0;
 }
 
@@ -110,16 +144,24 @@ async function run(check: Check, limits: { maxSeconds?: number }, diagrams: Diag
   const cpu = process.cpuUsage();
   print(`${check.name}: ${check.bounds}`);
   const depth = check.maxDepth === undefined ? {} : { maxDepth: check.maxDepth };
-  const options = { ...limits, ...depth, symmetry: check.symmetry ?? false, onProgress: showProgress };
+  const options = {
+    ...limits,
+    ...depth,
+    symmetry: check.symmetry ?? false,
+    onProgress: showProgress,
+  };
   const report = explore(model, options);
   for (const line of detailLines(report)) print(line);
   // CPU time, since elapsed time is meaningless on a busy machine.
   const { user, system } = process.cpuUsage(cpu);
   const cpuSeconds = (user + system) / 1e6;
   print(
-    `  ${cpuSeconds.toFixed(1)} s of CPU, ${group(report.generated / cpuSeconds)} generated states per second of it`,
+    `  ${cpuSeconds.toFixed(1)} s of CPU, ` +
+      `${group(report.generated / cpuSeconds)} generated states per second of it`,
   );
-  for (const violation of report.violations) show(model, violation, `${check.name} ${violation.property}`, diagrams);
+  for (const violation of report.violations) {
+    show(model, violation, `${check.name} ${violation.property}`, diagrams);
+  }
   const { verdict, asExpected } = judged(report, check);
   return {
     line: summaryLine(report, check.name, check.bounds, verdict),
@@ -128,17 +170,28 @@ async function run(check: Check, limits: { maxSeconds?: number }, diagrams: Diag
   };
 }
 
-/** If the expected counts are known, they decide, and goals that the bounds are too small for do not matter. */
-function judged(report: Report, { expected, maxDepth }: Check): { verdict: string; asExpected: boolean } {
+/**
+ * If the expected counts are known, they decide, and goals that the bounds are too small for do not
+ * matter.
+ */
+function judged(
+  report: Report,
+  { expected, maxDepth }: Check,
+): { verdict: string; asExpected: boolean } {
   const verdict = verdictOf(report);
-  if (verdict === "incomplete" && report.depth === maxDepth)
+  if (verdict === "incomplete" && report.depth === maxDepth) {
     return { verdict: `holds to depth ${maxDepth}`, asExpected: true };
+  }
   if (expected === undefined) return { verdict, asExpected: verdict === "holds" };
   if (verdict === "violated" || verdict === "incomplete") return { verdict, asExpected: false };
   const { distinct, generated, depth } = expected;
-  const equal = report.distinct === distinct && report.generated === generated && report.depth === depth;
+  const equal =
+    report.distinct === distinct && report.generated === generated && report.depth === depth;
   if (equal) return { verdict: "holds, counts as TLC's", asExpected: true };
-  return { verdict: `COUNTS DIFFER from ${group(distinct)} / ${group(generated)} / ${depth}`, asExpected: false };
+  return {
+    verdict: `COUNTS DIFFER from ${group(distinct)} / ${group(generated)} / ${depth}`,
+    asExpected: false,
+  };
 }
 
 async function walkThrough(
@@ -151,8 +204,9 @@ async function walkThrough(
   const reached = sometimes.filter((goal) => goal.reached).length;
   if (violation !== null) show(model, violation, `${check.name} ${violation.property}`, diagrams);
   print(
-    `${check.name}: ${group(walks)} walks, ${group(steps)} steps, ${seconds.toFixed(1)} s, seed ${walk.seed}; ` +
-      `${reached} of ${sometimes.length} goals reached; ${violation === null ? "nothing failed" : "violated"}`,
+    `${check.name}: ${group(walks)} walks, ${group(steps)} steps, ${seconds.toFixed(1)} s, ` +
+      `seed ${walk.seed}; ${reached} of ${sometimes.length} goals reached; ` +
+      `${violation === null ? "nothing failed" : "violated"}`,
   );
   return violation === null;
 }
@@ -181,7 +235,9 @@ function show(
   mkdirSync(directory, { recursive: true });
   const file = join(directory, title.replace(/[^A-Za-z0-9]+/g, "-").toLowerCase());
   writeFileSync(`${file}.html`, page(model, violation.trace, title, note));
-  const actions = violation.trace.slice(1).map(({ action }) => model.storyboard.describe(action as number).text);
+  const actions = violation.trace
+    .slice(1)
+    .map(({ action }) => model.storyboard.describe(action as number).text);
   const { property, kind, ordinals } = violation;
   writeJsonFile(ReplayFile, `${file}.json`, { check: title, property, kind, ordinals, actions });
   print(`  written: ${file}.html, ${file}.json`);
@@ -193,11 +249,18 @@ function familyOf({ name }: Check): string {
 
 function isChosen(check: Check, names: readonly string[], long: boolean): boolean {
   if (names.includes(check.name)) return true;
-  return (names.length === 0 || names.includes(familyOf(check))) && (long || check.length === "quick");
+  return (
+    (names.length === 0 || names.includes(familyOf(check))) && (long || check.length === "quick")
+  );
 }
 
-function named<T extends { readonly name: string }>(items: readonly T[], names: readonly string[]): T[] {
-  return items.filter(({ name }) => names.length === 0 || names.some((wanted) => name.startsWith(wanted)));
+function named<T extends { readonly name: string }>(
+  items: readonly T[],
+  names: readonly string[],
+): T[] {
+  return items.filter(
+    ({ name }) => names.length === 0 || names.some((wanted) => name.startsWith(wanted)),
+  );
 }
 
 let lastProgress = 0;
@@ -206,7 +269,8 @@ function showProgress(progress: Progress): void {
   lastProgress = progress.seconds;
   const { depth, distinct, generated, queue, seconds } = progress;
   print(
-    `  depth ${depth}  distinct ${group(distinct)}  generated ${group(generated)}  queue ${group(queue)}  ${seconds.toFixed(0)} s`,
+    `  depth ${depth}  distinct ${group(distinct)}  generated ${group(generated)}  queue ` +
+      `${group(queue)}  ${seconds.toFixed(0)} s`,
   );
 }
 

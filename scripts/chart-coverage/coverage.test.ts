@@ -5,7 +5,9 @@ import { charts } from "../../spec/charts.ts";
 import { COVERAGE_FILE, type CoverageData } from "../diagrams/coverage.ts";
 import { UNCOVERED_TRANSITIONS } from "./measure.ts";
 
-const REMEDY = "coverage.json is stale: run `npm run tool -- chart-coverage && npm run diagrams` and commit both";
+const REMEDY =
+  "coverage.json is stale: " +
+  "run `npm run tool -- chart-coverage && npm run diagrams` and commit both";
 const data = JSON.parse(readFileSync(COVERAGE_FILE, "utf8")) as CoverageData;
 
 test.each(charts)("all transitions in the coverage data exist in $machine.id", ({ machine }) => {
@@ -20,7 +22,9 @@ test("exactly the uncovered transitions have a reason", () => {
     if (keys.length > 0) never[chart] = keys;
   }
   expect(
-    Object.fromEntries(Object.entries(UNCOVERED_TRANSITIONS).map(([chart, why]) => [chart, Object.keys(why)])),
+    Object.fromEntries(
+      Object.entries(UNCOVERED_TRANSITIONS).map(([chart, why]) => [chart, Object.keys(why)]),
+    ),
   ).toEqual(never);
   expect(data.unfired, REMEDY).toEqual(UNCOVERED_TRANSITIONS);
 });

@@ -1,4 +1,7 @@
-/** `npm run tool -- chart-coverage`: measures which transitions are taken and writes scripts/chart-coverage/coverage.json for the diagrams. */
+/**
+ * `npm run tool -- chart-coverage`: measures which transitions are taken and writes
+ * scripts/chart-coverage/coverage.json for the diagrams.
+ */
 
 import { commandLine, runTool } from "../../src/cli/command-line.ts";
 import { writeJsonFile } from "../../src/cli/json-files.ts";
@@ -39,11 +42,15 @@ await runTool(command, async () => {
 
   for (const [chart, transitions] of Object.entries(charts)) {
     const sources = Object.values(transitions);
-    const by = COVERAGE_SOURCES.map((source) => `${source} ${sources.filter((it) => it.includes(source)).length}`);
+    const by = COVERAGE_SOURCES.map(
+      (source) => `${source} ${sources.filter((it) => it.includes(source)).length}`,
+    );
     const any = sources.filter((it) => it.length > 0).length;
     say(formatRow([chart, `${sources.length} transitions: ${by.join(", ")}, any ${any}`], [19]));
     for (const [key, taken] of Object.entries(transitions)) {
-      if (taken.length === 0) say(`  never: ${key} (${UNCOVERED_TRANSITIONS[chart]?.[key] ?? "NO REASON GIVEN"})`);
+      if (taken.length === 0) {
+        say(`  never: ${key} (${UNCOVERED_TRANSITIONS[chart]?.[key] ?? "NO REASON GIVEN"})`);
+      }
     }
   }
   say(`${file}: now run \`npm run diagrams\``);

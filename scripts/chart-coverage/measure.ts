@@ -1,10 +1,12 @@
 /**
  * Measures which transitions of the charts are taken, and by what:
- * - run: simulated ensembles of production servers and clients with crashes, partitions and torn disks, from their
- *   traces;
+ * - run: simulated ensembles of production servers and clients with crashes, partitions and torn
+ *   disks, from their traces;
  * - path: generated tests, replayed on real objects (model-tests/conformance/paths);
- * - model: the model checker, within small bounds (the same counts as `npm run check:model -- NAME --coverage FILE`);
- * - walk: random walks of the charts alone (model-tests/conformance/parity), with payloads that did not occur in a run.
+ * - model: the model checker, within small bounds (the same counts as `npm run check:model -- NAME
+ *   --coverage FILE`);
+ * - walk: random walks of the charts alone (model-tests/conformance/parity), with payloads that did
+ *   not occur in a run.
  */
 
 import type { AnyMachineSnapshot, AnyStateMachine } from "xstate";
@@ -40,7 +42,9 @@ export interface MeasureOptions {
 type Fired = ReadonlyMap<string, ReadonlySet<string>>;
 
 /** Chart → transition ("path EVENT#index") → the sources that have taken it. */
-export async function measure(options: MeasureOptions): Promise<Record<string, Record<string, CoverageSource[]>>> {
+export async function measure(
+  options: MeasureOptions,
+): Promise<Record<string, Record<string, CoverageSource[]>>> {
   const fired: Readonly<Record<CoverageSource, Fired>> = {
     run: await ran(options),
     path: tested(options),
@@ -51,7 +55,9 @@ export async function measure(options: MeasureOptions): Promise<Record<string, R
   for (const { machine } of charts) {
     const transitions: Record<string, CoverageSource[]> = {};
     for (const key of new ChartCoverage(machine).taken.keys()) {
-      transitions[key] = COVERAGE_SOURCES.filter((source) => fired[source].get(machine.id)?.has(key));
+      transitions[key] = COVERAGE_SOURCES.filter((source) =>
+        fired[source].get(machine.id)?.has(key),
+      );
     }
     measured[machine.id] = transitions;
   }
@@ -64,7 +70,11 @@ async function ran({ seeds, told }: MeasureOptions): Promise<Fired> {
   let lines = 0;
   for (const seed of seeds) {
     const recorder = new TraceRecorder();
-    const schedule = { ...scheduleOf(seed, { withWorkload: seed % 20 === 0 }), endings: [], checksTraces: false };
+    const schedule = {
+      ...scheduleOf(seed, { withWorkload: seed % 20 === 0 }),
+      endings: [],
+      checksTraces: false,
+    };
     const { failures } = await live.during(() => simulate(schedule, { traces: recorder }));
     if (failures.length > 0) throw new Error(`seed ${seed}: ${failures[0]!.detail}`);
     const { violation, lines: more } = checkTraces(recorder.sources(), replayed);
@@ -93,7 +103,9 @@ async function modelled({ checks, told }: MeasureOptions): Promise<Fired> {
     const { load, symmetry = false } = checkNamed(name);
     const model = await load();
     const live = new LiveCoverage(charts.map(({ machine }) => machine));
-    const { distinct, coverage, violations } = await live.during(() => explore(model, { symmetry, maxStates }));
+    const { distinct, coverage, violations } = await live.during(() =>
+      explore(model, { symmetry, maxStates }),
+    );
     if (violations.length > 0) throw new Error(`${name}: ${violations[0]?.property} fails`);
     told(`${name}: ${group(distinct)} states`);
     counts.push(live.counts, coverage?.counts ?? {});
@@ -124,7 +136,10 @@ function walked({ walkRounds, told }: MeasureOptions): Fired {
         walks(machine, samples, ({ input, next }) => walkOnce(machine, input, next), round);
       });
     }
-    fired.set(machine.id, new Set([...coverage.taken].filter(([, count]) => count > 0).map(([key]) => key)));
+    fired.set(
+      machine.id,
+      new Set([...coverage.taken].filter(([, count]) => count > 0).map(([key]) => key)),
+    );
   }
   told(`${walkRounds * RUNS} walks through each of ${fired.size} charts`);
   return fired;
@@ -137,7 +152,8 @@ function walkOnce(
 ): void {
   let snapshot = initialStep(machine, input).snapshot as AnyMachineSnapshot;
   for (let i = 0; i < STEPS && snapshot.status === "active"; i++) {
-    snapshot = step(machine, snapshot as never, next(snapshot) as never).snapshot as AnyMachineSnapshot;
+    snapshot = step(machine, snapshot as never, next(snapshot) as never)
+      .snapshot as AnyMachineSnapshot;
   }
 }
 
@@ -151,8 +167,8 @@ function watched(coverage: ChartCoverage, run: () => void): void {
 }
 
 /**
- * Transitions that neither runs, generated tests, the model checker nor walks take, with the reason: chart → transition
- * → reason.
+ * Transitions that neither runs, generated tests, the model checker nor walks take, with the
+ * reason: chart → transition → reason.
  */
 export const UNCOVERED_TRANSITIONS: Readonly<Record<string, Readonly<Record<string, string>>>> = {
   peer: {
@@ -161,7 +177,8 @@ export const UNCOVERED_TRANSITIONS: Readonly<Record<string, Readonly<Record<stri
   },
   "learner-handler": {
     "awaitingNewLeaderAck ACK#2":
-      "every zxid satisfies one of the two guards before it, as long as they are right: there so that a wrong one is noticed",
+      "every zxid satisfies one of the two guards before it, as long as they are right: " +
+      "there so that a wrong one is noticed",
   },
   storage: {
     "open.ready.scrub.verifying DAMAGE_FOUND#0":

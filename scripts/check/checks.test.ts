@@ -13,7 +13,9 @@ test("npm test and npm run check together run each test file once", () => {
 });
 
 test("each check of tests has some, since vitest would otherwise run them all", () => {
-  const empty = [...STATIC, ...DEEP].filter((it) => "tests" in it && !files.some(({ check }) => check === it.name));
+  const empty = [...STATIC, ...DEEP].filter(
+    (it) => "tests" in it && !files.some(({ check }) => check === it.name),
+  );
   expect(empty).toEqual([]);
 });
 

@@ -1,4 +1,7 @@
-/** What `npm run check` runs. Together with `npm test`, that is every test and every search, each once. */
+/**
+ * What `npm run check` runs. Together with `npm test`, that is every test and every search, each
+ * once.
+ */
 import { relative } from "node:path";
 import { execa } from "execa";
 import { inCheckout } from "../../src/testing/support/checkout.ts";
@@ -32,12 +35,24 @@ export const DEEP: readonly Check[] = [
   { name: "mutants", seconds: 250, command: `${SEARCH} --mutants` },
   { name: "proof", seconds: 80, command: "node build/model-tests/proof/main.js" },
   { name: "rules", seconds: 600, command: "node build/scripts/mutation/main.js rules --jobs 1" },
-  { name: "zab", seconds: 90, command: `node build/linearizability/peers/main.js --seconds 75 --seed ${SEED}` },
+  {
+    name: "zab",
+    seconds: 90,
+    command: `node build/linearizability/peers/main.js --seconds 75 --seed ${SEED}`,
+  },
   { name: "faults", seconds: 200, tests: ["test/faults/"] },
-  { name: "sessions", seconds: 130, tests: ["model-tests/simulator/leases", "model-tests/simulator/moves"] },
+  {
+    name: "sessions",
+    seconds: 130,
+    tests: ["model-tests/simulator/leases", "model-tests/simulator/moves"],
+  },
   { name: "partitions", seconds: 60, tests: ["model-tests/simulator/partitions"] },
   { name: "calm", seconds: 70, tests: ["linearizability/simulation/calm"] },
-  { name: "storage", seconds: 80, tests: ["model-tests/models/storage-search", "model-tests/simulator/hostile-disks"] },
+  {
+    name: "storage",
+    seconds: 80,
+    tests: ["model-tests/models/storage-search", "model-tests/simulator/hostile-disks"],
+  },
   { name: "scenes", seconds: 110, tests: ["model-tests/simulator/"] },
   { name: "recipes", seconds: 110, tests: ["linearizability/simulation/recipes/"] },
   { name: "replay", seconds: 45, tests: ["model-tests/conformance/replay/"] },
@@ -58,12 +73,22 @@ export const DEEP: readonly Check[] = [
 /** The projects of vitest.config.ts that `npm test` runs. */
 export const QUICK_PROJECTS = ["core", "unit"];
 
-/** Every test file, with the name of the first check that matches it; null if `npm test` runs it. */
-export async function testFiles(): Promise<{ readonly path: string; readonly check: string | null }[]> {
-  const { stdout } = await execa("npx", ["vitest", "list", "--filesOnly", "--json"], { cwd: inCheckout(".") });
-  return (JSON.parse(stdout) as { file: string; projectName: string }[]).map(({ file, projectName }) => {
-    const path = relative(inCheckout("."), file);
-    const check = [...STATIC, ...DEEP].find((it) => "tests" in it && it.tests.some((start) => path.startsWith(start)));
-    return { path, check: QUICK_PROJECTS.includes(projectName) ? null : check!.name };
+/**
+ * Every test file, with the name of the first check that matches it; null if `npm test` runs it.
+ */
+export async function testFiles(): Promise<
+  { readonly path: string; readonly check: string | null }[]
+> {
+  const { stdout } = await execa("npx", ["vitest", "list", "--filesOnly", "--json"], {
+    cwd: inCheckout("."),
   });
+  return (JSON.parse(stdout) as { file: string; projectName: string }[]).map(
+    ({ file, projectName }) => {
+      const path = relative(inCheckout("."), file);
+      const check = [...STATIC, ...DEEP].find(
+        (it) => "tests" in it && it.tests.some((start) => path.startsWith(start)),
+      );
+      return { path, check: QUICK_PROJECTS.includes(projectName) ? null : check!.name };
+    },
+  );
 }

@@ -1,4 +1,7 @@
-/** The rules in .dependency-cruiser.js and biome.json catch violations. `npm run check` applies them to the repository. */
+/**
+ * The rules in .dependency-cruiser.js and biome.json catch violations. `npm run check` applies them
+ * to the repository.
+ */
 import { cpSync, mkdirSync, mkdtempSync, rmSync, writeFileSync } from "node:fs";
 import { tmpdir } from "node:os";
 import { dirname, join, relative } from "node:path";
@@ -23,14 +26,27 @@ async function report(files: readonly Case[], tool: string, args: string[]) {
     mkdirSync(dirname(join(cwd, file)), { recursive: true });
     writeFileSync(join(cwd, file), text);
   }
-  const { stdout, stderr } = await execa(inCheckout(`node_modules/.bin/${tool}`), args, { cwd, reject: false });
+  const { stdout, stderr } = await execa(inCheckout(`node_modules/.bin/${tool}`), args, {
+    cwd,
+    reject: false,
+  });
   return JSON.parse(stdout || expect.fail(stderr));
 }
 
 /** A file, its code, and the rule that it violates. */
 type Case = readonly [file: string, code: string, rule?: string];
 
-const SERVER = ["tree/store", "tree", "persistence", "sessions", "config", "auth", "requests", "replication", "admin"];
+const SERVER = [
+  "tree/store",
+  "tree",
+  "persistence",
+  "sessions",
+  "config",
+  "auth",
+  "requests",
+  "replication",
+  "admin",
+];
 const ORDER = [
   "spec",
   "src/common/io",
@@ -53,7 +69,11 @@ const ORDER = [
 const IMPORTS: readonly Case[] = [
   ...ORDER.flatMap((from, index) =>
     ORDER.slice(index + 1).map(
-      (to, n): Case => [`${from}/up${n}.ts`, `import "./${relative(from, to)}/x.ts";`, `layer ${from}`],
+      (to, n): Case => [
+        `${from}/up${n}.ts`,
+        `import "./${relative(from, to)}/x.ts";`,
+        `layer ${from}`,
+      ],
     ),
   ),
   ["spec/type.ts", 'import type { X } from "../src/common/x.ts";', "layer spec"],
@@ -77,7 +97,14 @@ const IMPORTS: readonly Case[] = [
   ["bench/b.ts", 'import type { A } from "./a.ts";'],
 ];
 
-const NONDETERMINISTIC = ["Date.now()", "new Date()", "Date()", "Math.random()", "randomUUID()", "getRandomValues(a)"];
+const NONDETERMINISTIC = [
+  "Date.now()",
+  "new Date()",
+  "Date()",
+  "Math.random()",
+  "randomUUID()",
+  "getRandomValues(a)",
+];
 const GLOBALS = [
   "setTimeout(f)",
   "setInterval(f)",
@@ -101,7 +128,10 @@ const ASYNCHRONOUS = [
   "queueMicrotask(f)",
 ];
 const each = (stem: string, codes: string[], rule?: string) =>
-  codes.map((code, n): Case => (rule === undefined ? [`${stem}${n}.ts`, code] : [`${stem}${n}.ts`, code, rule]));
+  codes.map(
+    (code, n): Case =>
+      rule === undefined ? [`${stem}${n}.ts`, code] : [`${stem}${n}.ts`, code, rule],
+  );
 const PURE = ["spec", "src/common", "src/server/tree"];
 
 const CODE: readonly Case[] = [
@@ -120,19 +150,24 @@ const CODE: readonly Case[] = [
   ["spec/js.ts", 'import "./x.js";', "lint/correctness/useImportExtensions"],
 ];
 
-const expected = (cases: readonly Case[]) => cases.flatMap(([file, , rule]) => (rule ? `${file}: ${rule}` : [])).sort();
+const expected = (cases: readonly Case[]) =>
+  cases.flatMap(([file, , rule]) => (rule ? `${file}: ${rule}` : [])).sort();
 
 test("imports against the order of layers, forbidden packages and cycles are reported", async () => {
   const targets = [...ORDER, "src/testing/support"].map((folder): Case => [`${folder}/x.ts`, ""]);
   const files: Case[] = [...IMPORTS, ...targets, ["node_modules/effect/index.js", ""]];
   const { summary } = await report(files, "depcruise", ["--output-type=json", "."]);
   const violations: { from: string; rule: { name: string } }[] = summary.violations;
-  expect(violations.map(({ from, rule }) => `${from}: ${rule.name}`).sort()).toEqual(expected(IMPORTS));
+  expect(violations.map(({ from, rule }) => `${from}: ${rule.name}`).sort()).toEqual(
+    expected(IMPORTS),
+  );
 });
 
 test("clocks, randomness, I/O and promises in pure layers, and tests that do not run, are reported", async () => {
   const output = await report(CODE, "biome", ["lint", "--reporter=json", "--max-diagnostics=none"]);
   const diagnostics: { category: string; location: { path: string } }[] = output.diagnostics;
-  const found = new Set(diagnostics.map(({ category, location }) => `${location.path}: ${category}`));
+  const found = new Set(
+    diagnostics.map(({ category, location }) => `${location.path}: ${category}`),
+  );
   expect([...found].sort()).toEqual(expected(CODE));
 });

@@ -7,8 +7,12 @@ test("the repository follows the rules for its text", () => {
   expect(violations(files)).toEqual([]);
 });
 
-const OTHERS = { "package.json": '{ "scripts": { "test": "", "tool": "" } }', "src/host/disk.ts": "" };
-const found = (file: string, text: string) => violations(new Map(Object.entries({ ...OTHERS, [file]: `\n${text}` })));
+const OTHERS = {
+  "package.json": '{ "scripts": { "test": "", "tool": "" } }',
+  "src/host/disk.ts": "",
+};
+const found = (file: string, text: string) =>
+  violations(new Map(Object.entries({ ...OTHERS, [file]: `\n${text}` })));
 
 test.each([
   ["a.md", "See /home/someone/notes.", "/home/someone: an absolute path of some machine"],
@@ -17,12 +21,14 @@ test.each([
   [
     "src/a.ts",
     "export let a = 0;",
-    "export let: importers would not see it change, because the build copies imports into constants",
+    "export let: importers would not see it change, " +
+      "because the build copies imports into constants",
   ],
   [
     "a.ts",
     'peer.state.endsWith(".broadcast")',
-    "peer.state.endsWith: the compiler cannot check a part of a state's name; use hasTag or matches",
+    "peer.state.endsWith: the compiler cannot check a part of a state's name; " +
+      "use hasTag or matches",
   ],
   ["a.md", "`npm run dance`", "dance: no such npm script"],
   ["a.md", "npm start.", "start: no such npm script"],

@@ -1,4 +1,7 @@
-/** Rules for the text of the repository: the files and commands that it names exist, and nothing is left unfinished. */
+/**
+ * Rules for the text of the repository: the files and commands that it names exist, and nothing is
+ * left unfinished.
+ */
 import { readdirSync, readFileSync } from "node:fs";
 import { posix } from "node:path";
 import { inCheckout } from "../../src/testing/support/checkout.ts";
@@ -16,7 +19,8 @@ interface Rule {
 }
 
 const IGNORED = /(^|\/)(node_modules|build|dist|data|runs|coverage|\.git|package-lock\.json)$/;
-const TEXT = /\.(tsx?|css|js|mjs|jsonc?|md|yml|yaml|sh|html|svg|cfg|service|txt|py|java)$|(^|\/)[^.]+$/;
+const TEXT =
+  /\.(tsx?|css|js|mjs|jsonc?|md|yml|yaml|sh|html|svg|cfg|service|txt|py|java)$|(^|\/)[^.]+$/;
 const COMMENT = /(^\s*(\*|\/\*|# )|(^|\s)\/\/ ).*/;
 /** This file and its test contain what the rules forbid. */
 const SELF = "scripts/conventions/text.";
@@ -26,8 +30,14 @@ export function readRepository(folder = ".", files = new Map<string, string>()):
   for (const entry of readdirSync(inCheckout(folder), { withFileTypes: true })) {
     const path = posix.join(folder, entry.name);
     if (IGNORED.test(path)) continue;
-    if (entry.isDirectory()) readRepository(path, files);
-    else files.set(path, entry.isFile() && TEXT.test(path) ? readFileSync(inCheckout(path), "utf8") : "");
+    if (entry.isDirectory()) {
+      readRepository(path, files);
+    } else {
+      files.set(
+        path,
+        entry.isFile() && TEXT.test(path) ? readFileSync(inCheckout(path), "utf8") : "",
+      );
+    }
   }
   return files;
 }
@@ -56,11 +66,18 @@ function rulesFor(files: Files): Rule[] {
   /** A file may be named without its extension. */
   const exists = (path: string) =>
     files.has(path) || paths.some((it) => it.startsWith(`${path}/`) || it.startsWith(`${path}.`));
-  const existsBeside = (path: string, file: string) => exists(posix.join(posix.dirname(file), path));
+  const existsBeside = (path: string, file: string) =>
+    exists(posix.join(posix.dirname(file), path));
   const missingFile = { problem: "no such file", proseOnly: true } as const;
   return [
-    { pattern: /(?<![\w.~$}])\/(work|root|home|Users|mnt)\/[\w.-]+/g, problem: "an absolute path of some machine" },
-    { pattern: /\b(TODO|FIXME|XXX)\b|\b(test|it|describe)\.todo\b/g, problem: "finish it or file an issue" },
+    {
+      pattern: /(?<![\w.~$}])\/(work|root|home|Users|mnt)\/[\w.-]+/g,
+      problem: "an absolute path of some machine",
+    },
+    {
+      pattern: /\b(TODO|FIXME|XXX)\b|\b(test|it|describe)\.todo\b/g,
+      problem: "finish it or file an issue",
+    },
     {
       pattern: /\b(chart|peer|runner)\.state\.(startsWith|endsWith|includes|split)\b/g,
       problem: "the compiler cannot check a part of a state's name; use hasTag or matches",
@@ -76,7 +93,11 @@ function rulesFor(files: Files): Rule[] {
       problem: "no such npm script",
       unless: (name) => name in scripts,
     },
-    { pattern: /(?<=\bnpm run tool -- )[a-z][\w-]*/g, problem: "no such tool", unless: (name) => TOOLS.has(name) },
+    {
+      pattern: /(?<=\bnpm run tool -- )[a-z][\w-]*/g,
+      problem: "no such tool",
+      unless: (name) => TOOLS.has(name),
+    },
     // A path from the root, to a source or to its compiled form; not a glob.
     {
       ...missingFile,
@@ -88,7 +109,8 @@ function rulesFor(files: Files): Rule[] {
     {
       ...missingFile,
       pattern: /(?<![\w./*-])(\.\.?\/)*\w[\w./-]*\.(tsx?|md)\b/g,
-      unless: (name, file) => paths.some((it) => `/${it}`.endsWith(`/${name}`)) || existsBeside(name, file),
+      unless: (name, file) =>
+        paths.some((it) => `/${it}`.endsWith(`/${name}`)) || existsBeside(name, file),
     },
     // The target of a Markdown link.
     { ...missingFile, pattern: /(?<=\]\()[\w./-]*\w(?=\/?[#)])/g, unless: existsBeside },

@@ -1,4 +1,7 @@
-/** The data of the viewer, as committed (stale.test.ts keeps it current), against the sources and running servers. */
+/**
+ * The data of the viewer, as committed (stale.test.ts keeps it current), against the sources and
+ * running servers.
+ */
 import { readFileSync } from "node:fs";
 import { describe, expect, test } from "vitest";
 import { charts } from "../../spec/charts.ts";
@@ -21,10 +24,14 @@ const textAt = ([file, first, last]: Place): string =>
 describe.for(atlas.charts)("$id", (chart) => {
   test("the lines of each state, transition and guard contain what is shown about it", () => {
     // A state that spreads another has its description there.
-    for (const { path, description, place } of chart.states.filter((it) => !/^[^\n]*\{ \.\.\./.test(textAt(it.place))))
+    for (const { path, description, place } of chart.states.filter(
+      (it) => !/^[^\n]*\{ \.\.\./.test(textAt(it.place)),
+    )) {
       expect(textAt(place), path).toContain(description);
-    for (const [name, place] of Object.entries(chart.guards))
+    }
+    for (const [name, place] of Object.entries(chart.guards)) {
       expect(textAt(place)).toMatch(new RegExp(`^ *${name}\\b`, "m"));
+    }
     for (const { key, event, guard, place } of chart.transitions) {
       const words = [
         event === AT_ONCE ? "always" : event.split(" ")[event.startsWith("after ") ? 1 : 0],
@@ -64,7 +71,8 @@ describe.for(atlas.views)("the view $name", (view) => {
       const boxOf = (path = "") => boxes.findLast((box) => isWithin(path, box.path));
       const missing = chart.transitions.filter(({ from, to }, at) => {
         const isOwn = [from, to].some((end) => end !== undefined && isWithin(end, view.role));
-        const isBetween = to !== undefined && boxOf(from) && boxOf(to) && !isWithin(from, boxOf(to)!.path);
+        const isBetween =
+          to !== undefined && boxOf(from) && boxOf(to) && !isWithin(from, boxOf(to)!.path);
         return isOwn && isBetween && !drawn.has(at);
       });
       expect(missing.map(({ key }) => key)).toEqual([]);
@@ -73,9 +81,14 @@ describe.for(atlas.views)("the view $name", (view) => {
 
   test("has a layout for opening or closing any box", () => {
     for (const layout of view.layouts) {
-      for (const { path, shape } of layout.boxes.filter((it) => canOpen(view, it.path) && canClose(view, it.path))) {
+      for (const { path, shape } of layout.boxes.filter(
+        (it) => canOpen(view, it.path) && canClose(view, it.path),
+      )) {
         const others = closedIn(layout).filter((it) => it !== path);
-        const next = layoutWith(view, shape === "closed" ? others : [...others, path], { width: 1280, height: 720 });
+        const next = layoutWith(view, shape === "closed" ? others : [...others, path], {
+          width: 1280,
+          height: 720,
+        });
         expect(closedIn(next).includes(path)).toBe(shape !== "closed");
       }
     }
@@ -87,7 +100,9 @@ test("a walk by hand can repeat each step of running servers", async () => {
   await world.run(1000);
   world.act({ do: "kill", server: 3 });
   await world.run(3000);
-  const steps = [1, 2].flatMap((server) => world.film.story(server)?.steps ?? []).filter(({ from }) => from !== "");
+  const steps = [1, 2]
+    .flatMap((server) => world.film.story(server)?.steps ?? [])
+    .filter(({ from }) => from !== "");
   world.stop();
   expect(new Set(steps.map(({ to }) => to)).size).toBeGreaterThan(20);
   for (const step of steps) {
@@ -97,7 +112,9 @@ test("a walk by hand can repeat each step of running servers", async () => {
         .filter(({ key }) => key.includes(` ${event}#`))
         .map((it) => String(fire(chart, leaves, it).leaves));
     const reached = new Set(after(step.from.split(","), step.event.type));
-    for (const state of reached) for (const next of after(state.split(","), "always")) reached.add(next);
+    for (const state of reached) {
+      for (const next of after(state.split(","), "always")) reached.add(next);
+    }
     expect([...reached], `${step.chart}: ${step.from} ${step.event.type}`).toContain(step.to);
   }
 });
@@ -120,7 +137,9 @@ test("the messages between leader and follower name effects and events that the 
   for (const name of ["leader", "learner-handler", "follower"]) {
     const listed = MESSAGES.filter(([from]) => from === name).map(([, effect]) => effect);
     expect(listed).toEqual(
-      expect.arrayContaining(partsOf(name).effects.filter((it) => /\.(send|tell)\b/.test(it) && it !== "left.tell")),
+      expect.arrayContaining(
+        partsOf(name).effects.filter((it) => /\.(send|tell)\b/.test(it) && it !== "left.tell"),
+      ),
     );
   }
 });

@@ -1,4 +1,6 @@
-/** Turns the running charts and their layouts into the data of the viewer (src/web/viewer/atlas.ts). */
+/**
+ * Turns the running charts and their layouts into the data of the viewer (src/web/viewer/atlas.ts).
+ */
 import type { AnyStateNode } from "xstate";
 import { actionsIn } from "../../spec/abstract-actions.ts";
 import type { Chart as SpecChart } from "../../spec/charts.ts";
@@ -25,9 +27,16 @@ import type { Placed, PlacedEdge, PlacedState, Rect } from "./layout.ts";
 import type { SpecPlaces } from "./spec-places.ts";
 import { rounded } from "./svg.tsx";
 
-export function atlasChart({ machine, sources, origin }: SpecChart, places: SpecPlaces, data: CoverageData): Chart {
+export function atlasChart(
+  { machine, sources, origin }: SpecChart,
+  places: SpecPlaces,
+  data: CoverageData,
+): Chart {
   const { id } = machine;
-  const nodesIn = (node: AnyStateNode): AnyStateNode[] => [node, ...Object.values(node.states).flatMap(nodesIn)];
+  const nodesIn = (node: AnyStateNode): AnyStateNode[] => [
+    node,
+    ...Object.values(node.states).flatMap(nodesIn),
+  ];
   const nodes = nodesIn(machine.root);
   const states = nodes.map((node) =>
     withoutBlanks<State>({
@@ -43,27 +52,31 @@ export function atlasChart({ machine, sources, origin }: SpecChart, places: Spec
     }),
   );
   const transitions = nodes.flatMap((node) =>
-    drawnTransitions(node, sources).map(({ key, target, trigger, guard, written, index, ...drawn }) =>
-      withoutBlanks<Transition>({
-        key,
-        from: pathOf(node),
-        to: target,
-        reenters: drawn.reenter || undefined,
-        event: trigger || AT_ONCE,
-        source: drawn.source,
-        guard: guard === "" || guard === "else" ? undefined : guard,
-        effects: listed(drawn.effects),
-        assigns: listed(drawn.assigns),
-        handler: drawn.handler,
-        implements: listed(drawn.implemented),
-        description: drawn.description || undefined,
-        place: places.transition(id, pathOf(node), written, index),
-        takenBy: coverageOf(data, id).taken(key),
-        untaken: data.unfired[id]?.[key],
-      }),
+    drawnTransitions(node, sources).map(
+      ({ key, target, trigger, guard, written, index, ...drawn }) =>
+        withoutBlanks<Transition>({
+          key,
+          from: pathOf(node),
+          to: target,
+          reenters: drawn.reenter || undefined,
+          event: trigger || AT_ONCE,
+          source: drawn.source,
+          guard: guard === "" || guard === "else" ? undefined : guard,
+          effects: listed(drawn.effects),
+          assigns: listed(drawn.assigns),
+          handler: drawn.handler,
+          implements: listed(drawn.implemented),
+          description: drawn.description || undefined,
+          place: places.transition(id, pathOf(node), written, index),
+          takenBy: coverageOf(data, id).taken(key),
+          untaken: data.unfired[id]?.[key],
+        }),
     ),
   );
-  const guards = Object.keys(machine.implementations.guards).map((name) => [name, places.guard(id, name)]);
+  const guards = Object.keys(machine.implementations.guards).map((name) => [
+    name,
+    places.guard(id, name),
+  ]);
   return { id, states, transitions, guards: Object.fromEntries(guards) };
 }
 
@@ -76,9 +89,19 @@ export function atlasActions(places: SpecPlaces): Atlas["actions"] {
   );
 }
 
-export function atlasLayout({ width, height, states, edges, dots, anywhere }: Placed, chart: Chart): Layout {
+export function atlasLayout(
+  { width, height, states, edges, dots, anywhere }: Placed,
+  chart: Chart,
+): Layout {
   const arrows = edges.map((edge) => arrowOf(edge, chart));
-  return { width, height, boxes: states.map(boxOf), arrows, dots: dots.map(areaOf), anywhere: anywhere.map(areaOf) };
+  return {
+    width,
+    height,
+    boxes: states.map(boxOf),
+    arrows,
+    dots: dots.map(areaOf),
+    anywhere: anywhere.map(areaOf),
+  };
 }
 
 function boxOf({ state: { path, kind, children, isClosed }, content, ...rect }: PlacedState): Box {
@@ -86,11 +109,19 @@ function boxOf({ state: { path, kind, children, isClosed }, content, ...rect }: 
   const plain = kind === "final" ? kind : "leaf";
   const shape = isClosed ? "closed" : children.length > 0 ? open : plain;
   const [name, ...rows] = linesOf(content);
-  return { path, shape, area: areaOf(rect), nameWidth: name?.[0] ?? 0, ...(rows.length > 0 && { rows }) };
+  return {
+    path,
+    shape,
+    area: areaOf(rect),
+    nameWidth: name?.[0] ?? 0,
+    ...(rows.length > 0 && { rows }),
+  };
 }
 
 function arrowOf({ edge, points, label }: PlacedEdge, chart: Chart): Arrow {
-  const transitions = (edge?.transitions ?? []).map(({ key }) => chart.transitions.findIndex((it) => it.key === key));
+  const transitions = (edge?.transitions ?? []).map(({ key }) =>
+    chart.transitions.findIndex((it) => it.key === key),
+  );
   if (label === undefined) return { line: rounded(points), transitions };
   const lines = linesOf(label.content);
   return { line: rounded(points), transitions, label: { area: areaOf(label), lines } };

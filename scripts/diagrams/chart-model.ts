@@ -1,4 +1,6 @@
-/** The content of a chart's diagram as plain data: nested boxes with text, and edges with labels. */
+/**
+ * The content of a chart's diagram as plain data: nested boxes with text, and edges with labels.
+ */
 import type { AnyStateMachine, AnyStateNode } from "xstate";
 import { actionsIn } from "../../spec/abstract-actions.ts";
 import type { HotParams } from "../../spec/chart-actions.ts";
@@ -32,12 +34,18 @@ export interface DrawnState {
 export interface DrawnTransition {
   /** Key of the transition in coverage data: "path EVENT#index". */
   readonly key: string;
-  /** The keys that lead to it in its state's configuration, and its place among the alternatives there. */
+  /**
+   * The keys that lead to it in its state's configuration, and its place among the alternatives
+   * there.
+   */
   readonly written: readonly string[];
   readonly index: number;
   /** "LEADERINFO", "after initLimit", "done", or "" for an eventless transition. */
   readonly trigger: string;
-  /** Source of the event; undefined for an eventless transition and if the chart does not specify it. */
+  /**
+   * Source of the event; undefined for an eventless transition and if the chart does not specify
+   * it.
+   */
   readonly source: EventSource | undefined;
   /** Position among several guarded transitions, from 1; 0 if the order does not matter. */
   readonly turn: number;
@@ -99,10 +107,15 @@ function drawnState(node: AnyStateNode, sources: Sources, onEdge: OnEdge): Drawn
   const hot: DrawnTransition[] = [];
   for (const drawn of drawnTransitions(node, sources)) {
     const isIdle = drawn.target === undefined && drawn.effects.length + drawn.assigns.length === 0;
-    if (drawn.handler !== undefined) hot.push(drawn);
-    else if (drawn.target !== undefined && drawn.leaves) onEdge(path, drawn.target, drawn);
-    else if (isIdle && drawn.guard === "") ignored.push(drawn.trigger);
-    else internal.push(drawn);
+    if (drawn.handler !== undefined) {
+      hot.push(drawn);
+    } else if (drawn.target !== undefined && drawn.leaves) {
+      onEdge(path, drawn.target, drawn);
+    } else if (isIdle && drawn.guard === "") {
+      ignored.push(drawn.trigger);
+    } else {
+      internal.push(drawn);
+    }
   }
   const children = Object.values(node.states).map((child) => drawnState(child, sources, onEdge));
   return {
@@ -136,13 +149,19 @@ function drawnTransition(
   index: number,
 ): DrawnTransition {
   const { guard, target, actions, description, reenter, meta } = transitions[index] as Transition;
-  const hot = actions.find((action) => actionType(action) === "hot") as { params: HotParams } | undefined;
+  const hot = actions.find((action) => actionType(action) === "hot") as
+    | { params: HotParams }
+    | undefined;
   const after = node.after.find((it) => it.eventType === eventType);
   const guarded = transitions.filter((it) => it.guard !== undefined).length;
   const otherwise = transitions.length > 1 ? "else" : "";
   return {
     key: `${pathOf(node)} ${eventType || "always"}#${index}`,
-    written: after ? ["after", String(after.delay)] : eventType === "" ? ["always"] : ["on", eventType],
+    written: after
+      ? ["after", String(after.delay)]
+      : eventType === ""
+        ? ["always"]
+        : ["on", eventType],
     index,
     trigger: triggerOf(node, eventType),
     source: eventType.startsWith("xstate.after.") ? "clock" : sources[eventType],
@@ -171,7 +190,11 @@ function triggerOf(node: AnyStateNode, eventType: string): string {
 
 function guardName(guard: unknown): string {
   if (typeof guard === "string") return guard;
-  const { type, name, guards } = guard as { type?: string; name?: string; guards?: readonly unknown[] };
+  const { type, name, guards } = guard as {
+    type?: string;
+    name?: string;
+    guards?: readonly unknown[];
+  };
   if (guards === undefined) return type ?? "a guard without a name";
   const names = guards.map(guardName);
   // xstate's own combinators are functions with their operands as properties.

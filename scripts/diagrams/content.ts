@@ -36,8 +36,15 @@ const NO_ROWS: readonly Row[] = [];
 
 export function stateContent(state: DrawnState, maxWidth: number, coverage: Coverage): Content {
   const blocks = blocksOf(state, maxWidth, coverage).filter(({ rows }) => rows.length > 0);
-  const beside = { title: state.kind === "final" ? END_WIDTH : 0, description: 0, behaviour: 0, hot: HOT_WIDTH };
-  const widths = blocks.flatMap(({ kind, rows }) => rows.map(({ line }) => lineWidth(line) + beside[kind]));
+  const beside = {
+    title: state.kind === "final" ? END_WIDTH : 0,
+    description: 0,
+    behaviour: 0,
+    hot: HOT_WIDTH,
+  };
+  const widths = blocks.flatMap(({ kind, rows }) =>
+    rows.map(({ line }) => lineWidth(line) + beside[kind]),
+  );
   return {
     blocks,
     width: Math.ceil(Math.max(...widths)) + 2 * BOX_PADDING,
@@ -73,7 +80,10 @@ function blocksOf(state: DrawnState, maxWidth: number, coverage: Coverage): Bloc
   ];
   const hot = state.hot.flatMap((it) =>
     rowsOf(
-      [{ ...span("trigger", it.trigger), source: it.source }, span("handler", `→${NBSP}${it.handler}`)],
+      [
+        { ...span("trigger", it.trigger), source: it.source },
+        span("handler", `→${NBSP}${it.handler}`),
+      ],
       maxWidth - HOT_WIDTH,
       takenByAll([it], coverage),
     ),
@@ -81,13 +91,20 @@ function blocksOf(state: DrawnState, maxWidth: number, coverage: Coverage): Bloc
   const title = state.kind === "history" ? `${state.title} (history)` : state.title;
   return [
     { kind: "title", rows: rowsOf([span("title", title)], Number.POSITIVE_INFINITY) },
-    { kind: "description", rows: rowsOf([span("text", state.description)], maxWidth, undefined, 0) },
+    {
+      kind: "description",
+      rows: rowsOf([span("text", state.description)], maxWidth, undefined, 0),
+    },
     { kind: "behaviour", rows: behaviour },
     { kind: "hot", rows: hot },
   ];
 }
 
-function transitionRows(transitions: readonly DrawnTransition[], maxWidth: number, coverage: Coverage): readonly Row[] {
+function transitionRows(
+  transitions: readonly DrawnTransition[],
+  maxWidth: number,
+  coverage: Coverage,
+): readonly Row[] {
   return alike(transitions).flatMap((group) => {
     const [first] = group;
     const { guard, effects, assigns, description, leaves, reenters } = first;
@@ -97,14 +114,22 @@ function transitionRows(transitions: readonly DrawnTransition[], maxWidth: numbe
     if (guard !== "") spans.push(guardSpan(first));
     if (effects.length > 0) spans.push(span("effect", listed("/", effects)));
     if (assigns.length > 0) spans.push(span("assignment", assigns.map(whole).join(", ")));
-    if (effects.length + assigns.length === 0 && !leaves && !reenters) spans.push(span("keyword", "ignored"));
+    if (effects.length + assigns.length === 0 && !leaves && !reenters) {
+      spans.push(span("keyword", "ignored"));
+    }
     if (reenters) spans.push(span("keyword", "and enters again"));
-    return [...rowsOf(spans, maxWidth, takenByAll(group, coverage)), ...noteRows(description, maxWidth)];
+    return [
+      ...rowsOf(spans, maxWidth, takenByAll(group, coverage)),
+      ...noteRows(description, maxWidth),
+    ];
   });
 }
 
 /** Transitions shown together get the coverage of the one that was taken least. */
-function takenByAll(group: readonly DrawnTransition[], coverage: Coverage): readonly CoverageSource[] | undefined {
+function takenByAll(
+  group: readonly DrawnTransition[],
+  coverage: Coverage,
+): readonly CoverageSource[] | undefined {
   const [taken, ...others] = group.map(({ key }) => coverage.taken(key));
   return taken?.filter((source) => others.every((other) => other?.includes(source) ?? true));
 }
@@ -116,8 +141,11 @@ function alike(transitions: readonly DrawnTransition[]): [DrawnTransition, ...Dr
     const { guard, turn, effects, assigns, description, reenters } = transition;
     const meaning = JSON.stringify([guard, turn, effects, assigns, description, reenters]);
     const group = groups.get(meaning);
-    if (group === undefined) groups.set(meaning, [transition]);
-    else group.push(transition);
+    if (group === undefined) {
+      groups.set(meaning, [transition]);
+    } else {
+      group.push(transition);
+    }
   }
   return [...groups.values()];
 }
@@ -150,7 +178,9 @@ function actionRows(word: string, effects: readonly string[], maxWidth: number):
 }
 
 function wordRows(word: string, events: readonly string[], maxWidth: number): readonly Row[] {
-  return events.length === 0 ? NO_ROWS : rowsOf([span("keyword", `${word} ${events.join(", ")}`)], maxWidth);
+  return events.length === 0
+    ? NO_ROWS
+    : rowsOf([span("keyword", `${word} ${events.join(", ")}`)], maxWidth);
 }
 
 /** "/ a, b c": prevents line breaks after the slash and before an effect's constant. */
@@ -164,7 +194,10 @@ function rowsOf(
   taken?: readonly CoverageSource[],
   indent = INDENT,
 ): readonly Row[] {
-  return wrap(spans, maxWidth, indent).map((line, index) => ({ line, taken: index === 0 ? taken : undefined }));
+  return wrap(spans, maxWidth, indent).map((line, index) => ({
+    line,
+    taken: index === 0 ? taken : undefined,
+  }));
 }
 
 function span(style: Style, text: string): Span {

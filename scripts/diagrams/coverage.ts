@@ -1,6 +1,6 @@
 /**
- * Marks for transitions that checks have or have not taken (`npm run tool -- chart-coverage`). Without the data file, diagrams
- * have no marks. Keys are "path EVENT#index", as in chart-model.ts.
+ * Marks for transitions that checks have or have not taken (`npm run tool -- chart-coverage`).
+ * Without the data file, diagrams have no marks. Keys are "path EVENT#index", as in chart-model.ts.
  */
 import * as S from "effect/Schema";
 import { inCheckout } from "../../src/testing/support/checkout.ts";

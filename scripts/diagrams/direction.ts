@@ -1,16 +1,24 @@
 /**
- * Determines which edges point down. Charts list their states in the order of a normal run, so edges in that order
- * point down; so do other edges, unless they would close a cycle. The remaining edges point up.
+ * Determines which edges point down. Charts list their states in the order of a normal run, so
+ * edges in that order point down; so do other edges, unless they would close a cycle. The remaining
+ * edges point up.
  */
 
 import { isWithin } from "../../src/web/viewer/atlas.ts";
 import type { DrawnEdge, DrawnState } from "./chart-model.ts";
 
-/** The edges that point up. `states` are all drawn states in document order, parents before their children. */
-export function backEdges(edges: readonly DrawnEdge[], states: readonly DrawnState[]): Set<DrawnEdge> {
+/**
+ * The edges that point up. `states` are all drawn states in document order, parents before their
+ * children.
+ */
+export function backEdges(
+  edges: readonly DrawnEdge[],
+  states: readonly DrawnState[],
+): Set<DrawnEdge> {
   const rank = new Map(states.map(({ path }, index) => [path, index]));
   const initial = new Set(states.flatMap((state) => state.initial));
-  const isForward = ({ from, to }: DrawnEdge): boolean => (rank.get(from) ?? 0) < (rank.get(to) ?? 0);
+  const isForward = ({ from, to }: DrawnEdge): boolean =>
+    (rank.get(from) ?? 0) < (rank.get(to) ?? 0);
   const below = new Map<string, Set<string>>();
   const back = new Set<DrawnEdge>();
   const accept = (from: string, to: string): void => {
@@ -25,8 +33,11 @@ export function backEdges(edges: readonly DrawnEdge[], states: readonly DrawnSta
     const [from, to] = siblings(edge);
     if (from === to) continue;
     // Initial states are at the top.
-    if (initial.has(to) || reaches(to, from)) back.add(edge);
-    else accept(from, to);
+    if (initial.has(to) || reaches(to, from)) {
+      back.add(edge);
+    } else {
+      accept(from, to);
+    }
   }
   return back;
 }

@@ -9,7 +9,9 @@ interface Args {
 
 test("an effect is shown by its name, with the constants that distinguish it", () => {
   expect(effectNames("socket.drop")).toEqual(["socket.drop"]);
-  expect(effectNames({ type: "packet.send", params: { packet: "ACK", epoch: 1 } })).toEqual(["packet.send ACK"]);
+  expect(effectNames({ type: "packet.send", params: { packet: "ACK", epoch: 1 } })).toEqual([
+    "packet.send ACK",
+  ]);
 });
 
 test("constants among computed params are found without a context or an event", () => {
@@ -38,8 +40,14 @@ test("assignments show the source of the new value if it is simple", () => {
     "voters ← …",
     "joined ← true",
   ]);
-  const computed = ({ context }: Args) => ({ from: context.epoch, voters: context.voters.slice(1, 2) });
-  expect(assignments([{ ...assigned, assignment: computed }])).toEqual(["from ← context.epoch", "voters ← …"]);
+  const computed = ({ context }: Args) => ({
+    from: context.epoch,
+    voters: context.voters.slice(1, 2),
+  });
+  expect(assignments([{ ...assigned, assignment: computed }])).toEqual([
+    "from ← context.epoch",
+    "voters ← …",
+  ]);
   const returned = ({ context }: Args) => {
     const [epoch, ...voters] = context.voters;
     return { epoch, voters };

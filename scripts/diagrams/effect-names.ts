@@ -3,12 +3,16 @@
 import { isEffect } from "../../spec/chart-actions.ts";
 import { actionType } from "../../src/common/charts/hot-table.ts";
 
-/** The effect of an action as a short text: "broadcast.open", "packet.send LEADERINFO". Empty for other actions. */
+/**
+ * The effect of an action as a short text: "broadcast.open", "packet.send LEADERINFO". Empty for
+ * other actions.
+ */
 export function effectNames(action: unknown): string[] {
   const type = actionType(action);
   if (!isEffect(type)) return [];
   const { params = {} } = action as { params?: object | Computed };
-  const values = typeof params === "function" ? params({ context: anything(), event: anything() }) : params;
+  const values =
+    typeof params === "function" ? params({ context: anything(), event: anything() }) : params;
   // A constant, such as a packet's name, distinguishes several effects of the same type.
   const constants = Object.values(values).filter(
     (value) => value === -1 || (typeof value === "string" && /^[A-Z][A-Z_]+$/.test(value)),
@@ -16,7 +20,9 @@ export function effectNames(action: unknown): string[] {
   return [[type, ...constants].join(" ")];
 }
 
-/** What the actions assign to the context: "newEpoch ← event.epoch", "serving ← true", "joined ← …". */
+/**
+ * What the actions assign to the context: "newEpoch ← event.epoch", "serving ← true", "joined ← …".
+ */
 export function assignments(actions: readonly unknown[]): string[] {
   const assigned = actions
     .filter((action) => actionType(action) === "xstate.assign")
@@ -35,9 +41,13 @@ function fieldText([field, value]: [string, unknown]): string {
   return `${field} ← ${source?.[1] ?? "…"}`;
 }
 
-/** For an assignment of several fields by one function: those of the object that its source text returns last. */
+/**
+ * For an assignment of several fields by one function: those of the object that its source text
+ * returns last.
+ */
 function computedFields(assignment: Computed): string[] {
-  const returned = [...String(assignment).matchAll(/(?:return|=> *\() *\{([^{}]*)\}/g)].at(-1)?.[1] ?? "";
+  const returned =
+    [...String(assignment).matchAll(/(?:return|=> *\() *\{([^{}]*)\}/g)].at(-1)?.[1] ?? "";
   return returned
     .replaceAll(/\/\/.*/g, "")
     .replace(/,?\s*$/, "")
@@ -49,7 +59,10 @@ function computedFields(assignment: Computed): string[] {
 
 type Computed = (args: { context: unknown; event: unknown }) => unknown;
 
-/** A placeholder for any value: every property exists, and it can be called, iterated and used as a number. */
+/**
+ * A placeholder for any value: every property exists, and it can be called, iterated and used as a
+ * number.
+ */
 function anything(): unknown {
   const stand: unknown = new Proxy(() => undefined, {
     get: (_, key) => {

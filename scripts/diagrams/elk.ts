@@ -1,4 +1,7 @@
-/** ELK's layouts, cached on disk: all charts take it a quarter of a minute, and the build needs them after each change. */
+/**
+ * ELK's layouts, cached on disk: all charts take it a quarter of a minute, and the build needs them
+ * after each change.
+ */
 import { createHash } from "node:crypto";
 import { existsSync, mkdirSync, readFileSync, renameSync, writeFileSync } from "node:fs";
 import { join } from "node:path";

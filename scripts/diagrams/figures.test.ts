@@ -20,7 +20,12 @@ test("a figure of the whole chart shows every edge", () => {
 
 test("a closed state has the outgoing transitions of its inner states", () => {
   const figure = closing(chart, ["nested"]);
-  expect(arrows(figure)).toEqual(["* → end", "beginning → end", "beginning → nested", "nested → end"]);
+  expect(arrows(figure)).toEqual([
+    "* → end",
+    "beginning → end",
+    "beginning → nested",
+    "nested → end",
+  ]);
   expect(stateAt(figure.root, "nested")).toMatchObject({ isClosed: true, children: [] });
 });
 
@@ -30,9 +35,15 @@ test("only states with children can be closed", () => {
 
 test("edges point down unless they return to an earlier state", () => {
   const edge = (from: string, to: string) => ({ from, to, transitions: [] });
-  const state = (path: string, initial: readonly string[] = []) => ({ ...chart.root, path, initial, children: [] });
+  const state = (path: string, initial: readonly string[] = []) => ({
+    ...chart.root,
+    path,
+    initial,
+    children: [],
+  });
   const states = [state("", ["a"]), state("a"), state("b"), state("c")];
-  const back = (...edges: ReturnType<typeof edge>[]) => arrows({ edges: [...backEdges(edges, states)] });
+  const back = (...edges: ReturnType<typeof edge>[]) =>
+    arrows({ edges: [...backEdges(edges, states)] });
   expect(back(edge("a", "b"), edge("b", "c"), edge("c", "b"))).toEqual(["c → b"]);
   expect(back(edge("c", "b"))).toEqual([]);
   expect(back(edge("c", "a"))).toEqual(["c → a"]);

@@ -1,6 +1,6 @@
 /**
- * The generated files: an overview and a detailed picture of each view, the data of the viewer, and a page with it. The
- * output depends only on the sources and the coverage data.
+ * The generated files: an overview and a detailed picture of each view, the data of the viewer, and
+ * a page with it. The output depends only on the sources and the coverage data.
  */
 import { mkdirSync, rmSync, writeFileSync } from "node:fs";
 import { join } from "node:path";
@@ -8,7 +8,11 @@ import { charts } from "../../spec/charts.ts";
 import { readJsonFile } from "../../src/cli/json-files.ts";
 import { inCheckout } from "../../src/testing/support/checkout.ts";
 import { bundle } from "../../src/web/report/bundle.ts";
-import { type StoredAtlas, stylesOf, viewerDocument } from "../../src/web/report/viewer-document.tsx";
+import {
+  type StoredAtlas,
+  stylesOf,
+  viewerDocument,
+} from "../../src/web/report/viewer-document.tsx";
 import type { Chart, View } from "../../src/web/viewer/atlas.ts";
 import { atlasActions, atlasChart, atlasLayout } from "./atlas.ts";
 import { drawnChart } from "./chart-model.ts";
@@ -24,11 +28,17 @@ import { SpecPlaces } from "./spec-places.ts";
 import { detailSvg } from "./svg.tsx";
 import { figureOfView, VIEWS } from "./views.ts";
 
-/** The pictures and their list are committed, for those who read the repository on the web. The rest is only built. */
+/**
+ * The pictures and their list are committed, for those who read the repository on the web. The rest
+ * is only built.
+ */
 export const COMMITTED = { directory: inCheckout("docs/charts"), files: /\.(svg|md)$/ };
 
 export interface DrawnFiles {
-  /** By the name of the view: the layouts of the viewer, which begin with the overview, and the one with everything. */
+  /**
+   * By the name of the view: the layouts of the viewer, which begin with the overview, and the one
+   * with everything.
+   */
   readonly layouts: ReadonlyMap<string, readonly Placed[]>;
   readonly details: ReadonlyMap<string, Placed>;
   /** Content by file name. */
@@ -48,11 +58,18 @@ export async function drawnAtlas(data = readJsonFile(CoverageData, COVERAGE_FILE
       role,
       MESSAGES.some(([from]) => from === name),
     );
-    const drawn = placed.map((each) => atlasLayout(each, described[charts.indexOf(chart)] as Chart));
+    const drawn = placed.map((each) =>
+      atlasLayout(each, described[charts.indexOf(chart)] as Chart),
+    );
     views.push({ name, title, group: chart.role, chart: chart.machine.id, role, layouts: drawn });
     layouts.set(name, placed);
   }
-  const atlas: StoredAtlas = { charts: described, views, messages: MESSAGES, actions: atlasActions(places) };
+  const atlas: StoredAtlas = {
+    charts: described,
+    views,
+    messages: MESSAGES,
+    actions: atlasActions(places),
+  };
   return { atlas, layouts };
 }
 
@@ -60,7 +77,9 @@ export async function drawnFiles(coverageFile = COVERAGE_FILE): Promise<DrawnFil
   const data = readJsonFile(CoverageData, coverageFile);
   const { atlas, layouts } = await drawnAtlas(data);
   const files = new Map<string, string>();
-  for (const { name, layouts } of atlas.views) files.set(`${name}.svg`, overviewSvg(layouts[0]!, name));
+  for (const { name, layouts } of atlas.views) {
+    files.set(`${name}.svg`, overviewSvg(layouts[0]!, name));
+  }
   for (const { machine, sources } of charts) {
     const drawn = drawnChart(machine, sources);
     files.set(`${machine.id}.machine.js`, statelySource(drawn));
@@ -80,12 +99,18 @@ export async function drawnFiles(coverageFile = COVERAGE_FILE): Promise<DrawnFil
   files.set("README.md", gallery());
   const script = await bundle(inCheckout("src/web/charts/main.tsx"));
   const style = stylesOf("player/style.css", "charts/style.css");
-  files.set("index.html", viewerDocument({ title: "Zoetrope: the charts", style, ...script }, atlas));
+  files.set(
+    "index.html",
+    viewerDocument({ title: "Zoetrope: the charts", style, ...script }, atlas),
+  );
   return { layouts, details, files };
 }
 
 /** Replaces the content of a directory. */
-export function writeFiles(directory: string, files: Iterable<readonly [name: string, content: string]>): void {
+export function writeFiles(
+  directory: string,
+  files: Iterable<readonly [name: string, content: string]>,
+): void {
   rmSync(directory, { recursive: true, force: true });
   mkdirSync(directory, { recursive: true });
   for (const [name, content] of files) writeFileSync(join(directory, name), content);

@@ -8,7 +8,9 @@ import { expect, test } from "vitest";
 
 const FONTS = ["sans-serif", "serif", "monospace", "DejaVu Sans", "Liberation Sans"];
 
-/** Runs in the page and returns the texts that are less than 5 px away from the border of their box. */
+/**
+ * Runs in the page and returns the texts that are less than 5 px away from the border of their box.
+ */
 const MEASURE = `
   const texts = document.querySelectorAll("svg text");
   const wide = [];
@@ -35,7 +37,9 @@ test.skipIf(browser === "")(
       // Up to date, as stale.test.ts checks.
       const charts = join(import.meta.dirname, "../../docs/charts");
       const pictures = readdirSync(charts).filter((name) => name.endsWith(".svg"));
-      const page = `<meta charset="utf-8">${pictures.map((name) => readFileSync(join(charts, name), "utf8")).join("")}`;
+      const page =
+        "<meta " +
+        `charset="utf-8">${pictures.map((name) => readFileSync(join(charts, name), "utf8")).join("")}`;
       writeFileSync(join(folder, "page.html"), `${page}<script>${MEASURE}</script>`);
       const { stdout } = await execa(browser, [
         "--headless",
@@ -50,7 +54,10 @@ test.skipIf(browser === "")(
         "--dump-dom",
         pathToFileURL(join(folder, "page.html")).href,
       ]);
-      const measured = JSON.parse(/MEASURED (\{.*\})/.exec(stdout)?.[1] ?? "{}") as { texts: number; wide: string[] };
+      const measured = JSON.parse(/MEASURED (\{.*\})/.exec(stdout)?.[1] ?? "{}") as {
+        texts: number;
+        wide: string[];
+      };
       expect(measured.texts).toBeGreaterThan(500);
       expect(measured.wide).toEqual([]);
     } finally {

@@ -3,7 +3,8 @@ import { VIEWS } from "./views.ts";
 
 export function gallery(): string {
   const sections = VIEWS.map(
-    ({ name, title }) => `## ${name}\n\n${title} [With everything.](${name}.detail.svg)\n\n![${name}](${name}.svg)\n`,
+    ({ name, title }) =>
+      `## ${name}\n\n${title} [With everything.](${name}.detail.svg)\n\n![${name}](${name}.svg)\n`,
   );
   const introduction = `# The charts
 

@@ -34,7 +34,10 @@ export interface Placed {
   readonly states: readonly PlacedState[];
   /** The dots that point to initial states. */
   readonly dots: readonly Rect[];
-  /** Start points of transitions from a state to its own descendants, which apply in any of its states. */
+  /**
+   * Start points of transitions from a state to its own descendants, which apply in any of its
+   * states.
+   */
   readonly anywhere: readonly Rect[];
   readonly edges: readonly PlacedEdge[];
 }
@@ -66,16 +69,22 @@ const OPTIONS: Readonly<Record<string, string>> = {
 };
 
 /**
- * Runs the layout twice: the heading of a box with children is first wrapped like other text, then to the width that
- * the children need.
+ * Runs the layout twice: the heading of a box with children is first wrapped like other text, then
+ * to the width that the children need.
  */
 export async function place(figure: DrawnChart, coverage: Coverage): Promise<Placed> {
   const first = await arrange(figure, coverage, () => WIDTHS.box);
-  const room = new Map(first.states.map(({ state, width }) => [state.path, width - 2 * BOX_PADDING]));
+  const room = new Map(
+    first.states.map(({ state, width }) => [state.path, width - 2 * BOX_PADDING]),
+  );
   return arrange(figure, coverage, (path) => Math.max(WIDTHS.box, room.get(path) ?? 0));
 }
 
-async function arrange(figure: DrawnChart, coverage: Coverage, headerWidth: (path: string) => number): Promise<Placed> {
+async function arrange(
+  figure: DrawnChart,
+  coverage: Coverage,
+  headerWidth: (path: string) => number,
+): Promise<Placed> {
   const states = new Map<string, { state: DrawnState; depth: number; content: Content }>();
   const labels = new Map<string, DrawnLabel>();
   const edges: ElkExtendedEdge[] = [];
@@ -116,11 +125,15 @@ async function arrange(figure: DrawnChart, coverage: Coverage, headerWidth: (pat
     const content = labelContent(edge, WIDTHS.label, coverage);
     const source = isInward(edge) ? `anywhere ${edge.from}` : `state ${edge.from}`;
     const target = `state ${edge.to}`;
-    // ELK decides about directions only if there are cycles. Edges that point up are passed in reverse, so that there
-    // are none.
+    // ELK decides about directions only if there are cycles. Edges that point up are passed in
+    // reverse, so that there are none.
     const turned = back.has(edge);
     labels.set(`edge ${index}`, { edge, content, turned });
-    edges.push(turned ? labelledEdge(index, target, source, content) : labelledEdge(index, source, target, content));
+    edges.push(
+      turned
+        ? labelledEdge(index, target, source, content)
+        : labelledEdge(index, source, target, content),
+    );
   }
 
   const graph = await layOut({ id: "figure", children: roots, edges }, OPTIONS);
@@ -135,7 +148,12 @@ function isInward({ from, to }: DrawnEdge): boolean {
 const FIRST = { "elk.layered.layering.layerConstraint": "FIRST" };
 
 function anywhereNode(path: string): ElkNode {
-  return { id: `anywhere ${path}`, width: Math.ceil(widthOf(ANYWHERE, "note")) + 20, height: 24, layoutOptions: FIRST };
+  return {
+    id: `anywhere ${path}`,
+    width: Math.ceil(widthOf(ANYWHERE, "note")) + 20,
+    height: 24,
+    layoutOptions: FIRST,
+  };
 }
 
 function dotNode(path: string): ElkNode {
@@ -144,10 +162,20 @@ function dotNode(path: string): ElkNode {
 
 function initialEdge(path: string, target: string): ElkExtendedEdge {
   const layoutOptions = { "elk.layered.priority.straightness": "10" };
-  return { id: `initial ${path}`, sources: [`dot ${path}`], targets: [`state ${target}`], layoutOptions };
+  return {
+    id: `initial ${path}`,
+    sources: [`dot ${path}`],
+    targets: [`state ${target}`],
+    layoutOptions,
+  };
 }
 
-function labelledEdge(index: number, source: string, target: string, { width, height }: Content): ElkExtendedEdge {
+function labelledEdge(
+  index: number,
+  source: string,
+  target: string,
+  { width, height }: Content,
+): ElkExtendedEdge {
   const layoutOptions = { "elk.edgeLabels.inline": "true", "elk.edgeLabels.placement": "CENTER" };
   return {
     id: `edge ${index}`,
@@ -174,9 +202,13 @@ function collect(graph: ElkNode, states: States, labels: Labels): Placed {
   const visit = (node: ElkNode): void => {
     const rect = rectOf(node);
     const known = states.get(node.id);
-    if (known !== undefined) placed.push({ ...rect, ...known });
-    else if (node.id.startsWith("dot ")) dots.push(rect);
-    else anywhere.push(rect);
+    if (known !== undefined) {
+      placed.push({ ...rect, ...known });
+    } else if (node.id.startsWith("dot ")) {
+      dots.push(rect);
+    } else {
+      anywhere.push(rect);
+    }
     for (const child of node.children ?? []) visit(child);
   };
   for (const child of graph.children ?? []) visit(child);
@@ -201,7 +233,10 @@ function placedEdge(edge: ElkExtendedEdge, labels: Labels): PlacedEdge {
   return {
     edge: drawn?.edge,
     points: drawn?.turned ? points.reverse() : points,
-    label: drawn === undefined || label === undefined ? undefined : { ...rectOf(label), content: drawn.content },
+    label:
+      drawn === undefined || label === undefined
+        ? undefined
+        : { ...rectOf(label), content: drawn.content },
   };
 }
 

@@ -4,7 +4,12 @@ import { chartActions, hot } from "../../spec/chart-actions.ts";
 import type { Sources } from "./chart-model.ts";
 
 type Effect = {
-  readonly type: "first.effect" | "next.effect" | "effect.onEntry" | "effect.onExit" | "effect.onTheWay";
+  readonly type:
+    | "first.effect"
+    | "next.effect"
+    | "effect.onEntry"
+    | "effect.onExit"
+    | "effect.onTheWay";
 };
 
 export const legendSources: Sources = {
@@ -18,7 +23,12 @@ export const legendSources: Sources = {
 export const legendMachine = setup({
   types: {} as {
     context: { readonly memory: number };
-    events: { type: "EVENT" } | { type: "OTHER" } | { type: "UNWANTED" } | { type: "REQUEST" } | { type: "FAILED" };
+    events:
+      | { type: "EVENT" }
+      | { type: "OTHER" }
+      | { type: "UNWANTED" }
+      | { type: "REQUEST" }
+      | { type: "FAILED" };
   },
   actions: chartActions<Effect>(),
   guards: { askedFirst: () => true, askedSecond: () => true },
@@ -30,7 +40,8 @@ export const legendMachine = setup({
   on: { FAILED: { target: ".end", description: "Whatever state is active." } },
   states: {
     beginning: {
-      description: "What holds while the state is active. The black dot leads to where a chart begins.",
+      description:
+        "What holds while the state is active. The black dot leads to where a chart begins.",
       entry: "effect.onEntry",
       exit: "effect.onExit",
       on: {
@@ -48,11 +59,14 @@ export const legendMachine = setup({
       },
     },
     nested: {
-      description: "A state with states inside: what is listed here holds in all of them, unless they list it too.",
+      description:
+        "A state with states inside: " +
+        "what is listed here holds in all of them, unless they list it too.",
       initial: "serving",
       states: {
         serving: {
-          description: "Hot events go to a core's handler while the state is active; the chart does not move.",
+          description:
+            "Hot events go to a core's handler while the state is active; the chart does not move.",
           on: {
             REQUEST: hot("core.handler"),
             OTHER: {
@@ -63,7 +77,8 @@ export const legendMachine = setup({
           },
         },
         waiting: {
-          description: "A timer runs from entry to exit. Without an event a transition is taken at once.",
+          description:
+            "A timer runs from entry to exit. Without an event a transition is taken at once.",
           after: { timeLimit: "#how-to-read.end" },
         },
       },

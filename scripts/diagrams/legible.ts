@@ -9,7 +9,9 @@ export function flaws(placed: Placed): string[] {
     if (flawed) found.push(sentence);
   };
   const boxes = placed.states.filter(({ state }) => state.children.length === 0);
-  const labels = placed.edges.flatMap((edge) => (edge.label === undefined ? [] : [{ ...edge.label, edge }]));
+  const labels = placed.edges.flatMap((edge) =>
+    edge.label === undefined ? [] : [{ ...edge.label, edge }],
+  );
   const solid = [
     ...boxes.map((box) => ({ rect: box as Rect, name: box.state.path })),
     ...labels.map((label) => ({ rect: label as Rect, name: nameOf(label.edge) })),
@@ -17,17 +19,31 @@ export function flaws(placed: Placed): string[] {
   ];
 
   for (const [i, a] of solid.entries()) {
-    for (const b of solid.slice(i + 1)) note(overlap(a.rect, b.rect), `${a.name} overlaps ${b.name}`);
+    for (const b of solid.slice(i + 1)) {
+      note(overlap(a.rect, b.rect), `${a.name} overlaps ${b.name}`);
+    }
   }
   for (const state of placed.states) {
-    note(state.content.width > state.width + 0.01, `the text of ${state.state.path} is wider than its box`);
-    note(state.content.height > state.height + 0.01, `the text of ${state.state.path} is higher than its box`);
+    note(
+      state.content.width > state.width + 0.01,
+      `the text of ${state.state.path} is wider than its box`,
+    );
+    note(
+      state.content.height > state.height + 0.01,
+      `the text of ${state.state.path} is higher than its box`,
+    );
     for (const inner of placed.states.filter((it) => isChild(state, it))) {
-      note(!holds(state, inner), `${inner.state.path} leaves the box around it, or covers its heading`);
+      note(
+        !holds(state, inner),
+        `${inner.state.path} leaves the box around it, or covers its heading`,
+      );
     }
   }
   for (const { content, edge, width, height } of labels) {
-    note(content.width > width + 0.01 || content.height > height + 0.01, `the label of ${nameOf(edge)} is cut`);
+    note(
+      content.width > width + 0.01 || content.height > height + 0.01,
+      `the label of ${nameOf(edge)} is cut`,
+    );
   }
   for (const edge of placed.edges) {
     note(edge.points.length < 2, `${nameOf(edge)} has no line`);
@@ -68,6 +84,9 @@ function crosses(points: readonly ElkPoint[], { x, y, width, height }: Rect): bo
     const from = points[index] as ElkPoint;
     const left = Math.min(from.x, to.x);
     const top = Math.min(from.y, to.y);
-    return overlap({ x: left, y: top, width: Math.abs(to.x - from.x), height: Math.abs(to.y - from.y) }, inside);
+    return overlap(
+      { x: left, y: top, width: Math.abs(to.x - from.x), height: Math.abs(to.y - from.y) },
+      inside,
+    );
   });
 }

@@ -6,7 +6,8 @@ import { COMMITTED, drawnFiles, writeFiles } from "./files.ts";
 
 const command = commandLine(
   "npm run diagrams --",
-  "Draws every chart of spec/charts.ts: the pictures into docs/charts, and with them the viewer and the exports into build/charts.",
+  "Draws every chart of spec/charts.ts: " +
+    "the pictures into docs/charts, and with them the viewer and the exports into build/charts.",
 );
 
 await runTool(command, async () => {

@@ -1,11 +1,15 @@
 /**
- * Which effects and handlers of a leader, its learner handler and a follower cause events in one of the others. The
- * viewer marks them when the three stand side by side. Cores in src/server/replication make these connections.
+ * Which effects and handlers of a leader, its learner handler and a follower cause events in one of
+ * the others. The viewer marks them when the three stand side by side. Cores in
+ * src/server/replication make these connections.
  */
 import type { Message } from "../../src/web/viewer/atlas.ts";
 
-const between = (from: string, to: string, caused: Readonly<Record<string, readonly string[]>>): Message[] =>
-  Object.entries(caused).map(([effect, events]) => [from, effect, to, events]);
+const between = (
+  from: string,
+  to: string,
+  caused: Readonly<Record<string, readonly string[]>>,
+): Message[] => Object.entries(caused).map(([effect, events]) => [from, effect, to, events]);
 
 const packets = (...names: readonly string[]) =>
   Object.fromEntries(names.map((name) => [`packet.send ${name}`, [name]]));
@@ -51,7 +55,8 @@ export const BROADCAST: Readonly<Record<string, string>> = {
   "leader.request": "/ give a write the next zxid, append it to the log, send PROPOSAL",
   "leader.appended": "/ count it as this server's own ACK",
   "leader.ack":
-    "[a quorum has acknowledged the oldest uncommitted zxid] / send COMMIT to followers and INFORM to observers, apply it",
+    "[a quorum has acknowledged the oldest uncommitted zxid] / send COMMIT to followers and " +
+    "INFORM to observers, apply it",
   "learner.proposal": "/ append it to the log",
   "learner.inform": "/ append it to the log, apply it",
   "learner.appended": "[this server votes] / send ACK for each durable proposal",

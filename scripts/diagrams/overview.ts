@@ -1,4 +1,7 @@
-/** Lays a chart out, so that every arrow begins and ends at its own states. It tries several arrangements. */
+/**
+ * Lays a chart out, so that every arrow begins and ends at its own states. It tries several
+ * arrangements.
+ */
 import ELK from "elkjs/lib/elk.bundled.js";
 import type { ElkExtendedEdge, ElkNode } from "elkjs/lib/elk-api.js";
 import { isWithin } from "../../src/web/viewer/atlas.ts";
@@ -51,11 +54,16 @@ const SPACING = {
 };
 
 /**
- * The overview, which has all states and may be longer than a screen. Then, for the viewer, each way to close boxes.
+ * The overview, which has all states and may be longer than a screen. Then, for the viewer, each
+ * way to close boxes.
  * @param role path of the state that stays open; "" if there is none
  * @param standsBeside whether the viewer also shows it beside other charts
  */
-export async function placeView(whole: DrawnChart, role: string, standsBeside: boolean): Promise<Placed[]> {
+export async function placeView(
+  whole: DrawnChart,
+  role: string,
+  standsBeside: boolean,
+): Promise<Placed[]> {
   const overview = await placeLegibly(whole, whole, FULL);
   const layouts = [overview];
   const isWide = standsBeside || role !== "" || overview.width > 4 * overview.height;
@@ -69,8 +77,15 @@ export async function placeView(whole: DrawnChart, role: string, standsBeside: b
   return layouts;
 }
 
-/** The first that fits a page, or the narrowest. The build must not fail for the sake of a picture: a test reports flaws. */
-async function placeLegibly(figure: DrawnChart, whole: DrawnChart, arrangements: readonly Arrangement[]) {
+/**
+ * The first that fits a page, or the narrowest. The build must not fail for the sake of a picture:
+ * a test reports flaws.
+ */
+async function placeLegibly(
+  figure: DrawnChart,
+  whole: DrawnChart,
+  arrangements: readonly Arrangement[],
+) {
   const tried: Placed[] = [];
   for (const arrangement of arrangements) {
     const placed = await arrange(figure, whole, arrangement);
@@ -112,10 +127,17 @@ async function arrange(
     nodes.set(state.path, node);
     for (const target of state.initial) {
       node.children.push(marker(`dot ${state.path}`, 8, 8));
-      node.edges.push({ id: `initial ${state.path}`, sources: [`dot ${state.path}`], targets: [`state ${target}`] });
+      node.edges.push({
+        id: `initial ${state.path}`,
+        sources: [`dot ${state.path}`],
+        targets: [`state ${target}`],
+      });
     }
-    if (shown.some((edge) => isInward(edge) && edge.from === state.path))
-      node.children.push(marker(`anywhere ${state.path}`, Math.ceil(widthOf(ANYWHERE, "note")) + 14, 20));
+    if (shown.some((edge) => isInward(edge) && edge.from === state.path)) {
+      node.children.push(
+        marker(`anywhere ${state.path}`, Math.ceil(widthOf(ANYWHERE, "note")) + 14, 20),
+      );
+    }
     node.children.push(...state.children.map((child) => nodeOf(child, depth + 1)));
     return node;
   };
@@ -126,9 +148,19 @@ async function arrange(
     const ends = [`${isInward(edge) ? "anywhere" : "state"} ${edge.from}`, `state ${edge.to}`];
     const [source, target] = back.has(edge) ? ends.reverse() : ends;
     const layoutOptions = { "elk.edgeLabels.inline": "true", "elk.edgeLabels.placement": "CENTER" };
-    const labels = [{ id: `label ${index}`, text: " ", width: content.width, height: content.height, layoutOptions }];
+    const labels = [
+      {
+        id: `label ${index}`,
+        text: " ",
+        width: content.width,
+        height: content.height,
+        layoutOptions,
+      },
+    ];
     drawn.set(`edge ${index}`, { edge, content });
-    nodes.get(commonParent(edge))?.edges.push({ id: `edge ${index}`, sources: [source!], targets: [target!], labels });
+    nodes
+      .get(commonParent(edge))
+      ?.edges.push({ id: `edge ${index}`, sources: [source!], targets: [target!], labels });
   }
 
   const layoutOptions = {
@@ -144,11 +176,18 @@ async function arrange(
   const anywhere: Rect[] = [];
   const visit = (node: ElkNode, depth: number): void => {
     const state = all.find(({ path }) => node.id === `state ${path}`);
-    if (state === undefined) (node.id.startsWith("dot") ? dots : anywhere).push(rectOf(node));
-    else if (depth > 0) states.push({ ...rectOf(node), state, depth, content: textOf(state, wording) });
+    if (state === undefined) {
+      (node.id.startsWith("dot") ? dots : anywhere).push(rectOf(node));
+    } else if (depth > 0) {
+      states.push({ ...rectOf(node), state, depth, content: textOf(state, wording) });
+    }
     for (const { id, sections = [], labels: [label] = [] } of node.edges ?? []) {
       const known = drawn.get(id);
-      const points = sections.flatMap((it) => [it.startPoint, ...(it.bendPoints ?? []), it.endPoint]);
+      const points = sections.flatMap((it) => [
+        it.startPoint,
+        ...(it.bendPoints ?? []),
+        it.endPoint,
+      ]);
       edges.push({
         edge: known?.edge,
         points: known && back.has(known.edge) ? points.reverse() : points,
@@ -158,7 +197,14 @@ async function arrange(
     for (const child of node.children ?? []) visit(child, depth + 1);
   };
   visit(graph, 0);
-  return { width: Math.ceil(graph.width ?? 0), height: Math.ceil(graph.height ?? 0), states, edges, dots, anywhere };
+  return {
+    width: Math.ceil(graph.width ?? 0),
+    height: Math.ceil(graph.height ?? 0),
+    states,
+    edges,
+    dots,
+    anywhere,
+  };
 }
 
 function rectOf({ x = 0, y = 0, width = 0, height = 0 }: Partial<Rect>): Rect {
@@ -185,5 +231,7 @@ function commonParent(edge: DrawnEdge): string {
 /** An arrow to a state around its source leads to where that state begins. */
 function toInitial(figure: DrawnChart, edge: DrawnEdge): DrawnEdge {
   const [initial] = stateAt(figure.root, edge.to).initial;
-  return isWithin(edge.from, edge.to) && initial !== undefined ? toInitial(figure, { ...edge, to: initial }) : edge;
+  return isWithin(edge.from, edge.to) && initial !== undefined
+    ? toInitial(figure, { ...edge, to: initial })
+    : edge;
 }

@@ -1,6 +1,6 @@
 /**
- * Exports charts to other tools: a self-contained file for xstate and Stately's editor, Mermaid, and SCXML. Guards,
- * effects and handlers are represented by their names.
+ * Exports charts to other tools: a self-contained file for xstate and Stately's editor, Mermaid,
+ * and SCXML. Guards, effects and handlers are represented by their names.
  */
 import { type ComponentChild, Fragment, h } from "preact";
 import { renderToString } from "preact-render-to-string";
@@ -13,15 +13,22 @@ export function statelySource({ id, root, edges }: DrawnChart): string {
     ...(state.path === "" ? { id } : { id: idOf(id, state.path) }),
     ...(state.description === "" ? {} : { description: state.description }),
     ...(state.kind === "parallel" || state.kind === "final" ? { type: state.kind } : {}),
-    ...(state.initial[0] === undefined ? {} : { initial: keyOf(state.initial[0].slice(prefixOf(state).length)) }),
+    ...(state.initial[0] === undefined
+      ? {}
+      : { initial: keyOf(state.initial[0].slice(prefixOf(state).length)) }),
     ...(state.entry.length === 0 ? {} : { entry: state.entry }),
     ...(state.exit.length === 0 ? {} : { exit: state.exit }),
     ...transitionsOf(state, leaving.get(state.path) ?? [], id),
     ...(state.children.length === 0
       ? {}
-      : { states: Object.fromEntries(state.children.map((child) => [child.title, nodeOf(child)])) }),
+      : {
+          states: Object.fromEntries(state.children.map((child) => [child.title, nodeOf(child)])),
+        }),
   });
-  return `import { createMachine } from "xstate";\n\nexport default createMachine(${JSON.stringify(nodeOf(root), null, 2)});\n`;
+  return (
+    `import { createMachine } from "xstate";\n\n` +
+    `export default createMachine(${JSON.stringify(nodeOf(root), null, 2)});\n`
+  );
 }
 
 interface Leaving {
@@ -32,7 +39,9 @@ interface Leaving {
 function transitionsFrom(edges: DrawnChart["edges"]): ReadonlyMap<string, readonly Leaving[]> {
   const found = new Map<string, Leaving[]>();
   for (const { from, to, transitions } of edges) {
-    for (const transition of transitions) found.set(from, [...(found.get(from) ?? []), { to, transition }]);
+    for (const transition of transitions) {
+      found.set(from, [...(found.get(from) ?? []), { to, transition }]);
+    }
   }
   return found;
 }
@@ -48,13 +57,20 @@ function transitionsOf(state: DrawnState, leaving: readonly Leaving[], id: strin
       ...(effects.length === 0 ? {} : { actions: effects }),
     };
     const [, delay] = /^after (\w+)/.exec(trigger) ?? [];
-    if (trigger === "") always.push(drawn);
-    else if (delay === undefined) append(on, trigger, drawn);
-    else append(after, delay, drawn);
+    if (trigger === "") {
+      always.push(drawn);
+    } else if (delay === undefined) {
+      append(on, trigger, drawn);
+    } else {
+      append(after, delay, drawn);
+    }
   };
   // In the order in which their guards are evaluated.
-  for (const { to, transition } of [...leaving].sort((a, b) => a.transition.turn - b.transition.turn))
+  for (const { to, transition } of [...leaving].sort(
+    (a, b) => a.transition.turn - b.transition.turn,
+  )) {
     add(transition, to);
+  }
   for (const transition of state.internal) add(transition, transition.reenters ? state.path : null);
   for (const { trigger, handler } of state.hot) append(on, trigger, { actions: [handler] });
   for (const event of state.ignored) on[event] ??= [{}];
@@ -96,23 +112,39 @@ export function mermaidSource({ root, edges }: DrawnChart): string {
 /** https://www.w3.org/TR/scxml/ */
 export function scxmlSource({ id, root, edges }: DrawnChart): string {
   const leaving = transitionsFrom(edges);
-  const element = ({ path, kind, initial, children }: DrawnState, indent: string): ComponentChild => {
+  const element = (
+    { path, kind, initial, children }: DrawnState,
+    indent: string,
+  ): ComponentChild => {
     const isRoot = path === "";
     const name = isRoot ? "scxml" : kind === "parallel" || kind === "final" ? kind : "state";
-    const own = isRoot ? { xmlns: "http://www.w3.org/2005/07/scxml", version: "1.0", name: id } : { id: plain(path) };
+    const own = isRoot
+      ? { xmlns: "http://www.w3.org/2005/07/scxml", version: "1.0", name: id }
+      : { id: plain(path) };
     // The root of an SCXML document cannot have transitions.
-    const transitions = (isRoot ? [] : (leaving.get(path) ?? [])).map(({ to, transition: { trigger, guard } }) =>
-      h("transition", { event: trigger || null, cond: guard === "else" ? null : guard || null, target: plain(to) }),
+    const transitions = (isRoot ? [] : (leaving.get(path) ?? [])).map(
+      ({ to, transition: { trigger, guard } }) =>
+        h("transition", {
+          event: trigger || null,
+          cond: guard === "else" ? null : guard || null,
+          target: plain(to),
+        }),
     );
     const inner = [...transitions, ...children.map((child) => element(child, `${indent}  `))];
     const lines = inner.map((child) => [`\n${indent}  `, child]);
     return h(name, { ...own, initial: initial.map(plain).join(" ") || null }, lines, `\n${indent}`);
   };
-  return `<?xml version="1.0" encoding="UTF-8"?>\n${renderToString(h(Fragment, null, element(root, "")))}\n`;
+  return (
+    `<?xml version="1.0" encoding="UTF-8"?>\n` +
+    `${renderToString(h(Fragment, null, element(root, "")))}\n`
+  );
 }
 
 function label({ trigger, guard }: DrawnTransition): string {
-  return `${trigger === "" ? "at once" : trigger}${guard === "" ? "" : ` [${guard}]`}`.replaceAll(":", "");
+  return `${trigger === "" ? "at once" : trigger}${guard === "" ? "" : ` [${guard}]`}`.replaceAll(
+    ":",
+    "",
+  );
 }
 
 function idOf(id: string, path: string): string {

@@ -20,8 +20,12 @@ beforeAll(async () => {
 
 test("docs/charts is up to date", () => {
   const committed = [...drawn.files].filter(([name]) => COMMITTED.files.test(name));
-  expect(readdirSync(COMMITTED.directory).sort(), REMEDY).toEqual(committed.map(([name]) => name).sort());
-  const stale = committed.filter(([name, text]) => readFileSync(join(COMMITTED.directory, name), "utf8") !== text);
+  expect(readdirSync(COMMITTED.directory).sort(), REMEDY).toEqual(
+    committed.map(([name]) => name).sort(),
+  );
+  const stale = committed.filter(
+    ([name, text]) => readFileSync(join(COMMITTED.directory, name), "utf8") !== text,
+  );
   expect(
     stale.map(([name]) => name),
     REMEDY,
@@ -30,13 +34,17 @@ test("docs/charts is up to date", () => {
 
 test("every attribute in an XML file has a value", () => {
   for (const [name, text] of drawn.files) {
-    if (/\.(svg|scxml)$/.test(name)) expect(text, name).not.toMatch(/<\w+( [\w-]+="[^"]*")* [\w-]+[ >]/);
+    if (/\.(svg|scxml)$/.test(name)) {
+      expect(text, name).not.toMatch(/<\w+( [\w-]+="[^"]*")* [\w-]+[ >]/);
+    }
   }
 });
 
 describe("figures are legible: text fits, nothing overlaps, no line runs through words", () => {
   test.for(VIEWS)("$name", ({ name }) => {
-    for (const placed of [...drawn.layouts.get(name)!, drawn.details.get(name)!]) expect(flaws(placed)).toEqual([]);
+    for (const placed of [...drawn.layouts.get(name)!, drawn.details.get(name)!]) {
+      expect(flaws(placed)).toEqual([]);
+    }
   });
 
   test("the legend", () => {
@@ -61,7 +69,9 @@ test.for(VIEWS.filter(({ role }) => role !== ""))(
       (phase) => states.find(({ state }) => state.path === `${view.role}.${phase}`)!,
     );
     const follow = (at: "x" | "y", size: "width" | "height") =>
-      phases.slice(1).every((phase, index) => phase[at] > phases[index]![at] + phases[index]![size]);
+      phases
+        .slice(1)
+        .every((phase, index) => phase[at] > phases[index]![at] + phases[index]![size]);
     expect(follow("x", "width") || follow("y", "height")).toBe(true);
   },
 );
@@ -69,24 +79,34 @@ test.for(VIEWS.filter(({ role }) => role !== ""))(
 test.for(VIEWS)(
   "an arrow of $name begins at its transition's state, or at a closed box with the name of that state",
   ({ name }) => {
-    for (const placed of drawn.layouts.get(name)!)
+    for (const placed of drawn.layouts.get(name)!) {
       for (const { edge, points, label } of placed.edges) {
         if (edge === undefined || isWithin(edge.to, edge.from)) continue;
-        const { x, y, width, height, state } = placed.states.find((it) => it.state.path === edge.from)!;
+        const { x, y, width, height, state } = placed.states.find(
+          (it) => it.state.path === edge.from,
+        )!;
         const [start] = points as [{ x: number; y: number }];
-        const outside = Math.max(x - start.x, start.x - x - width, y - start.y, start.y - y - height);
-        expect(Math.abs(outside), `${edge.from} → ${edge.to}`).toBeLessThan(1);
-        const words = label!.content.blocks[0]!.rows.flatMap(({ line }) => line.spans.map(({ text }) => text)).join(
-          " ",
+        const outside = Math.max(
+          x - start.x,
+          start.x - x - width,
+          y - start.y,
+          start.y - y - height,
         );
+        expect(Math.abs(outside), `${edge.from} → ${edge.to}`).toBeLessThan(1);
+        const words = label!.content.blocks[0]!.rows.flatMap(({ line }) =>
+          line.spans.map(({ text }) => text),
+        ).join(" ");
         const ofBox = edge.transitions.filter(({ key }) => isWithin(edge.from, key.split(" ")[0]!));
         for (const { key, trigger } of edge.transitions) {
           const source = key.split(" ")[0]!;
-          if (ofBox.some((it) => it.key === key || (it.trigger === trigger && it.guard === ""))) continue;
+          if (ofBox.some((it) => it.key === key || (it.trigger === trigger && it.guard === ""))) {
+            continue;
+          }
           expect(words, key).toMatch(new RegExp(`\\[in\\s[^\\]]*\\b${nameOf(source)}\\b`));
           expect(state.children, key).toEqual([]);
         }
       }
+    }
   },
 );
 
@@ -95,8 +115,11 @@ test("the overviews of leader and follower show the broadcast, and the way back 
     leader: ["send PROPOSAL", "a quorum has", "COMMIT"],
     follower: ["PROPOSAL", "send ACK", "COMMIT"],
   };
-  for (const [name, words] of Object.entries(expected))
-    for (const word of [...words, "SETTLED"]) expect(drawn.files.get(`${name}.svg`)).toContain(word);
+  for (const [name, words] of Object.entries(expected)) {
+    for (const word of [...words, "SETTLED"]) {
+      expect(drawn.files.get(`${name}.svg`)).toContain(word);
+    }
+  }
 });
 
 test("an illegible figure is detected", () => {
@@ -107,9 +130,13 @@ test("an illegible figure is detected", () => {
   });
   const end = placed.states.find(({ state }) => state.path === "end");
   expect(flaws(moved("beginning", { x: end?.x, y: end?.y }))).toContain("beginning overlaps end");
-  expect(flaws(moved("beginning", { width: 50 }))).toContain("the text of beginning is wider than its box");
+  expect(flaws(moved("beginning", { width: 50 }))).toContain(
+    "the text of beginning is wider than its box",
+  );
   expect(flaws(moved("nested.serving", { x: 0 }))).toContain(
     "nested.serving leaves the box around it, or covers its heading",
   );
-  expect(flaws(moved("end", { y: 0, height: 600 })).join()).toContain("beginning → nested runs through end");
+  expect(flaws(moved("end", { y: 0, height: 600 })).join()).toContain(
+    "beginning → nested runs through end",
+  );
 });

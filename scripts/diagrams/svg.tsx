@@ -81,10 +81,24 @@ export function detailSvg(placed: Placed, title: string, view?: string): string 
   const { width, height } = placed;
   // Boxes first, parents before children; then lines; then text, so that no line crosses a word.
   const picture = (
-    <svg xmlns="http://www.w3.org/2000/svg" width={width} height={height} viewBox={`0 0 ${width} ${height}`} role="img">
+    <svg
+      xmlns="http://www.w3.org/2000/svg"
+      width={width}
+      height={height}
+      viewBox={`0 0 ${width} ${height}`}
+      role="img"
+    >
       <title>{title}</title>
       <style>{STYLE}</style>
-      <marker id="arrow" viewBox="0 0 10 10" refX="9" refY="5" markerWidth="8" markerHeight="8" orient="auto">
+      <marker
+        id="arrow"
+        viewBox="0 0 10 10"
+        refX="9"
+        refY="5"
+        markerWidth="8"
+        markerHeight="8"
+        orient="auto"
+      >
         <path d="M0 0.8 L9.5 5 L0 9.2 z" fill="#4a6178" />
       </marker>
       <rect width={width} height={height} fill="#fff" />
@@ -151,7 +165,9 @@ function titleBar({ x, y, width }: Rect) {
   const right = x + width - 0.7;
   const bottom = y + TITLE_HEIGHT - 1;
   const top = y + 0.7;
-  const path = `M${n(left)} ${n(bottom)}V${n(top + r)}Q${n(left)} ${n(top)} ${n(left + r)} ${n(top)}H${n(right - r)}Q${n(right)} ${n(top)} ${n(right)} ${n(top + r)}V${n(bottom)}z`;
+  const path =
+    `M${n(left)} ${n(bottom)}V${n(top + r)}Q${n(left)} ${n(top)} ${n(left + r)} ` +
+    `${n(top)}H${n(right - r)}Q${n(right)} ${n(top)} ${n(right)} ${n(top + r)}V${n(bottom)}z`;
   return <path class="bar" d={path} />;
 }
 
@@ -162,7 +178,9 @@ function blocks(all: readonly Block[], { x, y, width }: Rect, source: string | u
   for (const [index, block] of all.entries()) {
     const height = blockHeight(block);
     if (block.kind === "hot") {
-      parts.push(rect({ x: x + 4, y: top + 1, width: width - 8, height: height - 2 }, "compartment", 4));
+      parts.push(
+        rect({ x: x + 4, y: top + 1, width: width - 8, height: height - 2 }, "compartment", 4),
+      );
       const right = x + width - BOX_PADDING;
       parts.push(word(HOT_MARK, "hot", "end", right, top + BLOCK_PADDING + 12));
     } else if (index > 1) {
@@ -184,14 +202,23 @@ function rows(all: readonly Row[], x: number, firstBaseline: number) {
 }
 
 /**
- * Green: taken in runs. Blue: in generated tests of real objects or by the model checker. Amber: only in walks. Red:
- * never. No mark without data.
+ * Green: taken in runs. Blue: in generated tests of real objects or by the model checker. Amber:
+ * only in walks. Red: never. No mark without data.
  */
 function mark(taken: readonly CoverageSource[] | undefined, x: number, y: number) {
   if (taken === undefined) return null;
   const tested = taken.includes("path") || taken.includes("model");
-  const kind = taken.includes("run") ? "taken" : tested ? "tested" : taken.length > 0 ? "walked" : "missed";
-  const words = taken.length === 0 ? "never taken" : `taken in ${taken.map((it) => SOURCE_WORDS[it]).join(", ")}`;
+  const kind = taken.includes("run")
+    ? "taken"
+    : tested
+      ? "tested"
+      : taken.length > 0
+        ? "walked"
+        : "missed";
+  const words =
+    taken.length === 0
+      ? "never taken"
+      : `taken in ${taken.map((it) => SOURCE_WORDS[it]).join(", ")}`;
   return (
     <circle class={kind} cx={n(x)} cy={n(y)} r="3">
       <title>{words}</title>
@@ -241,7 +268,10 @@ function classOf({ style, source }: Span): string {
 }
 
 function pill(area: Rect) {
-  return [rect(area, "anywhere", 12), word(ANYWHERE, "note", "middle", area.x + area.width / 2, area.y + 16)];
+  return [
+    rect(area, "anywhere", 12),
+    word(ANYWHERE, "note", "middle", area.x + area.width / 2, area.y + 16),
+  ];
 }
 
 function rect({ x, y, width, height }: Rect, style: string, radius?: number) {

@@ -3,7 +3,9 @@ import { NBSP, type Span, widthOf, wrap } from "./text.ts";
 
 const text = (words: string): Span => ({ style: "text", text: words });
 const lines = (spans: readonly Span[], maxWidth: number, indent = 0) =>
-  wrap(spans, maxWidth, indent).map(({ spans: inLine }) => inLine.map((span) => span.text).join(""));
+  wrap(spans, maxWidth, indent).map(({ spans: inLine }) =>
+    inLine.map((span) => span.text).join(""),
+  );
 
 describe("widthOf", () => {
   test("adds the widths of Arial's characters", () => {
@@ -20,12 +22,23 @@ describe("widthOf", () => {
 describe("wrap", () => {
   test("breaks lines at spaces before the width is exceeded", () => {
     const width = widthOf("the quick brown", "text");
-    expect(lines([text("the quick brown fox jumps")], width)).toEqual(["the quick brown", "fox jumps"]);
+    expect(lines([text("the quick brown fox jumps")], width)).toEqual([
+      "the quick brown",
+      "fox jumps",
+    ]);
   });
 
   test("does not break long words and non-breaking spaces", () => {
-    expect(lines([text("a supercalifragilistic b")], 30)).toEqual(["a", "supercalifragilistic", "b"]);
-    expect(lines([text(`x packet.send${NBSP}ACK y`)], 20)).toEqual(["x", `packet.send${NBSP}ACK`, "y"]);
+    expect(lines([text("a supercalifragilistic b")], 30)).toEqual([
+      "a",
+      "supercalifragilistic",
+      "b",
+    ]);
+    expect(lines([text(`x packet.send${NBSP}ACK y`)], 20)).toEqual([
+      "x",
+      `packet.send${NBSP}ACK`,
+      "y",
+    ]);
   });
 
   test("joins spans and keeps their styles", () => {

@@ -1,6 +1,7 @@
 /**
- * Measures text without a browser, so that boxes fit it. The table contains the advance widths of Arial and the
- * metrically identical Helvetica and Liberation Sans, in thousandths of the font size.
+ * Measures text without a browser, so that boxes fit it. The table contains the advance widths of
+ * Arial and the metrically identical Helvetica and Liberation Sans, in thousandths of the font
+ * size.
  */
 
 import type { EventSource } from "../../spec/event-sources.ts";
@@ -85,15 +86,17 @@ export function widthOf(text: string, style: Style): number {
 }
 
 /**
- * Breaks spans at spaces into lines of at most `maxWidth` px; longer words are not broken. Lines after the first are
- * indented, to distinguish them from the next item.
+ * Breaks spans at spaces into lines of at most `maxWidth` px; longer words are not broken. Lines
+ * after the first are indented, to distinguish them from the next item.
  */
 export function wrap(spans: readonly Span[], maxWidth: number, indent = 0): Line[] {
   const lines: Line[] = [];
   let line: Span[] = [];
   let width = 0;
   const end = () => {
-    if (line.length > 0) lines.push({ spans: line, width, indent: lines.length === 0 ? 0 : indent });
+    if (line.length > 0) {
+      lines.push({ spans: line, width, indent: lines.length === 0 ? 0 : indent });
+    }
     line = [];
     width = 0;
   };

@@ -45,7 +45,10 @@ function restarts({ root }: DrawnChart): DrawnEdge[] {
   });
 }
 
-/** The role, and the states that lead to it or that it leads to, without their children; and the way back to the election. */
+/**
+ * The role, and the states that lead to it or that it leads to, without their children; and the way
+ * back to the election.
+ */
 function around(chart: DrawnChart, role: string): DrawnChart {
   const topOf = (path: string): string => path.split(".")[0] as string;
   const own = merged(
@@ -60,8 +63,14 @@ function around(chart: DrawnChart, role: string): DrawnChart {
   const children = chart.root.children.filter(({ path }) => shown.has(path));
   return {
     ...chart,
-    root: { ...chart.root, initial: [], children: children.map((it) => (it.path === role ? it : closed(it))) },
-    edges: [...own, ...waysBack].map((edge) => (topOf(edge.from) === role ? edge : withoutElse(edge, chart))),
+    root: {
+      ...chart.root,
+      initial: [],
+      children: children.map((it) => (it.path === role ? it : closed(it))),
+    },
+    edges: [...own, ...waysBack].map((edge) =>
+      topOf(edge.from) === role ? edge : withoutElse(edge, chart),
+    ),
   };
 }
 
@@ -74,6 +83,8 @@ function withoutElse(edge: DrawnEdge, { edges }: DrawnChart): DrawnEdge {
     guarded.flatMap(({ trigger, guard }) => (trigger === event ? `not ${guard}` : [])).join(", ");
   return {
     ...edge,
-    transitions: edge.transitions.map((it) => (it.guard === "else" ? { ...it, guard: negated(it.trigger) } : it)),
+    transitions: edge.transitions.map((it) =>
+      it.guard === "else" ? { ...it, guard: negated(it.trigger) } : it,
+    ),
   };
 }

@@ -29,8 +29,11 @@ export function compiled(file: string, source: string): string {
     tsconfig: false,
     typescript: { rewriteImportExtensions: true },
   });
-  if (errors.length > 0)
-    throw new UsageError(`A mutant of ${file} is no TypeScript: ${stripVTControlCharacters(errors[0]!.message)}`);
+  if (errors.length > 0) {
+    throw new UsageError(
+      `A mutant of ${file} is no TypeScript: ${stripVTControlCharacters(errors[0]!.message)}`,
+    );
+  }
   return code;
 }
 
@@ -52,6 +55,9 @@ export class CheckoutCopy {
   }
 
   #restore(path: string): void {
-    cpSync(inCheckout(path), join(this.directory, path), { recursive: true, filter: (it) => !it.endsWith(".map") });
+    cpSync(inCheckout(path), join(this.directory, path), {
+      recursive: true,
+      filter: (it) => !it.endsWith(".map"),
+    });
   }
 }

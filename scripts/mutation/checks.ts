@@ -1,4 +1,7 @@
-/** The checks that can be run on a mutant. A mutant counts as killed only if the check names a violation. */
+/**
+ * The checks that can be run on a mutant. A mutant counts as killed only if the check names a
+ * violation.
+ */
 import { readFileSync } from "node:fs";
 import { dirname, join } from "node:path";
 import { execaNode } from "execa";
@@ -16,7 +19,12 @@ export interface Trial {
 const SIMULATE = "build/linearizability/simulation/main.js";
 
 /** @throws Error if the program could not run its check */
-async function output(cwd: string, main: string, options: readonly string[], env = {}): Promise<string> {
+async function output(
+  cwd: string,
+  main: string,
+  options: readonly string[],
+  env = {},
+): Promise<string> {
   const { all, exitCode } = await execaNode(main, options, {
     cwd,
     all: true,
@@ -30,7 +38,8 @@ async function output(cwd: string, main: string, options: readonly string[], env
 
 /**
  * Returns what the check reports; null if the mutant survives.
- * @param check `simulate`, `faults`, `test FILE NAME`, or the name of a search or of a family of `npm run check:model`
+ * @param check `simulate`, `faults`, `test FILE NAME`, or the name of a search or of a family of
+ * `npm run check:model`
  */
 export async function killedBy(check: string, trial: Trial): Promise<string | null> {
   const { directory } = trial;
@@ -41,23 +50,40 @@ export async function killedBy(check: string, trial: Trial): Promise<string | nu
     const text = await output(directory, "build/model-tests/suite/main.js", [check]);
     return / violated$/m.test(text) ? (/(\w+) FAILS/.exec(text)?.[1] ?? "violated") : null;
   }
-  const text = await output(directory, "node_modules/vitest/vitest.mjs", ["run", "--bail=1", file, "-t", name], {
-    CALM_SEEDS: "6",
-  });
-  return / Tests .*failed/.test(text) ? (/^\w*Error: (.{0,60})/m.exec(text)?.[1] ?? "failed") : null;
+  const text = await output(
+    directory,
+    "node_modules/vitest/vitest.mjs",
+    ["run", "--bail=1", file, "-t", name],
+    {
+      CALM_SEEDS: "6",
+    },
+  );
+  return / Tests .*failed/.test(text)
+    ? (/^\w*Error: (.{0,60})/m.exec(text)?.[1] ?? "failed")
+    : null;
 }
 
 async function simulated({ directory, options }: Trial): Promise<string | null> {
   const text = await output(directory, SIMULATE, ["--threads=1", "--no-explain", ...options]);
   const [, rule, seed] = /^VIOLATION of (.*?)$.*replay: .* --seed (\d+)/ms.exec(text) ?? [];
   if (rule === undefined) return null;
-  if ((await output(inCheckout("."), SIMULATE, [`--seed=${seed}`, "--no-explain"])).includes("VIOLATION"))
+  if (
+    (await output(inCheckout("."), SIMULATE, [`--seed=${seed}`, "--no-explain"])).includes(
+      "VIOLATION",
+    )
+  ) {
     throw new Error(`This run fails without the mutant too:\n${text}`);
+  }
   return `${rule}; ${/^(.* CPU seconds).* failed$/m.exec(text)![1]}; seed ${seed}`;
 }
 
 async function onProcesses({ directory, mutant }: Trial): Promise<string | null> {
-  const { workloads = ["register"], nemesis = "kill-leader", seed = 1, breaks = ["[A-Z]\\d+"] } = mutant.faults ?? {};
+  const {
+    workloads = ["register"],
+    nemesis = "kill-leader",
+    seed = 1,
+    breaks = ["[A-Z]\\d+"],
+  } = mutant.faults ?? {};
   const run = [
     `--workload=${workloads}`,
     `--nemesis=${nemesis}`,
@@ -68,7 +94,9 @@ async function onProcesses({ directory, mutant }: Trial): Promise<string | null>
   // The run's own exit code does not say what the history shows.
   await output(directory, "build/linearizability/run/main.js", run).catch(String);
   // The checker uses parts of the server, so it must not have the mutant.
-  const text = await output(inCheckout("."), "build/linearizability/checker/main.js", [`--under=${directory}/runs`]);
+  const text = await output(inCheckout("."), "build/linearizability/checker/main.js", [
+    `--under=${directory}/runs`,
+  ]);
   const [, page] = /^report: (.*)\nverdict: violation/m.exec(text) ?? [];
   if (page === undefined) return null;
   const report = readFileSync(join(dirname(page), "report.json"), "utf8");

@@ -17,7 +17,10 @@ type Named = [name: string, passes: () => Promise<boolean>];
 export function generatedChecks(simulatedRuns: number): Map<string, Named[1]> {
   const runs = Array.from(
     { length: simulatedRuns },
-    (_, at): Named => [`simulator ${at + 1}`, async () => (await simulate(scheduleOf(at + 1))).failures.length === 0],
+    (_, at): Named => [
+      `simulator ${at + 1}`,
+      async () => (await simulate(scheduleOf(at + 1))).failures.length === 0,
+    ],
   );
   const paths = CHARTS_UNDER_TEST.flatMap((chart) =>
     chart.settings.map(

@@ -1,4 +1,7 @@
-/** `npm run check:mutants`: plants one bug after the other, and prints which check kills it at what cost. */
+/**
+ * `npm run check:mutants`: plants one bug after the other, and prints which check kills it at what
+ * cost.
+ */
 import { availableParallelism } from "node:os";
 import { atLeast, commandLine, integer, runTool, UsageError } from "../../src/cli/command-line.ts";
 import { GROUPS, mutantsOf, mutatedSource } from "./catalog.ts";
@@ -15,7 +18,10 @@ const command = commandLine(
 )
   .argument("[sources...]", `files, or our groups: ${GROUPS.join(", ")}`, ["rules"])
   .option("--only <texts...>", "only the mutants whose names or checks contain one of these")
-  .option("--check <names...>", 'runs these instead: simulate, faults, "test FILE NAME", or a search of check:model')
+  .option(
+    "--check <names...>",
+    'runs these instead: simulate, faults, "test FILE NAME", or a search of check:model',
+  )
   .option("--seconds <n>", "CPU time of the simulator for each mutant", atLeast(1), 120)
   .option(
     "--from <n>",
@@ -27,7 +33,9 @@ const command = commandLine(
 await runTool(command, async (sources, { only = [""], check: checks, seconds, from, jobs }) => {
   const mutants = sources
     .flatMap(mutantsOf)
-    .filter(({ name, check = "simulate" }) => only.some((text) => name.includes(text) || check.includes(text)));
+    .filter(({ name, check = "simulate" }) =>
+      only.some((text) => name.includes(text) || check.includes(text)),
+    );
   if (mutants.length === 0) throw new UsageError("There is no such mutant.");
   for (const mutant of mutants) compiled(mutant.file, mutatedSource(mutant));
   process.once("SIGINT", () => process.exit(130));
@@ -35,20 +43,31 @@ await runTool(command, async (sources, { only = [""], check: checks, seconds, fr
   const survivors = new Set(mutants);
   const work = async (): Promise<void> => {
     const copy = new CheckoutCopy();
-    for (const mutant of queue)
+    for (const mutant of queue) {
       for (const check of checks ?? [mutant.check ?? "simulate"]) {
         const first = from ?? mutant.seed;
-        const options = [`--seconds=${seconds}`, ...(first === undefined ? [] : [`--from=${first}`])];
+        const options = [
+          `--seconds=${seconds}`,
+          ...(first === undefined ? [] : [`--from=${first}`]),
+        ];
         const startMs = performance.now();
         const finding = await copy
           .with(mutant, () => killedBy(check, { directory: copy.directory, mutant, options }))
           .catch((error: Error) => error);
-        const verdict = finding === null ? "SURVIVED" : finding instanceof Error ? "NO VERDICT" : "killed";
+        const verdict =
+          finding === null ? "SURVIVED" : finding instanceof Error ? "NO VERDICT" : "killed";
         if (verdict === "killed") survivors.delete(mutant);
         console.log(
-          [verdict, check, Math.ceil((performance.now() - startMs) / 1000), mutant.name, finding ?? ""].join("\t"),
+          [
+            verdict,
+            check,
+            Math.ceil((performance.now() - startMs) / 1000),
+            mutant.name,
+            finding ?? "",
+          ].join("\t"),
         );
       }
+    }
   };
   await Promise.all(Array.from({ length: Math.min(jobs, mutants.length) }, work));
   console.log(`${mutants.length - survivors.size} of ${mutants.length} mutants are killed.`);

@@ -1,4 +1,7 @@
-/** A process that runs one generated check after the other. Once it is warm, it is five times as fast as a new one. */
+/**
+ * A process that runs one generated check after the other. Once it is warm, it is five times as
+ * fast as a new one.
+ */
 import { generatedChecks } from "./generated-checks.ts";
 import type { Order, Trial } from "./runners.ts";
 import { switches } from "./switches.ts";
@@ -11,5 +14,9 @@ process.on("message", async ({ check, active }: Order) => {
   Object.assign(switches, { active: new Set(active), reached: new Set(atLoad) });
   const startMs = performance.now();
   const passed = check === null || (await checks.get(check)!().catch(() => false));
-  process.send!({ passed, reached: [...switches.reached], ms: performance.now() - startMs } satisfies Trial);
+  process.send!({
+    passed,
+    reached: [...switches.reached],
+    ms: performance.now() - startMs,
+  } satisfies Trial);
 });

@@ -26,7 +26,10 @@ export type Run = (active: readonly string[], withinMs: number) => Promise<Trial
 
 /** Keeps processes for the generated checks warm. Only one check may run at a time. */
 export class GeneratedRunner {
-  /** The mutants in code that runs when a module is loaded, as a chart does. They need a new process. */
+  /**
+   * The mutants in code that runs when a module is loaded, as a chart does. They need a new
+   * process.
+   */
   atLoad: readonly string[] = [];
   /** By the mutants that were on while it loaded; the last was used last. */
   readonly #processes = new Map<string, ReturnType<typeof startRunner>>();
@@ -65,7 +68,13 @@ export class GeneratedRunner {
 }
 
 function startRunner(copy: string, simulatedRuns: number, active: string) {
-  const options = { cwd: copy, env: { [ACTIVE_MUTANTS]: active }, stdio: "ignore", reject: false, ipc: true } as const;
+  const options = {
+    cwd: copy,
+    env: { [ACTIVE_MUTANTS]: active },
+    stdio: "ignore",
+    reject: false,
+    ipc: true,
+  } as const;
   return execaNode("build/scripts/mutation/runner-main.js", [`${simulatedRuns}`], options);
 }
 
@@ -74,22 +83,38 @@ export async function testFiles(copy: string, projects: readonly string[]): Prom
   const { stdout } = await execaNode(VITEST, ["list", "--filesOnly", "--json"], { cwd: copy });
   const all: { file: string; projectName: string }[] = JSON.parse(stdout);
   return projects.flatMap((project) =>
-    all.filter(({ projectName }) => projectName === project).map(({ file }) => relative(copy, file)),
+    all
+      .filter(({ projectName }) => projectName === project)
+      .map(({ file }) => relative(copy, file)),
   );
 }
 
-export async function runTest(copy: string, file: string, active: readonly string[], withinMs: number): Promise<Trial> {
+export async function runTest(
+  copy: string,
+  file: string,
+  active: readonly string[],
+  withinMs: number,
+): Promise<Trial> {
   const folder = mkdtempSync(join(tmpdir(), "zoetrope-mutation-"));
   const reachedFile = join(folder, "reached");
   writeFileSync(reachedFile, "");
-  const test = execaNode(VITEST, ["run", "--bail=1", "--experimental.fsModuleCache", join(copy, file)], {
-    cwd: copy,
-    stdio: "ignore",
-    reject: false,
-    detached: true,
-    timeout: Math.ceil(withinMs),
-    env: { [ACTIVE_MUTANTS]: active.join(), [REACHED_FILE]: reachedFile, TMPDIR: folder, ZOETROPE_SKIP_BUILD: "1" },
-  });
+  const test = execaNode(
+    VITEST,
+    ["run", "--bail=1", "--experimental.fsModuleCache", join(copy, file)],
+    {
+      cwd: copy,
+      stdio: "ignore",
+      reject: false,
+      detached: true,
+      timeout: Math.ceil(withinMs),
+      env: {
+        [ACTIVE_MUTANTS]: active.join(),
+        [REACHED_FILE]: reachedFile,
+        TMPDIR: folder,
+        ZOETROPE_SKIP_BUILD: "1",
+      },
+    },
+  );
   const { failed, durationMs } = await test;
   // A mutant can keep the test's workers and servers in a loop. They are in its process group.
   await execa("kill", ["-KILL", "--", `-${test.pid}`], { reject: false });

@@ -1,4 +1,7 @@
-/** Draws mutants with Stryker's instrumenter, and builds a copy of the checkout in which each has a switch. */
+/**
+ * Draws mutants with Stryker's instrumenter, and builds a copy of the checkout in which each has a
+ * switch.
+ */
 import { cpSync, readFileSync, symlinkSync, writeFileSync } from "node:fs";
 import { dirname, join, relative } from "node:path";
 import { Instrumenter } from "@stryker-mutator/instrumenter";
@@ -8,7 +11,8 @@ import { Random } from "../../src/testing/random.ts";
 import { inCheckout } from "../../src/testing/support/checkout.ts";
 import { compiled } from "./checkout-copy.ts";
 
-const MUTATED = /^(spec|src\/server\/(replication|requests|sessions|persistence))\/.*(?<!\.test)\.ts$/;
+const MUTATED =
+  /^(spec|src\/server\/(replication|requests|sessions|persistence))\/.*(?<!\.test)\.ts$/;
 /** These parts of `spec` belong to the checks, and no server runs them. */
 const OF_THE_CHECKS = /^spec\/(invariants\/|models\/|proof\/|charts\.ts|event-sources\.ts)/;
 
@@ -28,7 +32,11 @@ export async function buildSample(seed: number, size: number, copy: string) {
   const tracked = (await execa("git", ["ls-files"], { cwd: inCheckout("."), lines: true })).stdout;
   const sources = tracked
     .filter((name) => MUTATED.test(name) && !OF_THE_CHECKS.test(name))
-    .map((name) => ({ name, content: readFileSync(inCheckout(name), "utf8"), mutate: true as const }));
+    .map((name) => ({
+      name,
+      content: readFileSync(inCheckout(name), "utf8"),
+      mutate: true as const,
+    }));
   const all = (await instrument(sources)).mutants;
   for (const name of tracked) cpSync(inCheckout(name), join(copy, name));
   symlinkSync(inCheckout("node_modules"), join(copy, "node_modules"));
@@ -45,7 +53,10 @@ export async function buildSample(seed: number, size: number, copy: string) {
   // Only the places of the sample are instrumented, so that the checks keep their speed.
   const { files, mutants } = await instrument(
     sources
-      .map((file) => ({ ...file, mutate: drawn.filter((it) => it.fileName === file.name).map((it) => it.location) }))
+      .map((file) => ({
+        ...file,
+        mutate: drawn.filter((it) => it.fileName === file.name).map((it) => it.location),
+      }))
       .filter(({ mutate }) => mutate.length > 0),
   );
   cpSync(inCheckout("build"), join(copy, "build"), { recursive: true });
@@ -55,19 +66,26 @@ export async function buildSample(seed: number, size: number, copy: string) {
     writeFileSync(join(copy, "build", name.replace(/ts$/, "js")), compiled(name, source));
   }
 
-  const keyOf = ({ fileName, location, replacement }: Drawn) => JSON.stringify([fileName, location, replacement]);
+  const keyOf = ({ fileName, location, replacement }: Drawn) =>
+    JSON.stringify([fileName, location, replacement]);
   const ids = new Map(mutants.map((mutant) => [keyOf(mutant), mutant.id]));
   const sample = drawn.map((mutant): Mutant => {
     const { fileName: file, location, replacement } = mutant;
     const lines = sources.find(({ name }) => name === file)!.content.split("\n");
     const { start, end } = location;
-    const original = lines[start.line]!.slice(start.column, start.line === end.line ? end.column : undefined);
+    const original = lines[start.line]!.slice(
+      start.column,
+      start.line === end.line ? end.column : undefined,
+    );
     return { id: ids.get(keyOf(mutant))!, file, line: start.line + 1, original, replacement };
   });
   return { sample, population: all.length };
 }
 
-/** The mutants that the compiler accepts. Each is in another file, and is blamed for the errors there. */
+/**
+ * The mutants that the compiler accepts. Each is in another file, and is blamed for the errors
+ * there.
+ */
 async function compiling(batch: readonly Drawn[], copy: string): Promise<readonly Drawn[]> {
   const wrong = batch.length === 0 ? [] : await filesWithErrors(batch, copy);
   const rest = batch.filter(({ fileName }) => !wrong.includes(fileName));
@@ -75,7 +93,10 @@ async function compiling(batch: readonly Drawn[], copy: string): Promise<readonl
   if (rest.length < batch.length) return compiling(rest, copy);
   if (batch.length === 1) return [];
   const half = batch.length >> 1;
-  return [...(await compiling(batch.slice(0, half), copy)), ...(await compiling(batch.slice(half), copy))];
+  return [
+    ...(await compiling(batch.slice(0, half), copy)),
+    ...(await compiling(batch.slice(half), copy)),
+  ];
 }
 
 async function filesWithErrors(batch: readonly Drawn[], copy: string): Promise<string[]> {
@@ -90,7 +111,11 @@ async function filesWithErrors(batch: readonly Drawn[], copy: string): Promise<s
   }
   // Only types count: that a name has become unused says nothing about the behaviour.
   const options = ["--noUnusedLocals", "false", "--noUnusedParameters", "false"];
-  const { stdout } = await execa("tsc", ["-p", "src", ...options], { cwd: copy, preferLocal: true, reject: false });
+  const { stdout } = await execa("tsc", ["-p", "src", ...options], {
+    cwd: copy,
+    preferLocal: true,
+    reject: false,
+  });
   for (const { fileName } of batch) cpSync(inCheckout(fileName), join(copy, fileName));
   const files = stdout.match(/^\S+(?=\(\d+,\d+\): error)/gm) ?? [];
   // An error of the syntax hides all errors of types.
@@ -103,10 +128,19 @@ async function filesWithErrors(batch: readonly Drawn[], copy: string): Promise<s
 /** Stryker's own switch holds one mutant at a time. */
 function withSwitches(file: string, code: string): string {
   const switches = relative(dirname(file), "scripts/mutation/switches.ts");
-  return `import { isActive as isActive$ } from "${switches}";\n${code.replaceAll(/stryMutAct_\w+\("/g, 'isActive$$("').replaceAll(/stryCov_\w+\("[^)]*\)/g, "void 0")}`;
+  return (
+    `import { isActive as isActive$ } from "${switches}";\n` +
+    `${code.replaceAll(/stryMutAct_\w+\("/g, 'isActive$$("').replaceAll(/stryCov_\w+\("[^)]*\)/g, "void 0")}`
+  );
 }
 
 function instrument(files: Parameters<Instrumenter["instrument"]>[0]) {
-  const silent = new Proxy({}, { get: () => () => false }) as ConstructorParameters<typeof Instrumenter>[0];
-  return new Instrumenter(silent).instrument(files, { plugins: null, excludedMutations: [], ignorers: [] });
+  const silent = new Proxy({}, { get: () => () => false }) as ConstructorParameters<
+    typeof Instrumenter
+  >[0];
+  return new Instrumenter(silent).instrument(files, {
+    plugins: null,
+    excludedMutations: [],
+    ignorers: [],
+  });
 }

@@ -1,20 +1,31 @@
 /**
- * `npm run tool -- mutation-score`: which share of mechanical changes to the protocol's code do our checks notice?
+ * `npm run tool -- mutation-score`: which share of mechanical changes to the protocol's code do our
+ * checks notice?
  *
- * Each check runs once with all living mutants on. If it fails, halving finds the mutants that make it fail alone (group
- * testing: Dorfman 1943). So every survivor has met every check. One mutant can hide another, which only lowers the score.
+ * Each check runs once with all living mutants on. If it fails, halving finds the mutants that make
+ * it fail alone (group testing: Dorfman 1943). So every survivor has met every check. One mutant
+ * can hide another, which only lowers the score.
  */
 import { existsSync, rmSync } from "node:fs";
 import { availableParallelism } from "node:os";
 import { join, resolve } from "node:path";
 import * as S from "effect/Schema";
-import { atLeast, commandLine, integer, type OptionsOf, runTool } from "../../src/cli/command-line.ts";
+import {
+  atLeast,
+  commandLine,
+  integer,
+  type OptionsOf,
+  runTool,
+} from "../../src/cli/command-line.ts";
 import { readJsonFile, writeJsonFile } from "../../src/cli/json-files.ts";
 import { generatedChecks } from "./generated-checks.ts";
 import { GeneratedRunner, type Run, runTest, testFiles } from "./runners.ts";
 import { buildSample, Mutant } from "./sample.ts";
 
-/** A mutant that makes a check take so many times as long, and so much longer, is killed by it, as an endless loop is. */
+/**
+ * A mutant that makes a check take so many times as long, and so much longer, is killed by it, as
+ * an endless loop is.
+ */
 const SLOWER = 4;
 const LONGER_MS = 25_000;
 
@@ -32,24 +43,43 @@ const command = commandLine(
   .option("--slowest <s>", "leave out the checks that take longer", atLeast(1), 90)
   .option("--only <kinds...>", "only these checks: simulator, paths, search, tests")
   .option("--no-system", "leave out the tests with processes")
-  .option("--processes <n>", "number of checks at the same time", integer(1), availableParallelism());
+  .option(
+    "--processes <n>",
+    "number of checks at the same time",
+    integer(1),
+    availableParallelism(),
+  );
 type Options = OptionsOf<typeof command>;
 
 const Progress = S.Struct({
   population: S.Int,
   sample: S.Array(Mutant),
-  /** By name of a check that is done: false if it was left out, because it fails without mutants or is too slow. */
+  /**
+   * By name of a check that is done: false if it was left out, because it fails without mutants or
+   * is too slow.
+   */
   checks: S.mutable(S.Record({ key: S.String, value: S.Boolean })),
   /** The ids of the mutants whose places a check has reached. */
   reached: S.mutable(S.Array(S.String)),
   /** By id: the name of the check that has killed the mutant. */
   killers: S.mutable(S.Record({ key: S.String, value: S.String })),
-  /** By id, if not 0. A mutant that fails only together with others of its team goes to the next team. */
+  /**
+   * By id, if not 0. A mutant that fails only together with others of its team goes to the next
+   * team.
+   */
   teams: S.mutable(S.Record({ key: S.String, value: S.Int })),
 });
 type Progress = typeof Progress.Type;
 
-async function main({ seed, size, simulated, slowest, only = [""], system, processes }: Options): Promise<number> {
+async function main({
+  seed,
+  size,
+  simulated,
+  slowest,
+  only = [""],
+  system,
+  processes,
+}: Options): Promise<number> {
   const folder = resolve(`runs/mutation-${seed}`);
   const copy = join(folder, "checkout");
   const file = join(folder, "progress.json");
@@ -93,12 +123,22 @@ async function main({ seed, size, simulated, slowest, only = [""], system, proce
   return 0;
 }
 
-/** Notes the living mutants that the check kills. Returns false if the check does not pass without mutants. */
-async function cull(progress: Progress, check: string, run: Run, runner: GeneratedRunner, slowestMs: number) {
+/**
+ * Notes the living mutants that the check kills. Returns false if the check does not pass without
+ * mutants.
+ */
+async function cull(
+  progress: Progress,
+  check: string,
+  run: Run,
+  runner: GeneratedRunner,
+  slowestMs: number,
+) {
   const { sample, killers, reached, teams } = progress;
   const isEarly = (id: string) => Number(runner.atLoad.includes(id));
   const ids = sample.map(({ id }) => id).sort((a, b) => isEarly(b) - isEarly(a));
-  const living = (team: number) => ids.filter((id) => !(id in killers) && (teams[id] ?? 0) === team);
+  const living = (team: number) =>
+    ids.filter((id) => !(id in killers) && (teams[id] ?? 0) === team);
   const together = await run(living(0), slowestMs);
   const sound = together.passed ? together : await run([], slowestMs);
   if (!sound.passed) {
@@ -117,7 +157,10 @@ async function cull(progress: Progress, check: string, run: Run, runner: Generat
       if (!(await fails([id]))) return false;
     }
     killers[id] ??= check;
-    console.log(`${Object.keys(killers).length} ${check} kills ${describe(sample.find((it) => it.id === id)!)}`);
+    console.log(
+      `${Object.keys(killers).length} ${check} kills ` +
+        `${describe(sample.find((it) => it.id === id)!)}`,
+    );
     return true;
   };
 
@@ -128,14 +171,18 @@ async function cull(progress: Progress, check: string, run: Run, runner: Generat
   for (let team = together.passed ? 1 : 0; team <= Math.max(0, ...Object.values(teams)); team++) {
     const suspects = () => living(team).filter((id) => sound.reached.includes(id));
     for (let pool = suspects(); await fails(pool); pool = suspects()) {
-      // Looks for the shortest beginning of the pool that fails. A warm process serves all that have every early mutant.
+      // Looks for the shortest beginning of the pool that fails. A warm process serves all that
+      // have every early mutant.
       const early = pool.filter(isEarly).length;
       let passing = 0;
       let failing = pool.length;
       while (failing - passing > 1) {
         const length = passing < early && early < failing ? early : (passing + failing) >> 1;
-        if (await fails(pool.slice(0, length))) failing = length;
-        else passing = length;
+        if (await fails(pool.slice(0, length))) {
+          failing = length;
+        } else {
+          passing = length;
+        }
       }
       if (!(await kills(pool[passing]!))) teams[pool[passing]!] = team + 1;
     }
@@ -150,16 +197,22 @@ function describe({ file, line, original, replacement }: Mutant): string {
 
 function scoreOf({ population, sample, checks, reached, killers }: Progress): string {
   const survivors = sample.filter(({ id }) => !(id in killers));
-  const killedBy = (kind: string) => Object.values(killers).filter((check) => check.startsWith(kind)).length;
+  const killedBy = (kind: string) =>
+    Object.values(killers).filter((check) => check.startsWith(kind)).length;
   const share = (count: number) => `${count} (${Math.round((100 * count) / sample.length)} %)`;
   const [simulator, paths, search, tests] = ["simulator", "paths", "search", "tests"].map(killedBy);
   return [
     "Checks that are too slow, or fail in the instrumented copy:",
     ...Object.keys(checks).flatMap((check) => (checks[check] ? [] : [`  ${check}`])),
     "Survivors:",
-    ...survivors.map((it) => `  ${describe(it)}${reached.includes(it.id) ? "" : " (never reached)"}`).sort(),
-    `Of ${sample.length} mutants, drawn from ${population}, the generated checks kill ${share(killedBy("") - tests!)}: simulator ${simulator}, paths ${paths}, searches ${search}.`,
-    `The tests kill ${tests} more, ${killedBy("tests scripts/")} of them only by the charts' pictures: ${share(killedBy(""))}.`,
+    ...survivors
+      .map((it) => `  ${describe(it)}${reached.includes(it.id) ? "" : " (never reached)"}`)
+      .sort(),
+    `Of ${sample.length} mutants, drawn from ${population}, the generated checks kill ` +
+      `${share(killedBy("") - tests!)}: ` +
+      `simulator ${simulator}, paths ${paths}, searches ${search}.`,
+    `The tests kill ${tests} more, ${killedBy("tests scripts/")} of them only by the charts' ` +
+      `pictures: ${share(killedBy(""))}.`,
   ].join("\n");
 }
 

@@ -3,7 +3,8 @@ import { writeAliases } from "./aliases.ts";
 
 const command = commandLine(
   "npm run tool -- package-aliases",
-  "Writes two small packages, ready to be published. They replace node-zookeeper-client and zookeeper.",
+  "Writes two small packages, ready to be published. " +
+    "They replace node-zookeeper-client and zookeeper.",
 ).argument("<directory>", "where to write them");
 
 await runTool(command, (directory) => {

@@ -1,14 +1,26 @@
 /**
- * Creates two small packages that replace other clients. A project installs them under the original name
- * (docs/guide/from-another-client.md), and needs no change in its code.
+ * Creates two small packages that replace other clients. A project installs them under the original
+ * name (docs/guide/from-another-client.md), and needs no change in its code.
  */
 import { mkdirSync, readFileSync, writeFileSync } from "node:fs";
 import { join } from "node:path";
 import { inCheckout } from "../../src/testing/support/checkout.ts";
 
-const NAMES = ["createClient", "ACL", "CreateMode", "Event", "Exception", "Id", "Permission", "State"];
+const NAMES = [
+  "createClient",
+  "ACL",
+  "CreateMode",
+  "Event",
+  "Exception",
+  "Id",
+  "Permission",
+  "State",
+];
 
-/** CommonJS, like the originals. Node finds the names that a module may import from them only in assignments. */
+/**
+ * CommonJS, like the originals. Node finds the names that a module may import from them only in
+ * assignments.
+ */
 const ALIASES = {
   "node-zookeeper-client": {
     code: [
@@ -17,7 +29,8 @@ const ALIASES = {
     ],
     types: [
       `export { ${NAMES.join(", ")} } from "zoetrope/compat/node-zookeeper-client";`,
-      'export type { Client, Option, Stat, Transaction } from "zoetrope/compat/node-zookeeper-client";',
+      "export type { Client, Option, Stat, " +
+        'Transaction } from "zoetrope/compat/node-zookeeper-client";',
     ],
   },
   // The original module exports the class itself.
@@ -25,7 +38,9 @@ const ALIASES = {
     code: [
       'const client = require("zoetrope/compat/zookeeper");',
       "module.exports = client;",
-      ...["constants", "Promise", "ZooKeeper"].map((name) => `module.exports.${name} = client.${name};`),
+      ...["constants", "Promise", "ZooKeeper"].map(
+        (name) => `module.exports.${name} = client.${name};`,
+      ),
     ],
     types: ['import client = require("zoetrope/compat/zookeeper");', "export = client;"],
   },
@@ -33,7 +48,9 @@ const ALIASES = {
 
 /** @param dependency version or location of the main package */
 export function writeAliases(output: string, dependency?: string): void {
-  const { version, license, engines } = JSON.parse(readFileSync(inCheckout("package.json"), "utf8"));
+  const { version, license, engines } = JSON.parse(
+    readFileSync(inCheckout("package.json"), "utf8"),
+  );
   for (const [name, { code, types }] of Object.entries(ALIASES)) {
     const directory = join(output, name);
     mkdirSync(directory, { recursive: true });

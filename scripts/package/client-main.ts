@@ -3,7 +3,8 @@ import { writeClientPackage } from "./client.ts";
 
 const command = commandLine(
   "npm run tool -- package-client",
-  "Writes the package zoetrope-client, ready to be published: the client and its recipes, without servers.",
+  "Writes the package zoetrope-client, ready to be published: " +
+    "the client and its recipes, without servers.",
 ).argument("<directory>", "where to write it; its folder build is replaced");
 
 await runTool(command, async (directory) => {

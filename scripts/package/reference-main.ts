@@ -9,7 +9,19 @@ const command = commandLine(
 
 await runTool(command, async () => {
   const packages = ["--package=typedoc@0.28.20", "--package=typescript@5.9.3"];
-  const args = ["exec", "--yes", ...packages, "--", "typedoc", "--options", "scripts/package/typedoc.json"];
-  const { exitCode } = await execa("npm", args, { cwd: inCheckout("."), stdio: "inherit", reject: false });
+  const args = [
+    "exec",
+    "--yes",
+    ...packages,
+    "--",
+    "typedoc",
+    "--options",
+    "scripts/package/typedoc.json",
+  ];
+  const { exitCode } = await execa("npm", args, {
+    cwd: inCheckout("."),
+    stdio: "inherit",
+    reject: false,
+  });
   return exitCode ?? 1;
 });

@@ -12,7 +12,10 @@ import { storedAtlas, stylesOf, viewerDocument } from "../../src/web/report/view
 const require = createRequire(import.meta.url);
 const WEB = inCheckout("src/web");
 
-/** Replacements for Node's modules in a page. All others are empty, since nothing in a page calls them. */
+/**
+ * Replacements for Node's modules in a page. All others are empty, since nothing in a page calls
+ * them.
+ */
 const SHIMS: Readonly<Record<string, string>> = {
   "node:buffer": "buffer.ts",
   "node:zlib": "zlib.ts",
@@ -29,7 +32,9 @@ function browserPlugin(): Plugin {
       return id.startsWith("node:") ? `\0${id}` : null;
     },
     load(id) {
-      return id.startsWith("\0node:") ? "module.exports = { performance: globalThis.performance };" : null;
+      return id.startsWith("\0node:")
+        ? "module.exports = { performance: globalThis.performance };"
+        : null;
     },
   };
 }
@@ -47,7 +52,9 @@ const LIVE: Page = { name: "live", title: "Zoetrope: live" };
 /** Writes `lab.html` and `live.html`. */
 export async function writePages(folder: string): Promise<void> {
   mkdirSync(folder, { recursive: true });
-  for (const page of [LAB, LIVE]) writeFileSync(join(folder, `${page.name}.html`), await builtPage(page));
+  for (const page of [LAB, LIVE]) {
+    writeFileSync(join(folder, `${page.name}.html`), await builtPage(page));
+  }
 }
 
 /** @returns the page's HTML */

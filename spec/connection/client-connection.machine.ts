@@ -1,16 +1,18 @@
 /**
- * The life of a session as its client sees it, over all its connections. Source: ClientCnxn.SendThread and
- * ClientCnxn.States of Apache ZooKeeper. Diagram: client-connection.
+ * The life of a session as its client sees it, over all its connections. Source:
+ * ClientCnxn.SendThread and ClientCnxn.States of Apache ZooKeeper. Diagram: client-connection.
  *
- * Two timers run while a connection serves: a ping every T/3 keeps the session alive, and 2T/3 after the *last answer*
- * the client changes its server, which leaves T/3 to reach another one before the session expires. If none answers
- * until 4T/3, the client gives the session up (ZOOKEEPER-4508); the servers may not have closed it yet.
+ * Two timers run while a connection serves: a ping every T/3 keeps the session alive, and 2T/3
+ * after the *last answer* the client changes its server, which leaves T/3 to reach another one
+ * before the session expires. If none answers until 4T/3, the client gives the session up
+ * (ZOOKEEPER-4508); the servers may not have closed it yet.
  *
  * Differences from Apache ZooKeeper:
  * - An expired client can begin a new session.
  * - `handshaking`, `disconnected` and `closing` are states; ClientCnxn uses flags and queues.
- * - Requests made while there is no connection wait for one full round through the servers before they fail;
- *   ClientCnxn fails them at the first server that cannot be reached. A request that was sent never waits.
+ * - Requests made while there is no connection wait for one full round through the servers before
+ *   they fail; ClientCnxn fails them at the first server that cannot be reached. A request that was
+ *   sent never waits.
  */
 import { assign, setup } from "xstate";
 import { chartActions, type HotIn, hot } from "../chart-actions.ts";
@@ -35,10 +37,16 @@ export type ClientConnectionEvent =
   | { readonly type: "SOCKET_CLOSED" }
   /** A frame arrived while the answer to a handshake or a login is expected. */
   | { readonly type: "CONNECT_RESPONSE" }
-  /** The server has opened the session, and the client must log in by SASL before sending anything else. */
+  /**
+   * The server has opened the session, and the client must log in by SASL before sending anything
+   * else.
+   */
   | { readonly type: "LOGIN_REQUIRED" }
   | { readonly type: "SESSION_ESTABLISHED"; readonly timeoutMs: number; readonly readOnly: boolean }
-  /** The server answered with session id 0: the session has expired, was closed, or the password is wrong. */
+  /**
+   * The server answered with session id 0: the session has expired, was closed, or the password is
+   * wrong.
+   */
   | { readonly type: "SESSION_REFUSED" }
   /** The application calls an operation. */
   | { readonly type: "SEND" }
@@ -55,7 +63,10 @@ export type ClientConnectionEvent =
   | { readonly type: "RENEWAL_REQUESTED" }
   /** While read-only: another server reports that it accepts writes. */
   | { readonly type: "WRITABLE_SERVER_FOUND" }
-  /** The application has replaced the list. `serverRemains`: whether the present server is in the new one. */
+  /**
+   * The application has replaced the list. `serverRemains`: whether the present server is in the
+   * new one.
+   */
   | { readonly type: "SERVERS_CHANGED"; readonly servers: number; readonly serverRemains: boolean }
   | { readonly type: "CLOSE_REQUESTED" }
   /** The server confirmed closeSession. */
@@ -78,12 +89,18 @@ export type ClientConnectionEffect =
   /** Ask the next server in the list whether it accepts writes (`isro`). */
   | { readonly type: "writable.search" }
   | { readonly type: "closeSession.send" }
-  /** Reject the requests that wait for a reply or for a connection, in order, except those that may be tried again. */
+  /**
+   * Reject the requests that wait for a reply or for a connection, in order, except those that may
+   * be tried again.
+   */
   | { readonly type: "requests.fail"; readonly failure: RequestFailure }
   /** Send BACKOFF_PASSED after a random delay that grows with the number of attempts. */
   | { readonly type: "backoff.start"; readonly attempts: number }
   | { readonly type: "backoff.stop" }
-  /** Send EXPIRY_PASSED so long after the last answer, unless the application leaves expiry to the servers. */
+  /**
+   * Send EXPIRY_PASSED so long after the last answer, unless the application leaves expiry to the
+   * servers.
+   */
   | { readonly type: "expiry.start"; readonly afterMs: number }
   | { readonly type: "expiry.stop" }
   /** The next ConnectRequest asks for a new session. */
@@ -94,8 +111,8 @@ export type ClientConnectionEffect =
 const fail = (failure: RequestFailure) => ({ type: "requests.fail", params: { failure } }) as const;
 
 /**
- * A serving connection was lost: requests in progress may have taken effect or not, which only the application can find
- * out.
+ * A serving connection was lost: requests in progress may have taken effect or not, which only the
+ * application can find out.
  */
 const connectionLost = {
   target: "#client-connection.disconnected",
@@ -119,7 +136,9 @@ const closedUnanswered = {
 
 const startExpiry = {
   type: "expiry.start",
-  params: ({ context }: { context: ClientConnectionContext }) => ({ afterMs: Math.floor((context.timeoutMs * 4) / 3) }),
+  params: ({ context }: { context: ClientConnectionContext }) => ({
+    afterMs: Math.floor((context.timeoutMs * 4) / 3),
+  }),
 } as const;
 
 const clientSetup = setup({
@@ -139,7 +158,10 @@ const clientSetup = setup({
     /** Every server in the list can be tried within T (ClientCnxn.connectTimeout). */
     connectTimeout: ({ context }) => Math.max(1, Math.floor(context.timeoutMs / context.servers)),
     oneThird: ({ context }) => Math.floor(context.timeoutMs / 3),
-    /** Counted from the last answer: the core extends the running timer whenever the server sends something. */
+    /**
+     * Counted from the last answer: the core extends the running timer whenever the server sends
+     * something.
+     */
     silence: ({ context }) => Math.floor((context.timeoutMs * 2) / 3),
   },
 });
@@ -162,7 +184,8 @@ const life = clientSetup.createStateConfig({
         SOCKET_CLOSED: attemptFailed,
         PROTOCOL_VIOLATED: attemptFailed,
         EXPIRY_PASSED: "expired",
-        // There is no session yet, or one that will expire by itself because this server has not continued it.
+        // There is no session yet, or one that will expire by itself because this server has not
+        // continued it.
         CLOSE_REQUESTED: "closed",
       },
       states: {
@@ -172,7 +195,8 @@ const life = clientSetup.createStateConfig({
           on: { SOCKET_CONNECTED: "handshaking" },
         },
         handshaking: {
-          description: "ConnectRequest is sent. The server opens a new session or continues the existing one.",
+          description:
+            "ConnectRequest is sent. The server opens a new session or continues the existing one.",
           entry: "handshake.send",
           on: {
             CONNECT_RESPONSE: hot("client.handshake"),
@@ -192,7 +216,8 @@ const life = clientSetup.createStateConfig({
           },
         },
         loggingIn: {
-          description: "The session is open. Only SASL tokens are sent until the login is complete.",
+          description:
+            "The session is open. Only SASL tokens are sent until the login is complete.",
           entry: "login.begin",
           on: {
             CONNECT_RESPONSE: hot("client.login"),
@@ -239,7 +264,8 @@ const life = clientSetup.createStateConfig({
       },
       states: {
         beating: {
-          description: "A ping every T/3 keeps the session alive and shows whether the server still answers.",
+          description:
+            "A ping every T/3 keeps the session alive and shows whether the server still answers.",
           after: {
             oneThird: {
               target: "beating",
@@ -252,7 +278,8 @@ const life = clientSetup.createStateConfig({
     },
     readOnly: {
       description:
-        "The server has no quorum and only answers reads. The client looks for another server that accepts writes.",
+        "The server has no quorum and only answers reads. " +
+        "The client looks for another server that accepts writes.",
       initial: "searching",
       entry: [assign({ attempts: 0 }), "expiry.stop", "state.announce", "session.resume"],
       exit: startExpiry,
@@ -282,7 +309,8 @@ const life = clientSetup.createStateConfig({
       },
       states: {
         searching: {
-          description: "Like `beating`, but each time another server is also asked whether it accepts writes.",
+          description:
+            "Like `beating`, but each time another server is also asked whether it accepts writes.",
           after: {
             oneThird: {
               target: "searching",
@@ -295,8 +323,12 @@ const life = clientSetup.createStateConfig({
     },
     disconnected: {
       description:
-        "Not connected. A random delay before the next server prevents many clients from connecting at the same time.",
-      entry: ["socket.drop", { type: "backoff.start", params: ({ context }) => ({ attempts: context.attempts }) }],
+        "Not connected. A random delay before the next server prevents many clients from " +
+        "connecting at the same time.",
+      entry: [
+        "socket.drop",
+        { type: "backoff.start", params: ({ context }) => ({ attempts: context.attempts }) },
+      ],
       exit: "backoff.stop",
       on: {
         SEND: hot("client.hold"),
@@ -334,7 +366,8 @@ const life = clientSetup.createStateConfig({
     },
     expired: {
       description:
-        "A server has refused the session, or none has answered for 4T/3. Its ephemeral nodes and watches are lost.",
+        "A server has refused the session, or none has answered for 4T/3. " +
+        "Its ephemeral nodes and watches are lost.",
       entry: ["expiry.stop", "socket.drop", fail("SESSIONEXPIRED"), "state.announce"],
       on: {
         SEND: hot("client.refuseExpired"),

@@ -10,7 +10,10 @@ function election(options: { self?: number; voters?: number[] } = {}) {
   const timers = new Map<string, number>();
   const chart = new ChartRunner<typeof electionMachine, ElectionEffect>(electionMachine, {
     name: "election",
-    input: { self: (options.self ?? 1) as ServerId, quorum: { voters: (options.voters ?? [1, 2, 3]) as ServerId[] } },
+    input: {
+      self: (options.self ?? 1) as ServerId,
+      quorum: { voters: (options.voters ?? [1, 2, 3]) as ServerId[] },
+    },
     perform: (effect) => effects.push(effect),
     timer: (id, delayMs) => (delayMs === null ? timers.delete(id) : timers.set(id, delayMs)),
     unexpected: (state, event) => {
@@ -40,7 +43,12 @@ function election(options: { self?: number; voters?: number[] } = {}) {
 }
 
 function vote(leader: number, zxid = 0, electionEpoch = 1, peerEpoch = 0): Vote {
-  return { leader: leader as ServerId, zxid: zxid as Zxid, electionEpoch, peerEpoch: peerEpoch as Epoch };
+  return {
+    leader: leader as ServerId,
+    zxid: zxid as Zxid,
+    electionEpoch,
+    peerEpoch: peerEpoch as Epoch,
+  };
 }
 
 test("a server that starts an election proposes itself to all voters", () => {
@@ -60,8 +68,8 @@ test("a better vote is adopted and sent to all voters", () => {
   expect(one.said()).toEqual([{ type: "notification.broadcast", vote: vote(3) }]);
 });
 
-// Found by the simulator (seed 1): a re-entered parent state repeated its entry actions, so every vote was answered by
-// a broadcast, and five servers sent messages to each other forever.
+// Found by the simulator (seed 1): a re-entered parent state repeated its entry actions, so every
+// vote was answered by a broadcast, and five servers sent messages to each other forever.
 test("a notification that changes nothing is not answered", () => {
   const one = election({ voters: [1, 2, 3, 4, 5] });
   one.look();
@@ -79,7 +87,9 @@ test("a voter that had finished its election when our vote arrived, and now look
   two.hear(1, vote(3, 0, 0), "FOLLOWING");
   two.asked();
   two.hear(1, vote(1));
-  expect(two.said()).toEqual([{ type: "notification.answer", to: 1, vote: vote(2), settled: false }]);
+  expect(two.said()).toEqual([
+    { type: "notification.answer", to: 1, vote: vote(2), settled: false },
+  ]);
   two.hear(1, vote(1));
   expect(two.said()).toEqual([]);
 });
@@ -91,7 +101,9 @@ test("a voter that missed our vote receives it once more, even if that vote has 
   three.hear(2, vote(3, 0, 0), "FOLLOWING");
   three.asked();
   three.hear(2, vote(2));
-  expect(three.said()).toEqual([{ type: "notification.answer", to: 2, vote: vote(1, 1), settled: false }]);
+  expect(three.said()).toEqual([
+    { type: "notification.answer", to: 2, vote: vote(1, 1), settled: false },
+  ]);
   three.hear(2, vote(1, 1));
   expect(three.chart.matches("settled")).toBe(true);
 });
@@ -132,8 +144,8 @@ test("the server decides if no better vote arrives during the wait", () => {
   expect(one.chart.matches("settled")).toBe(true);
 });
 
-// Found by the model checker (MC4): while server 1 waited, server 2 had changed to server 3 and finished its election;
-// 1 then followed 2 alone.
+// Found by the model checker (MC4): while server 1 waited, server 2 had changed to server 3 and
+// finished its election; 1 then followed 2 alone.
 test("the wait ends without a decision if the quorum is lost", () => {
   const one = election();
   one.look();
@@ -159,7 +171,9 @@ test("a vote of an older round is answered, not counted", () => {
   one.asked();
   one.hear(3, vote(3, 0, 3));
   expect(one.chart.context.ballots[3]).toBeUndefined();
-  expect(one.asked()).toEqual([{ type: "notification.answer", to: 3, vote: vote(2, 0, 4), settled: false }]);
+  expect(one.asked()).toEqual([
+    { type: "notification.answer", to: 3, vote: vote(2, 0, 4), settled: false },
+  ]);
 });
 
 test("a server that starts later joins an ensemble whose leader confirms its role", () => {
@@ -237,7 +251,9 @@ test("notifications of observers are answered but never counted", () => {
   one.look();
   one.asked();
   one.hear(9, vote(9, 99, 1, 9));
-  expect(one.asked()).toEqual([{ type: "notification.answer", to: 9, vote: vote(1), settled: false }]);
+  expect(one.asked()).toEqual([
+    { type: "notification.answer", to: 9, vote: vote(1), settled: false },
+  ]);
 });
 
 test("an observer adopts the voters' decision", () => {
@@ -271,7 +287,9 @@ test("a settled server tells later servers who leads, with the newest establishe
   one.chart.send({ type: "EPOCH_ESTABLISHED", epoch: 4 as Epoch });
   one.asked();
   one.hear(9, vote(9));
-  expect(one.asked()).toEqual([{ type: "notification.answer", to: 9, vote: vote(1, 0, 1, 4), settled: true }]);
+  expect(one.asked()).toEqual([
+    { type: "notification.answer", to: 9, vote: vote(1, 0, 1, 4), settled: true },
+  ]);
 });
 
 test("a candidate need not vote itself if all others vote for it", () => {
@@ -281,7 +299,8 @@ test("a candidate need not vote itself if all others vote for it", () => {
   expect(one.chart.matches("settled")).toBe(true);
 });
 
-// This server used to wait for initLimit (10 s), because the others learned of server 3 a moment after it had decided.
+// This server used to wait for initLimit (10 s), because the others learned of server 3 a moment
+// after it had decided.
 test("an elected leader starts a new election when a quorum votes for another server", () => {
   const two = election({ self: 2 });
   two.look();
@@ -289,7 +308,9 @@ test("an elected leader starts a new election when a quorum votes for another se
   two.hear(1, vote(2));
   expect(two.asked().at(-1)).toEqual({ type: "election.decided", vote: vote(2) });
   two.hear(3, vote(3));
-  expect(two.asked()).toEqual([{ type: "notification.answer", to: 3, vote: vote(2), settled: true }]);
+  expect(two.asked()).toEqual([
+    { type: "notification.answer", to: 3, vote: vote(2), settled: true },
+  ]);
   two.hear(1, vote(3));
   expect(two.asked()).toEqual([
     { type: "notification.answer", to: 1, vote: vote(2), settled: true },
@@ -318,10 +339,13 @@ test("a follower starts a new election when its leader does, unless its epoch is
   one.asked();
   one.chart.send({ type: "EPOCH_ESTABLISHED", epoch: 1 as Epoch });
   one.hear(2, vote(3, 0, 3));
-  expect(one.asked()).toEqual([{ type: "notification.answer", to: 2, vote: vote(2, 0, 2, 1), settled: true }]);
+  expect(one.asked()).toEqual([
+    { type: "notification.answer", to: 2, vote: vote(2, 0, 2, 1), settled: true },
+  ]);
 });
 
-// Found by the model checker (M20): it adopted the other server's vote, which then counted like any other.
+// Found by the model checker (M20): it adopted the other server's vote, which then counted like any
+// other.
 test("a voter that has lost its history does not help to elect a leader, but joins an elected one", () => {
   const one = election();
   one.look(-1);
@@ -379,7 +403,13 @@ test("a server that hears of a leader outside its configuration asks that leader
   one.look();
   one.asked();
   const quorum = { voters: [2, 3, 4] as ServerId[] };
-  one.chart.send({ type: "NOTIFICATION", from: 2 as ServerId, vote: vote(4), state: "FOLLOWING", quorum });
+  one.chart.send({
+    type: "NOTIFICATION",
+    from: 2 as ServerId,
+    vote: vote(4),
+    state: "FOLLOWING",
+    quorum,
+  });
   expect(one.asked()).toMatchObject([{ type: "notification.broadcast", to: [4] }]);
 });
 
@@ -388,11 +418,21 @@ test("a server whose voters have all become observers asks their leader", () => 
   look();
   asked();
   const quorum = { voters: [4 as ServerId] };
-  chart.send({ type: "NOTIFICATION", from: 2 as ServerId, vote: vote(4), state: "OBSERVING", quorum });
+  chart.send({
+    type: "NOTIFICATION",
+    from: 2 as ServerId,
+    vote: vote(4),
+    state: "OBSERVING",
+    quorum,
+  });
   expect(asked()).toMatchObject([{ type: "notification.broadcast", to: [4] }]);
 });
 
 test("a voter without weight wins against nobody", () => {
-  const quorum = { voters: [1, 2] as ServerId[], groups: [[1, 2] as ServerId[]], weights: { 1: 1, 2: 0 } };
+  const quorum = {
+    voters: [1, 2] as ServerId[],
+    groups: [[1, 2] as ServerId[]],
+    weights: { 1: 1, 2: 0 },
+  };
   expect(beats(quorum, vote(2, 9), vote(1))).toBe(false);
 });

@@ -1,9 +1,10 @@
 /**
- * How the servers of an ensemble agree on its id, by which they know servers of other ensembles (decision 16). etcd has
- * such an id too. Two ids in one ensemble would lock members out, so it is chosen by single-decree Paxos ("Paxos Made
- * Simple", section 2.2) within Zab's packets: the epoch is the ballot, FOLLOWERINFO the promise, NEWLEADER the proposal,
- * and UPTODATE the decision. Apache's servers take no part. If too many of them were in the election, pings carry the
- * proposal and the decision later in the epoch.
+ * How the servers of an ensemble agree on its id, by which they know servers of other ensembles
+ * (decision 16). etcd has such an id too. Two ids in one ensemble would lock members out, so it is
+ * chosen by single-decree Paxos ("Paxos Made Simple", section 2.2) within Zab's packets: the epoch
+ * is the ballot, FOLLOWERINFO the promise, NEWLEADER the proposal, and UPTODATE the decision.
+ * Apache's servers take no part. If too many of them were in the election, pings carry the proposal
+ * and the decision later in the epoch.
  */
 import { isQuorum, type QuorumConfig } from "../quorum.ts";
 import type { Epoch, ServerId } from "../vocabulary.ts";
@@ -29,7 +30,8 @@ export function areForeign(one: string | null, other: string | null): boolean {
 }
 
 /**
- * What the leader of `epoch` sends with NEWLEADER; null if too few servers can tell whether there is an id already.
+ * What the leader of `epoch` sends with NEWLEADER; null if too few servers can tell whether there
+ * is an id already.
  * @param promises of the leader and of the voters that have accepted its epoch
  */
 export function proposalOf(
@@ -52,6 +54,10 @@ export function accept(stored: Identity | null, told: Identity | null): Identity
 }
 
 /** The proposal, decided if the servers that have stored it are a quorum. */
-export function decide(quorum: QuorumConfig, proposal: Identity, hasStored: (id: ServerId) => boolean): Identity {
+export function decide(
+  quorum: QuorumConfig,
+  proposal: Identity,
+  hasStored: (id: ServerId) => boolean,
+): Identity {
   return isQuorum(quorum, hasStored) ? { id: proposal.id, proposedIn: null } : proposal;
 }

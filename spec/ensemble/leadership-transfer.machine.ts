@@ -1,10 +1,12 @@
 /**
- * A leader passes the leadership to a follower, because an operator wants that or because the server is stopped. Apache
- * ZooKeeper has nothing like it (decision 11). Diagram: leadership-transfer.
+ * A leader passes the leadership to a follower, because an operator wants that or because the
+ * server is stopped. Apache ZooKeeper has nothing like it (decision 11). Diagram:
+ * leadership-transfer.
  *
- * The successor gets one txn more than all others, so it wins the election by the ordinary rules, whatever its id is,
- * and whether the servers are Zoetrope or Apache ZooKeeper. For Zab, this is a leader that failed after one follower had
- * logged its last proposal. The others wait only 200 ms for a better vote, so the successor begins the election first.
+ * The successor gets one txn more than all others, so it wins the election by the ordinary rules,
+ * whatever its id is, and whether the servers are Zoetrope or Apache ZooKeeper. For Zab, this is a
+ * leader that failed after one follower had logged its last proposal. The others wait only 200 ms
+ * for a better vote, so the successor begins the election first.
  */
 import { assign, setup, stateIn } from "xstate";
 import { chartActions } from "../chart-actions.ts";
@@ -17,7 +19,10 @@ const STOP_LIMIT_MS = 1000;
 
 interface TransferInput {
   readonly self: ServerId;
-  /** How long the leader waits for the successor's acknowledgement, and then for its vote. Requests wait meanwhile. */
+  /**
+   * How long the leader waits for the successor's acknowledgement, and then for its vote. Requests
+   * wait meanwhile.
+   */
   readonly answerLimitMs: number;
 }
 
@@ -33,13 +38,17 @@ export interface TransferContext extends TransferInput {
 
 export type TransferEvent =
   /** `objection`: why the order cannot be executed, as a clause. */
-  | { readonly type: "TRANSFER_ORDERED"; readonly successor: ServerId; readonly objection: string | null }
+  | {
+      readonly type: "TRANSFER_ORDERED";
+      readonly successor: ServerId;
+      readonly objection: string | null;
+    }
   | { readonly type: "ALL_COMMITTED" }
   /** There is no zxid for one more txn. */
   | { readonly type: "COUNTER_EXHAUSTED" }
   /**
-   * `dispensable`: whether this server and its other followers are a quorum without the successor. `connected`: whether
-   * the successor has an election connection to this server.
+   * `dispensable`: whether this server and its other followers are a quorum without the successor.
+   * `connected`: whether the successor has an election connection to this server.
    */
   | { readonly type: "SUCCESSOR_ACKED"; readonly dispensable: boolean; readonly connected: boolean }
   | { readonly type: "SUCCESSOR_VOTED" }
@@ -63,7 +72,10 @@ export type TransferEffect =
   | { readonly type: "lastTxn.send" }
   /** Closes the successor's link, so that it begins an election. */
   | { readonly type: "successor.disconnect" }
-  /** Proposes the last txn to the others too, since its zxid must not have two meanings. Then requests continue. */
+  /**
+   * Proposes the last txn to the others too, since its zxid must not have two meanings. Then
+   * requests continue.
+   */
   | { readonly type: "requests.resume" }
   | { readonly type: "refusal.report" }
   | { readonly type: "leader.stepDown" }
@@ -85,7 +97,8 @@ const transferSetup = setup({
     successorNeeded: ({ event }) => event.type === "SUCCESSOR_ACKED" && !event.dispensable,
     successorConnected: ({ event }) => event.type === "SUCCESSOR_ACKED" && event.connected,
     transferring: stateIn("#paused"),
-    leadsItself: ({ context, event }) => event.type === "LEADER_FOUND" && event.leader === context.self,
+    leadsItself: ({ context, event }) =>
+      event.type === "LEADER_FOUND" && event.leader === context.self,
   },
   delays: {
     answerLimit: ({ context }) => context.answerLimitMs,
@@ -98,13 +111,21 @@ const transferSetup = setup({
 const refuse = (reason: (context: TransferContext) => string) =>
   ({
     target: "#idle",
-    actions: [transferSetup.assign({ refusal: ({ context }) => reason(context) }), "refusal.report", "requests.resume"],
+    actions: [
+      transferSetup.assign({ refusal: ({ context }) => reason(context) }),
+      "refusal.report",
+      "requests.resume",
+    ],
   }) as const;
 
-const successorLost = refuse(({ successor }) => `server ${successor} has lost its connection to the leader`);
+const successorLost = refuse(
+  ({ successor }) => `server ${successor} has lost its connection to the leader`,
+);
 
 const takeOrder = transferSetup.assign(({ event }) =>
-  event.type === "TRANSFER_ORDERED" ? { successor: event.successor, refusal: event.objection, elected: null } : {},
+  event.type === "TRANSFER_ORDERED"
+    ? { successor: event.successor, refusal: event.objection, elected: null }
+    : {},
 );
 
 const transfer = transferSetup.createStateConfig({
@@ -124,7 +145,9 @@ const transfer = transferSetup.createStateConfig({
     },
     paused: {
       id: "paused",
-      description: "This server still leads, but new requests wait. If the transfer fails, the epoch continues.",
+      description:
+        "This server still leads, but new requests wait. " +
+        "If the transfer fails, the epoch continues.",
       tags: "underWay",
       entry: "requests.pause",
       initial: "replicating",
@@ -137,7 +160,8 @@ const transfer = transferSetup.createStateConfig({
           after: {
             answerLimit: refuse(
               ({ successor, answerLimitMs }) =>
-                `server ${successor} is not caught up: it did not acknowledge everything within ${answerLimitMs} ms`,
+                `server ${successor} is not caught up: ` +
+                `it did not acknowledge everything within ${answerLimitMs} ms`,
             ),
           },
           states: {
@@ -145,7 +169,9 @@ const transfer = transferSetup.createStateConfig({
               description: "Waiting until everything that was proposed is committed.",
               on: {
                 ALL_COMMITTED: "awaitingAck",
-                COUNTER_EXHAUSTED: refuse(() => "the epoch ends by itself: its transaction numbers are used up"),
+                COUNTER_EXHAUSTED: refuse(
+                  () => "the epoch ends by itself: its transaction numbers are used up",
+                ),
               },
             },
             awaitingAck: {
@@ -166,7 +192,9 @@ const transfer = transferSetup.createStateConfig({
           },
         },
         awaitingVote: {
-          description: "Only the successor has lost its leader. Its vote shows that it is ready for the election.",
+          description:
+            "Only the successor has lost its leader. " +
+            "Its vote shows that it is ready for the election.",
           entry: "successor.disconnect",
           after: {
             answerLimit: refuse(
@@ -181,28 +209,38 @@ const transfer = transferSetup.createStateConfig({
               description: "If the successor's election connection ends, the successor has failed.",
               on: { SUCCESSOR_UNREACHABLE: successorLost },
             },
-            unconnected: { description: "The successor has no election connection yet. It opens one to vote." },
+            unconnected: {
+              description: "The successor has no election connection yet. It opens one to vote.",
+            },
           },
         },
       },
     },
     steppedDown: {
       id: "steppedDown",
-      description: "This server leads no longer. The requests that waited will be submitted to the next leader.",
+      description:
+        "This server leads no longer. " +
+        "The requests that waited will be submitted to the next leader.",
       tags: "underWay",
       entry: "leader.stepDown",
       initial: "settling",
       states: {
         settling: {
           description:
-            "The successor's vote is kept until this server can count it. An Apache server would repeat it too late.",
+            "The successor's vote is kept until this server can count it. " +
+            "An Apache server would repeat it too late.",
           tags: "keepsVote",
           exit: "vote.deliver",
           on: { ELECTION_BEGUN: "electing" },
         },
         electing: {
           description: "The ordinary election and synchronization.",
-          on: { LEADER_FOUND: { target: "#idle", actions: assign({ elected: ({ event }) => event.leader }) } },
+          on: {
+            LEADER_FOUND: {
+              target: "#idle",
+              actions: assign({ elected: ({ event }) => event.leader }),
+            },
+          },
         },
       },
       after: { electionLimit: "idle" },
@@ -212,7 +250,8 @@ const transfer = transferSetup.createStateConfig({
 
 const shutdown = transferSetup.createStateConfig({
   description:
-    "A leader that is stopped lets another server take over first, so that clients of the others do not notice.",
+    "A leader that is stopped lets another server take over first, " +
+    "so that clients of the others do not notice.",
   initial: "notOrdered",
   states: {
     notOrdered: {
@@ -220,13 +259,17 @@ const shutdown = transferSetup.createStateConfig({
       on: { STOP: [{ guard: "transferring", target: "stopping" }, { target: "#stopped" }] },
     },
     stopping: {
-      description: "The server stops at once if this takes too long, or if it is told to stop again.",
+      description:
+        "The server stops at once if this takes too long, or if it is told to stop again.",
       tags: "stopping",
       initial: "awaitingLeader",
       after: { stopLimit: "#stopped" },
       on: {
         STOP: "#stopped",
-        QUORUM_UNREACHABLE: { target: "#stopped", description: "Nobody can lead: all servers may be stopping." },
+        QUORUM_UNREACHABLE: {
+          target: "#stopped",
+          description: "Nobody can lead: all servers may be stopping.",
+        },
       },
       states: {
         awaitingLeader: {
@@ -240,7 +283,8 @@ const shutdown = transferSetup.createStateConfig({
         },
         disconnecting: {
           description:
-            "Each client is disconnected as soon as its requests are answered. It cannot return to this server.",
+            "Each client is disconnected as soon as its requests are answered. " +
+            "It cannot return to this server.",
           entry: "clientPorts.close",
           on: { CLIENTS_DISCONNECTED: "#stopped" },
         },
@@ -254,7 +298,11 @@ export const leadershipTransferMachine = transferSetup.createMachine({
   context: ({ input }) => ({ ...input, successor: null, refusal: null, elected: null }),
   initial: "running",
   states: {
-    running: { description: "The process lives.", type: "parallel", states: { transfer, shutdown } },
+    running: {
+      description: "The process lives.",
+      type: "parallel",
+      states: { transfer, shutdown },
+    },
     stopped: {
       id: "stopped",
       type: "final",

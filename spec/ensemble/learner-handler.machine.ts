@@ -1,8 +1,9 @@
 /**
- * The leader's view of ONE learner, from its first packet to its end. Source: LearnerHandler.java; reference
- * "Discovery", "Synchronisation", "Leader after sync". Diagram: learner-handler.
+ * The leader's view of ONE learner, from its first packet to its end. Source: LearnerHandler.java;
+ * reference "Discovery", "Synchronisation", "Leader after sync". Diagram: learner-handler.
  *
- * The peer chart decides when there is a quorum: this chart reports facts to it (`*.tell`) and receives its decisions.
+ * The peer chart decides when there is a quorum: this chart reports facts to it (`*.tell`) and
+ * receives its decisions.
  */
 import { assign, setup } from "xstate";
 import { chartActions, type HotIn, hot } from "../chart-actions.ts";
@@ -44,7 +45,10 @@ export type LearnerHandlerEvent =
   // facts
   /** The whole initial history was written to the learner's link, followed by NEWLEADER. */
   | { readonly type: "HISTORY_SENT" }
-  /** No packet arrived within the time limit of the phase, or a proposal was not acknowledged within syncLimit. */
+  /**
+   * No packet arrived within the time limit of the phase, or a proposal was not acknowledged within
+   * syncLimit.
+   */
   | { readonly type: "LEARNER_SILENT" }
   | { readonly type: "LINK_CLOSED"; readonly reason: string };
 
@@ -54,9 +58,16 @@ export type LearnerHandlerEffect =
   | { readonly type: "newLeaderAcked.tell" }
   | { readonly type: "caughtUp.tell" }
   | { readonly type: "left.tell"; readonly reason: string }
-  | { readonly type: "packet.send"; readonly packet: "LEADERINFO" | "NEWLEADER"; readonly epoch: Epoch }
+  | {
+      readonly type: "packet.send";
+      readonly packet: "LEADERINFO" | "NEWLEADER";
+      readonly epoch: Epoch;
+    }
   | { readonly type: "packet.send"; readonly packet: "UPTODATE" }
-  /** Chooses DIFF, TRUNC or SNAP, sends it, and registers the link for live proposals; ends with HISTORY_SENT. */
+  /**
+   * Chooses DIFF, TRUNC or SNAP, sends it, and registers the link for live proposals; ends with
+   * HISTORY_SENT.
+   */
   | { readonly type: "history.send"; readonly learnerZxid: Zxid }
   /** Closes the link and discards all acks received on it. */
   | { readonly type: "link.close"; readonly reason: string };
@@ -66,7 +77,9 @@ const handlerSetup = setup({
     context: {} as LearnerHandlerContext,
     events: {} as LearnerHandlerEvent,
     input: {} as LearnerHandlerInput,
-    /** In the handshake a learner sends two packets. It is pinged once it has been sent its history. */
+    /**
+     * In the handshake a learner sends two packets. It is pinged once it has been sent its history.
+     */
     tags: {} as "handshake" | "pinged",
   },
   actions: chartActions<LearnerHandlerEffect>(),
@@ -78,7 +91,8 @@ const handlerSetup = setup({
     acksNewLeader: ({ context, event }) =>
       event.type === "ACK" && context.epoch !== null && event.zxid === makeZxid(context.epoch, 0),
     ofOlderTxn: ({ context, event }) =>
-      event.type === "ACK" && (counterOf(event.zxid) !== 0 || epochOf(event.zxid) !== context.epoch),
+      event.type === "ACK" &&
+      (counterOf(event.zxid) !== 0 || epochOf(event.zxid) !== context.epoch),
   },
   delays: { initLimit: ({ context }) => context.initLimitMs },
 });
@@ -110,7 +124,10 @@ const life = handlerSetup.createStateConfig({
               learnersEpoch: ({ event }) => event.acceptedEpoch,
               kind: "participant",
             }),
-            { type: "joined.tell", params: ({ event }) => ({ acceptedEpoch: event.acceptedEpoch }) },
+            {
+              type: "joined.tell",
+              params: ({ event }) => ({ acceptedEpoch: event.acceptedEpoch }),
+            },
           ],
         },
         OBSERVERINFO: {
@@ -121,19 +138,24 @@ const life = handlerSetup.createStateConfig({
               learnersEpoch: ({ event }) => event.acceptedEpoch,
               kind: "observer",
             }),
-            { type: "joined.tell", params: ({ event }) => ({ acceptedEpoch: event.acceptedEpoch }) },
+            {
+              type: "joined.tell",
+              params: ({ event }) => ({ acceptedEpoch: event.acceptedEpoch }),
+            },
           ],
         },
       },
     },
     awaitingEpoch: {
-      description: "The learner's acceptedEpoch is known. Those of a quorum determine the new epoch.",
+      description:
+        "The learner's acceptedEpoch is known. Those of a quorum determine the new epoch.",
       tags: "handshake",
       meta: inZab("step ℓ.1.1", "Leader.getEpochToPropose"),
       always: { guard: "epochKnown", target: "awaitingAckEpoch" },
     },
     awaitingAckEpoch: {
-      description: "LEADERINFO is sent. The learner stores the new epoch and then sends its last zxid.",
+      description:
+        "LEADERINFO is sent. The learner stores the new epoch and then sends its last zxid.",
       tags: "handshake",
       meta: inZab("steps ℓ.1.1 and ℓ.3.3", "LearnerHandler.run"),
       entry: [
@@ -151,7 +173,10 @@ const life = handlerSetup.createStateConfig({
             assign({ learnerZxid: ({ event }) => event.lastZxid }),
             {
               type: "epochAcked.tell",
-              params: ({ event }) => ({ currentEpoch: event.currentEpoch, lastZxid: event.lastZxid }),
+              params: ({ event }) => ({
+                currentEpoch: event.currentEpoch,
+                lastZxid: event.lastZxid,
+              }),
             },
           ],
         },
@@ -159,21 +184,29 @@ const life = handlerSetup.createStateConfig({
     },
     awaitingSynchronization: {
       description:
-        "Waiting until a quorum has accepted the epoch. Then the leader's history is the epoch's initial history.",
+        "Waiting until a quorum has accepted the epoch. " +
+        "Then the leader's history is the epoch's initial history.",
       tags: "handshake",
       meta: inZab("step ℓ.1.2", "Leader.waitForEpochAck"),
       always: { guard: "synchronizing", target: "sendingHistory" },
     },
     sendingHistory: {
-      description: "Sending DIFF, TRUNC or SNAP with the missing txns; new proposals follow after them.",
+      description:
+        "Sending DIFF, TRUNC or SNAP with the missing txns; new proposals follow after them.",
       meta: inZab("steps ℓ.2.1 and ℓ.3.3", "LearnerHandler.syncFollower", "synchronize"),
-      entry: { type: "history.send", params: ({ context }) => ({ learnerZxid: context.learnerZxid }) },
+      entry: {
+        type: "history.send",
+        params: ({ context }) => ({ learnerZxid: context.learnerZxid }),
+      },
       on: {
         HISTORY_SENT: {
           target: "awaitingNewLeaderAck",
           actions: {
             type: "packet.send",
-            params: ({ context }) => ({ packet: "NEWLEADER", epoch: context.epoch ?? (0 as Epoch) }),
+            params: ({ context }) => ({
+              packet: "NEWLEADER",
+              epoch: context.epoch ?? (0 as Epoch),
+            }),
           },
         },
         ...ping,
@@ -190,8 +223,8 @@ const life = handlerSetup.createStateConfig({
             target: "awaitingStart",
             actions: "newLeaderAcked.tell",
           },
-          // In Apache ZooKeeper 3.8, the ack of a proposal may arrive first (ZOOKEEPER-4685); it does not prove
-          // anything yet.
+          // In Apache ZooKeeper 3.8, the ack of a proposal may arrive first (ZOOKEEPER-4685); it
+          // does not prove anything yet.
           { guard: "ofOlderTxn" },
           { target: "closed" },
         ],
@@ -214,7 +247,9 @@ const life = handlerSetup.createStateConfig({
       },
     },
     streaming: {
-      description: "Broadcast: the leader sends proposals and commits; the learner sends acks, requests and pings.",
+      description:
+        "Broadcast: the leader sends proposals and commits; " +
+        "the learner sends acks, requests and pings.",
       tags: "pinged",
       meta: inZab("phase 3", "LearnerHandler.run"),
       entry: "caughtUp.tell",
@@ -227,10 +262,17 @@ const life = handlerSetup.createStateConfig({
     },
     closed: {
       type: "final",
-      description: "The connection is closed and its acks no longer count. A returning learner starts again.",
+      description:
+        "The connection is closed and its acks no longer count. A returning learner starts again.",
       entry: [
-        { type: "link.close", params: ({ event }) => ({ reason: "reason" in event ? event.reason : event.type }) },
-        { type: "left.tell", params: ({ event }) => ({ reason: "reason" in event ? event.reason : event.type }) },
+        {
+          type: "link.close",
+          params: ({ event }) => ({ reason: "reason" in event ? event.reason : event.type }),
+        },
+        {
+          type: "left.tell",
+          params: ({ event }) => ({ reason: "reason" in event ? event.reason : event.type }),
+        },
       ],
     },
   },

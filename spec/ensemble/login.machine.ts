@@ -1,8 +1,9 @@
 /**
- * The login by SASL with which a connection between servers begins (`quorum.auth.*`), at either end and on every port.
- * Source: SaslQuorumAuthServer, SaslQuorumAuthLearner. Diagram: login.
+ * The login by SASL with which a connection between servers begins (`quorum.auth.*`), at either end
+ * and on every port. Source: SaslQuorumAuthServer, SaslQuorumAuthLearner. Diagram: login.
  *
- * Events say what a packet has proved, and contain no tokens or passwords, because they are written to traces.
+ * Events say what a packet has proved, and contain no tokens or passwords, because they are written
+ * to traces.
  */
 import { and, setup } from "xstate";
 import { chartActions, type HotIn, hot } from "../chart-actions.ts";
@@ -34,7 +35,14 @@ export type LoginEvent =
   | { readonly type: "OTHER_BYTES" };
 
 export type LoginEffect =
-  | { readonly type: "request.send" | "challenge.send" | "response.send" | "success.send" | "refusal.send" }
+  | {
+      readonly type:
+        | "request.send"
+        | "challenge.send"
+        | "response.send"
+        | "success.send"
+        | "refusal.send";
+    }
   /** Tells this server that the connection exists. */
   | { readonly type: "connection.announce" }
   /** Between these two, what this server writes is passed to the chart as WRITE and FINISH. */
@@ -58,18 +66,28 @@ const loginSetup = setup({
 });
 
 const refuse = (reason: string) =>
-  ({ target: "#login.closed", actions: { type: "connection.refuse", params: { reason } } }) as const;
+  ({
+    target: "#login.closed",
+    actions: { type: "connection.refuse", params: { reason } },
+  }) as const;
 const abandon = (reason: string) =>
-  ({ target: "#login.closed", actions: { type: "connection.abandon", params: { reason } } }) as const;
+  ({
+    target: "#login.closed",
+    actions: { type: "connection.abandon", params: { reason } },
+  }) as const;
 const unproved = abandon("did not prove that it knows the password");
 
 const life = loginSetup.createStateConfig({
   initial: "idle",
   states: {
     idle: {
-      description: "The connection is established, including TLS if it is used. Nothing was sent or read yet.",
+      description:
+        "The connection is established, including TLS if it is used. Nothing was sent or read yet.",
       on: {
-        ACCEPTED: [{ guard: "electionPort", target: "accepting" }, { target: "accepting.awaitingRequest" }],
+        ACCEPTED: [
+          { guard: "electionPort", target: "accepting" },
+          { target: "accepting.awaitingRequest" },
+        ],
         CONNECTED: [
           { guard: and(["learnerRequireSasl", "electionPort"]), target: "connecting" },
           { guard: "learnerRequireSasl", target: "connecting.awaitingChallenge" },
@@ -78,7 +96,8 @@ const life = loginSetup.createStateConfig({
       },
     },
     accepting: {
-      description: "The other server has connected. This server does not know of the connection yet.",
+      description:
+        "The other server has connected. This server does not know of the connection yet.",
       initial: "awaitingIntroduction",
       after: { loginLimit: "anonymous" },
       on: {
@@ -89,7 +108,9 @@ const life = loginSetup.createStateConfig({
       },
       states: {
         awaitingIntroduction: {
-          description: "The other server's id and addresses come first. They are kept until the login is over.",
+          description:
+            "The other server's id and addresses come first. " +
+            "They are kept until the login is over.",
           on: {
             RECEIVED: hot("login.readIntroduction"),
             INTRODUCTION: "awaitingRequest",
@@ -101,7 +122,8 @@ const life = loginSetup.createStateConfig({
           on: { LOGIN_REQUEST: "awaitingResponse" },
         },
         awaitingResponse: {
-          description: "The other server has one attempt to answer a new challenge with a user's password.",
+          description:
+            "The other server has one attempt to answer a new challenge with a user's password.",
           entry: "challenge.send",
           on: {
             RIGHT_RESPONSE: {
@@ -120,18 +142,27 @@ const life = loginSetup.createStateConfig({
       },
     },
     anonymous: {
-      description: "The other server does not log in. This is allowed while an ensemble is being changed to logins.",
+      description:
+        "The other server does not log in. " +
+        "This is allowed while an ensemble is being changed to logins.",
       always: [
-        { guard: "serverRequireSasl", ...refuse("it did not log in (quorum.auth.serverRequireSasl)") },
+        {
+          guard: "serverRequireSasl",
+          ...refuse("it did not log in (quorum.auth.serverRequireSasl)"),
+        },
         { target: "open", actions: "connection.announce" },
       ],
     },
     connecting: {
-      description: "This server logs in. The other server has to prove that it knows the password too.",
+      description:
+        "This server logs in. The other server has to prove that it knows the password too.",
       initial: "introducing",
       // On the other ports, the time limit for connecting includes the login.
       after: {
-        loginLimit: { guard: "electionPort", ...abandon(`did not complete the login within ${LOGIN_LIMIT_MS} ms`) },
+        loginLimit: {
+          guard: "electionPort",
+          ...abandon(`did not complete the login within ${LOGIN_LIMIT_MS} ms`),
+        },
       },
       on: {
         RECEIVED: hot("login.readAnswer"),
@@ -146,7 +177,8 @@ const life = loginSetup.createStateConfig({
       states: {
         introducing: {
           description:
-            "This server's first write, its id and addresses, is sent at once. Later writes wait for the proof.",
+            "This server's first write, its id and addresses, is sent at once. " +
+            "Later writes wait for the proof.",
           entry: ["output.hold", "connection.announce"],
           on: {
             WRITE: hot("output.introduce"),
@@ -157,11 +189,16 @@ const life = loginSetup.createStateConfig({
           description: "This server has asked for a challenge.",
           entry: "request.send",
           on: {
-            CHALLENGE: [{ guard: "wellFormed", target: "awaitingProof" }, abandon("sent no DIGEST-MD5 challenge")],
+            CHALLENGE: [
+              { guard: "wellFormed", target: "awaitingProof" },
+              abandon("sent no DIGEST-MD5 challenge"),
+            ],
           },
         },
         awaitingProof: {
-          description: "The response contains a challenge in return. Success counts only with the answer to it.",
+          description:
+            "The response contains a challenge in return. " +
+            "Success counts only with the answer to it.",
           entry: "response.send",
           on: {
             SUCCESS: [
@@ -177,7 +214,9 @@ const life = loginSetup.createStateConfig({
       },
     },
     open: {
-      description: "The connection belongs to the election or to Zab. Its bytes no longer pass through this chart.",
+      description:
+        "The connection belongs to the election or to Zab. " +
+        "Its bytes no longer pass through this chart.",
       type: "final",
       entry: "input.release",
     },
@@ -188,6 +227,10 @@ const life = loginSetup.createStateConfig({
   },
 });
 
-export const loginMachine = loginSetup.createMachine({ id: "login", context: ({ input }) => input, ...life });
+export const loginMachine = loginSetup.createMachine({
+  id: "login",
+  context: ({ input }) => input,
+  ...life,
+});
 
 export type LoginHot = HotIn<typeof life>;

@@ -1,20 +1,25 @@
 /**
- * The server that an observer learns from, its master: with `observerMasterPort` one of the followers, so that the leader
- * has fewer learners to serve; otherwise the leader. Source: QuorumPeer.findLearnerMaster, Observer.java. Diagram:
- * observed-server.
+ * The server that an observer learns from, its master: with `observerMasterPort` one of the
+ * followers, so that the leader has fewer learners to serve; otherwise the leader. Source:
+ * QuorumPeer.findLearnerMaster, Observer.java. Diagram: observed-server.
  *
- * The peer chart connects and synchronizes; its progress arrives here as the MASTER_ events and OBSERVING.
+ * The peer chart connects and synchronizes; its progress arrives here as the MASTER_ events and
+ * OBSERVING.
  */
 import { assign, setup } from "xstate";
 import { chartActions, type HotIn, hot } from "../chart-actions.ts";
 import type { Epoch, ServerId, Zxid } from "../vocabulary.ts";
 
 /**
- * A follower accepts observers as soon as it serves, which is a moment after its leader was elected. If all refuse for so
- * long, the leader is used: the port may not be configured there. Apache's observers try the followers forever.
+ * A follower accepts observers as soon as it serves, which is a moment after its leader was
+ * elected. If all refuse for so long, the leader is used: the port may not be configured there.
+ * Apache's observers try the followers forever.
  */
 export const PATIENCE_MS = 1000;
-/** While an observer learns from the leader, it looks for a follower that accepts observers so often. */
+/**
+ * While an observer learns from the leader, it looks for a follower that accepts observers so
+ * often.
+ */
 export const SEARCH_EVERY_MS = 5000;
 /** A follower answers at once, unless its machine is overloaded; another program may be silent. */
 const ANSWER_WITHIN_MS = 5000;
@@ -52,7 +57,10 @@ export type ObservedServerEvent =
 
 export type ObservedServerEffect =
   | { readonly type: "election.look" }
-  /** Connects to the next follower's `observerMasterPort`; sends OBSERVERINFO there; closes that connection. */
+  /**
+   * Connects to the next follower's `observerMasterPort`; sends OBSERVERINFO there; closes that
+   * connection.
+   */
   | { readonly type: "inquiry.open" | "inquiry.introduce" | "inquiry.close" }
   /** `answer` is reported if the follower has sent nothing. */
   | { readonly type: "follower.avoid"; readonly answer: string }
@@ -81,8 +89,12 @@ const observedSetup = setup({
   },
 });
 
-const noteLook = observedSetup.assign({ look: ({ event }) => ("look" in event ? event.look : null) });
-const noteFollower = observedSetup.assign({ follower: ({ event }) => ("follower" in event ? event.follower : null) });
+const noteLook = observedSetup.assign({
+  look: ({ event }) => ("look" in event ? event.look : null),
+});
+const noteFollower = observedSetup.assign({
+  follower: ({ event }) => ("follower" in event ? event.follower : null),
+});
 const avoid = (answer: string) => ({ type: "follower.avoid", params: { answer } }) as const;
 const silence = avoid(`nothing for ${ANSWER_WITHIN_MS} ms`);
 
@@ -91,7 +103,9 @@ const lookOrDelay = [
   { actions: [noteLook, "election.look"] },
 ] as const;
 const delaying = {
-  description: "The election waits for a random time, so that many observers do not burden the voters all at once.",
+  description:
+    "The election waits for a random time, " +
+    "so that many observers do not burden the voters all at once.",
   after: { lookDelay: { target: "ready", actions: "election.look" } },
 } as const;
 
@@ -110,7 +124,9 @@ const life = observedSetup.createStateConfig({
       },
     },
     seeking: {
-      description: "The followers are tried in turn, and the leader if there are none or all refuse for too long.",
+      description:
+        "The followers are tried in turn, " +
+        "and the leader if there are none or all refuse for too long.",
       initial: "ready",
       exit: assign({ impatient: false }),
       after: { patience: { actions: assign({ impatient: true }) } },
@@ -120,12 +136,16 @@ const life = observedSetup.createStateConfig({
           description: "A connection is being opened, or an election follows one that failed.",
           on: {
             LEADERLESS: lookOrDelay,
-            MASTER_CONNECTED: [{ guard: "isLeader", target: "#observed-server.atLeader" }, "awaitingAnswer"],
+            MASTER_CONNECTED: [
+              { guard: "isLeader", target: "#observed-server.atLeader" },
+              "awaitingAnswer",
+            ],
           },
         },
         delaying,
         awaitingAnswer: {
-          description: "The follower's port has accepted the connection, but another program may be using it.",
+          description:
+            "The follower's port has accepted the connection, but another program may be using it.",
           after: {
             answerLimit: {
               target: "ready",
@@ -147,13 +167,18 @@ const life = observedSetup.createStateConfig({
       on: { MASTER_LOST: "detached" },
       states: {
         attached: {
-          description: "The leader may wait for a quorum. Without observerMasterPort, the observer stays here.",
+          description:
+            "The leader may wait for a quorum. " +
+            "Without observerMasterPort, the observer stays here.",
           on: {
             MASTER_ACCEPTED: { actions: assign({ hasObserved: true }) },
             OBSERVING: { guard: "usesFollowers", target: "resting" },
           },
         },
-        resting: { description: "The observer serves, and will ask a follower.", after: { searchInterval: "asking" } },
+        resting: {
+          description: "The observer serves, and will ask a follower.",
+          after: { searchInterval: "asking" },
+        },
         asking: {
           description: "A second connection asks a follower whether it accepts observers.",
           initial: "connecting",
@@ -169,12 +194,18 @@ const life = observedSetup.createStateConfig({
               },
             },
             introduced: {
-              description: "Only LEADERINFO shows that a follower, and not another program, uses the port.",
+              description:
+                "Only LEADERINFO shows that a follower, and not another program, uses the port.",
               entry: "inquiry.introduce",
-              after: { answerLimit: { target: "#observed-server.atLeader.resting", actions: silence } },
+              after: {
+                answerLimit: { target: "#observed-server.atLeader.resting", actions: silence },
+              },
               on: {
                 INQUIRY_ACCEPTED: "#observed-server.atLeader.draining",
-                INQUIRY_REFUSED: { target: "#observed-server.atLeader.resting", actions: avoid("") },
+                INQUIRY_REFUSED: {
+                  target: "#observed-server.atLeader.resting",
+                  actions: avoid(""),
+                },
                 INQUIRY_CLOSED: {
                   target: "#observed-server.atLeader.resting",
                   actions: avoid("it closed the connection"),
@@ -185,7 +216,8 @@ const life = observedSetup.createStateConfig({
         },
         draining: {
           description:
-            "New writes wait. The leader continues, so a write that it has not answered cannot be sent again.",
+            "New writes wait. The leader continues, " +
+            "so a write that it has not answered cannot be sent again.",
           entry: "clients.pause",
           after: { syncLimit: "#observed-server.changing" },
           on: {
@@ -196,7 +228,8 @@ const life = observedSetup.createStateConfig({
       },
     },
     changing: {
-      description: "The observer leaves the leader for the follower that has answered, without any delay.",
+      description:
+        "The observer leaves the leader for the follower that has answered, without any delay.",
       entry: { type: "master.leave", params: { because: "accepts observers again" } },
       on: {
         LEADERLESS: { actions: [noteLook, "election.look"] },
@@ -208,7 +241,13 @@ const life = observedSetup.createStateConfig({
 
 export const observedServerMachine = observedSetup.createMachine({
   id: "observed-server",
-  context: ({ input }) => ({ ...input, follower: null, look: null, hasObserved: false, impatient: false }),
+  context: ({ input }) => ({
+    ...input,
+    follower: null,
+    look: null,
+    hasObserved: false,
+    impatient: false,
+  }),
   ...life,
 });
 

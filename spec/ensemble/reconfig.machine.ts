@@ -1,9 +1,11 @@
 /**
- * A server's part in changes of the configuration while the ensemble runs (`reconfigEnabled`). Sources: "Dynamic
- * Reconfiguration of Primary/Backup Clusters" (ATC'12); Leader.java, QuorumPeer.processReconfig. Diagram: reconfig.
+ * A server's part in changes of the configuration while the ensemble runs (`reconfigEnabled`).
+ * Sources: "Dynamic Reconfiguration of Primary/Backup Clusters" (ATC'12); Leader.java,
+ * QuorumPeer.processReconfig. Diagram: reconfig.
  *
- * A reconfig is a txn. From its proposal until it is applied, a quorum of the old and of the new configuration is needed.
- * The peer chart opens and ends the roles; its progress arrives here as LOADED, ESTABLISHED and ROLE_ENDED.
+ * A reconfig is a txn. From its proposal until it is applied, a quorum of the old and of the new
+ * configuration is needed. The peer chart opens and ends the roles; its progress arrives here as
+ * LOADED, ESTABLISHED and ROLE_ENDED.
  */
 import { assign, setup } from "xstate";
 import { chartActions, type HotIn, hot } from "../chart-actions.ts";
@@ -23,18 +25,25 @@ export type ReconfigEvent =
   /** A leader is about to make a txn of any request; of a reconfig. */
   | { readonly type: "WRITE" | "RECONFIG" }
   | { readonly type: "PROPOSED"; readonly next: QuorumConfig }
-  /** The history was read from disk; a role has ended. `next`: of a reconfig that is logged here and not applied. */
+  /**
+   * The history was read from disk; a role has ended. `next`: of a reconfig that is logged here and
+   * not applied.
+   */
   | { readonly type: "LOADED" | "ROLE_ENDED"; readonly next: QuorumConfig | null }
   /** A reconfig was applied to the tree; the role begins to serve. */
   | {
       readonly type: "APPLIED" | "ESTABLISHED";
       readonly role: "leader" | "follower" | "observer";
-      /** How the present configuration lists this server. At ESTABLISHED, the leader's counts too. */
+      /**
+       * How the present configuration lists this server. At ESTABLISHED, the leader's counts too.
+       */
       readonly listed: LearnerKind | null;
     };
 
 /** `quorum.update`: the quorum rule is computed again, with or without `next`. */
-export type ReconfigEffect = { readonly type: "quorum.update" | "leader.stepDown" | "learner.leave" };
+export type ReconfigEffect = {
+  readonly type: "quorum.update" | "leader.stepDown" | "learner.leave";
+};
 
 const reconfigSetup = setup({
   types: {
@@ -45,17 +54,23 @@ const reconfigSetup = setup({
   actions: chartActions<ReconfigEffect>(),
   guards: {
     reconfigLogged: ({ event }) => "next" in event && event.next !== null,
-    removesSelf: ({ context, event }) => event.type === "PROPOSED" && !isVoter(event.next, context.self),
-    leadsWithoutVote: ({ event }) => "role" in event && event.role === "leader" && event.listed !== "participant",
+    removesSelf: ({ context, event }) =>
+      event.type === "PROPOSED" && !isVoter(event.next, context.self),
+    leadsWithoutVote: ({ event }) =>
+      "role" in event && event.role === "leader" && event.listed !== "participant",
     // A server that is not listed follows without a vote.
-    hasOtherRole: ({ event }) => "role" in event && (event.role === "observer") !== (event.listed === "observer"),
+    hasOtherRole: ({ event }) =>
+      "role" in event && (event.role === "observer") !== (event.listed === "observer"),
   },
   delays: { stepDownDelay: STEP_DOWN_MS, nextTurn: 0 },
 });
 
 const dropWrite = hot("write.drop");
 
-const awaitRole = [{ guard: "reconfigLogged", target: ".joint.logged" }, { target: ".stable.unestablished" }] as const;
+const awaitRole = [
+  { guard: "reconfigLogged", target: ".joint.logged" },
+  { target: ".stable.unestablished" },
+] as const;
 
 const life = reconfigSetup.createStateConfig({
   initial: "stable",
@@ -76,34 +91,46 @@ const life = reconfigSetup.createStateConfig({
             guard: "hasOtherRole",
             target: ".serving",
             actions: "learner.leave",
-            description: "It must not serve in the old role: whoever sees it serve may rely on its vote.",
+            description:
+              "It must not serve in the old role: whoever sees it serve may rely on its vote.",
           },
           { target: ".serving" },
         ],
       },
       states: {
         unestablished: {
-          description: "Election and synchronization. A learner keeps the role in which it took part in the election.",
+          description:
+            "Election and synchronization. " +
+            "A learner keeps the role in which it took part in the election.",
           on: { APPLIED: {} },
         },
         serving: {
           description: "The server serves in the role that its configuration gives it.",
           on: {
-            PROPOSED: [{ guard: "removesSelf", target: "#reconfig.joint.removing" }, "#reconfig.joint.proposed"],
+            PROPOSED: [
+              { guard: "removesSelf", target: "#reconfig.joint.removing" },
+              "#reconfig.joint.proposed",
+            ],
             APPLIED: { guard: "hasOtherRole", target: "changingRole" },
           },
         },
         changingRole: {
-          description: "The learner finishes the packets that it has received, then connects again in its new role.",
+          description:
+            "The learner finishes the packets that it has received, " +
+            "then connects again in its new role.",
           after: { nextTurn: { target: "unestablished", actions: "learner.leave" } },
           on: { APPLIED: {} },
         },
       },
     },
     joint: {
-      description: "Commits and elections need a quorum of both configurations. Another reconfig is refused.",
+      description:
+        "Commits and elections need a quorum of both configurations. Another reconfig is refused.",
       initial: "proposed",
-      entry: [assign({ next: ({ event }) => ("next" in event ? event.next : null) }), "quorum.update"],
+      entry: [
+        assign({ next: ({ event }) => ("next" in event ? event.next : null) }),
+        "quorum.update",
+      ],
       exit: [assign({ next: null }), "quorum.update"],
       on: { RECONFIG: hot("reconfig.refuse") },
       states: {
@@ -113,17 +140,21 @@ const life = reconfigSetup.createStateConfig({
         },
         removing: {
           description:
-            "This leader has proposed its own removal, and proposes no more: with a longer history and no vote, it could block every election.",
+            "This leader has proposed its own removal, and proposes no more: " +
+            "with a longer history and no vote, it could block every election.",
           on: { WRITE: dropWrite, APPLIED: "#reconfig.removed" },
         },
         logged: {
-          description: "The last role has logged a reconfig. It may be committed, and the old servers may have left.",
+          description:
+            "The last role has logged a reconfig. " +
+            "It may be committed, and the old servers may have left.",
           on: { APPLIED: "#reconfig.stable.unestablished" },
         },
       },
     },
     removed: {
-      description: "This leader has no vote. It proposes nothing, and steps down; its clients stay connected.",
+      description:
+        "This leader has no vote. It proposes nothing, and steps down; its clients stay connected.",
       after: { stepDownDelay: { actions: "leader.stepDown" } },
       on: { WRITE: dropWrite },
     },

@@ -1,4 +1,7 @@
-/** Some invariants of a list. A check can evaluate only those that its view of the world is sufficient for. */
+/**
+ * Some invariants of a list. A check can evaluate only those that its view of the world is
+ * sufficient for.
+ */
 export function byName<T extends { readonly name: string }, N extends T["name"]>(
   all: readonly T[],
   ...names: readonly N[]

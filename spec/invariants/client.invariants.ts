@@ -17,7 +17,9 @@ export const CLIENT_INVARIANTS = [
   {
     id: "C2",
     name: "WritesInOrder",
-    sentence: "The writes of a session take effect in the order in which they were sent, across all its connections.",
+    sentence:
+      "The writes of a session take effect in the order in which they were sent, " +
+      "across all its connections.",
     holds: ({ log }: WithLog) => {
       const last = new Map<string, number>();
       return log.every(({ session, cxid, kind }) => {
@@ -32,7 +34,8 @@ export const CLIENT_INVARIANTS = [
     id: "C4",
     name: "ZxidNeverFalls",
     sentence: "A client never sees older data than before, even on another server.",
-    holds: ({ clients }: Pick<ClientWorld, "clients">) => clients.every(({ wentBack }) => !wentBack),
+    holds: ({ clients }: Pick<ClientWorld, "clients">) =>
+      clients.every(({ wentBack }) => !wentBack),
   },
   {
     id: "C6",

@@ -1,11 +1,16 @@
-/** Locks, permits and elections: what one contender, its caller and the servers' queue must agree on. */
+/**
+ * Locks, permits and elections: what one contender, its caller and the servers' queue must agree
+ * on.
+ */
 
 export interface ContenderView {
   /** The caller was granted, and has neither released nor been told to stop. */
   readonly believes: boolean;
   /** The first node of the queue is the contender's. */
   readonly isFirst: boolean;
-  /** Somebody else has deleted its node, and the event has not arrived. No lease can prevent that. */
+  /**
+   * Somebody else has deleted its node, and the event has not arrived. No lease can prevent that.
+   */
   readonly robbed: boolean;
   /** Number of its nodes in the client's present session. */
   readonly nodes: number;
@@ -41,13 +46,17 @@ export const CONTENDER_INVARIANTS = [
   {
     id: "R4",
     name: "NoNeedlessLoss",
-    sentence: "A lease runs out only if answers were late; a connection that comes back at once costs nothing.",
+    sentence:
+      "A lease runs out only if answers were late; " +
+      "a connection that comes back at once costs nothing.",
     holds: ({ timedOut, wasSlow }: ContenderView) => !timedOut || wasSlow,
   },
   {
     id: "R5",
     name: "TimeToStop",
-    sentence: "A holder whose lease has run out gets time to stop before its own client lets the next one in.",
+    sentence:
+      "A holder whose lease has run out gets time to stop before its own client " +
+      "lets the next one in.",
     holds: ({ hasty }: ContenderView) => !hasty,
   },
 ] as const;

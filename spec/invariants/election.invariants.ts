@@ -1,6 +1,6 @@
 /**
- * Properties of elections (E1 to E7 in the project's list), for the states of the election model. The comparison of
- * votes is implemented independently here.
+ * Properties of elections (E1 to E7 in the project's list), for the states of the election model.
+ * The comparison of votes is implemented independently here.
  */
 
 import type { QuorumConfig } from "../quorum.ts";
@@ -74,12 +74,15 @@ export const ELECTION_INVARIANTS: readonly ElectionInvariant[] = [
   {
     id: "E4",
     name: "OnlyVotersCount",
-    sentence: "While all servers have the same configuration, only its voters are counted or elected.",
+    sentence:
+      "While all servers have the same configuration, only its voters are counted or elected.",
     holds: ({ quorum, servers }) =>
       servers.every(({ phase, vote, votedFor, words }) => {
         const counted = [...votedFor, ...words];
         return (
-          counted.every((heard) => isVoter(quorum, heard.from) && isVoter(quorum, heard.vote.leader)) &&
+          counted.every(
+            (heard) => isVoter(quorum, heard.from) && isVoter(quorum, heard.vote.leader),
+          ) &&
           (phase !== "settled" || isVoter(quorum, vote.leader))
         );
       }),
@@ -89,7 +92,9 @@ export const ELECTION_INVARIANTS: readonly ElectionInvariant[] = [
     name: "BallotsOfThisRound",
     sentence: "A server counts only the votes of its current round.",
     holds: ({ servers }) =>
-      servers.every(({ round, votedFor }) => votedFor.every(({ vote }) => vote.electionEpoch === round)),
+      servers.every(({ round, votedFor }) =>
+        votedFor.every(({ vote }) => vote.electionEpoch === round),
+      ),
   },
 ];
 
@@ -97,9 +102,12 @@ export const ELECTION_STEP_INVARIANTS: readonly ElectionStepInvariant[] = [
   {
     id: "E1",
     name: "VoteNeverShrinks",
-    sentence: "Within a round a server moves only to a larger vote: by epoch, then zxid, then server id.",
+    sentence:
+      "Within a round a server moves only to a larger vote: by epoch, then zxid, then server id.",
     happens: anyServer(({ quorum }, before, after) => {
-      if (before.phase !== "looking" || after.phase !== "looking" || before.round !== after.round) return false;
+      if (before.phase !== "looking" || after.phase !== "looking" || before.round !== after.round) {
+        return false;
+      }
       return isVoter(quorum, after.self) && compareVotes(after.vote, before.vote) < 0;
     }),
   },
@@ -115,10 +123,19 @@ export const ELECTION_STEP_INVARIANTS: readonly ElectionStepInvariant[] = [
     name: "JoinsConfirmedLeader",
     sentence: "A server joins a running ensemble only if the leader itself confirms that it leads.",
     happens: ({ before: { servers, quorum }, decision }) => {
-      if (decision === null || hasEqualVotes(quorum, decision) || !isNamedByQuorum(quorum, decision)) return false;
+      if (
+        decision === null ||
+        hasEqualVotes(quorum, decision) ||
+        !isNamedByQuorum(quorum, decision)
+      ) {
+        return false;
+      }
       const { self, vote, words } = decision;
-      // If other servers name this one as leader, this refers to the present round, or to one before its restart.
-      if (vote.leader === self) return servers.some((one) => one.self === self && one.round !== vote.electionEpoch);
+      // If other servers name this one as leader, this refers to the present round, or to one
+      // before its restart.
+      if (vote.leader === self) {
+        return servers.some((one) => one.self === self && one.round !== vote.electionEpoch);
+      }
       return !words.some(({ from, state }) => from === vote.leader && state === "LEADING");
     },
   },
@@ -135,18 +152,23 @@ export const ELECTION_STEP_INVARIANTS: readonly ElectionStepInvariant[] = [
     id: "E3",
     name: "ElectedIsMostRecent",
     sentence:
-      "No server of the quorum that elects a leader has a more recent history: a later epoch, or a larger zxid of the same epoch.",
+      "No server of the quorum that elects a leader has a more recent history: " +
+      "a later epoch, or a larger zxid of the same epoch.",
     happens: ({ before, decision }) => {
       if (decision === null) return false;
-      // Servers that have finished their election may have joined later, so their notifications are not votes for the
-      // leader.
+      // Servers that have finished their election may have joined later, so their notifications are
+      // not votes for the leader.
       const ballots = decision.ballots.filter(({ state }) => state === "LOOKING");
       if (!hasEqualVotes(before.quorum, { ...decision, ballots })) return false;
       const { vote } = decision;
-      // If a server has changed since, its history at that time is unknown: it may follow another leader, or have stored
-      // the epoch of this one.
+      // If a server has changed since, its history at that time is unknown: it may follow another
+      // leader, or have stored the epoch of this one.
       const stands = (id: ServerId): boolean => {
-        const { phase, round, vote: now } = before.servers.find(({ self }) => self === id) as ElectionServer;
+        const {
+          phase,
+          round,
+          vote: now,
+        } = before.servers.find(({ self }) => self === id) as ElectionServer;
         const isSame = phase === "looking" || (phase === "settled" && id === vote.leader);
         return isSame && round === vote.electionEpoch && now.leader === vote.leader;
       };
@@ -159,9 +181,13 @@ export const ELECTION_STEP_INVARIANTS: readonly ElectionStepInvariant[] = [
   {
     id: "E5",
     name: "ClockNeverGoesBack",
-    sentence: "The round of a running server never decreases, except that a non-voter begins each election in round 0.",
+    sentence:
+      "The round of a running server never decreases, " +
+      "except that a non-voter begins each election in round 0.",
     happens: anyServer(({ quorum }, before, after) => {
-      if (!isVoter(quorum, after.self) && before.phase === "settled" && after.round === 0) return false;
+      if (!isVoter(quorum, after.self) && before.phase === "settled" && after.round === 0) {
+        return false;
+      }
       return before.phase !== "idle" && after.phase !== "idle" && after.round < before.round;
     }),
   },
@@ -172,7 +198,8 @@ export const EVERYONE_SETTLES = {
   id: "E6",
   name: "AllServersDecide",
   sentence: "While a quorum is running, all running servers eventually follow one running leader.",
-  applies: ({ quorum, servers }: ElectionWorld): boolean => isQuorum(quorum, (id) => isRunning(servers, id)),
+  applies: ({ quorum, servers }: ElectionWorld): boolean =>
+    isQuorum(quorum, (id) => isRunning(servers, id)),
   holds: ({ quorum, servers }: ElectionWorld): boolean => {
     const running = servers.filter(({ phase }) => phase !== "idle");
     const leader = running[0]?.vote.leader;
@@ -203,7 +230,8 @@ export const ELECTION_GOALS = {
     id: "E7",
     name: "ElectedAgain",
     sentence: "A quorum follows a leader of a later round.",
-    holds: ({ quorum, servers }: ElectionWorld) => isEnsemble(quorum, servers, ({ vote }) => vote.electionEpoch > 1),
+    holds: ({ quorum, servers }: ElectionWorld) =>
+      isEnsemble(quorum, servers, ({ vote }) => vote.electionEpoch > 1),
   },
   late: {
     id: "E7",
@@ -217,7 +245,11 @@ export const ELECTION_GOALS = {
     name: "ElectedInLaterEpoch",
     sentence: "A quorum elects a leader for an epoch that an earlier leader established.",
     holds: ({ quorum, servers }: ElectionWorld) =>
-      isEnsemble(quorum, servers, ({ vote }) => vote.electionEpoch > 1 && vote.peerEpoch > LAST_START_EPOCH),
+      isEnsemble(
+        quorum,
+        servers,
+        ({ vote }) => vote.electionEpoch > 1 && vote.peerEpoch > LAST_START_EPOCH,
+      ),
   },
 } as const;
 
@@ -230,9 +262,14 @@ function isEnsemble(
   leads: (leader: ElectionServer) => boolean,
 ): boolean {
   return servers.some((leader) => {
-    if (leader.phase !== "settled" || leader.vote.leader !== leader.self || !leads(leader)) return false;
+    if (leader.phase !== "settled" || leader.vote.leader !== leader.self || !leads(leader)) {
+      return false;
+    }
     return isQuorum(quorum, (id) =>
-      servers.some(({ self, phase, vote }) => self === id && phase === "settled" && vote.leader === leader.self),
+      servers.some(
+        ({ self, phase, vote }) =>
+          self === id && phase === "settled" && vote.leader === leader.self,
+      ),
     );
   });
 }
@@ -242,7 +279,9 @@ function isRunning(servers: readonly ElectionServer[], id: ServerId): boolean {
 }
 
 /** For steps that concern a single server: checks each server that changed. */
-function anyServer(happens: (world: ElectionWorld, before: ElectionServer, after: ElectionServer) => boolean) {
+function anyServer(
+  happens: (world: ElectionWorld, before: ElectionServer, after: ElectionServer) => boolean,
+) {
   return ({ before, after }: ElectionStep): boolean =>
     before.servers.some((server, i) => {
       const next = after.servers[i] as ElectionServer;
@@ -253,16 +292,20 @@ function anyServer(happens: (world: ElectionWorld, before: ElectionServer, after
 /** Whether a quorum cast exactly this vote in the round in which it is counted. */
 function hasEqualVotes(quorum: QuorumConfig, { ballots, vote, round }: Decision): boolean {
   if (vote.electionEpoch !== round) return false;
-  return isQuorum(quorum, (id) => ballots.some((one) => one.from === id && isSameVote(one.vote, vote)));
+  return isQuorum(quorum, (id) =>
+    ballots.some((one) => one.from === id && isSameVote(one.vote, vote)),
+  );
 }
 
 /**
- * Whether a quorum names the leader: servers that have finished their election, either alone or together with the
- * voters of this round.
+ * Whether a quorum names the leader: servers that have finished their election, either alone or
+ * together with the voters of this round.
  */
 function isNamedByQuorum(quorum: QuorumConfig, decision: Decision): boolean {
   const named = (heard: readonly Heard[]) =>
-    isQuorum(quorum, (id) => heard.some((one) => one.from === id && isSameLeader(one.vote, decision.vote)));
+    isQuorum(quorum, (id) =>
+      heard.some((one) => one.from === id && isSameLeader(one.vote, decision.vote)),
+    );
   return named(inRound(decision)) || named(decision.words);
 }
 

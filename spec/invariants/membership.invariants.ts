@@ -1,6 +1,6 @@
 /**
- * The properties of changes of the configuration, in addition to those of Zab (zab.invariants.ts), which must hold
- * during the changes as well.
+ * The properties of changes of the configuration, in addition to those of Zab (zab.invariants.ts),
+ * which must hold during the changes as well.
  */
 
 import { epochOf } from "../vocabulary.ts";
@@ -13,21 +13,27 @@ export const MEMBERSHIP_INVARIANTS: readonly ZabInvariant[] = [
   {
     id: "R1",
     name: "JointQuorum",
-    sentence: "A committed reconfig is durable on a quorum of the old configuration and on one of the new.",
+    sentence:
+      "A committed reconfig is durable on a quorum of the old configuration and on one of the new.",
     holds: ({ configurations }) =>
       configurations.every(({ txn, isQuorum }, i) => {
         const before = configurations[i - 1];
-        const has = ({ durable }: ServerView): boolean => durable !== null && txn !== null && holds(durable, txn);
+        const has = ({ durable }: ServerView): boolean =>
+          durable !== null && txn !== null && holds(durable, txn);
         return before === undefined || (before.isQuorum(has) && isQuorum(has));
       }),
   },
   {
     id: "R2",
     name: "ServesWithCommittedConfiguration",
-    sentence: "A server that serves uses a committed configuration, and no older one than its tree contains.",
+    sentence:
+      "A server that serves uses a committed configuration, " +
+      "and no older one than its tree contains.",
     holds: ({ servers, configurations }) =>
       servers.filter(serves).every(({ configurationVersion, tree }) => {
-        const applied = configurations.findLast(({ txn }) => txn !== null && tree !== null && holds(tree, txn));
+        const applied = configurations.findLast(
+          ({ txn }) => txn !== null && tree !== null && holds(tree, txn),
+        );
         return (
           configurations.some(({ txn }) => (txn?.[0] ?? 0) === configurationVersion) &&
           configurationVersion >= (applied?.txn?.[0] ?? 0)
@@ -54,12 +60,16 @@ export const MEMBERSHIP_LIVENESS: readonly ZabInvariant[] = [
     id: "L2",
     name: "AllKnowTheConfiguration",
     sentence:
-      "All servers are caught up (L1), also removed ones, and use the configuration that was committed last, which contains their leader.",
+      "All servers are caught up (L1), also removed ones, " +
+      "and use the configuration that was committed last, which contains their leader.",
     holds: (view) =>
       ZAB_LIVENESS.every((goal) => goal.holds(view)) &&
-      view.servers.every(({ role, self }) => role !== "leading" || view.configurations.at(-1)?.has(self) === true) &&
       view.servers.every(
-        ({ configurationVersion }) => configurationVersion === (view.configurations.at(-1)?.txn?.[0] ?? 0),
+        ({ role, self }) => role !== "leading" || view.configurations.at(-1)?.has(self) === true,
+      ) &&
+      view.servers.every(
+        ({ configurationVersion }) =>
+          configurationVersion === (view.configurations.at(-1)?.txn?.[0] ?? 0),
       ),
   },
 ];
@@ -105,7 +115,10 @@ export const MEMBERSHIP_GOALS: readonly ZabInvariant[] = [
     sentence: "A server leads although the committed configuration does not contain it.",
     holds: ({ servers, configurations }) =>
       servers.some(
-        (server) => server.role === "leading" && serves(server) && configurations.at(-1)?.has(server.self) === false,
+        (server) =>
+          server.role === "leading" &&
+          serves(server) &&
+          configurations.at(-1)?.has(server.self) === false,
       ),
   },
 ];

@@ -1,6 +1,6 @@
 /**
- * Properties of recovery from a fuzzy snapshot and the log after its zxid. Names and numbers are those in the project's
- * list of properties (I9, I10, I11, C3, C10, S5).
+ * Properties of recovery from a fuzzy snapshot and the log after its zxid. Names and numbers are
+ * those in the project's list of properties (I9, I10, I11, C3, C10, S5).
  */
 
 /** A recovered server, compared with one that never stopped, at the same zxid. */
@@ -29,7 +29,8 @@ export const REPLAY_INVARIANTS: readonly RecoveryInvariant[] = [
     id: "I9",
     name: "ReplayIdempotence",
     sentence:
-      "A fuzzy snapshot and the txns after its zxid result in the same tree as all txns, whenever the snapshot was taken.",
+      "A fuzzy snapshot and the txns after its zxid result in the same tree as all txns, " +
+      "whenever the snapshot was taken.",
     holds: ({ differences }) => differences.length === 0,
   },
   {
@@ -53,7 +54,8 @@ export const REPLAY_INVARIANTS: readonly RecoveryInvariant[] = [
   {
     id: "C10",
     name: "SequentialNamesNotReused",
-    sentence: "Sequential nodes get their numbers from the parent's counter, and no number is used twice.",
+    sentence:
+      "Sequential nodes get their numbers from the parent's counter, and no number is used twice.",
     holds: ({ nextName, expectedName }) => nextName === expectedName,
   },
 ];
@@ -69,7 +71,9 @@ export const COUNTER_INVARIANTS = [
   {
     id: "I11",
     name: "CounterBound",
-    sentence: "The zxid's counter never overflows into the epoch: each proposal of a leader has the leader's epoch.",
+    sentence:
+      "The zxid's counter never overflows into the epoch: " +
+      "each proposal of a leader has the leader's epoch.",
     holds: ({ epoch, proposed }: ProposedView) => proposed.every((zxid) => zxid.epoch === epoch),
   },
 ] as const;

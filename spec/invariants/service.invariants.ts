@@ -1,6 +1,6 @@
 /**
- * What an ensemble promises its clients across failovers, moves and reconfigs (docs/guarantees.md), as seen by an
- * observer of all servers and clients.
+ * What an ensemble promises its clients across failovers, moves and reconfigs (docs/guarantees.md),
+ * as seen by an observer of all servers and clients.
  */
 
 import { epochOf, type Zxid } from "../vocabulary.ts";
@@ -27,7 +27,11 @@ export interface ServiceWorld {
   /** Every txn that an established leader has applied, in zxid order. */
   readonly log: readonly CommittedTxn[];
   /** Each established epoch, with its leader and the zxids of its initial history. */
-  readonly epochs: readonly { readonly epoch: number; readonly leader: number; readonly history: readonly number[] }[];
+  readonly epochs: readonly {
+    readonly epoch: number;
+    readonly leader: number;
+    readonly history: readonly number[];
+  }[];
   readonly clients: readonly {
     readonly session: string;
     readonly phase: string;
@@ -35,11 +39,17 @@ export interface ServiceWorld {
     /** Requests whose connection ended before their answer, and the number of that connection. */
     readonly unanswered: readonly { readonly xid: number; readonly connection: number }[];
   }[];
-  /** For each server: for how long it has had no leader at the end of its last turn, and its number of clients then. */
+  /**
+   * For each server: for how long it has had no leader at the end of its last turn, and its number
+   * of clients then.
+   */
   readonly servers: readonly { readonly leaderlessMs: number; readonly clients: number }[];
   /** Whether anything has failed so far. A slow disk does not count. */
   readonly hasFailed: boolean;
-  /** Whether a client has left a silent server, although no fault so far could have silenced that server. */
+  /**
+   * Whether a client has left a silent server, although no fault so far could have silenced that
+   * server.
+   */
   readonly timedOut: boolean;
 }
 
@@ -52,7 +62,9 @@ export const SERVICE_INVARIANTS = [
   {
     id: "P3",
     name: "AcknowledgedIsCommitted",
-    sentence: "If a client is told that its write has succeeded, this very write is committed with that zxid.",
+    sentence:
+      "If a client is told that its write has succeeded, " +
+      "this very write is committed with that zxid.",
     holds: ({ log, clients }: RecordedWorld) =>
       clients.every(({ session, answers }) => {
         const writes = writesOf(log, session);
@@ -62,27 +74,34 @@ export const SERVICE_INVARIANTS = [
   {
     id: "P4",
     name: "NoWriteReturns",
-    sentence: "Once a client has been answered on a newer connection, no write from an older one takes effect.",
+    sentence:
+      "Once a client has been answered on a newer connection, " +
+      "no write from an older one takes effect.",
     holds: ({ log, clients }: RecordedWorld) =>
       clients.every(({ session, answers, unanswered }) => {
         const writes = writesOf(log, session);
         return unanswered.every(({ xid, connection }) => {
           const zxid = writes.get(xid);
-          return zxid === undefined || answers.every((later) => later.connection <= connection || later.zxid >= zxid);
+          return (
+            zxid === undefined ||
+            answers.every((later) => later.connection <= connection || later.zxid >= zxid)
+          );
         });
       }),
   },
   {
     id: "P5",
     name: "ConnectedMeansAlive",
-    // A frozen client cannot be told anything. A client gives up too late if its clock is slow, or if it takes an answer
-    // that was long under way for a fresh one.
+    // A frozen client cannot be told anything. A client gives up too late if its clock is slow, or
+    // if it takes an answer that was long under way for a fresh one.
     sentence:
-      "No client believes that it is connected when its session has expired, provided that it runs, that answers arrive promptly or never, and that all clocks have the same rate.",
+      "No client believes that it is connected when its session has expired, provided that it " +
+      "runs, that answers arrive promptly or never, and that all clocks have the same rate.",
     holds: ({ log, clients }: RecordedWorld) =>
       clients.every(
         ({ session, phase }) =>
-          phase !== "connected" || !log.some((txn) => txn.kind === "close" && txn.session === session),
+          phase !== "connected" ||
+          !log.some((txn) => txn.kind === "close" && txn.session === session),
       ),
   },
   {
@@ -90,7 +109,9 @@ export const SERVICE_INVARIANTS = [
     name: "LeaderlessServerLetsGo",
     sentence: "A voter that knows that it has no leader keeps its clients for a second at most.",
     holds: ({ servers }: Pick<ServiceWorld, "servers">) =>
-      servers.every(({ leaderlessMs, clients }) => clients === 0 || leaderlessMs <= LONGEST_WITHOUT_LEADER_MS),
+      servers.every(
+        ({ leaderlessMs, clients }) => clients === 0 || leaderlessMs <= LONGEST_WITHOUT_LEADER_MS,
+      ),
   },
   {
     id: "P7",
@@ -109,16 +130,21 @@ export const SERVICE_INVARIANTS = [
   {
     id: "P8",
     name: "SentAwayInTime",
-    // A request that a server swallows violates this too, because the client's pings wait behind it. The client counts
-    // from the last answer and the server from the lease, which a write can renew without being answered.
+    // A request that a server swallows violates this too, because the client's pings wait behind
+    // it. The client counts from the last answer and the server from the lease, which a write can
+    // renew without being answered.
     sentence:
-      "A running server answers a client or disconnects it before that client gives up, so that it has time to save its session, provided that no disk stalls and that its leader does not fall silent during a write which follows a pause.",
+      "A running server answers a client or disconnects it before that client gives up, " +
+      "so that it has time to save its session, provided that no disk stalls and that its " +
+      "leader does not fall silent during a write which follows a pause.",
     holds: ({ timedOut }: Pick<ServiceWorld, "timedOut">) => !timedOut,
   },
   {
     id: "P9",
     name: "NoLossWithoutFault",
-    sentence: "Without a fault or a reconfig, every request is answered, even if an observer changes its master.",
+    sentence:
+      "Without a fault or a reconfig, every request is answered, " +
+      "even if an observer changes its master.",
     holds: ({ hasFailed, log, clients }: Pick<ServiceWorld, "hasFailed" | "log" | "clients">) =>
       hasFailed ||
       log.some(({ isReconfig }) => isReconfig) ||
@@ -131,7 +157,8 @@ export const SERVICE_INVARIANTS = [
     holds: ({ log }: Pick<ServiceWorld, "log">) =>
       log.every(
         ({ ephemeral, session, zxid }) =>
-          !ephemeral || log.some((txn) => txn.kind === "open" && txn.session === session && txn.zxid < zxid),
+          !ephemeral ||
+          log.some((txn) => txn.kind === "open" && txn.session === session && txn.zxid < zxid),
       ),
   },
   {
@@ -149,6 +176,8 @@ export const SERVICE_INVARIANTS = [
 /** By cxid: the zxid of each successful write of a session. */
 function writesOf(log: readonly TxnHeader[], session: string): Map<number, number> {
   return new Map(
-    log.filter((txn) => txn.kind === "write" && txn.session === session).map(({ cxid, zxid }) => [cxid, zxid]),
+    log
+      .filter((txn) => txn.kind === "write" && txn.session === session)
+      .map(({ cxid, zxid }) => [cxid, zxid]),
   );
 }

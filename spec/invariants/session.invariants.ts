@@ -1,5 +1,6 @@
 /**
- * Properties of sessions, as the log and the clients show them. Their times and nodes are judged by the simulator's oracle.
+ * Properties of sessions, as the log and the clients show them. Their times and nodes are judged by
+ * the simulator's oracle.
  */
 
 export interface TxnHeader {
@@ -39,7 +40,8 @@ export const SESSION_INVARIANTS = [
     id: "S1",
     name: "SessionIdsAreNew",
     sentence: "No session id is used twice.",
-    holds: ({ log }: WithLog) => distinct(log.filter(({ kind }) => kind === "open").map(({ session }) => session)),
+    holds: ({ log }: WithLog) =>
+      distinct(log.filter(({ kind }) => kind === "open").map(({ session }) => session)),
   },
   {
     id: "S3",
@@ -47,22 +49,27 @@ export const SESSION_INVARIANTS = [
     sentence: "After its closeSession no request of a session succeeds.",
     holds: ({ log }: WithLog) =>
       log.every(
-        ({ kind, session }, at) => kind !== "close" || log.slice(at + 1).every((later) => isMute(later, session)),
+        ({ kind, session }, at) =>
+          kind !== "close" || log.slice(at + 1).every((later) => isMute(later, session)),
       ),
   },
   {
     id: "S6",
     name: "NoSessionMovedReply",
     sentence:
-      "If another server has taken over a client's session, the old server closes the connection instead of answering SESSIONMOVED.",
-    holds: ({ clients }: Pick<SessionWorld, "clients">) => clients.every(({ toldMoved }) => !toldMoved),
+      "If another server has taken over a client's session, " +
+      "the old server closes the connection instead of answering SESSIONMOVED.",
+    holds: ({ clients }: Pick<SessionWorld, "clients">) =>
+      clients.every(({ toldMoved }) => !toldMoved),
   },
   {
     id: "S9",
     name: "ExpiredOnlyIfClosed",
     sentence: "A client is told that its session has expired only if the session was closed.",
     holds: ({ log, clients }: Pick<SessionWorld, "log" | "clients">) =>
-      clients.every(({ phase, session, local }) => phase !== "expired" || local || isClosed(log, session)),
+      clients.every(
+        ({ phase, session, local }) => phase !== "expired" || local || isClosed(log, session),
+      ),
   },
 ] as const;
 

@@ -26,10 +26,17 @@ export const WATCH_INVARIANTS = [
   {
     id: "W4",
     name: "NoWatchIsLost",
-    sentence: "A watch reports the first change after it was set, even if the client reconnected in the meantime.",
+    sentence:
+      "A watch reports the first change after it was set, " +
+      "even if the client reconnected in the meantime.",
     holds: ({ clients, changes }: WatchWorld) =>
       clients.every(({ settled, watches }) => {
-        return !settled || watches.every(({ path, since }) => !changes.some((c) => c.path === path && c.zxid > since));
+        return (
+          !settled ||
+          watches.every(
+            ({ path, since }) => !changes.some((c) => c.path === path && c.zxid > since),
+          )
+        );
       }),
   },
 ] as const;

@@ -1,9 +1,16 @@
 /**
- * The state of an ensemble as the properties of Zab see it, without packets in transit. Both the model checker and
- * checkers of running ensembles create it.
+ * The state of an ensemble as the properties of Zab see it, without packets in transit. Both the
+ * model checker and checkers of running ensembles create it.
  */
 
-import { counterOf, type Epoch, epochOf, type ServerId, ZERO_ZXID, type Zxid } from "../vocabulary.ts";
+import {
+  counterOf,
+  type Epoch,
+  epochOf,
+  type ServerId,
+  ZERO_ZXID,
+  type Zxid,
+} from "../vocabulary.ts";
 
 /** A txn with its content, since an error could assign the same zxid to two txns. */
 export type Txn = readonly [zxid: Zxid, value: number];
@@ -14,7 +21,9 @@ export type Phase = "looking" | "discovery" | "synchronization" | "broadcast" | 
 
 export interface ServerView {
   readonly self: ServerId;
-  /** LEADING, FOLLOWING (or OBSERVING), or neither: looking for a leader, or settling after a role. */
+  /**
+   * LEADING, FOLLOWING (or OBSERVING), or neither: looking for a leader, or settling after a role.
+   */
   readonly role: "leading" | "following" | "none";
   readonly phase: Phase;
   /** How it is being synchronized at present. */
@@ -26,7 +35,9 @@ export interface ServerView {
   /** On disk. */
   readonly acceptedEpoch: Epoch;
   readonly currentEpoch: Epoch;
-  /** The history that a restart would load from snapshot and log; null if the restart would fail. */
+  /**
+   * The history that a restart would load from snapshot and log; null if the restart would fail.
+   */
   readonly durable: History | null;
   /** `durable` and the txns passed to the log since. */
   readonly logged: History | null;
@@ -36,7 +47,9 @@ export interface ServerView {
   readonly window: History;
   /** Whether it has acknowledged NEWLEADER of its epoch, or is an established leader. */
   readonly synchronized: boolean;
-  /** Zxid of the txn that made the configuration which it uses; 0 for a configuration from a file. */
+  /**
+   * Zxid of the txn that made the configuration which it uses; 0 for a configuration from a file.
+   */
   readonly configurationVersion: number;
   /** What it reports in elections and to leaders; null if it reports nothing at present. */
   readonly reported: { readonly epoch: Epoch; readonly zxid: Zxid } | null;
@@ -45,13 +58,16 @@ export interface ServerView {
 /** The history of the whole run, which no server stores. */
 export interface GhostView {
   /**
-   * Everything that a leader has committed, in order. Without it, a committed write that all servers have lost could
-   * not be detected.
+   * Everything that a leader has committed, in order. Without it, a committed write that all
+   * servers have lost could not be detected.
    */
   readonly committed: History;
   /** Everything that a primary has broadcast, in zxid order. */
   readonly broadcast: History;
-  /** The epoch of each leader that was ever established, in order. The leaders' ids are not needed: see Z9. */
+  /**
+   * The epoch of each leader that was ever established, in order. The leaders' ids are not needed:
+   * see Z9.
+   */
   readonly established: readonly Epoch[];
   /** Violations that are detected within a step, as "NAME: description". */
   readonly alarms: readonly string[];
@@ -69,11 +85,14 @@ export interface ZabView {
   readonly servers: readonly ServerView[];
   readonly ghost: GhostView;
   /**
-   * Whether the servers for which `has` is true are a quorum of the present configuration, which is the last of
-   * `configurations`.
+   * Whether the servers for which `has` is true are a quorum of the present configuration, which is
+   * the last of `configurations`.
    */
   isQuorum(has: (server: ServerView) => boolean): boolean;
-  /** The configurations that were committed, oldest first; a single one if the configuration never changes. */
+  /**
+   * The configurations that were committed, oldest first; a single one if the configuration never
+   * changes.
+   */
   readonly configurations: readonly ConfigurationView[];
 }
 
@@ -83,10 +102,13 @@ export function lastZxid(history: History): Zxid {
 
 export const sameTxn = (a: Txn, b: Txn): boolean => a[0] === b[0] && a[1] === b[1];
 
-export const holds = (history: History, txn: Txn): boolean => history.some((other) => sameTxn(other, txn));
+export const holds = (history: History, txn: Txn): boolean =>
+  history.some((other) => sameTxn(other, txn));
 
 export function isPrefix(prefix: History, history: History): boolean {
-  return prefix.length <= history.length && prefix.every((txn, i) => sameTxn(txn, history[i] as Txn));
+  return (
+    prefix.length <= history.length && prefix.every((txn, i) => sameTxn(txn, history[i] as Txn))
+  );
 }
 
 export const comparable = (a: History, b: History): boolean => isPrefix(a, b) || isPrefix(b, a);

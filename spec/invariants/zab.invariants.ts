@@ -1,7 +1,7 @@
 /**
- * The properties of Zab as named in the paper (DSN'11) and ZooKeeper's TLA+ specifications (Z1 to Z10), and further
- * ones that an implementation needs (I1 to I8, I10). A server delivers the txns that it applies while it serves, that
- * is in the broadcast phase.
+ * The properties of Zab as named in the paper (DSN'11) and ZooKeeper's TLA+ specifications (Z1 to
+ * Z10), and further ones that an implementation needs (I1 to I8, I10). A server delivers the txns
+ * that it applies while it serves, that is in the broadcast phase.
  */
 
 import { epochOf, NO_EPOCH, NO_ZXID } from "../vocabulary.ts";
@@ -49,18 +49,24 @@ function deliveries({ servers }: ZabView): History[] {
 }
 
 function everyPair<T>(items: readonly T[], agree: (a: T, b: T) => boolean): boolean {
-  for (let i = 0; i < items.length; i++)
-    for (let j = i + 1; j < items.length; j++) if (!agree(items[i] as T, items[j] as T)) return false;
+  for (let i = 0; i < items.length; i++) {
+    for (let j = i + 1; j < items.length; j++) {
+      if (!agree(items[i] as T, items[j] as T)) return false;
+    }
+  }
   return true;
 }
 
-const noAlarm = ({ ghost }: ZabView, id: string): boolean => !ghost.alarms.some((alarm) => alarm.startsWith(`${id}:`));
+const noAlarm = ({ ghost }: ZabView, id: string): boolean =>
+  !ghost.alarms.some((alarm) => alarm.startsWith(`${id}:`));
 
 const newestEstablished = ({ ghost }: ZabView): number => Math.max(0, ...ghost.established);
 
-const isAbout = (history: History, other: History): boolean => history.every((txn) => holds(other, txn));
+const isAbout = (history: History, other: History): boolean =>
+  history.every((txn) => holds(other, txn));
 
-const indexIn = (history: History, wanted: History[number]): number => history.findIndex((txn) => sameTxn(txn, wanted));
+const indexIn = (history: History, wanted: History[number]): number =>
+  history.findIndex((txn) => sameTxn(txn, wanted));
 
 /** Whether every history with b has a before it. */
 const precedes = (history: History, a: History[number], b: History[number]): boolean => {
@@ -75,7 +81,8 @@ export const ZAB_INVARIANTS: readonly ZabInvariant[] = [
     id: "Z1",
     name: "Integrity",
     sentence: "A server delivers only txns that a primary has broadcast.",
-    holds: (view) => deliveries(view).every((delivered) => isAbout(delivered, view.ghost.broadcast)),
+    holds: (view) =>
+      deliveries(view).every((delivered) => isAbout(delivered, view.ghost.broadcast)),
   },
   {
     id: "Z2",
@@ -98,12 +105,15 @@ export const ZAB_INVARIANTS: readonly ZabInvariant[] = [
   {
     id: "Z4",
     name: "LocalPrimaryOrder",
-    sentence: "If a primary broadcasts a before b, each server that delivers b delivers a before it.",
+    sentence:
+      "If a primary broadcasts a before b, each server that delivers b delivers a before it.",
     holds: (view) => {
       const { broadcast } = view.ghost;
       return deliveries(view).every((delivered) =>
         broadcast.every((b) =>
-          broadcast.every((a) => a[0] >= b[0] || epochOf(a[0]) !== epochOf(b[0]) || precedes(delivered, a, b)),
+          broadcast.every(
+            (a) => a[0] >= b[0] || epochOf(a[0]) !== epochOf(b[0]) || precedes(delivered, a, b),
+          ),
         ),
       );
     },
@@ -114,21 +124,28 @@ export const ZAB_INVARIANTS: readonly ZabInvariant[] = [
     sentence: "Txns of an earlier epoch are delivered before those of a later one.",
     holds: (view) =>
       deliveries(view).every((delivered) =>
-        delivered.every((txn, i) => i === 0 || epochOf(txn[0]) >= epochOf((delivered[i - 1] as typeof txn)[0])),
+        delivered.every(
+          (txn, i) => i === 0 || epochOf(txn[0]) >= epochOf((delivered[i - 1] as typeof txn)[0]),
+        ),
       ),
   },
   {
     id: "Z6",
     name: "PrimaryIntegrity",
-    sentence: "Before it broadcasts, a primary has delivered every txn of earlier epochs that any server delivers.",
+    sentence:
+      "Before it broadcasts, " +
+      "a primary has delivered every txn of earlier epochs that any server delivers.",
     holds: (view) =>
       view.servers.every((primary) => {
         if (primary.role !== "leading" || !serves(primary)) return true;
-        const earlier = (history: History) => history.filter(([zxid]) => epochOf(zxid) < primary.epoch);
+        const earlier = (history: History) =>
+          history.filter(([zxid]) => epochOf(zxid) < primary.epoch);
         const mayKnow = newestEstablished(view) <= primary.epoch ? view.ghost.committed : NOTHING;
         const delivered = primary.tree ?? NOTHING;
         const followers = view.servers.filter((s) => serves(s) && s.epoch === primary.epoch);
-        return [mayKnow, ...followers.map((s) => s.tree ?? NOTHING)].every((h) => isAbout(earlier(h), delivered));
+        return [mayKnow, ...followers.map((s) => s.tree ?? NOTHING)].every((h) =>
+          isAbout(earlier(h), delivered),
+        );
       }),
   },
   {
@@ -146,7 +163,9 @@ export const ZAB_INVARIANTS: readonly ZabInvariant[] = [
   {
     id: "Z9",
     name: "Leadership2",
-    sentence: "An epoch is established at most once: it has only one leader, which does not establish it again.",
+    sentence:
+      "An epoch is established at most once: " +
+      "it has only one leader, which does not establish it again.",
     holds: ({ ghost }) => everyPair(ghost.established, (a, b) => a !== b),
   },
   {
@@ -159,7 +178,8 @@ export const ZAB_INVARIANTS: readonly ZabInvariant[] = [
     id: "I1",
     name: "ProcessConsistency",
     sentence:
-      "A follower that has acknowledged NEWLEADER has logged a prefix of its leader's log, and has applied all txns of earlier epochs that it has.",
+      "A follower that has acknowledged NEWLEADER has logged a prefix of its leader's log, " +
+      "and has applied all txns of earlier epochs that it has.",
     holds: ({ servers }) =>
       servers.every((follower) => {
         if (follower.role !== "following" || !follower.synchronized) return true;
@@ -194,13 +214,16 @@ export const ZAB_INVARIANTS: readonly ZabInvariant[] = [
     name: "CommittedLogDurability",
     sentence: "Committed txns are durable on a quorum, also after TRUNC, SNAP and restarts.",
     holds: (view) =>
-      view.ghost.committed.every((txn) => view.isQuorum(({ durable }) => durable !== null && holds(durable, txn))),
+      view.ghost.committed.every((txn) =>
+        view.isQuorum(({ durable }) => durable !== null && holds(durable, txn)),
+      ),
   },
   {
     id: "I5",
     name: "EpochDiscipline",
     sentence:
-      "On disk, currentEpoch <= acceptedEpoch, the log has no later epoch, and no server accepts or starts an epoch that it has not stored.",
+      "On disk, currentEpoch <= acceptedEpoch, the log has no later epoch, " +
+      "and no server accepts or starts an epoch that it has not stored.",
     holds: (view) =>
       noAlarm(view, "I5") &&
       view.servers.every(({ currentEpoch, acceptedEpoch, durable, phase, epoch }) => {
@@ -218,7 +241,9 @@ export const ZAB_INVARIANTS: readonly ZabInvariant[] = [
   {
     id: "I7",
     name: "MemoryWithinDisk",
-    sentence: "A server reports exactly the history that its disk contains, and none after it has lost its data.",
+    sentence:
+      "A server reports exactly the history that its disk contains, " +
+      "and none after it has lost its data.",
     holds: ({ servers }) =>
       servers.every(
         ({ reported, durable, currentEpoch }) =>
@@ -231,7 +256,9 @@ export const ZAB_INVARIANTS: readonly ZabInvariant[] = [
   {
     id: "I8",
     name: "LogContinuity",
-    sentence: "The zxids of an epoch have no gaps in the log, and the recent txns in memory are those of the tree.",
+    sentence:
+      "The zxids of an epoch have no gaps in the log, " +
+      "and the recent txns in memory are those of the tree.",
     holds: (view) =>
       noAlarm(view, "I8") &&
       view.servers.every(
@@ -260,8 +287,8 @@ export const ZAB_STEP_INVARIANTS: readonly ZabStepInvariant[] = [
     name: "CommittedStaysLogged",
     sentence: "A committed txn disappears from a server's disk without a TRUNC.",
     happens: ({ durable, bringing }, after, { committed }) => {
-      // A leader may decide to truncate a txn that it commits a moment later. It then sends the txn again and relies on
-      // no earlier ack.
+      // A leader may decide to truncate a txn that it commits a moment later. It then sends the txn
+      // again and relies on no earlier ack.
       if (durable === null || bringing === "truncation") return false;
       const now = after.durable ?? NOTHING;
       return committed.some((txn) => holds(durable, txn) && !holds(now, txn));
@@ -271,22 +298,27 @@ export const ZAB_STEP_INVARIANTS: readonly ZabStepInvariant[] = [
     id: "I5",
     name: "EpochsNeverDecrease",
     sentence: "An epoch on disk decreases.",
-    happens: (before, after) => after.acceptedEpoch < before.acceptedEpoch || after.currentEpoch < before.currentEpoch,
+    happens: (before, after) =>
+      after.acceptedEpoch < before.acceptedEpoch || after.currentEpoch < before.currentEpoch,
   },
 ];
 
 /**
- * With damaged disks, these two replace I4 and EpochsNeverDecrease: the damage itself removes txns, and a server without
- * a history has NO_EPOCH.
+ * With damaged disks, these two replace I4 and EpochsNeverDecrease: the damage itself removes txns,
+ * and a server without a history has NO_EPOCH.
  */
 export const REPAIR_INVARIANT: ZabInvariant = {
   id: "D1",
   name: "CommittedIsNotOutvoted",
-  sentence: "Every quorum of servers that have a vote includes one whose disk has each committed txn.",
+  sentence:
+    "Every quorum of servers that have a vote includes one whose disk has each committed txn.",
   holds: (view) =>
     view.ghost.committed.every(
       (txn) =>
-        !view.isQuorum(({ durable, currentEpoch }) => currentEpoch !== NO_EPOCH && !holds(durable ?? NOTHING, txn)),
+        !view.isQuorum(
+          ({ durable, currentEpoch }) =>
+            currentEpoch !== NO_EPOCH && !holds(durable ?? NOTHING, txn),
+        ),
     ),
 };
 
@@ -305,7 +337,10 @@ export const REPAIR_GOAL: ZabInvariant = {
   sentence: "A damaged server has received a leader's tree.",
   holds: ({ servers, ghost }) =>
     ghost.committed.length > 0 &&
-    servers.some(({ currentEpoch, tree }) => currentEpoch === NO_EPOCH && isAbout(ghost.committed, tree ?? NOTHING)),
+    servers.some(
+      ({ currentEpoch, tree }) =>
+        currentEpoch === NO_EPOCH && isAbout(ghost.committed, tree ?? NOTHING),
+    ),
 };
 
 /** States that must be reachable from every state without further faults. */
@@ -313,7 +348,9 @@ export const ZAB_LIVENESS: readonly ZabInvariant[] = [
   {
     id: "L1",
     name: "AllServersConverge",
-    sentence: "One leader serves, all other servers follow it, and all have applied and logged the same txns.",
+    sentence:
+      "One leader serves, all other servers follow it, " +
+      "and all have applied and logged the same txns.",
     holds: ({ servers }) =>
       servers.every(serves) &&
       new Set(servers.map(({ epoch }) => epoch)).size === 1 &&
@@ -342,7 +379,8 @@ export const ZAB_GOALS: readonly ZabInvariant[] = [
     id: "G3",
     name: "all servers serve",
     sentence: "A leader and all its followers are in the broadcast phase of one epoch.",
-    holds: ({ servers }) => servers.every(serves) && new Set(servers.map(({ epoch }) => epoch)).size === 1,
+    holds: ({ servers }) =>
+      servers.every(serves) && new Set(servers.map(({ epoch }) => epoch)).size === 1,
   },
   {
     id: "G4",
@@ -361,12 +399,16 @@ export const ZAB_GOALS: readonly ZabInvariant[] = [
     name: "a server is synchronized with committed txns",
     sentence: "A follower logs a part of its leader's history.",
     holds: ({ servers }) =>
-      servers.some(({ bringing, logged, durable }) => bringing === "history" && logged?.length !== durable?.length),
+      servers.some(
+        ({ bringing, logged, durable }) =>
+          bringing === "history" && logged?.length !== durable?.length,
+      ),
   },
   {
     id: "G7",
     name: "a deposed leader has not noticed it yet",
     sentence: "Two servers lead in the broadcast phase, in different epochs.",
-    holds: ({ servers }) => servers.filter((server) => server.role === "leading" && serves(server)).length > 1,
+    holds: ({ servers }) =>
+      servers.filter((server) => server.role === "leading" && serves(server)).length > 1,
   },
 ];

@@ -1,9 +1,11 @@
 /**
- * The znode tree as a sequential reference model: the results that clients see if their requests are executed one after
- * the other (ZooKeeper programmer's guide, PrepRequestProcessor, DataTree). It uses simple Maps and strings and is not
- * optimized. Production is tested against it, and histories of real clusters are replayed through it.
+ * The znode tree as a sequential reference model: the results that clients see if their requests
+ * are executed one after the other (ZooKeeper programmer's guide, PrepRequestProcessor, DataTree).
+ * It uses simple Maps and strings and is not optimized. Production is tested against it, and
+ * histories of real clusters are replayed through it.
  *
- * Quotas are those that zkCli sets: none lies below another, and only the server writes their usage.
+ * Quotas are those that zkCli sets: none lies below another, and only the server writes their
+ * usage.
  */
 import type { Acl, SessionId } from "../vocabulary.ts";
 import { type Caller, may, type Permission, storedAcl } from "./permissions.ts";
@@ -39,12 +41,22 @@ export type SubWrite =
       readonly mode: CreateMode;
     }
   | { readonly op: "delete"; readonly path: string; readonly version: number }
-  | { readonly op: "setData"; readonly path: string; readonly data: string | null; readonly version: number }
+  | {
+      readonly op: "setData";
+      readonly path: string;
+      readonly data: string | null;
+      readonly version: number;
+    }
   | { readonly op: "check"; readonly path: string; readonly version: number };
 
 export type Write =
   | SubWrite
-  | { readonly op: "setACL"; readonly path: string; readonly acl: readonly Acl[]; readonly version: number }
+  | {
+      readonly op: "setACL";
+      readonly path: string;
+      readonly acl: readonly Acl[];
+      readonly version: number;
+    }
   | { readonly op: "multi"; readonly ops: readonly SubWrite[] }
   | { readonly op: "createSession"; readonly timeoutMs: number }
   | { readonly op: "closeSession" };
@@ -122,7 +134,10 @@ export class ZnodeTree {
   readonly sessions: Map<SessionId, number>;
   /** Changes by the last write. */
   changes: Change[] = [];
-  /** The previous states of the nodes changed by the last write, newest last, from which a failed multi is reverted. */
+  /**
+   * The previous states of the nodes changed by the last write, newest last, from which a failed
+   * multi is reverted.
+   */
   #before: [path: string, node: ModelNode | null][] = [];
 
   /** The sets of children that no clone shares; null if that holds for all. */
@@ -146,14 +161,22 @@ export class ZnodeTree {
   /** The path and all paths below it; none if there is no such node. */
   subtree(path: string): string[] {
     if (!this.nodes.has(path)) return [];
-    return [path, ...this.children(path).flatMap((name) => this.subtree(`${path === "/" ? "" : path}/${name}`))];
+    return [
+      path,
+      ...this.children(path).flatMap((name) => this.subtree(`${path === "/" ? "" : path}/${name}`)),
+    ];
   }
 
-  /** Whether a leader may delete the node by itself at this time. `unusedMs`: znode.container.maxNeverUsedIntervalMs. */
+  /**
+   * Whether a leader may delete the node by itself at this time. `unusedMs`:
+   * znode.container.maxNeverUsedIntervalMs.
+   */
   isRemovable(path: string, time: number, unusedMs = 0): boolean {
     const node = this.nodes.get(path);
     if (node === undefined || node.owner === null || node.children.size > 0) return false;
-    if (node.owner === "container") return node.cversion > 0 || (unusedMs > 0 && time - node.mtime > unusedMs);
+    if (node.owner === "container") {
+      return node.cversion > 0 || (unusedMs > 0 && time - node.mtime > unusedMs);
+    }
     return typeof node.owner === "object" && time - node.mtime > node.owner.ttlMs;
   }
 
@@ -213,7 +236,11 @@ export class ZnodeTree {
       case "setData":
         return this.#setData(write.path, write.data, write.version, stamp);
       case "check":
-        return { err: this.#accessError(write.path, "read", stamp) ?? this.#versionError(write.path, write.version) };
+        return {
+          err:
+            this.#accessError(write.path, "read", stamp) ??
+            this.#versionError(write.path, write.version),
+        };
     }
   }
 
@@ -230,11 +257,19 @@ export class ZnodeTree {
     if (!isPath(path)) return { err: "BADARGUMENTS" };
     if (this.nodes.has(path)) return { err: "NODEEXISTS" };
     if (typeof parent.owner === "bigint") return { err: "NOCHILDRENFOREPHEMERALS" };
-    if (this.#exceedsQuota(path, 1, utf8Length(write.data ?? ""), stamp)) return { err: "QUOTAEXCEEDED" };
+    if (this.#exceedsQuota(path, 1, utf8Length(write.data ?? ""), stamp)) {
+      return { err: "QUOTAEXCEEDED" };
+    }
     this.#put(parentPath, { ...parent, cversion: parent.cversion + 1, pzxid: stamp.zxid });
-    this.#put(path, makeNode(write.data, acl, ownerOf(write.mode, stamp.session), stamp.zxid, stamp.time));
+    this.#put(
+      path,
+      makeNode(write.data, acl, ownerOf(write.mode, stamp.session), stamp.zxid, stamp.time),
+    );
     this.#count(path.startsWith(`${QUOTAS}/`) ? path.slice(QUOTAS.length) : path);
-    this.changes.push({ kind: "created", path, acl }, { kind: "childrenChanged", path: parentPath, acl: parent.acl });
+    this.changes.push(
+      { kind: "created", path, acl },
+      { kind: "childrenChanged", path: parentPath, acl: parent.acl },
+    );
     return { err: null, path, stat: this.stat(path)! };
   }
 
@@ -252,10 +287,18 @@ export class ZnodeTree {
     const growth = utf8Length(data ?? "") - utf8Length(this.nodes.get(path)?.data ?? "");
     const err =
       this.#accessError(path, "write", stamp) ??
-      (this.#exceedsQuota(path, 0, growth, stamp) ? "QUOTAEXCEEDED" : this.#versionError(path, version));
+      (this.#exceedsQuota(path, 0, growth, stamp)
+        ? "QUOTAEXCEEDED"
+        : this.#versionError(path, version));
     if (err !== null) return { err };
     const node = this.nodes.get(path)!;
-    this.#put(path, { ...node, data, version: node.version + 1, mzxid: stamp.zxid, mtime: stamp.time });
+    this.#put(path, {
+      ...node,
+      data,
+      version: node.version + 1,
+      mzxid: stamp.zxid,
+      mtime: stamp.time,
+    });
     this.#count(path);
     this.changes.push({ kind: "dataChanged", path, acl: node.acl });
     return { err: null, stat: this.stat(path)! };
@@ -264,7 +307,8 @@ export class ZnodeTree {
   #setAcl(path: string, asked: readonly Acl[], version: number, stamp: Stamp): Outcome {
     const acl = stamp.caller ? storedAcl(stamp.caller, asked) : asked;
     if (acl === null) return { err: isPath(path) ? "INVALIDACL" : "BADARGUMENTS" };
-    const err = this.#accessError(path, "admin", stamp) ?? this.#versionError(path, version, "aversion");
+    const err =
+      this.#accessError(path, "admin", stamp) ?? this.#versionError(path, version, "aversion");
     if (err !== null) return { err };
     const node = this.nodes.get(path)!;
     this.#put(path, { ...node, acl, aversion: node.aversion + 1 });
@@ -293,7 +337,11 @@ export class ZnodeTree {
     return caller === undefined || may(caller, permission, node.acl) ? null : "NOAUTH";
   }
 
-  #versionError(path: string, expected: number, field: "version" | "aversion" = "version"): ZnodeError | null {
+  #versionError(
+    path: string,
+    expected: number,
+    field: "version" | "aversion" = "version",
+  ): ZnodeError | null {
     return expected === -1 || expected === this.nodes.get(path)![field] ? null : "BADVERSION";
   }
 
@@ -304,7 +352,12 @@ export class ZnodeTree {
     const stats = `${QUOTAS}${path}/zookeeper_stats`;
     if (limits === undefined || !this.nodes.has(stats)) return this.#quotaOf(parentOf(path));
     const sizes = this.subtree(path).map((below) => utf8Length(this.nodes.get(below)!.data ?? ""));
-    return { limits: limits.data ?? "", stats, count: sizes.length, bytes: sizes.reduce((a, b) => a + b, 0) };
+    return {
+      limits: limits.data ?? "",
+      stats,
+      count: sizes.length,
+      bytes: sizes.reduce((a, b) => a + b, 0),
+    };
   }
 
   #exceedsQuota(path: string, count: number, bytes: number, { caller }: Stamp): boolean {
@@ -312,14 +365,20 @@ export class ZnodeTree {
     if (quota === null) return false;
     const exceeds = (limit: RegExp, used: number, more: number) =>
       more !== 0 && used + more > Number(limit.exec(quota.limits)?.[1] ?? Number.POSITIVE_INFINITY);
-    return exceeds(/countHardLimit=(\d+)/, quota.count, count) || exceeds(/byteHardLimit=(\d+)/, quota.bytes, bytes);
+    return (
+      exceeds(/countHardLimit=(\d+)/, quota.count, count) ||
+      exceeds(/byteHardLimit=(\d+)/, quota.bytes, bytes)
+    );
   }
 
   /** A quota's usage changes without a new version, and fires no watch. */
   #count(path: string): void {
     const quota = this.#quotaOf(path);
     if (quota === null) return;
-    this.#put(quota.stats, { ...this.nodes.get(quota.stats)!, data: `count=${quota.count},bytes=${quota.bytes}` });
+    this.#put(quota.stats, {
+      ...this.nodes.get(quota.stats)!,
+      data: `count=${quota.count},bytes=${quota.bytes}`,
+    });
   }
 
   #remove(path: string, zxid: number): void {
@@ -346,10 +405,16 @@ export class ZnodeTree {
 
   #put(path: string, node: ModelNode | null): void {
     this.#before.push([path, this.nodes.get(path) ?? null]);
-    if (path !== "/" && (node === null || !this.nodes.has(path)))
-      this.#childrenOf(parentOf(path))[node === null ? "delete" : "add"](path.slice(path.lastIndexOf("/") + 1));
-    if (node === null) this.nodes.delete(path);
-    else this.nodes.set(path, node);
+    if (path !== "/" && (node === null || !this.nodes.has(path))) {
+      this.#childrenOf(parentOf(path))[node === null ? "delete" : "add"](
+        path.slice(path.lastIndexOf("/") + 1),
+      );
+    }
+    if (node === null) {
+      this.nodes.delete(path);
+    } else {
+      this.nodes.set(path, node);
+    }
   }
 }
 
@@ -366,7 +431,17 @@ function makeNode(
   time: number,
 ): ModelNode {
   const fresh = { version: 0, cversion: 0, aversion: 0, children: new Set<string>() };
-  return { data, acl, owner, czxid: zxid, mzxid: zxid, pzxid: zxid, ctime: time, mtime: time, ...fresh };
+  return {
+    data,
+    acl,
+    owner,
+    czxid: zxid,
+    mzxid: zxid,
+    pzxid: zxid,
+    ctime: time,
+    mtime: time,
+    ...fresh,
+  };
 }
 
 function ownerOf(mode: CreateMode, session: SessionId): ModelNode["owner"] {
@@ -396,5 +471,9 @@ function isPath(path: string): boolean {
   const [first, ...names] = path.split("/");
   // biome-ignore lint/suspicious/noControlCharactersInRegex: control characters must be refused
   const forbidden = /[\u0000-\u001f\u007f-\u009f\ud800-\uf8ff\ufff0-\uffff]/;
-  return first === "" && names.every((name) => name !== "" && name !== "." && name !== "..") && !forbidden.test(path);
+  return (
+    first === "" &&
+    names.every((name) => name !== "" && name !== "." && name !== "..") &&
+    !forbidden.test(path)
+  );
 }

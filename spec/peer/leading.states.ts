@@ -1,6 +1,7 @@
 /**
- * A leader in one epoch: discovery, synchronization, broadcast (Zab phases 1 to 3 on the leader's side; Leader.java).
- * The states of each single learner are in `ensemble/learner-handler.machine.ts`, which reports its facts here.
+ * A leader in one epoch: discovery, synchronization, broadcast (Zab phases 1 to 3 on the leader's
+ * side; Leader.java). The states of each single learner are in
+ * `ensemble/learner-handler.machine.ts`, which reports its facts here.
  */
 
 import { assign } from "xstate";
@@ -17,7 +18,10 @@ export const leading = peerSetup.createStateConfig({
   meta: inZab("the leader's steps", "Leader.lead"),
   tags: "hasRole",
   initial: "discovery",
-  entry: [peerSetup.assign({ newEpoch: ({ context }) => (context.acceptedEpoch + 1) as Epoch }), "learners.listen"],
+  entry: [
+    peerSetup.assign({ newEpoch: ({ context }) => (context.acceptedEpoch + 1) as Epoch }),
+    "learners.listen",
+  ],
   exit: "learners.close",
   on: {
     QUORUM_LOST: toSettling,
@@ -33,13 +37,16 @@ export const leading = peerSetup.createStateConfig({
   },
   states: {
     discovery: {
-      description: "Zab phase 1: ask a quorum for its accepted epochs, then propose a larger one to it.",
+      description:
+        "Zab phase 1: ask a quorum for its accepted epochs, then propose a larger one to it.",
       meta: inZab("phase 1", "Leader.lead"),
       initial: "awaitingFollowers",
       after: { initLimit: toSettling },
       states: {
         awaitingFollowers: {
-          description: "Waiting until a quorum has sent its accepted epochs. The new epoch is larger than all of them.",
+          description:
+            "Waiting until a quorum has sent its accepted epochs. " +
+            "The new epoch is larger than all of them.",
           meta: inZab("step ℓ.1.1", "Leader.getEpochToPropose"),
           always: [
             { guard: "epochsExhausted", target: "#peer.failed" },
@@ -48,23 +55,33 @@ export const leading = peerSetup.createStateConfig({
           on: {
             LEARNER_JOINED: {
               actions: assign({
-                joined: ({ context, event }) => (event.voter ? including(context.joined, event.from) : context.joined),
+                joined: ({ context, event }) =>
+                  event.voter ? including(context.joined, event.from) : context.joined,
                 // Larger than any epoch that a server has accepted, including observers.
-                newEpoch: ({ context, event }) => Math.max(context.newEpoch, event.acceptedEpoch + 1) as Epoch,
+                newEpoch: ({ context, event }) =>
+                  Math.max(context.newEpoch, event.acceptedEpoch + 1) as Epoch,
               }),
             },
           },
         },
         awaitingEpochAcks: {
           description:
-            "Waiting until a quorum, with this server, has stored the epoch and sent its last zxids. None may have a more recent history.",
+            "Waiting until a quorum, with this server, " +
+            "has stored the epoch and sent its last zxids. None may have a more recent history.",
           tags: "epochAnnounced",
           meta: inZab("step ℓ.1.2", "Leader.waitForEpochAck", "acceptEpoch"),
           entry: [
             { type: "acceptedEpoch.write", params: ({ context }) => ({ epoch: context.newEpoch }) },
-            { type: "learners.announceEpoch", params: ({ context }) => ({ epoch: context.newEpoch }) },
+            {
+              type: "learners.announceEpoch",
+              params: ({ context }) => ({ epoch: context.newEpoch }),
+            },
           ],
-          always: { guard: "quorumAcceptedEpoch", target: "#peer.leading.synchronization", meta: implementing("lead") },
+          always: {
+            guard: "quorumAcceptedEpoch",
+            target: "#peer.leading.synchronization",
+            meta: implementing("lead"),
+          },
           on: {
             ACCEPTED_EPOCH_WRITTEN: {
               guard: "wantedAccepted",
@@ -74,14 +91,17 @@ export const leading = peerSetup.createStateConfig({
               {
                 guard: "moreRecent",
                 target: toSettling,
-                description: "A follower has a more recent history and must lead, so a new election starts.",
+                description:
+                  "A follower has a more recent history and must lead, so a new election starts.",
               },
               {
                 guard: "countsForEpoch",
-                actions: assign({ epochAcked: ({ context, event }) => including(context.epochAcked, event.from) }),
+                actions: assign({
+                  epochAcked: ({ context, event }) => including(context.epochAcked, event.from),
+                }),
               },
-              // Acks that do not count: those of observers, of servers that had accepted this epoch before, and of
-              // servers that may have forgotten it.
+              // Acks that do not count: those of observers, of servers that had accepted this epoch
+              // before, and of servers that may have forgotten it.
               {},
             ],
           },
@@ -90,14 +110,19 @@ export const leading = peerSetup.createStateConfig({
     },
     synchronization: {
       description:
-        "Zab phase 2: waiting until a quorum, with this server, has stored the epoch and its initial history, which is the leader's.",
+        "Zab phase 2: waiting until a quorum, with this server, " +
+        "has stored the epoch and its initial history, which is the leader's.",
       tags: ["epochAnnounced", "epochAccepted"],
       meta: inZab("steps ℓ.2.1 and ℓ.2.2", "Leader.waitForNewLeaderAck", "enterEpoch"),
       entry: [
         { type: "currentEpoch.write", params: ({ context }) => ({ epoch: context.newEpoch }) },
         { type: "learners.synchronize", params: ({ context }) => ({ epoch: context.newEpoch }) },
       ],
-      always: { guard: "quorumSynced", target: "broadcast", meta: implementing("establish", "deliver") },
+      always: {
+        guard: "quorumSynced",
+        target: "broadcast",
+        meta: implementing("establish", "deliver"),
+      },
       after: { initLimit: toSettling },
       on: {
         CURRENT_EPOCH_WRITTEN: {
@@ -106,7 +131,8 @@ export const leading = peerSetup.createStateConfig({
         },
         NEWLEADER_ACKED: {
           actions: assign({
-            synced: ({ context, event }) => (event.voter ? including(context.synced, event.from) : context.synced),
+            synced: ({ context, event }) =>
+              event.voter ? including(context.synced, event.from) : context.synced,
           }),
         },
         // Sent by learners that are already synchronized and wait for UPTODATE.
@@ -115,14 +141,23 @@ export const leading = peerSetup.createStateConfig({
     },
     broadcast: {
       description:
-        "Zab phase 3: the leader is established. It orders writes and commits them once a quorum has logged them.",
+        "Zab phase 3: the leader is established. " +
+        "It orders writes and commits them once a quorum has logged them.",
       tags: ["epochAnnounced", "epochAccepted", "established", "serving"],
-      meta: inZab("steps ℓ.3.1 and ℓ.3.2", "Leader.propose, Leader.processAck", "append", "track", "acceptEpoch"),
+      meta: inZab(
+        "steps ℓ.3.1 and ℓ.3.2",
+        "Leader.propose, Leader.processAck",
+        "append",
+        "track",
+        "acceptEpoch",
+      ),
       entry: { type: "broadcast.open", params: ({ context }) => ({ epoch: context.newEpoch }) },
       exit: {
         type: "broadcast.close",
         params: ({ event }) => ({
-          followed: ["COUNTER_EXHAUSTED", "EPOCH_OVERTAKEN", "LEADERSHIP_TRANSFERRED"].includes(event.type),
+          followed: ["COUNTER_EXHAUSTED", "EPOCH_OVERTAKEN", "LEADERSHIP_TRANSFERRED"].includes(
+            event.type,
+          ),
         }),
       },
       on: {
@@ -135,7 +170,8 @@ export const leading = peerSetup.createStateConfig({
         TREE_DIFFERS: treeDiffers,
         EPOCH_OVERTAKEN: {
           target: toSettling,
-          description: "A server cannot join until there is an epoch after the one that it has accepted.",
+          description:
+            "A server cannot join until there is an epoch after the one that it has accepted.",
           actions: { type: "acceptedEpoch.write", params: ({ event }) => ({ epoch: event.epoch }) },
         },
         COUNTER_EXHAUSTED: {
@@ -144,7 +180,9 @@ export const leading = peerSetup.createStateConfig({
         },
         LEADERSHIP_TRANSFERRED: {
           target: toSettling,
-          description: "An operator wants another leader, or this server is stopped, and the successor is ready.",
+          description:
+            "An operator wants another leader, or this server is stopped, " +
+            "and the successor is ready.",
         },
       },
     },

@@ -1,10 +1,11 @@
 /**
- * A learner with one leader: discovery, synchronization, broadcast (Zab phases 1 to 3 on the follower's side;
- * Learner.java, Follower.java, Observer.java). Followers and observers differ in their introduction and in what the
- * leader sends them.
+ * A learner with one leader: discovery, synchronization, broadcast (Zab phases 1 to 3 on the
+ * follower's side; Learner.java, Follower.java, Observer.java). Followers and observers differ in
+ * their introduction and in what the leader sends them.
  *
- * Every step between two disk writes is a separate state, in the order that protects committed txns from a crash: txns
- * durable, then currentEpoch, then the ack (ZOOKEEPER-3911, -4643, -4646, -4685).
+ * Every step between two disk writes is a separate state, in the order that protects committed txns
+ * from a crash: txns durable, then currentEpoch, then the ack (ZOOKEEPER-3911, -4643, -4646,
+ * -4685).
  */
 import { assign } from "xstate";
 import { implementing } from "../abstract-actions.ts";
@@ -21,13 +22,18 @@ const zxidOf = (event: PeerEvent): Zxid => ("zxid" in event ? event.zxid : NO_ZX
 const newLeader = <Target extends string>(target: Target) =>
   [
     { guard: "wantedEpoch", target },
-    { target: toSettling, description: "The epoch differs from the accepted one, so this leader cannot be trusted." },
+    {
+      target: toSettling,
+      description: "The epoch differs from the accepted one, so this leader cannot be trusted.",
+    },
   ] as const;
 
 function discovery(info: "FOLLOWERINFO" | "OBSERVERINFO") {
-  const synchronizing = info === "FOLLOWERINFO" ? "#peer.following.synchronization" : "#peer.observing.synchronization";
+  const synchronizing =
+    info === "FOLLOWERINFO" ? "#peer.following.synchronization" : "#peer.observing.synchronization";
   return peerSetup.createStateConfig({
-    description: "Zab phase 1: agree with the leader on a new epoch, larger than any accepted before.",
+    description:
+      "Zab phase 1: agree with the leader on a new epoch, larger than any accepted before.",
     meta: inZab("steps f.1.1 and f.1.2", "Learner.registerWithLeader"),
     initial: "connecting",
     states: {
@@ -35,11 +41,17 @@ function discovery(info: "FOLLOWERINFO" | "OBSERVERINFO") {
         description: "Connecting to the leader's quorum port. The leader may not listen yet.",
         tags: ["unconnected", "dialing", "unanswered"],
         meta: inZab("step f.1.1", "Learner.connectToLeader"),
-        entry: { type: "leader.connect", params: ({ context }) => ({ leader: context.leader ?? context.self }) },
+        entry: {
+          type: "leader.connect",
+          params: ({ context }) => ({ leader: context.leader ?? context.self }),
+        },
         on: {
           LEADER_CONNECTED: {
             target: "awaitingLeaderInfo",
-            actions: { type: "packet.send", params: ({ context }) => ({ packet: info, epoch: context.acceptedEpoch }) },
+            actions: {
+              type: "packet.send",
+              params: ({ context }) => ({ packet: info, epoch: context.acceptedEpoch }),
+            },
           },
           LEADER_CONNECT_FAILED: [
             {
@@ -74,22 +86,31 @@ function discovery(info: "FOLLOWERINFO" | "OBSERVERINFO") {
                 assign({ newEpoch: ({ event }) => event.epoch }),
                 {
                   type: "packet.send",
-                  params: ({ context }) => ({ packet: "ACKEPOCH", epoch: -1, zxid: standing(context) }),
+                  params: ({ context }) => ({
+                    packet: "ACKEPOCH",
+                    epoch: -1,
+                    zxid: standing(context),
+                  }),
                 },
               ],
             },
             {
               target: toSettling,
-              description: "The epoch is smaller than the accepted one, so this leader is outdated.",
+              description:
+                "The epoch is smaller than the accepted one, so this leader is outdated.",
             },
           ],
         },
       },
       persistingAcceptedEpoch: {
         description:
-          "The accepted epoch must be on disk before it is acknowledged. From then on, leaders of smaller epochs are rejected.",
+          "The accepted epoch must be on disk before it is acknowledged. " +
+          "From then on, leaders of smaller epochs are rejected.",
         meta: inZab("step f.1.2", "Learner.registerWithLeader", "acceptEpoch"),
-        entry: { type: "acceptedEpoch.write", params: ({ context }) => ({ epoch: context.newEpoch }) },
+        entry: {
+          type: "acceptedEpoch.write",
+          params: ({ context }) => ({ epoch: context.newEpoch }),
+        },
         on: {
           ACCEPTED_EPOCH_WRITTEN: {
             guard: "wantedAccepted",
@@ -99,7 +120,11 @@ function discovery(info: "FOLLOWERINFO" | "OBSERVERINFO") {
               assign({ acceptedEpoch: ({ event }) => event.epoch }),
               {
                 type: "packet.send",
-                params: ({ context }) => ({ packet: "ACKEPOCH", epoch: context.currentEpoch, zxid: standing(context) }),
+                params: ({ context }) => ({
+                  packet: "ACKEPOCH",
+                  epoch: context.currentEpoch,
+                  zxid: standing(context),
+                }),
               },
             ],
           },
@@ -110,7 +135,8 @@ function discovery(info: "FOLLOWERINFO" | "OBSERVERINFO") {
 }
 
 function synchronization(kind: "participant" | "observer") {
-  const serving = kind === "participant" ? "#peer.following.broadcast" : "#peer.observing.broadcast";
+  const serving =
+    kind === "participant" ? "#peer.following.broadcast" : "#peer.observing.broadcast";
   const live =
     kind === "participant"
       ? ({
@@ -127,23 +153,30 @@ function synchronization(kind: "participant" | "observer") {
     meta: inZab("step f.2.1", "Learner.syncWithLeader"),
     initial: "awaitingPlan",
     on: {
-      // The leader sends pings as soon as the link is registered; they are answered in the broadcast phase.
+      // The leader sends pings as soon as the link is registered; they are answered in the
+      // broadcast phase.
       PING: {},
     },
     states: {
       awaitingPlan: {
-        description: "The leader compares the histories and announces how it will synchronize this server.",
+        description:
+          "The leader compares the histories and announces how it will synchronize this server.",
         on: {
           DIFF: {
             target: "receivingHistory",
-            actions: { type: "history.open", params: ({ context }) => ({ after: context.lastZxid }) },
+            actions: {
+              type: "history.open",
+              params: ({ context }) => ({ after: context.lastZxid }),
+            },
           },
           TRUNC: "truncating",
           SNAP: "receivingSnapshot",
         },
       },
       truncating: {
-        description: "Removing txns that the leader does not have. The tree is loaded again from the remaining txns.",
+        description:
+          "Removing txns that the leader does not have. " +
+          "The tree is loaded again from the remaining txns.",
         meta: implementing("truncate"),
         entry: [
           peerSetup.assign({ treeInDoubt: true }),
@@ -165,7 +198,9 @@ function synchronization(kind: "participant" | "observer") {
         },
       },
       truncatingThenLogging: {
-        description: "The whole history has arrived before the truncation is complete. It is logged afterwards.",
+        description:
+          "The whole history has arrived before the truncation is complete. " +
+          "It is logged afterwards.",
         on: {
           ...live,
           LOG_TRUNCATED: {
@@ -179,7 +214,9 @@ function synchronization(kind: "participant" | "observer") {
         },
       },
       receivingSnapshot: {
-        description: "The leader sends its whole tree. From the first byte on, the tree in memory is incomplete.",
+        description:
+          "The leader sends its whole tree. " +
+          "From the first byte on, the tree in memory is incomplete.",
         entry: [
           peerSetup.assign({ treeInDoubt: true }),
           { type: "snapshot.receive", params: ({ event }) => ({ zxid: zxidOf(event) }) },
@@ -191,7 +228,8 @@ function synchronization(kind: "participant" | "observer") {
         },
       },
       persistingSnapshot: {
-        description: "The received tree must be on disk before later txns are logged (ZOOKEEPER-3642).",
+        description:
+          "The received tree must be on disk before later txns are logged (ZOOKEEPER-3642).",
         meta: implementing("truncate", "installSnapshot"),
         entry: [
           { type: "history.open", params: ({ event }) => ({ after: zxidOf(event) }) },
@@ -207,7 +245,8 @@ function synchronization(kind: "participant" | "observer") {
         },
       },
       persistingSnapshotThenLogging: {
-        description: "The whole history has arrived before the snapshot is on disk. It is logged afterwards.",
+        description:
+          "The whole history has arrived before the snapshot is on disk. It is logged afterwards.",
         on: {
           ...live,
           SNAPSHOT_TAKEN: {
@@ -225,7 +264,8 @@ function synchronization(kind: "participant" | "observer") {
       },
       loggingHistory: {
         description:
-          "Committed txns are logged, synced and applied to the tree. Uncommitted ones wait (ZOOKEEPER-4394).",
+          "Committed txns are logged, synced and applied to the tree. " +
+          "Uncommitted ones wait (ZOOKEEPER-4394).",
         meta: implementing("append"),
         entry: "history.log",
         on: {
@@ -235,9 +275,14 @@ function synchronization(kind: "participant" | "observer") {
         },
       },
       persistingCurrentEpoch: {
-        description: "With this epoch on disk, the server may win an election, so its history had to be stored first.",
+        description:
+          "With this epoch on disk, the server may win an election, " +
+          "so its history had to be stored first.",
         meta: implementing("enterEpoch"),
-        entry: { type: "currentEpoch.write", params: ({ context }) => ({ epoch: context.newEpoch }) },
+        entry: {
+          type: "currentEpoch.write",
+          params: ({ context }) => ({ epoch: context.newEpoch }),
+        },
         on: {
           ...live,
           CURRENT_EPOCH_WRITTEN: {
@@ -246,14 +291,18 @@ function synchronization(kind: "participant" | "observer") {
             target: "awaitingUpToDate",
             actions: [
               assign({ currentEpoch: ({ event }) => event.epoch }),
-              { type: "packet.send", params: ({ context }) => ({ packet: "ACK", epoch: context.newEpoch }) },
+              {
+                type: "packet.send",
+                params: ({ context }) => ({ packet: "ACK", epoch: context.newEpoch }),
+              },
             ],
           },
         },
       },
       awaitingUpToDate: {
         description:
-          "The history is acknowledged and the leader waits for a quorum. Proposals are buffered, not logged.",
+          "The history is acknowledged and the leader waits for a quorum. " +
+          "Proposals are buffered, not logged.",
         meta: inZab("step f.2.2", "Learner.syncWithLeader"),
         on: {
           ...live,
@@ -261,7 +310,10 @@ function synchronization(kind: "participant" | "observer") {
             target: serving,
             meta: implementing("deliver"),
             // The second ack of NEWLEADER, which the leader expects and ignores.
-            actions: { type: "packet.send", params: ({ context }) => ({ packet: "ACK", epoch: context.newEpoch }) },
+            actions: {
+              type: "packet.send",
+              params: ({ context }) => ({ packet: "ACK", epoch: context.newEpoch }),
+            },
           },
         },
       },
@@ -279,8 +331,13 @@ function broadcast(kind: "participant" | "observer") {
       : ({ INFORM: hot("learner.inform", "deliver") } as const);
   return peerSetup.createStateConfig({
     description:
-      "Zab phase 3: clients are served. Proposals are logged and acknowledged, commits are applied in order.",
-    meta: inZab("steps f.3.2 and f.3.3", "Follower.processPacket, Observer.processPacket", "append"),
+      "Zab phase 3: clients are served. " +
+      "Proposals are logged and acknowledged, commits are applied in order.",
+    meta: inZab(
+      "steps f.3.2 and f.3.3",
+      "Follower.processPacket, Observer.processPacket",
+      "append",
+    ),
     tags: ["established", "serving"],
     entry: { type: "learner.open", params: ({ context }) => ({ epoch: context.newEpoch }) },
     exit: "learner.close",

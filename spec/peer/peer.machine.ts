@@ -1,11 +1,13 @@
 /**
- * The life of a server in an ensemble: LOOKING, then LEADING, FOLLOWING or OBSERVING, and back. Sources: "Zab:
- * High-performance broadcast for primary-backup systems" (DSN'11); QuorumPeer.java. Diagram: peer.
+ * The life of a server in an ensemble: LOOKING, then LEADING, FOLLOWING or OBSERVING, and back.
+ * Sources: "Zab: High-performance broadcast for primary-backup systems" (DSN'11); QuorumPeer.java.
+ * Diagram: peer.
  *
- * Difference from Apache ZooKeeper: after a role has ended, the server waits until all disk writes are complete
- * (`settling`) and votes with exactly what its log contains, so that memory and disk never differ in a vote
- * (ZOOKEEPER-2845, -4712, -5094). Txns that are logged but not committed are applied to the tree only when the next
- * role begins. Until then clients may read the tree, and must not see txns that a later leader may truncate.
+ * Difference from Apache ZooKeeper: after a role has ended, the server waits until all disk writes
+ * are complete (`settling`) and votes with exactly what its log contains, so that memory and disk
+ * never differ in a vote (ZOOKEEPER-2845, -4712, -5094). Txns that are logged but not committed are
+ * applied to the tree only when the next role begins. Until then clients may read the tree, and
+ * must not see txns that a later leader may truncate.
  */
 
 import { assign } from "xstate";
@@ -25,8 +27,13 @@ const takeRecovered = peerSetup.assign(({ event }) => {
 const life = peerSetup.createStateConfig({
   initial: "recovering",
   on: {
-    STORAGE_FAILED: { target: ".failed", description: "A server that cannot store its data must not serve clients." },
-    MEMBERSHIP_CHANGED: { actions: assign({ quorum: ({ event }) => event.quorum, kind: ({ event }) => event.kind }) },
+    STORAGE_FAILED: {
+      target: ".failed",
+      description: "A server that cannot store its data must not serve clients.",
+    },
+    MEMBERSHIP_CHANGED: {
+      actions: assign({ quorum: ({ event }) => event.quorum, kind: ({ event }) => event.kind }),
+    },
   },
   states: {
     recovering: {
@@ -43,7 +50,9 @@ const life = peerSetup.createStateConfig({
       },
     },
     repairing: {
-      description: "The damaged files are set aside. The server then joins without a vote, and gets the leader's tree.",
+      description:
+        "The damaged files are set aside. " +
+        "The server then joins without a vote, and gets the leader's tree.",
       entry: "storage.repair",
       on: {
         RECOVERED: { target: "looking", actions: takeRecovered },
@@ -67,16 +76,31 @@ const life = peerSetup.createStateConfig({
         forgetRole,
         {
           type: "election.start",
-          params: ({ context }) => ({ zxid: standing(context), currentEpoch: context.currentEpoch }),
+          params: ({ context }) => ({
+            zxid: standing(context),
+            currentEpoch: context.currentEpoch,
+          }),
         },
       ],
       exit: "uncommitted.apply",
       initial: "voting",
       on: {
         ELECTED: [
-          { guard: "damaged", target: "repairing", description: "A quorum of other servers has a leader." },
-          { guard: "electedSelf", target: "leading", actions: assign({ leader: ({ event }) => event.leader }) },
-          { guard: "observer", target: "observing", actions: assign({ leader: ({ event }) => event.leader }) },
+          {
+            guard: "damaged",
+            target: "repairing",
+            description: "A quorum of other servers has a leader.",
+          },
+          {
+            guard: "electedSelf",
+            target: "leading",
+            actions: assign({ leader: ({ event }) => event.leader }),
+          },
+          {
+            guard: "observer",
+            target: "observing",
+            actions: assign({ leader: ({ event }) => event.leader }),
+          },
           { target: "following", actions: assign({ leader: ({ event }) => event.leader }) },
         ],
         LEADER_LOST: {},
@@ -89,7 +113,8 @@ const life = peerSetup.createStateConfig({
         },
         readOnly: {
           description:
-            "There is still no leader. Clients that allow read-only mode can read the last committed state (readonlymode.enabled).",
+            "There is still no leader. Clients that allow read-only mode can read the last " +
+            "committed state (readonlymode.enabled).",
           entry: "readOnly.open",
           exit: "readOnly.close",
         },
@@ -106,7 +131,8 @@ const life = peerSetup.createStateConfig({
           {
             guard: "treeInDoubt",
             target: "recovering",
-            description: "Synchronization was interrupted, or the tree is wrong, so the disk is read again.",
+            description:
+              "Synchronization was interrupted, or the tree is wrong, so the disk is read again.",
           },
           { target: "looking", actions: assign({ lastZxid: ({ event }) => event.lastZxid }) },
         ],
@@ -130,12 +156,15 @@ const life = peerSetup.createStateConfig({
     },
     failed: {
       type: "final",
-      description: "Storage has failed or all epochs are used up. The server exits, and an operator must restart it.",
+      description:
+        "Storage has failed or all epochs are used up. " +
+        "The server exits, and an operator must restart it.",
       entry: {
         type: "server.exit",
         params: ({ event }) => ({
           code: 1,
-          reason: event.type === "STORAGE_FAILED" ? `${event.code}: ${event.message}` : EPOCHS_EXHAUSTED,
+          reason:
+            event.type === "STORAGE_FAILED" ? `${event.code}: ${event.message}` : EPOCHS_EXHAUSTED,
         }),
       },
     },
@@ -143,13 +172,14 @@ const life = peerSetup.createStateConfig({
 });
 
 /**
- * Happens after two million elections, or if an unknown process sent such an epoch; tree and log are intact in both
- * cases.
+ * Happens after two million elections, or if an unknown process sent such an epoch; tree and log
+ * are intact in both cases.
  */
 const EPOCHS_EXHAUSTED =
-  "a server of this ensemble has accepted the last possible epoch, so no new leader can be established. No data is lost. Stop " +
-  "all servers, put the number in the first line of each server's version-2/currentEpoch into its version-2/acceptedEpoch, remove acceptedEpoch.copy, and " +
-  "start them again.";
+  "a server of this ensemble has accepted the last possible epoch, " +
+  "so no new leader can be established. No data is lost. Stop " +
+  "all servers, put the number in the first line of each server's version-2/currentEpoch into " +
+  "its version-2/acceptedEpoch, remove acceptedEpoch.copy, and start them again.";
 
 export const peerMachine = peerSetup.createMachine({
   id: "peer",

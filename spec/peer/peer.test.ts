@@ -1,6 +1,14 @@
 import { expect, test } from "vitest";
 import { initialTransition, transition } from "xstate";
-import { type Epoch, MAX_EPOCH, makeZxid, NO_EPOCH, NO_ZXID, type ServerId, type Zxid } from "../vocabulary.ts";
+import {
+  type Epoch,
+  MAX_EPOCH,
+  makeZxid,
+  NO_EPOCH,
+  NO_ZXID,
+  type ServerId,
+  type Zxid,
+} from "../vocabulary.ts";
 import { peerMachine } from "./peer.machine.ts";
 import { MAX_CONNECT_ATTEMPTS, type PeerEvent } from "./setup.ts";
 
@@ -11,14 +19,25 @@ const stateAfter = (...events: readonly PeerEvent[]): unknown => stateAmong(vote
 
 function stateAmong(members: readonly ServerId[], events: readonly PeerEvent[]): unknown {
   const quorum = { voters: members };
-  const input = { self, kind: "participant", standalone: false, quorum, initLimitMs: 1000 } as const;
+  const input = {
+    self,
+    kind: "participant",
+    standalone: false,
+    quorum,
+    initLimitMs: 1000,
+  } as const;
   let [snapshot] = initialTransition(peerMachine, input);
   for (const event of events) [snapshot] = transition(peerMachine, snapshot, event);
   return snapshot.value;
 }
 
 function recovered(acceptedEpoch: number): PeerEvent {
-  return { type: "RECOVERED", lastZxid: 0 as Zxid, acceptedEpoch: acceptedEpoch as Epoch, currentEpoch: 0 as Epoch };
+  return {
+    type: "RECOVERED",
+    lastZxid: 0 as Zxid,
+    acceptedEpoch: acceptedEpoch as Epoch,
+    currentEpoch: 0 as Epoch,
+  };
 }
 
 const joined = (acceptedEpoch: number): PeerEvent => ({
@@ -43,12 +62,16 @@ test("an elected leader stops if a follower has accepted the last possible epoch
   expect(stateAfter(recovered(0), elected, joined(MAX_EPOCH))).toBe("failed");
 });
 
-// An observer accepts epochs like a follower, and would refuse a leader whose epoch is not larger, forever.
+// An observer accepts epochs like a follower, and would refuse a leader whose epoch is not larger,
+// forever.
 test("the new epoch is larger than any that an observer has accepted", () => {
   const observer = { ...joined(7), from: 9, voter: false } as PeerEvent;
   const discovery = [recovered(0), { type: "ELECTED", leader: self } as const, observer, joined(0)];
   const waiting = { leading: { discovery: "awaitingEpochAcks" } };
-  const written = (epoch: number): PeerEvent => ({ type: "ACCEPTED_EPOCH_WRITTEN", epoch: epoch as Epoch });
+  const written = (epoch: number): PeerEvent => ({
+    type: "ACCEPTED_EPOCH_WRITTEN",
+    epoch: epoch as Epoch,
+  });
   expect(stateAfter(...discovery, written(1), promise(2))).toEqual(waiting);
   expect(stateAfter(...discovery, written(8), promise(2))).toEqual({ leading: "synchronization" });
 });
@@ -56,31 +79,53 @@ test("the new epoch is larger than any that an observer has accepted", () => {
 // The epochs are sent to the followers while the leader's own disk writes them.
 test("a leader waits for its own disk, even if a quorum of followers has answered", () => {
   const epoch = 1 as Epoch;
-  const accepting = [recovered(0), { type: "ELECTED", leader: self } as const, joined(0), promise(2), promise(3)];
+  const accepting = [
+    recovered(0),
+    { type: "ELECTED", leader: self } as const,
+    joined(0),
+    promise(2),
+    promise(3),
+  ];
   expect(stateAfter(...accepting)).toEqual({ leading: { discovery: "awaitingEpochAcks" } });
-  const synced = (from: number): PeerEvent => ({ type: "NEWLEADER_ACKED", from: from as ServerId, voter: true });
-  const synchronizing = [...accepting, { type: "ACCEPTED_EPOCH_WRITTEN", epoch } as const, synced(2), synced(3)];
+  const synced = (from: number): PeerEvent => ({
+    type: "NEWLEADER_ACKED",
+    from: from as ServerId,
+    voter: true,
+  });
+  const synchronizing = [
+    ...accepting,
+    { type: "ACCEPTED_EPOCH_WRITTEN", epoch } as const,
+    synced(2),
+    synced(3),
+  ];
   expect(stateAfter(...synchronizing)).toEqual({ leading: "synchronization" });
-  expect(stateAfter(...synchronizing, { type: "CURRENT_EPOCH_WRITTEN", epoch })).toEqual({ leading: "broadcast" });
+  expect(stateAfter(...synchronizing, { type: "CURRENT_EPOCH_WRITTEN", epoch })).toEqual({
+    leading: "broadcast",
+  });
 });
 
 test("the same applies if the leader itself has accepted the last epoch", () => {
-  expect(stateAfter(recovered(MAX_EPOCH), { type: "ELECTED", leader: self }, joined(0))).toBe("failed");
+  expect(stateAfter(recovered(MAX_EPOCH), { type: "ELECTED", leader: self }, joined(0))).toBe(
+    "failed",
+  );
 });
 
-// Found by the model checker: two leaders synchronized in the same epoch, both with the promise of a server whose disk
-// was emptied in between.
+// Found by the model checker: two leaders synchronized in the same epoch, both with the promise of
+// a server whose disk was emptied in between.
 test("the promise of a server that has lost its history does not count", () => {
-  const acked = (from: number, lastZxid: number) => ({ ...promise(from), lastZxid: lastZxid as Zxid }) as PeerEvent;
+  const acked = (from: number, lastZxid: number) =>
+    ({ ...promise(from), lastZxid: lastZxid as Zxid }) as PeerEvent;
   const written: PeerEvent = { type: "ACCEPTED_EPOCH_WRITTEN", epoch: 1 as Epoch };
   const discovery = [recovered(0), { type: "ELECTED", leader: self } as const, joined(0), written];
   const waiting = { leading: { discovery: "awaitingEpochAcks" } };
   expect(stateAfter(...discovery, acked(2, -1))).toEqual(waiting);
-  expect(stateAfter(...discovery, acked(2, -1), acked(3, 0))).toEqual({ leading: "synchronization" });
+  expect(stateAfter(...discovery, acked(2, -1), acked(3, 0))).toEqual({
+    leading: "synchronization",
+  });
 });
 
-// It may have accepted an epoch whose leader died before a quorum accepted it. It cannot lead, so another election
-// would not help.
+// It may have accepted an epoch whose leader died before a quorum accepted it. It cannot lead, so
+// another election would not help.
 test("an observer with a newer history does not end the leader's epoch", () => {
   const acked = (from: number, voter: boolean, currentEpoch: number): PeerEvent => ({
     type: "EPOCH_ACKED",
@@ -93,7 +138,9 @@ test("an observer with a newer history does not end the leader's epoch", () => {
   const discovery = [recovered(2), { type: "ELECTED", leader: self } as const, joined(2), written];
   const waiting = { leading: { discovery: "awaitingEpochAcks" } };
   expect(stateAfter(...discovery, acked(9, false, 2))).toEqual(waiting);
-  expect(stateAfter(...discovery, acked(9, false, 2), acked(2, true, 0))).toEqual({ leading: "synchronization" });
+  expect(stateAfter(...discovery, acked(9, false, 2), acked(2, true, 0))).toEqual({
+    leading: "synchronization",
+  });
   expect(stateAfter(...discovery, acked(2, true, 2))).toBe("settling");
 });
 
@@ -120,9 +167,16 @@ test("a learner disconnects from a leader whose NEWLEADER has another epoch than
   }
 });
 
-// The server had lost its disk, received a snapshot from a leader that may have been deposed, and was restarted.
+// The server had lost its disk, received a snapshot from a leader that may have been deposed, and
+// was restarted.
 test("a server that has lost its history reports none until it has acknowledged a leader's history", () => {
-  const input = { self, kind: "participant", standalone: false, quorum: { voters }, initLimitMs: 1000 } as const;
+  const input = {
+    self,
+    kind: "participant",
+    standalone: false,
+    quorum: { voters },
+    initLimitMs: 1000,
+  } as const;
   const snapshotAt = makeZxid(1, 5);
   const said: unknown[] = [];
   let [snapshot] = initialTransition(peerMachine, input);
@@ -167,11 +221,22 @@ test("a server that has lost its history reports none until it has acknowledged 
   ]);
 });
 
-// With five servers; with three, any single follower completes a quorum, and the error would not show.
+// With five servers; with three, any single follower completes a quorum, and the error would not
+// show.
 test("messages of followers to an earlier epoch of this leader do not count in the next one", () => {
   const five = [1, 2, 3, 4, 5] as ServerId[];
-  const says = (type: "LEARNER_JOINED" | "EPOCH_ACKED" | "NEWLEADER_ACKED", from: number): PeerEvent =>
-    ({ type, from: from as ServerId, voter: true, acceptedEpoch: 0, currentEpoch: 0, lastZxid: 0 }) as PeerEvent;
+  const says = (
+    type: "LEARNER_JOINED" | "EPOCH_ACKED" | "NEWLEADER_ACKED",
+    from: number,
+  ): PeerEvent =>
+    ({
+      type,
+      from: from as ServerId,
+      voter: true,
+      acceptedEpoch: 0,
+      currentEpoch: 0,
+      lastZxid: 0,
+    }) as PeerEvent;
   const lead = (epoch: number): PeerEvent[] => [
     { type: "ELECTED", leader: self },
     says("LEARNER_JOINED", 2),
@@ -184,19 +249,29 @@ test("messages of followers to an earlier epoch of this leader do not count in t
     says("EPOCH_ACKED", 3),
     { type: "CURRENT_EPOCH_WRITTEN", epoch: epoch as Epoch },
   ];
-  const again: readonly PeerEvent[] = [{ type: "QUORUM_LOST" }, { type: "SETTLED", lastZxid: 0 as Zxid }];
-  const after = (...events: readonly PeerEvent[]): unknown => stateAmong(five, [recovered(0), ...events]);
+  const again: readonly PeerEvent[] = [
+    { type: "QUORUM_LOST" },
+    { type: "SETTLED", lastZxid: 0 as Zxid },
+  ];
+  const after = (...events: readonly PeerEvent[]): unknown =>
+    stateAmong(five, [recovered(0), ...events]);
 
   const elected: PeerEvent = { type: "ELECTED", leader: self };
-  expect(after(elected, says("LEARNER_JOINED", 2), ...again, elected, says("LEARNER_JOINED", 3))).toEqual({
+  expect(
+    after(elected, says("LEARNER_JOINED", 2), ...again, elected, says("LEARNER_JOINED", 3)),
+  ).toEqual({
     leading: { discovery: "awaitingFollowers" },
   });
-  expect(after(...lead(1), says("EPOCH_ACKED", 2), ...again, ...lead(2), says("EPOCH_ACKED", 3))).toEqual({
+  expect(
+    after(...lead(1), says("EPOCH_ACKED", 2), ...again, ...lead(2), says("EPOCH_ACKED", 3)),
+  ).toEqual({
     leading: { discovery: "awaitingEpochAcks" },
   });
   const synced = [...synchronize(1), says("NEWLEADER_ACKED", 2), ...again, ...synchronize(2)];
   expect(after(...synced, says("NEWLEADER_ACKED", 3))).toEqual({ leading: "synchronization" });
-  expect(after(...synced, says("NEWLEADER_ACKED", 3), says("NEWLEADER_ACKED", 2))).toEqual({ leading: "broadcast" });
+  expect(after(...synced, says("NEWLEADER_ACKED", 3), says("NEWLEADER_ACKED", 2))).toEqual({
+    leading: "broadcast",
+  });
 });
 
 test("every leader gets the same number of connection attempts", () => {

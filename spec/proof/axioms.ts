@@ -1,13 +1,28 @@
 /**
- * What the proofs know about epochs, histories and quorums. There are no integers and no sequences, and no sort has a
- * size ("Paxos Made EPR", OOPSLA 2017). model-tests/proof/axioms.test.ts checks each axiom on zxids and on spec/quorum.ts.
+ * What the proofs know about epochs, histories and quorums. There are no integers and no sequences,
+ * and no sort has a size ("Paxos Made EPR", OOPSLA 2017). model-tests/proof/axioms.test.ts checks
+ * each axiom on zxids and on spec/quorum.ts.
  */
-import { and, constant, equal, type Formula, forAll, given, named, not, or, type Term } from "./logic.ts";
+import {
+  and,
+  constant,
+  equal,
+  type Formula,
+  forAll,
+  given,
+  named,
+  not,
+  or,
+  type Term,
+} from "./logic.ts";
 
 export type Server = Term<"Server">;
 export type Servers = Term<"Servers">;
 export type Epoch = Term<"Epoch">;
-/** A sequence of txns with ascending zxids. It also stands for its last txn, and for the tree that its txns make. */
+/**
+ * A sequence of txns with ascending zxids. It also stands for its last txn, and for the tree that
+ * its txns make.
+ */
 export type History = Term<"History">;
 
 // The names in all formulas. l is a leader or a candidate.
@@ -49,15 +64,26 @@ export const PREFIX_AXIOMS = {
   "the empty history has the zxid 0": equal(lastEpoch(empty), epoch0),
   "prefix is transitive": given(prefix(g, h), prefix(h, i)).holds(prefix(g, i)),
   "prefix is antisymmetric": given(prefix(g, h), prefix(h, g)).holds(equal(g, h)),
-  "two prefixes of a history are ordered": given(prefix(g, i), prefix(h, i)).holds(or(prefix(g, h), prefix(h, g))),
+  "two prefixes of a history are ordered": given(prefix(g, i), prefix(h, i)).holds(
+    or(prefix(g, h), prefix(h, g)),
+  ),
   "one more txn makes a longer history": given(oneMore(g, h)).holds(prefix(g, h), not(equal(g, h))),
-  "one more txn makes one more prefix": given(oneMore(g, h), prefix(i, h)).holds(or(prefix(i, g), equal(i, h))),
+  "one more txn makes one more prefix": given(oneMore(g, h), prefix(i, h)).holds(
+    or(prefix(i, g), equal(i, h)),
+  ),
 };
 
 export const ZXID_AXIOMS = {
-  "the order of zxids is transitive": given(zxidAtMost(g, h), zxidAtMost(h, i)).holds(zxidAtMost(g, i)),
-  "zxids ascend in a history": given(prefix(g, h)).holds(zxidAtMost(g, h), equal(zxidAtMost(h, g), equal(g, h))),
-  "the epoch is the upper part of a zxid": given(zxidAtMost(g, h)).holds(atMost(lastEpoch(g), lastEpoch(h))),
+  "the order of zxids is transitive": given(zxidAtMost(g, h), zxidAtMost(h, i)).holds(
+    zxidAtMost(g, i),
+  ),
+  "zxids ascend in a history": given(prefix(g, h)).holds(
+    zxidAtMost(g, h),
+    equal(zxidAtMost(h, g), equal(g, h)),
+  ),
+  "the epoch is the upper part of a zxid": given(zxidAtMost(g, h)).holds(
+    atMost(lastEpoch(g), lastEpoch(h)),
+  ),
 };
 
 export const member = constant("member", [s, q], "Bool");
@@ -71,5 +97,7 @@ export const some = (servers: Servers, holds: (server: Server) => Formula): Form
 
 export const QUORUM_AXIOMS = {
   "there is a quorum": quorum(everybody),
-  "two quorums share a server": given(quorum(p), quorum(q)).holds(some(p, (server) => member(server, q))),
+  "two quorums share a server": given(quorum(p), quorum(q)).holds(
+    some(p, (server) => member(server, q)),
+  ),
 };

@@ -1,6 +1,7 @@
 /**
- * Fast leader election on top of zab.ts. No theorem about Zab rests on it, because a leader compares histories again in
- * `lead`. It only makes that comparison succeed. So a server may also join a leader, or appoint one, without these actions.
+ * Fast leader election on top of zab.ts. No theorem about Zab rests on it, because a leader
+ * compares histories again in `lead`. It only makes that comparison succeed. So a server may also
+ * join a leader, or appoint one, without these actions.
  */
 import { d, each, h, l, q, quorum, type Server, s } from "./axioms.ts";
 import {
@@ -26,7 +27,10 @@ const r = named("Round", "r");
 const stood = variable("stood", [l, d, h], FALSE);
 export const voted = variable("voted", [s, r, l, d, h], FALSE);
 const elected = variable("elected", [r, l, d, h], FALSE);
-/** For the proof: s was intact and had d and h on its disk when it proposed itself; when it voted in round r. */
+/**
+ * For the proof: s was intact and had d and h on its disk when it proposed itself; when it voted in
+ * round r.
+ */
 const hadAsCandidate = variable("hadAsCandidate", [s, d, h], FALSE);
 const hadAsVoter = variable("hadAsVoter", [s, r, d, h], FALSE);
 
@@ -35,7 +39,9 @@ const asVoter = hadAsVoter(s, r, ...standingOf(s));
 
 export const ELECTION_ACTIONS = {
   stand: {
-    about: "s begins to look for a leader, and proposes itself with the currentEpoch d and the history h.",
+    about:
+      "s begins to look for a leader, " +
+      "and proposes itself with the currentEpoch d and the history h.",
     params: { s, d, h },
     guards: {
       "s is not damaged": intact(s),
@@ -67,7 +73,9 @@ export const ELECTION_ACTIONS = {
 
 const wasNotAhead = (voter: Server): Formula =>
   exists("Epoch", (epoch) =>
-    exists("History", (own) => and(hadAsVoter(voter, r, epoch, own), notMoreRecent([epoch, own], [d, h]))),
+    exists("History", (own) =>
+      and(hadAsVoter(voter, r, epoch, own), notMoreRecent([epoch, own], [d, h])),
+    ),
   );
 
 const someQuorum = (holds: (voter: Server) => Formula): Formula =>
@@ -77,7 +85,10 @@ export const ELECTION_PROOF = {
   uses: [],
   invariants: {
     "a candidate names what it has": given(stood(l, d, h)).holds(hadAsCandidate(l, d, h)),
-    "a vote is for a candidate that is not behind": given(voted(s, r, l, d, h)).holds(stood(l, d, h), wasNotAhead(s)),
+    "a vote is for a candidate that is not behind": given(voted(s, r, l, d, h)).holds(
+      stood(l, d, h),
+      wasNotAhead(s),
+    ),
     "an election has the votes of a quorum": given(elected(r, l, d, h)).holds(
       someQuorum((voter) => voted(voter, r, l, d, h)),
     ),

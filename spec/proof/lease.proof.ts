@@ -39,13 +39,28 @@ import {
 } from "./lease.ts";
 import { equal, given, type Lemma, minus, not, notAfter, or } from "./logic.ts";
 import { ZAB_PROOF } from "./zab.proof.ts";
-import { acceptedEpoch, begun, broadcast, delivered, established, initial, leadQuorum } from "./zab.ts";
+import {
+  acceptedEpoch,
+  begun,
+  broadcast,
+  delivered,
+  established,
+  initial,
+  leadQuorum,
+} from "./zab.ts";
 
 const { oneLeader, withinEpoch, commits, proposals, nothingReturns } = ZAB_PROOF;
-const EPOCHS = [oneLeader.theorems["an epoch begins once"], withinEpoch.invariants["an established epoch has begun"]];
+const EPOCHS = [
+  oneLeader.theorems["an epoch begins once"],
+  withinEpoch.invariants["an established epoch has begun"],
+];
 
 const deposed = {
-  uses: [EPOCH_AXIOMS, QUORUM_AXIOMS["there is a quorum"], oneLeader.invariants["a promise is on the disk"]],
+  uses: [
+    EPOCH_AXIOMS,
+    QUORUM_AXIOMS["there is a quorum"],
+    oneLeader.invariants["a promise is on the disk"],
+  ],
   invariants: {
     "an epoch begins with a quorum": quorum(leadQuorum(e)),
     "that quorum follows no earlier leader": given(begun(e), member(s, leadQuorum(e))).holds(
@@ -59,7 +74,10 @@ const tracker = {
   invariants: {
     "no ping is in the future": notAfter(followedAt(s, e), now),
     "no sign of life is in the future": notAfter(touchedAt(e, x), now),
-    "a report touches a session that is alive": or(expired(e, x), equal(touchedAt(e, x), reportedAt(e, x))),
+    "a report touches a session that is alive": or(
+      expired(e, x),
+      equal(touchedAt(e, x), reportedAt(e, x)),
+    ),
     "a session that has expired is overdue": given(expired(e, x)).holds(tracks(e, x), isOverdue),
     "only an established leader tracks": given(tracks(e, x)).holds(established(e)),
     "a timeout starts after earlier leaders have lost their quorum": given(
@@ -76,7 +94,9 @@ const expiries = {
     "an expiry is proposed after the timeout": given(broadcast(h), isExpiry(h)).holds(
       expired(lastEpoch(h), sessionOf(h)),
     ),
-    "a leader inherits no expiry of what it tracks": given(tracks(e, x), expires(h)).holds(not(prefix(h, initial(e)))),
+    "a leader inherits no expiry of what it tracks": given(tracks(e, x), expires(h)).holds(
+      not(prefix(h, initial(e))),
+    ),
   },
 } satisfies Lemma;
 

@@ -1,11 +1,26 @@
 /**
- * Session leases on top of zab.ts (decision 9): state and actions. lease.proof.ts says what is proved about them.
+ * Session leases on top of zab.ts (decision 9): state and actions. lease.proof.ts says what is
+ * proved about them.
  *
- * All times are true times, which no server knows. A server measures durations on its own clock, so a guard says only what
- * follows from that measurement if the clock is as wrong as MAX_DRIFT allows. Any time may pass between two actions.
+ * All times are true times, which no server knows. A server measures durations on its own clock, so
+ * a guard says only what follows from that measurement if the clock is as wrong as MAX_DRIFT
+ * allows. Any time may pass between two actions.
  */
 import { ANSWER_UNTIL, EXPIRY_MARGIN } from "../serving/lease-renewal.machine.ts";
-import { atMost, e, each, empty, epoch0, type History, h, l, prefix, q, quorum, s } from "./axioms.ts";
+import {
+  atMost,
+  e,
+  each,
+  empty,
+  epoch0,
+  type History,
+  h,
+  l,
+  prefix,
+  q,
+  quorum,
+  s,
+} from "./axioms.ts";
 import {
   type Actions,
   and,
@@ -29,18 +44,26 @@ import {
 } from "./logic.ts";
 import { acceptedEpoch, established, initial, ZAB_ACTIONS } from "./zab.ts";
 
-/** Assumed: no clock of a server or a client is faster or slower by more than this. NTP slews a clock by half as much. */
+/**
+ * Assumed: no clock of a server or a client is faster or slower by more than this. NTP slews a
+ * clock by half as much.
+ */
 const MAX_DRIFT = 1 / 1000;
 /** Assumed: an answer reaches its client within this part of the session's timeout, or never. */
 const MAX_DELAY = 1 / 150;
-/** A client gives up its connection after a silence of this part of the timeout (ClientCnxn.readTimeout). */
+/**
+ * A client gives up its connection after a silence of this part of the timeout
+ * (ClientCnxn.readTimeout).
+ */
 const CLIENT_WAITS = 2 / 3;
 
 export const x = named("Session", "x");
 const t = named("Time", "t");
 
 const timeout = constant("timeout", [x], "Time");
-/** Whether the last txn of h is a closeSession that no client has asked for, and of which session. */
+/**
+ * Whether the last txn of h is a closeSession that no client has asked for, and of which session.
+ */
 export const isExpiry = constant("isExpiry", [h], "Bool");
 export const sessionOf = constant("sessionOf", [h], "Session");
 
@@ -89,7 +112,9 @@ const CONFIRMED = {
   "the leader tracks x": tracks(e, x),
   "the lease does not get older": notAfter(leaseFrom(s, x), t),
   "q is a quorum": quorum(q),
-  "all in q have followed the leader since t": each(q, (server) => notAfter(t, followedAt(server, e))),
+  "all in q have followed the leader since t": each(q, (server) =>
+    notAfter(t, followedAt(server, e)),
+  ),
 };
 const NEW_LEASE = [set(hasLease(s, x), TRUE), set(leaseFrom(s, x), t), set(leaseEpoch(s, x), e)];
 
@@ -122,35 +147,48 @@ export const LEASE_ACTIONS = {
     about: "l learns that the client of x was heard. An expiry is final.",
     params: { l, e, x },
     guards: {},
-    effects: [set(reportedAt(e, x), now), set(touchedAt(e, x), ifElse(expired(e, x), touchedAt(e, x), now))],
+    effects: [
+      set(reportedAt(e, x), now),
+      set(touchedAt(e, x), ifElse(expired(e, x), touchedAt(e, x), now)),
+    ],
   },
   expire: {
     about: "l finds that x has timed out.",
     params: { l, e, x },
-    guards: { "the leader tracks x": tracks(e, x), "the timeout and its margin have passed": isOverdue },
+    guards: {
+      "the leader tracks x": tracks(e, x),
+      "the timeout and its margin have passed": isOverdue,
+    },
     effects: [set(expired(e, x), TRUE)],
   },
   propose: {
     ...ZAB_ACTIONS.propose,
     guards: {
       ...ZAB_ACTIONS.propose.guards,
-      "a session that the txn ends has timed out": given(isExpiry(h)).holds(expired(e, sessionOf(h))),
+      "a session that the txn ends has timed out": given(isExpiry(h)).holds(
+        expired(e, sessionOf(h)),
+      ),
     },
   },
   grantLease: {
-    about: "The leader of e has confirmed the session for which a new connection asked s at the time t.",
+    about:
+      "The leader of e has confirmed the session for which a new connection asked s at the time t.",
     params: { s, e, x, t, q },
     guards: { ...CONFIRMED, "the leader has found x alive since t": notAfter(t, touchedAt(e, x)) },
     effects: NEW_LEASE,
   },
   renewLease: {
     about:
-      "The leader of e has confirmed the report that s heard the client at the time t. It does not say if x is alive.",
+      "The leader of e has confirmed the report that s heard the client at the time t. " +
+      "It does not say if x is alive.",
     params: { s, e, x, t, q },
     guards: {
       ...CONFIRMED,
       "the leader has been told of x since t": notAfter(t, reportedAt(e, x)),
-      "s has a lease, and not from a later leader": and(hasLease(s, x), atMost(leaseEpoch(s, x), e)),
+      "s has a lease, and not from a later leader": and(
+        hasLease(s, x),
+        atMost(leaseEpoch(s, x), e),
+      ),
       "that lease is younger than the timeout": seemsAtMost(minus(now, leaseFrom(s, x)), 1),
     },
     effects: NEW_LEASE,

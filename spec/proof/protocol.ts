@@ -1,4 +1,7 @@
-/** The whole abstract protocol, which `npm run check:proof` proves and which simulated servers must follow. */
+/**
+ * The whole abstract protocol, which `npm run check:proof` proves and which simulated servers must
+ * follow.
+ */
 
 import type { ActionName } from "../abstract-actions.ts";
 import { EPOCH_AXIOMS, PREFIX_AXIOMS, QUORUM_AXIOMS, ZXID_AXIOMS } from "./axioms.ts";

@@ -1,4 +1,7 @@
-/** What is proved about zab.ts, lemma by lemma. The promises are the theorems whose names are one word. */
+/**
+ * What is proved about zab.ts, lemma by lemma. The promises are the theorems whose names are one
+ * word.
+ */
 import {
   atMost,
   below,
@@ -56,12 +59,17 @@ import {
 const oneLeader = {
   uses: [EPOCH_AXIOMS, QUORUM_AXIOMS],
   invariants: {
-    "a promise is on the disk": given(promised(s, e, l)).holds(below(epoch0, e), atMost(e, acceptedEpoch(s))),
+    "a promise is on the disk": given(promised(s, e, l)).holds(
+      below(epoch0, e),
+      atMost(e, acceptedEpoch(s)),
+    ),
     "an epoch that may be promised has not been": given(mayPromise(s), promised(s, e, l)).holds(
       below(e, acceptedEpoch(s)),
     ),
     "nobody promises epoch 0": given(mayPromise(s)).holds(below(epoch0, acceptedEpoch(s))),
-    "a server promises an epoch once": given(promised(s, e, l), promised(s, e, k)).holds(equal(l, k)),
+    "a server promises an epoch once": given(promised(s, e, l), promised(s, e, k)).holds(
+      equal(l, k),
+    ),
     "a leader has the promises of a quorum": given(led(l, e)).holds(
       and(begun(e), promised(l, e, l), quorum(leadQuorum(e))),
       each(leadQuorum(e), (server) => promised(server, e, l)),
@@ -96,7 +104,10 @@ const withinEpoch = {
       equal(lastProposed(l), proposed(acceptedEpoch(l))),
       equal(lastCommitted(l), committed(acceptedEpoch(l))),
     ),
-    "a leader's history only grows": and(prefix(initial(e), committed(e)), prefix(committed(e), proposed(e))),
+    "a leader's history only grows": and(
+      prefix(initial(e), committed(e)),
+      prefix(committed(e), proposed(e)),
+    ),
     "an established epoch has begun": given(established(e)).holds(begun(e)),
     "an offer has all that still counts as acknowledged": given(synchronizing(s, e)).holds(
       and(begun(e), prefix(initial(e), offered(s, e)), prefix(offered(s, e), proposed(e))),
@@ -119,7 +130,10 @@ const commits = {
       quorum(commitQuorum(e)),
       each(commitQuorum(e), (server) => hasAcked(server, e, committed(e))),
     ),
-    "what is delivered is committed": given(delivered(e, h)).holds(established(e), prefix(h, committed(e))),
+    "what is delivered is committed": given(delivered(e, h)).holds(
+      established(e),
+      prefix(h, committed(e)),
+    ),
   },
 } satisfies Lemma;
 
@@ -152,12 +166,22 @@ const GROWS = withinEpoch.invariants["a leader's history only grows"];
 const HAS_BEGUN = withinEpoch.invariants["an established epoch has begun"];
 
 const zxids = {
-  uses: [PREFIX_AXIOMS, ZXID_AXIOMS, proposals.invariants["a proposal is in the history of its epoch"]],
+  uses: [
+    PREFIX_AXIOMS,
+    ZXID_AXIOMS,
+    proposals.invariants["a proposal is in the history of its epoch"],
+  ],
   theorems: {
-    /** A txn follows all that its leader has proposed before it. So a zxid names a whole history, and a DIFF may begin after it. */
-    LocalPrimaryOrder: given(broadcast(g), broadcast(h), equal(lastEpoch(g), lastEpoch(h)), zxidAtMost(g, h)).holds(
-      prefix(g, h),
-    ),
+    /**
+     * A txn follows all that its leader has proposed before it. So a zxid names a whole history,
+     * and a DIFF may begin after it.
+     */
+    LocalPrimaryOrder: given(
+      broadcast(g),
+      broadcast(h),
+      equal(lastEpoch(g), lastEpoch(h)),
+      zxidAtMost(g, h),
+    ).holds(prefix(g, h)),
   },
 } satisfies Lemma;
 
@@ -165,7 +189,10 @@ const E = named("Epoch", "E");
 const H = named("History", "H");
 const Q = named("Servers", "Q");
 
-/** Each server of the quorum Q has acknowledged H in E, or still could. Once this is false, it stays false. */
+/**
+ * Each server of the quorum Q has acknowledged H in E, or still could. Once this is false, it stays
+ * false.
+ */
 const committable = and(
   quorum(Q),
   each(Q, (server) => or(hasAcked(server, E, H), atMost(acceptedEpoch(server), E))),
@@ -187,9 +214,11 @@ const acrossEpochs = {
   ],
   fixes: [E, H, Q],
   invariants: {
-    "a later leader begins with what is committable": given(committable, begun(e), below(E, e)).holds(
-      prefix(H, initial(e)),
-    ),
+    "a later leader begins with what is committable": given(
+      committable,
+      begun(e),
+      below(E, e),
+    ).holds(prefix(H, initial(e))),
     "a server keeps what it has acknowledged, if that is committable": given(
       committable,
       intact(s),
@@ -245,7 +274,9 @@ const oneHistory = {
     Integrity: given(delivered(e, h)).holds(broadcast(h)),
     /** Agreement and total order: all that clients ever see is one history. */
     Agreement: given(delivered(d, g), delivered(e, h)).holds(or(prefix(g, h), prefix(h, g))),
-    /** A leader proposes only after it has committed all that is ever delivered in earlier epochs. */
+    /**
+     * A leader proposes only after it has committed all that is ever delivered in earlier epochs.
+     */
     PrimaryIntegrity: given(broadcast(h), delivered(d, g), below(d, lastEpoch(h))).holds(
       established(lastEpoch(h)),
       prefix(g, initial(lastEpoch(h))),
@@ -258,7 +289,11 @@ const leadersInOrder = {
   uses: [ZXID_AXIOMS, oneHistory.theorems.Agreement],
   theorems: {
     /** The txns of an earlier leader are delivered before those of a later one. */
-    GlobalPrimaryOrder: given(delivered(d, g), delivered(e, h), below(lastEpoch(g), lastEpoch(h))).holds(prefix(g, h)),
+    GlobalPrimaryOrder: given(
+      delivered(d, g),
+      delivered(e, h),
+      below(lastEpoch(g), lastEpoch(h)),
+    ).holds(prefix(g, h)),
   },
 } satisfies Lemma;
 
@@ -283,16 +318,24 @@ const afterDropping = {
   ],
   fixes: [E, H, Q],
   invariants: {
-    "a promise reports the epochs that were joined": given(joined(s, E), promised(s, e, l), below(E, e)).holds(
-      atMost(E, reportedEpoch(s, e)),
+    "a promise reports the epochs that were joined": given(
+      joined(s, E),
+      promised(s, e, l),
+      below(E, e),
+    ).holds(atMost(E, reportedEpoch(s, e))),
+    "an epoch that can be established begins before later ones": given(
+      establishable,
+      begun(e),
+      below(E, e),
+    ).holds(begun(E)),
+    "no later leader has a dropped txn": given(dropped, begun(e), atMost(E, e)).holds(
+      not(prefix(H, proposed(e))),
     ),
-    "an epoch that can be established begins before later ones": given(establishable, begun(e), below(E, e)).holds(
-      begun(E),
-    ),
-    "no later leader has a dropped txn": given(dropped, begun(e), atMost(E, e)).holds(not(prefix(H, proposed(e)))),
-    "no server of a later currentEpoch has a dropped txn": given(dropped, intact(s), atMost(E, currentEpoch(s))).holds(
-      not(prefix(H, history(s))),
-    ),
+    "no server of a later currentEpoch has a dropped txn": given(
+      dropped,
+      intact(s),
+      atMost(E, currentEpoch(s)),
+    ).holds(not(prefix(H, history(s)))),
   },
 } satisfies Lemma;
 
@@ -306,10 +349,16 @@ const nothingReturns = {
     nothingIsLost.theorems.LeaderCompleteness,
   ],
   theorems: {
-    /** A txn that an established epoch has dropped is never delivered. So its write may be submitted again (decision 9). */
-    NoTxnReturns: given(established(e), below(lastEpoch(g), e), delivered(d, h), prefix(g, h)).holds(
-      prefix(g, initial(e)),
-    ),
+    /**
+     * A txn that an established epoch has dropped is never delivered. So its write may be submitted
+     * again (decision 9).
+     */
+    NoTxnReturns: given(
+      established(e),
+      below(lastEpoch(g), e),
+      delivered(d, h),
+      prefix(g, h),
+    ).holds(prefix(g, initial(e))),
   },
 } satisfies Lemma;
 

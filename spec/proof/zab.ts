@@ -1,10 +1,12 @@
 /**
- * Zab as Zoetrope runs it, with DIFF, TRUNC, SNAP and repair: its state and its actions. Step numbers are those of "Zab:
- * High-performance broadcast for primary-backup systems" (DSN 2011). zab.proof.ts says what is proved about it.
+ * Zab as Zoetrope runs it, with DIFF, TRUNC, SNAP and repair: its state and its actions. Step
+ * numbers are those of "Zab: High-performance broadcast for primary-backup systems" (DSN 2011).
+ * zab.proof.ts says what is proved about it.
  *
- * Every write to a disk is an action of its own, and a server can crash between any two actions. A message is a fact
- * that its sender records. Its receiver may act on it at any later time, or never, except that a new synchronization
- * ends the connection before it. Any server may try to lead any epoch.
+ * Every write to a disk is an action of its own, and a server can crash between any two actions. A
+ * message is a fact that its sender records. Its receiver may act on it at any later time, or
+ * never, except that a new synchronization ends the connection before it. Any server may try to
+ * lead any epoch.
  */
 import {
   atMost,
@@ -62,7 +64,8 @@ export const leading = variable("leading", [s], FALSE);
 export const lastProposed = variable("lastProposed", [s], empty);
 export const lastCommitted = variable("lastCommitted", [s], empty);
 
-// --- What a leader of e has sent: NEWLEADER, UPTODATE, COMMIT, PROPOSAL. Epoch 0 has no leader, and the empty history.
+// --- What a leader of e has sent: NEWLEADER, UPTODATE, COMMIT, PROPOSAL. Epoch 0 has no leader,
+// and the empty history.
 
 export const begun = variable("begun", [e], equal(e, epoch0));
 export const established = variable("established", [e], equal(e, epoch0));
@@ -108,7 +111,10 @@ const LEADS = { "l leads e": and(leading(l), equal(acceptedEpoch(l), e)) };
 const ACCEPTED = { "e is the acceptedEpoch on the disk": equal(acceptedEpoch(s), e) };
 const SYNCHRONIZING = { ...ACCEPTED, "the leader is synchronizing s": synchronizing(s, e) };
 const HAS_OFFER = {
-  "the leader's history is on the disk": and(prefix(offered(s, e), history(s)), prefix(history(s), proposed(e))),
+  "the leader's history is on the disk": and(
+    prefix(offered(s, e), history(s)),
+    prefix(history(s), proposed(e)),
+  ),
 };
 const INTACT = { "s is not damaged": intact(s) };
 const QUORUM = { "q is a quorum": quorum(q) };
@@ -124,7 +130,9 @@ export const ZAB_ACTIONS = {
     effects: [set(acceptedEpoch(s), e), set(mayPromise(s), TRUE), set(leading(s), FALSE)],
   },
   promise: {
-    about: "s sends l an ACKEPOCH that counts for e, and reports the currentEpoch d and the history h (f.1.2).",
+    about:
+      "s sends l an ACKEPOCH that counts for e, " +
+      "and reports the currentEpoch d and the history h (f.1.2).",
     params: { s, e, l, d, h },
     guards: {
       ...ACCEPTED,
@@ -149,9 +157,14 @@ export const ZAB_ACTIONS = {
       "l is not damaged": intact(l),
       "h is the history on the disk": equal(h, history(l)),
       ...QUORUM,
-      "the others in q have promised e to l": each(q, (other) => or(equal(other, l), promised(other, e, l))),
+      "the others in q have promised e to l": each(q, (other) =>
+        or(equal(other, l), promised(other, e, l)),
+      ),
       "none of them has reported a more recent history": each(q, (other) =>
-        or(equal(other, l), notMoreRecent([reportedEpoch(other, e), reportedHistory(other, e)], standingOf(l))),
+        or(
+          equal(other, l),
+          notMoreRecent([reportedEpoch(other, e), reportedHistory(other, e)], standingOf(l)),
+        ),
       ),
     },
     effects: [
@@ -179,7 +192,8 @@ export const ZAB_ACTIONS = {
 
   synchronize: {
     about:
-      "l sends s the history h by DIFF, TRUNC or SNAP, and forgets what s has acknowledged beyond h (ℓ.2.1, ℓ.3.3).",
+      "l sends s the history h by DIFF, TRUNC or SNAP, " +
+      "and forgets what s has acknowledged beyond h (ℓ.2.1, ℓ.3.3).",
     params: { l, e, s, h },
     guards: { ...LEADS, "h is the leader's committed history": equal(h, lastCommitted(l)) },
     effects: [
@@ -189,7 +203,8 @@ export const ZAB_ACTIONS = {
     ],
   },
   truncate: {
-    about: "s cuts its history back to h, for a TRUNC or before a SNAP. That may take several steps.",
+    about:
+      "s cuts its history back to h, for a TRUNC or before a SNAP. That may take several steps.",
     params: { s, e, h },
     guards: {
       ...SYNCHRONIZING,
@@ -208,7 +223,8 @@ export const ZAB_ACTIONS = {
   },
   append: {
     about:
-      "A txn of a DIFF or a proposal reaches the disk of s, perhaps long after its leader has gone (f.2.1, f.3.2).",
+      "A txn of a DIFF or a proposal reaches the disk of s, " +
+      "perhaps long after its leader has gone (f.2.1, f.3.2).",
     params: { s, e, h },
     guards: {
       "the history grows by one txn": oneMore(history(s), h),
@@ -228,8 +244,16 @@ export const ZAB_ACTIONS = {
     about: "s acknowledges NEWLEADER (f.2.1).",
     params: { s, e },
     // Without HAS_OFFER: ZOOKEEPER-3911.
-    guards: { ...SYNCHRONIZING, ...HAS_OFFER, "e is the currentEpoch on the disk": equal(currentEpoch(s), e) },
-    effects: [set(synchronizing(s, e), FALSE), set(joined(s, e), TRUE), set(acked(s, e), offered(s, e))],
+    guards: {
+      ...SYNCHRONIZING,
+      ...HAS_OFFER,
+      "e is the currentEpoch on the disk": equal(currentEpoch(s), e),
+    },
+    effects: [
+      set(synchronizing(s, e), FALSE),
+      set(joined(s, e), TRUE),
+      set(acked(s, e), offered(s, e)),
+    ],
   },
   establish: {
     about: "l commits the initial history of e, and begins to serve (ℓ.2.2).",
@@ -260,7 +284,10 @@ export const ZAB_ACTIONS = {
     params: { s, e, h },
     guards: {
       ...ACCEPTED,
-      "s has acknowledged NEWLEADER on this connection": and(joined(s, e), not(synchronizing(s, e))),
+      "s has acknowledged NEWLEADER on this connection": and(
+        joined(s, e),
+        not(synchronizing(s, e)),
+      ),
       "the leader has proposed h": prefix(h, proposed(e)),
       "h is on the disk": prefix(h, history(s)),
     },
@@ -298,7 +325,9 @@ export const ZAB_ACTIONS = {
     ],
   },
   catchUpEpoch: {
-    about: "Recovery raises currentEpoch to e, after a crash between the txns of a DIFF and currentEpoch.",
+    about:
+      "Recovery raises currentEpoch to e, " +
+      "after a crash between the txns of a DIFF and currentEpoch.",
     params: { s, e },
     guards: {
       "e is the epoch of the last txn": equal(e, lastEpoch(history(s))),
@@ -309,7 +338,8 @@ export const ZAB_ACTIONS = {
   },
   loseHistory: {
     about:
-      "The files of s are damaged or set aside, so that it has any history h. It notices that, and keeps acceptedEpoch.",
+      "The files of s are damaged or set aside, so that it has any history h. " +
+      "It notices that, and keeps acceptedEpoch.",
     params: { s, h },
     guards: {},
     effects: [set(intact(s), FALSE), set(history(s), h)],

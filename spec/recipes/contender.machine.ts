@@ -1,16 +1,20 @@
 /**
- * The life of a contender for a lock, a permit or a leadership (Hunt et al., ATC 2010, section 2.4): it queues with an
- * ephemeral sequential node, and holds when no earlier node blocks it. Diagram: contender.
+ * The life of a contender for a lock, a permit or a leadership (Hunt et al., ATC 2010, section
+ * 2.4): it queues with an ephemeral sequential node, and holds when no earlier node blocks it.
+ * Diagram: contender.
  *
- * A holder has a lease by its own clock. It asks a quorum of the servers every T/5, T being the session
- * timeout, and gives up 3T/5 after it *sent* the last question that was answered. Servers expire a session no earlier
- * than 2T/3 after an answer, so the holder has stopped before the next one begins, however late answers arrive. This
- * assumes that the clocks run at the same rate and that the holder is not frozen; the fence covers the rest.
+ * A holder has a lease by its own clock. It asks a quorum of the servers every T/5, T being the
+ * session timeout, and gives up 3T/5 after it *sent* the last question that was answered. Servers
+ * expire a session no earlier than 2T/3 after an answer, so the holder has stopped before the next
+ * one begins, however late answers arrive. This assumes that the clocks run at the same rate and
+ * that the holder is not frozen; the fence covers the rest.
  */
 import { assign, setup } from "xstate";
 import { chartActions } from "../chart-actions.ts";
 
-/** The last confirmation: the session's timeout T, and the time since its question was sent, in ms. */
+/**
+ * The last confirmation: the session's timeout T, and the time since its question was sent, in ms.
+ */
 interface Confirmation {
   readonly timeoutMs: number;
   readonly ageMs: number;
@@ -37,7 +41,10 @@ export type ContenderEvent =
 
 export type LossReason = "lease" | "node" | "session" | "refusal" | "client";
 
-/** The first four are work with requests. Each of them ends the work before it, whose answers are then ignored. */
+/**
+ * The first four are work with requests. Each of them ends the work before it, whose answers are
+ * then ignored.
+ */
 export type ContenderEffect =
   | { readonly type: "node.create" }
   /** Delete all nodes of this contender, including those whose creation was not answered. */
@@ -92,7 +99,9 @@ export const contenderMachine = setup({
           on: { CREATED: "waiting", ANSWER_LOST: "inDoubt" },
         },
         inDoubt: {
-          description: "It may have a node that it does not know, or one that it cannot use. It removes them all.",
+          description:
+            "It may have a node that it does not know, or one that it cannot use. " +
+            "It removes them all.",
           entry: "nodes.remove",
           on: { NODES_REMOVED: "creating" },
         },
@@ -102,16 +111,21 @@ export const contenderMachine = setup({
           on: { TURN_CAME: "confirming" },
         },
         confirming: {
-          description: "No node blocks it, but that answer may be old. It asks for its first lease.",
+          description:
+            "No node blocks it, but that answer may be old. It asks for its first lease.",
           entry: "lease.confirm",
           on: {
             CONFIRMED: [
               {
                 guard: "isFresh",
                 target: "#contender.held",
-                actions: [assign(({ event: { timeoutMs, ageMs } }) => ({ timeoutMs, ageMs })), "caller.grant"],
+                actions: [
+                  assign(({ event: { timeoutMs, ageMs } }) => ({ timeoutMs, ageMs })),
+                  "caller.grant",
+                ],
               },
-              // With a link that stays this slow it would never hold, and would block all behind it.
+              // With a link that stays this slow it would never hold, and would block all behind
+              // it.
               { target: "inDoubt" },
             ],
           },
@@ -142,7 +156,8 @@ export const contenderMachine = setup({
         },
         suspended: {
           description:
-            "There is no connection. It holds on for the rest of its lease, and renews it as soon as it can.",
+            "There is no connection. " +
+            "It holds on for the rest of its lease, and renews it as soon as it can.",
           entry: "lease.confirm",
           on: { DISCONNECTED: {} },
         },
@@ -150,7 +165,8 @@ export const contenderMachine = setup({
     },
     lost: {
       description:
-        "The holder was told to stop. Its node stays for T/5, so that it has time to do so if the session lives.",
+        "The holder was told to stop. " +
+        "Its node stays for T/5, so that it has time to do so if the session lives.",
       entry: "work.stop",
       after: { grace: "leaving" },
       on: {
@@ -162,7 +178,9 @@ export const contenderMachine = setup({
       },
     },
     leaving: {
-      description: "Its nodes are removed in the background, however long that takes, and in a new session if need be.",
+      description:
+        "Its nodes are removed in the background, however long that takes, " +
+        "and in a new session if need be.",
       entry: "nodes.remove",
       on: {
         NODES_REMOVED: "released",

@@ -1,8 +1,10 @@
 /**
- * A write, a sync or a move on the server of its client, while leaders come and go (decision 9). Diagram: forwarded-write.
+ * A write, a sync or a move on the server of its client, while leaders come and go (decision 9).
+ * Diagram: forwarded-write.
  *
- * Compiled to one integer per request. An event that a state does not list does not concern that request. Difference
- * from Apache ZooKeeper, which closes every connection when a role ends: here a write outlives its leader.
+ * Compiled to one integer per request. An event that a state does not list does not concern that
+ * request. Difference from Apache ZooKeeper, which closes every connection when a role ends: here a
+ * write outlives its leader.
  */
 import { setup } from "xstate";
 import { chartActions } from "../chart-actions.ts";
@@ -11,16 +13,24 @@ export type ForwardedWriteEvent =
   /** The request has its place in the order of its session. */
   | { readonly type: "WRITE_QUEUED" }
   | { readonly type: "SYNC_QUEUED" }
-  /** The client has been told that its session lives, before the move to this connection is committed. */
+  /**
+   * The client has been told that its session lives, before the move to this connection is
+   * committed.
+   */
   | { readonly type: "MOVE_QUEUED" }
   | { readonly type: "MOVE_CONFIRMED" }
-  /** Follows at once if this server has a leader, but not before the connection's move is confirmed. */
+  /**
+   * Follows at once if this server has a leader, but not before the connection's move is confirmed.
+   */
   | { readonly type: "LEADER_PRESENT" }
   /** The role has ended, or is about to end. */
   | { readonly type: "LEADER_LOST" }
   /** A role has started in a later epoch, whose complete history is applied here. */
   | { readonly type: "EPOCH_CHANGED" }
-  /** A role has started in the same epoch: only the link had broken, or an observer has another master. */
+  /**
+   * A role has started in the same epoch: only the link had broken, or an observer has another
+   * master.
+   */
   | { readonly type: "EPOCH_CONTINUED" }
   /** A txn with the request's session and number was applied. */
   | { readonly type: "COMMITTED" }
@@ -51,23 +61,39 @@ const write = writeSetup.createStateConfig({
   states: {
     waiting: {
       description: "No leader has had the write.",
-      on: { LEADER_PRESENT: submit, EPOCH_CHANGED: submit, EPOCH_CONTINUED: submit, CONNECTION_ENDED: "#dropped" },
+      on: {
+        LEADER_PRESENT: submit,
+        EPOCH_CHANGED: submit,
+        EPOCH_CONTINUED: submit,
+        CONNECTION_ENDED: "#dropped",
+      },
     },
     submitted: {
       description: "The write was sent to the present leader.",
-      on: { COMMITTED: "#answered", ANSWERED_HERE: "#answered", LEADER_LOST: "inDoubt", CONNECTION_ENDED: "#orphaned" },
-    },
-    inDoubt: {
-      description: "The last leader may have proposed the write. If so, the next leader's history may answer it.",
       on: {
         COMMITTED: "#answered",
-        EPOCH_CHANGED: { ...submit, description: "The history does not have the write, and never will." },
+        ANSWERED_HERE: "#answered",
+        LEADER_LOST: "inDoubt",
+        CONNECTION_ENDED: "#orphaned",
+      },
+    },
+    inDoubt: {
+      description:
+        "The last leader may have proposed the write. " +
+        "If so, the next leader's history may answer it.",
+      on: {
+        COMMITTED: "#answered",
+        EPOCH_CHANGED: {
+          ...submit,
+          description: "The history does not have the write, and never will.",
+        },
         EPOCH_CONTINUED: { target: "givenUp", description: "The leader may still have the write." },
         CONNECTION_ENDED: "#orphaned",
       },
     },
     givenUp: {
-      description: "This server cannot know the outcome. No later request of the connection is submitted.",
+      description:
+        "This server cannot know the outcome. No later request of the connection is submitted.",
       entry: "connection.end",
       on: { CONNECTION_ENDED: "#orphaned" },
     },
@@ -95,23 +121,35 @@ export const forwardedWriteMachine = writeSetup.createMachine({
   initial: "received",
   states: {
     received: {
-      description: "The ensemble has no part in the request so far. Reads and refused requests remain here.",
+      description:
+        "The ensemble has no part in the request so far. Reads and refused requests remain here.",
       on: { WRITE_QUEUED: "write", SYNC_QUEUED: "sync", MOVE_QUEUED: "move" },
     },
     write,
     sync,
     move: {
-      description: "Writes of older connections may still take effect, so all requests but pings and logins wait.",
+      description:
+        "Writes of older connections may still take effect, " +
+        "so all requests but pings and logins wait.",
       on: { MOVE_CONFIRMED: "answered", CONNECTION_ENDED: "dropped" },
     },
     answered: { id: "answered", type: "final", description: "The reply is written." },
-    synced: { id: "synced", type: "final", description: "This server answers the sync in its turn, like a read." },
-    dropped: { id: "dropped", type: "final", description: "The request has no effect, and nobody waits for it." },
+    synced: {
+      id: "synced",
+      type: "final",
+      description: "This server answers the sync in its turn, like a read.",
+    },
+    dropped: {
+      id: "dropped",
+      type: "final",
+      description: "The request has no effect, and nobody waits for it.",
+    },
     orphaned: {
       id: "orphaned",
       type: "final",
       description:
-        "The write may still be committed. Its txn must not answer a request of the session's next connection.",
+        "The write may still be committed. " +
+        "Its txn must not answer a request of the session's next connection.",
       entry: "orphan.remember",
     },
   },

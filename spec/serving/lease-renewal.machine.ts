@@ -1,32 +1,44 @@
 /**
  * How a server renews the leases of its clients (decision 9). Diagram: lease-renewal.
  *
- * A client with the session timeout T believes in its session, and in its locks, until 2T/3 after the last thing that it
- * has received. So a server may send it something only while the session cannot expire within that time.
+ * A client with the session timeout T believes in its session, and in its locks, until 2T/3 after
+ * the last thing that it has received. So a server may send it something only while the session
+ * cannot expire within that time.
  *
- * A server reports the clients that it has heard, and the leader confirms the report after a quorum has answered a ping.
- * Then no leader, present or future, expires such a session until T after its client was heard. Clocks need not show
- * the same time; spec/proof/lease.ts has the bound on their drift.
+ * A server reports the clients that it has heard, and the leader confirms the report after a quorum
+ * has answered a ping. Then no leader, present or future, expires such a session until T after its
+ * client was heard. Clocks need not show the same time; spec/proof/lease.ts has the bound on their
+ * drift.
  *
- * Many idle clients cause a report per round trip, so the chart is compiled to an integer. An event that a state does not
- * list changes nothing. The timers only send clients away: whether a client is answered depends on its lease alone.
+ * Many idle clients cause a report per round trip, so the chart is compiled to an integer. An event
+ * that a state does not list changes nothing. The timers only send clients away: whether a client
+ * is answered depends on its lease alone.
  */
 import { setup } from "xstate";
 import { implementing } from "../abstract-actions.ts";
 import { chartActions, type HotIn, hot } from "../chart-actions.ts";
 
 // Ages of a lease, as parts of T.
-/** From this age on, the client is reported at once instead of at the next tick, so that a busy one never waits. */
+/**
+ * From this age on, the client is reported at once instead of at the next tick, so that a busy one
+ * never waits.
+ */
 export const RENEW_FROM = 1 / 6;
 export const ANSWER_UNTIL = 1 / 3;
 /** The client is sent away, and has the other half of T to find a server that has a leader. */
 export const SEND_AWAY_FROM = 1 / 2;
 /** Part of T that the leader has for its confirmation. */
 export const CONFIRM_WITHIN = 1 / 6;
-/** A session expires so much later than T, which allows for clocks that drift and for answers that are under way. */
+/**
+ * A session expires so much later than T, which allows for clocks that drift and for answers that
+ * are under way.
+ */
 export const EXPIRY_MARGIN = 1 / 100;
 
-/** CONFIRM_WITHIN in ms. A leader whose last confirmation took `lastMs` is slow and not dead, and gets twice that time. */
+/**
+ * CONFIRM_WITHIN in ms. A leader whose last confirmation took `lastMs` is slow and not dead, and
+ * gets twice that time.
+ */
 export function confirmLimitMs(timeoutMs: number, lastMs: number): number {
   return Math.max(timeoutMs * CONFIRM_WITHIN, Math.min(2 * lastMs, timeoutMs * SEND_AWAY_FROM));
 }
@@ -41,7 +53,10 @@ export type LeaseEvent =
   | { readonly type: "STARTED_ALONE" }
   | { readonly type: "ROLE_ENDED" }
   | { readonly type: "CLIENT_HEARD" }
-  /** A client with an old lease was heard, a client wants to resume its session, or half a tick has passed. */
+  /**
+   * A client with an old lease was heard, a client wants to resume its session, or half a tick has
+   * passed.
+   */
   | { readonly type: "REPORT_DUE" }
   | { readonly type: "REPORT_CONFIRMED" }
   /** A client has asked for a session, so there is one more deadline. */
@@ -66,21 +81,34 @@ const leaseSetup = setup({
   types: { events: {} as LeaseEvent },
   actions: chartActions<LeaseEffect>(),
   delays: {
-    confirmLimit: ({ event }) => (event.type === "TURN_ENDED" ? Math.ceil(event.minTimeoutMs * CONFIRM_WITHIN) : 0),
+    confirmLimit: ({ event }) =>
+      event.type === "TURN_ENDED" ? Math.ceil(event.minTimeoutMs * CONFIRM_WITHIN) : 0,
     nextDeadline: ({ event }) =>
-      Math.max(BETWEEN_CHECKS_MS, event.type === "CLIENTS_REMAIN" ? Math.ceil(event.nextDeadlineInMs) : 0),
+      Math.max(
+        BETWEEN_CHECKS_MS,
+        event.type === "CLIENTS_REMAIN" ? Math.ceil(event.nextDeadlineInMs) : 0,
+      ),
     betweenChecks: BETWEEN_CHECKS_MS,
   },
 });
 
-const confirm = (target: string) => ({ target, actions: "leases.extend", meta: implementing("renewLease") }) as const;
+const confirm = (target: string) =>
+  ({ target, actions: "leases.extend", meta: implementing("renewLease") }) as const;
 const beginWithoutLeader = { target: "#leaderless", actions: "wait.begin" } as const;
 
 const checking = leaseSetup.createStateConfig({
-  description: "Clients are checked at the end of the turn, since a confirmation may be waiting in a socket.",
-  on: { TURN_ENDED: { actions: "clients.sendAway" }, CLIENTS_REMAIN: "waiting", NO_CLIENT_REMAINS: "empty" },
+  description:
+    "Clients are checked at the end of the turn, since a confirmation may be waiting in a socket.",
+  on: {
+    TURN_ENDED: { actions: "clients.sendAway" },
+    CLIENTS_REMAIN: "waiting",
+    NO_CLIENT_REMAINS: "empty",
+  },
 });
-const waiting = { description: "No client's deadline has passed.", after: { nextDeadline: "checking" } } as const;
+const waiting = {
+  description: "No client's deadline has passed.",
+  after: { nextDeadline: "checking" },
+} as const;
 const empty = { description: "No client has a session here." } as const;
 
 const life = leaseSetup.createStateConfig({
@@ -98,7 +126,8 @@ const life = leaseSetup.createStateConfig({
       states: { checking, waiting, empty },
     },
     alone: {
-      description: "No other server can expire this server's sessions, so it renews their leases itself.",
+      description:
+        "No other server can expire this server's sessions, so it renews their leases itself.",
       on: {
         CLIENT_HEARD: hot("lease.grant"),
         ROLE_ENDED: beginWithoutLeader,
@@ -119,7 +148,9 @@ const life = leaseSetup.createStateConfig({
     },
     reported: {
       id: "reported",
-      description: "The leader has a report to confirm. There is one at a time, since a confirmation does not name it.",
+      description:
+        "The leader has a report to confirm. " +
+        "There is one at a time, since a confirmation does not name it.",
       initial: "idle",
       after: { confirmLimit: "overdue" },
       on: { ROLE_ENDED: "leaderless" },
@@ -135,7 +166,8 @@ const life = leaseSetup.createStateConfig({
       },
     },
     overdue: {
-      description: "The leader, or its quorum, does not answer. Each client is sent away at its deadline.",
+      description:
+        "The leader, or its quorum, does not answer. Each client is sent away at its deadline.",
       initial: "checking",
       on: { REPORT_CONFIRMED: confirm("#confirmed.due"), ROLE_ENDED: "leaderless" },
       states: {
@@ -143,7 +175,8 @@ const life = leaseSetup.createStateConfig({
         waiting: { ...waiting, on: { SESSION_REQUESTED: "gathering" } },
         empty: { ...empty, on: { SESSION_REQUESTED: "gathering" } },
         gathering: {
-          description: "A new client may have the earliest deadline. Those that follow it share its check.",
+          description:
+            "A new client may have the earliest deadline. Those that follow it share its check.",
           after: { betweenChecks: "checking" },
         },
       },

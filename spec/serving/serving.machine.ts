@@ -1,8 +1,9 @@
 /**
  * What a server does with its clients while its roles come and go (decision 9). Diagram: serving.
  *
- * Difference from Apache ZooKeeper, which closes every connection when a role ends: here sessions stay connected while
- * the next leader is elected. Their leases (lease-renewal.machine.ts) apply in every state.
+ * Difference from Apache ZooKeeper, which closes every connection when a role ends: here sessions
+ * stay connected while the next leader is elected. Their leases (lease-renewal.machine.ts) apply in
+ * every state.
  */
 import { assign, setup } from "xstate";
 import { chartActions, type HotIn, hot } from "../chart-actions.ts";
@@ -25,14 +26,23 @@ export type ServingEvent =
   | { readonly type: "ROLE_STARTED"; readonly mode: ServingMode; readonly epoch: number }
   /** An observer will change its master as soon as the present one has answered everything. */
   | { readonly type: "ROLE_ENDING" }
-  /** The role has ended, and the next leader's history will tell what has become of the clients' writes. */
+  /**
+   * The role has ended, and the next leader's history will tell what has become of the clients'
+   * writes.
+   */
   | { readonly type: "LEADER_LOST"; readonly keepMs: number }
-  /** The role has ended or the tree is replaced, and this server cannot know what its clients have missed. */
+  /**
+   * The role has ended or the tree is replaced, and this server cannot know what its clients have
+   * missed.
+   */
   | { readonly type: "ROLE_ENDED" }
   | { readonly type: "TXN_APPLIED" };
 
 export type ServingEffect =
-  /** Requests go to the new role. `newEpoch`: unanswered writes were not executed, and are submitted again. */
+  /**
+   * Requests go to the new role. `newEpoch`: unanswered writes were not executed, and are submitted
+   * again.
+   */
   | { readonly type: "requests.open"; readonly newEpoch: boolean }
   /** Writes, syncs and requests for sessions wait. */
   | { readonly type: "requests.pause" }
@@ -44,7 +54,10 @@ export type ServingEffect =
   /** The same, but only if a client has a session. */
   | { readonly type: "sessions.drop" };
 
-/** An election among running servers takes less. A client that is disconnected may take a second to come back. */
+/**
+ * An election among running servers takes less. A client that is disconnected may take a second to
+ * come back.
+ */
 const NEWCOMERS_WAIT_MS = 250;
 
 const servingSetup = setup({
@@ -66,7 +79,8 @@ const servingSetup = setup({
 });
 
 const applied = { TXN_APPLIED: hot("clients.committed") } as const;
-const epochOf = (event: ServingEvent): number | null => (event.type === "ROLE_STARTED" ? event.epoch : null);
+const epochOf = (event: ServingEvent): number | null =>
+  event.type === "ROLE_STARTED" ? event.epoch : null;
 
 const open = [
   {
@@ -86,7 +100,10 @@ const newcomers = servingSetup.createStateConfig({
       tags: "newcomersWait",
       after: { newcomersWait: "refused" },
     },
-    refused: { description: "New clients are disconnected, and try other servers.", entry: "newcomers.drop" },
+    refused: {
+      description: "New clients are disconnected, and try other servers.",
+      entry: "newcomers.drop",
+    },
   },
 });
 
@@ -106,7 +123,8 @@ const life = servingSetup.createStateConfig({
         target: ".serving",
         actions: ["sessions.drop", ...open],
         description:
-          "The leader of an epoch in between may have been Apache's, which does not record that sessions move.",
+          "The leader of an epoch in between may have been Apache's, " +
+          "which does not record that sessions move.",
       },
       { target: ".serving", actions: open },
     ],
@@ -115,19 +133,32 @@ const life = servingSetup.createStateConfig({
   states: {
     closed: {
       description: "No client gets a session.",
-      on: { ...applied, LEADER_LOST: { description: "A role may end in the last turn of a server that stops." } },
+      on: {
+        ...applied,
+        LEADER_LOST: { description: "A role may end in the last turn of a server that stops." },
+      },
     },
-    readOnly: { description: "There is no leader. Clients that allow it read what is committed, and cannot write." },
+    readOnly: {
+      description:
+        "There is no leader. Clients that allow it read what is committed, and cannot write.",
+    },
     serving: {
       description: "Clients read this server's tree, and see only what is committed.",
       initial: "open",
       on: {
         ...applied,
-        LEADER_LOST: { target: "leaderless", actions: assign({ keepMs: ({ event }) => event.keepMs }) },
+        LEADER_LOST: {
+          target: "leaderless",
+          actions: assign({ keepMs: ({ event }) => event.keepMs }),
+        },
       },
       states: {
         open: { description: "Writes go to the leader.", on: { ROLE_ENDING: "paused" } },
-        paused: { ...newcomers, description: "New writes wait for the next role.", entry: "requests.pause" },
+        paused: {
+          ...newcomers,
+          description: "New writes wait for the next role.",
+          entry: "requests.pause",
+        },
       },
     },
     leaderless: {
@@ -140,9 +171,14 @@ const life = servingSetup.createStateConfig({
           description: "Whether replies and events are sent.",
           initial: "flowing",
           states: {
-            flowing: { description: "The tree has only committed txns.", on: { TXN_APPLIED: "held" } },
+            flowing: {
+              description: "The tree has only committed txns.",
+              on: { TXN_APPLIED: "held" },
+            },
             held: {
-              description: "The tree catches up with txns that may still be truncated, so clients are sent nothing.",
+              description:
+                "The tree catches up with txns that may still be truncated, " +
+                "so clients are sent nothing.",
               tags: "holdsOutput",
               on: applied,
             },

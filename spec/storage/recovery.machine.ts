@@ -1,18 +1,22 @@
 /**
- * Recovery of a server from its disk: newest valid snapshot → replay of the logs → epoch files → removal of data that
- * must not stay → ready. TRUNC uses the same steps to remove everything after a given zxid. Source:
- * FileTxnSnapLog.restore, FileTxnLog.truncate, QuorumPeer.loadDataBase. Diagram: recovery.
+ * Recovery of a server from its disk: newest valid snapshot → replay of the logs → epoch files →
+ * removal of data that must not stay → ready. TRUNC uses the same steps to remove everything after
+ * a given zxid. Source: FileTxnSnapLog.restore, FileTxnLog.truncate, QuorumPeer.loadDataBase.
+ * Diagram: recovery.
  *
- * Every step that changes the disk is a separate state, so that the chart covers a crash between any two of them:
- * - Nothing is changed before snapshot, logs and epoch files have been read completely. A failed recovery leaves the
- *   disk unchanged.
- * - Newer data is removed first: snapshots, then logs, then the end of the last log. After a crash at any point, a
- *   history without gaps remains, and the next recovery finds it.
- * - A damaged member of an ensemble starts without a history and without a vote, and keeps its promises. Its files are
- *   set aside only when it has found a leader, and after the disk says that it has no vote (decision 14).
+ * Every step that changes the disk is a separate state, so that the chart covers a crash between
+ * any two of them:
+ * - Nothing is changed before snapshot, logs and epoch files have been read completely. A failed
+ *   recovery leaves the disk unchanged.
+ * - Newer data is removed first: snapshots, then logs, then the end of the last log. After a crash
+ *   at any point, a history without gaps remains, and the next recovery finds it.
+ * - A damaged member of an ensemble starts without a history and without a vote, and keeps its
+ *   promises. Its files are set aside only when it has found a leader, and after the disk says that
+ *   it has no vote (decision 14).
  *
- * Differences from Apache ZooKeeper (deviations.md, "recovery"): torn tails are cut off, gaps inside an epoch stop the
- * start, TRUNC removes newer snapshots too, and a log that is ahead of currentEpoch is explained by acceptedEpoch.
+ * Differences from Apache ZooKeeper (deviations.md, "recovery"): torn tails are cut off, gaps
+ * inside an epoch stop the start, TRUNC removes newer snapshots too, and a log that is ahead of
+ * currentEpoch is explained by acceptedEpoch.
  */
 import { assign } from "xstate";
 import { implementing } from "../abstract-actions.ts";
@@ -53,11 +57,15 @@ export const recoveryMachine = recoverySetup.createMachine({
   }),
   initial: "settling",
   on: {
-    DISK_FAILED: { target: ".failed.disk", actions: assign({ failure: ({ event }) => event.failure }) },
+    DISK_FAILED: {
+      target: ".failed.disk",
+      actions: assign({ failure: ({ event }) => event.failure }),
+    },
   },
   states: {
     settling: {
-      description: "Waiting until pending writes are complete, so that they do not interfere with recovery.",
+      description:
+        "Waiting until pending writes are complete, so that they do not interfere with recovery.",
       entry: "recovery.settle",
       on: { WRITES_SETTLED: "listing" },
     },
@@ -74,7 +82,9 @@ export const recoveryMachine = recoverySetup.createMachine({
           })),
         },
         DATA_REFUSED: {
-          description: "Snapshots are in the log directory or logs in the snapshot directory, so a path is wrong.",
+          description:
+            "Snapshots are in the log directory or logs in the snapshot directory, " +
+            "so a path is wrong.",
           target: "failed.layout",
           actions: assign({ failure: ({ event }) => event.failure }),
         },
@@ -84,7 +94,10 @@ export const recoveryMachine = recoverySetup.createMachine({
       description: "Building the tree from the newest usable snapshot and the logs after it.",
       initial: "choosing",
       on: {
-        DATA_REFUSED: { target: ".doubting", actions: assign({ damage: ({ event }) => event.failure }) },
+        DATA_REFUSED: {
+          target: ".doubting",
+          actions: assign({ damage: ({ event }) => event.failure }),
+        },
         DISK_FAILED: {
           description: "A sector that cannot be read is damage too.",
           guard: "unreadableFile",
@@ -94,7 +107,8 @@ export const recoveryMachine = recoverySetup.createMachine({
       },
       states: {
         choosing: {
-          description: "Selecting the newest snapshot that was not tried yet. Only a new directory has none.",
+          description:
+            "Selecting the newest snapshot that was not tried yet. Only a new directory has none.",
           always: [
             { guard: "damaged", target: "doubting" },
             { guard: "hasCandidate", target: "inspecting" },
@@ -109,8 +123,12 @@ export const recoveryMachine = recoverySetup.createMachine({
         },
         inspecting: {
           description:
-            "Checking the end of the file first, because an interrupted write leaves an incomplete snapshot.",
-          entry: { type: "recovery.inspectSnapshot", params: ({ context }) => ({ file: context.snapshots[0] ?? "" }) },
+            "Checking the end of the file first, " +
+            "because an interrupted write leaves an incomplete snapshot.",
+          entry: {
+            type: "recovery.inspectSnapshot",
+            params: ({ context }) => ({ file: context.snapshots[0] ?? "" }),
+          },
           on: {
             SNAPSHOT_WHOLE: "loading",
             SNAPSHOT_UNUSABLE: {
@@ -124,8 +142,12 @@ export const recoveryMachine = recoverySetup.createMachine({
         },
         loading: {
           description:
-            "Loading the snapshot into an empty database. The checksums at its end decide whether it is valid.",
-          entry: { type: "recovery.loadSnapshot", params: ({ context }) => ({ file: context.snapshots[0] ?? "" }) },
+            "Loading the snapshot into an empty database. " +
+            "The checksums at its end decide whether it is valid.",
+          entry: {
+            type: "recovery.loadSnapshot",
+            params: ({ context }) => ({ file: context.snapshots[0] ?? "" }),
+          },
           on: {
             SNAPSHOT_LOADED: { target: "replaying", actions: assign({ hasSnapshot: true }) },
             SNAPSHOT_UNUSABLE: {
@@ -138,7 +160,8 @@ export const recoveryMachine = recoverySetup.createMachine({
           },
         },
         probing: {
-          description: "There are logs but no snapshot. This is only acceptable if the logs contain no txns.",
+          description:
+            "There are logs but no snapshot. This is only acceptable if the logs contain no txns.",
           entry: "recovery.probeLogs",
           on: {
             LOGS_EMPTY: "fresh",
@@ -149,7 +172,10 @@ export const recoveryMachine = recoverySetup.createMachine({
                 target: "replaying",
                 actions: { type: "recovery.startEmpty", params: { zxid: ZERO_ZXID } },
               },
-              { target: "doubting", actions: assign({ damage: ({ event }) => logWithoutSnapshot(event.file) }) },
+              {
+                target: "doubting",
+                actions: assign({ damage: ({ event }) => logWithoutSnapshot(event.file) }),
+              },
             ],
           },
         },
@@ -163,7 +189,8 @@ export const recoveryMachine = recoverySetup.createMachine({
             },
             {
               description:
-                "The server may join an ensemble, but with its empty history it may neither vote nor be elected.",
+                "The server may join an ensemble, " +
+                "but with its empty history it may neither vote nor be elected.",
               target: "replaying",
               actions: { type: "recovery.startEmpty", params: { zxid: NO_ZXID } },
             },
@@ -171,18 +198,22 @@ export const recoveryMachine = recoverySetup.createMachine({
         },
         replaying: {
           description:
-            "Applying all txns after the snapshot, in zxid order and without gaps, up to the end or to the zxid of TRUNC.",
+            "Applying all txns after the snapshot, in zxid order and without gaps, " +
+            "up to the end or to the zxid of TRUNC.",
           entry: "recovery.replay",
           on: {
             REPLAYED: [
               {
-                description: "The end of the log has been erased, which can look like an incomplete write.",
+                description:
+                  "The end of the log has been erased, which can look like an incomplete write.",
                 guard: "logTooShort",
                 target: "doubting",
                 actions: assign({ damage: ({ event }) => logTooShort(event) }),
               },
               {
-                description: "Only Apache's leader asks a voter for that. With less than it had, it must not vote.",
+                description:
+                  "Only Apache's leader asks a voter for that. " +
+                  "With less than it had, it must not vote.",
                 guard: "cutsTooMuch",
                 target: "doubting",
                 actions: assign({ damage: ({ context }) => snapshotNotCut(context) }),
@@ -200,17 +231,23 @@ export const recoveryMachine = recoverySetup.createMachine({
           },
         },
         doubting: {
-          description: "No snapshot can be loaded, or the log is damaged. Only other servers can replace that.",
+          description:
+            "No snapshot can be loaded, or the log is damaged. " +
+            "Only other servers can replace that.",
           always: [
             { guard: "mayRepair", target: "#recovery.epochs" },
-            { target: "#recovery.failed.history", actions: assign({ failure: ({ context }) => context.damage }) },
+            {
+              target: "#recovery.failed.history",
+              actions: assign({ failure: ({ context }) => context.damage }),
+            },
           ],
         },
       },
     },
     epochs: {
       description:
-        "Reading and checking the epochs that this server has accepted (acceptedEpoch) and followed (currentEpoch).",
+        "Reading and checking the epochs that this server has accepted (acceptedEpoch) and " +
+        "followed (currentEpoch).",
       initial: "reading",
       states: {
         reading: {
@@ -233,9 +270,14 @@ export const recoveryMachine = recoverySetup.createMachine({
         },
         judging: {
           description:
-            "Checking that epoch of the last txn <= currentEpoch <= acceptedEpoch, unless a crash explains a difference.",
+            "Checking that epoch of the last txn <= currentEpoch <= acceptedEpoch, " +
+            "unless a crash explains a difference.",
           always: [
-            { guard: "unfinishedRepair", target: "#recovery.damaged", actions: assign({ damage: UNFINISHED_REPAIR }) },
+            {
+              guard: "unfinishedRepair",
+              target: "#recovery.damaged",
+              actions: assign({ damage: UNFINISHED_REPAIR }),
+            },
             { guard: "damaged", target: "#recovery.damaged" },
             {
               guard: "currentImpossible",
@@ -258,11 +300,14 @@ export const recoveryMachine = recoverySetup.createMachine({
       },
     },
     damaged: {
-      description: "The history is lost: the server may have acknowledged txns that it no longer has.",
+      description:
+        "The history is lost: the server may have acknowledged txns that it no longer has.",
       initial: "deciding",
       states: {
         deciding: {
-          description: "A repair needs other servers that have the history, and the epoch that this one has promised.",
+          description:
+            "A repair needs other servers that have the history, " +
+            "and the epoch that this one has promised.",
           always: [
             {
               guard: "beyondRepair",
@@ -271,33 +316,45 @@ export const recoveryMachine = recoverySetup.createMachine({
             },
             { guard: "setsAside", target: "revoking", actions: startWithoutHistory },
             {
-              description: "The files stay as they are, for an operator, until a quorum of other servers has a leader.",
+              description:
+                "The files stay as they are, for an operator, " +
+                "until a quorum of other servers has a leader.",
               target: "#recovery.ready",
               actions: [assign({ lastZxid: NO_ZXID, origin: "repair" }), startWithoutHistory],
             },
           ],
         },
         revoking: {
-          description: "Storing that this server has no vote. What remains of its files could look like a history.",
+          description:
+            "Storing that this server has no vote. " +
+            "What remains of its files could look like a history.",
           meta: implementing("loseHistory"),
           entry: "recovery.revokeVote",
           on: {
             EPOCH_WRITTEN: {
               target: "settingAside",
-              actions: assign({ lastZxid: NO_ZXID, currentEpoch: NO_EPOCH, unfinishedEpoch: null, origin: "repair" }),
+              actions: assign({
+                lastZxid: NO_ZXID,
+                currentEpoch: NO_EPOCH,
+                unfinishedEpoch: null,
+                origin: "repair",
+              }),
             },
           },
         },
         settingAside: {
           description: "Renaming all snapshots and logs. Nothing is deleted.",
           entry: "recovery.setAside",
-          on: { FILES_SET_ASIDE: { target: "#recovery.promising", actions: assign({ damage: null }) } },
+          on: {
+            FILES_SET_ASIDE: { target: "#recovery.promising", actions: assign({ damage: null }) },
+          },
         },
       },
     },
     cutting: {
       description:
-        "All data is valid. Newer snapshots, later logs and an incomplete last record are removed one after the other.",
+        "All data is valid. Newer snapshots, " +
+        "later logs and an incomplete last record are removed one after the other.",
       always: [
         { guard: "hasCut", target: "removing" },
         { guard: "needsSnapshot", target: "creating" },
@@ -309,12 +366,16 @@ export const recoveryMachine = recoverySetup.createMachine({
       description: "Removing one of them.",
       entry: { type: "recovery.cut", params: ({ context }) => ({ cut: context.cuts[0]! }) },
       on: {
-        CUT_MADE: { target: "cutting", actions: assign({ cuts: ({ context }) => context.cuts.slice(1) }) },
+        CUT_MADE: {
+          target: "cutting",
+          actions: assign({ cuts: ({ context }) => context.cuts.slice(1) }),
+        },
       },
     },
     creating: {
       description:
-        "Writing the first snapshot of a new directory. Later starts need it to know that the logs are complete.",
+        "Writing the first snapshot of a new directory. " +
+        "Later starts need it to know that the logs are complete.",
       entry: "recovery.createSnapshot",
       on: {
         SNAPSHOT_CREATED: { target: "cutting", actions: assign({ hasSnapshot: true }) },
@@ -335,7 +396,8 @@ export const recoveryMachine = recoverySetup.createMachine({
         },
         writingCurrent: {
           description:
-            "Needed for a formerly standalone directory, or after a crash between the synced txns and currentEpoch.",
+            "Needed for a formerly standalone directory, " +
+            "or after a crash between the synced txns and currentEpoch.",
           meta: implementing("catchUpEpoch", "enterEpoch"),
           entry: {
             type: "recovery.writeEpoch",
@@ -349,7 +411,8 @@ export const recoveryMachine = recoverySetup.createMachine({
           },
         },
         writingAccepted: {
-          description: "Needed for a formerly standalone directory, or if acceptedEpoch and its copy differ.",
+          description:
+            "Needed for a formerly standalone directory, or if acceptedEpoch and its copy differ.",
           entry: {
             type: "recovery.writeEpoch",
             params: ({ context }) => ({ kind: "acceptedEpoch", epoch: duePromise(context) }),
@@ -365,14 +428,20 @@ export const recoveryMachine = recoverySetup.createMachine({
           },
         },
         tidying: {
-          description: "currentEpoch is stored, so the temporary file of its last write is removed.",
-          entry: { type: "recovery.cut", params: { cut: { kind: "removeLeftover", file: "currentEpoch.tmp" } } },
+          description:
+            "currentEpoch is stored, so the temporary file of its last write is removed.",
+          entry: {
+            type: "recovery.cut",
+            params: { cut: { kind: "removeLeftover", file: "currentEpoch.tmp" } },
+          },
           on: { CUT_MADE: "#recovery.ready" },
         },
       },
     },
     ready: {
-      description: "Database, log and epochs agree with the disk. A damaged server has an empty database and no vote.",
+      description:
+        "Database, log and epochs agree with the disk. " +
+        "A damaged server has an empty database and no vote.",
       type: "final",
       entry: {
         type: "recovery.recovered",
@@ -391,7 +460,10 @@ export const recoveryMachine = recoverySetup.createMachine({
       states: {
         disk: { type: "final", description: "An operation failed: EIO, ENOSPC, EACCES." },
         layout: { type: "final", description: "Files are in the wrong directory." },
-        history: { type: "final", description: "Files are damaged, and other servers cannot replace them." },
+        history: {
+          type: "final",
+          description: "Files are damaged, and other servers cannot replace them.",
+        },
         epochs: { type: "final", description: "The epoch files contradict each other or the log." },
       },
     },

@@ -1,7 +1,8 @@
 /**
- * The life of a server's storage, and which of its jobs may run together. A job begins when its state is entered and is
- * cancelled when that is left. So snapshot, purge and scrub overlap, and none of them runs while the history is loaded or
- * replaced. Sources: FileTxnSnapLog, PurgeTxnLog; TigerBeetle's scrubber; decision 14. Diagram: storage.
+ * The life of a server's storage, and which of its jobs may run together. A job begins when its
+ * state is entered and is cancelled when that is left. So snapshot, purge and scrub overlap, and
+ * none of them runs while the history is loaded or replaced. Sources: FileTxnSnapLog, PurgeTxnLog;
+ * TigerBeetle's scrubber; decision 14. Diagram: storage.
  */
 import { assign, setup } from "xstate";
 import { chartActions } from "../chart-actions.ts";
@@ -44,7 +45,9 @@ export type StorageEvent =
   | { readonly type: "DAMAGE_FOUND"; readonly damage: StorageFailure }
   /** A new snapshot has every txn that was logged when the damage was found. */
   | { readonly type: "SNAPSHOT_COVERS" }
-  /** The damaged files are set aside, or an operation has failed. The next round finds what remains. */
+  /**
+   * The damaged files are set aside, or an operation has failed. The next round finds what remains.
+   */
   | { readonly type: "SCRUB_ENDED" }
   | { readonly type: "CLOSE" | "WRITES_SETTLED" | "FAILED" };
 
@@ -62,7 +65,10 @@ export type StorageEffect =
   | { readonly type: "readers.fail" }
   | { readonly type: "writes.settle" | "disk.abandon" };
 
-/** Each repair keeps a copy of the data. A disk that damages every new copy must not be filled with them. */
+/**
+ * Each repair keeps a copy of the data. A disk that damages every new copy must not be filled with
+ * them.
+ */
 export const MOST_REPAIRS = 3;
 
 const storageSetup = setup({
@@ -80,7 +86,9 @@ const storageSetup = setup({
 });
 
 const cancel = (job: StorageJob) => ({ type: "job.cancel", params: { job } }) as const;
-const takeDamage = storageSetup.assign(({ event }) => ("damage" in event ? { damage: event.damage } : {}));
+const takeDamage = storageSetup.assign(({ event }) =>
+  "damage" in event ? { damage: event.damage } : {},
+);
 const countBadRound = storageSetup.assign({ badRounds: ({ context }) => context.badRounds + 1 });
 
 const recover = {
@@ -104,7 +112,9 @@ const snapshot = storageSetup.createStateConfig({
       on: { SNAPSHOT_DUE: "throttled", SNAPSHOT_REQUESTED: "requested" },
     },
     throttled: {
-      description: "Enough txns have been logged. Nobody waits for this snapshot, so it pauses between its slices.",
+      description:
+        "Enough txns have been logged. " +
+        "Nobody waits for this snapshot, so it pauses between its slices.",
       tags: "writesSnapshot",
       entry: { type: "snapshot.write", params: { isThrottled: true } },
       exit: cancel("snapshot"),
@@ -126,7 +136,8 @@ const purge = storageSetup.createStateConfig({
   states: {
     idle: { description: "No purge is due.", always: { guard: "owesPurge", target: "removing" } },
     removing: {
-      description: "Removing old logs, then old snapshots. A purge that is cancelled begins again later.",
+      description:
+        "Removing old logs, then old snapshots. A purge that is cancelled begins again later.",
       entry: "purge.start",
       exit: cancel("purge"),
       on: { PURGE_ENDED: { target: "idle", actions: assign({ owesPurge: false }) } },
@@ -150,20 +161,32 @@ const scrub = storageSetup.createStateConfig({
             guard: "repairsFail",
             target: "resting",
             description: "New snapshots have not helped, so the damage is only reported.",
-            actions: [countBadRound, { type: "scrub.giveUp", params: ({ event }) => ({ damage: event.damage }) }],
+            actions: [
+              countBadRound,
+              { type: "scrub.giveUp", params: ({ event }) => ({ damage: event.damage }) },
+            ],
           },
-          { target: "covering", actions: { type: "scrub.cover", params: ({ event }) => ({ damage: event.damage }) } },
+          {
+            target: "covering",
+            actions: { type: "scrub.cover", params: ({ event }) => ({ damage: event.damage }) },
+          },
         ],
         SCRUB_ENDED: "resting",
       },
     },
     covering: {
-      description: "Starting a new log and writing a snapshot, after which no recovery needs the damaged file.",
+      description:
+        "Starting a new log and writing a snapshot, " +
+        "after which no recovery needs the damaged file.",
       exit: cancel("scrub"),
-      on: { SNAPSHOT_COVERS: { target: "settingAside", actions: countBadRound }, SCRUB_ENDED: "resting" },
+      on: {
+        SNAPSHOT_COVERS: { target: "settingAside", actions: countBadRound },
+        SCRUB_ENDED: "resting",
+      },
     },
     settingAside: {
-      description: "Renaming the damaged file and all older ones, so that those that remain have no gap.",
+      description:
+        "Renaming the damaged file and all older ones, so that those that remain have no gap.",
       entry: "scrub.setAside",
       exit: cancel("scrub"),
       on: { SCRUB_ENDED: "resting" },
@@ -187,7 +210,9 @@ export const storageMachine = storageSetup.createMachine({
       },
       states: {
         unloaded: {
-          description: "The files have not been read yet, or are damaged. Snapshots and logs stay as they are.",
+          description:
+            "The files have not been read yet, or are damaged. " +
+            "Snapshots and logs stay as they are.",
           on: { RECOVER: recover },
         },
         recovering: {
@@ -219,15 +244,22 @@ export const storageMachine = storageSetup.createMachine({
           on: { RECOVER: recover },
           states: {
             copying: {
-              description: "Writing the tree to a temporary file while it arrives. The old history is untouched.",
+              description:
+                "Writing the tree to a temporary file while it arrives. " +
+                "The old history is untouched.",
               entry: "copy.start",
               on: {
                 TREE_RECEIVED: { target: "storing", actions: ["log.cut", "copy.seal"] },
-                COPY_LAGS: { target: "#storage.open.ready", description: "The tree is written from memory later." },
+                COPY_LAGS: {
+                  target: "#storage.open.ready",
+                  description: "The tree is written from memory later.",
+                },
               },
             },
             storing: {
-              description: "Removing the txns after the tree from the log, and then giving the snapshot its name.",
+              description:
+                "Removing the txns after the tree from the log, " +
+                "and then giving the snapshot its name.",
               on: { SNAPSHOT_ENDED: "#storage.open.ready" },
             },
           },
@@ -242,7 +274,8 @@ export const storageMachine = storageSetup.createMachine({
     closed: { type: "final", description: "Everything is written.", entry: "disk.abandon" },
     failed: {
       type: "final",
-      description: "Nothing is written or acknowledged any more. Only a new process may read the disk again.",
+      description:
+        "Nothing is written or acknowledged any more. Only a new process may read the disk again.",
       entry: "disk.abandon",
     },
   },

@@ -1,7 +1,16 @@
-/** Server 2 of five, and what it concludes. `model-tests/simulator/partitions.test.ts` shows what all of them achieve together. */
+/**
+ * Server 2 of five, and what it concludes. `model-tests/simulator/partitions.test.ts` shows what
+ * all of them achieve together.
+ */
 import { describe, expect, test } from "vitest";
 import type { Epoch, ServerId, Zxid } from "../vocabulary.ts";
-import { type ClusterView, type LocalStatus, type Peer, statusOf, verdictOf } from "./cluster-view.ts";
+import {
+  type ClusterView,
+  type LocalStatus,
+  type Peer,
+  statusOf,
+  verdictOf,
+} from "./cluster-view.ts";
 
 const ids = (...numbers: number[]) => numbers as ServerId[];
 
@@ -31,7 +40,11 @@ function peer(id: number, status: Partial<Peer> = {}): Peer {
   };
 }
 
-function view(own: Partial<LocalStatus>, peers: Peer[], more: Partial<ClusterView> = {}): ClusterView {
+function view(
+  own: Partial<LocalStatus>,
+  peers: Peer[],
+  more: Partial<ClusterView> = {},
+): ClusterView {
   return {
     self: 2 as ServerId,
     quorum: { voters: ids(1, 2, 3, 4, 5) },
@@ -51,12 +64,24 @@ describe("a follower whose leader is silent", () => {
   test.for<[string, string, Peer[]]>([
     ["stays with less than a quorum", "none", [peer(1), peer(3, serves(5))]],
     ["leaves with a quorum", "with us", [peer(1), peer(3)]],
-    ["does not count a server that does not hear it", "none", [peer(1), peer(3, { hearsUs: false })]],
+    [
+      "does not count a server that does not hear it",
+      "none",
+      [peer(1), peer(3, { hearsUs: false })],
+    ],
     ["does not count a server with a slow disk", "none", [peer(1), peer(3, { disk: "busy" })]],
     ["does not count a server without a history", "none", [peer(1), peer(3, { zxid: -1 as Zxid })]],
-    ["takes the word of a server that sees a quorum", "without us", [peer(1, { hasPreVotes: true })]],
+    [
+      "takes the word of a server that sees a quorum",
+      "without us",
+      [peer(1, { hasPreVotes: true })],
+    ],
     ["leaves for another established leader", "without us", [peer(4, serves(4))]],
-    ["does not leave for one that does not hear it", "none", [peer(4, { ...serves(4), hearsUs: false })]],
+    [
+      "does not leave for one that does not hear it",
+      "none",
+      [peer(4, { ...serves(4), hearsUs: false })],
+    ],
     ["does not leave for one that is only elected", "none", [peer(4, elected(4))]],
   ])("%s", ([, quorum, peers]) => {
     const silent = view(serves(5), peers, { isLeaderSilent: true });
@@ -67,47 +92,95 @@ describe("a follower whose leader is silent", () => {
 
 describe("a leader", () => {
   const QUORUM = { followers: ids(1, 3) };
-  const ahead = (acceptedEpoch: number, currentEpoch = 1) => [peer(4, { acceptedEpoch, currentEpoch } as Peer)];
+  const ahead = (acceptedEpoch: number, currentEpoch = 1) => [
+    peer(4, { acceptedEpoch, currentEpoch } as Peer),
+  ];
 
   test.for<[string, ClusterView, object]>([
-    ["needs no heartbeats if it hears its followers", view(serves(2), [], QUORUM), { type: "LEADER_WORKS" }],
-    ["counts servers that send no heartbeats", view(elected(2), [], { others: ids(1, 3) }), { type: "LEADER_WORKS" }],
-    ["fails without a quorum", view(serves(2), [], { followers: ids(1) }), { failing: "no quorum" }],
-    ["fails if its disk has failed", view({ ...serves(2), disk: "failed" }, [], QUORUM), { failing: "disk" }],
+    [
+      "needs no heartbeats if it hears its followers",
+      view(serves(2), [], QUORUM),
+      { type: "LEADER_WORKS" },
+    ],
+    [
+      "counts servers that send no heartbeats",
+      view(elected(2), [], { others: ids(1, 3) }),
+      { type: "LEADER_WORKS" },
+    ],
+    [
+      "fails without a quorum",
+      view(serves(2), [], { followers: ids(1) }),
+      { failing: "no quorum" },
+    ],
+    [
+      "fails if its disk has failed",
+      view({ ...serves(2), disk: "failed" }, [], QUORUM),
+      { failing: "disk" },
+    ],
     [
       "that is only elected gives way to a better one",
       view(elected(2), [peer(1), peer(3, elected(3))]),
       { quorum: "without us", failing: "rival" },
     ],
-    ["does not give way to a worse one", view(elected(2), [peer(1, elected(1)), peer(3)]), { type: "LEADER_WORKS" }],
-    ["that serves gives way to nobody", view(serves(2), [peer(4, elected(4))], QUORUM), { type: "LEADER_WORKS" }],
-    ["notices a later accepted epoch", view(serves(2), ahead(7), QUORUM), { type: "EPOCH_OVERTAKEN", epoch: 7 }],
+    [
+      "does not give way to a worse one",
+      view(elected(2), [peer(1, elected(1)), peer(3)]),
+      { type: "LEADER_WORKS" },
+    ],
+    [
+      "that serves gives way to nobody",
+      view(serves(2), [peer(4, elected(4))], QUORUM),
+      { type: "LEADER_WORKS" },
+    ],
+    [
+      "notices a later accepted epoch",
+      view(serves(2), ahead(7), QUORUM),
+      { type: "EPOCH_OVERTAKEN", epoch: 7 },
+    ],
     ["ignores an impossible one", view(serves(2), ahead(101), QUORUM), { type: "LEADER_WORKS" }],
-    ["notices a foreign history", view(serves(2), ahead(7, 6), QUORUM), { type: "OTHER_HISTORY", epoch: 6 }],
+    [
+      "notices a foreign history",
+      view(serves(2), ahead(7, 6), QUORUM),
+      { type: "OTHER_HISTORY", epoch: 6 },
+    ],
   ])("%s", ([, seen, verdict]) => {
     expect(verdictOf(seen)).toMatchObject(verdict);
   });
 });
 
 describe("a server that looks for a leader", () => {
-  const WEIGHTLESS = { quorum: { voters: ids(1, 2, 3), groups: [ids(1, 2, 3)], weights: { 1: 1, 2: 0, 3: 1 } } };
+  const WEIGHTLESS = {
+    quorum: { voters: ids(1, 2, 3), groups: [ids(1, 2, 3)], weights: { 1: 1, 2: 0, 3: 1 } },
+  };
 
   test.for<[string, ClusterView, number | null]>([
     ["joins a leader that waits for followers", view({}, [peer(4, elected(4))]), 4],
-    ["does not join such a leader if that lacks its txns", view(LATER, [peer(4, elected(4))]), null],
+    [
+      "does not join such a leader if that lacks its txns",
+      view(LATER, [peer(4, elected(4))]),
+      null,
+    ],
     ["leads if it reaches a quorum", view({}, [peer(1, { isElectable: true }), peer(3)]), 2],
     ["leaves that to a better server", view({}, [peer(1), peer(3, { isElectable: true })]), null],
     ["leaves that to a server with a later history", view({}, [peer(1), peer(3, LATER)]), null],
     ["does not lead without a weight", view({}, [peer(1), peer(3)], WEIGHTLESS), null],
   ])("%s", ([, seen, appointed]) => {
     const verdict = verdictOf(seen);
-    if (appointed === null) expect(verdict.type).toBe("NO_LEADER");
-    else expect(verdict).toMatchObject({ vote: { leader: appointed } });
+    if (appointed === null) {
+      expect(verdict.type).toBe("NO_LEADER");
+    } else {
+      expect(verdict).toMatchObject({ vote: { leader: appointed } });
+    }
   });
 
   test("takes no single peer's word that it is an established leader, or that of one whose ensemble is unknown", () => {
-    expect(verdictOf(view({}, [peer(4, serves(4))]))).toEqual({ type: "LEADER_CLAIMED", leader: 4 });
-    expect(verdictOf(view({}, [peer(4, { ...elected(4), sharesIdentity: false })]))).toEqual({ type: "NO_LEADER" });
+    expect(verdictOf(view({}, [peer(4, serves(4))]))).toEqual({
+      type: "LEADER_CLAIMED",
+      leader: 4,
+    });
+    expect(verdictOf(view({}, [peer(4, { ...elected(4), sharesIdentity: false })]))).toEqual({
+      type: "NO_LEADER",
+    });
   });
 
   test("says that nobody can lead if the later history is on servers without a quorum", () => {

@@ -1,8 +1,9 @@
 /**
- * What a server concludes from the heartbeats of the other members: whether its leader works, whether a quorum would
- * replace that leader, and who can lead if votes cannot decide it (decision 13). These functions have no memory; the
- * suspicion chart decides when a verdict has lasted long enough. Sources: pre-vote and check quorum in Ongaro's thesis,
- * sections 9.6 and 6.2; quorum-connected leaders in "Omni-Paxos" (EuroSys 2023), section 5.
+ * What a server concludes from the heartbeats of the other members: whether its leader works,
+ * whether a quorum would replace that leader, and who can lead if votes cannot decide it (decision
+ * 13). These functions have no memory; the suspicion chart decides when a verdict has lasted long
+ * enough. Sources: pre-vote and check quorum in Ongaro's thesis, sections 9.6 and 6.2;
+ * quorum-connected leaders in "Omni-Paxos" (EuroSys 2023), section 5.
  */
 import { beats } from "../election/vote-order.ts";
 import { canLead, isQuorum, isVoter, type QuorumConfig } from "../quorum.ts";
@@ -12,11 +13,17 @@ import { type Epoch, NO_ZXID, type ServerId, type Vote, type Zxid } from "../voc
 export interface LocalStatus {
   /** The server that it has elected, which may be itself; null if it has no role. */
   readonly leader: ServerId | null;
-  /** Whether it takes part in an election. A server without a role that does not is waiting for its disk. */
+  /**
+   * Whether it takes part in an election. A server without a role that does not is waiting for its
+   * disk.
+   */
   readonly isLooking: boolean;
   /** Whether it serves in its role. */
   readonly isEstablished: boolean;
-  /** "busy": a write has been waiting for a beat. "failed": the disk is full, or has written nothing for initLimit. */
+  /**
+   * "busy": a write has been waiting for a beat. "failed": the disk is full, or has written nothing
+   * for initLimit.
+   */
   readonly disk: "works" | "busy" | "failed";
   /** Its history, as in its vote. */
   readonly currentEpoch: Epoch;
@@ -28,7 +35,10 @@ export interface LocalStatus {
 export interface Status extends LocalStatus {
   /** Whether it reaches a quorum. */
   readonly isQuorumConnected: boolean;
-  /** Whether it has the pre-votes of a quorum. Servers that reach less than a quorum cannot count them themselves. */
+  /**
+   * Whether it has the pre-votes of a quorum. Servers that reach less than a quorum cannot count
+   * them themselves.
+   */
   readonly hasPreVotes: boolean;
   /** Whether it reaches a quorum that looks for a leader and has no later history than its own. */
   readonly isElectable: boolean;
@@ -38,7 +48,9 @@ export interface Peer extends Status {
   readonly id: ServerId;
   /** Whether it hears this server too. */
   readonly hearsUs: boolean;
-  /** False if only one of the two servers knows the id of its ensemble (spec/ensemble/identity.ts). */
+  /**
+   * False if only one of the two servers knows the id of its ensemble (spec/ensemble/identity.ts).
+   */
   readonly sharesIdentity: boolean;
 }
 
@@ -48,7 +60,10 @@ export interface ClusterView {
   readonly own: LocalStatus;
   /** The members whose heartbeats arrive. */
   readonly peers: readonly Peer[];
-  /** Those of them that were silent a moment ago. They would be no better leaders, and their pre-votes may be old. */
+  /**
+   * Those of them that were silent a moment ago. They would be no better leaders, and their
+   * pre-votes may be old.
+   */
   readonly unsteady: readonly ServerId[];
   /** Connected servers that send no heartbeats, such as Apache's. Only syncLimit judges them. */
   readonly others: readonly ServerId[];
@@ -56,9 +71,14 @@ export interface ClusterView {
   readonly followers: readonly ServerId[] | null;
   /** For a learner: whether neither heartbeats nor bytes of its leader arrive. */
   readonly isLeaderSilent: boolean;
-  /** For a follower that has just elected it: whether the leader refuses connections, and its election connection has ended. */
+  /**
+   * For a follower that has just elected it: whether the leader refuses connections, and its
+   * election connection has ended.
+   */
   readonly hasLeaderEnded: boolean;
-  /** A later acceptedEpoch than this one is forged or damaged, and no reason to begin a new epoch. */
+  /**
+   * A later acceptedEpoch than this one is forged or damaged, and no reason to begin a new epoch.
+   */
   readonly lastPlausibleEpoch: number;
 }
 
@@ -71,7 +91,10 @@ export interface Suspected {
   readonly failing: Failing;
   /** Whether this server serves under that leader. */
   readonly isEstablished: boolean;
-  /** Whether a quorum would replace the leader, and whether it needs this server's pre-vote for that. */
+  /**
+   * Whether a quorum would replace the leader, and whether it needs this server's pre-vote for
+   * that.
+   */
   readonly quorum: "none" | "with us" | "without us";
   /** The members whose heartbeats arrive. */
   readonly heard: readonly ServerId[];
@@ -82,7 +105,9 @@ export type Verdict =
   | { readonly type: "LEADER_WORKS" }
   | Suspected
   | { readonly type: "LEADER_ENDED" }
-  /** This server leads, and `server` cannot join it, because that one has accepted a later epoch. */
+  /**
+   * This server leads, and `server` cannot join it, because that one has accepted a later epoch.
+   */
   | { readonly type: "EPOCH_OVERTAKEN"; readonly server: ServerId; readonly epoch: Epoch }
   /** This server leads, and `server` has the history of a later epoch. */
   | { readonly type: "OTHER_HISTORY"; readonly server: ServerId; readonly epoch: Epoch }
@@ -90,7 +115,9 @@ export type Verdict =
   | { readonly type: "CANDIDATE_FOUND"; readonly vote: Vote }
   /** This server looks for a leader, and a peer says that it is an established one. */
   | { readonly type: "LEADER_CLAIMED"; readonly leader: ServerId }
-  /** Only this server could lead, but `ahead` have a later history, and it needs them for a quorum. */
+  /**
+   * Only this server could lead, but `ahead` have a later history, and it needs them for a quorum.
+   */
   | { readonly type: "HISTORY_ELSEWHERE"; readonly ahead: readonly ServerId[] };
 
 /** `preVotes`: whether this server would replace its leader. */
@@ -98,7 +125,11 @@ export function statusOf(view: ClusterView, preVotes: boolean): Status {
   const told = preVotes ? { ...view.own, leader: null } : view.own;
   return {
     isQuorumConnected: isQuorumConnected(view),
-    hasPreVotes: hasQuorum(steady(view), told, (server) => server.leader === null && canVote(server)),
+    hasPreVotes: hasQuorum(
+      steady(view),
+      told,
+      (server) => server.leader === null && canVote(server),
+    ),
     isElectable: isElectable(view),
     ...told,
   };
@@ -111,7 +142,14 @@ export function verdictOf(view: ClusterView): Verdict {
   const failing = failingOf(view);
   if (failing === null) return epochVerdict(view);
   const heard = view.peers.map(({ id }) => id);
-  return { type: "LEADER_SUSPECTED", leader, failing, isEstablished, quorum: quorumAgainst(view, leader), heard };
+  return {
+    type: "LEADER_SUSPECTED",
+    leader,
+    failing,
+    isEstablished,
+    quorum: quorumAgainst(view, leader),
+    heard,
+  };
 }
 
 /** The voters with which messages pass in both directions. */
@@ -124,10 +162,16 @@ function steady(view: ClusterView): ClusterView {
 }
 
 /** Whether those of this server and its reached peers that meet the condition are a quorum. */
-function hasQuorum(view: ClusterView, own: LocalStatus, counts: (server: LocalStatus) => boolean): boolean {
+function hasQuorum(
+  view: ClusterView,
+  own: LocalStatus,
+  counts: (server: LocalStatus) => boolean,
+): boolean {
   const { self, quorum, peers } = view;
   return isQuorum(quorum, (id) =>
-    id === self ? counts(own) : peers.some((peer) => peer.id === id && peer.hearsUs && counts(peer)),
+    id === self
+      ? counts(own)
+      : peers.some((peer) => peer.id === id && peer.hearsUs && counts(peer)),
   );
 }
 
@@ -151,8 +195,9 @@ function failingOf(view: ClusterView): Failing | null {
 }
 
 /**
- * Only servers that can help to establish another leader may give one up. A server that has lost its history cannot.
- * Nor can one that waits for its disk: if all disks hang, a new leader could not store its epoch, and reads would stop too.
+ * Only servers that can help to establish another leader may give one up. A server that has lost
+ * its history cannot. Nor can one that waits for its disk: if all disks hang, a new leader could
+ * not store its epoch, and reads would stop too.
  */
 function canVote({ disk, zxid }: LocalStatus): boolean {
   return disk === "works" && zxid !== NO_ZXID;
@@ -165,16 +210,23 @@ function quorumAgainst(view: ClusterView, leader: ServerId): Suspected["quorum"]
   return hasQuorum(voters, { ...view.own, leader: null }, isAgainst) ? "with us" : "none";
 }
 
-/** Whether another leader works and is established, or has a better vote than this server if that leads. */
+/**
+ * Whether another leader works and is established, or has a better vote than this server if that
+ * leads.
+ */
 function hasRival(view: ClusterView): boolean {
   const { self, own } = view;
   return workingLeaders(view).some(
-    (peer) => peer.id !== own.leader && (peer.isEstablished || (own.leader === self && isBetter(view, peer))),
+    (peer) =>
+      peer.id !== own.leader &&
+      (peer.isEstablished || (own.leader === self && isBetter(view, peer))),
   );
 }
 
 function workingLeaders(view: ClusterView): Peer[] {
-  return reached(view).filter((peer) => peer.leader === peer.id && peer.isQuorumConnected && peer.sharesIdentity);
+  return reached(view).filter(
+    (peer) => peer.leader === peer.id && peer.isQuorumConnected && peer.sharesIdentity,
+  );
 }
 
 function mayElect(server: LocalStatus): boolean {
@@ -194,8 +246,12 @@ function epochVerdict({ self, own, peers, lastPlausibleEpoch }: ClusterView): Ve
   const ahead = own.leader === self && own.isEstablished ? peers.find(isAhead) : undefined;
   if (ahead === undefined) return { type: "LEADER_WORKS" };
   const { id: server, currentEpoch, acceptedEpoch, sharesIdentity } = ahead;
-  if (currentEpoch > own.acceptedEpoch) return { type: "OTHER_HISTORY", server, epoch: currentEpoch };
-  return sharesIdentity ? { type: "EPOCH_OVERTAKEN", server, epoch: acceptedEpoch } : { type: "LEADER_WORKS" };
+  if (currentEpoch > own.acceptedEpoch) {
+    return { type: "OTHER_HISTORY", server, epoch: currentEpoch };
+  }
+  return sharesIdentity
+    ? { type: "EPOCH_OVERTAKEN", server, epoch: acceptedEpoch }
+    : { type: "LEADER_WORKS" };
 }
 
 /** It counts only if votes do not decide the election meanwhile. */
@@ -203,20 +259,29 @@ function electionVerdict(view: ClusterView): Verdict {
   const { self, own } = view;
   // A leader gives up if a voter with a later history joins it before it is established.
   const joinable = workingLeaders(view).filter((peer) => peer.isEstablished || !isLater(own, peer));
-  const [leader] = joinable.sort((a, b) => b.currentEpoch - a.currentEpoch || b.zxid - a.zxid || b.id - a.id);
+  const [leader] = joinable.sort(
+    (a, b) => b.currentEpoch - a.currentEpoch || b.zxid - a.zxid || b.id - a.id,
+  );
   if (leader?.isEstablished) return { type: "LEADER_CLAIMED", leader: leader.id };
   if (leader !== undefined) return { type: "CANDIDATE_FOUND", vote: voteFor(leader.id, leader) };
-  if (isElectable(view) && !reached(view).some((peer) => peer.isElectable && isBetter(view, peer)))
+  if (
+    isElectable(view) &&
+    !reached(view).some((peer) => peer.isElectable && isBetter(view, peer))
+  ) {
     return { type: "CANDIDATE_FOUND", vote: voteFor(self, own) };
+  }
   const ahead = reached(view).filter((peer) => mayElect(peer) && isLater(peer, own));
   const isConstrained = mayElect(own) && hasQuorum(view, own, mayElect) && !isElectable(view);
-  if (!isConstrained || ahead.length === 0 || ahead.some((peer) => peer.isQuorumConnected))
+  if (!isConstrained || ahead.length === 0 || ahead.some((peer) => peer.isQuorumConnected)) {
     return { type: "NO_LEADER" };
+  }
   return { type: "HISTORY_ELSEWHERE", ahead: ahead.map(({ id }) => id) };
 }
 
 function isLater(one: LocalStatus, other: LocalStatus): boolean {
-  return one.currentEpoch === other.currentEpoch ? one.zxid > other.zxid : one.currentEpoch > other.currentEpoch;
+  return one.currentEpoch === other.currentEpoch
+    ? one.zxid > other.zxid
+    : one.currentEpoch > other.currentEpoch;
 }
 
 function isBetter({ self, quorum, own }: ClusterView, peer: Peer): boolean {

@@ -1,9 +1,10 @@
 /**
- * Whether a server trusts its leader and its disk. Apache ZooKeeper has nothing like it, and waits for syncLimit
- * (decision 13). Diagram: suspicion.
+ * Whether a server trusts its leader and its disk. Apache ZooKeeper has nothing like it, and waits
+ * for syncLimit (decision 13). Diagram: suspicion.
  *
- * At each beat the server draws a verdict from the heartbeats of the others (cluster-view.ts). The chart gets it if it
- * differs from the one in its context. Delays pass by the server's own beats, so a pause of its process counts as one beat.
+ * At each beat the server draws a verdict from the heartbeats of the others (cluster-view.ts). The
+ * chart gets it if it differs from the one in its context. Delays pass by the server's own beats,
+ * so a pause of its process counts as one beat.
  */
 import { assign, setup } from "xstate";
 import { chartActions } from "../chart-actions.ts";
@@ -33,9 +34,14 @@ interface SuspicionContext extends SuspicionInput {
   readonly candidate: Vote | null;
   /** How often this server has appointed itself since a leader last served it. */
   readonly appointments: number;
-  /** The last two established leaders that this server has helped to replace, until one has lasted. */
+  /**
+   * The last two established leaders that this server has helped to replace, until one has lasted.
+   */
   readonly replaced: readonly ServerId[];
-  /** Duration of the slowest recent write. Only faster writes lower it: an idle disk says nothing about its speed. */
+  /**
+   * Duration of the slowest recent write. Only faster writes lower it: an idle disk says nothing
+   * about its speed.
+   */
   readonly writeMs: number;
 }
 
@@ -69,13 +75,15 @@ const verdictIn = <Type extends Verdict["type"]>({ context }: WithContext) =>
 const suspected = verdictIn<Suspected["type"]>;
 
 /**
- * For how long a serving server keeps its pre-vote back. It waits as long as an election would take on its disk, and
- * longer if the leaders that it has replaced were alive.
+ * For how long a serving server keeps its pre-vote back. It waits as long as an election would take
+ * on its disk, and longer if the leaders that it has replaced were alive.
  */
 function holdOffMs({ context }: WithContext): number {
   const { leader, heard, isEstablished } = suspected({ context });
   if (!isEstablished) return 0;
-  const falseAlarms = context.replaced.filter((id) => [context.self, leader, ...heard].includes(id)).length;
+  const falseAlarms = context.replaced.filter((id) =>
+    [context.self, leader, ...heard].includes(id),
+  ).length;
   return WRITES_PER_ELECTION * context.writeMs + (falseAlarms * context.syncLimitMs) / 2;
 }
 
@@ -101,9 +109,12 @@ const suspicionSetup = setup({
   delays: {
     beat: ({ context }) => context.beatMs,
     holdOff: holdOffMs,
-    // Votes come first, because Apache's servers take part in them. But a leader that waits for followers no longer votes.
+    // Votes come first, because Apache's servers take part in them. But a leader that waits for
+    // followers no longer votes.
     timeForVotes: ({ context: { self, candidate, appointments, beatMs, syncLimitMs } }) =>
-      candidate?.leader === self ? Math.min((BEATS_OF_SILENCE - 1) * beatMs * 2 ** appointments, syncLimitMs) : beatMs,
+      candidate?.leader === self
+        ? Math.min((BEATS_OF_SILENCE - 1) * beatMs * 2 ** appointments, syncLimitMs)
+        : beatMs,
     confirmation: ({ context }) => BEATS_TO_CONFIRM * context.beatMs,
     calmPeriod: ({ context }) => 3 * context.syncLimitMs,
     silence: ({ context }) => BEATS_OF_SILENCE * context.beatMs,
@@ -114,7 +125,12 @@ const suspicionSetup = setup({
 
 const take = suspicionSetup.assign(({ context, event }) => ({
   verdict: event as Verdict,
-  candidate: event.type === "CANDIDATE_FOUND" ? event.vote : event.type === "LEADER_CLAIMED" ? context.candidate : null,
+  candidate:
+    event.type === "CANDIDATE_FOUND"
+      ? event.vote
+      : event.type === "LEADER_CLAIMED"
+        ? context.candidate
+        : null,
 }));
 const forget = suspicionSetup.assign({ verdict: null, candidate: null });
 const to = (target: string) => ({ target, actions: take });
@@ -122,7 +138,10 @@ const to = (target: string) => ({ target, actions: take });
 const aboutLeader = (type: "suspicion.report" | "role.end") =>
   ({
     type,
-    params: (step: WithContext) => ({ leader: suspected(step).leader, failing: suspected(step).failing }),
+    params: (step: WithContext) => ({
+      leader: suspected(step).leader,
+      failing: suspected(step).failing,
+    }),
   }) as const;
 
 const aboutEpoch = (type: "epoch.skip" | "threat.report") =>
@@ -141,7 +160,9 @@ const leaderless = suspicionSetup.createStateConfig({
   states: {
     waiting: { description: "It waits for votes, or for its disk." },
     appointing: {
-      description: "A quorum-connected server could lead. Votes cannot show that to servers that reach no quorum.",
+      description:
+        "A quorum-connected server could lead. " +
+        "Votes cannot show that to servers that reach no quorum.",
       on: {
         CANDIDATE_FOUND: { guard: "sameCandidate", actions: take },
         LEADER_CLAIMED: {
@@ -154,9 +175,13 @@ const leaderless = suspicionSetup.createStateConfig({
         timeForVotes: {
           target: "waiting",
           actions: [
-            { type: "election.appoint", params: ({ context }) => ({ vote: context.candidate as Vote }) },
+            {
+              type: "election.appoint",
+              params: ({ context }) => ({ vote: context.candidate as Vote }),
+            },
             assign({
-              appointments: ({ context }) => context.appointments + Number(context.candidate?.leader === context.self),
+              appointments: ({ context }) =>
+                context.appointments + Number(context.candidate?.leader === context.self),
             }),
             forget,
           ],
@@ -169,7 +194,10 @@ const leaderless = suspicionSetup.createStateConfig({
     },
     constrained: {
       description: "Nobody can lead until a server with those txns reaches a quorum.",
-      entry: { type: "constraint.report", params: (step) => ({ ahead: verdictIn<"HISTORY_ELSEWHERE">(step).ahead }) },
+      entry: {
+        type: "constraint.report",
+        params: (step) => ({ ahead: verdictIn<"HISTORY_ELSEWHERE">(step).ahead }),
+      },
     },
   },
 });
@@ -178,31 +206,41 @@ const trusting = suspicionSetup.createStateConfig({
   description: "The leader is heard, is quorum-connected, and has a disk that has not failed.",
   initial: "recent",
   states: {
-    recent: { description: "The last election may not have helped.", after: { calmPeriod: "calm" } },
+    recent: {
+      description: "The last election may not have helped.",
+      after: { calmPeriod: "calm" },
+    },
     calm: {
       description: "This leader has lasted, so earlier false alarms are forgotten.",
       entry: assign({ replaced: [], appointments: 0 }),
     },
     overtaken: {
       description: "This server leads, and a member cannot join it until there is a later epoch.",
-      after: { confirmation: { target: "#leaderless", actions: [aboutEpoch("epoch.skip"), forget] } },
+      after: {
+        confirmation: { target: "#leaderless", actions: [aboutEpoch("epoch.skip"), forget] },
+      },
     },
     threatened: {
-      description: "This server leads, and another one would win an election with a foreign history. So it stays.",
+      description:
+        "This server leads, and another one would win an election with a foreign " +
+        "history. So it stays.",
       after: { confirmation: { actions: aboutEpoch("threat.report") } },
     },
   },
 });
 
 const suspecting = suspicionSetup.createStateConfig({
-  description: "The leader fails this server, which keeps its role: its own link may be the problem.",
+  description:
+    "The leader fails this server, which keeps its role: its own link may be the problem.",
   tags: "suspectsLeader",
   entry: aboutLeader("suspicion.report"),
   initial: "holdingOff",
   on: { LEADER_SUSPECTED: { guard: "sameLeader", actions: take } },
   states: {
     holdingOff: {
-      description: "An election may cost more than it helps: the disk is slow, or the last one was a false alarm.",
+      description:
+        "An election may cost more than it helps: " +
+        "the disk is slow, or the last one was a false alarm.",
       always: { guard: "noReasonToWait", target: "preVoting" },
       after: { holdOff: "preVoting" },
     },
@@ -212,7 +250,9 @@ const suspecting = suspicionSetup.createStateConfig({
       always: { guard: "quorumAgrees", target: "leaving" },
     },
     leaving: {
-      description: "A quorum would replace the leader. It gets one more beat, since all links may just have come back.",
+      description:
+        "A quorum would replace the leader. " +
+        "It gets one more beat, since all links may just have come back.",
       tags: "preVotes",
       always: { guard: "quorumDisagrees", target: "preVoting" },
       after: {
@@ -222,7 +262,9 @@ const suspecting = suspicionSetup.createStateConfig({
             aboutLeader("role.end"),
             assign(({ context }) => {
               const { leader, isEstablished } = suspected({ context });
-              return isEstablished ? { replaced: [...context.replaced.slice(-1), leader], appointments: 0 } : {};
+              return isEstablished
+                ? { replaced: [...context.replaced.slice(-1), leader], appointments: 0 }
+                : {};
             }),
             forget,
           ],
@@ -239,7 +281,9 @@ const leader = suspicionSetup.createStateConfig({
     NO_LEADER: to(".leaderless"),
     LEADER_CLAIMED: {
       ...to(".leaderless"),
-      description: "One peer's word is not enough to join an established leader: the election needs a quorum's.",
+      description:
+        "One peer's word is not enough to join an established leader: " +
+        "the election needs a quorum's.",
     },
     CANDIDATE_FOUND: to(".leaderless.appointing"),
     HISTORY_ELSEWHERE: to(".leaderless.behind"),
@@ -280,7 +324,9 @@ const disk = suspicionSetup.createStateConfig({
       after: { silence: "failed" },
     },
     stalled: {
-      description: "The disk is very slow, or hangs. A leader stays, because its followers can commit without it.",
+      description:
+        "The disk is very slow, or hangs. " +
+        "A leader stays, because its followers can commit without it.",
       tags: "diskStalled",
       entry: "stall.report",
       on: { WRITE_ENDED: recover },
@@ -288,7 +334,8 @@ const disk = suspicionSetup.createStateConfig({
     },
     failed: {
       description:
-        "The disk is full or hangs. Heartbeats say so, and a quorum with working disks replaces such a leader.",
+        "The disk is full or hangs. " +
+        "Heartbeats say so, and a quorum with working disks replaces such a leader.",
       tags: "diskStalled",
       on: { WRITE_ENDED: recover },
     },
@@ -297,7 +344,14 @@ const disk = suspicionSetup.createStateConfig({
 
 export const suspicionMachine = suspicionSetup.createMachine({
   id: "suspicion",
-  context: ({ input }) => ({ ...input, verdict: null, candidate: null, appointments: 0, replaced: [], writeMs: 0 }),
+  context: ({ input }) => ({
+    ...input,
+    verdict: null,
+    candidate: null,
+    appointments: 0,
+    replaced: [],
+    writeMs: 0,
+  }),
   type: "parallel",
   states: { leader, disk },
 });

@@ -1,6 +1,6 @@
 /**
- * What all command lines of the repository share, on top of commander: wrong usage is answered with a sentence and exit
- * code 2, and numbers are parsed in one way.
+ * What all command lines of the repository share, on top of commander: wrong usage is answered with
+ * a sentence and exit code 2, and numbers are parsed in one way.
  */
 
 import {
@@ -12,7 +12,9 @@ import {
 } from "@commander-js/extra-typings";
 import { FileFormatError } from "../common/errors.ts";
 
-/** Wrong usage that the declaration of the options cannot express; the message is a full sentence. */
+/**
+ * Wrong usage that the declaration of the options cannot express; the message is a full sentence.
+ */
 export class UsageError extends Error {
   override readonly name = "UsageError";
 }
@@ -25,12 +27,18 @@ export type OptionsOf<C extends { opts(): unknown }> = ReturnType<C["opts"]>;
 /** Takes the arguments of a command as they were typed, and returns the exit code. */
 export type Runnable = (args: readonly string[]) => Promise<number>;
 
-/** The work of a command: receives the declared arguments, then the options, and returns the exit code. */
-type Main<Args extends unknown[], Options> = (...given: [...Args, Options]) => number | Promise<number>;
+/**
+ * The work of a command: receives the declared arguments, then the options, and returns the exit
+ * code.
+ */
+type Main<Args extends unknown[], Options> = (
+  ...given: [...Args, Options]
+) => number | Promise<number>;
 
 /**
- * Begins the declaration of a command. `name` is what a user types, such as `npm run bench --`. Empty lines separate the
- * paragraphs of `description`, which are wrapped to the width of the terminal.
+ * Begins the declaration of a command. `name` is what a user types, such as `npm run bench --`.
+ * Empty lines separate the paragraphs of `description`, which are wrapped to the width of the
+ * terminal.
  */
 export function commandLine(name: string, description: string): Command {
   const paragraphs = description.split("\n\n").map((text) => text.trim().replaceAll(/\n */g, " "));
@@ -61,20 +69,25 @@ export function runnable<Args extends unknown[], Options extends OptionValues>(
 }
 
 /**
- * commander takes whatever follows an option as its value. With an empty variable, `--auth $SECRET --dry-run` would then
- * not be a dry run. A value that begins with a dash can be given as `--name=-value`.
+ * commander takes whatever follows an option as its value. With an empty variable, `--auth $SECRET
+ * --dry-run` would then not be a dry run. A value that begins with a dash can be given as
+ * `--name=-value`.
  */
 function refuseOptionAsValue(options: readonly Option[], args: readonly string[]): void {
   for (const [at, arg] of args.entries()) {
     if (arg === "--") return;
-    const option = options.find(({ long, short, required }) => required && (arg === long || arg === short));
-    if (option !== undefined && /^-\D/.test(args[at + 1] ?? ""))
+    const option = options.find(
+      ({ long, short, required }) => required && (arg === long || arg === short),
+    );
+    if (option !== undefined && /^-\D/.test(args[at + 1] ?? "")) {
       throw new UsageError(`Option '${option.flags}' argument missing.\nSee --help.`);
+    }
   }
 }
 
 /**
- * Runs a development tool with the arguments of this process. It ends silently when its output is closed (`… | head`).
+ * Runs a development tool with the arguments of this process. It ends silently when its output is
+ * closed (`… | head`).
  *
  * ```ts
  * const command = commandLine("npm run x --", "Does x.").argument("[files...]").option("--runs <n>", "…", integer(1), 3);
@@ -102,7 +115,10 @@ export function onClosedOutput(then: () => void): void {
 /** Parser of a whole number within inclusive bounds. */
 export function integer(least: number, most = Number.POSITIVE_INFINITY): (text: string) => number {
   const range = Number.isFinite(most) ? `from ${least} to ${most}` : `of at least ${least}`;
-  return numberParser(`a whole number ${range}`, (value) => Number.isInteger(value) && value >= least && value <= most);
+  return numberParser(
+    `a whole number ${range}`,
+    (value) => Number.isInteger(value) && value >= least && value <= most,
+  );
 }
 
 /** Parser of a number that may have a fraction. */
@@ -116,7 +132,10 @@ export function commaList(text: string): string[] {
   return text.split(",");
 }
 
-function numberParser(expected: string, isValid: (value: number) => boolean): (text: string) => number {
+function numberParser(
+  expected: string,
+  isValid: (value: number) => boolean,
+): (text: string) => number {
   return (text) => {
     const value = Number(text);
     if (text.trim() !== "" && Number.isFinite(value) && isValid(value)) return value;
@@ -126,6 +145,9 @@ function numberParser(expected: string, isValid: (value: number) => boolean): (t
 
 /** Turns commander's `error: unknown option '--x'` into a sentence. */
 function printMisuse(message: string): void {
-  const sentence = message.replace(/^error: (.)(.*?)\.?$/m, (_, first, rest) => `${first.toUpperCase()}${rest}.`);
+  const sentence = message.replace(
+    /^error: (.)(.*?)\.?$/m,
+    (_, first, rest) => `${first.toUpperCase()}${rest}.`,
+  );
   process.stderr.write(`${sentence.trimEnd()}\nSee --help.\n`);
 }

@@ -2,11 +2,18 @@
 import { connect } from "node:net";
 
 /** Returns the whole answer; rejects if there is none in time. Times in ms. */
-export function askFourLetterWord(host: string, port: number, word: string, timeoutMs = 2000): Promise<string> {
+export function askFourLetterWord(
+  host: string,
+  port: number,
+  word: string,
+  timeoutMs = 2000,
+): Promise<string> {
   return new Promise((resolve, reject) => {
     const chunks: Buffer[] = [];
     const socket = connect({ host, port });
-    socket.setTimeout(timeoutMs, () => socket.destroy(new Error(`nothing arrived within ${timeoutMs} ms`)));
+    socket.setTimeout(timeoutMs, () =>
+      socket.destroy(new Error(`nothing arrived within ${timeoutMs} ms`)),
+    );
     socket.on("connect", () => socket.write(word));
     socket.on("data", (chunk) => chunks.push(chunk));
     socket.on("error", reject);

@@ -1,13 +1,20 @@
 /**
- * Reads and writes the JSON files that tools exchange. Each format is a Schema, and a damaged file is reported with its
- * name, the line and the field. Servers and the client must not import this file, because loading effect is slow.
+ * Reads and writes the JSON files that tools exchange. Each format is a Schema, and a damaged file
+ * is reported with its name, the line and the field. Servers and the client must not import this
+ * file, because loading effect is slow.
  */
 import { closeSync, openSync, readFileSync, readSync, writeFileSync } from "node:fs";
 import { StringDecoder } from "node:string_decoder";
 import * as ParseResult from "effect/ParseResult";
 import type { Schema } from "effect/Schema";
 import * as AST from "effect/SchemaAST";
-import { findNodeAtLocation, getLocation, type JSONPath, type ParseError, parseTree } from "jsonc-parser";
+import {
+  findNodeAtLocation,
+  getLocation,
+  type JSONPath,
+  type ParseError,
+  parseTree,
+} from "jsonc-parser";
 import { FileFormatError } from "../common/errors.ts";
 
 /** Throws FileFormatError, and errors of the file system. */
@@ -15,13 +22,23 @@ export function readJsonFile<A, I>(schema: Schema<A, I>, file: string): A {
   return decodeJson(schema, readFileSync(file, "utf8"), file, 1);
 }
 
-export function writeJsonFile<A, I>(schema: Schema<A, I>, file: string, value: NoInfer<A>, indent = 2): void {
+export function writeJsonFile<A, I>(
+  schema: Schema<A, I>,
+  file: string,
+  value: NoInfer<A>,
+  indent = 2,
+): void {
   const encoded = ParseResult.encodeSync(schema)(value, { propertyOrder: "original" });
   writeFileSync(file, `${JSON.stringify(encoded, null, indent)}\n`);
 }
 
 /** Decodes a text that begins in this line of the file. Throws FileFormatError. */
-export function decodeJson<A, I>(schema: Schema<A, I>, text: string, file: string, line: number): A {
+export function decodeJson<A, I>(
+  schema: Schema<A, I>,
+  text: string,
+  file: string,
+  line: number,
+): A {
   let value: unknown;
   try {
     value = JSON.parse(text);
@@ -36,19 +53,29 @@ export function decodeJson<A, I>(schema: Schema<A, I>, text: string, file: strin
 }
 
 /** Decodes a value that is parsed already. Its `text` is needed only if it has several lines. */
-export function decodeValue<A, I>(schema: Schema<A, I>, value: unknown, file: string, line: number, text = ""): A {
+export function decodeValue<A, I>(
+  schema: Schema<A, I>,
+  value: unknown,
+  file: string,
+  line: number,
+  text = "",
+): A {
   const result = ParseResult.decodeUnknownEither(schema)(value);
   if (result._tag === "Right") return result.right;
   const issue = issueOfVariant(result.left);
   const problems = ParseResult.ArrayFormatter.formatIssueSync(issue);
   const path = problems[0]!.path as JSONPath;
   const field = fieldName(path);
-  // A union reports one problem for each alternative: `Expected "a", actual 1`, `Expected "b", actual 1`.
+  // A union reports one problem for each alternative: `Expected "a", actual 1`, `Expected "b",
+  // actual 1`.
   const message = problems
     .filter((problem) => fieldName(problem.path as JSONPath) === field)
     .map((problem) => problem.message.replace(/^Expected/, "expected"))
-    .reduce((all, next) => `${all.replace(/, actual .*/s, "")} | ${next.replace(/^expected /, "")}`);
-  const short = message.length > MAX_MESSAGE_LENGTH ? `${message.slice(0, MAX_MESSAGE_LENGTH)}…` : message;
+    .reduce(
+      (all, next) => `${all.replace(/, actual .*/s, "")} | ${next.replace(/^expected /, "")}`,
+    );
+  const short =
+    message.length > MAX_MESSAGE_LENGTH ? `${message.slice(0, MAX_MESSAGE_LENGTH)}…` : message;
   const at = line + linesBefore(text, offsetOf(text, path));
   throw new FileFormatError(file, at, `${field}${elementTitle(issue, path)}`, short);
 }
@@ -59,7 +86,8 @@ const MAX_MESSAGE_LENGTH = 240;
 function issueOfVariant(issue: ParseResult.ParseIssue): ParseResult.ParseIssue {
   const { actual } = issue;
   if (issue._tag !== "Composite" || !Array.isArray(actual)) return issue;
-  const fits = ({ type }: AST.Type, at: number): boolean => !AST.isLiteral(type) || type.literal === actual[at];
+  const fits = ({ type }: AST.Type, at: number): boolean =>
+    !AST.isLiteral(type) || type.literal === actual[at];
   return [issue.issues].flat().find((one) => tupleOf(one)?.elements.every(fits)) ?? issue;
 }
 
@@ -75,7 +103,9 @@ function elementTitle(issue: ParseResult.ParseIssue, path: JSONPath): string {
 
 /** `args.ops[1].path` */
 function fieldName(path: JSONPath): string {
-  const parts = path.filter((key) => key !== "").map((key) => (typeof key === "number" ? `[${key}]` : `.${key}`));
+  const parts = path
+    .filter((key) => key !== "")
+    .map((key) => (typeof key === "number" ? `[${key}]` : `.${key}`));
   return parts.join("").replace(/^\./, "");
 }
 
@@ -93,8 +123,8 @@ function linesBefore(text: string, offset: number): number {
 const CHUNK_BYTES = 1 << 20;
 
 /**
- * Reads the lines of a file without loading all of it, since histories and traces have millions. `dropTorn`: ignores a
- * last line without a line feed, which a killed writer leaves behind.
+ * Reads the lines of a file without loading all of it, since histories and traces have millions.
+ * `dropTorn`: ignores a last line without a line feed, which a killed writer leaves behind.
  */
 export function* readLines(path: string, { dropTorn = false } = {}): Generator<string> {
   const file = openSync(path, "r");

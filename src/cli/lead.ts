@@ -11,7 +11,8 @@ const command = commandLine(
   .argument("<server>", "the number of the server (its myid)")
   .option(
     "--admin <host:port,…>",
-    "AdminServers of the ensemble; the present leader must be among them. With https:// in front of an address, TLS is used",
+    "AdminServers of the ensemble; the present leader must be among them. " +
+      "With https:// in front of an address, TLS is used",
     "127.0.0.1:8080",
   )
   .option(
@@ -32,12 +33,17 @@ const PATIENCE_MS = 15_000;
 
 export const leadCommand = runnable(command, lead);
 
-async function lead(successor: string, { admin, auth }: OptionsOf<typeof command>): Promise<number> {
-  if (parseServerId(successor) === null)
+async function lead(
+  successor: string,
+  { admin, auth }: OptionsOf<typeof command>,
+): Promise<number> {
+  if (parseServerId(successor) === null) {
     throw new UsageError(`The server is given by its number, such as 2, not "${successor}".`);
+  }
   // Not checked by commander, whose message would repeat the password.
-  if (auth === undefined || !/^digest:\P{Cc}+$/u.test(auth))
+  if (auth === undefined || !/^digest:\P{Cc}+$/u.test(auth)) {
     throw new UsageError("Only the super user may do this: give --auth digest:USER:PASSWORD.");
+  }
   const problems: string[] = [];
   let leaderIsElsewhere = false;
   for (const address of admin.split(",")) {
@@ -69,7 +75,9 @@ async function ask(address: string, successor: string, auth: string): Promise<An
     });
     const text = await response.text();
     const reason = response.status === 403 ? `: ${text.replace(/\.\n$/, "")}` : "";
-    const error = text.startsWith("{") ? (JSON.parse(text) as Answer).error : `HTTP status ${response.status}${reason}`;
+    const error = text.startsWith("{")
+      ? (JSON.parse(text) as Answer).error
+      : `HTTP status ${response.status}${reason}`;
     const isKnown = text.startsWith("{") && error?.startsWith("Unknown command") !== true;
     return { status: isKnown ? response.status : 0, error };
   } catch (error) {

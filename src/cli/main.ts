@@ -1,6 +1,15 @@
-/** `bin/zoetrope`: runs the given command. Only its modules are loaded, so that a server stays small and starts fast. */
+/**
+ * `bin/zoetrope`: runs the given command. Only its modules are loaded, so that a server stays small
+ * and starts fast.
+ */
 import { FULL_VERSION, PRODUCT_VERSION } from "../common/version.ts";
-import { commandLine, onClosedOutput, type Runnable, runnable, UsageError } from "./command-line.ts";
+import {
+  commandLine,
+  onClosedOutput,
+  type Runnable,
+  runnable,
+  UsageError,
+} from "./command-line.ts";
 import { formatTable } from "./table.ts";
 
 const VERSION = `Zoetrope ${PRODUCT_VERSION} (ZooKeeper ${FULL_VERSION})`;
@@ -10,13 +19,22 @@ type Entry = readonly [summary: string, load: () => Promise<Runnable>];
 const dataCommands = () => import("./backup/commands/commands.ts");
 
 const COMMANDS: Readonly<Record<string, Entry>> = {
-  server: ["run one server in the foreground with a zoo.cfg", async () => (await import("./server.ts")).serverCommand],
+  server: [
+    "run one server in the foreground with a zoo.cfg",
+    async () => (await import("./server.ts")).serverCommand,
+  ],
   start: [
     "run an ensemble on this machine, one process per server",
     async () => (await import("./start/command.ts")).startCommand,
   ],
-  cli: ["a shell like zkCli.sh, or a single command", async () => (await import("./shell/command.ts")).cliCommand],
-  lead: ["make another server the leader of a running ensemble", async () => (await import("./lead.ts")).leadCommand],
+  cli: [
+    "a shell like zkCli.sh, or a single command",
+    async () => (await import("./shell/command.ts")).cliCommand,
+  ],
+  lead: [
+    "make another server the leader of a running ensemble",
+    async () => (await import("./lead.ts")).leadCommand,
+  ],
   "check-migration": [
     "check a zoo.cfg and its data, and replace Apache's servers one by one",
     async () => (await import("./migration/command.ts")).checkMigrationCommand,
@@ -29,7 +47,10 @@ const COMMANDS: Readonly<Record<string, Entry>> = {
     "explain outages of an ensemble from its servers' logs or traces",
     async () => (await import("./explain/command.ts")).explainCommand,
   ],
-  backup: ["copy a server's data continuously while it runs", async () => (await dataCommands()).backupCommand],
+  backup: [
+    "copy a server's data continuously while it runs",
+    async () => (await dataCommands()).backupCommand,
+  ],
   restore: [
     "restore the tree, or a part of it, at an earlier moment",
     async () => (await dataCommands()).restoreCommand,
@@ -44,7 +65,10 @@ const COMMANDS: Readonly<Record<string, Entry>> = {
   ],
   purge: ["remove old snapshots and logs", async () => (await dataCommands()).purgeCommand],
   cut: ["remove the damaged end of a history", async () => (await dataCommands()).cutCommand],
-  salvage: ["bring an ensemble back from its best copy", async () => (await dataCommands()).salvageCommand],
+  salvage: [
+    "bring an ensemble back from its best copy",
+    async () => (await dataCommands()).salvageCommand,
+  ],
   container: [
     "prepare a server from the variables of a container",
     async () => (await import("./container/command.ts")).containerCommand,
@@ -55,10 +79,12 @@ const COMMANDS: Readonly<Record<string, Entry>> = {
 
 const summaries = Object.entries(COMMANDS).map(([name, [summary]]) => [name, summary]);
 
-// The arguments after the command's name are passed on untouched: `zoetrope cli` has zkCli's own syntax.
+// The arguments after the command's name are passed on untouched: `zoetrope cli` has zkCli's own
+// syntax.
 const program = commandLine(
   "zoetrope",
-  `Zoetrope ${PRODUCT_VERSION}: a coordination service for ZooKeeper clients, built from statecharts.`,
+  `Zoetrope ${PRODUCT_VERSION}: ` +
+    "a coordination service for ZooKeeper clients, built from statecharts.",
 )
   .argument("[command]")
   .argument("[arguments...]")
@@ -73,18 +99,22 @@ const versionCommand = runnable(commandLine("zoetrope version", "Prints the vers
 });
 
 const helpCommand = runnable(
-  commandLine("zoetrope help", "Lists the commands, or the options of one command.").argument("[command]"),
+  commandLine("zoetrope help", "Lists the commands, or the options of one command.").argument(
+    "[command]",
+  ),
   (name) => run(name, ["--help"]),
 );
 
 async function run(name: string | undefined, args: readonly string[]): Promise<number> {
   if (name === undefined) return program.help();
-  if (!Object.hasOwn(COMMANDS, name))
+  if (!Object.hasOwn(COMMANDS, name)) {
     throw new UsageError(`There is no command ${JSON.stringify(name)}.\nSee zoetrope --help.`);
+  }
   const [, load] = COMMANDS[name]!;
   return (await load())(args);
 }
 
-// If the output is closed (`… | head -1`), a command continues its work: a server serves, a session is closed.
+// If the output is closed (`… | head -1`), a command continues its work: a server serves, a session
+// is closed.
 onClosedOutput(() => {});
 process.exitCode = await runnable(program, run)(process.argv.slice(2));

@@ -20,8 +20,8 @@ const command = commandLine(
 export const serverCommand = runnable(command, (file, { D = [] }) => serve(file, D));
 
 /**
- * Returns when the server has ended: 0 after SIGTERM, SIGINT or its own decision to leave, 1 if it could not start or
- * its disk failed, 2 for violated assertions.
+ * Returns when the server has ended: 0 after SIGTERM, SIGINT or its own decision to leave, 1 if it
+ * could not start or its disk failed, 2 for violated assertions.
  */
 async function serve(file: string, given: readonly string[]): Promise<number> {
   const report = processReportLog();
@@ -34,8 +34,11 @@ async function serve(file: string, given: readonly string[]): Promise<number> {
       server.stop();
     };
     process.on("SIGTERM", stop).on("SIGINT", stop);
-    // The parent process is `zoetrope start`. If it ends, even by kill -9, this server must end too.
-    if (process.connected === true) process.once("disconnect", () => stop("zoetrope start has ended"));
+    // The parent process is `zoetrope start`. If it ends, even by kill -9, this server must end
+    // too.
+    if (process.connected === true) {
+      process.once("disconnect", () => stop("zoetrope start has ended"));
+    }
     return await server.ended;
   } catch (error) {
     const sentence = startFailure(error);

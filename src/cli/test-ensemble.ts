@@ -1,6 +1,6 @@
 /**
- * `zoetrope test`: an in-memory ensemble for tests in any language. Clients connect to its ports; it is controlled by
- * POST requests with JSON.
+ * `zoetrope test`: an in-memory ensemble for tests in any language. Clients connect to its ports;
+ * it is controlled by POST requests with JSON.
  */
 
 import { once } from "node:events";
@@ -41,7 +41,10 @@ const declaration = commandLine(
     integer(1),
   )
   .addOption(
-    new Option("--clock <kind>", "running: time passes normally, and faster with /advance; manual: only with /advance")
+    new Option(
+      "--clock <kind>",
+      "running: time passes normally, and faster with /advance; manual: only with /advance",
+    )
       .choices(["running", "manual"] as const)
       .default("running" as const),
   )
@@ -63,22 +66,35 @@ type Command = (given: Arguments) => unknown;
 
 export const testCommand = runnable(declaration, serve);
 
-async function serve({ servers, port, clock, json, stdin }: OptionsOf<typeof declaration>): Promise<number> {
+async function serve({
+  servers,
+  port,
+  clock,
+  json,
+  stdin,
+}: OptionsOf<typeof declaration>): Promise<number> {
   const highest = 65_535 - servers;
-  if (port !== undefined && port > highest) throw new UsageError(`--port is a port from 1 to ${highest}, not ${port}.`);
-  const ports = port === undefined ? true : Array.from({ length: servers }, (_, index) => port + index);
+  if (port !== undefined && port > highest) {
+    throw new UsageError(`--port is a port from 1 to ${highest}, not ${port}.`);
+  }
+  const ports =
+    port === undefined ? true : Array.from({ length: servers }, (_, index) => port + index);
   let ensemble: TestEnsemble;
   try {
     ensemble = await TestEnsemble.start({ servers, ports, clock });
   } catch (error) {
     if ((error as NodeJS.ErrnoException).syscall !== "listen") throw error;
-    process.stderr.write(`Cannot listen: ${(error as Error).message}. Without --port free ports are taken.\n`);
+    process.stderr.write(
+      `Cannot listen: ${(error as Error).message}. Without --port free ports are taken.\n`,
+    );
     return 1;
   }
   const commands = commandsOf(ensemble);
   const control = createServer((request, response) => {
     void answer(commands, request).then(({ status, body }) => {
-      response.writeHead(status, { "content-type": "application/json" }).end(`${JSON.stringify(body)}\n`);
+      response
+        .writeHead(status, { "content-type": "application/json" })
+        .end(`${JSON.stringify(body)}\n`);
     });
   }).listen(0, HOST);
   await once(control, "listening");
@@ -119,7 +135,11 @@ function commandsOf(ensemble: TestEnsemble): Readonly<Record<string, Command>> {
       return ensemble.reset(taken);
     },
     ready: () => ensemble.ready(),
-    state: () => ({ leader: ensemble.leader, nowMs: ensemble.nowMs, connectString: ensemble.connectString }),
+    state: () => ({
+      leader: ensemble.leader,
+      nowMs: ensemble.nowMs,
+      connectString: ensemble.connectString,
+    }),
   };
 }
 
@@ -130,18 +150,26 @@ function needed<T>(name: string, value: T | undefined): T {
 
 function sessionId(text: string | undefined): SessionId {
   const given = needed("session", text);
-  if (!/^(0x[0-9a-f]+|-?\d+)$/i.test(given))
+  if (!/^(0x[0-9a-f]+|-?\d+)$/i.test(given)) {
     throw new RangeError(`A session is like "0x10000f2a3b50000", not "${given}".`);
+  }
   return BigInt.asIntN(64, BigInt(given)) as SessionId;
 }
 
 async function answer(commands: Readonly<Record<string, Command>>, request: IncomingMessage) {
-  if (foreignPage(request.headers, { names: ["localhost"], origins: [], aliases: false }) !== null)
+  if (
+    foreignPage(request.headers, { names: ["localhost"], origins: [], aliases: false }) !== null
+  ) {
     return {
       status: 403,
-      body: { error: `Commands are accepted only at ${HOST} or localhost, and not from web pages.` },
+      body: {
+        error: `Commands are accepted only at ${HOST} or localhost, and not from web pages.`,
+      },
     };
-  if (request.method !== "POST") return { status: 405, body: { error: "Commands are POST requests." } };
+  }
+  if (request.method !== "POST") {
+    return { status: 405, body: { error: "Commands are POST requests." } };
+  }
   const name = (request.url ?? "").slice(1);
   const command = Object.hasOwn(commands, name) ? commands[name] : undefined;
   if (command === undefined) {
@@ -162,7 +190,9 @@ async function answer(commands: Readonly<Record<string, Command>>, request: Inco
 
 function ended(withInput: boolean): Promise<void> {
   return new Promise((resolve) => {
-    for (const signal of ["SIGINT", "SIGTERM", "SIGHUP"] as const) process.once(signal, () => resolve());
+    for (const signal of ["SIGINT", "SIGTERM", "SIGHUP"] as const) {
+      process.once(signal, () => resolve());
+    }
     if (withInput) process.stdin.once("end", resolve).once("close", resolve).resume();
   });
 }

@@ -1,10 +1,15 @@
-/** A `for await` loop over values that keep coming. Leaving it, `return` and `await using` end it. */
+/**
+ * A `for await` loop over values that keep coming. Leaving it, `return` and `await using` end it.
+ */
 export interface Loop<T> extends AsyncIterableIterator<T>, AsyncDisposable {
   return(): Promise<IteratorResult<T>>;
   [Symbol.asyncIterator](): Loop<T>;
 }
 
-/** A queue of values for a `for await` loop: values that arrive between two iterations are kept. @internal */
+/**
+ * A queue of values for a `for await` loop: values that arrive between two iterations are kept.
+ * @internal
+ */
 export class AsyncQueue<T> implements Loop<T> {
   readonly #items: T[] = [];
   readonly #stop: () => void;
@@ -40,8 +45,9 @@ export class AsyncQueue<T> implements Loop<T> {
   }
 
   async next(): Promise<IteratorResult<T>> {
-    while (this.#items.length === 0 && this.#end === null)
+    while (this.#items.length === 0 && this.#end === null) {
       await this.#wait(new Promise((resolve) => this.#waiting.push(resolve)));
+    }
     if (this.#items.length > 0) return { done: false, value: this.#items.shift() as T };
     const error = this.#end?.error;
     // An error is thrown once.

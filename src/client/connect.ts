@@ -27,25 +27,36 @@ import { ZooKeeper } from "./zookeeper.ts";
 export interface ClientOptions {
   /** Requested session timeout in ms; the server limits it to its own bounds. Default 30000. */
   readonly sessionTimeoutMs?: number;
-  /** Whether a new session follows an expired one. If not, the client ends. Default true, except with `session`. */
+  /**
+   * Whether a new session follows an expired one. If not, the client ends. Default true, except
+   * with `session`.
+   */
   readonly renewSession?: boolean;
   /**
-   * Whether the client gives up a session after 4/3 of its timeout without an answer. If not, only a server can tell
-   * it that the session has expired, and the session survives an outage of the whole ensemble. Default true.
+   * Whether the client gives up a session after 4/3 of its timeout without an answer. If not, only
+   * a server can tell it that the session has expired, and the session survives an outage of the
+   * whole ensemble. Default true.
    */
   readonly localExpiry?: boolean;
-  /** Whether calls wait for a connection however long it takes, as in node-zookeeper-client. @internal */
+  /**
+   * Whether calls wait for a connection however long it takes, as in node-zookeeper-client.
+   * @internal
+   */
   readonly holdsRequests?: boolean;
   /** Whether to accept a server without a quorum, for reads. Default false. */
   readonly readOnly?: boolean;
   /** Whether to try the servers in random order. Default true. */
   readonly shuffle?: boolean;
-  /** Largest accepted reply in bytes. Default 64 MiB, because a long list of children can exceed jute.maxbuffer. */
+  /**
+   * Largest accepted reply in bytes. Default 64 MiB, because a long list of children can exceed
+   * jute.maxbuffer.
+   */
   readonly maxFrameBytes?: number;
   readonly backoff?: BackoffOptions;
   /**
-   * Encrypts connections. Options of Node's `tls.connect`, such as `{ ca: readFileSync("ca.pem") }`, with `cert` and
-   * `key` if the server requires a client certificate. `{}` uses Node's trusted CAs.
+   * Encrypts connections. Options of Node's `tls.connect`, such as `{ ca: readFileSync("ca.pem")
+   * }`, with `cert` and `key` if the server requires a client certificate. `{}` uses Node's trusted
+   * CAs.
    */
   readonly tls?: TlsOptions;
   /** Logs in by SASL (DIGEST-MD5) on every connection before sending anything else. */
@@ -53,7 +64,8 @@ export interface ClientOptions {
   /** Continues an existing session. */
   readonly session?: SessionCredentials;
   /**
-   * The network and clock to use. Default is the real network, or the in-memory ensemble that the connect string names.
+   * The network and clock to use. Default is the real network, or the in-memory ensemble that the
+   * connect string names.
    */
   readonly world?: ClientWorld;
   readonly observer?: ClientObserver;
@@ -84,24 +96,35 @@ const DEFAULT_BACKOFF: BackoffOptions = { firstMs: 25, longestMs: 1000 };
 /**
  * Connects in the background; operations can be called at once.
  * @param connectString `host:port,host:port/chroot`
- * @throws BadArguments if the connect string or an option is invalid; TypeError if an option is unknown or of another type
+ * @throws BadArguments if the connect string or an option is invalid; TypeError if an option is
+ * unknown or of another type
  */
 export function connect(connectString: string, options: ClientOptions = {}): ZooKeeper {
   requireType("connectString", connectString, TEXT);
   const { servers, chroot } = parseConnectString(connectString);
-  if ("timeoutMs" in Object(options))
-    throw new TypeError("connect takes sessionTimeoutMs. timeoutMs limits a call: zk.with({ timeoutMs })");
+  if ("timeoutMs" in Object(options)) {
+    throw new TypeError(
+      "connect takes sessionTimeoutMs. timeoutMs limits a call: zk.with({ timeoutMs })",
+    );
+  }
   requireOptions(options, OPTIONS);
-  for (const name of ["firstMs", "longestMs"] as const)
+  for (const name of ["firstMs", "longestMs"] as const) {
     requireType(`backoff.${name}`, (options.backoff ?? DEFAULT_BACKOFF)[name], MILLISECONDS);
+  }
   const { sessionTimeoutMs = DEFAULT_TIMEOUT_MS } = options;
-  if (sessionTimeoutMs <= 0 || sessionTimeoutMs >= 2 ** 31)
-    throw new BadArguments(null, `sessionTimeoutMs is a positive whole number, not ${sessionTimeoutMs}`);
-  if (options.tls !== undefined && "pfx" in options.tls && options.tls.pfx !== undefined)
+  if (sessionTimeoutMs <= 0 || sessionTimeoutMs >= 2 ** 31) {
     throw new BadArguments(
       null,
-      "With tls.pfx, Node trusts the authorities in the key store too. Use tls.key and tls.cert: openssl pkcs12 -nodes -in FILE",
+      `sessionTimeoutMs is a positive whole number, not ${sessionTimeoutMs}`,
     );
+  }
+  if (options.tls !== undefined && "pfx" in options.tls && options.tls.pfx !== undefined) {
+    throw new BadArguments(
+      null,
+      "With tls.pfx, Node trusts the authorities in the key store too. " +
+        "Use tls.key and tls.cert: openssl pkcs12 -nodes -in FILE",
+    );
+  }
   const world = options.world ?? worldOf(servers) ?? worldWith(options.tls);
   const { environment } = world;
   const { sasl } = options;

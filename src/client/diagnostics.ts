@@ -1,6 +1,6 @@
 /**
- * Publishes client activity through `node:diagnostics_channel`, for tracers such as OpenTelemetry. Messages are created
- * only if somebody has subscribed.
+ * Publishes client activity through `node:diagnostics_channel`, for tracers such as OpenTelemetry.
+ * Messages are created only if somebody has subscribed.
  *
  * - `zoetrope:request`: every answer, as RequestDiagnostics
  * - `zoetrope:state`: every change of a client's state, as StateDiagnostics
@@ -27,10 +27,13 @@ const requests = channel("zoetrope:request");
 const states = channel("zoetrope:state");
 
 /**
- * Combines the diagnostics, which are active only while somebody has subscribed, with the application's own observer,
- * if any.
+ * Combines the diagnostics, which are active only while somebody has subscribed, with the
+ * application's own observer, if any.
  */
-export function diagnosticsObserver(nowMs: () => number, own: ClientObserver | undefined): ClientObserver {
+export function diagnosticsObserver(
+  nowMs: () => number,
+  own: ClientObserver | undefined,
+): ClientObserver {
   const startedMs = new Map<number, number>();
   const requested: ClientObserver["requested"] = (request) => {
     own?.requested?.(request);
@@ -42,7 +45,11 @@ export function diagnosticsObserver(nowMs: () => number, own: ClientObserver | u
     startedMs.delete(reply.xid);
     if (started === undefined) return;
     const { xid: _, zxid: __, op, ...rest } = reply;
-    requests.publish({ ...rest, operation: opName(op), durationMs: nowMs() - started } satisfies RequestDiagnostics);
+    requests.publish({
+      ...rest,
+      operation: opName(op),
+      durationMs: nowMs() - started,
+    } satisfies RequestDiagnostics);
   };
   return {
     get requested() {
@@ -55,7 +62,9 @@ export function diagnosticsObserver(nowMs: () => number, own: ClientObserver | u
     notified: (...told) => own?.notified?.(...told),
     stateChanged: (state, connection) => {
       own?.stateChanged?.(state, connection);
-      if (states.hasSubscribers) states.publish({ ...connection, state } satisfies StateDiagnostics);
+      if (states.hasSubscribers) {
+        states.publish({ ...connection, state } satisfies StateDiagnostics);
+      }
     },
   };
 }

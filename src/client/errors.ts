@@ -1,4 +1,7 @@
-/** Errors that operations reject with (KeeperException): one class per code that applications need to distinguish. */
+/**
+ * Errors that operations reject with (KeeperException): one class per code that applications need
+ * to distinguish.
+ */
 import { ErrorCode } from "../common/protocol/error-codes.ts";
 
 /** The application closed the client; never sent by a server (ZCLOSING of the C client). */
@@ -8,22 +11,35 @@ export const CLOSING = -116;
 const BRAND = Symbol.for("zoetrope.error");
 
 /**
- * `code` is the ErrorCode of the reply, `name` its readable form ("NoNode"), `path` the operation's path as passed by
- * the application, if it has one. The message begins like Java's: `KeeperErrorCode = NoNode for /a`.
+ * `code` is the ErrorCode of the reply, `name` its readable form ("NoNode"), `path` the operation's
+ * path as passed by the application, if it has one. The message begins like Java's:
+ * `KeeperErrorCode = NoNode for /a`.
  */
 export class ZooKeeperError extends Error {
   readonly code: number;
   readonly path: string | null;
   /**
-   * For a failed multi: the code of each op, which is 0 before the one that failed and RUNTIMEINCONSISTENCY after it.
+   * For a failed multi: the code of each op, which is 0 before the one that failed and
+   * RUNTIMEINCONSISTENCY after it.
    */
   readonly results: readonly number[] | null;
-  /** True: a write was sent and not answered, so it may have taken effect, or still may. False: it has not. */
+  /**
+   * True: a write was sent and not answered, so it may have taken effect, or still may. False: it
+   * has not.
+   */
   outcomeUnknown = false;
 
-  constructor(code: number, path: string | null, message?: string, results: readonly number[] | null = null) {
+  constructor(
+    code: number,
+    path: string | null,
+    message?: string,
+    results: readonly number[] | null = null,
+  ) {
     const text = codeText(code);
-    super(message ?? (path === null ? `KeeperErrorCode = ${text}` : `KeeperErrorCode = ${text} for ${path}`));
+    super(
+      message ??
+        (path === null ? `KeeperErrorCode = ${text}` : `KeeperErrorCode = ${text} for ${path}`),
+    );
     this.name = codeName(code);
     this.code = code;
     this.path = path;
@@ -34,9 +50,10 @@ export class ZooKeeperError extends Error {
   /** A test may have two copies of the client: the application's, and that of its test ensemble. */
   static override [Symbol.hasInstance](value: unknown): boolean {
     if (typeof value !== "object" || value === null || !(BRAND in value)) return false;
-    for (let type = value.constructor; type !== null; type = Object.getPrototypeOf(type))
+    for (let type = value.constructor; type !== null; type = Object.getPrototypeOf(type)) {
       // biome-ignore lint/complexity/noThisInStatic: it is the subclass on the right of `instanceof`
       if (type.name === this.name) return true;
+    }
     return false;
   }
 }
@@ -66,7 +83,10 @@ export class OperationTimeout extends ZooKeeperError {
     if (cause !== undefined) this.cause = cause;
   }
 }
-/** The signal was aborted after a write had been sent. `cause` is the signal's reason, with which other calls reject. */
+/**
+ * The signal was aborted after a write had been sent. `cause` is the signal's reason, with which
+ * other calls reject.
+ */
 export class WriteAborted extends ZooKeeperError {
   constructor(path: string | null, reason: unknown) {
     super(ErrorCode.OPERATIONTIMEOUT, path, path === null ? "Aborted" : `Aborted for ${path}`);
@@ -81,7 +101,10 @@ export class LeaseLost extends ZooKeeperError {
     this.name = "LeaseLost";
   }
 }
-/** A value is not JSON or does not fit its schema. `cause` has the parser's error or the schema's issues. */
+/**
+ * A value is not JSON or does not fit its schema. `cause` has the parser's error or the schema's
+ * issues.
+ */
 export class InvalidValue extends ZooKeeperError {
   constructor(path: string, problem: string, cause: unknown) {
     super(ErrorCode.MARSHALLINGERROR, path, `Invalid value for ${path}: ${problem}`);
@@ -102,7 +125,10 @@ export class SessionClosedRequireSaslAuth extends ZooKeeperError {}
 export class ThrottledOp extends ZooKeeperError {}
 /** The server could not decode the request. */
 export class MarshallingError extends ZooKeeperError {}
-/** The session has expired, with its ephemeral nodes. Later calls use a new one, unless `renewSession` is false. */
+/**
+ * The session has expired, with its ephemeral nodes. Later calls use a new one, unless
+ * `renewSession` is false.
+ */
 export class SessionExpired extends ZooKeeperError {}
 /** A server rejected the credentials of `addAuth`. Create a new client. */
 export class AuthFailed extends ZooKeeperError {}
@@ -186,12 +212,19 @@ function codeName(code: number): string {
 function codeText(code: number): string {
   const kind = kinds.get(code);
   return (
-    kind?.[2] ?? (kind === undefined && code !== ErrorCode.BADARGUMENTS ? `Unknown error ${code}` : codeName(code))
+    kind?.[2] ??
+    (kind === undefined && code !== ErrorCode.BADARGUMENTS
+      ? `Unknown error ${code}`
+      : codeName(code))
   );
 }
 
 /** The error for a reply's code. */
-export function errorFor(code: number, path: string | null, results: readonly number[] | null = null): ZooKeeperError {
+export function errorFor(
+  code: number,
+  path: string | null,
+  results: readonly number[] | null = null,
+): ZooKeeperError {
   if (code === ErrorCode.BADARGUMENTS) return new BadArguments(path, undefined, results);
   if (code === ErrorCode.CONNECTIONLOSS) return new ConnectionLoss(path);
   if (code === ErrorCode.OPERATIONTIMEOUT) return new OperationTimeout(path);

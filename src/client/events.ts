@@ -11,7 +11,10 @@ import type { Session } from "./session.ts";
 import { type SharedWatch, WATCH_KINDS, type WatchedEvent, type Watcher } from "./watches.ts";
 
 export interface WatchOptions {
-  /** Whether to receive events for the node and everything below it, instead of the node and its list of children. */
+  /**
+   * Whether to receive events for the node and everything below it, instead of the node and its
+   * list of children.
+   */
   readonly recursive?: boolean | undefined;
   /** Ends the loop, which then throws the signal's reason. */
   readonly signal?: AbortSignal | undefined;
@@ -50,19 +53,26 @@ export function watchEvents(
     stop();
     inbox.abort(error instanceof ClientClosed ? undefined : error);
   };
-  if (signal?.aborted) end(signal.reason);
-  else {
+  if (signal?.aborted) {
+    end(signal.reason);
+  } else {
     if (signal !== undefined) stops.push(onAbort(signal, () => end(signal.reason)));
-    stops.push(subscribe(zk, path, { recursive, watcher: (event) => inbox.push(event), failed: end }));
+    stops.push(
+      subscribe(zk, path, { recursive, watcher: (event) => inbox.push(event), failed: end }),
+    );
   }
   return inbox;
 }
 
-/** Never calls the subscriber before it returns. @returns a function that ends the subscription @internal */
+/**
+ * Never calls the subscriber before it returns.
+ * @returns a function that ends the subscription @internal
+ */
 export function subscribe(zk: Session, path: string, subscriber: Subscriber): () => void {
   const problem = pathProblem(path);
   if (problem !== null || zk.ended.aborted) {
-    const error = problem === null ? errorFor(zk.ended.reason.code, path) : new BadArguments(path, problem);
+    const error =
+      problem === null ? errorFor(zk.ended.reason.code, path) : new BadArguments(path, problem);
     zk.completions.call(() => subscriber.failed(error));
     return () => {};
   }
@@ -76,7 +86,8 @@ export function subscribe(zk: Session, path: string, subscriber: Subscriber): ()
     stop();
     subscriber.failed(error);
   };
-  // A new connection restores the shared watch, but reports neither a refusal nor the events that were missed.
+  // A new connection restores the shared watch, but reports neither a refusal nor the events that
+  // were missed.
   const connected = (): void => {
     if (!zk.core.serves) return;
     if (isSet) return subscriber.watcher(LOOK_AGAIN);
@@ -90,7 +101,9 @@ export function subscribe(zk: Session, path: string, subscriber: Subscriber): ()
     );
   };
   const stops = [
-    zk.onState((state) => (state === "SyncConnected" || state === "ConnectedReadOnly") && connected()),
+    zk.onState(
+      (state) => (state === "SyncConnected" || state === "ConnectedReadOnly") && connected(),
+    ),
     onAbort(zk.ended, () => fail(errorFor(zk.ended.reason.code, path))),
   ];
   const stop = (): void => {
@@ -113,18 +126,23 @@ function subscriptionOf(zk: Session, path: string, recursive: boolean): Subscrip
       stream.watches.has(serverPath, ["recursive"]) ||
       stream.watching(path).some(({ watchKind }) => watchKind === "recursive"),
     watcher: (event) => {
-      for (const { recursive, watcher } of shared.subscribers)
+      for (const { recursive, watcher } of shared.subscribers) {
         if (recursive ? event.type !== "NodeChildrenChanged" : event.path === path) watcher(event);
+      }
       removeIfUnused(zk, path, shared);
     },
   };
   stream.watches.shared.set(serverPath, shared);
-  if ((recursive || shared.recursive) && zk.core.serves)
+  if ((recursive || shared.recursive) && zk.core.serves) {
     send(zk, OpCode.addWatch, path, AddWatchMode.persistent).catch(() => {});
+  }
   return shared;
 }
 
-/** Other watchers of the path get their events through the shared watch, so it stays until they have had them. */
+/**
+ * Other watchers of the path get their events through the shared watch, so it stays until they have
+ * had them.
+ */
 function removeIfUnused(zk: Session, path: string, shared: Subscription): void {
   const { stream, serves } = zk.core;
   const serverPath = withChroot(path, zk.chroot);
@@ -132,7 +150,9 @@ function removeIfUnused(zk: Session, path: string, shared: Subscription): void {
   if (stream.watches.has(serverPath, WATCH_KINDS) || stream.watching(path).length > 0) return;
   stream.watches.shared.delete(serverPath);
   // A lost connection has the same effect.
-  if (serves && !zk.ended.aborted) send(zk, OpCode.removeWatches, path, WatcherType.any).catch(() => {});
+  if (serves && !zk.ended.aborted) {
+    send(zk, OpCode.removeWatches, path, WatcherType.any).catch(() => {});
+  }
 }
 
 function send({ core, chroot }: Session, op: number, path: string, mode: number): Promise<void> {

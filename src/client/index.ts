@@ -24,7 +24,15 @@ export {
   type ReconfigOptions,
   type TransactionOp,
 } from "./operations.ts";
-export type { AclResult, ChildrenResult, CreateResult, DataResult, MultiResult, ReadResult, Stat } from "./replies.ts";
+export type {
+  AclResult,
+  ChildrenResult,
+  CreateResult,
+  DataResult,
+  MultiResult,
+  ReadResult,
+  Stat,
+} from "./replies.ts";
 export type { StateListener } from "./session.ts";
 export type { SaslCredentials } from "./system/digest-login.ts";
 export { serversFromDns } from "./system/dns.ts";

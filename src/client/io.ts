@@ -1,6 +1,7 @@
 /**
- * The boundary between a client and its environment: `ConnectionCore` returns these effects as data. Production
- * (socket.ts, clock.ts), tests and the simulator perform them in order, and report results through the core's methods.
+ * The boundary between a client and its environment: `ConnectionCore` returns these effects as
+ * data. Production (socket.ts, clock.ts), tests and the simulator perform them in order, and report
+ * results through the core's methods.
  */
 
 /** Chosen by the core, never reused. Events of a socket that the core has dropped are ignored. */
@@ -13,7 +14,11 @@ export interface ServerAddress {
 }
 
 export type ClientIoEffect =
-  | { readonly type: "socket.connect"; readonly socket: ClientSocketId; readonly address: ServerAddress }
+  | {
+      readonly type: "socket.connect";
+      readonly socket: ClientSocketId;
+      readonly address: ServerAddress;
+    }
   /** The socket keeps a reference to the bytes, so they must not change. */
   | { readonly type: "socket.write"; readonly socket: ClientSocketId; readonly bytes: Buffer }
   | { readonly type: "socket.destroy"; readonly socket: ClientSocketId }
@@ -24,7 +29,10 @@ export type ClientIoEffect =
 
 /** Methods that the environment calls on a client. */
 export interface ClientInputs {
-  /** The host of a socket that is being opened stands for so many servers, which the environment tries in turn. */
+  /**
+   * The host of a socket that is being opened stands for so many servers, which the environment
+   * tries in turn.
+   */
   nameResolved?(socket: ClientSocketId, servers: number): void;
   socketConnected(socket: ClientSocketId): void;
   /** The client may keep a reference to the chunk. */
@@ -46,7 +54,10 @@ export interface Wait {
   readonly isSleep?: boolean;
 }
 
-/** Network and clock for clients: the real ones (system-world.ts), or an in-memory ensemble (src/testing). */
+/**
+ * Network and clock for clients: the real ones (system-world.ts), or an in-memory ensemble
+ * (src/testing).
+ */
 export interface ClientWorld {
   readonly environment: ClientEnvironment;
   /** @returns the function that performs the effects of this client */
@@ -65,5 +76,7 @@ export interface ClientEnvironment {
 
 /** `127.0.0.1:2181`, `[::1]:2181`. */
 export function formatAddress(address: ServerAddress): string {
-  return address.host.includes(":") ? `[${address.host}]:${address.port}` : `${address.host}:${address.port}`;
+  return address.host.includes(":")
+    ? `[${address.host}]:${address.port}`
+    : `${address.host}:${address.port}`;
 }

@@ -3,21 +3,33 @@ import { errorFor, OperationTimeout, WriteAborted, withUnknownOutcome } from "./
 import type { Guard } from "./guard.ts";
 import type { ClientEnvironment, Wait } from "./io.ts";
 
-/** After either of these has ended a call, none of its requests is sent any more, except to clean up. */
+/**
+ * After either of these has ended a call, none of its requests is sent any more, except to clean
+ * up.
+ */
 export interface WaitOptions {
-  /** Ends the call, which rejects with the signal's reason, or with WriteAborted if a write was sent. */
+  /**
+   * Ends the call, which rejects with the signal's reason, or with WriteAborted if a write was
+   * sent.
+   */
   readonly signal?: AbortSignal | undefined;
-  /** Time in ms for the whole call, with or without a connection. It then rejects with OperationTimeout. */
+  /**
+   * Time in ms for the whole call, with or without a connection. It then rejects with
+   * OperationTimeout.
+   */
   readonly timeoutMs?: number | undefined;
 }
 
 export interface Limits extends WaitOptions {
   /**
-   * Waits for a connection however long it takes, in the order of the calls. A read whose answer is lost is sent again,
-   * also in a new session. A write is sent at most once, and rejects with SessionExpired if its session ends first.
+   * Waits for a connection however long it takes, in the order of the calls. A read whose answer is
+   * lost is sent again, also in a new session. A write is sent at most once, and rejects with
+   * SessionExpired if its session ends first.
    */
   readonly retry?: boolean | undefined;
-  /** A read sees every write that was acknowledged to any client before the call. It costs a txn. */
+  /**
+   * A read sees every write that was acknowledged to any client before the call. It costs a txn.
+   */
   readonly linearizable?: boolean | undefined;
 }
 
@@ -46,7 +58,10 @@ export interface LimitedClient {
 const OVER = Symbol("over");
 const CANCELLED = new Error("The work was cancelled.");
 
-/** It has a timer and listens to its signal only while somebody listens to it, so it needs no cleaning up. */
+/**
+ * It has a timer and listens to its signal only while somebody listens to it, so it needs no
+ * cleaning up.
+ */
 export class Limit {
   readonly retry: boolean;
   readonly linearizable: boolean;
@@ -80,7 +95,12 @@ export class Limit {
   }
 
   get isOver(): boolean {
-    return this.#end !== null || this.#signal?.aborted === true || this.#parent?.isOver === true || this.#leftMs() <= 0;
+    return (
+      this.#end !== null ||
+      this.#signal?.aborted === true ||
+      this.#parent?.isOver === true ||
+      this.#leftMs() <= 0
+    );
   }
 
   /** The application's writes may rely on the locks of the session in which it has called them. */
@@ -110,8 +130,11 @@ export class Limit {
   error(path: string | null, outcomeUnknown = false): unknown {
     if (this.#parent?.isOver) return this.#parent.error(path, outcomeUnknown);
     if (this.#end === "cancelled") return CANCELLED;
-    if (this.#signal?.aborted && this.#end === null)
-      return outcomeUnknown ? withUnknownOutcome(new WriteAborted(path, this.#signal.reason)) : this.#signal.reason;
+    if (this.#signal?.aborted && this.#end === null) {
+      return outcomeUnknown
+        ? withUnknownOutcome(new WriteAborted(path, this.#signal.reason))
+        : this.#signal.reason;
+    }
     const timeout = new OperationTimeout(path, this.#timeoutMs, this.#client.core.outage);
     return outcomeUnknown ? withUnknownOutcome(timeout) : timeout;
   }
@@ -123,8 +146,15 @@ export class Limit {
     if (ended.aborted) throw errorFor(ended.reason.code, path);
   }
 
-  /** Settles like the promise, unless the limit is over or the client ends first. A closing client still gets `answers`. */
-  async race<T>(promise: T | Promise<T>, path: string | null, { answers = false } = {}): Promise<T> {
+  /**
+   * Settles like the promise, unless the limit is over or the client ends first. A closing client
+   * still gets `answers`.
+   */
+  async race<T>(
+    promise: T | Promise<T>,
+    path: string | null,
+    { answers = false } = {},
+  ): Promise<T> {
     const stops: (() => void)[] = [];
     try {
       const outcome = await new Promise<T | typeof OVER>((resolve, reject) => {
@@ -152,7 +182,9 @@ export class Limit {
   }
 
   #leftMs(): number {
-    return Number.isFinite(this.untilMs) ? this.untilMs - this.#client.core.environment.monotonicMs() : this.untilMs;
+    return Number.isFinite(this.untilMs)
+      ? this.untilMs - this.#client.core.environment.monotonicMs()
+      : this.untilMs;
   }
 
   #arm(): void {
@@ -163,8 +195,9 @@ export class Limit {
       tell();
     };
     if (this.#signal !== undefined) this.#disarm.push(onAbort(this.#signal, tell));
-    if (Number.isFinite(this.untilMs))
+    if (Number.isFinite(this.untilMs)) {
       this.#disarm.push(core.timers.at(this.untilMs, core.environment.monotonicMs(), passed));
+    }
     if (this.#parent) this.#disarm.push(this.#parent.onOver(tell));
     if (this.#parent === undefined) this.#disarm.push(core.addWait(this));
   }
@@ -186,10 +219,14 @@ export function awaitedBy(client: LimitedClient): (arrival: Promise<void>) => Pr
   return (arrival) => arrival.then(client.core.addWait({ untilMs: Number.POSITIVE_INFINITY }));
 }
 
-const listenersBySignal = new WeakMap<AbortSignal, { readonly all: Set<() => void>; readonly tell: () => void }>();
+const listenersBySignal = new WeakMap<
+  AbortSignal,
+  { readonly all: Set<() => void>; readonly tell: () => void }
+>();
 
 /**
- * Listens to a signal that is not aborted yet. All calls share one listener, because Node warns of more than ten.
+ * Listens to a signal that is not aborted yet. All calls share one listener, because Node warns of
+ * more than ten.
  * @returns a function that removes the listener
  */
 export function onAbort(signal: AbortSignal, listener: () => void): () => void {

@@ -20,27 +20,52 @@ const READS = [
   "multiRead",
 ] as const;
 
-const WRITES = ["create", "create2", "delete", "setData", "setAcl", "multi", "check", "reconfig"] as const;
-const OTHERS = ["get", "set", "update", "deleteAll", "whoAmI", "sync", "addWatch", "removeWatches"] as const;
+const WRITES = [
+  "create",
+  "create2",
+  "delete",
+  "setData",
+  "setAcl",
+  "multi",
+  "check",
+  "reconfig",
+] as const;
+const OTHERS = [
+  "get",
+  "set",
+  "update",
+  "deleteAll",
+  "whoAmI",
+  "sync",
+  "addWatch",
+  "removeWatches",
+] as const;
 const ALL = [...READS, ...WRITES, ...OTHERS] as const;
 
 export type OperationName = (typeof ALL)[number] | "transaction";
 type Call = (...args: unknown[]) => Promise<unknown>;
 type Client = Session & Record<OperationName, unknown>;
 
-const isWrite = (name: OperationName): name is (typeof WRITES)[number] => WRITES.some((write) => write === name);
+const isWrite = (name: OperationName): name is (typeof WRITES)[number] =>
+  WRITES.some((write) => write === name);
 
 /**
- * Later reads see every write that was acknowledged to any client before this call. It takes a txn that changes nothing,
- * because Apache's leaders answer `sync` without a quorum, and at times before their own last writes. A refusal is a txn too.
+ * Later reads see every write that was acknowledged to any client before this call. It takes a txn
+ * that changes nothing, because Apache's leaders answer `sync` without a quorum, and at times
+ * before their own last writes. A refusal is a txn too.
  * @internal
  */
-export function catchUp(zk: { check(path: string, version: number): Promise<void> }): Promise<void> {
+export function catchUp(zk: {
+  check(path: string, version: number): Promise<void>;
+}): Promise<void> {
   return zk.check("/", ANY_VERSION).catch(unless([NoAuth, NoNode], undefined));
 }
 
 /** @param limitOf returns the limit of each call @internal */
-export function limitedOperations<C extends Client>(zk: C, limitOf: () => Limit): Pick<C, OperationName> {
+export function limitedOperations<C extends Client>(
+  zk: C,
+  limitOf: () => Limit,
+): Pick<C, OperationName> {
   return new LimitedOperations(zk, limitOf) as unknown as Pick<C, OperationName>;
 }
 
@@ -71,12 +96,17 @@ class LimitedOperations {
     const { guard } = limit;
     const loss = guard?.loss();
     if (loss && name !== "removeWatches") return Promise.reject(loss);
-    if (!limit.mayWrite && isWrite(name)) return Promise.reject(errorFor(ErrorCode.SESSIONEXPIRED, path));
+    if (!limit.mayWrite && isWrite(name)) {
+      return Promise.reject(errorFor(ErrorCode.SESSIONEXPIRED, path));
+    }
     const outer = zk.core.limit;
     zk.core.limit = limit;
     try {
-      if (guard !== undefined && isWrite(name)) return (GUARDED_WRITES[name] as Call)(zk, guard, ...args);
-      const synced = limit.linearizable && READS.some((read) => read === name) ? catchUp(zk as never) : null;
+      if (guard !== undefined && isWrite(name)) {
+        return (GUARDED_WRITES[name] as Call)(zk, guard, ...args);
+      }
+      const synced =
+        limit.linearizable && READS.some((read) => read === name) ? catchUp(zk as never) : null;
       // The read may throw.
       synced?.catch(() => {});
       const answer = (zk[name] as Call)(...args);

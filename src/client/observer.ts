@@ -1,4 +1,7 @@
-/** Callbacks for every operation with its position in the global order, for history recorders, traces and metrics. */
+/**
+ * Callbacks for every operation with its position in the global order, for history recorders,
+ * traces and metrics.
+ */
 import type { SessionId } from "../../spec/vocabulary.ts";
 import type { WatchedEvent } from "./watches.ts";
 
@@ -13,8 +16,9 @@ export interface ConnectionInfo {
 
 export interface RequestInfo extends ConnectionInfo {
   /**
-   * Unique within the session; also the cxid in the transaction log. The exception is the client's own setWatches on a
-   * new connection: these share a reserved xid (Xid.setWatches), and their replies arrive in the order of the requests.
+   * Unique within the session; also the cxid in the transaction log. The exception is the client's
+   * own setWatches on a new connection: these share a reserved xid (Xid.setWatches), and their
+   * replies arrive in the order of the requests.
    */
   readonly xid: number;
   /** OpCode. */
@@ -25,18 +29,23 @@ export interface RequestInfo extends ConnectionInfo {
 
 export interface ReplyInfo extends RequestInfo {
   /**
-   * ReplyHeader.err. Without a reply: CONNECTIONLOSS, or SESSIONEXPIRED, AUTHFAILED or CLOSING for requests that were
-   * never sent, or OPERATIONTIMEOUT for one that reached its limit just before it would have been sent.
+   * ReplyHeader.err. Without a reply: CONNECTIONLOSS, or SESSIONEXPIRED, AUTHFAILED or CLOSING for
+   * requests that were never sent, or OPERATIONTIMEOUT for one that reached its limit just before
+   * it would have been sent.
    */
   readonly err: number;
-  /** ReplyHeader.zxid: for a write its own txn, for a read the last txn applied by the server; -1 without a reply. */
+  /**
+   * ReplyHeader.zxid: for a write its own txn, for a read the last txn applied by the server; -1
+   * without a reply.
+   */
   readonly zxid: number;
 }
 
 /**
- * Called synchronously, in the order of the protocol, before the promise or the watcher is notified. The connection
- * info is that of the present moment: a request made while disconnected has the generation before the one that will
- * serve it. A call with `retry` is a new request after each failure.
+ * Called synchronously, in the order of the protocol, before the promise or the watcher is
+ * notified. The connection info is that of the present moment: a request made while disconnected
+ * has the generation before the one that will serve it. A call with `retry` is a new request after
+ * each failure.
  */
 export interface ClientObserver {
   readonly requested?: ((request: RequestInfo) => void) | undefined;
@@ -45,6 +54,9 @@ export interface ClientObserver {
   ignored?(outcome: { readonly value: unknown } | { readonly error: unknown }): void;
   /** `zxid` is from the header: the txn that caused the event, or -1 from servers before 3.9. */
   notified?(event: WatchedEvent, zxid: number, connection: ConnectionInfo): void;
-  /** The chart's state: "connecting", "connected", "readOnly", "disconnected", "closing", "closed", "expired", "authFailed". */
+  /**
+   * The chart's state: "connecting", "connected", "readOnly", "disconnected", "closing", "closed",
+   * "expired", "authFailed".
+   */
   stateChanged?(state: string, connection: ConnectionInfo): void;
 }

@@ -31,22 +31,35 @@ export interface CreateOptions {
   /** Deleted by the server some time after its last child was deleted. */
   readonly container?: boolean;
   /**
-   * Deleted by the server after this many ms without changes, if it has no children. Requires extendedTypesEnabled on
-   * the servers.
+   * Deleted by the server after this many ms without changes, if it has no children. Requires
+   * extendedTypesEnabled on the servers.
    */
   readonly ttlMs?: number;
 }
 
 export interface CreateWithParents extends CreateOptions {
-  /** Also creates the missing ancestors, persistent and with the same `acl`, in the same transaction. */
+  /**
+   * Also creates the missing ancestors, persistent and with the same `acl`, in the same
+   * transaction.
+   */
   readonly parents?: boolean;
 }
 
 /** One op of a multi. Versions default to -1, any. */
 export type TransactionOp =
-  | { readonly type: "create"; readonly path: string; readonly data?: Data; readonly options?: CreateOptions }
+  | {
+      readonly type: "create";
+      readonly path: string;
+      readonly data?: Data;
+      readonly options?: CreateOptions;
+    }
   | { readonly type: "delete"; readonly path: string; readonly version?: number }
-  | { readonly type: "setData"; readonly path: string; readonly data: Data; readonly version?: number }
+  | {
+      readonly type: "setData";
+      readonly path: string;
+      readonly data: Data;
+      readonly version?: number;
+    }
   | { readonly type: "check"; readonly path: string; readonly version?: number };
 
 /** One read of a multiRead. */
@@ -62,7 +75,10 @@ export interface ReconfigOptions {
   readonly leaving?: readonly string[];
   /** All lines of the new configuration, as an alternative to `joining` and `leaving`. */
   readonly members?: readonly string[];
-  /** Applies the change only if this is the present version (`version=` of getConfig, as a number); -1: any version. */
+  /**
+   * Applies the change only if this is the present version (`version=` of getConfig, as a number);
+   * -1: any version.
+   */
   readonly fromVersion?: number;
 }
 
@@ -77,7 +93,10 @@ export function toBytes(data: Data): Buffer | null {
   if (data === null || Buffer.isBuffer(data)) return data;
   if (typeof data === "string") return Buffer.from(data);
   if (ArrayBuffer.isView(data)) return Buffer.from(data.buffer, data.byteOffset, data.byteLength);
-  throw new TypeError(`Data is bytes, text or null, not ${typeof data}; for JSON use set(path, value, { as: "json" })`);
+  throw new TypeError(
+    `Data is bytes, text or null, not ${typeof data}; ` +
+      `for JSON use set(path, value, { as: "json" })`,
+  );
 }
 
 /** @internal */
@@ -104,7 +123,9 @@ const OP_FIELDS: Readonly<Record<TransactionOp["type"], OptionTypes>> = {
 export function createFlags(options: CreateOptions): CreateFlags | string {
   const { ephemeral = false, sequential = false, container = false, ttlMs } = options;
   if (container) {
-    if (ephemeral || sequential || ttlMs !== undefined) return "A container is neither ephemeral, sequential nor TTL";
+    if (ephemeral || sequential || ttlMs !== undefined) {
+      return "A container is neither ephemeral, sequential nor TTL";
+    }
     return CreateFlags.container;
   }
   if (ttlMs !== undefined) {
@@ -123,7 +144,9 @@ export function createOpCode(flags: CreateFlags, withStat: boolean): number {
 }
 
 export function isTtl(flags: CreateFlags): boolean {
-  return flags === CreateFlags.persistentWithTTL || flags === CreateFlags.persistentSequentialWithTTL;
+  return (
+    flags === CreateFlags.persistentWithTTL || flags === CreateFlags.persistentSequentialWithTTL
+  );
 }
 
 export function isSequential(flags: CreateFlags): boolean {
@@ -134,7 +157,10 @@ export function isSequential(flags: CreateFlags): boolean {
   );
 }
 
-/** Why a path is invalid, in Java's words (PathUtils); null if it is valid. Sequential paths may end in a slash. */
+/**
+ * Why a path is invalid, in Java's words (PathUtils); null if it is valid. Sequential paths may end
+ * in a slash.
+ */
 export function pathProblem(path: string, sequential = false): string | null {
   requireType("path", path, TEXT);
   const reason = validatePath(sequential ? `${path}1` : path);
@@ -157,13 +183,21 @@ export function toMultiOp(op: TransactionOp, chroot: string): MultiOp | string {
     case "delete":
       return { type: OpCode.delete, path, version: op.version ?? ANY_VERSION };
     case "setData":
-      return { type: OpCode.setData, path, data: toBytes(op.data), version: op.version ?? ANY_VERSION };
+      return {
+        type: OpCode.setData,
+        path,
+        data: toBytes(op.data),
+        version: op.version ?? ANY_VERSION,
+      };
     case "check":
       return { type: OpCode.check, path, version: op.version ?? ANY_VERSION };
   }
 }
 
-function toCreateOp(op: Extract<TransactionOp, { type: "create" }>, chroot: string): MultiOp | string {
+function toCreateOp(
+  op: Extract<TransactionOp, { type: "create" }>,
+  chroot: string,
+): MultiOp | string {
   const options = op.options ?? {};
   requireOptions(options, CREATE_OPTIONS);
   const flags = createFlags(options);
@@ -173,5 +207,8 @@ function toCreateOp(op: Extract<TransactionOp, { type: "create" }>, chroot: stri
   const { acl = OPEN_ACL, ttlMs = 0 } = options;
   const request = { path: withChroot(op.path, chroot), data: toBytes(op.data ?? null), acl, flags };
   if (isTtl(flags)) return { type: OpCode.createTTL, ...request, ttl: ttlMs };
-  return { type: flags === CreateFlags.container ? OpCode.createContainer : OpCode.create, ...request };
+  return {
+    type: flags === CreateFlags.container ? OpCode.createContainer : OpCode.create,
+    ...request,
+  };
 }

@@ -1,4 +1,7 @@
-/** Converts replies to the values that operations resolve with. Paths are relative to the client's chroot. */
+/**
+ * Converts replies to the values that operations resolve with. Paths are relative to the client's
+ * chroot.
+ */
 import type { Acl, SessionId, Zxid } from "../../spec/vocabulary.ts";
 import { SYNC_CONFIRMED, SYNC_QUESTION } from "../common/protocol/confirmed-sync.ts";
 import { ErrorCode } from "../common/protocol/error-codes.ts";
@@ -116,7 +119,10 @@ export type ReadResult =
   | { readonly type: "getChildren"; readonly children: readonly string[] }
   | { readonly type: "error"; readonly error: ZooKeeperError };
 
-function readResults(results: readonly WireResult[], paths: readonly string[] | null): ReadResult[] {
+function readResults(
+  results: readonly WireResult[],
+  paths: readonly string[] | null,
+): ReadResult[] {
   return results.map((result, index) => {
     if (result.type === OpCode.getData) {
       return {
@@ -125,10 +131,15 @@ function readResults(results: readonly WireResult[], paths: readonly string[] | 
         stat: new NodeStat(result.stat),
       };
     }
-    if (result.type === OpCode.getChildren) return { type: "getChildren", children: result.children };
+    if (result.type === OpCode.getChildren) {
+      return { type: "getChildren", children: result.children };
+    }
     return {
       type: "error",
-      error: errorFor(result.type === OpCode.error ? result.err : ErrorCode.APIERROR, paths?.[index] ?? null),
+      error: errorFor(
+        result.type === OpCode.error ? result.err : ErrorCode.APIERROR,
+        paths?.[index] ?? null,
+      ),
     };
   });
 }
@@ -145,7 +156,11 @@ export function multiResults(results: readonly WireResult[], chroot: string): Mu
       case OpCode.create:
         return { type: "create", path: withoutChroot(result.path, chroot), stat: null };
       case OpCode.create2:
-        return { type: "create", path: withoutChroot(result.path, chroot), stat: new NodeStat(result.stat) };
+        return {
+          type: "create",
+          path: withoutChroot(result.path, chroot),
+          stat: new NodeStat(result.stat),
+        };
       case OpCode.setData:
         return { type: "setData", stat: new NodeStat(result.stat) };
       case OpCode.check:
@@ -158,7 +173,11 @@ export function multiResults(results: readonly WireResult[], chroot: string): Mu
 
 /** Decodes the body of a successful reply. Throws JuteError if it is invalid. */
 export function readReply(
-  request: { readonly op: number; readonly path?: string | null; readonly paths: readonly string[] | null },
+  request: {
+    readonly op: number;
+    readonly path?: string | null;
+    readonly paths: readonly string[] | null;
+  },
   reader: JuteReader,
   chroot: string,
 ): unknown {
@@ -189,13 +208,17 @@ export function readReply(
     case OpCode.multi:
       return readMultiResponse(reader);
     case OpCode.getEphemerals:
-      return GetEphemeralsResponse.read(reader).ephemerals.map((path) => withoutChroot(path, chroot));
+      return GetEphemeralsResponse.read(reader).ephemerals.map((path) =>
+        withoutChroot(path, chroot),
+      );
     case OpCode.getAllChildrenNumber:
       return GetAllChildrenNumberResponse.read(reader).totalNumber;
     case OpCode.whoAmI:
       return WhoAmIResponse.read(reader).clientInfo;
     case OpCode.sync:
-      return request.path === SYNC_QUESTION ? reader.ustring()?.endsWith(SYNC_CONFIRMED) : undefined;
+      return request.path === SYNC_QUESTION
+        ? reader.ustring()?.endsWith(SYNC_CONFIRMED)
+        : undefined;
     default:
       // delete, addWatch, removeWatches, setWatches and closeSession have no result.
       return undefined;
@@ -204,7 +227,8 @@ export function readReply(
 
 function readData(reader: JuteReader): DataResult {
   const view = reader.buffer();
-  // Copied, because a view would keep the whole received chunk in memory as long as the application keeps the value.
+  // Copied, because a view would keep the whole received chunk in memory as long as the application
+  // keeps the value.
   const data = view === null ? null : Buffer.from(view);
   return { data, stat: new NodeStat(StatRecord.read(reader)) };
 }

@@ -49,8 +49,9 @@ export abstract class Session implements AsyncDisposable {
       },
       stateChanged: (state) => {
         if (this.#isLast(state)) completions.call(() => this.#end(state));
-        for (const listener of this.#listeners)
+        for (const listener of this.#listeners) {
           completions.call(() => this.#listeners.has(listener) && listener(state));
+        }
       },
     });
     this.core.start();
@@ -65,8 +66,8 @@ export abstract class Session implements AsyncDisposable {
   }
 
   /**
-   * Aborted when the client has ended for good. The reason is ClientClosed or AuthFailed, or SessionExpired if
-   * `renewSession` is false.
+   * Aborted when the client has ended for good. The reason is ClientClosed or AuthFailed, or
+   * SessionExpired if `renewSession` is false.
    */
   get ended(): AbortSignal {
     return this.#ended.signal;
@@ -81,7 +82,10 @@ export abstract class Session implements AsyncDisposable {
     return this.core.connection.sessionId;
   }
 
-  /** With the id and this password, another client can continue the session (`ClientOptions.session`). */
+  /**
+   * With the id and this password, another client can continue the session
+   * (`ClientOptions.session`).
+   */
   get sessionPassword(): Buffer {
     return this.core.password;
   }
@@ -110,21 +114,28 @@ export abstract class Session implements AsyncDisposable {
     return this.core.stream.lastZxid;
   }
 
-  /** Xid of the latest operation, by which a recorder relates a call to the events of its observer. */
+  /**
+   * Xid of the latest operation, by which a recorder relates a call to the events of its observer.
+   */
   get lastXid(): number {
     return this.core.stream.lastXid;
   }
 
   /**
-   * Replaces the list of servers, for example after a reconfig. If the present server is not in the new list, the
-   * session continues on another one, and operations without an answer reject with ConnectionLoss.
+   * Replaces the list of servers, for example after a reconfig. If the present server is not in the
+   * new list, the session continues on another one, and operations without an answer reject with
+   * ConnectionLoss.
    * @param connectString as for `connect`; the chroot cannot change
    * @throws BadArguments if the connect string is invalid or has another chroot
    */
   updateServerList(connectString: string): void {
     const { servers, chroot } = parseConnectString(connectString);
-    if (chroot !== "" && chroot !== this.chroot)
-      throw new BadArguments(null, `The chroot of a session cannot change from "${this.chroot}" to "${chroot}"`);
+    if (chroot !== "" && chroot !== this.chroot) {
+      throw new BadArguments(
+        null,
+        `The chroot of a session cannot change from "${this.chroot}" to "${chroot}"`,
+      );
+    }
     this.core.updateServers(servers);
   }
 
@@ -136,8 +147,8 @@ export abstract class Session implements AsyncDisposable {
   }
 
   /**
-   * The client's states, starting with the current one, without omissions. The last one is "Closed" or "AuthFailed",
-   * or "Expired" if `renewSession` is false.
+   * The client's states, starting with the current one, without omissions. The last one is "Closed"
+   * or "AuthFailed", or "Expired" if `renewSession` is false.
    *
    * ```ts
    * for await (const state of zk.states()) console.log(state);
@@ -157,7 +168,8 @@ export abstract class Session implements AsyncDisposable {
   }
 
   /**
-   * Resolves when a server serves the client, at once if one does. The client goes on trying after a rejection.
+   * Resolves when a server serves the client, at once if one does. The client goes on trying after
+   * a rejection.
    * @param options `timeoutMs` is by default the session timeout
    * @throws OperationTimeout that says for each server why it does not serve; the reason of `ended`
    */
@@ -189,9 +201,10 @@ export abstract class Session implements AsyncDisposable {
   }
 
   /**
-   * Ends the session. If a server could be reached, its ephemeral nodes are deleted when this resolves. Earlier
-   * operations are still answered; later ones reject with ClientClosed. Never rejects. If `dequeue` is just taking an item
-   * or putting it back, the session stays open until that is done, for at most a third of its timeout.
+   * Ends the session. If a server could be reached, its ephemeral nodes are deleted when this
+   * resolves. Earlier operations are still answered; later ones reject with ClientClosed. Never
+   * rejects. If `dequeue` is just taking an item or putting it back, the session stays open until
+   * that is done, for at most a third of its timeout.
    */
   close(): Promise<void> {
     return new Promise((resolve) => {
@@ -238,7 +251,10 @@ export abstract class Session implements AsyncDisposable {
   /** Waits by the client's clock, which in a test is the ensemble's. */
   wait(ms: number): Promise<void> {
     return new Promise((resolve) => {
-      const arrived = this.core.addWait({ untilMs: this.core.environment.monotonicMs() + ms, isSleep: true });
+      const arrived = this.core.addWait({
+        untilMs: this.core.environment.monotonicMs() + ms,
+        isSleep: true,
+      });
       this.core.timers.after(ms, () => {
         arrived();
         resolve();

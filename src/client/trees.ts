@@ -1,4 +1,7 @@
-/** Creates and deletes nodes together with their ancestors or descendants, while other clients change them too. */
+/**
+ * Creates and deletes nodes together with their ancestors or descendants, while other clients
+ * change them too.
+ */
 import type { Acl } from "../../spec/vocabulary.ts";
 import { ErrorCode } from "../common/protocol/error-codes.ts";
 import { NoAuth, NodeExists, NoNode, NotEmpty, ZooKeeperError } from "./errors.ts";
@@ -29,10 +32,10 @@ export interface NewNode {
 }
 
 /**
- * Creates siblings and their missing ancestors in one transaction. It needs no permission above the nearest ancestor
- * that exists, and leaves no empty container behind, which servers would never delete.
- * `containers`: so many of the nearest ancestors are containers. The others are persistent, because
- * the application may keep data in them.
+ * Creates siblings and their missing ancestors in one transaction. It needs no permission above the
+ * nearest ancestor that exists, and leaves no empty container behind, which servers would never
+ * delete. `containers`: so many of the nearest ancestors are containers. The others are persistent,
+ * because the application may keep data in them.
  * @returns the paths of the siblings
  */
 export async function createWithParents(
@@ -43,7 +46,10 @@ export async function createWithParents(
   const [first] = nodes;
   for (let missing: string[] = []; ; ) {
     const optionsAt = (index: number) => ({ acl, container: index >= missing.length - containers });
-    const all = [...missing.map((path, index) => ({ path, data: null, options: optionsAt(index) })), ...nodes];
+    const all = [
+      ...missing.map((path, index) => ({ path, data: null, options: optionsAt(index) })),
+      ...nodes,
+    ];
     try {
       if (all.length === 1) return [await zk.create(first.path, first.data, first.options)];
       const results = await zk.multi(all.map((node) => ({ type: "create", ...node })));
@@ -54,7 +60,13 @@ export async function createWithParents(
     }
     missing = [];
     for (let path = parentOf(first.path); !(await isThere(zk, path)); path = parentOf(path)) {
-      if (path === "/") throw new NoNode(ErrorCode.NONODE, first.path, `The chroot does not exist, for ${first.path}`);
+      if (path === "/") {
+        throw new NoNode(
+          ErrorCode.NONODE,
+          first.path,
+          `The chroot does not exist, for ${first.path}`,
+        );
+      }
       missing.unshift(path);
     }
   }
@@ -72,18 +84,26 @@ export async function deleteAll(zk: BasicOperations, path: string): Promise<void
     if (await isDeleted.catch(unless(round < MOST_ROUNDS ? [NotEmpty] : [], false))) return;
     const names = await zk.getChildren(path).catch(unless([NoNode], []));
     for (let at = 0; at < names.length; at += DELETES_AT_ONCE) {
-      const deletions = names.slice(at, at + DELETES_AT_ONCE).map((name) => deleteAll(zk, childPath(path, name)));
+      const deletions = names
+        .slice(at, at + DELETES_AT_ONCE)
+        .map((name) => deleteAll(zk, childPath(path, name)));
       const failures = (await Promise.allSettled(deletions)).flatMap((it) =>
         it.status === "rejected" ? it.reason : [],
       );
-      if (failures.length > 0)
-        throw failures.find((it) => it instanceof ZooKeeperError && it.outcomeUnknown) ?? failures[0];
+      if (failures.length > 0) {
+        throw (
+          failures.find((it) => it instanceof ZooKeeperError && it.outcomeUnknown) ?? failures[0]
+        );
+      }
     }
   }
 }
 
 /** For `catch`: returns the value for errors of these classes, and throws the others. */
-export function unless<const T>(types: readonly (new (...args: never[]) => Error)[], value: T): (error: unknown) => T {
+export function unless<const T>(
+  types: readonly (new (...args: never[]) => Error)[],
+  value: T,
+): (error: unknown) => T {
   return (error) => {
     if (types.some((type) => error instanceof type)) return value;
     throw error;

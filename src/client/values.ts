@@ -12,9 +12,14 @@ interface Issue {
   readonly path?: readonly (PropertyKey | { readonly key: PropertyKey })[] | undefined;
 }
 
-type Validation<T> = { readonly value: T; readonly issues?: undefined } | { readonly issues: readonly Issue[] };
+type Validation<T> =
+  | { readonly value: T; readonly issues?: undefined }
+  | { readonly issues: readonly Issue[] };
 
-/** A schema of zod, valibot or arktype, or `Schema.standardSchemaV1(…)` of effect (standardschema.dev). */
+/**
+ * A schema of zod, valibot or arktype, or `Schema.standardSchemaV1(…)` of effect
+ * (standardschema.dev).
+ */
 export interface StandardSchema<Input = unknown, Output = Input> {
   readonly "~standard": {
     readonly validate: (value: unknown) => Validation<Output> | Promise<Validation<Output>>;
@@ -22,18 +27,29 @@ export interface StandardSchema<Input = unknown, Output = Input> {
   };
 }
 
-/** Text is UTF-8. With a schema the data is JSON that must fit it. Empty data is `undefined` as JSON. */
+/**
+ * Text is UTF-8. With a schema the data is JSON that must fit it. Empty data is `undefined` as
+ * JSON.
+ */
 export type Format = "bytes" | "text" | "json" | StandardSchema;
 
-type TypesOf<F> = F extends StandardSchema ? NonNullable<F["~standard"]["types"]> : { input: unknown; output: unknown };
+type TypesOf<F> = F extends StandardSchema
+  ? NonNullable<F["~standard"]["types"]>
+  : { input: unknown; output: unknown };
 
 /** What is read in a format. */
-export type ValueOf<F extends Format> = F extends "bytes" ? Buffer : F extends "text" ? string : TypesOf<F>["output"];
+export type ValueOf<F extends Format> = F extends "bytes"
+  ? Buffer
+  : F extends "text"
+    ? string
+    : TypesOf<F>["output"];
 
 /** What is written in a format. */
 export type InputOf<F extends Format> = F extends "bytes" | "text" ? Data : TypesOf<F>["input"];
 
-export type Update<F extends Format> = (value: ValueOf<F> | undefined) => InputOf<F> | Promise<InputOf<F>>;
+export type Update<F extends Format> = (
+  value: ValueOf<F> | undefined,
+) => InputOf<F> | Promise<InputOf<F>>;
 
 export interface FormatOption<F extends Format> {
   /** Default "text". */
@@ -41,7 +57,9 @@ export interface FormatOption<F extends Format> {
 }
 
 export interface WriteOptions<F extends Format> extends FormatOption<F> {
-  /** For the node and its ancestors, if they are created. By default everybody has all permissions. */
+  /**
+   * For the node and its ancestors, if they are created. By default everybody has all permissions.
+   */
   readonly acl?: readonly Acl[];
 }
 
@@ -52,12 +70,17 @@ export interface NodeValue<T> {
 
 /** @internal */
 export const FORMAT: ArgumentType = [
-  `"bytes", "text", "json" or a Standard Schema, such as zod's or Schema.standardSchemaV1(…) of effect`,
+  `"bytes", "text", "json" or a Standard Schema, ` +
+    "such as zod's or Schema.standardSchemaV1(…) of effect",
   (it) => it === "bytes" || it === "text" || it === "json" || "~standard" in Object(it),
 ];
 
 /** @throws InvalidValue @internal */
-export async function decode<F extends Format>(path: string, data: Buffer | null, format?: F): Promise<ValueOf<F>> {
+export async function decode<F extends Format>(
+  path: string,
+  data: Buffer | null,
+  format?: F,
+): Promise<ValueOf<F>> {
   if (format === "bytes") return (data ?? Buffer.alloc(0)) as ValueOf<F>;
   const text = data?.toString() ?? "";
   if (format === "text" || format === undefined) return text as ValueOf<F>;
@@ -98,7 +121,10 @@ export async function getValue<F extends Format>(
   const { data, stat } = await operations.getData(path);
   const decoded = decode(path, data, as);
   // Only a schema can take its time.
-  return { value: await (as === undefined || typeof as === "string" ? decoded : limit.race(decoded, path)), stat };
+  return {
+    value: await (as === undefined || typeof as === "string" ? decoded : limit.race(decoded, path)),
+    stat,
+  };
 }
 
 /** @internal */
@@ -112,9 +138,15 @@ export async function setValue<F extends Format>(
   const { as, version, acl = OPEN_ACL } = options;
   const { data } = await limit.race(encode(path, input, as), path);
   if (version !== undefined) return void (await operations.setData(path, data, version));
-  while ((await operations.setData(path, data).catch(unless([NoNode], null))) === null)
-    if ((await operations.create(path, data, { acl, parents: true }).catch(unless([NodeExists], null))) !== null)
+  while ((await operations.setData(path, data).catch(unless([NoNode], null))) === null) {
+    if (
+      (await operations
+        .create(path, data, { acl, parents: true })
+        .catch(unless([NodeExists], null))) !== null
+    ) {
       return;
+    }
+  }
 }
 
 /** @internal */
@@ -132,15 +164,23 @@ export async function updateValue<F extends Format>(
     const node = await operations.getData(path).catch(unless([NoNode], null));
     const isMissing = node === null || (isJson && !node.data?.length);
     const before = isMissing ? undefined : await limit.race(decode(path, node.data, as), path);
-    const encoded = await limit.race(encode(path, await limit.race(change(before), path), as), path);
+    const encoded = await limit.race(
+      encode(path, await limit.race(change(before), path), as),
+      path,
+    );
     const written = await (node === null
-      ? operations.create(path, encoded.data, { acl, parents: true }).catch(unless([NodeExists], null))
-      : operations.setData(path, encoded.data, node.stat.version).catch(unless([BadVersion, NoNode], null)));
+      ? operations
+          .create(path, encoded.data, { acl, parents: true })
+          .catch(unless([NodeExists], null))
+      : operations
+          .setData(path, encoded.data, node.stat.version)
+          .catch(unless([BadVersion, NoNode], null)));
     return written === null ? null : encoded;
   };
   const first = await attempt();
   if (first !== null) return first.value;
-  // The calls of this client that have lost go on one by one. Together, n of them would need n * n attempts.
+  // The calls of this client that have lost go on one by one. Together, n of them would need n * n
+  // attempts.
   const earlier = losers.get(path);
   let leave = (): void => {};
   const left = new Promise<void>((resolve) => {

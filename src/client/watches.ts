@@ -1,9 +1,18 @@
-/** The client's watches by absolute path, kept so that they can be set again on a new connection (ZKWatchManager). */
+/**
+ * The client's watches by absolute path, kept so that they can be set again on a new connection
+ * (ZKWatchManager).
+ */
 import { EventType } from "../common/protocol/watch-events.ts";
 import { parentOf } from "./paths.ts";
 
 /** Connection state of the session as the application sees it (Watcher.Event.KeeperState). */
-export type SessionState = "Disconnected" | "SyncConnected" | "AuthFailed" | "ConnectedReadOnly" | "Expired" | "Closed";
+export type SessionState =
+  | "Disconnected"
+  | "SyncConnected"
+  | "AuthFailed"
+  | "ConnectedReadOnly"
+  | "Expired"
+  | "Closed";
 
 export type WatchedEventType =
   | "None"
@@ -23,16 +32,23 @@ export interface WatchedEvent {
 }
 
 /**
- * Receives each event of its watch, in order with the replies before and after it. When the session ends (Expired,
- * AuthFailed, Closed), every watcher gets one last event of type None. Disconnections are not reported here (see
- * `ZooKeeper.onState`), because the watch is set again on the next connection.
+ * Receives each event of its watch, in order with the replies before and after it. When the session
+ * ends (Expired, AuthFailed, Closed), every watcher gets one last event of type None.
+ * Disconnections are not reported here (see `ZooKeeper.onState`), because the watch is set again on
+ * the next connection.
  */
 export type Watcher = (event: WatchedEvent) => void;
 
 /** The tables of a server's watches. `exist` is a data watch on a node that did not exist. */
 export type WatchKind = "data" | "exist" | "child" | "persistent" | "recursive";
 
-export const WATCH_KINDS: readonly WatchKind[] = ["data", "exist", "child", "persistent", "recursive"];
+export const WATCH_KINDS: readonly WatchKind[] = [
+  "data",
+  "exist",
+  "child",
+  "persistent",
+  "recursive",
+];
 
 type Table = Map<string, Set<Watcher>>;
 
@@ -51,10 +67,11 @@ export function watchedEventType(type: number): WatchedEventType | undefined {
 }
 
 /**
- * The one watch on a path from which all loops on that path get their events. Up to 3.8, Apache ZooKeeper keeps one
- * kind of watch per path and connection, and any other replaces it. So while this watch exists, no other is sent for
- * its path, and the others get their events from it too. Before a recursive watch, a persistent one is sent as well: newer
- * servers keep both, and only the latter tells of children that the client may not read.
+ * The one watch on a path from which all loops on that path get their events. Up to 3.8, Apache
+ * ZooKeeper keeps one kind of watch per path and connection, and any other replaces it. So while
+ * this watch exists, no other is sent for its path, and the others get their events from it too.
+ * Before a recursive watch, a persistent one is sent as well: newer servers keep both, and only the
+ * latter tells of children that the client may not read.
  */
 export interface SharedWatch {
   readonly watcher: Watcher;
@@ -75,8 +92,11 @@ export class WatchRegistry {
   add(kind: WatchKind, path: string, watcher: Watcher): void {
     const table = this.#tables[kind];
     const watchers = table.get(path);
-    if (watchers === undefined) table.set(path, new Set([watcher]));
-    else watchers.add(watcher);
+    if (watchers === undefined) {
+      table.set(path, new Set([watcher]));
+    } else {
+      watchers.add(watcher);
+    }
   }
 
   /** The watchers for an event, each once. Removes the one-shot watches that it triggers. */
@@ -87,11 +107,14 @@ export class WatchRegistry {
       useUp(data, path, watchers);
       useUp(exist, path, watchers);
     }
-    if (type === EventType.childrenChanged || type === EventType.deleted) useUp(child, path, watchers);
+    if (type === EventType.childrenChanged || type === EventType.deleted) {
+      useUp(child, path, watchers);
+    }
     collect(persistent, path, watchers);
     const own = this.shared.get(path);
     if (own !== undefined) watchers.add(own.watcher);
-    // Recursive watches receive events for the children themselves; NodeChildrenChanged is only for the other kinds.
+    // Recursive watches receive events for the children themselves; NodeChildrenChanged is only for
+    // the other kinds.
     if (type !== EventType.childrenChanged && recursive.size + this.shared.size > 0) {
       for (let at = path; ; at = parentOf(at)) {
         const above = this.shared.get(at);
@@ -103,18 +126,27 @@ export class WatchRegistry {
     return watchers;
   }
 
-  /** The node whose children this event has changed, if a server will not say so because its watch is recursive. */
+  /**
+   * The node whose children this event has changed, if a server will not say so because its watch
+   * is recursive.
+   */
   implied(type: number, path: string): string | null {
-    if (this.shared.size === 0 || (type !== EventType.created && type !== EventType.deleted)) return null;
+    if (this.shared.size === 0 || (type !== EventType.created && type !== EventType.deleted)) {
+      return null;
+    }
     const parent = parentOf(path);
     return this.shared.get(parent)?.recursive ? parent : null;
   }
 
   /**
-   * Removes watches of these kinds on a path: all, or only those of one watcher. Returns the removed watches by
-   * watcher.
+   * Removes watches of these kinds on a path: all, or only those of one watcher. Returns the
+   * removed watches by watcher.
    */
-  remove(path: string, kinds: readonly WatchKind[], watcher: Watcher | undefined): ReadonlyMap<Watcher, WatchKind> {
+  remove(
+    path: string,
+    kinds: readonly WatchKind[],
+    watcher: Watcher | undefined,
+  ): ReadonlyMap<Watcher, WatchKind> {
     const removed = new Map<Watcher, WatchKind>();
     for (const kind of kinds) {
       const table = this.#tables[kind];
@@ -149,8 +181,9 @@ export class WatchRegistry {
 
   paths(kind: WatchKind): readonly string[] {
     const paths = new Set(this.#tables[kind].keys());
-    for (const [path, { recursive }] of this.shared)
+    for (const [path, { recursive }] of this.shared) {
       if (kind === "persistent" || (kind === "recursive" && recursive)) paths.add(path);
+    }
     return [...paths];
   }
 

@@ -1,6 +1,6 @@
 /**
- * Registry of host names that stand for simulated environments. An application connects to an in-memory ensemble
- * (src/testing) just by using its address.
+ * Registry of host names that stand for simulated environments. An application connects to an
+ * in-memory ensemble (src/testing) just by using its address.
  */
 import type { ClientWorld, ServerAddress } from "./io.ts";
 

@@ -29,22 +29,27 @@ describe("requests and replies", () => {
 
   test("replies are the same however the stream is divided", async () => {
     await fc.assert(
-      fc.asyncProperty(fc.array(fc.integer({ min: 1, max: 200 }), { minLength: 1, maxLength: 60 }), async (cuts) => {
-        const world = connected();
-        const reads = ["/a", "/b", "/c", "/d"].map((path) => world.zk.getData(path));
-        const stream = Buffer.concat(
-          world.sent().map(({ xid }, i) => replyFrame(xid, { body: data(`value ${i}`), zxid: 10 + i })),
-        );
-        let at = 0;
-        for (const cut of cuts) {
-          world.receive(stream.subarray(at, at + cut));
-          at += cut;
-        }
-        world.receive(stream.subarray(at));
-        const values = (await Promise.all(reads)).map((result) => result.data?.toString());
-        expect(values).toEqual(["value 0", "value 1", "value 2", "value 3"]);
-        expect(world.zk.lastZxid).toBe(13);
-      }),
+      fc.asyncProperty(
+        fc.array(fc.integer({ min: 1, max: 200 }), { minLength: 1, maxLength: 60 }),
+        async (cuts) => {
+          const world = connected();
+          const reads = ["/a", "/b", "/c", "/d"].map((path) => world.zk.getData(path));
+          const stream = Buffer.concat(
+            world
+              .sent()
+              .map(({ xid }, i) => replyFrame(xid, { body: data(`value ${i}`), zxid: 10 + i })),
+          );
+          let at = 0;
+          for (const cut of cuts) {
+            world.receive(stream.subarray(at, at + cut));
+            at += cut;
+          }
+          world.receive(stream.subarray(at));
+          const values = (await Promise.all(reads)).map((result) => result.data?.toString());
+          expect(values).toEqual(["value 0", "value 1", "value 2", "value 3"]);
+          expect(world.zk.lastZxid).toBe(13);
+        },
+      ),
       { numRuns: 50 },
     );
   });
@@ -93,7 +98,9 @@ describe("requests and replies", () => {
     const world = connected();
     const acl = [{ perms: 31 }] as unknown as readonly Acl[];
     expect(() => world.zk.create("/x", null, { acl })).toThrow(TypeError);
-    expect(() => world.zk.setData("/x", 42 as unknown as string)).toThrow("Data is bytes, text or null");
+    expect(() => world.zk.setData("/x", 42 as unknown as string)).toThrow(
+      "Data is bytes, text or null",
+    );
     const read = world.zk.exists("/y");
     const requests = world.sent();
     expect(requests.map(({ op }) => op)).toEqual([OpCode.exists]);
@@ -126,7 +133,8 @@ describe("requests and replies", () => {
 describe("watches", () => {
   /** Sets one watch of each one-shot kind and confirms them. */
   function watching(world: ScriptedClientWorld, seen: string[]): void {
-    const tell = (name: string) => (event: WatchedEvent) => seen.push(`${name} ${event.type} ${event.path}`);
+    const tell = (name: string) => (event: WatchedEvent) =>
+      seen.push(`${name} ${event.type} ${event.path}`);
     void world.zk.getData("/data", tell("data"));
     void world.zk.exists("/exist", tell("exist"));
     void world.zk.getChildren("/child", tell("child"));
@@ -182,7 +190,8 @@ describe("watches", () => {
   test("are set again on a new connection before requests are sent, with the last zxid seen", () => {
     const world = connected();
     watching(world, []);
-    // The zxid of an event does not count: its txn may have caused more events, which were lost with the connection.
+    // The zxid of an event does not count: its txn may have caused more events, which were lost
+    // with the connection.
     world.event(EventType.dataChanged, "/other", 0x99);
     world.moveOn();
     void world.zk.exists("/later").catch(() => {});
@@ -205,13 +214,19 @@ describe("watches", () => {
     const world = connected();
     const seen: string[] = [];
     void world.zk.addWatch("/p", (event) => seen.push(`p ${event.type} ${event.path}`));
-    void world.zk.addWatch("/r", (event) => seen.push(`r ${event.type} ${event.path}`), { recursive: true });
+    void world.zk.addWatch("/r", (event) => seen.push(`r ${event.type} ${event.path}`), {
+      recursive: true,
+    });
     for (const request of world.sent()) world.reply(request, { body: (writer) => writer.int(0) });
     for (let i = 0; i < 2; i++) world.event(EventType.childrenChanged, "/p");
     world.event(EventType.created, "/r/a/b");
     world.event(EventType.created, "/rr");
     await turn();
-    expect(seen).toEqual(["p NodeChildrenChanged /p", "p NodeChildrenChanged /p", "r NodeCreated /r/a/b"]);
+    expect(seen).toEqual([
+      "p NodeChildrenChanged /p",
+      "p NodeChildrenChanged /p",
+      "r NodeCreated /r/a/b",
+    ]);
     world.moveOn();
     world.serve();
     const [again] = world.sent();
@@ -245,7 +260,9 @@ describe("watches", () => {
     await removal;
     await turn();
     expect(seen).toEqual(["data DataWatchRemoved /data"]);
-    await expect(world.zk.removeWatches("/data", "data")).rejects.toMatchObject({ name: "NoWatcher" });
+    await expect(world.zk.removeWatches("/data", "data")).rejects.toMatchObject({
+      name: "NoWatcher",
+    });
     expect(world.core.stream.watches.paths("data")).toEqual([]);
   });
 
@@ -329,7 +346,14 @@ describe("the observer", () => {
     const connection = { sessionId: SESSION, generation: 1, server: "a:1" };
     expect(replies).toEqual([
       { ...connection, xid, op: OpCode.getData, path: "/x", err: ErrorCode.NONODE, zxid: 0x55 },
-      { ...connection, xid: xid + 1, op: OpCode.create, path: "/y", err: ErrorCode.CONNECTIONLOSS, zxid: -1 },
+      {
+        ...connection,
+        xid: xid + 1,
+        op: OpCode.create,
+        path: "/y",
+        err: ErrorCode.CONNECTIONLOSS,
+        zxid: -1,
+      },
     ]);
     expect(states).toEqual(["connecting", "connected", "disconnected", "connecting"]);
   });
@@ -340,7 +364,9 @@ describe("the observer", () => {
       (kind: string) =>
       ({ xid, op, generation }: RequestInfo) =>
         seen.push(`${kind} ${xid} op ${op} on ${generation}`);
-    const world = connected("a:1,b:2", { observer: { requested: note("asked"), replied: note("told") } });
+    const world = connected("a:1,b:2", {
+      observer: { requested: note("asked"), replied: note("told") },
+    });
     const read = world.zk.getData("/x", () => {});
     world.reply(world.sent()[0], { body: data("one") });
     await read;

@@ -1,13 +1,19 @@
 /**
- * A ZooKeeper session for applications. Every operation returns a promise. Operations are sent, executed and answered
- * in the order of the calls, so there is no need to await one before calling the next.
+ * A ZooKeeper session for applications. Every operation returns a promise. Operations are sent,
+ * executed and answered in the order of the calls, so there is no need to await one before calling
+ * the next.
  */
 import type { Acl } from "../../spec/vocabulary.ts";
 import { ErrorCode } from "../common/protocol/error-codes.ts";
 import type { JuteWriter } from "../common/protocol/jute/jute-writer.ts";
 import { type MultiOp, writeMultiRequest } from "../common/protocol/multi.ts";
 import { AddWatchMode, type CreateFlags, OpCode, WatcherType } from "../common/protocol/opcodes.ts";
-import { CreateRequest, CreateTTLRequest, ReconfigRequest, SetACLRequest } from "../common/protocol/records.ts";
+import {
+  CreateRequest,
+  CreateTTLRequest,
+  ReconfigRequest,
+  SetACLRequest,
+} from "../common/protocol/records.ts";
 import {
   ACL,
   FLAG,
@@ -47,7 +53,15 @@ import {
   toBytes,
   toMultiOp,
 } from "./operations.ts";
-import type { AclResult, ChildrenResult, CreateResult, DataResult, MultiResult, ReadResult, Stat } from "./replies.ts";
+import type {
+  AclResult,
+  ChildrenResult,
+  CreateResult,
+  DataResult,
+  MultiResult,
+  ReadResult,
+  Stat,
+} from "./replies.ts";
 import { withChroot } from "./replies.ts";
 import { Session } from "./session.ts";
 import { Transaction } from "./transaction.ts";
@@ -65,7 +79,13 @@ import {
   type ValueOf,
   type WriteOptions,
 } from "./values.ts";
-import { WATCH_KINDS, type WatchedEvent, type WatchedEventType, type Watcher, type WatchKind } from "./watches.ts";
+import {
+  WATCH_KINDS,
+  type WatchedEvent,
+  type WatchedEventType,
+  type Watcher,
+  type WatchKind,
+} from "./watches.ts";
 
 /** An authenticated identity of this connection, as returned by the server. */
 export interface ClientInfo {
@@ -95,18 +115,21 @@ const REMOVED: Readonly<Record<WatchKind, WatchedEventType>> = {
 };
 
 /**
- * Operations reject with a ZooKeeperError (errors.ts). The client reconnects by itself and keeps its session and watches;
- * if the session has expired, it begins a new one. AuthFailed and ClientClosed are final.
+ * Operations reject with a ZooKeeperError (errors.ts). The client reconnects by itself and keeps
+ * its session and watches; if the session has expired, it begins a new one. AuthFailed and
+ * ClientClosed are final.
  *
- * Beside the errors that it names, every operation can reject with ConnectionLoss, SessionExpired, ClientClosed, or
- * BadArguments for an invalid path. An argument of another type or an unknown option throws a TypeError at the call.
+ * Beside the errors that it names, every operation can reject with ConnectionLoss, SessionExpired,
+ * ClientClosed, or BadArguments for an invalid path. An argument of another type or an unknown
+ * option throws a TypeError at the call.
  */
 export class ZooKeeper extends Session {
   /** By path: the last `update` that waits for another attempt. */
   readonly #updates = new Map<string, Promise<unknown>>();
 
   /**
-   * The same operations with an abort signal, a time limit for each call, retries, or linearizable reads.
+   * The same operations with an abort signal, a time limit for each call, retries, or linearizable
+   * reads.
    *
    * ```ts
    * await zk.with({ timeoutMs: 2000, retry: true }).getData("/config");
@@ -118,8 +141,8 @@ export class ZooKeeper extends Session {
   }
 
   /**
-   * Adds an identity to this and every later connection, for example `("digest", "user:password")`. If the server
-   * refuses it, the session ends with AuthFailed.
+   * Adds an identity to this and every later connection, for example `("digest", "user:password")`.
+   * If the server refuses it, the session ends with AuthFailed.
    */
   addAuth(scheme: string, auth: Data): Promise<void> {
     requireType("scheme", scheme, TEXT);
@@ -139,7 +162,10 @@ export class ZooKeeper extends Session {
    * ```
    * @throws NoNode, InvalidValue
    */
-  get<const F extends Format = "text">(path: string, options: FormatOption<F> = {}): Promise<NodeValue<ValueOf<F>>> {
+  get<const F extends Format = "text">(
+    path: string,
+    options: FormatOption<F> = {},
+  ): Promise<NodeValue<ValueOf<F>>> {
     requireType("path", path, TEXT);
     requireOptions(options, { as: FORMAT });
     return getValue(...this.#limited(), path, options);
@@ -160,8 +186,9 @@ export class ZooKeeper extends Session {
   }
 
   /**
-   * Compare-and-set: reads the value (undefined if the node is missing), and writes what `change` returns unless
-   * somebody has written in between. Then it begins again, so `change` may be called several times.
+   * Compare-and-set: reads the value (undefined if the node is missing), and writes what `change`
+   * returns unless somebody has written in between. Then it begins again, so `change` may be called
+   * several times.
    * @returns the new value
    * @throws InvalidValue, NoAuth, and what `change` throws
    */
@@ -215,7 +242,8 @@ export class ZooKeeper extends Session {
   }
 
   /**
-   * A node's access control list and metadata. Without the permission ADMIN, the hashes of passwords are hidden.
+   * A node's access control list and metadata. Without the permission ADMIN, the hashes of
+   * passwords are hidden.
    * @throws NoNode, NoAuth
    */
   getAcl(path: string): Promise<AclResult> {
@@ -244,8 +272,8 @@ export class ZooKeeper extends Session {
   }
 
   /**
-   * The ensemble's present configuration, independent of the chroot. Its `data` contains the `server.N` lines as in
-   * `zoo.cfg`, and `version=`.
+   * The ensemble's present configuration, independent of the chroot. Its `data` contains the
+   * `server.N` lines as in `zoo.cfg`, and `version=`.
    */
   getConfig(watcher?: Watcher): Promise<DataResult> {
     return this.#read(OpCode.getData, CONFIG_PATH, watcher, "data");
@@ -268,8 +296,9 @@ export class ZooKeeper extends Session {
   }
 
   /**
-   * After this, reads of this session see every write that was acknowledged to any client before the call.
-   * Apache's servers do not always keep to that; `with({ linearizable: true })` holds there too.
+   * After this, reads of this session see every write that was acknowledged to any client before
+   * the call. Apache's servers do not always keep to that; `with({ linearizable: true })` holds
+   * there too.
    */
   sync(path: string): Promise<void> {
     return this.#onPath(new Request(OpCode.sync, path), path);
@@ -280,16 +309,17 @@ export class ZooKeeper extends Session {
   /**
    * Creates a node.
    * @returns the path, including the sequence number of a sequential node
-   * @throws NodeExists, NoNode if the parent is missing, NoChildrenForEphemerals, NoAuth, InvalidAcl, QuotaExceeded
+   * @throws NodeExists, NoNode if the parent is missing, NoChildrenForEphemerals, NoAuth,
+   * InvalidAcl, QuotaExceeded
    */
   create(path: string, data: Data = null, options: CreateWithParents = {}): Promise<string> {
     requireOptions(options, WITH_PARENTS);
     if (options.parents === true) {
       const { parents: _, ...own } = options;
       const operations = this.#limited()[0];
-      return createWithParents(operations, [{ path, data, options: own }], { acl: own.acl ?? OPEN_ACL }).then(
-        ([created]) => created as string,
-      );
+      return createWithParents(operations, [{ path, data, options: own }], {
+        acl: own.acl ?? OPEN_ACL,
+      }).then(([created]) => created as string);
     }
     const flags = createFlags(options);
     // The server always returns a Stat for containers and TTL nodes.
@@ -302,7 +332,8 @@ export class ZooKeeper extends Session {
 
   /**
    * As `create`. It returns the path and the new node's metadata.
-   * @throws NodeExists, NoNode if the parent is missing, NoChildrenForEphemerals, NoAuth, InvalidAcl, QuotaExceeded
+   * @throws NodeExists, NoNode if the parent is missing, NoChildrenForEphemerals, NoAuth,
+   * InvalidAcl, QuotaExceeded
    */
   create2(path: string, data: Data = null, options: CreateOptions = {}): Promise<CreateResult> {
     requireOptions(options, CREATE_OPTIONS);
@@ -319,11 +350,15 @@ export class ZooKeeper extends Session {
   }
 
   /**
-   * Deletes a node and everything below it, leaves first and not atomically. A missing node is not an error.
-   * @throws NotEmpty if other clients keep creating nodes there */
+   * Deletes a node and everything below it, leaves first and not atomically. A missing node is not
+   * an error.
+   * @throws NotEmpty if other clients keep creating nodes there
+   */
   deleteAll(path: string): Promise<void> {
     requireType("path", path, TEXT);
-    if (path === "/" && this.chroot === "") return Promise.reject(new BadArguments(path, "The root cannot be deleted"));
+    if (path === "/" && this.chroot === "") {
+      return Promise.reject(new BadArguments(path, "The root cannot be deleted"));
+    }
     return deleteAll(this.#limited()[0], path);
   }
 
@@ -366,14 +401,18 @@ export class ZooKeeper extends Session {
     );
   }
 
-  /** Rejects with BadVersion or NoNode. This takes a txn, because the check is ordered among the writes. */
+  /**
+   * Rejects with BadVersion or NoNode. This takes a txn, because the check is ordered among the
+   * writes.
+   */
   check(path: string, version: number): Promise<void> {
     requireType("version", version, VERSION);
     return this.multi([{ type: "check", path, version }]).then(() => {});
   }
 
   /**
-   * Executes all ops or none. If one fails, the error has its code, and `results` the code of each op.
+   * Executes all ops or none. If one fails, the error has its code, and `results` the code of each
+   * op.
    * @returns the result of each op, in order
    */
   multi(ops: readonly TransactionOp[]): Promise<readonly MultiResult[]> {
@@ -381,22 +420,25 @@ export class ZooKeeper extends Session {
     const wire: MultiOp[] = [];
     for (const op of ops) {
       const converted = toMultiOp(op, this.chroot);
-      if (typeof converted === "string") return Promise.reject(new BadArguments(op.path, converted));
+      if (typeof converted === "string") {
+        return Promise.reject(new BadArguments(op.path, converted));
+      }
       wire.push(converted);
     }
     return this.#multi(OpCode.multi, ops, wire);
   }
 
   /**
-   * Changes the members of the ensemble. Requires `reconfigEnabled` on the servers and write permission for
-   * /zookeeper/config.
+   * Changes the members of the ensemble. Requires `reconfigEnabled` on the servers and write
+   * permission for /zookeeper/config.
    * @returns the new configuration, as `getConfig` does
    * @throws ReconfigDisabled, ReconfigInProgress, NewConfigNoQuorum, BadVersion, NoAuth
    */
   reconfig(options: ReconfigOptions): Promise<DataResult> {
     requireOptions(options, { joining: TEXTS, leaving: TEXTS, members: TEXTS, fromVersion: WHOLE });
     const { joining, leaving, members, fromVersion = -1 } = options;
-    const list = (servers: readonly string[] | undefined): string | null => servers?.join(",") ?? null;
+    const list = (servers: readonly string[] | undefined): string | null =>
+      servers?.join(",") ?? null;
     return this.#request(new Request(OpCode.reconfig, null), (writer) =>
       ReconfigRequest.write(writer, {
         joiningServers: list(joining),
@@ -415,9 +457,10 @@ export class ZooKeeper extends Session {
   // ---- watches
 
   /**
-   * Events of a node and its list of children, or (`recursive`) of the node and everything below it, as a loop that
-   * ends with the client. An event of type "None" is delivered at the beginning and after each reconnect, also in a new
-   * session, when events may have been missed. An application that reads the nodes after each event therefore misses nothing.
+   * Events of a node and its list of children, or (`recursive`) of the node and everything below
+   * it, as a loop that ends with the client. An event of type "None" is delivered at the beginning
+   * and after each reconnect, also in a new session, when events may have been missed. An
+   * application that reads the nodes after each event therefore misses nothing.
    *
    * ```ts
    * for await (const _ of zk.watch("/config")) apply(await zk.with({ retry: true }).getData("/config"));
@@ -430,23 +473,34 @@ export class ZooKeeper extends Session {
   }
 
   /**
-   * Sets a persistent watch on a node and its list of children, or (`recursive`) on the node and everything below it.
+   * Sets a persistent watch on a node and its list of children, or (`recursive`) on the node and
+   * everything below it.
    */
-  addWatch(path: string, watcher: Watcher, options: { readonly recursive?: boolean } = {}): Promise<void> {
+  addWatch(
+    path: string,
+    watcher: Watcher,
+    options: { readonly recursive?: boolean } = {},
+  ): Promise<void> {
     requireType("watcher", watcher, FUNCTION);
     requireOptions(options, { recursive: FLAG });
     const { recursive = false } = options;
     const shared = this.core.stream.watches.shared.get(withChroot(path, this.chroot));
     if (shared !== undefined) shared.recursive ||= recursive;
-    const mode = (shared?.recursive ?? recursive) ? AddWatchMode.persistentRecursive : AddWatchMode.persistent;
-    const request = new Request(OpCode.addWatch, path, watcher, recursive ? "recursive" : "persistent");
+    const mode =
+      (shared?.recursive ?? recursive) ? AddWatchMode.persistentRecursive : AddWatchMode.persistent;
+    const request = new Request(
+      OpCode.addWatch,
+      path,
+      watcher,
+      recursive ? "recursive" : "persistent",
+    );
     return this.#versioned(request, path, mode);
   }
 
   /**
-   * Removes watches on a path: all of this type, or only those of `watcher`. Each watcher gets a last event. Rejects
-   * with NoWatcher if there is none. With `local`, the client removes them at once, even without a connection. Loops of
-   * `watch` are not affected.
+   * Removes watches on a path: all of this type, or only those of `watcher`. Each watcher gets a
+   * last event. Rejects with NoWatcher if there is none. With `local`, the client removes them at
+   * once, even without a connection. Loops of `watch` are not affected.
    */
   removeWatches(
     path: string,
@@ -463,20 +517,27 @@ export class ZooKeeper extends Session {
     const { stream } = this.core;
     const { watches } = stream;
     const serverPath = withChroot(path, this.chroot);
-    const coming = stream.watching(path).filter(({ watchKind }) => kinds.some((kind) => kind === watchKind));
+    const coming = stream
+      .watching(path)
+      .filter(({ watchKind }) => kinds.some((kind) => kind === watchKind));
     const own = coming.filter((request) => watcher === undefined || request.watcher === watcher);
-    if (own.length === 0 && !watches.has(serverPath, kinds, watcher))
+    if (own.length === 0 && !watches.has(serverPath, kinds, watcher)) {
       return Promise.reject(errorFor(ErrorCode.NOWATCHER, path));
+    }
     const forget = (): void => {
       for (const request of own) request.watcher = null;
-      for (const [removed, kind] of watches.remove(serverPath, kinds, watcher))
+      for (const [removed, kind] of watches.remove(serverPath, kinds, watcher)) {
         this.completions.call(() => removed({ type: REMOVED[kind], state: "SyncConnected", path }));
+      }
     };
     // The server keeps one watch per path for this client, and another watcher may still need it.
     const isNeeded = own.length < coming.length || watches.othersThan(serverPath, kinds, watcher);
     const request = new Request(OpCode.removeWatches, path);
-    if (isNeeded || local) forget();
-    else request.succeeded = forget;
+    if (isNeeded || local) {
+      forget();
+    } else {
+      request.succeeded = forget;
+    }
     if (isNeeded || (local && !this.core.serves)) return Promise.resolve();
     return this.#versioned<void>(request, path, code).catch((error: unknown) => {
       if (!local || !(error instanceof ConnectionLoss || error instanceof NoWatcher)) throw error;
@@ -491,7 +552,11 @@ export class ZooKeeper extends Session {
     return [under(this, limit), limit];
   }
 
-  #multi<T>(op: number, ops: readonly { readonly path: string }[], wire: readonly MultiOp[]): Promise<T> {
+  #multi<T>(
+    op: number,
+    ops: readonly { readonly path: string }[],
+    wire: readonly MultiOp[],
+  ): Promise<T> {
     const request = new Request(op, null);
     request.paths = ops.map(({ path }) => path);
     request.onlyChecks = wire.every(({ type }) => type === OpCode.check);
@@ -502,7 +567,8 @@ export class ZooKeeper extends Session {
     const problem = pathProblem(path);
     if (problem !== null) return Promise.reject(new BadArguments(path, problem));
     if (watcher !== undefined) requireType("watcher", watcher, FUNCTION);
-    const request = watcher === undefined ? new Request(op, path) : new Request(op, path, watcher, kind);
+    const request =
+      watcher === undefined ? new Request(op, path) : new Request(op, path, watcher, kind);
     const promise = request.promise<T>();
     const writer = this.core.open(request);
     if (writer !== null) {
@@ -542,8 +608,11 @@ export class ZooKeeper extends Session {
     if (problem !== null) return Promise.reject(new BadArguments(path, problem));
     const record = { path: withChroot(path, this.chroot), data: toBytes(data), acl, flags };
     return this.#request(new Request(createOpCode(flags, withStat), path), (writer) => {
-      if (isTtl(flags)) CreateTTLRequest.write(writer, { ...record, ttl: ttlMs });
-      else CreateRequest.write(writer, record);
+      if (isTtl(flags)) {
+        CreateTTLRequest.write(writer, { ...record, ttl: ttlMs });
+      } else {
+        CreateRequest.write(writer, record);
+      }
     });
   }
 

@@ -1,6 +1,6 @@
 /**
- * A violated assumption in our own code. The process stops and recovers from its log, which is safer than serving from
- * an unknown state.
+ * A violated assumption in our own code. The process stops and recovers from its log, which is
+ * safer than serving from an unknown state.
  */
 export class AssertionFailure extends Error {
   override readonly name = "AssertionFailure";

@@ -5,7 +5,10 @@ class LogError extends OperatingError<"TORN_RECORD" | "LOG_MISSING"> {}
 
 test("an operating error has its code, data and cause, and a message of one line", () => {
   const cause = new Error("EIO");
-  const error = new LogError({ code: "TORN_RECORD", file: "log.100000001", offset: 4096 }, { cause });
+  const error = new LogError(
+    { code: "TORN_RECORD", file: "log.100000001", offset: 4096 },
+    { cause },
+  );
   expect(error).toMatchObject({
     name: "LogError",
     code: "TORN_RECORD",

@@ -1,8 +1,9 @@
 import { escapeControls } from "./untrusted-text.ts";
 
 /**
- * An error of the environment, with a code, data and its cause. Such errors become inputs, so that charts decide what
- * to do. (Protocol errors are values in replies; programming errors are `assert`.)
+ * An error of the environment, with a code, data and its cause. Such errors become inputs, so that
+ * charts decide what to do. (Protocol errors are values in replies; programming errors are
+ * `assert`.)
  *
  * ```ts
  * class LogError extends OperatingError<"TORN_RECORD" | "BAD_CHECKSUM"> {}
@@ -14,7 +15,10 @@ export class OperatingError<TCode extends string = string> extends Error {
   /** Facts about the failure that can be serialised as JSON, as the report shows them. */
   readonly data: Readonly<Record<string, unknown>>;
 
-  constructor(failure: { readonly code: TCode } & Readonly<Record<string, unknown>>, options?: ErrorOptions) {
+  constructor(
+    failure: { readonly code: TCode } & Readonly<Record<string, unknown>>,
+    options?: ErrorOptions,
+  ) {
     const { code, ...data } = failure;
     super(describe(code, data), options);
     this.name = new.target.name;
@@ -28,7 +32,10 @@ function describe(code: string, data: Readonly<Record<string, unknown>>): string
   return facts.length === 0 ? code : `${code}: ${facts.join(", ")}`;
 }
 
-/** A file does not have the format that a tool expects. Commands print the message without a stack trace. */
+/**
+ * A file does not have the format that a tool expects. Commands print the message without a stack
+ * trace.
+ */
 export class FileFormatError extends Error {
   override readonly name = "FileFormatError";
   /** The message without file and line. */

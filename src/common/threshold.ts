@@ -1,6 +1,6 @@
 /**
- * A size at which the server changes to its code for large inputs. No answer depends on it. Only the simulator lowers it, so
- * that small runs reach that code (like FoundationDB's knobs).
+ * A size at which the server changes to its code for large inputs. No answer depends on it. Only
+ * the simulator lowers it, so that small runs reach that code (like FoundationDB's knobs).
  */
 export interface Threshold {
   value: number;

@@ -1,6 +1,6 @@
 /**
- * Version reported by `srvr`, `mntr` and `envi`: the ZooKeeper release whose protocol and file formats this server
- * implements. Clients derive its features from the first three numbers.
+ * Version reported by `srvr`, `mntr` and `envi`: the ZooKeeper release whose protocol and file
+ * formats this server implements. Clients derive its features from the first three numbers.
  */
 const PROTOCOL_VERSION = "3.8.0";
 /** Same as in package.json (tested). */

@@ -1,13 +1,26 @@
 /** Information about the machine and the process for `envi`, `conf`, `dirs` and `mntr`. */
 import { readdirSync, readFileSync, statSync } from "node:fs";
-import { arch, freemem, homedir, hostname, type as osType, release, tmpdir, totalmem, userInfo } from "node:os";
+import {
+  arch,
+  freemem,
+  homedir,
+  hostname,
+  type as osType,
+  release,
+  tmpdir,
+  totalmem,
+  userInfo,
+} from "node:os";
 import { dirname, join } from "node:path";
 import type { Zxid } from "../../spec/vocabulary.ts";
 import type { HostFacts } from "../server/admin/view.ts";
 import { parseSnapshotName } from "../server/persistence/file-names.ts";
 
 /** Sizes are computed on request, since these commands are for operators and not time-critical. */
-export function hostFacts(config: { readonly dataDir: string; readonly dataLogDir: string }): HostFacts {
+export function hostFacts(config: {
+  readonly dataDir: string;
+  readonly dataLogDir: string;
+}): HostFacts {
   return {
     environment,
     lastSnapshot: () => lastSnapshot(join(config.dataDir, "version-2")),
@@ -19,10 +32,15 @@ export function hostFacts(config: { readonly dataDir: string; readonly dataLogDi
 }
 
 /** Processor names as used by Java. */
-const ARCHITECTURES: Readonly<Record<string, string>> = { x64: "amd64", arm64: "aarch64", ia32: "x86" };
+const ARCHITECTURES: Readonly<Record<string, string>> = {
+  x64: "amd64",
+  arm64: "aarch64",
+  ia32: "x86",
+};
 
 /**
- * The same lines in the same order as in Apache. Lines about Java contain the corresponding information about Node.js.
+ * The same lines in the same order as in Apache. Lines about Java contain the corresponding
+ * information about Node.js.
  */
 function environment(): [string, string][] {
   const mebibytes = (bytes: number) => `${Math.trunc(bytes / 2 ** 20)}MB`;

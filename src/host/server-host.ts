@@ -1,7 +1,7 @@
 /**
- * Runs one server in this process: collects inputs during a turn of the event loop, passes each to the server, and
- * performs the effects in order. This is the only place where a server is connected to the clock, the network and the
- * disk.
+ * Runs one server in this process: collects inputs during a turn of the event loop, passes each to
+ * the server, and performs the effects in order. This is the only place where a server is connected
+ * to the clock, the network and the disk.
  */
 
 import { performance } from "node:perf_hooks";
@@ -38,8 +38,8 @@ export interface RunningServer {
 }
 
 /**
- * Maximum number of inputs collected per turn. With many thousands of readable sockets, more would fill V8's young
- * generation and survive it.
+ * Maximum number of inputs collected per turn. With many thousands of readable sockets, more would
+ * fill V8's young generation and survive it.
  */
 const MOST_INPUTS_OF_TURN = 1024;
 
@@ -49,7 +49,10 @@ const environment: Environment = {
   random: () => Math.random(),
 };
 
-/** Loaded when the first client logs in, because loading it takes half as long as loading all charts. */
+/**
+ * Loaded when the first client logs in, because loading it takes half as long as loading all
+ * charts.
+ */
 const crypto = () => process.getBuiltinModule("node:crypto");
 const cryptography: Cryptography = {
   hash: (algorithm, bytes) => crypto().createHash(algorithm).update(bytes).digest(),
@@ -74,15 +77,19 @@ export async function runServer(config: ServerConfig, report: Reporter): Promise
     warn: (message) => report({ level: "warn", message }),
   });
   const dirs = diskDirs(config.dataDir, config.dataLogDir);
-  const lostLog = await claimDirectories(dirs, report, { isMember: !config.standalone }).catch((error: unknown) => {
-    release();
-    throw error;
-  });
+  const lostLog = await claimDirectories(dirs, report, { isMember: !config.standalone }).catch(
+    (error: unknown) => {
+      release();
+      throw error;
+    },
+  );
   const voters = config.servers.filter(({ kind }) => kind === "participant").map(({ id }) => id);
   const data = { server: config.serverId, voters, config: config.file, pid: process.pid };
   report({ level: "info", message: `Zoetrope ${PRODUCT_VERSION} starts`, data });
   if (config.sessionSecret === null) {
-    const message = "Without zoetrope.sessionSecretFile, any client can take over any session, as in Apache ZooKeeper.";
+    const message =
+      "Without zoetrope.sessionSecretFile, any client can take over any session, " +
+      "as in Apache ZooKeeper.";
     report({ level: "info", message });
   }
   let end: (code: number) => void = () => {};
@@ -98,7 +105,10 @@ export async function runServer(config: ServerConfig, report: Reporter): Promise
   let stopping = false;
   const run = (): void => {
     host.replaceTree = async (database, epoch) => {
-      const zxid = firstZxidAfter(Math.max(host.lastZxid, restored, database.lastProcessedZxid) as Zxid, epoch);
+      const zxid = firstZxidAfter(
+        Math.max(host.lastZxid, restored, database.lastProcessedZxid) as Zxid,
+        epoch,
+      );
       replacing = true;
       host.input({ type: "STOP" });
       try {
@@ -152,8 +162,8 @@ class ServerHost {
   #turnEndDue = false;
   #inputsOfTurn = 0;
   /**
-   * Whether effects are being performed. An input caused directly by an effect does not end the turn; its own effects
-   * are performed after the present ones.
+   * Whether effects are being performed. An input caused directly by an effect does not end the
+   * turn; its own effects are performed after the present ones.
    */
   #performing = false;
   #exited = false;
@@ -165,7 +175,8 @@ class ServerHost {
       end = resolve;
     });
     this.#end = end;
-    const trace = config.traceFile === null ? null : new LineFile(config.traceFile, "trace", report);
+    const trace =
+      config.traceFile === null ? null : new LineFile(config.traceFile, "trace", report);
     this.#audit = audit;
     this.#trace = trace;
     const files = new MembershipFiles(config, report);
@@ -214,7 +225,9 @@ class ServerHost {
       },
     });
     this.#closers = [closeHttpServices, warnWhileNotServing(this.#server.view, this.#report)];
-    if (config.kerberos !== null) this.#closers.push(watchKeytab(config.kerberos.keytab, this.#report));
+    if (config.kerberos !== null) {
+      this.#closers.push(watchKeytab(config.kerberos.keytab, this.#report));
+    }
     this.input({ type: "STARTED" });
   }
 
@@ -227,7 +240,9 @@ class ServerHost {
     this.#stepping = true;
     try {
       this.#server.step(input, this.#effects);
-      for (let i = 0; i < this.#waiting.length; i++) this.#server.step(this.#waiting[i] as Input, this.#effects);
+      for (let i = 0; i < this.#waiting.length; i++) {
+        this.#server.step(this.#waiting[i] as Input, this.#effects);
+      }
       this.#waiting.length = 0;
     } catch (error) {
       this.#crash(error);
@@ -263,7 +278,8 @@ class ServerHost {
     const effects = this.#effects;
     this.#effects = [];
     this.#performing = true;
-    // Inputs may follow the server's end in the same turn. A port that they opened would keep the process alive.
+    // Inputs may follow the server's end in the same turn. A port that they opened would keep the
+    // process alive.
     for (const effect of effects) if (!this.#exited) this.#perform(effect);
     this.#performing = false;
   };
@@ -305,7 +321,8 @@ class ServerHost {
     this.#clearTimer(id);
     const fire = (): void => {
       this.#timers.delete(id);
-      // The timer was cleared or set again in this turn, but this effect has not been performed yet.
+      // The timer was cleared or set again in this turn, but this effect has not been performed
+      // yet.
       if (this.#effects.some((effect) => "id" in effect && effect.id === id)) return;
       this.input({ type: "TIMER", id });
     };
@@ -325,7 +342,8 @@ class ServerHost {
   }
 
   /**
-   * A violated assertion: stops at once and recovers from the log, which is safer than serving from an unknown state.
+   * A violated assertion: stops at once and recovers from the log, which is safer than serving from
+   * an unknown state.
    */
   #crash(error: unknown): void {
     this.#trace?.flush();
@@ -351,7 +369,8 @@ class ServerHost {
     for (const close of this.#closers) close();
     this.#trace?.close();
     this.#audit?.flush();
-    // A write that is still under way must not land in the files of the next server, or of a restore.
+    // A write that is still under way must not land in the files of the next server, or of a
+    // restore.
     const end = (): void => this.#end(code);
     this.#disk.close().then(end, end);
   }

@@ -10,13 +10,13 @@ export { StartError } from "./config/load-config.ts";
 export type { RunningServer } from "./server-host.ts";
 
 /**
- * Resolves when the server is starting. It serves clients when it has read its data and, in an ensemble, found a
- * leader.
+ * Resolves when the server is starting. It serves clients when it has read its data and, in an
+ * ensemble, found a leader.
  * @param file a zoo.cfg
  * @param report receives messages for the operator; default: they are discarded
  * @param properties Java system properties such as `zookeeper.snapCount`; the file has precedence
- * @throws ConfigError for wrong settings, StartError for unusable files and directories; their messages are full
- * sentences
+ * @throws ConfigError for wrong settings, StartError for unusable files and directories; their
+ * messages are full sentences
  */
 export async function startServer(
   file: string,

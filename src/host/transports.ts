@@ -9,7 +9,8 @@ import { LiveContext } from "./tls/live-context.ts";
 import { TlsTransport } from "./tls/tls-transport.ts";
 
 /**
- * `members`: the present servers of the ensemble. `traced`: receives the steps of logins between servers.
+ * `members`: the present servers of the ensemble. `traced`: receives the steps of logins between
+ * servers.
  * @throws StartError if the certificates cannot be used
  */
 export function transportsFor(
@@ -37,7 +38,9 @@ export function transportsFor(
       report,
     } as const;
     secureClient = new TlsTransport({ ...options, accepts: "tls", called: "secureClientPort" });
-    if (clientPortUnification) client = new TlsTransport({ ...options, accepts: "both", called: "clientPort" });
+    if (clientPortUnification) {
+      client = new TlsTransport({ ...options, accepts: "both", called: "clientPort" });
+    }
   }
   let quorum = plain;
   if (sslQuorum || portUnification) {

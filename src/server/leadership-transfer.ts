@@ -1,6 +1,6 @@
 /**
- * Runs the chart of the leadership transfer and the server's shutdown: tells it what has become true of the leader, the
- * successor and the clients, and performs its effects.
+ * Runs the chart of the leadership transfer and the server's shutdown: tells it what has become
+ * true of the leader, the successor and the clients, and performs its effects.
  */
 import {
   leadershipTransferMachine,
@@ -24,7 +24,10 @@ import type { ClientService } from "./requests/client-service.ts";
 
 export interface LeadershipTransferOptions {
   readonly config: ServerConfig;
-  readonly member: Pick<EnsembleMember, "peer" | "quorum" | "leaderRole" | "ports" | "reaches" | "forgetAnswerTo">;
+  readonly member: Pick<
+    EnsembleMember,
+    "peer" | "quorum" | "leaderRole" | "ports" | "reaches" | "forgetAnswerTo"
+  >;
   readonly service: ClientService;
   readonly charts: Charts;
   readonly environment: Environment;
@@ -45,20 +48,30 @@ type Facts = {
 export class LeadershipTransfer {
   readonly chart: RunningChart<typeof leadershipTransferMachine>;
   readonly #options: LeadershipTransferOptions;
-  /** The role whose requests wait, the successor's link to it, and the txn that only the successor has. */
-  #paused: { readonly leader: LeaderRole; readonly follower: LearnerHandler; last?: Proposal } | null = null;
+  /**
+   * The role whose requests wait, the successor's link to it, and the txn that only the successor
+   * has.
+   */
+  #paused: {
+    readonly leader: LeaderRole;
+    readonly follower: LearnerHandler;
+    last?: Proposal;
+  } | null = null;
   /** Passes the successor's vote to the election. */
   #deliverVote: DeliverVote | null = null;
 
   constructor(options: LeadershipTransferOptions) {
     const { charts, config } = options;
     this.#options = options;
-    this.chart = charts.run<typeof leadershipTransferMachine, TransferEffect, object>(leadershipTransferMachine, {
-      name: "transfer",
-      input: () => ({ self: config.serverId, answerLimitMs: config.tickTimeMs / 4 }),
-      perform: (effect) => this.#perform(effect),
-      handlers: () => ({}),
-    });
+    this.chart = charts.run<typeof leadershipTransferMachine, TransferEffect, object>(
+      leadershipTransferMachine,
+      {
+        name: "transfer",
+        input: () => ({ self: config.serverId, answerLimitMs: config.tickTimeMs / 4 }),
+        perform: (effect) => this.#perform(effect),
+        handlers: () => ({}),
+      },
+    );
   }
 
   get isUnderWay(): boolean {
@@ -66,8 +79,13 @@ export class LeadershipTransfer {
   }
 
   order(successor: ServerId): void {
-    if (!this.chart.done)
-      this.chart.send({ type: "TRANSFER_ORDERED", successor, objection: this.#objection(successor) });
+    if (!this.chart.done) {
+      this.chart.send({
+        type: "TRANSFER_ORDERED",
+        successor,
+        objection: this.#objection(successor),
+      });
+    }
   }
 
   stop(): void {
@@ -77,11 +95,16 @@ export class LeadershipTransfer {
     this.chart.send({ type: "STOP" });
   }
 
-  /** A LOOKING server has sent its vote. The successor must not get the answer that this server leads. */
+  /**
+   * A LOOKING server has sent its vote. The successor must not get the answer that this server
+   * leads.
+   */
   voted(from: ServerId, deliver: DeliverVote): void {
     const { chart } = this;
     const isAwaited = chart.accepts("SUCCESSOR_VOTED") && this.#paused?.leader.primary != null;
-    if (!(isAwaited || chart.hasTag("keepsVote")) || from !== chart.context.successor) return deliver(false);
+    if (!(isAwaited || chart.hasTag("keepsVote")) || from !== chart.context.successor) {
+      return deliver(false);
+    }
     this.#deliverVote = deliver;
     if (isAwaited) chart.send({ type: "SUCCESSOR_VOTED" });
   }
@@ -106,14 +129,20 @@ export class LeadershipTransfer {
   readonly #facts: Facts = {
     LEADERSHIP_LOST: () => this.#pause.leader.broadcast === null,
     SUCCESSOR_UNREACHABLE: () => !this.#options.member.reaches(this.#pause.follower.sid),
-    SUCCESSOR_LOST: () => this.#pause.leader.follower(this.#pause.follower.sid) !== this.#pause.follower,
+    SUCCESSOR_LOST: () =>
+      this.#pause.leader.follower(this.#pause.follower.sid) !== this.#pause.follower,
     COUNTER_EXHAUSTED: () => this.#isAllCommitted && this.#pause.leader.serving.broadcast.exhausted,
     ALL_COMMITTED: () => this.#isAllCommitted,
     SUCCESSOR_ACKED: () => {
       const { member } = this.#options;
       const { leader, follower, last } = this.#pause;
-      if (follower.highestAck < required(last, "The successor has been sent the last txn.").zxid) return false;
-      return { dispensable: leader.isFollowedBy(member.quorum, follower.sid), connected: member.reaches(follower.sid) };
+      if (follower.highestAck < required(last, "The successor has been sent the last txn.").zxid) {
+        return false;
+      }
+      return {
+        dispensable: leader.isFollowedBy(member.quorum, follower.sid),
+        connected: member.reaches(follower.sid),
+      };
     },
     ELECTION_BEGUN: () => !this.#options.member.peer.matches("settling"),
     LEADER_FOUND: () => {
@@ -123,7 +152,10 @@ export class LeadershipTransfer {
     },
     QUORUM_UNREACHABLE: () => {
       const { member, config } = this.#options;
-      return this.#paused === null && !isQuorum(member.quorum, (id) => id === config.serverId || member.reaches(id));
+      return (
+        this.#paused === null &&
+        !isQuorum(member.quorum, (id) => id === config.serverId || member.reaches(id))
+      );
     },
     CLIENTS_DISCONNECTED: () => {
       const { service, effects } = this.#options;
@@ -149,7 +181,10 @@ export class LeadershipTransfer {
     switch (effect.type) {
       case "requests.pause": {
         const leader = required(member.leaderRole, "Only a leader begins a transfer.");
-        this.#paused = { leader, follower: required(leader.follower(successor), "The successor follows.") };
+        this.#paused = {
+          leader,
+          follower: required(leader.follower(successor), "The successor follows."),
+        };
         return leader.serving.pause();
       }
       case "lastTxn.send": {
@@ -170,7 +205,8 @@ export class LeadershipTransfer {
         return leader.primary.resume();
       }
       case "refusal.report":
-        // Not a warning: all servers may be stopping, and an operator who ordered it gets the reason as the answer.
+        // Not a warning: all servers may be stopping, and an operator who ordered it gets the
+        // reason as the answer.
         return report({
           level: "info",
           message: "the leadership was not transferred",
@@ -199,10 +235,16 @@ export class LeadershipTransfer {
     const { member, config } = this.#options;
     const { leaderRole: leader, quorum } = member;
     if (leader?.primary == null) return "this server does not lead";
-    if (!leader.primary.mayPropose) return "a reconfig takes this server's vote, so it steps down by itself";
+    if (!leader.primary.mayPropose) {
+      return "a reconfig takes this server's vote, so it steps down by itself";
+    }
     if (successor === config.serverId) return `server ${successor} already leads`;
-    if (!isVoter(quorum, successor)) return `server ${successor} is not a voting member of this ensemble`;
-    if (!canLead(quorum, successor)) return `server ${successor} cannot be elected: its weight is 0`;
+    if (!isVoter(quorum, successor)) {
+      return `server ${successor} is not a voting member of this ensemble`;
+    }
+    if (!canLead(quorum, successor)) {
+      return `server ${successor} cannot be elected: its weight is 0`;
+    }
     if (leader.follower(successor) !== undefined) return null;
     return member.reaches(successor)
       ? `server ${successor} is not caught up: it has not received the leader's history yet`
@@ -210,22 +252,31 @@ export class LeadershipTransfer {
   }
 
   /**
-   * The follower that should lead after this server has stopped. Null if this server does not lead, if no follower is
-   * caught up, or if the others are no quorum without this server.
+   * The follower that should lead after this server has stopped. Null if this server does not lead,
+   * if no follower is caught up, or if the others are no quorum without this server.
    *
-   * Of several, it is the one that connected last: if all servers are restarted in turn, that one has probably had its turn.
+   * Of several, it is the one that connected last: if all servers are restarted in turn, that one
+   * has probably had its turn.
    */
   #bestSuccessor(): ServerId | null {
     const { leaderRole: leader, quorum } = this.#options.member;
-    const caughtUpSinceMs = this.#options.environment.monotonicMs() - this.chart.context.answerLimitMs;
+    const caughtUpSinceMs =
+      this.#options.environment.monotonicMs() - this.chart.context.answerLimitMs;
     const followers = (leader?.view()?.synced ?? []).filter(
       ({ id, kind }) => kind === "participant" && isVoter(quorum, id),
     );
     if (!isQuorum(quorum, (id) => followers.some((follower) => follower.id === id))) return null;
     let successor: (typeof followers)[number] | null = null;
     for (const follower of followers) {
-      if (!canLead(quorum, follower.id) || (follower.unackedSinceMs ?? caughtUpSinceMs) < caughtUpSinceMs) continue;
-      if (successor === null || follower.connectedAtMs > successor.connectedAtMs) successor = follower;
+      if (
+        !canLead(quorum, follower.id) ||
+        (follower.unackedSinceMs ?? caughtUpSinceMs) < caughtUpSinceMs
+      ) {
+        continue;
+      }
+      if (successor === null || follower.connectedAtMs > successor.connectedAtMs) {
+        successor = follower;
+      }
     }
     return successor?.id ?? null;
   }

@@ -102,7 +102,9 @@ function viewOf(
     },
     charts: () => [
       { name: "peer", state: peer.state },
-      ...(member.election === null ? [] : [{ name: "election", state: member.election.chart.state }]),
+      ...(member.election === null
+        ? []
+        : [{ name: "election", state: member.election.chart.state }]),
     ],
     peerChart: () => ({
       state: peer.state,
@@ -138,7 +140,9 @@ function viewOf(
     approximateDataSize: () => database.approximateDataSize,
     digestHistory: () => database.digestHistory(),
     ephemerals: function* () {
-      for (const owner of database.ephemeralOwners()) yield [owner, ephemeralPaths(server, owner)] as const;
+      for (const owner of database.ephemeralOwners()) {
+        yield [owner, ephemeralPaths(server, owner)] as const;
+      }
     },
     connections: () => service.connections(),
     connectionCount: () => service.connectionCount,
@@ -153,11 +157,15 @@ function viewOf(
     ensembleConfigText: () => member.configText,
     quorumSize: () => (config.standalone ? 0 : member.quorum.voters.length),
     leader: () => member.leaderRole?.view() ?? null,
-    observers: () => member.learnerMaster?.views().filter(({ kind }) => kind === "observer") ?? null,
+    observers: () =>
+      member.learnerMaster?.views().filter(({ kind }) => kind === "observer") ?? null,
     members: () => (config.standalone ? [] : member.membership.current.servers),
     unreachable: () => member.unreachable(),
     leaderId: () => (member.leaderRole?.primary == null ? peer.context.leader : config.serverId),
-    leadershipTransfer: () => ({ ...server.transfer.chart.context, isUnderWay: server.transfer.isUnderWay }),
+    leadershipTransfer: () => ({
+      ...server.transfer.chart.context,
+      isUnderWay: server.transfer.isUnderWay,
+    }),
     clientAddress: () => member.ports.clientAddress,
     traceMask,
     observedServerId: () => (peer.matches("observing") ? member.learnsFrom : null),
@@ -181,9 +189,11 @@ function servingMode(server: Server): ServingMode | null {
 
 /** QuorumPeer's `leading - broadcast`; LOOKING has no phases. */
 function peerState(peer: PeerChart): string {
-  for (const role of ["leading", "following", "observing"] as const)
-    for (const phase of ["discovery", "synchronization", "broadcast"] as const)
+  for (const role of ["leading", "following", "observing"] as const) {
+    for (const phase of ["discovery", "synchronization", "broadcast"] as const) {
       if (peer.matches(`${role}.${phase}`)) return `${role} - ${phase}`;
+    }
+  }
   return peer.matches("looking") ? "looking" : peer.state;
 }
 
@@ -198,10 +208,15 @@ function sessionsView(server: Server): SessionsView {
       const buckets = new Map<number, SessionId[]>();
       for (const session of primary.tracker.views()) {
         const bucket = buckets.get(session.deadlineMs);
-        if (bucket === undefined) buckets.set(session.deadlineMs, [session.id]);
-        else bucket.push(session.id);
+        if (bucket === undefined) {
+          buckets.set(session.deadlineMs, [session.id]);
+        } else {
+          bucket.push(session.id);
+        }
       }
-      return [...buckets].sort((a, b) => a[0] - b[0]).map(([expiresAtMs, sessions]) => ({ expiresAtMs, sessions }));
+      return [...buckets]
+        .sort((a, b) => a[0] - b[0])
+        .map(([expiresAtMs, sessions]) => ({ expiresAtMs, sessions }));
     },
   };
 }
@@ -214,7 +229,8 @@ function watchesView(server: Server): WatchesView {
     dataWatchingSessions: () => watches.countWithDataWatches("watchers"),
     dataWatchedPaths: () => watches.countWithDataWatches("paths"),
     dataWatchesByPath: function* () {
-      // Paths that are watched meanwhile are added at the end, so the list of a busy server might never end.
+      // Paths that are watched meanwhile are added at the end, so the list of a busy server might
+      // never end.
       let left = watches.countWithDataWatches("paths");
       for (const [path, watchers] of watches.dataWatchersByPath()) {
         if (left-- === 0) return;

@@ -1,9 +1,9 @@
 /**
- * One server without its I/O: a deterministic object that takes inputs from the operating system and returns effects.
- * Production, simulator and tests use this same class.
+ * One server without its I/O: a deterministic object that takes inputs from the operating system
+ * and returns effects. Production, simulator and tests use this same class.
  *
- * The path of a request: SOCKET_DATA → client service → (role) → log and learners, collected until TURN_ENDED;
- * LOG_APPENDED or ACK → commit → tree, watches, reply.
+ * The path of a request: SOCKET_DATA → client service → (role) → log and learners, collected until
+ * TURN_ENDED; LOG_APPENDED or ACK → commit → tree, watches, reply.
  */
 
 import { peerStates } from "../../spec/peer/peer.machine.ts";
@@ -13,7 +13,13 @@ import { ChartRunners } from "../common/charts/chart-runners.ts";
 import { type ChartSteps, ChartTrace } from "../common/charts/chart-trace.ts";
 import type { Cryptography } from "../common/io/cryptography.ts";
 import type { Environment, Report, Reporter } from "../common/io/environment.ts";
-import type { Effects, Input, ListenPort, SocketId, SocketInput } from "../common/io/inputs-and-effects.ts";
+import type {
+  Effects,
+  Input,
+  ListenPort,
+  SocketId,
+  SocketInput,
+} from "../common/io/inputs-and-effects.ts";
 import { Timers } from "../common/io/timers.ts";
 import { ServerCounters } from "../common/telemetry/counters.ts";
 import { MessageLog } from "../common/telemetry/message-log.ts";
@@ -45,7 +51,10 @@ export interface ServerOptions {
   readonly lostLog?: LostLog | undefined;
   /** Receives audit events (`audit.enable`). */
   readonly audited?: (event: AuditEvent) => void;
-  /** Called with each configuration that takes effect (`reconfigEnabled`), in the format of /zookeeper/config. */
+  /**
+   * Called with each configuration that takes effect (`reconfigEnabled`), in the format of
+   * /zookeeper/config.
+   */
   readonly membershipChanged?: (configuration: string) => void;
   /** Default: the configuration in the files was never edited. */
   readonly configurationHistory?: ConfigurationHistory;
@@ -87,7 +96,9 @@ export class Server implements OperatedServer {
   readonly #clock: StepClock;
   readonly #owners = new Map<SocketId, SocketOwner>();
   readonly #timers = new Timers((id, delayMs) => {
-    this.#effects.push(delayMs === null ? { type: "timer.clear", id } : { type: "timer.set", id, delayMs });
+    this.#effects.push(
+      delayMs === null ? { type: "timer.clear", id } : { type: "timer.set", id, delayMs },
+    );
   });
   #effects: Effects = [];
   #nextSocket = 2;
@@ -112,18 +123,28 @@ export class Server implements OperatedServer {
       this.counters.chartSteps++;
       if (chart === "peer" && from !== to) {
         this.peerSinceMs = environment.monotonicMs();
-        if (peerStates.hasTag(from, "established")) report({ level: "info", ...endOfRole(from, event, this.member) });
+        if (peerStates.hasTag(from, "established")) {
+          report({ level: "info", ...endOfRole(from, event, this.member) });
+        }
       }
       this.trace.record(chart, from, event, to, content);
     };
-    this.database = new Database({ digest: config.digestEnabled, extendedTypes: config.extendedTypesEnabled });
+    this.database = new Database({
+      digest: config.digestEnabled,
+      extendedTypes: config.extendedTypesEnabled,
+    });
     const report: Reporter = (line) => void this.#effects.push({ type: "report", report: line });
-    this.#audit = options.audited === undefined ? null : new Audit(options.audited, userOf(options.host));
+    this.#audit =
+      options.audited === undefined ? null : new Audit(options.audited, userOf(options.host));
     const timers = this.#timers;
     const unexpected = (chart: string, state: string, event: string): void => {
       this.counters.unexpectedEvents++;
       tracer?.unexpected(chart, state, event);
-      report({ level: "warn", message: "an event that its chart does not expect", data: { chart, state, event } });
+      report({
+        level: "warn",
+        message: "an event that its chart does not expect",
+        data: { chart, state, event },
+      });
     };
     const charts = new ChartRunners({ timers, unexpected, stepped });
     let words: FourLetterWords | undefined;
@@ -171,7 +192,13 @@ export class Server implements OperatedServer {
       environment,
       tracer,
     });
-    const shared = { config, service: this.service, environment, report, effects: () => this.#effects };
+    const shared = {
+      config,
+      service: this.service,
+      environment,
+      report,
+      effects: () => this.#effects,
+    };
     this.member = new EnsembleMember({
       ...shared,
       storage: this.storage,
@@ -206,8 +233,11 @@ export class Server implements OperatedServer {
     switch (input.type) {
       case "SOCKET_DATA": {
         const owner = this.#owners.get(input.socket);
-        if (owner === "client") this.service.data(input.socket, input.chunk, effects);
-        else if (owner !== undefined) this.member.data(input.socket, owner, input.chunk);
+        if (owner === "client") {
+          this.service.data(input.socket, input.chunk, effects);
+        } else if (owner !== undefined) {
+          this.member.data(input.socket, owner, input.chunk);
+        }
         return;
       }
       case "TURN_ENDED":
@@ -226,15 +256,21 @@ export class Server implements OperatedServer {
       }
       case "SOCKET_DRAINED": {
         const owner = this.#owners.get(input.socket);
-        if (owner === "client") this.service.drained(input.socket, effects);
-        else if (owner === "leader" || owner === "learner") this.member.drained(input.socket, owner, effects);
+        if (owner === "client") {
+          this.service.drained(input.socket, effects);
+        } else if (owner === "leader" || owner === "learner") {
+          this.member.drained(input.socket, owner, effects);
+        }
         return;
       }
       case "SOCKET_CLOSED": {
         const owner = this.#owners.get(input.socket);
         this.#owners.delete(input.socket);
-        if (owner === "client") this.service.closed(input.socket, effects);
-        else if (owner !== undefined) this.member.closed(input.socket, owner, input.error);
+        if (owner === "client") {
+          this.service.closed(input.socket, effects);
+        } else if (owner !== undefined) {
+          this.member.closed(input.socket, owner, input.error);
+        }
         return;
       }
       case "TIMER":
@@ -261,13 +297,28 @@ export class Server implements OperatedServer {
       const beganMs = Math.round(this.#clock.wallMs() - this.#clock.monotonicMs());
       const { quorum } = this.member;
       const memoryOnly = this.storage.logsTxns ? {} : { logsTxns: false };
-      this.#tracer.started({ format: TRACE_FORMAT, self, standalone, kind, quorum, forceSync, beganMs, ...memoryOnly });
+      this.#tracer.started({
+        format: TRACE_FORMAT,
+        self,
+        standalone,
+        kind,
+        quorum,
+        forceSync,
+        beganMs,
+        ...memoryOnly,
+      });
     }
     this.#startTimers();
     const { secureClientPort, secureClientPortAddress } = this.config;
     this.member.ports.open("client");
-    if (secureClientPort !== null)
-      effects.push({ type: "listen", port: "secureClient", host: secureClientPortAddress, number: secureClientPort });
+    if (secureClientPort !== null) {
+      effects.push({
+        type: "listen",
+        port: "secureClient",
+        host: secureClientPortAddress,
+        number: secureClientPort,
+      });
+    }
     this.service.chart.start();
     this.transfer.chart.start();
     this.member.start();
@@ -283,8 +334,8 @@ export class Server implements OperatedServer {
     this.#isBeatDue = false;
     this.service.flush(effects);
     this.transfer.progress();
-    // Proposals are sent to learners before they are passed to this server's disk, so that all disks write at the same
-    // time.
+    // Proposals are sent to learners before they are passed to this server's disk, so that all
+    // disks write at the same time.
     if (this.member.election !== null) this.member.flush(effects);
     this.storage.flush();
     if (this.#tracer !== null) traceWrites(this.#tracer, effects);
@@ -315,15 +366,19 @@ export class Server implements OperatedServer {
     const timers = this.#timers;
     timers.repeat("tick", tickTimeMs / 2, () => {
       this.#rotateCounters();
-      // Data that has already arrived is read first: a peer must not count as silent if its ping is waiting in a
-      // buffer because this process was busy.
+      // Data that has already arrived is read first: a peer must not count as silent if its ping is
+      // waiting in a buffer because this process was busy.
       this.#tickedMs = this.#clock.monotonicMs();
     });
     timers.repeat("beat", beatMsOf(this.config), () => {
       this.#isBeatDue = true;
     });
-    timers.repeat("containers", containerCheckIntervalMs, () => this.member.primary?.checkContainers());
-    if (purgeIntervalHours > 0) timers.repeat("purge", purgeIntervalHours * MS_PER_HOUR, () => this.storage.purge(), 0);
+    timers.repeat("containers", containerCheckIntervalMs, () =>
+      this.member.primary?.checkContainers(),
+    );
+    if (purgeIntervalHours > 0) {
+      timers.repeat("purge", purgeIntervalHours * MS_PER_HOUR, () => this.storage.purge(), 0);
+    }
   }
 
   #rotateCounters(): void {
@@ -342,7 +397,11 @@ export class Server implements OperatedServer {
       effects.push({ type: "report", report: { level: "warn", message } });
       return;
     }
-    const number = { client: clientPort, secureClient: secureClientPort, election: this.#ownElectionPort() }[port];
+    const number = {
+      client: clientPort,
+      secureClient: secureClientPort,
+      election: this.#ownElectionPort(),
+    }[port];
     const reason = `cannot listen on the ${port} port ${number}: ${error}`;
     effects.push({ type: "report", report: { level: "error", message: reason } });
     effects.push({ type: "process.exit", code: 1, reason });
@@ -352,7 +411,10 @@ export class Server implements OperatedServer {
     return this.config.servers.find((server) => server.id === this.config.serverId)?.electionPort;
   }
 
-  /** All acknowledged data is already durable, so nothing needs to be saved. Clients see their connection close. */
+  /**
+   * All acknowledged data is already durable, so nothing needs to be saved. Clients see their
+   * connection close.
+   */
   #stop(effects: Effects): void {
     this.#audit?.server("serverStop", "invoked");
     this.storage.listener = { appended: () => {}, fact: () => {} };
@@ -381,15 +443,19 @@ function endOfRole(
   { learnsFrom, observed, peer }: EnsembleMember,
 ): Pick<Report, "message" | "data"> {
   const reason = "reason" in event ? event.reason : event.type;
-  if (peerStates.matches(from, "leading")) return { message: "leading no longer", data: { reason } };
-  if (peerStates.matches(from, "observing") && observed.changesTo !== null)
+  if (peerStates.matches(from, "leading")) {
+    return { message: "leading no longer", data: { reason } };
+  }
+  if (peerStates.matches(from, "observing") && observed.changesTo !== null) {
     return {
       message: "changing from the leader to a follower that accepts observers",
       data: { follower: observed.changesTo },
     };
+  }
   // An observer can lose the follower that it learns from, while the leader continues.
-  if (peerStates.matches(from, "observing") && learnsFrom !== peer.context.leader)
+  if (peerStates.matches(from, "observing") && learnsFrom !== peer.context.leader) {
     return { message: "the observer master is lost", data: { master: learnsFrom, reason } };
+  }
   return { message: "the leader is lost", data: { reason } };
 }
 

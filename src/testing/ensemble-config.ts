@@ -4,7 +4,12 @@ import { parseConfig, type ServerConfig, withMyId } from "../server/config/confi
 export const CLIENT_PORT = 2181;
 
 /** @param lines additional lines of zoo.cfg; the last value of a key has precedence */
-export function memberConfig(id: number, voters: number, observers: number, lines: string): ServerConfig {
+export function memberConfig(
+  id: number,
+  voters: number,
+  observers: number,
+  lines: string,
+): ServerConfig {
   const settings = new Map<string, string>([
     // Sessions expire up to one tick after their timeout, so a short tick makes tests more precise.
     ["tickTime", "500"],
@@ -16,7 +21,8 @@ export function memberConfig(id: number, voters: number, observers: number, line
     ["maxSessionTimeout", "3600000"],
     ["dataDir", "/data"],
     ["clientPort", String(CLIENT_PORT)],
-    // A single voter is also run as an ensemble, so that it has epochs and `reset` can start a new one.
+    // A single voter is also run as an ensemble, so that it has epochs and `reset` can start a new
+    // one.
     ["standaloneEnabled", "false"],
     ["4lw.commands.whitelist", "*"],
     ["admin.enableServer", "false"],

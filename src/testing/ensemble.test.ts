@@ -10,7 +10,11 @@ test("an application connects by the connect string without a port, and time doe
   const before = ensemble.nowMs;
   expect(String((await zk.getData("/app/config")).data)).toBe("on");
   await zk.create("/app/job-", "1", { sequential: true });
-  expect(await ensemble.tree()).toEqual({ "/app": null, "/app/config": "on", "/app/job-0000000001": "1" });
+  expect(await ensemble.tree()).toEqual({
+    "/app": null,
+    "/app/config": "on",
+    "/app/job-0000000001": "1",
+  });
   expect(ensemble.nowMs).toBe(before);
 });
 
@@ -35,7 +39,10 @@ test("a test can expire a session at once; a disconnected client keeps its sessi
   const ensemble = await TestEnsemble.for(t, { servers: 3 });
   const doomed = ensemble.connect({ renewSession: false });
   const dropped = ensemble.connect();
-  await Promise.all([doomed.create("/a", "", { ephemeral: true }), dropped.create("/b", "", { ephemeral: true })]);
+  await Promise.all([
+    doomed.create("/a", "", { ephemeral: true }),
+    dropped.create("/b", "", { ephemeral: true }),
+  ]);
   await ensemble.expire(doomed);
   await ensemble.drop(dropped);
   expect(Object.keys(await ensemble.tree())).toEqual(["/b"]);
@@ -156,7 +163,9 @@ test("with ports, clients in other processes are served, and remain connected wh
   expect(outside.state).toBe("connected");
   const port = Number(/:(\d+)/.exec(ensemble.connectString)?.[1]);
   const socket = connectSocket(port, "127.0.0.1", () => socket.write("ruok"));
-  expect(await new Promise((resolve) => socket.once("data", (answer) => resolve(String(answer))))).toBe("imok");
+  expect(
+    await new Promise((resolve) => socket.once("data", (answer) => resolve(String(answer)))),
+  ).toBe("imok");
   await outside.close();
   expect(await ensemble.tree()).toEqual({});
 });
@@ -183,7 +192,9 @@ describe("time", () => {
     const zk = ensemble.connect();
     await acquireLock(zk, "/lock");
     const before = ensemble.nowMs;
-    await expect(acquireLock(zk, "/lock", { timeoutMs: 900_000 })).rejects.toMatchObject({ name: "OperationTimeout" });
+    await expect(acquireLock(zk, "/lock", { timeoutMs: 900_000 })).rejects.toMatchObject({
+      name: "OperationTimeout",
+    });
     expect(ensemble.nowMs - before).toBe(900_000);
   });
 
@@ -199,34 +210,40 @@ describe("time", () => {
     expect(ensemble.nowMs - before).toBe(1000);
   });
 
-  test.for(["manual", "stopped"])("stands still for a recipe and for `wait` if the clock is %s", async (kind, t) => {
-    const ensemble = await TestEnsemble.for(t, kind === "manual" ? { clock: "manual" } : {});
-    void dequeue(ensemble.connect(), "/queue");
-    void ensemble.connect().wait(60_000);
-    await ensemble.advance(0);
-    if (kind === "stopped") await ensemble.stop();
-    const before = ensemble.nowMs;
-    await new Promise((resolve) => setTimeout(resolve, 250));
-    expect(ensemble.nowMs).toBe(before);
-  });
+  test.for(["manual", "stopped"])(
+    "stands still for a recipe and for `wait` if the clock is %s",
+    async (kind, t) => {
+      const ensemble = await TestEnsemble.for(t, kind === "manual" ? { clock: "manual" } : {});
+      void dequeue(ensemble.connect(), "/queue");
+      void ensemble.connect().wait(60_000);
+      await ensemble.advance(0);
+      if (kind === "stopped") await ensemble.stop();
+      const before = ensemble.nowMs;
+      await new Promise((resolve) => setTimeout(resolve, 250));
+      expect(ensemble.nowMs).toBe(before);
+    },
+  );
 });
 
-test.for([1, 2, 3])("`ready` waits for a leader of the majority when server %i is cut off or paused", async (id, t) => {
-  const ensemble = await TestEnsemble.for(t, { servers: 3 });
-  ensemble.partition(
-    [id],
-    [1, 2, 3].filter((other) => other !== id),
-  );
-  await ensemble.ready();
-  expect(ensemble.leader).not.toBe(id);
-  await ensemble.advance("30 s");
-  await ensemble.ready();
-  ensemble.heal();
-  await ensemble.ready();
-  ensemble.pause(id);
-  await ensemble.ready();
-  expect(ensemble.leader).not.toBe(id);
-});
+test.for([1, 2, 3])(
+  "`ready` waits for a leader of the majority when server %i is cut off or paused",
+  async (id, t) => {
+    const ensemble = await TestEnsemble.for(t, { servers: 3 });
+    ensemble.partition(
+      [id],
+      [1, 2, 3].filter((other) => other !== id),
+    );
+    await ensemble.ready();
+    expect(ensemble.leader).not.toBe(id);
+    await ensemble.advance("30 s");
+    await ensemble.ready();
+    ensemble.heal();
+    await ensemble.ready();
+    ensemble.pause(id);
+    await ensemble.ready();
+    expect(ensemble.leader).not.toBe(id);
+  },
+);
 
 test("wrong arguments are reported in one sentence", async (t) => {
   const ensemble = await TestEnsemble.for(t);

@@ -1,6 +1,6 @@
 /**
- * A ZooKeeper ensemble inside a test: production's servers in this process, in memory, with a clock that the test
- * controls.
+ * A ZooKeeper ensemble inside a test: production's servers in this process, in memory, with a clock
+ * that the test controls.
  *
  * ```ts
  * await using ensemble = await TestEnsemble.start({ servers: 3 });
@@ -33,14 +33,19 @@ import { fillTree, readTree, type Tree } from "./tree.ts";
 const UNITS: Readonly<Record<string, number>> = { ms: 1, s: 1000, min: 60_000, h: 3_600_000 };
 
 /** Milliseconds, or a number with a unit: "250 ms", "30 s", "5 min", "1 h". */
-export type Duration = number | `${number} ${"ms" | "s" | "min" | "h"}` | `${number}${"ms" | "s" | "min" | "h"}`;
+export type Duration =
+  | number
+  | `${number} ${"ms" | "s" | "min" | "h"}`
+  | `${number}${"ms" | "s" | "min" | "h"}`;
 
 /** @throws RangeError if it is not one */
 function milliseconds(duration: Duration): number {
   const match = /^(\d+(?:\.\d+)?)\s*([a-z]*)$/.exec(String(duration));
   const unit = match?.[2] === "" ? 1 : UNITS[match?.[2] ?? ""];
   if (match === null || unit === undefined) {
-    throw new RangeError(`A duration is milliseconds, or like "250 ms", "30 s", "5 min", "1 h"; not "${duration}".`);
+    throw new RangeError(
+      `A duration is milliseconds, or like "250 ms", "30 s", "5 min", "1 h"; not "${duration}".`,
+    );
   }
   return Number(match[1]) * unit;
 }
@@ -55,17 +60,22 @@ export interface EnsembleOptions {
   /** Initial nodes. */
   readonly tree?: Tree;
   /**
-   * Whether to listen on real ports of 127.0.0.1, for clients of other libraries and processes: `true` for free ports,
-   * or one port for each server. `connect` of this package does not need them.
+   * Whether to listen on real ports of 127.0.0.1, for clients of other libraries and processes:
+   * `true` for free ports, or one port for each server. `connect` of this package does not need
+   * them.
    */
   readonly ports?: boolean | readonly number[];
   /**
-   * Time always passes in `advance`, and while a plain call waits for a server. `automatic` (default): also for
-   * `zk.wait`, and for a recipe, a loop or a call with `retry`, once the test has been idle for 100 ms of real time; up to the call's time
-   * limit, or for ten minutes. `manual`: not for these. `running`: for these in real time.
+   * Time always passes in `advance`, and while a plain call waits for a server. `automatic`
+   * (default): also for `zk.wait`, and for a recipe, a loop or a call with `retry`, once the test
+   * has been idle for 100 ms of real time; up to the call's time limit, or for ten minutes.
+   * `manual`: not for these. `running`: for these in real time.
    */
   readonly clock?: "automatic" | "manual" | "running";
-  /** Additional host names under which `connect` of this package finds the ensemble, for code with a fixed address. */
+  /**
+   * Additional host names under which `connect` of this package finds the ensemble, for code with a
+   * fixed address.
+   */
   readonly hosts?: readonly string[];
   /** Additional lines of zoo.cfg for every server. */
   readonly config?: string;
@@ -90,7 +100,9 @@ const RECONNECTED_WITHIN_MS = 1000;
 let ensembles = 0;
 
 export class TestEnsemble implements AsyncDisposable {
-  /** `host:port,host:port` for `connect` of this package, and with `ports` for all other clients. */
+  /**
+   * `host:port,host:port` for `connect` of this package, and with `ports` for all other clients.
+   */
   readonly connectString: string;
   readonly seed: number;
   readonly #clock: AutoAdvancingClock;
@@ -111,7 +123,8 @@ export class TestEnsemble implements AsyncDisposable {
   static async start(options: EnsembleOptions = {}): Promise<TestEnsemble> {
     const servers = (options.servers ?? 1) + (options.observers ?? 0);
     const { ports = false } = options;
-    const gateways = ports === false ? [] : await openGateways(servers, ports === true ? [] : ports);
+    const gateways =
+      ports === false ? [] : await openGateways(servers, ports === true ? [] : ports);
     const ensemble = new TestEnsemble(options, gateways);
     try {
       if (options.tree !== undefined) await ensemble.fill(options.tree);
@@ -124,14 +137,17 @@ export class TestEnsemble implements AsyncDisposable {
   }
 
   /**
-   * Like `start`, but the ensemble stops at the end of the test. Takes the context that Vitest and `node:test` pass to
-   * a test.
+   * Like `start`, but the ensemble stops at the end of the test. Takes the context that Vitest and
+   * `node:test` pass to a test.
    */
   static async for(test: TestContext, options?: EnsembleOptions): Promise<TestEnsemble> {
     const ensemble = await TestEnsemble.start(options);
     const stop = (): Promise<void> => ensemble.stop();
-    if ("after" in test) test.after(stop);
-    else test.onTestFinished(stop);
+    if ("after" in test) {
+      test.after(stop);
+    } else {
+      test.onTestFinished(stop);
+    }
     return ensemble;
   }
 
@@ -168,14 +184,19 @@ export class TestEnsemble implements AsyncDisposable {
     // Keeps the environment alive as long as the ensemble, since the registry refers to it weakly.
     this.#world = world;
     this.#release = registerWorld([...hosts, ...(options.hosts ?? [])], world);
-    for (const [index, gateway] of gateways.entries())
+    for (const [index, gateway] of gateways.entries()) {
       gateway.open(this.#sim.network, clock, `s${index + 1}:${CLIENT_PORT}`);
+    }
     const addresses =
-      gateways.length > 0 ? gateways.map(({ address }) => address) : hosts.map((host) => `${host}:${CLIENT_PORT}`);
+      gateways.length > 0
+        ? gateways.map(({ address }) => address)
+        : hosts.map((host) => `${host}:${CLIENT_PORT}`);
     this.connectString = addresses.join(",");
     this.#internalAddress = hosts.map((host) => `${host}:${CLIENT_PORT}`).join(",");
     for (const server of this.#sim.servers) server.start();
-    if (!clock.untilNow(() => this.#allServe(), READY_WITHIN_MS)) throw new Error(`No leader. ${this.#complaints()}`);
+    if (!clock.untilNow(() => this.#allServe(), READY_WITHIN_MS)) {
+      throw new Error(`No leader. ${this.#complaints()}`);
+    }
     if (options.clock === "running") this.#stopClock = everyMoment((ms) => this.advance(ms));
   }
 
@@ -189,7 +210,10 @@ export class TestEnsemble implements AsyncDisposable {
     return connect(this.#internalAddress, { world: this.#world, ...options });
   }
 
-  /** Expires a session: when this resolves, its ephemeral nodes are deleted and its client has a new one. */
+  /**
+   * Expires a session: when this resolves, its ephemeral nodes are deleted and its client has a new
+   * one.
+   */
   async expire(session: Session): Promise<void> {
     if (typeof session !== "bigint" && session.sessionId === 0n) await session.connected();
     const id = idOf(session);
@@ -200,11 +224,19 @@ export class TestEnsemble implements AsyncDisposable {
     await heir.close();
     if (typeof session === "bigint") return;
     // The client is notified when it reconnects, unless it is isolated.
-    await this.#clock.until(() => session.sessionId !== id || session.ended.aborted, RECONNECTED_WITHIN_MS);
-    if (session.sessionId !== id) await this.#clock.until(() => session.core.serves, RECONNECTED_WITHIN_MS);
+    await this.#clock.until(
+      () => session.sessionId !== id || session.ended.aborted,
+      RECONNECTED_WITHIN_MS,
+    );
+    if (session.sessionId !== id) {
+      await this.#clock.until(() => session.core.serves, RECONNECTED_WITHIN_MS);
+    }
   }
 
-  /** Breaks a client's connection and resolves when the client has noticed. It then reconnects to another server. */
+  /**
+   * Breaks a client's connection and resolves when the client has noticed. It then reconnects to
+   * another server.
+   */
   async drop(session: Session): Promise<void> {
     const host = this.#hostOf(session);
     for (const server of this.#sim.servers) this.#sim.network.reset(host, server.name);
@@ -228,7 +260,10 @@ export class TestEnsemble implements AsyncDisposable {
     return this.#clock.nowMs;
   }
 
-  /** Advances the clock. All timers of servers and clients fire in order, and the application reacts in between. */
+  /**
+   * Advances the clock. All timers of servers and clients fire in order, and the application reacts
+   * in between.
+   */
   async advance(duration: Duration): Promise<void> {
     const ms = milliseconds(duration);
     const atMs = this.#clock.nowMs + ms;
@@ -248,10 +283,15 @@ export class TestEnsemble implements AsyncDisposable {
    */
   async ready(): Promise<void> {
     if (await this.#clock.until(() => this.#settled(), READY_WITHIN_MS)) return;
-    throw new Error(`No leader within ${READY_WITHIN_MS / 1000} s of the ensemble's time. ${this.#complaints()}`);
+    throw new Error(
+      `No leader within ${READY_WITHIN_MS / 1000} s of the ensemble's time. ${this.#complaints()}`,
+    );
   }
 
-  /** Like `kill -9`; with `power`, unsynced data on its disk is lost too. Its clients reconnect to other servers. */
+  /**
+   * Like `kill -9`; with `power`, unsynced data on its disk is lost too. Its clients reconnect to
+   * other servers.
+   */
   kill(server: number, { power = false } = {}): void {
     this.#sim.server(server).crash(power);
     this.#paused.delete(server);
@@ -280,7 +320,10 @@ export class TestEnsemble implements AsyncDisposable {
     this.#clock.disturb();
   }
 
-  /** Blocks all traffic between servers of different groups until `heal`. Clients still reach all servers. */
+  /**
+   * Blocks all traffic between servers of different groups until `heal`. Clients still reach all
+   * servers.
+   */
   partition(...groups: readonly (readonly number[])[]): void {
     for (const group of groups) {
       for (const other of groups) {
@@ -317,7 +360,8 @@ export class TestEnsemble implements AsyncDisposable {
   log(server: number): readonly string[] {
     const { reports, exit } = this.#sim.server(server);
     const lines = reports.map(
-      ({ level, message, data }) => `${level} ${message}${data === undefined ? "" : ` ${JSON.stringify(data)}`}`,
+      ({ level, message, data }) =>
+        `${level} ${message}${data === undefined ? "" : ` ${JSON.stringify(data)}`}`,
     );
     return exit === null ? lines : [...lines, `stopped: ${exit.reason}`];
   }
@@ -342,8 +386,8 @@ export class TestEnsemble implements AsyncDisposable {
   }
 
   /**
-   * Returns to a snapshot, by default to the state after `start`. Ends all faults and starts all servers. Clients
-   * reconnect automatically; sessions that are not in the snapshot have expired.
+   * Returns to a snapshot, by default to the state after `start`. Ends all faults and starts all
+   * servers. Clients reconnect automatically; sessions that are not in the snapshot have expired.
    */
   async reset(snapshot: EnsembleSnapshot | null = this.#beginning): Promise<void> {
     if (snapshot === null) throw new Error("The ensemble has not started yet.");
@@ -354,8 +398,8 @@ export class TestEnsemble implements AsyncDisposable {
     for (const server of this.#sim.servers) server.crash(false);
     for (const [index, server] of this.#sim.servers.entries()) {
       server.disk.restore(snapshot.disks[index] as FakeDisk);
-      // The new epoch must be later than any that clients have seen; otherwise they refuse to connect to a server that
-      // is behind.
+      // The new epoch must be later than any that clients have seen; otherwise they refuse to
+      // connect to a server that is behind.
       for (const file of EPOCHS) raiseEpoch(server.disk, file, epoch);
       server.start();
     }
@@ -365,7 +409,10 @@ export class TestEnsemble implements AsyncDisposable {
 
   // ---- the end
 
-  /** Stops everything at once. Recipes under way never settle. If `stop` is not called, the ensemble is garbage-collected, except for real ports. */
+  /**
+   * Stops everything at once. Recipes under way never settle. If `stop` is not called, the ensemble
+   * is garbage-collected, except for real ports.
+   */
   async stop(): Promise<void> {
     if (this.#stopped) return;
     this.#stopped = true;
@@ -405,12 +452,17 @@ export class TestEnsemble implements AsyncDisposable {
     const leader = this.#leader();
     if (leader === undefined || this.#paused.has(leader.id)) return false;
     const reachable = this.#sim.servers.filter(
-      ({ id, running }) => running && !this.#paused.has(id) && !this.#apart.has(`${id} ${leader.id}`),
+      ({ id, running }) =>
+        running && !this.#paused.has(id) && !this.#apart.has(`${id} ${leader.id}`),
     );
     const epochOf = ({ server }: SimServer) => server?.member.peer.context.currentEpoch;
-    const follows = (member: SimServer) => member.server?.view.mode() != null && epochOf(member) === epochOf(leader);
+    const follows = (member: SimServer) =>
+      member.server?.view.mode() != null && epochOf(member) === epochOf(leader);
     const ids = new Set<number>(reachable.map(({ id }) => id));
-    return reachable.every(follows) && isQuorum(leader.server!.member.peer.context.quorum, (id) => ids.has(id));
+    return (
+      reachable.every(follows) &&
+      isQuorum(leader.server!.member.peer.context.quorum, (id) => ids.has(id))
+    );
   }
 
   /** Host of a session's client in the simulated network. */
@@ -424,11 +476,15 @@ export class TestEnsemble implements AsyncDisposable {
         if (sessionId === id && host !== undefined) return host;
       }
     }
-    throw new Error(`No server has a connection of session 0x${BigInt.asUintN(64, id).toString(16)}.`);
+    throw new Error(
+      `No server has a connection of session 0x${BigInt.asUintN(64, id).toString(16)}.`,
+    );
   }
 
   #complaints(): string {
-    return this.#sim.servers.map(({ id }) => `Server ${id}: ${this.log(id).slice(-3).join("; ")}`).join("\n");
+    return this.#sim.servers
+      .map(({ id }) => `Server ${id}: ${this.log(id).slice(-3).join("; ")}`)
+      .join("\n");
   }
 }
 

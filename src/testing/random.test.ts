@@ -1,7 +1,11 @@
 import { expect, test } from "vitest";
 import { Random } from "./random.ts";
 
-function expectUniformDigits(draws: number, tolerance: number, digit: (draw: number) => number): void {
+function expectUniformDigits(
+  draws: number,
+  tolerance: number,
+  digit: (draw: number) => number,
+): void {
   const counts = new Array<number>(10).fill(0);
   for (let draw = 0; draw < draws; draw++) counts[digit(draw)]!++;
   for (const count of counts) expect(Math.abs(count - draws / 10)).toBeLessThan(tolerance);

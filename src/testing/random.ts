@@ -8,11 +8,15 @@ export class Random {
   readonly #generator: RandomGenerator;
 
   constructor(seed: number) {
-    // The Mersenne Twister scrambles its seed. With pure-rand's other generators, seeds 1, 2, 3 start almost alike.
+    // The Mersenne Twister scrambles its seed. With pure-rand's other generators, seeds 1, 2, 3
+    // start almost alike.
     this.#generator = mersenne(seed);
   }
 
-  /** A separate sequence for a named part of a run, so that an additional draw in one part does not change the others. */
+  /**
+   * A separate sequence for a named part of a run, so that an additional draw in one part does not
+   * change the others.
+   */
   static of(seed: number, name: string): Random {
     let hash = seed;
     for (let i = 0; i < name.length; i++) hash = Math.imul(hash ^ name.charCodeAt(i), 0x01000193);

@@ -22,8 +22,11 @@ export async function fillTree(zk: ZooKeeper, tree: Tree): Promise<void> {
   for (const [path, data] of Object.entries(tree)) {
     for (let end = path.indexOf("/", 1); end > 0; end = path.indexOf("/", end + 1)) {
       const above = path.slice(0, end);
-      if (!made.has(above) && tree[above] === undefined) create(above, null, false);
-      else if (!made.has(above)) create(above, tree[above] as Data, true);
+      if (!made.has(above) && tree[above] === undefined) {
+        create(above, null, false);
+      } else if (!made.has(above)) {
+        create(above, tree[above] as Data, true);
+      }
     }
     if (!made.has(path)) create(path, data, true);
   }
@@ -37,7 +40,9 @@ export async function readTree(zk: ZooKeeper, from = "/"): Promise<Record<string
     const [node, children] = await Promise.all([zk.getData(path), zk.getChildren(path)]);
     if (path !== "/") found.push([path, node.data === null ? null : node.data.toString()]);
     const below = children.map((name) => (path === "/" ? `/${name}` : `${path}/${name}`));
-    await Promise.all(below.filter((child) => child !== "/zookeeper").map((child) => visit(child).catch(gone)));
+    await Promise.all(
+      below.filter((child) => child !== "/zookeeper").map((child) => visit(child).catch(gone)),
+    );
   };
   await visit(from);
   return Object.fromEntries(found.sort(([a], [b]) => (a < b ? -1 : 1)));

@@ -1,6 +1,7 @@
 /**
- * `npm run tool -- alerts`: causes every situation for which deploy/prometheus/alerts.yml has an alert, with three
- * servers and a real Prometheus. Takes about a minute. Needs Debian's packages prometheus and strace.
+ * `npm run tool -- alerts`: causes every situation for which deploy/prometheus/alerts.yml has an
+ * alert, with three servers and a real Prometheus. Takes about a minute. Needs Debian's packages
+ * prometheus and strace.
  */
 
 import { mkdtempSync, rmSync } from "node:fs";
@@ -28,11 +29,12 @@ const command = commandLine(
 );
 
 async function main(): Promise<number> {
-  for (const tool of ["prometheus", "strace"])
+  for (const tool of ["prometheus", "strace"]) {
     if (execaSync(tool, ["--version"], { reject: false }).failed) {
       say(`${tool} is not installed: nothing was checked.`);
       return 1;
     }
+  }
   const directory = mkdtempSync(join(tmpdir(), "zoetrope-alerts-"));
   try {
     await drill(directory);
@@ -67,8 +69,11 @@ async function drill(directory: string): Promise<void> {
 
 /** Some metrics exist only on a leader, others only on a follower. */
 async function dashboardIsAnswered(prometheus: Prometheus): Promise<void> {
-  for (const metric of DASHBOARD_METRICS)
-    await until(`a number for ${metric}`, async () => (await prometheus.query(metric)).size > 0, { timeoutMs: 20_000 });
+  for (const metric of DASHBOARD_METRICS) {
+    await until(`a number for ${metric}`, async () => (await prometheus.query(metric)).size > 0, {
+      timeoutMs: 20_000,
+    });
+  }
   say(`dashboard: ${DASHBOARD_METRICS.length} queries return numbers`);
 }
 
@@ -80,12 +85,16 @@ async function quiet(prometheus: Prometheus): Promise<void> {
 
 async function fires(prometheus: Prometheus, alert: string): Promise<void> {
   const startMs = performance.now();
-  await until(`${alert} to fire`, async () => (await prometheus.firing()).has(alert), { timeoutMs: 60_000 });
+  await until(`${alert} to fire`, async () => (await prometheus.firing()).has(alert), {
+    timeoutMs: 60_000,
+  });
   say(`${alert} fires after ${Math.round((performance.now() - startMs) / 1000)} s`);
 }
 
 async function goesOut(prometheus: Prometheus, alert: string): Promise<void> {
-  await until(`${alert} to go out`, async () => !(await prometheus.firing()).has(alert), { timeoutMs: 60_000 });
+  await until(`${alert} to go out`, async () => !(await prometheus.firing()).has(alert), {
+    timeoutMs: 60_000,
+  });
   say(`${alert} goes out`);
 }
 
@@ -99,7 +108,11 @@ async function connections(ensemble: Ensemble, prometheus: Prometheus): Promise<
   await goesOut(prometheus, "TooManyConnections");
 }
 
-async function slowDisk(ensemble: Ensemble, prometheus: Prometheus, write: () => Promise<unknown>): Promise<void> {
+async function slowDisk(
+  ensemble: Ensemble,
+  prometheus: Prometheus,
+  write: () => Promise<unknown>,
+): Promise<void> {
   const leader = await ensemble.leader();
   const inject = [
     "-e",

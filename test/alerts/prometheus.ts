@@ -1,11 +1,17 @@
-/** A real Prometheus that scrapes every second, on the loopback interface and with a temporary directory. */
+/**
+ * A real Prometheus that scrapes every second, on the loopback interface and with a temporary
+ * directory.
+ */
 import { readFileSync, writeFileSync } from "node:fs";
 import { join } from "node:path";
 import { execa } from "execa";
 import { freePorts } from "../../linearizability/cluster/ports.ts";
 import { until } from "../../linearizability/cluster/until.ts";
 
-/** What Grafana's ZooKeeper dashboard (10465) reads from a leader. For summaries, it reads the 0.99 quantile. */
+/**
+ * What Grafana's ZooKeeper dashboard (10465) reads from a leader. For summaries, it reads the 0.99
+ * quantile.
+ */
 export const DASHBOARD_METRICS: readonly string[] = [
   "approximate_data_size",
   "avg_latency",
@@ -39,12 +45,17 @@ export const DASHBOARD_METRICS: readonly string[] = [
 
 interface Answer {
   readonly data: {
-    readonly result: readonly { readonly metric: Record<string, string>; readonly value: readonly [number, string] }[];
+    readonly result: readonly {
+      readonly metric: Record<string, string>;
+      readonly value: readonly [number, string];
+    }[];
   };
 }
 
 interface AlertsAnswer {
-  readonly data: { readonly alerts: readonly { readonly state: string; readonly labels: Record<string, string> }[] };
+  readonly data: {
+    readonly alerts: readonly { readonly state: string; readonly labels: Record<string, string> }[];
+  };
 }
 
 export class Prometheus implements AsyncDisposable {
@@ -56,11 +67,21 @@ export class Prometheus implements AsyncDisposable {
     this.#process = process;
   }
 
-  /** `rules`: a file with alerts, which fire here at once, without the delay that they have in production. */
-  static async start(directory: string, targets: readonly string[], rules: string): Promise<Prometheus> {
+  /**
+   * `rules`: a file with alerts, which fire here at once, without the delay that they have in
+   * production.
+   */
+  static async start(
+    directory: string,
+    targets: readonly string[],
+    rules: string,
+  ): Promise<Prometheus> {
     const [port] = await freePorts(1);
     const address = `127.0.0.1:${port}`;
-    writeFileSync(join(directory, "alerts.yml"), readFileSync(rules, "utf8").replace(/^ +for: .*\n/gm, ""));
+    writeFileSync(
+      join(directory, "alerts.yml"),
+      readFileSync(rules, "utf8").replace(/^ +for: .*\n/gm, ""),
+    );
     const config = {
       global: { scrape_interval: "1s", evaluation_interval: "1s" },
       rule_files: ["alerts.yml"],
@@ -75,15 +96,23 @@ export class Prometheus implements AsyncDisposable {
 
   /** Values of an instant query by instance, without NaN. */
   async query(expression: string): Promise<ReadonlyMap<string, number>> {
-    const { data } = await this.#get<Answer>(`/api/v1/query?query=${encodeURIComponent(expression)}`);
-    const samples = data.result.map(({ metric, value }) => [metric["instance"] ?? "", Number(value[1])] as const);
+    const { data } = await this.#get<Answer>(
+      `/api/v1/query?query=${encodeURIComponent(expression)}`,
+    );
+    const samples = data.result.map(
+      ({ metric, value }) => [metric["instance"] ?? "", Number(value[1])] as const,
+    );
     return new Map(samples.filter(([, value]) => !Number.isNaN(value)));
   }
 
   /** Names of the firing alerts. */
   async firing(): Promise<ReadonlySet<string>> {
     const { data } = await this.#get<AlertsAnswer>("/api/v1/alerts");
-    return new Set(data.alerts.flatMap(({ state, labels }) => (state === "firing" ? [labels["alertname"] ?? ""] : [])));
+    return new Set(
+      data.alerts.flatMap(({ state, labels }) =>
+        state === "firing" ? [labels["alertname"] ?? ""] : [],
+      ),
+    );
   }
 
   async [Symbol.asyncDispose](): Promise<void> {
@@ -100,7 +129,9 @@ export class Prometheus implements AsyncDisposable {
 
   async #get<T>(path: string): Promise<T> {
     const response = await fetch(this.#url + path);
-    if (!response.ok) throw new Error(`Prometheus answers ${response.status}: ${await response.text()}`);
+    if (!response.ok) {
+      throw new Error(`Prometheus answers ${response.status}: ${await response.text()}`);
+    }
     return (await response.json()) as T;
   }
 }

@@ -5,6 +5,9 @@ import { inCheckout } from "../../src/testing/support/checkout.ts";
 
 const installed = !execaSync("promtool", ["--version"], { reject: false }).failed;
 
-test.skipIf(!installed)(`alerts judge each ensemble by itself${unless(installed, "promtool")}`, async () => {
-  await execa("promtool", ["test", "rules", inCheckout("test/alerts/ensembles.yml")]);
-});
+test.skipIf(!installed)(
+  `alerts judge each ensemble by itself${unless(installed, "promtool")}`,
+  async () => {
+    await execa("promtool", ["test", "rules", inCheckout("test/alerts/ensembles.yml")]);
+  },
+);

@@ -10,7 +10,10 @@ import { TestEnsemble } from "../../src/testing/index.ts";
 const ADDRESSES = ["127.0.0.2", "127.0.0.3", "127.0.0.4"];
 
 /** @returns the addresses that have served 40 clients */
-async function served(t: TestContext, kinds: readonly ("serves" | "frozen" | "dead")[]): Promise<Set<string>> {
+async function served(
+  t: TestContext,
+  kinds: readonly ("serves" | "frozen" | "dead")[],
+): Promise<Set<string>> {
   const ensemble = await TestEnsemble.for(t, { ports: true });
   const port = Number(ensemble.connectString.split(":")[1]);
   const used = new Set<string>();

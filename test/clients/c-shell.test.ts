@@ -1,4 +1,7 @@
-/** A session with ZooKeeper's unmodified C client shell (cli_mt), which prints every reply in its callbacks. */
+/**
+ * A session with ZooKeeper's unmodified C client shell (cli_mt), which prints every reply in its
+ * callbacks.
+ */
 import { mkdtempSync, rmSync } from "node:fs";
 import { tmpdir } from "node:os";
 import { join } from "node:path";
@@ -42,7 +45,10 @@ async function children(zk: InteractiveProgram): Promise<void> {
   await zk.say("delete /c/seq-0000000002", /seq-0000000002: rc = 0\n/);
 }
 
-/** A synchronous `wexists` of an existing node prints nothing, and ends before the shell reads its next line. */
+/**
+ * A synchronous `wexists` of an existing node prints nothing, and ends before the shell reads its
+ * next line.
+ */
 async function watches(zk: InteractiveProgram): Promise<void> {
   zk.tell("wexists /c");
   await zk.say("set /c fired", /CHANGED_EVENT state = CONNECTED_STATE for path \/c\n/);
@@ -78,7 +84,8 @@ describe.skipIf(cShell === null)(`the C client's shell${unless(cShell !== null, 
 
       // Otherwise this shell would reconnect and take its session back.
       zk.signal("SIGSTOP");
-      // Another process continues the session with its id and password, and owns its ephemeral nodes.
+      // Another process continues the session with its id and password, and owns its ephemeral
+      // nodes.
       await using heir = shell(ensemble.addresses, file);
       await heir.hears(CONNECTED);
       await heir.say("get /c/eph", /\/c\/eph: rc = 0\n/);

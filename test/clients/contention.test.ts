@@ -1,11 +1,17 @@
 /**
- * Two members of ours and two of Curator or kazoo use the same nodes as fast as they can. All write what they do into one
- * log of sequential nodes. One of ours has a slow link, so that it sees every change late.
+ * Two members of ours and two of Curator or kazoo use the same nodes as fast as they can. All write
+ * what they do into one log of sequential nodes. One of ours has a slow link, so that it sees every
+ * change late.
  */
 import { join } from "node:path";
 import { afterAll, beforeAll, describe, expect, test } from "vitest";
 import { type Ensemble, startEnsemble } from "../../linearizability/cluster/ensemble.ts";
-import { curatorClassPath, javaCompiler, kazooPython, unless } from "../../linearizability/cluster/installed.ts";
+import {
+  curatorClassPath,
+  javaCompiler,
+  kazooPython,
+  unless,
+} from "../../linearizability/cluster/installed.ts";
 import { InteractiveProgram } from "../../linearizability/cluster/interactive-program.ts";
 import { connect, type ZooKeeper } from "../../src/client/index.ts";
 import * as recipes from "../../src/client/recipes/index.ts";
@@ -58,14 +64,16 @@ function judge(log: readonly string[]): void {
   const got: number[] = [];
   for (const [at, entry] of log.entries()) {
     const [what, detail] = entry.split(" ") as [string, string];
-    const before = (kind: string) => log.slice(0, at).filter((it) => it.startsWith(`${kind} ${detail} `));
+    const before = (kind: string) =>
+      log.slice(0, at).filter((it) => it.startsWith(`${kind} ${detail} `));
     if (what === "got") got.push(Number(detail));
     if (what === "enter") expect(before("arrive"), entry).toHaveLength(MEMBERS);
     if (what === "leave") expect(before("enter"), entry).toHaveLength(MEMBERS);
     if (what === "end") holders.splice(holders.indexOf(detail), 1);
     if (what === "begin") holders.push(detail);
-    if (holders.some((role) => role !== "read"))
+    if (holders.some((role) => role !== "read")) {
       expect(holders.length, entry).toBeLessThanOrEqual(detail === "permit" ? 2 : 1);
+    }
   }
   expect(log.length).toBeGreaterThanOrEqual(TURNS.length);
   if (got.length > 0) expect(got.sort((a, b) => a - b)).toEqual(TURNS);
@@ -76,8 +84,19 @@ const LIBRARIES = [
   {
     name: "Curator",
     command:
-      curatorClassPath !== null && javaCompiler ? ["java", "-cp", curatorClassPath, here("CuratorRivals.java")] : null,
-    casts: ["lock", "read+write", "permit", "LeaderLatch", "LeaderSelector", "count", "take", "barrier"],
+      curatorClassPath !== null && javaCompiler
+        ? ["java", "-cp", curatorClassPath, here("CuratorRivals.java")]
+        : null,
+    casts: [
+      "lock",
+      "read+write",
+      "permit",
+      "LeaderLatch",
+      "LeaderSelector",
+      "count",
+      "take",
+      "barrier",
+    ],
   },
   {
     name: "kazoo",
@@ -93,7 +112,9 @@ for (const { name, command, casts } of LIBRARIES) {
 
     beforeAll(async () => {
       ensemble = await startEnsemble({ servers: 1, settings: ["maxSessionTimeout=30000"] });
-      rivals = new InteractiveProgram(command![0]!, [...command!.slice(1), ensemble.addresses], { timeoutMs: 60_000 });
+      rivals = new InteractiveProgram(command![0]!, [...command!.slice(1), ensemble.addresses], {
+        timeoutMs: 60_000,
+      });
       await rivals.hears(/^ready$/m);
     }, 120_000);
     afterAll(async () => {
@@ -116,7 +137,9 @@ for (const { name, command, casts } of LIBRARIES) {
         for (let round = 0; round < ROUNDS; round++) await play(zk, role, path, round);
       };
       const produce = async (): Promise<void> => {
-        for (const item of cast === "take" ? TURNS : []) await recipes.enqueue(fast, path, `${item}`);
+        for (const item of cast === "take" ? TURNS : []) {
+          await recipes.enqueue(fast, path, `${item}`);
+        }
       };
       await Promise.all([member(fast, first), member(slow, second), produce()]);
       await rivals.hears(/finished.*finished/s);

@@ -1,6 +1,7 @@
 /**
- * Our recipes and Apache Curator's alternate on the same nodes. The test needs Debian's packages of Curator, or in
- * CURATOR_HOME a directory with curator-recipes, curator-x-discovery and their dependencies.
+ * Our recipes and Apache Curator's alternate on the same nodes. The test needs Debian's packages of
+ * Curator, or in CURATOR_HOME a directory with curator-recipes, curator-x-discovery and their
+ * dependencies.
  */
 import { join } from "node:path";
 import { expect, test } from "vitest";
@@ -24,50 +25,59 @@ import { TestEnsemble } from "../../src/testing/index.ts";
 
 const installed = curatorClassPath !== null && javaCompiler;
 
-test.skipIf(!installed)(`Curator's recipes${unless(installed, "Curator")}`, { timeout: 90_000 }, async (t) => {
-  const ensemble = await TestEnsemble.for(t, { servers: 3, ports: true, clock: "running" });
-  const zk = ensemble.connect();
-  const source = join(import.meta.dirname, "CuratorSession.java");
-  const command = ["-cp", curatorClassPath as string, source, ensemble.connectString];
-  await using curator = new InteractiveProgram("java", command, { timeoutMs: 60_000 });
+test.skipIf(!installed)(
+  `Curator's recipes${unless(installed, "Curator")}`,
+  { timeout: 90_000 },
+  async (t) => {
+    const ensemble = await TestEnsemble.for(t, { servers: 3, ports: true, clock: "running" });
+    const zk = ensemble.connect();
+    const source = join(import.meta.dirname, "CuratorSession.java");
+    const command = ["-cp", curatorClassPath as string, source, ensemble.connectString];
+    await using curator = new InteractiveProgram("java", command, { timeoutMs: 60_000 });
 
-  const waitsFor = async (asked: Promise<Lease>): Promise<Lease> => {
-    const early = await Promise.race([asked, new Promise((resolve) => setTimeout(() => resolve("waits"), 200))]);
-    expect(early).toBe("waits");
+    const waitsFor = async (asked: Promise<Lease>): Promise<Lease> => {
+      const early = await Promise.race([
+        asked,
+        new Promise((resolve) => setTimeout(() => resolve("waits"), 200)),
+      ]);
+      expect(early).toBe("waits");
+      curator.tell("go on");
+      return asked;
+    };
+    await curator.hears(/^holds the lock$/m);
+    await (await waitsFor(acquireLock(zk, "/lock"))).release();
+    await curator.hears(/^holds the lock again$/m);
+
+    await curator.hears(/^reads$/m);
+    await (await acquireReadLock(zk, "/rw")).release();
+    await (await waitsFor(acquireWriteLock(zk, "/rw"))).release();
+    await curator.hears(/^writes$/m);
+
+    await new Counter(zk, "/count").add(2);
+    await curator.hears(/^has the permit$/m);
+    await (await waitsFor(acquirePermit(zk, "/permits", 1))).release();
+    await curator.hears(/^has the permit again$/m);
+    await curator.hears(/^counts 7$/m);
+
+    await curator.hears(/^leads$/m);
+    expect(String(await currentLeader(zk, "/latch"))).toBe("curator");
+
+    const member = await enterBarrier(zk, "/barrier", 2);
+    await curator.hears(/^entered$/m);
+    await member.leave();
+    await curator.hears(/^left$/m);
+
+    await registerService(zk, "/services", { name: "web", address: "10.0.0.1", port: 80 });
+    await enqueue(zk, "/queue", "from here");
+    await curator.hears(/^took from here$/m);
+    expect(String(await dequeue(zk, "/queue"))).toBe("from Curator");
+
+    await curator.hears(/^found 10\.0\.0\.1:80$/m);
+    await curator.hears(/^registered$/m);
+    expect(await findServices(zk, "/services", "api")).toMatchObject([
+      { address: "10.0.0.9", port: 99 },
+    ]);
     curator.tell("go on");
-    return asked;
-  };
-  await curator.hears(/^holds the lock$/m);
-  await (await waitsFor(acquireLock(zk, "/lock"))).release();
-  await curator.hears(/^holds the lock again$/m);
-
-  await curator.hears(/^reads$/m);
-  await (await acquireReadLock(zk, "/rw")).release();
-  await (await waitsFor(acquireWriteLock(zk, "/rw"))).release();
-  await curator.hears(/^writes$/m);
-
-  await new Counter(zk, "/count").add(2);
-  await curator.hears(/^has the permit$/m);
-  await (await waitsFor(acquirePermit(zk, "/permits", 1))).release();
-  await curator.hears(/^has the permit again$/m);
-  await curator.hears(/^counts 7$/m);
-
-  await curator.hears(/^leads$/m);
-  expect(String(await currentLeader(zk, "/latch"))).toBe("curator");
-
-  const member = await enterBarrier(zk, "/barrier", 2);
-  await curator.hears(/^entered$/m);
-  await member.leave();
-  await curator.hears(/^left$/m);
-
-  await registerService(zk, "/services", { name: "web", address: "10.0.0.1", port: 80 });
-  await enqueue(zk, "/queue", "from here");
-  await curator.hears(/^took from here$/m);
-  expect(String(await dequeue(zk, "/queue"))).toBe("from Curator");
-
-  await curator.hears(/^found 10\.0\.0\.1:80$/m);
-  await curator.hears(/^registered$/m);
-  expect(await findServices(zk, "/services", "api")).toMatchObject([{ address: "10.0.0.9", port: 99 }]);
-  curator.tell("go on");
-  await curator.hears(/^end$/m);
-});
+    await curator.hears(/^end$/m);
+  },
+);

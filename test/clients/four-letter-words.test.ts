@@ -1,6 +1,6 @@
 /**
- * Compares the answers of Zoetrope and Apache servers to every four-letter word in the same situation: the lines must
- * be the same except for numbers.
+ * Compares the answers of Zoetrope and Apache servers to every four-letter word in the same
+ * situation: the lines must be the same except for numbers.
  */
 import { fileURLToPath } from "node:url";
 import { describe, expect, test } from "vitest";
@@ -46,18 +46,24 @@ async function answersOf(server: ServerProcess): Promise<Answers> {
   const mntr = (await server.ask("mntr")).trimEnd().split("\n");
   holder.tell("enough");
   await holder.ended();
-  return { words, mntr: new Map(mntr.map((line) => line.slice("zk_".length).split("\t") as [string, string])) };
+  return {
+    words,
+    mntr: new Map(mntr.map((line) => line.slice("zk_".length).split("\t") as [string, string])),
+  };
 }
 
 /**
- * Replaces integers by N and numbers with up to four decimals by D, since monitoring tools parse some values as
- * integers.
+ * Replaces integers by N and numbers with up to four decimals by D, since monitoring tools parse
+ * some values as integers.
  */
 function numberFormats(line: string): string {
   return line.replace(/\d+\.\d{1,4}(?!\d)/g, "D").replace(/\d+/g, "N");
 }
 
-/** The answer without numbers, dates and paths. Lines whose order depends on Apache's hash maps are sorted. */
+/**
+ * The answer without numbers, dates and paths. Lines whose order depends on Apache's hash maps are
+ * sorted.
+ */
 function shape(word: string, text: string): readonly string[] {
   const lines = text
     .replace(/^(Zookeeper version: ).*$/m, "$13.8.0")
@@ -77,8 +83,11 @@ function shape(word: string, text: string): readonly string[] {
 async function compare(zoetrope: ServerProcess, apache: ServerProcess): Promise<void> {
   const ours = await answersOf(zoetrope);
   const theirs = await answersOf(apache);
-  for (const word of WORDS)
-    expect.soft(shape(word, ours.words.get(word)!), word).toEqual(shape(word, theirs.words.get(word)!));
+  for (const word of WORDS) {
+    expect
+      .soft(shape(word, ours.words.get(word)!), word)
+      .toEqual(shape(word, theirs.words.get(word)!));
+  }
   const unknown = [...ours.mntr.keys()].filter((key) => !theirs.mntr.has(key));
   // The first of these keys exists in Apache ZooKeeper 3.9.
   expect
@@ -90,9 +99,11 @@ async function compare(zoetrope: ServerProcess, apache: ServerProcess): Promise<
       "snapshot_error_count",
       "chart_steps",
     ]);
-  for (const [key, value] of ours.mntr)
-    if (theirs.mntr.has(key) && key !== "version")
+  for (const [key, value] of ours.mntr) {
+    if (theirs.mntr.has(key) && key !== "version") {
       expect.soft(numberFormats(value), key).toBe(numberFormats(theirs.mntr.get(key)!));
+    }
+  }
   for (const key of [
     "server_state",
     "znode_count",
@@ -100,35 +111,41 @@ async function compare(zoetrope: ServerProcess, apache: ServerProcess): Promise<
     "watch_count",
     "num_alive_connections",
     "global_sessions",
-  ])
+  ]) {
     expect.soft(ours.mntr.get(key), key).toBe(theirs.mntr.get(key));
+  }
 }
 
 function start(kind: ServerKind, servers: number): Promise<Ensemble> {
   return startEnsemble({ servers, kind, settings: ["tickTime=2000"] });
 }
 
-describe.skipIf(!installed)(`four-letter words${unless(installed, "Apache ZooKeeper with kazoo")}`, () => {
-  test("of a standalone server", { timeout: 60_000 }, async () => {
-    await using zoetrope = await start("zoetrope", 1);
-    await using apache = await start("apache", 1);
-    await compare(zoetrope.servers[0]!, apache.servers[0]!);
-  });
+describe.skipIf(!installed)(
+  `four-letter words${unless(installed, "Apache ZooKeeper with kazoo")}`,
+  () => {
+    test("of a standalone server", { timeout: 60_000 }, async () => {
+      await using zoetrope = await start("zoetrope", 1);
+      await using apache = await start("apache", 1);
+      await compare(zoetrope.servers[0]!, apache.servers[0]!);
+    });
 
-  test("of a leader and a follower", { timeout: 90_000 }, async () => {
-    await using zoetrope = await start("zoetrope", 3);
-    await using apache = await start("apache", 3);
-    await compare(await zoetrope.leader(), await apache.leader());
-    await compare((await zoetrope.followers())[0]!, (await apache.followers())[0]!);
-  });
+    test("of a leader and a follower", { timeout: 90_000 }, async () => {
+      await using zoetrope = await start("zoetrope", 3);
+      await using apache = await start("apache", 3);
+      await compare(await zoetrope.leader(), await apache.leader());
+      await compare((await zoetrope.followers())[0]!, (await apache.followers())[0]!);
+    });
 
-  test("of a server without a quorum", { timeout: 60_000 }, async () => {
-    await using zoetrope = await start("zoetrope", 3);
-    const [first, ...others] = zoetrope.servers;
-    for (const server of others) await server.kill();
-    await until("the last server to give up", async () => (await first!.mode()) === null);
-    expect(await first!.ask("ruok")).toBe("imok");
-    expect(await first!.ask("isro")).toBe("null");
-    expect(await first!.ask("srvr")).toBe("This ZooKeeper instance is not currently serving requests\n");
-  });
-});
+    test("of a server without a quorum", { timeout: 60_000 }, async () => {
+      await using zoetrope = await start("zoetrope", 3);
+      const [first, ...others] = zoetrope.servers;
+      for (const server of others) await server.kill();
+      await until("the last server to give up", async () => (await first!.mode()) === null);
+      expect(await first!.ask("ruok")).toBe("imok");
+      expect(await first!.ask("isro")).toBe("null");
+      expect(await first!.ask("srvr")).toBe(
+        "This ZooKeeper instance is not currently serving requests\n",
+      );
+    });
+  },
+);

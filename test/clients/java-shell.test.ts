@@ -36,8 +36,14 @@ async function children(zk: InteractiveProgram): Promise<void> {
   await zk.say("ls -R /app", /\/app\n\/app\/job-0000000001\n\/app\/job-0000000002\n\/app\/mine\n/);
   await zk.say("ls -s /app", /cversion = 3\n[\s\S]*numChildren = 3\n/);
   await zk.say("stat /app/mine", /ephemeralOwner = 0x[1-9a-f][0-9a-f]*\n/);
-  await zk.say("getEphemerals", /\[\/app\/job-0000000002, \/app\/mine\]|\[\/app\/mine, \/app\/job-0000000002\]/);
-  await zk.say("delete -v 7 /app/job-0000000001", /version No is not valid : \/app\/job-0000000001/);
+  await zk.say(
+    "getEphemerals",
+    /\[\/app\/job-0000000002, \/app\/mine\]|\[\/app\/mine, \/app\/job-0000000002\]/,
+  );
+  await zk.say(
+    "delete -v 7 /app/job-0000000001",
+    /version No is not valid : \/app\/job-0000000001/,
+  );
   zk.tell("delete /app/job-0000000001");
   await zk.say("delete /app", /Node not empty: \/app/);
   await zk.say("ls /app", /\[job-0000000002, mine\]\n/);
@@ -75,10 +81,13 @@ async function reconnect(zk: InteractiveProgram, ensemble: Ensemble): Promise<vo
   }
   await ensemble.leader();
   if (ensemble.servers.length === 1) await zk.hears(CONNECTED);
-  // If the shell was connected to a server that was not killed, it receives no event, or Disconnected while there is no
-  // leader.
+  // If the shell was connected to a server that was not killed, it receives no event, or
+  // Disconnected while there is no leader.
   await sayUntil(zk, "get /app", /^fired\n/m);
-  await zk.say("getEphemerals", /\[\/app\/job-0000000002, \/app\/mine\]|\[\/app\/mine, \/app\/job-0000000002\]/);
+  await zk.say(
+    "getEphemerals",
+    /\[\/app\/job-0000000002, \/app\/mine\]|\[\/app\/mine, \/app\/job-0000000002\]/,
+  );
   await zk.say("get /private", /^s\n/m);
   await zk.say("set /app later", /type:NodeDataChanged path:\/app\n/);
 }

@@ -12,7 +12,9 @@ const SCRIPT = fileURLToPath(new URL("kazoo_session.py", import.meta.url));
 const READ_ONLY = fileURLToPath(new URL("kazoo_read_only.py", import.meta.url));
 
 async function session(ensemble: Ensemble): Promise<void> {
-  await using kazoo = new InteractiveProgram(kazooPython!, [SCRIPT, ensemble.addresses], { timeoutMs: 40_000 });
+  await using kazoo = new InteractiveProgram(kazooPython!, [SCRIPT, ensemble.addresses], {
+    timeoutMs: 40_000,
+  });
   const [, port] = await kazoo.hears(/^kill the server 127\.0\.0\.1:(\d+)$/m);
   const server = ensemble.servers.find((candidate) => candidate.clientPort === Number(port))!;
   await server.kill();
@@ -27,11 +29,16 @@ async function readOnly(ensemble: Ensemble): Promise<void> {
   await (await ensemble.leader()).kill();
   const [alone] = ensemble.running;
   // It is a follower until it notices the end of its leader.
-  await until("the read-only mode", async () => (await alone!.mode()) === "read-only", { timeoutMs: 30_000 });
+  await until("the read-only mode", async () => (await alone!.mode()) === "read-only", {
+    timeoutMs: 30_000,
+  });
   expect(await alone!.ask("isro")).toBe("ro");
   const { addresses } = ensemble;
-  await using kazoo = new InteractiveProgram(kazooPython!, [READ_ONLY, addresses], { timeoutMs: 40_000 });
-  await using java = apacheClassPath === null ? null : apacheShell(apacheClassPath, ["-r", "-server", addresses]);
+  await using kazoo = new InteractiveProgram(kazooPython!, [READ_ONLY, addresses], {
+    timeoutMs: 40_000,
+  });
+  await using java =
+    apacheClassPath === null ? null : apacheShell(apacheClassPath, ["-r", "-server", addresses]);
   await java?.hears(/state:ConnectedReadOnly type:None path:null/);
   await java?.say("create /b", /Not a read-only call: \/b/);
   await kazoo.hears(/^ok read-only$/m);
@@ -57,7 +64,9 @@ describe.skipIf(kazooPython === null)(`kazoo${unless(kazooPython !== null, "kazo
     async (kind) => {
       const settings = ["readonlymode.enabled=true"];
       // Without these settings, Apache's answer to a new client is invalid.
-      if (kind === "apache") settings.push("localSessionsEnabled=true", "localSessionsUpgradingEnabled=true");
+      if (kind === "apache") {
+        settings.push("localSessionsEnabled=true", "localSessionsUpgradingEnabled=true");
+      }
       await using ensemble = await startEnsemble({ servers: 3, kind, settings });
       await session(ensemble);
       await readOnly(ensemble);

@@ -7,7 +7,14 @@ import { Random } from "../../src/testing/random.ts";
 export async function openProxy(server: string) {
   const [listenPort] = await freePorts(1);
   const targetPort = Number(server.split(":")[1]);
-  const link = new Link({ from: 0, to: 1, kind: "client", listenPort: listenPort!, targetPort, random: new Random(1) });
+  const link = new Link({
+    from: 0,
+    to: 1,
+    kind: "client",
+    listenPort: listenPort!,
+    targetPort,
+    random: new Random(1),
+  });
   await link.listen();
   return {
     link,

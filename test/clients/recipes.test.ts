@@ -2,7 +2,12 @@
 import { join } from "node:path";
 import { afterAll, beforeAll, describe, expect, test, vi } from "vitest";
 import { type Ensemble, startEnsemble } from "../../linearizability/cluster/ensemble.ts";
-import { apacheClassPath, kazooPython, referenceClassPath, unless } from "../../linearizability/cluster/installed.ts";
+import {
+  apacheClassPath,
+  kazooPython,
+  referenceClassPath,
+  unless,
+} from "../../linearizability/cluster/installed.ts";
 import { InteractiveProgram } from "../../linearizability/cluster/interactive-program.ts";
 import { apacheLauncher } from "../../linearizability/cluster/launch.ts";
 import {
@@ -46,8 +51,14 @@ for (const { name, classPath } of SERVERS) {
 
     beforeAll(async () => {
       const apache =
-        classPath === undefined ? {} : ({ kind: "apache", launcher: apacheLauncher(undefined, classPath) } as const);
-      ensemble = await startEnsemble({ servers: 1, ...apache, settings: ["tickTime=100", "maxSessionTimeout=30000"] });
+        classPath === undefined
+          ? {}
+          : ({ kind: "apache", launcher: apacheLauncher(undefined, classPath) } as const);
+      ensemble = await startEnsemble({
+        servers: 1,
+        ...apache,
+        settings: ["tickTime=100", "maxSessionTimeout=30000"],
+      });
       other = connect(ensemble.addresses);
       await other.connected();
     });
@@ -66,7 +77,8 @@ for (const { name, classPath } of SERVERS) {
         const config = followNode(zk, `/${fault}/config`);
         await config.next();
         const successor = lead(other, `/${fault}/leader`, "second").then(() => lost.aborted);
-        const heal = fault === "delay" ? proxy.link.back.disturb({ delayMs: SESSION_MS }) : proxy[fault]();
+        const heal =
+          fault === "delay" ? proxy.link.back.disturb({ delayMs: SESSION_MS }) : proxy[fault]();
         for await (const state of zk.states()) if (state === "Expired") break;
         await other.set(`/${fault}/config`, "while away");
         heal();
@@ -97,7 +109,9 @@ for (const { name, classPath } of SERVERS) {
     test("a holder keeps its lock while its own reads fill the link for longer than a lease", async () => {
       const data = Buffer.alloc(10_000);
       await other.create("/large");
-      await Promise.all(Array.from({ length: 1000 }, (_, index) => other.create(`/large/${index}`, data)));
+      await Promise.all(
+        Array.from({ length: 1000 }, (_, index) => other.create(`/large/${index}`, data)),
+      );
       await using proxy = await openProxy(ensemble.addresses);
       await using zk = connect(proxy.address, { sessionTimeoutMs: 6000 });
       const lease = await acquireLock(zk, "/filling");
@@ -124,7 +138,10 @@ for (const { name, classPath } of SERVERS) {
         for (const value of ["1", "2"]) {
           await other.create(`${root}/${value}`);
           await other.setData(root, value);
-          expect((await events.next()).value).toMatchObject({ type: "NodeChildrenChanged", path: root });
+          expect((await events.next()).value).toMatchObject({
+            type: "NodeChildrenChanged",
+            path: root,
+          });
           while ((await events.next()).value.type !== "NodeDataChanged");
           expect((await node.next()).value.value).toBe(value);
           expect((await group.next()).value.has(value)).toBe(true);
@@ -148,10 +165,13 @@ for (const { name, classPath } of SERVERS) {
       await dequeue(other, "/a/mine/queue");
       await new Counter(other, "/a/mine/counters/n", options).add(1);
       await using cache = await TreeCache.of(other, "/a/mine");
-      const paths = () => [...cache.entries()].map(([path]) => path).filter((path) => path !== "/a/mine");
-      for (const parent of ["x/lock", "permits/leases", "group", "barrier", "queue", "counters"])
+      const paths = () =>
+        [...cache.entries()].map(([path]) => path).filter((path) => path !== "/a/mine");
+      for (const parent of ["x/lock", "permits/leases", "group", "barrier", "queue", "counters"]) {
         expect(paths()).toContainEqual(expect.stringContaining(`/a/mine/${parent}/`));
-      // The semaphore deletes its inner lock in the background, so the cache may list a node that is gone.
+      }
+      // The semaphore deletes its inner lock in the background, so the cache may list a node that
+      // is gone.
       const nodes = await vi.waitFor(
         () => Promise.all(paths().map(async (path) => ({ path, ...(await other.getAcl(path)) }))),
         20_000,
@@ -167,7 +187,8 @@ for (const { name, classPath } of SERVERS) {
           ensemble.addresses,
         ]);
         type Acquire = (zk: ZooKeeper, path: string, options?: WaitOptions) => Promise<Lease>;
-        const elect: Acquire = (zk, path, options) => lead(zk, path, "ours", { ...options, peers: "kazoo" });
+        const elect: Acquire = (zk, path, options) =>
+          lead(zk, path, "ours", { ...options, peers: "kazoo" });
         const pairs: [string, Acquire, boolean][] = [
           ["Lock", acquireLock, false],
           ["WriteLock", acquireWriteLock, false],
@@ -178,7 +199,9 @@ for (const { name, classPath } of SERVERS) {
         ];
         for (const [index, [kind, acquire, isShared]] of pairs.entries()) {
           const ours = await acquire(other, `/kazoo/${index}`);
-          expect((await kazoo.say(`${kind} /kazoo/${index}`, /holds|taken/))[0]).toBe(isShared ? "holds" : "taken");
+          expect((await kazoo.say(`${kind} /kazoo/${index}`, /holds|taken/))[0]).toBe(
+            isShared ? "holds" : "taken",
+          );
           await ours.release();
           await kazoo.say(`${kind} /kazoo/${index}`, /holds/);
           const second = acquire(other, `/kazoo/${index}`, isShared ? {} : { timeoutMs: 100 });

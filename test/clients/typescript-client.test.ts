@@ -20,7 +20,11 @@ import {
 import { currentLeader, lead } from "../../src/client/recipes/election.ts";
 import { acquireLock } from "../../src/client/recipes/lock.ts";
 
-const KINDS: readonly { readonly kind: ServerKind; readonly installed: boolean; readonly what: string }[] = [
+const KINDS: readonly {
+  readonly kind: ServerKind;
+  readonly installed: boolean;
+  readonly what: string;
+}[] = [
   { kind: "zoetrope", installed: true, what: "" },
   { kind: "apache", installed: apacheClassPath !== null, what: "Apache ZooKeeper" },
 ];
@@ -78,7 +82,9 @@ for (const { kind, installed, what } of KINDS) {
 
     test("a thousand concurrent operations are answered in order", async () => {
       const paths = await Promise.all(
-        Array.from({ length: 1000 }, () => zk.create("/seq-", "x", { sequential: true, ephemeral: true })),
+        Array.from({ length: 1000 }, () =>
+          zk.create("/seq-", "x", { sequential: true, ephemeral: true }),
+        ),
       );
       expect(paths).toEqual([...paths].sort());
       expect(new Set(paths).size).toBe(1000);
@@ -89,13 +95,24 @@ for (const { kind, installed, what } of KINDS) {
     });
 
     test("a multi takes effect completely or not at all", async () => {
-      const results = await zk.transaction().create("/m", "1").setData("/m", "2").check("/m", 1).commit();
+      const results = await zk
+        .transaction()
+        .create("/m", "1")
+        .setData("/m", "2")
+        .check("/m", 1)
+        .commit();
       expect(results).toMatchObject([
         { type: "create", path: "/m" },
         { type: "setData", stat: { version: 1, dataLength: 1 } },
         { type: "check" },
       ]);
-      const failed = zk.transaction().setData("/m", "3").create("/m/child").delete("/none").create("/other").commit();
+      const failed = zk
+        .transaction()
+        .setData("/m", "3")
+        .create("/m/child")
+        .delete("/none")
+        .create("/other")
+        .commit();
       await expect(failed).rejects.toMatchObject({ name: "NoNode", results: [0, 0, -101, -2] });
       expect((await zk.getData("/m")).data?.toString()).toBe("2");
       await expect(zk.check("/m", 7)).rejects.toBeInstanceOf(BadVersion);
@@ -105,7 +122,8 @@ for (const { kind, installed, what } of KINDS) {
 
     test("watches fire once, each for its kind of change, before the reply that shows the change", async () => {
       const seen: string[] = [];
-      const tell = (name: string) => (event: WatchedEvent) => seen.push(`${name} ${event.type} ${event.path}`);
+      const tell = (name: string) => (event: WatchedEvent) =>
+        seen.push(`${name} ${event.type} ${event.path}`);
       await zk.exists("/w", tell("exists"));
       await zk.create("/w").then(() => seen.push("created"));
       await zk.getData("/w", tell("data"));
@@ -135,12 +153,16 @@ for (const { kind, installed, what } of KINDS) {
       const owner = connect(ensemble.addresses, { sessionTimeoutMs: 6000 });
       await owner.addAuth("digest", "me:secret");
       await owner.create("/mine", "private", { acl: CREATOR_ALL_ACL });
-      expect((await owner.getAcl("/mine")).acl).toMatchObject([{ perms: Perms.ALL, scheme: "digest" }]);
+      expect((await owner.getAcl("/mine")).acl).toMatchObject([
+        { perms: Perms.ALL, scheme: "digest" },
+      ]);
       await expect(zk.getData("/mine")).rejects.toBeInstanceOf(NoAuth);
       const readable = [...CREATOR_ALL_ACL, { perms: Perms.READ, scheme: "world", id: "anyone" }];
       expect((await owner.setAcl("/mine", readable, 0)).aversion).toBe(1);
       expect((await zk.getData("/mine")).data?.toString()).toBe("private");
-      await expect(zk.create("/bad", null, { acl: [] })).rejects.toMatchObject({ name: "InvalidACL" });
+      await expect(zk.create("/bad", null, { acl: [] })).rejects.toMatchObject({
+        name: "InvalidACL",
+      });
       await owner.delete("/mine");
       await owner.close();
     });
@@ -157,7 +179,11 @@ for (const { kind, installed, what } of KINDS) {
       const app = connect(`${ensemble.addresses}/app`, { sessionTimeoutMs: 6000 });
       const event = new Promise<WatchedEvent>((resolve) => void app.getChildren("/", resolve));
       expect(await app.create("/n-", "x", { sequential: true })).toBe("/n-0000000000");
-      expect(await event).toEqual({ type: "NodeChildrenChanged", state: "SyncConnected", path: "/" });
+      expect(await event).toEqual({
+        type: "NodeChildrenChanged",
+        state: "SyncConnected",
+        path: "/",
+      });
       expect(await zk.getChildren("/app")).toEqual(["n-0000000000"]);
       expect(await app.exists("/app")).toBe(null);
       await app.delete("/n-0000000000");
@@ -166,7 +192,8 @@ for (const { kind, installed, what } of KINDS) {
     });
 
     test("a session can be taken over by another client, and closing it there ends it for both", async () => {
-      // If it returned before the other client has closed the session, it would take the session back.
+      // If it returned before the other client has closed the session, it would take the session
+      // back.
       const first = connect(ensemble.addresses, {
         renewSession: false,
         sessionTimeoutMs: 6000,
@@ -214,7 +241,9 @@ for (const { kind, installed, what } of KINDS) {
     });
 
     test("a lock has one holder at a time, in the order of the requests", async () => {
-      const clients = Array.from({ length: 4 }, () => connect(ensemble.addresses, { sessionTimeoutMs: 6000 }));
+      const clients = Array.from({ length: 4 }, () =>
+        connect(ensemble.addresses, { sessionTimeoutMs: 6000 }),
+      );
       const log: string[] = [];
       const fences: number[] = [];
       let holders = 0;
@@ -279,7 +308,9 @@ for (const { kind, installed, what } of KINDS) {
         serving.start();
         await ensemble.serves();
       }
-      await until("a write", () => zk.create("/there").catch(() => zk.exists("/there").catch(() => null)));
+      await until("a write", () =>
+        zk.create("/there").catch(() => zk.exists("/there").catch(() => null)),
+      );
       await until("the watch", () => seen.length > 0);
       expect(seen).toEqual([{ type: "NodeCreated", state: "SyncConnected", path: "/there" }]);
       await zk.close();

@@ -12,12 +12,21 @@ import { connect } from "../../src/client/index.ts";
 const NOBODY = { authorization: "digest nobody:nothing" };
 
 function settingsFor(port: number): string[] {
-  const admin = ["admin.enableServer=true", "admin.serverAddress=127.0.0.1", `admin.serverPort=${port}`];
+  const admin = [
+    "admin.enableServer=true",
+    "admin.serverAddress=127.0.0.1",
+    `admin.serverPort=${port}`,
+  ];
   return [...admin, SUPER_SETTING, "audit.enable=true"];
 }
 
 /** Unlike `fetch`, this can send any header. */
-function statusOf(port: number, method: string, command: string, headers: Record<string, string>): Promise<unknown> {
+function statusOf(
+  port: number,
+  method: string,
+  command: string,
+  headers: Record<string, string>,
+): Promise<unknown> {
   return new Promise((resolve, reject) => {
     const options = { host: "127.0.0.1", port, method, path: `/commands/${command}`, headers };
     request(options, (answer) => resolve(answer.resume().statusCode))
@@ -26,12 +35,22 @@ function statusOf(port: number, method: string, command: string, headers: Record
   });
 }
 
-async function expectRefused(port: number, headers: Record<string, string>, status: number): Promise<void> {
-  for (const command of ["snapshot", "restore", "rest", "lead?server=2"])
-    expect(await statusOf(port, command === "snapshot" ? "GET" : "POST", command, headers), command).toBe(status);
+async function expectRefused(
+  port: number,
+  headers: Record<string, string>,
+  status: number,
+): Promise<void> {
+  for (const command of ["snapshot", "restore", "rest", "lead?server=2"]) {
+    expect(
+      await statusOf(port, command === "snapshot" ? "GET" : "POST", command, headers),
+      command,
+    ).toBe(status);
+  }
 }
 
-test("the ACL of the root gives nobody the whole tree, and no other site may ask", { timeout: 60_000 }, async () => {
+test("the ACL of the root gives nobody the whole tree, and no other site may ask", {
+  timeout: 60_000,
+}, async () => {
   const [port] = (await freePorts(1)) as [number];
   await using ensemble = await startEnsemble({ servers: 1, settings: settingsFor(port) });
   await expectRefused(port, {}, 401);
@@ -45,10 +64,14 @@ test("the ACL of the root gives nobody the whole tree, and no other site may ask
   await expectRefused(port, { ...SUPER_HEADERS, host: "example.org" }, 403);
   await expectRefused(port, { ...SUPER_HEADERS, origin: "http://example.org" }, 403);
   expect(await statusOf(port, "GET", "ruok", { connection: "upgrade", upgrade: "h2c" })).toBe(200);
-  expect(ensemble.logs).toContain("user=nobody,127.0.0.1\tip=127.0.0.1\toperation=lead\tresult=failure");
+  expect(ensemble.logs).toContain(
+    "user=nobody,127.0.0.1\tip=127.0.0.1\toperation=lead\tresult=failure",
+  );
 });
 
-test("a login that the client port would not accept is not accepted here", { timeout: 60_000 }, async () => {
+test("a login that the client port would not accept is not accepted here", {
+  timeout: 60_000,
+}, async () => {
   const [port] = (await freePorts(1)) as [number];
   const settings = [...settingsFor(port), "enforce.auth.enabled=true", "enforce.auth.schemes=sasl"];
   await using _ = await startEnsemble({ servers: 1, settings });
@@ -56,7 +79,9 @@ test("a login that the client port would not accept is not accepted here", { tim
   await expectRefused(port, SUPER_HEADERS, 401);
 });
 
-test("probes, commands, metrics, and a snapshot that is restored", { timeout: 60_000 }, async () => {
+test("probes, commands, metrics, and a snapshot that is restored", {
+  timeout: 60_000,
+}, async () => {
   const [port] = await freePorts(1);
   const settings = settingsFor(port!);
   await using ensemble = await startEnsemble({ servers: 1, settings });
@@ -65,14 +90,19 @@ test("probes, commands, metrics, and a snapshot that is restored", { timeout: 60
   await zk.create("/a", "1");
 
   const ready = await get("/readyz");
-  expect([ready.status, await ready.text()]).toEqual([200, expect.stringMatching(/^ok: in state standalone for /)]);
+  expect([ready.status, await ready.text()]).toEqual([
+    200,
+    expect.stringMatching(/^ok: in state standalone for /),
+  ]);
   expect(await (await get("/commands/srvr")).json()).toMatchObject({
     command: "server_stats",
     node_count: 6,
     error: null,
   });
   const metrics = await (await get("/metrics")).text();
-  expect(metrics).toMatch(/^jvm_memory_pool_bytes_used\{pool="old_space",\} [1-9].*^jvm_gc_collection_seconds_sum/ms);
+  expect(metrics).toMatch(
+    /^jvm_memory_pool_bytes_used\{pool="old_space",\} [1-9].*^jvm_gc_collection_seconds_sum/ms,
+  );
   expect(metrics).toMatch(/^znode_count 6\.0$/m);
   expect(metrics).toMatch(/^zoetrope_request_seconds_count\{operation="create\w*",\} 1\.0$/m);
 
@@ -84,12 +114,20 @@ test("probes, commands, metrics, and a snapshot that is restored", { timeout: 60
   expect(Buffer.from(await taken.arrayBuffer())).toEqual(file);
 
   const restore = (body: Buffer, headers = {}) =>
-    fetch(`http://127.0.0.1:${port}/commands/restore`, { method: "POST", headers, body: new Uint8Array(body) });
+    fetch(`http://127.0.0.1:${port}/commands/restore`, {
+      method: "POST",
+      headers,
+      body: new Uint8Array(body),
+    });
   await zk.delete("/a");
   await zk.create("/b");
   expect((await restore(file)).status).toBe(401);
   const restored = await restore(file, SUPER_HEADERS);
-  expect(await restored.json()).toEqual({ last_zxid: 1000 * 2 ** 32, command: "restore", error: null });
+  expect(await restored.json()).toEqual({
+    last_zxid: 1000 * 2 ** 32,
+    command: "restore",
+    error: null,
+  });
   await expect(zk.with({ retry: true, timeoutMs: 20_000 }).exists("/")).rejects.toMatchObject({
     name: "SessionExpired",
   });
@@ -97,7 +135,10 @@ test("probes, commands, metrics, and a snapshot that is restored", { timeout: 60
   const { children } = await next.getChildren2("/");
   expect([...children].sort()).toEqual(["a", "zookeeper"]);
   expect((await restore(file, SUPER_HEADERS)).status).toBe(429);
-  for (const operation of ["snapshot", "restore"])
-    expect(ensemble.logs).toContain(`user=super,127.0.0.1\tip=127.0.0.1\toperation=${operation}\tresult=success`);
+  for (const operation of ["snapshot", "restore"]) {
+    expect(ensemble.logs).toContain(
+      `user=super,127.0.0.1\tip=127.0.0.1\toperation=${operation}\tresult=success`,
+    );
+  }
   await zk.close();
 });

@@ -1,4 +1,7 @@
-/** Every command shows its usage, answers a wrong option with a sentence, and works with `… | head -1`. */
+/**
+ * Every command shows its usage, answers a wrong option with a sentence, and works with `… | head
+ * -1`.
+ */
 
 import { once } from "node:events";
 import { readFileSync } from "node:fs";
@@ -8,10 +11,23 @@ import { expect, onTestFinished, test } from "vitest";
 import { TOOLS } from "../../scripts/tool/tools.ts";
 import { inCheckout } from "../../src/testing/support/checkout.ts";
 
-const NAMES = ["server", "start", "cli", "lead", "check-migration", "test", "explain", "version", "help"];
+const NAMES = [
+  "server",
+  "start",
+  "cli",
+  "lead",
+  "check-migration",
+  "test",
+  "explain",
+  "version",
+  "help",
+];
 const DATA_COMMANDS = ["backup", "restore", "inspect", "compare", "cut", "salvage"];
 
-/** The last two stand for all npm scripts: the one that is not compiled, and one of those that share `runTool`. */
+/**
+ * The last two stand for all npm scripts: the one that is not compiled, and one of those that share
+ * `runTool`.
+ */
 const COMMANDS: readonly (readonly string[])[] = [
   ...[...NAMES, ...DATA_COMMANDS].map((name) => ["bin/zoetrope", name]),
   ["bin/zoetrope"],
@@ -27,7 +43,12 @@ interface Outcome {
 
 /** `unread`: whether its output goes into a pipe that nobody reads. */
 async function run(args: readonly string[], { unread = false } = {}): Promise<Outcome> {
-  const child = execa(process.execPath, args, { cwd: inCheckout("."), stdin: "ignore", buffer: false, reject: false });
+  const child = execa(process.execPath, args, {
+    cwd: inCheckout("."),
+    stdin: "ignore",
+    buffer: false,
+    reject: false,
+  });
   if (unread) child.stdout.destroy();
   const read = [unread ? "" : text(child.stdout), text(child.stderr)] as const;
   const [{ exitCode: code = null }, output, errors] = await Promise.all([child, ...read]);
@@ -36,7 +57,9 @@ async function run(args: readonly string[], { unread = false } = {}): Promise<Ou
 
 test("--help exits with 0 even if its output is not read", async () => {
   const silent = { code: 0, output: "", errors: "" };
-  const outcomes = await Promise.all(COMMANDS.map((args) => run([...args, "--help"], { unread: true })));
+  const outcomes = await Promise.all(
+    COMMANDS.map((args) => run([...args, "--help"], { unread: true })),
+  );
   expect(outcomes).toEqual(COMMANDS.map(() => silent));
 });
 
@@ -54,7 +77,11 @@ test("a wrong option is answered with a sentence that names it", async () => {
   const outcomes = await Promise.all(COMMANDS.map((args) => run([...args, "--no-such-option"])));
   for (const [index, { code, output, errors }] of outcomes.entries()) {
     const name = COMMANDS[index];
-    expect([name, output, errors]).toEqual([name, "", expect.stringMatching(/^[A-Z].*--no-such-option/)]);
+    expect([name, output, errors]).toEqual([
+      name,
+      "",
+      expect.stringMatching(/^[A-Z].*--no-such-option/),
+    ]);
     // The shell has the exit codes of zkCli.sh.
     expect([name, code]).toEqual([name, name?.includes("cli") ? 1 : 2]);
     expect(errors).not.toMatch(/^\s+at /m);
@@ -62,12 +89,21 @@ test("a wrong option is answered with a sentence that names it", async () => {
 });
 
 test("an option without its value does not take the next option as one", async () => {
-  const restore = ["bin/zoetrope", "restore", "no-such-backup", "--into", "127.0.0.1:1", "--replace"];
+  const restore = [
+    "bin/zoetrope",
+    "restore",
+    "no-such-backup",
+    "--into",
+    "127.0.0.1:1",
+    "--replace",
+  ];
   expect(await run([...restore, "--auth", "--dry-run"])).toMatchObject({
     code: 2,
     errors: expect.stringMatching(/^Option '--auth .*' argument missing/),
   });
-  expect((await run([...restore, "--auth=-x:y"])).errors).toContain("no-such-backup does not exist");
+  expect((await run([...restore, "--auth=-x:y"])).errors).toContain(
+    "no-such-backup does not exist",
+  );
 });
 
 test("a replay file that is missing is wrong usage, not a violation", async () => {
@@ -95,7 +131,9 @@ test("every npm script parses its arguments and prints its usage with runTool", 
   const { scripts } = JSON.parse(readFileSync(inCheckout("package.json"), "utf8")) as {
     readonly scripts: Readonly<Record<string, string>>;
   };
-  const modules = Object.values(scripts).flatMap((script) => /node build\/(\S+)\.js/.exec(script)?.[1] ?? []);
+  const modules = Object.values(scripts).flatMap(
+    (script) => /node build\/(\S+)\.js/.exec(script)?.[1] ?? [],
+  );
   modules.push(...[...TOOLS.values()].map(([main]) => main.replace(/\.ts$/, "")));
   expect(modules.length).toBeGreaterThan(15);
   for (const module of modules) {
@@ -105,18 +143,24 @@ test("every npm script parses its arguments and prints its usage with runTool", 
 });
 
 test("a test ensemble keeps running when its output is no longer read, and obeys no web page", async () => {
-  const child = execa(process.execPath, ["bin/zoetrope", "test", "--json"], { reject: false, cwd: inCheckout(".") });
+  const child = execa(process.execPath, ["bin/zoetrope", "test", "--json"], {
+    reject: false,
+    cwd: inCheckout("."),
+  });
   onTestFinished(() => void child.kill());
   const [line] = (await once(child.stdout, "data")) as [Buffer];
   child.stdout.destroy();
   const { control } = JSON.parse(line.toString()) as { readonly control: string };
   expect((await fetch(`${control}/ready`, { method: "POST" })).status).toBe(200);
   expect((await fetch(`${control}/reset`)).status).toBe(405);
-  expect((await fetch(`${control}/reset`, { method: "POST", headers: { origin: "http://example.org" } })).status).toBe(
-    403,
-  );
+  expect(
+    (await fetch(`${control}/reset`, { method: "POST", headers: { origin: "http://example.org" } }))
+      .status,
+  ).toBe(403);
   const unknown = await fetch(`${control}/nope`, { method: "POST" });
   expect(await unknown.json()).toEqual({
-    error: expect.stringMatching(/^There is no command "nope"; there are advance, expire, .*, state\.$/),
+    error: expect.stringMatching(
+      /^There is no command "nope"; there are advance, expire, .*, state\.$/,
+    ),
   });
 });

@@ -1,4 +1,6 @@
-/** The tools answer a damaged file with its name, the line and the field, and without a stack trace. */
+/**
+ * The tools answer a damaged file with its name, the line and the field, and without a stack trace.
+ */
 import { mkdtempSync, rmSync, writeFileSync } from "node:fs";
 import { tmpdir } from "node:os";
 import { join } from "node:path";
@@ -31,7 +33,8 @@ async function run(files: Files, program: string, ...args: string[]): Promise<st
   return `${exitCode}: ${all}`;
 }
 
-const lines = (...values: unknown[]): string => values.map((value) => `${JSON.stringify(value)}\n`).join("");
+const lines = (...values: unknown[]): string =>
+  values.map((value) => `${JSON.stringify(value)}\n`).join("");
 const indented = (value: unknown): string => JSON.stringify(value, null, 2);
 
 const format = { format: "zoetrope-history", version: 1 };
@@ -51,15 +54,28 @@ test.for<[string, Files]>([
     history(invoke, { kind: "ok", ...request, zxid: 1, res: { data: 7 } }),
   ],
   ["history.jsonl:2: expected a line of a history, actual null", history(null)],
-  ["run.json:4: field name: expected string, actual 7", { "run.json": indented({ ...format, name: 7 }) }],
-  ["summary.json:3: field findings[0]: invalid JSON", { "summary.json": '{\n"findings": [\nnone\n]}' }],
+  [
+    "run.json:4: field name: expected string, actual 7",
+    { "run.json": indented({ ...format, name: 7 }) },
+  ],
+  [
+    "summary.json:3: field findings[0]: invalid JSON",
+    { "summary.json": '{\n"findings": [\nnone\n]}' },
+  ],
 ])("the history checker reports %s", async ([message, files]) => {
-  const output = await run({ ...history(), ...files }, "build/linearizability/checker/main.js", ".");
+  const output = await run(
+    { ...history(), ...files },
+    "build/linearizability/checker/main.js",
+    ".",
+  );
   expect(output).toBe(`2: .\n${message}\nverdict: unknown, input not understood`);
 });
 
 test("a damaged trace is rejected", async () => {
-  const trace = lines([1, "disk", "RECOVERED", 0, "x", 0], [2, "step", "peer", "", { type: "E" }, 7, 0]);
+  const trace = lines(
+    [1, "disk", "RECOVERED", 0, "x", 0],
+    [2, "step", "peer", "", { type: "E" }, 7, 0],
+  );
   expect(await run({ trace }, "build/model-tests/conformance/traces/main.js", "trace")).toMatch(
     /^1: trace:1: readable.*field \[4\] \(currentEpoch\): expected number, actual "x"/s,
   );
@@ -71,9 +87,14 @@ test("a damaged trace is rejected", async () => {
 });
 
 test("a damaged replay file is rejected", async () => {
-  const files = { "a.json": indented({ check: "a", property: "b", ordinals: [0, "1"] }), "b.json": "{}" };
+  const files = {
+    "a.json": indented({ check: "a", property: "b", ordinals: [0, "1"] }),
+    "b.json": "{}",
+  };
   const replay = (file: string) => run(files, "build/model-tests/conformance/replay/main.js", file);
-  expect(await replay("a.json")).toBe('2: a.json:6: field ordinals[1]: expected number, actual "1"');
+  expect(await replay("a.json")).toBe(
+    '2: a.json:6: field ordinals[1]: expected number, actual "1"',
+  );
   expect(await replay("b.json")).toBe("2: b.json:1: field check: is missing");
 });
 
@@ -84,7 +105,9 @@ test("a damaged history of comparisons and damaged chart coverage are rejected",
     history: lines(entry, { ...entry, changes: { get: "x" } }),
     "coverage.json": indented({ charts: { peer: { X: ["ran"] } } }),
   });
-  expect(() => recall(join(folder, "history"))).toThrow("history:2: field changes.get: expected number");
+  expect(() => recall(join(folder, "history"))).toThrow(
+    "history:2: field changes.get: expected number",
+  );
   await expect(drawnFiles(join(folder, "coverage.json"))).rejects.toThrow(
     'coverage.json:5: field charts.peer.X[0]: expected "run" | "path"',
   );

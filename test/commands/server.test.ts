@@ -1,6 +1,6 @@
 /**
- * `bin/zoetrope server CONFIG` as a service manager uses it: the process is the server, and errors at the start are one
- * line.
+ * `bin/zoetrope server CONFIG` as a service manager uses it: the process is the server, and errors
+ * at the start are one line.
  */
 
 import { mkdirSync, mkdtempSync, readFileSync, rmSync, writeFileSync } from "node:fs";
@@ -24,11 +24,15 @@ function configured(...lines: readonly string[]): { file: string; directory: str
 
 const line = (level: string, sentence: string) => new RegExp(`^\\S+Z ${level} +${sentence}$`, "m");
 
-test("SIGTERM ends the server cleanly, and it can be restarted with the same data", { timeout: 60_000 }, async () => {
+test("SIGTERM ends the server cleanly, and it can be restarted with the same data", {
+  timeout: 60_000,
+}, async () => {
   await using ensemble = await startEnsemble({ servers: 1 });
   const server = ensemble.servers[0]!;
   expect(await server.stop()).toBe(0);
-  expect(server.log).toMatch(line("INFO", "Zoetrope \\S+ starts server=0 voters=\\[\\] config=\\S+/zoo.cfg pid=\\d+"));
+  expect(server.log).toMatch(
+    line("INFO", "Zoetrope \\S+ starts server=0 voters=\\[\\] config=\\S+/zoo.cfg pid=\\d+"),
+  );
   expect(server.log).toMatch(line("INFO", "binding to port /127.0.0.1:\\d+ setting=clientPort"));
   expect(server.log).toMatch(line("INFO", "the server stops reason=SIGTERM"));
   server.start();
@@ -43,14 +47,20 @@ test("a wrong setting prevents the start and is reported with key, line and expe
   const { exitCode, output } = await zoetrope("server", file);
   expect(exitCode).toBe(1);
   expect(output).toMatch(
-    line("ERROR", `${file} line 4: tickTime=soon is wrong; expected a whole number of at least 1 \\(ms\\)\\.`),
+    line(
+      "ERROR",
+      `${file} line 4: tickTime=soon is wrong; expected a whole number of at least 1 \\(ms\\)\\.`,
+    ),
   );
   expect(output).not.toContain("    at ");
 });
 
 test("a missing configuration and a missing myid are reported in one line each", async () => {
   expect((await zoetrope("server", "/nowhere/zoo.cfg")).output).toMatch(
-    line("ERROR", "Cannot read the configuration /nowhere/zoo.cfg: there is no such file or directory\\."),
+    line(
+      "ERROR",
+      "Cannot read the configuration /nowhere/zoo.cfg: there is no such file or directory\\.",
+    ),
   );
   const { file, directory } = configured(
     "initLimit=5",
@@ -59,24 +69,40 @@ test("a missing configuration and a missing myid are reported in one line each",
     "server.2=127.0.0.1:3:4",
   );
   expect((await zoetrope("server", file)).output).toMatch(
-    line("ERROR", `${directory}/myid: myid is missing; expected a file with this server's number, one of 1, 2\\.`),
+    line(
+      "ERROR",
+      `${directory}/myid: myid is missing; ` +
+        "expected a file with this server's number, one of 1, 2\\.",
+    ),
   );
   writeFileSync(join(directory, "myid"), "7");
   expect((await zoetrope("server", file)).output).toMatch(
-    line("ERROR", `${directory}/myid line 1: myid=7 is wrong; expected the id of a server.N line: 1, 2\\.`),
+    line(
+      "ERROR",
+      `${directory}/myid line 1: myid=7 is wrong; expected the id of a server.N line: 1, 2\\.`,
+    ),
   );
 });
 
 test("unknown keys cause a warning that names them", async () => {
-  await using ensemble = await startEnsemble({ servers: 1, settings: ["ticktime=2000", "watchManagerName=x"] });
+  await using ensemble = await startEnsemble({
+    servers: 1,
+    settings: ["ticktime=2000", "watchManagerName=x"],
+  });
   const { log } = ensemble.servers[0]!;
   expect(log).toMatch(line("WARN", ".*/zoo.cfg line \\d+: unknown key ticktime is ignored\\."));
   expect(log).toMatch(
-    line("WARN", ".*/zoo.cfg line \\d+: watchManagerName is a setting of Apache ZooKeeper that has no effect here\\."),
+    line(
+      "WARN",
+      ".*/zoo.cfg line \\d+: " +
+        "watchManagerName is a setting of Apache ZooKeeper that has no effect here\\.",
+    ),
   );
 });
 
-test("a configuration in dynamicConfigFile makes one ensemble of three servers", { timeout: 60_000 }, async () => {
+test("a configuration in dynamicConfigFile makes one ensemble of three servers", {
+  timeout: 60_000,
+}, async () => {
   await using ensemble = await startEnsemble({
     servers: 3,
     dynamicConfigFile: true,
@@ -87,9 +113,13 @@ test("a configuration in dynamicConfigFile makes one ensemble of three servers",
   // Files as Apache ZooKeeper writes them, because operators' scripts read them.
   const configFile = join(ensemble.servers[0]!.directory, "zoo.cfg");
   const [, file = ""] = await until("zoo.cfg to name the list in force", () =>
-    /^dynamicConfigFile=(.*\.dynamic\.[1-9a-f][0-9a-f]{8})\n$/m.exec(readFileSync(configFile, "utf8")),
+    /^dynamicConfigFile=(.*\.dynamic\.[1-9a-f][0-9a-f]{8})\n$/m.exec(
+      readFileSync(configFile, "utf8"),
+    ),
   );
-  expect(readFileSync(file, "utf8")).toMatch(/^(server\.[123]=127\.0\.0\.1:\d+:\d+:participant.*(\n|$)){3}$/);
+  expect(readFileSync(file, "utf8")).toMatch(
+    /^(server\.[123]=127\.0\.0\.1:\d+:\d+:participant.*(\n|$)){3}$/,
+  );
 });
 
 test("a copied configuration with another port does not start a second server in the same directory", {
@@ -101,7 +131,9 @@ test("a copied configuration with another port does not start a second server in
   const { file } = configured(`clientPort=${port}`, `dataLogDir=${directory}`);
   const { exitCode, output } = await zoetrope("server", file);
   expect(exitCode).toBe(1);
-  expect(output).toMatch(line("ERROR", `${directory} is in use by process ${pid} on .*/zoo.cfg, since .*`));
+  expect(output).toMatch(
+    line("ERROR", `${directory} is in use by process ${pid} on .*/zoo.cfg, since .*`),
+  );
   await ensemble.killAll();
   const ports = (await serverPorts(1))[0]!;
   const zooCfg = `dataDir=${directory}\nclientPort=${ports.client}\nclientPortAddress=127.0.0.1\n`;
@@ -122,13 +154,17 @@ test("a busy client port is one line and exit code 1", { timeout: 60_000 }, asyn
   expect(output).not.toContain("    at ");
 });
 
-test("damaged files that prevent a start are named with their paths", { timeout: 60_000 }, async () => {
+test("damaged files that prevent a start are named with their paths", {
+  timeout: 60_000,
+}, async () => {
   const [port] = await freePorts(1);
   const { file, directory } = configured(`clientPort=${port}`, "clientPortAddress=127.0.0.1");
   mkdirSync(join(directory, "version-2"));
   writeFileSync(join(directory, "version-2", "snapshot.0"), "");
   const { exitCode, output } = await zoetrope("server", file);
   expect(exitCode).toBe(1);
-  expect(output).toMatch(line("ERROR", `the server stops: NO_VALID_SNAPSHOT: .* snap=${directory}/version-2 .*`));
+  expect(output).toMatch(
+    line("ERROR", `the server stops: NO_VALID_SNAPSHOT: .* snap=${directory}/version-2 .*`),
+  );
   expect(output).not.toContain("    at ");
 });

@@ -1,4 +1,7 @@
-/** `npm start` as a user sees it: three servers, Ctrl-C, data that is kept, and messages if it cannot start. */
+/**
+ * `npm start` as a user sees it: three servers, Ctrl-C, data that is kept, and messages if it
+ * cannot start.
+ */
 import { mkdtempSync, readFileSync, rmSync, statSync, writeFileSync } from "node:fs";
 import { createServer } from "node:net";
 import { tmpdir } from "node:os";
@@ -18,7 +21,8 @@ function temporaryDirectory(): string {
 }
 
 /**
- * The first of three consecutive client ports, chosen so that their quorum and election ports are most likely free too.
+ * The first of three consecutive client ports, chosen so that their quorum and election ports are
+ * most likely free too.
  */
 async function clientPort(): Promise<string> {
   return String((await freePorts(1))[0]);
@@ -50,9 +54,17 @@ test("three servers run until Ctrl-C and keep their data", {
   }
 });
 
-test("the printed command chooses the leader, with a private password", { timeout: 60_000 }, async () => {
+test("the printed command chooses the leader, with a private password", {
+  timeout: 60_000,
+}, async () => {
   const data = join(temporaryDirectory(), "Ann's data");
-  await using start = zoetropeConversation("start", "--client-port", await clientPort(), "--data", data);
+  await using start = zoetropeConversation(
+    "start",
+    "--client-port",
+    await clientPort(),
+    "--data",
+    data,
+  );
   const [summary] = await start.hears(READY);
   const [, id] = /server (\d) .* follows /.exec(summary)!;
   const [, options] = await start.hears(/bin\/zoetrope lead 1 (.*)\n/);
@@ -61,13 +73,23 @@ test("the printed command chooses the leader, with a private password", { timeou
   expect(statSync(join(data, "super-password")).mode & 0o077).toBe(0);
 });
 
-test("a killed server is reported and restarted, and the others continue", { timeout: 60_000 }, async () => {
+test("a killed server is reported and restarted, and the others continue", {
+  timeout: 60_000,
+}, async () => {
   const data = temporaryDirectory();
-  await using start = zoetropeConversation("start", "--client-port", await clientPort(), "--data", data);
+  await using start = zoetropeConversation(
+    "start",
+    "--client-port",
+    await clientPort(),
+    "--data",
+    data,
+  );
   const [summary] = await start.hears(READY);
   const [, id, pid] = /server (\d) .* leads .*\(pid (\d+)\)/.exec(summary)!;
   process.kill(Number(pid), "SIGKILL");
-  await start.hears(new RegExp(`Server ${id} was killed \\(SIGKILL\\), 2 of 3 run. It is restarted in 5 s.\n`));
+  await start.hears(
+    new RegExp(`Server ${id} was killed \\(SIGKILL\\), 2 of 3 run. It is restarted in 5 s.\n`),
+  );
   await start.hears(/Zoetrope is running: 2 of 3 servers/);
   const [again] = await start.hears(READY);
   expect(again).toContain(`server ${id} `);
@@ -78,9 +100,17 @@ test("a killed server is reported and restarted, and the others continue", { tim
   expect(await start.ended()).toBe(0);
 });
 
-test("a server that is stopped by itself does not blame the command", { timeout: 60_000 }, async () => {
+test("a server that is stopped by itself does not blame the command", {
+  timeout: 60_000,
+}, async () => {
   const data = temporaryDirectory();
-  await using start = zoetropeConversation("start", "--client-port", await clientPort(), "--data", data);
+  await using start = zoetropeConversation(
+    "start",
+    "--client-port",
+    await clientPort(),
+    "--data",
+    data,
+  );
   const [summary] = await start.hears(READY);
   const [, pid] = / follows .*\(pid (\d+)\)/.exec(summary)!;
   process.kill(Number(pid), "SIGTERM");
@@ -104,7 +134,8 @@ test("the servers end with the command, even after kill -9", { timeout: 60_000 }
   start.signal("SIGKILL");
   await until(
     "the server to go",
-    async () => (await askFourLetterWord("127.0.0.1", Number(port), "ruok").catch(() => "gone")) === "gone",
+    async () =>
+      (await askFourLetterWord("127.0.0.1", Number(port), "ruok").catch(() => "gone")) === "gone",
   );
 });
 
@@ -122,7 +153,15 @@ test("a data directory that another ensemble uses is refused with one sentence; 
   timeout: 60_000,
 }, async () => {
   const data = temporaryDirectory();
-  const options = async () => ["start", "--servers", "1", "--client-port", await clientPort(), "--data", data];
+  const options = async () => [
+    "start",
+    "--servers",
+    "1",
+    "--client-port",
+    await clientPort(),
+    "--data",
+    data,
+  ];
   await using start = zoetropeConversation(...(await options()));
   await start.hears(/Zoetrope is running/);
   const { exitCode, output } = await zoetrope(...(await options()));
@@ -139,7 +178,13 @@ test("a data directory that another ensemble uses is refused with one sentence; 
 test("a data directory that cannot be created is refused with one sentence", async () => {
   const file = join(temporaryDirectory(), "file");
   writeFileSync(file, "");
-  const { exitCode, output } = await zoetrope("start", "--client-port", await clientPort(), "--data", file);
+  const { exitCode, output } = await zoetrope(
+    "start",
+    "--client-port",
+    await clientPort(),
+    "--data",
+    file,
+  );
   expect(exitCode).toBe(2);
   expect(output).toMatch(
     /^Cannot write to the data directory .*\/file: a (part of the path is not a directory|file of that name is in the way)\.$/,
@@ -153,13 +198,26 @@ test("--help is accepted", async () => {
 });
 
 test("wrong options are reported in one sentence", async () => {
-  expect(await zoetrope("start", "--servers", "4")).toEqual({ exitCode: 2, output: "--servers is 1, 3 or 5, not 4." });
+  expect(await zoetrope("start", "--servers", "4")).toEqual({
+    exitCode: 2,
+    output: "--servers is 1, 3 or 5, not 4.",
+  });
 });
 
-test("each server's configuration is stored in its data directory", { timeout: 60_000 }, async () => {
+test("each server's configuration is stored in its data directory", {
+  timeout: 60_000,
+}, async () => {
   const data = temporaryDirectory();
   const port = await clientPort();
-  await using start = zoetropeConversation("start", "--servers", "1", "--client-port", port, "--data", data);
+  await using start = zoetropeConversation(
+    "start",
+    "--servers",
+    "1",
+    "--client-port",
+    port,
+    "--data",
+    data,
+  );
   await start.hears(/Zoetrope is running/);
   expect(readFileSync(join(data, "1", "zoo.cfg"), "utf8")).toContain(`clientPort=${port}\n`);
 });

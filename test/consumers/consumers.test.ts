@@ -1,6 +1,6 @@
 /**
- * The packed packages in a project with other people's tools, which are installed from the registry. Run by
- * `npm run check -- consumers`.
+ * The packed packages in a project with other people's tools, which are installed from the
+ * registry. Run by `npm run check -- consumers`.
  */
 import { mkdirSync, mkdtempSync, readFileSync, rmSync, writeFileSync } from "node:fs";
 import { tmpdir } from "node:os";
@@ -31,10 +31,17 @@ const project = join(place, "project");
 const { version } = JSON.parse(readFileSync(inCheckout("package.json"), "utf8"));
 const tarball = (name: string): string => join(place, `${name}-${version}.tgz`);
 const write = (file: string, text: string): void => writeFileSync(join(project, file), text);
-const example = (from: string): string => blocksOf("testing.md", "ts").find((it) => it.includes(`from "${from}"`))!;
+const example = (from: string): string =>
+  blocksOf("testing.md", "ts").find((it) => it.includes(`from "${from}"`))!;
 
 async function succeeds(command: string, ...args: string[]): Promise<string> {
-  const options = { cwd: project, preferLocal: true, reject: false, all: true, timeout: 150_000 } as const;
+  const options = {
+    cwd: project,
+    preferLocal: true,
+    reject: false,
+    all: true,
+    timeout: 150_000,
+  } as const;
   const { all, exitCode } = await execa(command, args, options);
   expect(exitCode, all).toBe(0);
   return all;
@@ -44,12 +51,22 @@ beforeAll(async () => {
   mkdirSync(project);
   writeAliases(place);
   await writeClientPackage(join(place, "client"));
-  const folders = [inCheckout("."), ...["client", "node-zookeeper-client", "zookeeper"].map((it) => join(place, it))];
-  await execa("npm", ["pack", "--ignore-scripts", "--pack-destination", place, ...folders], { cwd: place });
+  const folders = [
+    inCheckout("."),
+    ...["client", "node-zookeeper-client", "zookeeper"].map((it) => join(place, it)),
+  ];
+  await execa("npm", ["pack", "--ignore-scripts", "--pack-destination", place, ...folders], {
+    cwd: place,
+  });
   const guide = JSON.parse(
-    blocksOf("from-another-client.md", "json")[0]!.replaceAll("DIRECTORY", place).replaceAll("0.1.0", version),
+    blocksOf("from-another-client.md", "json")[0]!
+      .replaceAll("DIRECTORY", place)
+      .replaceAll("0.1.0", version),
   );
-  write("package.json", JSON.stringify({ name: "consumer", private: true, ...guide, devDependencies: TOOLS }));
+  write(
+    "package.json",
+    JSON.stringify({ name: "consumer", private: true, ...guide, devDependencies: TOOLS }),
+  );
   await succeeds("npm", "install", "--ignore-scripts", "--no-audit", "--no-fund");
 }, 400_000);
 
@@ -101,16 +118,26 @@ test.for(["commonjs", "node16", "nodenext"])(
   },
 );
 
-test("Jest runs the guide's test, also with fake timers, and starts a server", { timeout: 180_000 }, async () => {
+test("Jest runs the guide's test, also with fake timers, and starts a server", {
+  timeout: 180_000,
+}, async () => {
   write(
     "tsconfig.json",
-    JSON.stringify({ compilerOptions: { strict: true, target: "es2022", module: "commonjs", esModuleInterop: true } }),
+    JSON.stringify({
+      compilerOptions: {
+        strict: true,
+        target: "es2022",
+        module: "commonjs",
+        esModuleInterop: true,
+      },
+    }),
   );
   const [port] = await freePorts(1);
   write("guide.test.ts", example("@jest/globals"));
   write(
     "zoo.cfg",
-    `dataDir=${join(place, "data")}\nclientPort=${port}\nclientPortAddress=127.0.0.1\nadmin.enableServer=false\n`,
+    `dataDir=${join(place, "data")}\nclientPort=${port}\nclientPortAddress=127.0.0.1\n` +
+      "admin.enableServer=false\n",
   );
   write(
     "server.test.js",
@@ -125,14 +152,23 @@ test("Jest runs the guide's test, also with fake timers, and starts a server", {
        await server.ended;
      });`,
   );
-  const jest = (...args: string[]) => succeeds("jest", "--runInBand", "--preset", "ts-jest", ...args);
+  const jest = (...args: string[]) =>
+    succeeds("jest", "--runInBand", "--preset", "ts-jest", ...args);
   expect(await jest("guide", "server")).toMatch(/Tests: +2 passed/);
-  expect(await jest("guide", "--config", '{"fakeTimers":{"enableGlobally":true}}')).toMatch(/Tests: +1 passed/);
+  expect(await jest("guide", "--config", '{"fakeTimers":{"enableGlobally":true}}')).toMatch(
+    /Tests: +1 passed/,
+  );
 });
 
 test("Vitest and node:test run the guide's test", async () => {
   write("vitest.spec.mts", example("vitest").replace(/.*from "vitest";/, ""));
-  await succeeds("node", inCheckout("node_modules/vitest/vitest.mjs"), "run", "--globals", "vitest.spec");
+  await succeeds(
+    "node",
+    inCheckout("node_modules/vitest/vitest.mjs"),
+    "run",
+    "--globals",
+    "vitest.spec",
+  );
   write("plain.mjs", example("vitest").replace('"vitest"', '"node:test"'));
   await succeeds("node", "--test", "plain.mjs");
 });

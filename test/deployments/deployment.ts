@@ -22,14 +22,19 @@ export class Deployment implements AsyncDisposable {
   }
 
   /**
-   * Stops all containers, and starts new ones from a compose file or from services. The latter lose their anonymous
-   * volumes, as pods do.
+   * Stops all containers, and starts new ones from a compose file or from services. The latter lose
+   * their anonymous volumes, as pods do.
    */
   async replace(source: string | readonly Service[]): Promise<void> {
     if (this.#file !== "") await this.#compose("stop");
     const isFile = typeof source === "string";
     this.#file = isFile ? source : this.#write(source);
-    await this.#compose("up", "--detach", "--force-recreate", ...(isFile ? [] : ["--renew-anon-volumes"]));
+    await this.#compose(
+      "up",
+      "--detach",
+      "--force-recreate",
+      ...(isFile ? [] : ["--renew-anon-volumes"]),
+    );
     const { output } = await this.#engine.podman(
       "ps",
       "--all",
@@ -60,7 +65,9 @@ export class Deployment implements AsyncDisposable {
   }
 
   #write(services: readonly Service[]): string {
-    const named = services.flatMap(({ volumes = [] }) => volumes.flatMap((volume) => /^\w+/.exec(volume) ?? []));
+    const named = services.flatMap(({ volumes = [] }) =>
+      volumes.flatMap((volume) => /^\w+/.exec(volume) ?? []),
+    );
     const project = {
       services: Object.fromEntries(services.map((service, at) => [`server${at}`, service])),
       volumes: Object.fromEntries(named.map((name) => [name, {}])),
@@ -105,9 +112,11 @@ export class Container {
         last = output;
         return ok || output.includes("no defined healthcheck");
       };
-      await until(probe.join(" "), succeeds, { timeoutMs: 60_000, everyMs: 300 }).catch(async (cause) => {
-        throw new Error(`${last}\n${await this.log()}`, { cause });
-      });
+      await until(probe.join(" "), succeeds, { timeoutMs: 60_000, everyMs: 300 }).catch(
+        async (cause) => {
+          throw new Error(`${last}\n${await this.log()}`, { cause });
+        },
+      );
     }
   }
 }

@@ -1,5 +1,16 @@
-/** The real image with the users, variables, volumes and probes of our manifest, and of files for the images that it replaces. */
-import { cpSync, mkdirSync, mkdtempSync, readFileSync, rmSync, statSync, writeFileSync } from "node:fs";
+/**
+ * The real image with the users, variables, volumes and probes of our manifest, and of files for
+ * the images that it replaces.
+ */
+import {
+  cpSync,
+  mkdirSync,
+  mkdtempSync,
+  readFileSync,
+  rmSync,
+  statSync,
+  writeFileSync,
+} from "node:fs";
 import { tmpdir } from "node:os";
 import { join } from "node:path";
 import { execa } from "execa";
@@ -16,11 +27,16 @@ import { statefulSet } from "./stateful-set.ts";
 
 const file = (name: string) => inCheckout(`test/deployments/files/${name}`);
 const MOUNTED = `${file("conf")}:/conf:ro`;
-const shell = (container: Container | undefined, ...args: string[]) => container!.exec("zkCli.sh", ...args);
+const shell = (container: Container | undefined, ...args: string[]) =>
+  container!.exec("zkCli.sh", ...args);
 const anonymously = (container: Container | undefined, ...args: string[]) =>
   container!.exec("zoetrope", "cli", ...args);
 
-function single(target: Target, environment: Readonly<Record<string, string>>, ...volumes: string[]): Service {
+function single(
+  target: Target,
+  environment: Readonly<Record<string, string>>,
+  ...volumes: string[]
+): Service {
   return { image: `zoetrope:${target}`, environment, volumes };
 }
 
@@ -39,22 +55,37 @@ describe.skipIf(!canRunContainers)("deployments (needs Linux, root)", { timeout:
   }, 600_000);
 
   /** Writes through the first server, replaces all containers, and reads through the last. */
-  async function survives(deployment: Deployment, specs: string | readonly Service[], ...server: string[]) {
+  async function survives(
+    deployment: Deployment,
+    specs: string | readonly Service[],
+    ...server: string[]
+  ) {
     await deployment.replace(specs);
     await deployment.ready();
-    expect(await shell(deployment.containers[0], ...server, "create", "/kept", "before")).toMatchObject({ ok: true });
-    expect(await deployment.containers[0]!.exec("zkCleanup.sh", "-n", "3")).toMatchObject({ ok: true });
+    expect(
+      await shell(deployment.containers[0], ...server, "create", "/kept", "before"),
+    ).toMatchObject({ ok: true });
+    expect(await deployment.containers[0]!.exec("zkCleanup.sh", "-n", "3")).toMatchObject({
+      ok: true,
+    });
     await deployment.replace(specs);
     await deployment.ready();
-    expect((await shell(deployment.containers.at(-1), ...server, "get", "/kept")).output).toContain("before");
-    const modes = await Promise.all(deployment.containers.map((it) => it.exec("zkServer.sh", "status")));
+    expect((await shell(deployment.containers.at(-1), ...server, "get", "/kept")).output).toContain(
+      "before",
+    );
+    const modes = await Promise.all(
+      deployment.containers.map((it) => it.exec("zkServer.sh", "status")),
+    );
     const expected = modes.length === 1 ? ["standalone"] : ["follower", "follower", "leader"];
     expect(modes.map(({ output }) => /Mode: (\w+)/.exec(output)?.[1]).sort()).toEqual(expected);
   }
 
   test.each([
     ["our manifest", (at: string) => statefulSet(inCheckout("deploy/kubernetes.yaml"), at)],
-    ["a manifest with its own command and volume", (at: string) => statefulSet(file("own-command.yaml"), at)],
+    [
+      "a manifest with its own command and volume",
+      (at: string) => statefulSet(file("own-command.yaml"), at),
+    ],
     ["the official image", () => file("official.yaml")],
     ["the official image with mounted settings", () => file("official-mounted.yaml")],
     [
@@ -71,12 +102,18 @@ describe.skipIf(!canRunContainers)("deployments (needs Linux, root)", { timeout:
     await survives(deployment, file("bitnami.yaml"));
     const [first] = deployment.containers;
     expect(await anonymously(first, "get", "/kept")).toMatchObject({ ok: false });
-    await expect.poll(async () => (await shell(first, "getAcl", "/")).output).toMatch(/'sasl,'kafka.*'sasl,'solr/s);
+    await expect
+      .poll(async () => (await shell(first, "getAcl", "/")).output)
+      .toMatch(/'sasl,'kafka.*'sasl,'solr/s);
   });
 
   test("with ALLOW_ANONYMOUS_LOGIN beside ZOO_ENABLE_AUTH, the ACL of the root keeps them out", async () => {
     await using deployment = new Deployment(engine);
-    const logins = { ZOO_ENABLE_AUTH: "yes", ZOO_SERVER_USERS: "ann", ZOO_SERVER_PASSWORDS: "secret" };
+    const logins = {
+      ZOO_ENABLE_AUTH: "yes",
+      ZOO_SERVER_USERS: "ann",
+      ZOO_SERVER_PASSWORDS: "secret",
+    };
     await deployment.replace([single("bitnami", { ...logins, ALLOW_ANONYMOUS_LOGIN: "yes" })]);
     await deployment.ready();
     await expect
@@ -88,29 +125,46 @@ describe.skipIf(!canRunContainers)("deployments (needs Linux, root)", { timeout:
     await using deployment = new Deployment(engine);
     await survives(deployment, file("confluent.yaml"), "-server", "localhost:32181");
     const options = "KAFKA_OPTS=-Djava.security.auth.login.config=/tmp/client.conf";
-    const script = `grep Client /etc/kafka/secrets/jaas.conf >/tmp/client.conf; ${options} zookeeper-shell localhost:32181 whoami`;
-    expect((await deployment.containers[1]!.exec("bash", "-c", script)).output).toContain("sasl: kafka");
+    const script =
+      "grep Client /etc/kafka/secrets/jaas.conf >/tmp/client.conf; " +
+      `${options} zookeeper-shell localhost:32181 whoami`;
+    expect((await deployment.containers[1]!.exec("bash", "-c", script)).output).toContain(
+      "sasl: kafka",
+    );
   });
 
-  test.each(["1001:1001", "0:0"])("Bitnami's chart serves an existing volume as user %s", async (user) => {
-    await using deployment = new Deployment(engine);
-    const data = join(deployment.directory, "data-zk-0/data");
-    {
-      await using before = await startEnsemble({ servers: 1, kind: apacheClassPath === null ? "zoetrope" : "apache" });
-      const zk = connect(before.addresses);
-      await zk.create("/old", "from Apache");
-      await zk.close();
-      await before.killAll();
-      cpSync(join(before.server(1).dataDir, "version-2"), join(data, "version-2"), { recursive: true });
-    }
-    await execa("chown", ["-R", "1001:1001", join(deployment.directory, "data-zk-0")]);
-    await survives(
-      deployment,
-      statefulSet(file("bitnami-chart.yaml"), deployment.directory).map((spec) => ({ ...spec, user })),
-    );
-    expect((await shell(deployment.containers[0], "get", "/old")).output).toContain("from Apache");
-    expect(statSync(join(data, "myid")).uid).toBe(1001);
-  });
+  test.each(["1001:1001", "0:0"])(
+    "Bitnami's chart serves an existing volume as user %s",
+    async (user) => {
+      await using deployment = new Deployment(engine);
+      const data = join(deployment.directory, "data-zk-0/data");
+      {
+        await using before = await startEnsemble({
+          servers: 1,
+          kind: apacheClassPath === null ? "zoetrope" : "apache",
+        });
+        const zk = connect(before.addresses);
+        await zk.create("/old", "from Apache");
+        await zk.close();
+        await before.killAll();
+        cpSync(join(before.server(1).dataDir, "version-2"), join(data, "version-2"), {
+          recursive: true,
+        });
+      }
+      await execa("chown", ["-R", "1001:1001", join(deployment.directory, "data-zk-0")]);
+      await survives(
+        deployment,
+        statefulSet(file("bitnami-chart.yaml"), deployment.directory).map((spec) => ({
+          ...spec,
+          user,
+        })),
+      );
+      expect((await shell(deployment.containers[0], "get", "/old")).output).toContain(
+        "from Apache",
+      );
+      expect(statSync(join(data, "myid")).uid).toBe(1001);
+    },
+  );
 
   test("Bitnami's chart makes its stores with openssl and keytool, and serves with TLS", async () => {
     await using deployment = new Deployment(engine);
@@ -124,7 +178,9 @@ describe.skipIf(!canRunContainers)("deployments (needs Linux, root)", { timeout:
       TRUSTSTORE_FILE: "/tmp/trust.jks",
       ENABLE: "true",
     };
-    const env = Object.fromEntries(Object.entries(stores).map(([name, value]) => [`ZOO_TLS_CLIENT_${name}`, value]));
+    const env = Object.fromEntries(
+      Object.entries(stores).map(([name, value]) => [`ZOO_TLS_CLIENT_${name}`, value]),
+    );
     const script = `openssl pkcs12 -export -in /certs/tls.crt -inkey /certs/tls.key -passout pass:secret -out /tmp/key.p12
       keytool -importkeystore -srckeystore /tmp/key.p12 -srcstoretype PKCS12 -destkeystore /tmp/key.jks
       keytool -import -file /certs/ca.pem -keystore /tmp/trust.jks -noprompt
@@ -158,8 +214,12 @@ describe.skipIf(!canRunContainers)("deployments (needs Linux, root)", { timeout:
         entrypoint,
       },
     ]);
-    await expect.poll(() => shell(deployment.containers[0], "create", "/node")).toMatchObject({ ok: true });
-    expect(await deployment.containers[0]!.log()).toContain("are for Java, and have no effect: -javaagent:/jmx.jar.");
+    await expect
+      .poll(() => shell(deployment.containers[0], "create", "/node"))
+      .toMatchObject({ ok: true });
+    expect(await deployment.containers[0]!.log()).toContain(
+      "are for Java, and have no effect: -javaagent:/jmx.jar.",
+    );
   });
 
   const logins = { ZOO_ENABLE_AUTH: "yes", ZOO_SERVER_USERS: "ann" };
@@ -167,7 +227,9 @@ describe.skipIf(!canRunContainers)("deployments (needs Linux, root)", { timeout:
   const CONF = "/opt/bitnami/zookeeper/conf";
   const cfg = `dataDir=/tmp/data\nclientPort=2181\n${PROTECT}`;
   const confluent = { ZOOKEEPER_CLIENT_PORT: "2181" };
-  const inShell = (script: string) => ({ command: ["bash", "-ec", `cd /etc/confluent/docker; ${script}`] });
+  const inShell = (script: string) => ({
+    command: ["bash", "-ec", `cd /etc/confluent/docker; ${script}`],
+  });
   test.each<[string, Service, Record<string, string>]>([
     [
       "Bitnami's zoo.cfg",
@@ -182,7 +244,10 @@ describe.skipIf(!canRunContainers)("deployments (needs Linux, root)", { timeout:
     ["JAVA_TOOL_OPTIONS", { environment: { JAVA_TOOL_OPTIONS: `-Dzookeeper.${PROTECT}` } }, {}],
     [
       "KAFKA_JMX_OPTS",
-      { image: "zoetrope:confluent", environment: { ...confluent, KAFKA_JMX_OPTS: `-Dzookeeper.${PROTECT}` } },
+      {
+        image: "zoetrope:confluent",
+        environment: { ...confluent, KAFKA_JMX_OPTS: `-Dzookeeper.${PROTECT}` },
+      },
       {},
     ],
     [
@@ -218,7 +283,9 @@ describe.skipIf(!canRunContainers)("deployments (needs Linux, root)", { timeout:
       await deployment.replace([{ ...single("official", {}), ...more, volumes }]);
       const [container] = deployment.containers;
       await expect
-        .poll(async () => (await container!.exec("sh", "-c", "echo srvr | nc localhost 2181")).output)
+        .poll(
+          async () => (await container!.exec("sh", "-c", "echo srvr | nc localhost 2181")).output,
+        )
         .toContain("Mode");
       expect(await anonymously(container, "ls", "/")).toMatchObject({ ok: false });
     }
@@ -226,11 +293,17 @@ describe.skipIf(!canRunContainers)("deployments (needs Linux, root)", { timeout:
 
   const three = "a:2888:3888,b:2888:3888,c:2888:3888";
   test.each<[string, Service]>([
-    ["ZOO_SERVER_PASSWORDS_FILE /missing", single("bitnami", { ...logins, ZOO_SERVER_PASSWORDS_FILE: "/missing" })],
+    [
+      "ZOO_SERVER_PASSWORDS_FILE /missing",
+      single("bitnami", { ...logins, ZOO_SERVER_PASSWORDS_FILE: "/missing" }),
+    ],
     ["does not know these: ZOOKEEPER_SERVERS", single("official", { ZOOKEEPER_SERVERS: three })],
     ["must have a password for each", single("bitnami", logins)],
     ["ALLOW_ANONYMOUS_LOGIN=yes to let", single("bitnami", {}, "data:/bitnami")],
-    ["expected yes or no", single("bitnami", { ALLOW_ANONYMOUS_LOGIN: "yes", ZOO_TLS_CLIENT_ENABLE: "on" })],
+    [
+      "expected yes or no",
+      single("bitnami", { ALLOW_ANONYMOUS_LOGIN: "yes", ZOO_TLS_CLIENT_ENABLE: "on" }),
+    ],
     [
       "does not know these: ZOO_MY_ID",
       single("bitnami", { ALLOW_ANONYMOUS_LOGIN: "yes", ZOO_SERVERS: three, ZOO_MY_ID: "2" }),
@@ -242,7 +315,10 @@ describe.skipIf(!canRunContainers)("deployments (needs Linux, root)", { timeout:
     ["does not know these: ZOO_SSL_ENABLED", single("official", { ZOO_SSL_ENABLED: "true" })],
     [
       "Set ZOOKEEPER_SERVER_ID",
-      single("confluent", { ZOOKEEPER_CLIENT_PORT: "2181", ZOOKEEPER_SERVERS: three.replaceAll(",", ";") }),
+      single("confluent", {
+        ZOOKEEPER_CLIENT_PORT: "2181",
+        ZOOKEEPER_SERVERS: three.replaceAll(",", ";"),
+      }),
     ],
     [
       "does not do what ZOO_SERVERS asks",
@@ -263,29 +339,43 @@ describe.skipIf(!canRunContainers)("deployments (needs Linux, root)", { timeout:
   test("a server warns of a volume that does not get its data", async () => {
     await using deployment = new Deployment(engine);
     await deployment.replace([single("official", {}, "data:/bitnami")]);
-    await expect.poll(() => deployment.containers[0]!.log()).toContain("outside the volume at /bitnami");
+    await expect
+      .poll(() => deployment.containers[0]!.log())
+      .toContain("outside the volume at /bitnami");
     await deployment.replace([single("confluent", confluent, "data:/var/lib/zookeeper")]);
-    await expect.poll(() => deployment.containers[0]!.log()).toContain("outside the volume at /var/lib/zookeeper");
+    await expect
+      .poll(() => deployment.containers[0]!.log())
+      .toContain("outside the volume at /var/lib/zookeeper");
   });
 
   test("Confluent's start script has default settings", async () => {
     await using deployment = new Deployment(engine);
     await deployment.replace([
-      { ...single("confluent", {}), command: "zookeeper-server-start /etc/kafka/zookeeper.properties" },
+      {
+        ...single("confluent", {}),
+        command: "zookeeper-server-start /etc/kafka/zookeeper.properties",
+      },
     ]);
     await expect.poll(() => shell(deployment.containers[0], "ls", "/")).toMatchObject({ ok: true });
   });
 
   test("a server does not start empty beside the data of another image", async () => {
     await using deployment = new Deployment(engine);
-    await deployment.replace([single("bitnami", { ALLOW_ANONYMOUS_LOGIN: "yes" }, "data:/bitnami")]);
+    await deployment.replace([
+      single("bitnami", { ALLOW_ANONYMOUS_LOGIN: "yes" }, "data:/bitnami"),
+    ]);
     await deployment.ready();
     await deployment.replace([single("official", {}, "data:/bitnami")]);
-    await expect.poll(() => deployment.containers[0]!.log()).toContain("There is data in /bitnami/zookeeper/data");
+    await expect
+      .poll(() => deployment.containers[0]!.log())
+      .toContain("There is data in /bitnami/zookeeper/data");
   });
 });
 
 test("systemd restarts a server after every failure", () => {
   const unit = readFileSync(inCheckout("deploy/zoetrope.service"), "utf8");
-  expect(unit.match(/^(Restart\w*|SuccessExitStatus)=.*/gm)).toEqual(["Restart=on-failure", "RestartSec=2"]);
+  expect(unit.match(/^(Restart\w*|SuccessExitStatus)=.*/gm)).toEqual([
+    "Restart=on-failure",
+    "RestartSec=2",
+  ]);
 });

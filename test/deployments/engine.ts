@@ -1,4 +1,6 @@
-/** Podman with Docker's API. It has its own network, mounts and processes, which all end with it. */
+/**
+ * Podman with Docker's API. It has its own network, mounts and processes, which all end with it.
+ */
 import { existsSync, writeFileSync } from "node:fs";
 import { join } from "node:path";
 import { execa } from "execa";
@@ -42,13 +44,28 @@ export class Engine implements AsyncDisposable {
       reject: false,
     });
     this.#stop = async () => service.kill() && (await service);
-    await until("podman's socket", () => service.exitCode !== null || existsSync(join(this.directory, "socket")));
+    await until(
+      "podman's socket",
+      () => service.exitCode !== null || existsSync(join(this.directory, "socket")),
+    );
     if (service.exitCode !== null) throw new Error(`Podman has ended: ${(await service).stderr}`);
   }
 
-  async podman(...args: readonly string[]): Promise<{ readonly ok: boolean; readonly output: string }> {
-    const options = { env: this.env, all: true, reject: false, stdin: "ignore", timeout: 60_000 } as const;
-    const { failed, all } = await execa("podman", ["--url", this.env["DOCKER_HOST"]!, ...args], options);
+  async podman(
+    ...args: readonly string[]
+  ): Promise<{ readonly ok: boolean; readonly output: string }> {
+    const options = {
+      env: this.env,
+      all: true,
+      reject: false,
+      stdin: "ignore",
+      timeout: 60_000,
+    } as const;
+    const { failed, all } = await execa(
+      "podman",
+      ["--url", this.env["DOCKER_HOST"]!, ...args],
+      options,
+    );
     return { ok: !failed, output: all };
   }
 

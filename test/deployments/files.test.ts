@@ -8,14 +8,18 @@ import { describe, expect, onTestFinished, test } from "vitest";
 import { freePorts } from "../../linearizability/cluster/ports.ts";
 import { inCheckout } from "../../src/testing/support/checkout.ts";
 
-const installed = !execaSync("which", ["actionlint", "etcd", "kube-apiserver", "kubectl"], { reject: false }).failed;
+const installed = !execaSync("which", ["actionlint", "etcd", "kube-apiserver", "kubectl"], {
+  reject: false,
+}).failed;
 
 describe.skipIf(!installed)("our files (needs conda-forge)", () => {
   test("actionlint accepts the workflow", async () => {
     await execa("actionlint", [inCheckout(".github/workflows/ci.yml")]);
   });
 
-  test("Kubernetes accepts the manifest at the security level restricted", { timeout: 180_000 }, async () => {
+  test("Kubernetes accepts the manifest at the security level restricted", {
+    timeout: 180_000,
+  }, async () => {
     const cwd = mkdtempSync(join(tmpdir(), "zoetrope-kubernetes-"));
     const [etcd, peers, api] = await freePorts(3);
     const token = randomUUID();
@@ -41,7 +45,10 @@ describe.skipIf(!installed)("our files (needs conda-forge)", () => {
       })`kubectl --kubeconfig=/dev/null --cache-dir=cache --server=https://127.0.0.1:${api!} --token=${token}
         --insecure-skip-tls-verify --warnings-as-errors ${command.split(" ")}`;
     await expect
-      .poll(async () => (await kubectl("get --raw /readyz")).all, { timeout: 120_000, interval: 1000 })
+      .poll(async () => (await kubectl("get --raw /readyz")).all, {
+        timeout: 120_000,
+        interval: 1000,
+      })
       .toBe("ok");
     await kubectl("label namespace default pod-security.kubernetes.io/warn=restricted");
     const manifest = readFileSync(inCheckout("deploy/kubernetes.yaml"), "utf8");

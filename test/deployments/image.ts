@@ -1,7 +1,18 @@
-/** Builds deploy/Containerfile from the packed package with buildah, without a daemon and without the network. */
+/**
+ * Builds deploy/Containerfile from the packed package with buildah, without a daemon and without
+ * the network.
+ */
 
 import { once } from "node:events";
-import { cpSync, existsSync, mkdirSync, readFileSync, realpathSync, symlinkSync, writeFileSync } from "node:fs";
+import {
+  cpSync,
+  existsSync,
+  mkdirSync,
+  readFileSync,
+  realpathSync,
+  symlinkSync,
+  writeFileSync,
+} from "node:fs";
 import { createServer } from "node:http";
 import type { AddressInfo } from "node:net";
 import { basename, dirname, join } from "node:path";
@@ -14,7 +25,8 @@ const PROGRAMS =
   `node sh bash env cat sed grep tail tr ls cp rm ln mkdir chmod chown install readlink dirname basename id hostname
   sleep timeout nohup touch true setpriv useradd nc curl wget openssl ps`.split(/\s+/);
 
-const works = (command: string, ...args: string[]) => !execaSync(command, args, { reject: false }).failed;
+const works = (command: string, ...args: string[]) =>
+  !execaSync(command, args, { reject: false }).failed;
 export const canRunContainers =
   works(
     "sh",
@@ -30,25 +42,32 @@ export type Target = (typeof TARGETS)[number];
 /** Gives the engine `zoetrope:TARGET`, and `zoetrope` for the default target. */
 export async function buildImages({ directory, env }: Engine): Promise<void> {
   const build = (...args: string[]) =>
-    execa("unshare", ["--mount", "buildah", "build", "--isolation=chroot", "--pull-never", ...args], {
-      env,
-      cwd: directory,
-    });
+    execa(
+      "unshare",
+      ["--mount", "buildah", "build", "--isolation=chroot", "--pull-never", ...args],
+      {
+        env,
+        cwd: directory,
+      },
+    );
   await using registry = await serveDependencies();
   await layOutBase(join(directory, "base/root"));
   writeFileSync(
     join(directory, "base/Containerfile"),
-    `FROM scratch\nCOPY root /\nENV PATH=/usr/local/bin:/usr/sbin:/usr/bin npm_config_prefix=/usr/local npm_config_registry=${registry.url}`,
+    "FROM scratch\nCOPY root /\nENV PATH=/usr/local/bin:/usr/sbin:/usr/bin " +
+      `npm_config_prefix=/usr/local npm_config_registry=${registry.url}`,
   );
   await build("--tag=base", "base");
 
   const context = join(directory, "context");
   cpSync(inCheckout("deploy"), join(context, "deploy"), { recursive: true });
-  await execa("npm", ["pack", "--ignore-scripts", "--pack-destination", context], { cwd: inCheckout(".") });
+  await execa("npm", ["pack", "--ignore-scripts", "--pack-destination", context], {
+    cwd: inCheckout("."),
+  });
   for (const options of [
     ["--tag=zoetrope"],
     ...TARGETS.map((target) => [`--target=${target}`, `--tag=zoetrope:${target}`]),
-  ])
+  ]) {
     await build(
       ...options,
       "--layers",
@@ -56,6 +75,7 @@ export async function buildImages({ directory, env }: Engine): Promise<void> {
       "--file=context/deploy/Containerfile",
       context,
     );
+  }
 }
 
 /** This machine's programs with their libraries. */
@@ -65,18 +85,21 @@ async function layOutBase(root: string): Promise<void> {
       (
         await execa("sh", [
           "-c",
-          `for d in $(echo $PATH | tr : ' '); do [ -x $d/${name} ] && echo $d/${name} && break; done`,
+          "for d in $(echo $PATH | tr : ' '); " +
+            `do [ -x $d/${name} ] && echo $d/${name} && break; done`,
         ])
       ).stdout,
     );
-  for (const folder of ["usr/bin", "usr/lib", "usr/lib64", "usr/local/bin", "etc", "tmp"])
+  for (const folder of ["usr/bin", "usr/lib", "usr/lib64", "usr/local/bin", "etc", "tmp"]) {
     mkdirSync(join(root, folder), { recursive: true });
+  }
   for (const folder of ["bin", "lib", "lib64"]) symlinkSync(`usr/${folder}`, join(root, folder));
   await execa("chmod", ["1777", join(root, "tmp")]);
   for (const name of PROGRAMS) {
     const file = await find(name);
     cpSync(file, join(root, "usr/bin", name));
-    for (const library of (await execa("ldd", [file], { reject: false })).stdout.match(/\/\S+/g) ?? []) {
+    for (const library of (await execa("ldd", [file], { reject: false })).stdout.match(/\/\S+/g) ??
+      []) {
       const copy = join(root, library.replace(/^(\/usr)?/, "/usr"));
       if (!existsSync(copy)) cpSync(library, copy, { dereference: true });
     }
@@ -94,12 +117,20 @@ async function serveDependencies(): Promise<{ readonly url: string } & AsyncDisp
     lines: true,
   });
   const folders = stdout.slice(1);
-  const manifests = folders.map((folder) => JSON.parse(readFileSync(join(folder, "package.json"), "utf8")));
+  const manifests = folders.map((folder) =>
+    JSON.parse(readFileSync(join(folder, "package.json"), "utf8")),
+  );
   const server = createServer((request, response) => {
     const name = decodeURIComponent(request.url!.slice(1));
     const folder = folders[Number.parseInt(name, 10)];
     if (folder !== undefined) {
-      const args = ["--create", "--exclude=node_modules", "--directory", dirname(folder), basename(folder)];
+      const args = [
+        "--create",
+        "--exclude=node_modules",
+        "--directory",
+        dirname(folder),
+        basename(folder),
+      ];
       return void execa("tar", args, { buffer: false }).stdout.pipe(response);
     }
     const versions = manifests.flatMap((it, at) =>

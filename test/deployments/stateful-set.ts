@@ -1,4 +1,7 @@
-/** Does a kubelet's work, because one needs cgroups: turns the pods of a StatefulSet into services of compose. */
+/**
+ * Does a kubelet's work, because one needs cgroups: turns the pods of a StatefulSet into services
+ * of compose.
+ */
 import { chmodSync, chownSync, existsSync, mkdirSync, readFileSync } from "node:fs";
 import { join } from "node:path";
 import { parseAllDocuments } from "yaml";
@@ -12,7 +15,9 @@ const quoted = (word: string): string => `'${word.replaceAll("'", "'\\''")}'`;
 
 /** Creates the missing volumes in `directory`. They belong to root and the pod's fsGroup. */
 export function statefulSet(file: string, directory: string): Service[] {
-  const documents: Yaml[] = parseAllDocuments(readFileSync(file, "utf8")).map((document) => document.toJS());
+  const documents: Yaml[] = parseAllDocuments(readFileSync(file, "utf8")).map((document) =>
+    document.toJS(),
+  );
   const { metadata, spec } = documents.find(({ kind }) => kind === "StatefulSet");
   const {
     containers: [container],
@@ -20,12 +25,18 @@ export function statefulSet(file: string, directory: string): Service[] {
     volumes = [],
   } = spec.template.spec;
   const security = { ...securityContext, ...container.securityContext };
-  const probes = [container.readinessProbe, container.livenessProbe].filter(Boolean).map(({ exec, httpGet }) => {
-    const port = container.ports?.find(({ name }: Yaml) => name === httpGet?.port)?.containerPort;
-    return exec?.command.map(quoted).join(" ") ?? `curl --fail http://localhost:${port}${httpGet.path}`;
-  });
+  const probes = [container.readinessProbe, container.livenessProbe]
+    .filter(Boolean)
+    .map(({ exec, httpGet }) => {
+      const port = container.ports?.find(({ name }: Yaml) => name === httpGet?.port)?.containerPort;
+      return (
+        exec?.command.map(quoted).join(" ") ?? `curl --fail http://localhost:${port}${httpGet.path}`
+      );
+    });
   const sourceOf = (name: string, pod: string): string => {
-    if (volumes.some((it: Yaml) => it.name === name && it.secret)) return inCheckout("test/deployments/files/secret");
+    if (volumes.some((it: Yaml) => it.name === name && it.secret)) {
+      return inCheckout("test/deployments/files/secret");
+    }
     const source = join(directory, `${name}-${pod}`);
     if (existsSync(source)) return source;
     mkdirSync(source);
@@ -44,7 +55,9 @@ export function statefulSet(file: string, directory: string): Service[] {
     cap_drop: security.capabilities?.drop,
     entrypoint: container.command,
     command: container.args,
-    volumes: container.volumeMounts.map(({ name, mountPath }: Yaml) => `${sourceOf(name, pod)}:${mountPath}`),
+    volumes: container.volumeMounts.map(
+      ({ name, mountPath }: Yaml) => `${sourceOf(name, pod)}:${mountPath}`,
+    ),
     healthcheck: probes.length === 0 ? undefined : { test: probes.join(" && ") },
   }));
 }

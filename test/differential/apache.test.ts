@@ -1,6 +1,7 @@
 /**
- * Sends the same bytes to our server and to a running Apache ZooKeeper, and compares the frames they return, except for
- * session ids and times. Intentional differences are named in the tests and not compared.
+ * Sends the same bytes to our server and to a running Apache ZooKeeper, and compares the frames
+ * they return, except for session ids and times. Intentional differences are named in the tests and
+ * not compared.
  */
 import { afterAll, beforeAll, describe, expect, test } from "vitest";
 import { frame } from "../../src/client/connection/request.ts";
@@ -12,11 +13,12 @@ import { onlyPerms, STAGE, WRITE_ERRORS } from "../../src/testing/support/write-
 import { Dialogue, REFERENCES, type Sides, startSides } from "./dialogue.ts";
 import { describeTxns, txnsIn } from "./logged-txns.ts";
 
-for (const reference of REFERENCES)
+for (const reference of REFERENCES) {
   describe.skipIf(reference.lacks !== "")(
     `the same bytes sent to us and to ${reference.version}${reference.lacks}`,
     () => compare(reference),
   );
+}
 
 function compare(reference: (typeof REFERENCES)[number]): void {
   const { isOld } = reference;
@@ -54,7 +56,8 @@ function compare(reference: (typeof REFERENCES)[number]): void {
     for (const timeOut of [0, -1, 1, 4000, 4001, 5_000_000]) {
       const client = await dialogue.open();
       await client.connect({ timeOut });
-      // Otherwise it would expire during the later tests, but only on Apache's server: the other one has no clock.
+      // Otherwise it would expire during the later tests, but only on Apache's server: the other
+      // one has no clock.
       await client.ask(op.closeSession);
     }
     const old = await dialogue.open();
@@ -74,7 +77,8 @@ function compare(reference: (typeof REFERENCES)[number]): void {
     await second.connect({ of: first, timeOut: 5000 });
     expect(await first.closes()).toBe(true);
     await second.ask(op.exists("/back"));
-    // Not compared: Apache then disconnects the session's owner, which remains connected here (docs/deviations.md).
+    // Not compared: Apache then disconnects the session's owner, which remains connected here
+    // (docs/deviations.md).
     const thief = await dialogue.open();
     await thief.connect({ of: second, passwd: Buffer.alloc(16, 1) });
     const third = await dialogue.open();
@@ -111,7 +115,8 @@ function compare(reference: (typeof REFERENCES)[number]): void {
 
   test.each([55, 0, 10, 13_000, -1, -2, 108, 99])("opcode %i", async (type) => {
     const client = await new Dialogue(sides).connect();
-    // Sent separately: Apache answers such a request in another thread than the previous ping, and sometimes before it.
+    // Sent separately: Apache answers such a request in another thread than the previous ping, and
+    // sometimes before it.
     await client.ask(op.empty(type));
     expect(await client.closes()).toBe(true);
   });
@@ -166,8 +171,9 @@ function compare(reference: (typeof REFERENCES)[number]): void {
       await client.ask(op.sync(path));
     }
     await client.ask(op.plain(OpCode.getAllChildrenNumber, "/"));
-    for (const prefix of [null, "", "/", " ", "/r", "/r/eph", "/x"])
+    for (const prefix of [null, "", "/", " ", "/r", "/r/eph", "/x"]) {
       await client.ask(op.plain(OpCode.getEphemerals, prefix));
+    }
     await client.ask(op.whoAmI);
     await client.ask(op.ping);
   });
@@ -214,16 +220,26 @@ function compare(reference: (typeof REFERENCES)[number]): void {
   test("valid and invalid multis", async () => {
     const client = await new Dialogue(sides).connect();
     const { create, check, remove, setData, multi } = op;
-    // Without create2: 3.8.0 treats it as create and answers without the Stat that the C client expects.
+    // Without create2: 3.8.0 treats it as create and answers without the Stat that the C client
+    // expects.
     const requests = [
       multi([]),
       multi([create("/m", { data: "0" }), create("/m/a"), setData("/m", "1", 0), check("/m", 1)]),
       multi([create("/m/c", { type: OpCode.createContainer, flags: 4 }), remove("/m/c", 0)]),
-      multi([create("/m/t", { data: "12" }), setData("/m/t", "123"), create("/m/t/u"), remove("/m/t/u")]),
+      multi([
+        create("/m/t", { data: "12" }),
+        setData("/m/t", "123"),
+        create("/m/t/u"),
+        remove("/m/t/u"),
+      ]),
       multi([create("/m/b"), setData("/m", "2", 7), create("/m/never")]),
       multi([check("/m", 9)]),
       multi([create("/m/b"), create("/m/b"), remove("/m"), check("/none")]),
-      multi([create("/m/s-", { flags: 2 }), create("/m/s-", { flags: 3 }), create("/m/s-", { flags: 2 })]),
+      multi([
+        create("/m/s-", { flags: 2 }),
+        create("/m/s-", { flags: 3 }),
+        create("/m/s-", { flags: 2 }),
+      ]),
       multi([remove("/m/a"), create("/m/a"), setData("/m/a", "x", 0)]),
       multi([setData("/m", "x", -1), setData("/m", "y", 2), setData("/m", "z", 3), check("/m", 4)]),
       multi([create("/bad/path/x"), create("/ok")]),
@@ -239,7 +255,10 @@ function compare(reference: (typeof REFERENCES)[number]): void {
       await client.ask(op.getChildren("/m", false, OpCode.getChildren2));
     }
     await client.ask(
-      multi([op.getData("/m"), op.getChildren("/m"), op.getData("/none"), op.getData("/m", true)], OpCode.multiRead),
+      multi(
+        [op.getData("/m"), op.getChildren("/m"), op.getData("/none"), op.getData("/m", true)],
+        OpCode.multiRead,
+      ),
     );
     await client.ask(multi([], OpCode.multiRead));
     await client.ask(setData("/m", "no watch was left"));
@@ -264,20 +283,42 @@ function compare(reference: (typeof REFERENCES)[number]): void {
     await watcher.ask(op.exists("/w", true));
     await watcher.ask(op.getChildren("/", true));
     await change(op.create("/w"), op.setData("/w", "unwatched"));
-    for (const request of [op.getData("/w", true), op.exists("/w", true), op.getChildren("/w", true)])
+    for (const request of [
+      op.getData("/w", true),
+      op.exists("/w", true),
+      op.getChildren("/w", true),
+    ]) {
       await watcher.ask(request);
-    await change(op.setAcl("/w", op.OPEN), op.setData("/w", "unwatched"), op.create("/w/c"), op.create("/w/d"));
-    for (const request of [op.getData("/w/c", true), op.getChildren("/w/c", true), op.getChildren("/w", true)])
+    }
+    await change(
+      op.setAcl("/w", op.OPEN),
+      op.setData("/w", "unwatched"),
+      op.create("/w/c"),
+      op.create("/w/d"),
+    );
+    for (const request of [
+      op.getData("/w/c", true),
+      op.getChildren("/w/c", true),
+      op.getChildren("/w", true),
+    ]) {
       await watcher.ask(request);
+    }
     await change(op.remove("/w/c"), op.remove("/w/d"));
     await watcher.ask(op.getChildren("/", true));
     await watcher.ask(op.getData("/w", true));
-    await change(op.multi([op.setData("/w", "1"), op.remove("/w"), op.create("/w"), op.setData("/w", "2")]));
+    await change(
+      op.multi([op.setData("/w", "1"), op.remove("/w"), op.create("/w"), op.setData("/w", "2")]),
+    );
     await watcher.ask(op.getData("/none", true));
     await change(op.create("/none"));
     // If a client writes the node that it watches, the event arrives before the reply.
     await watcher.ask(op.getData("/w", true));
-    await watcher.askAll([op.setData("/w", "own"), op.getData("/w", true), op.setData("/w", "own"), op.ping]);
+    await watcher.askAll([
+      op.setData("/w", "own"),
+      op.getData("/w", true),
+      op.setData("/w", "own"),
+      op.ping,
+    ]);
     await watcher.ask(op.create("/w/e1", { flags: 1 }));
     await writer.ask(op.getData("/w/e1", true));
     await writer.ask(op.getChildren("/w", true));
@@ -289,15 +330,28 @@ function compare(reference: (typeof REFERENCES)[number]): void {
     const { watcher, change } = await watcherAndWriter();
     await watcher.ask(op.addWatch("/p", AddWatchMode.persistent));
     await watcher.ask(op.addWatch("/rec", AddWatchMode.persistentRecursive));
-    await change(op.create("/p"), op.setData("/p", "1"), op.create("/p/c"), op.setData("/p/c", ""), op.remove("/p/c"));
-    await change(op.create("/rec"), op.create("/rec/a"), op.create("/rec/a/b"), op.setData("/rec/a/b", "1"));
+    await change(
+      op.create("/p"),
+      op.setData("/p", "1"),
+      op.create("/p/c"),
+      op.setData("/p/c", ""),
+      op.remove("/p/c"),
+    );
+    await change(
+      op.create("/rec"),
+      op.create("/rec/a"),
+      op.create("/rec/a/b"),
+      op.setData("/rec/a/b", "1"),
+    );
     await change(op.remove("/rec/a/b"), op.remove("/rec/a"), op.remove("/p"));
-    for (const type of isOld ? [WatcherType.any] : Object.values(WatcherType))
+    for (const type of isOld ? [WatcherType.any] : Object.values(WatcherType)) {
       for (const path of ["/p", "/rec", "/none"]) await watcher.ask(op.checkWatches(path, type));
+    }
     for (const path of isOld ? [] : ["/p", "/rec"]) {
       await watcher.ask(op.exists(path, true));
-      for (const type of [WatcherType.data, WatcherType.data, WatcherType.children])
+      for (const type of [WatcherType.data, WatcherType.data, WatcherType.children]) {
         await watcher.ask(op.removeWatches(path, type));
+      }
     }
     await change(op.create("/p"), op.create("/p/c"), op.create("/rec/c"));
     await watcher.ask(op.removeWatches("/p", WatcherType.any));
@@ -309,7 +363,9 @@ function compare(reference: (typeof REFERENCES)[number]): void {
     const dialogue = new Dialogue(sides);
     const watcher = await dialogue.connect();
     const writer = await dialogue.connect();
-    for (const request of [op.create("/sw"), op.create("/sw/a"), op.create("/sw/b")]) await writer.ask(request);
+    for (const request of [op.create("/sw"), op.create("/sw/a"), op.create("/sw/b")]) {
+      await writer.ask(request);
+    }
     const all = ["/sw", "/sw/a", "/sw/gone"];
     // Relative zxids before and after all txns.
     for (const relative of [0, 0x7fffffff]) {
@@ -353,7 +409,9 @@ function compare(reference: (typeof REFERENCES)[number]): void {
     }
     await bob.ask(op.create("/net", { acl: [{ perms: 31, scheme: "ip", id: "127.0.0.0/8" }] }));
     await alice.ask(op.getData("/net"));
-    await bob.ask(op.create("/othernet", { acl: [{ perms: 31, scheme: "ip", id: "10.1.0.0/16" }] }));
+    await bob.ask(
+      op.create("/othernet", { acl: [{ perms: 31, scheme: "ip", id: "10.1.0.0/16" }] }),
+    );
     await bob.ask(op.getData("/othernet"));
     await bob.ask(op.auth("nope", "x"), {}, -4);
     expect(await bob.closes()).toBe(true);
@@ -375,9 +433,20 @@ function compare(reference: (typeof REFERENCES)[number]): void {
     const client = await new Dialogue(sides).connect();
     const requests: op.RawRequest[] = [op.create("/pipe")];
     for (let n = 0; n < 50; n++) {
-      requests.push(op.create(`/pipe/${n % 7}`, { data: `${n}` }), op.getData(`/pipe/${n % 5}`), op.ping);
-      requests.push(op.setData(`/pipe/${n % 3}`, `${n}`, n % 4), op.sync("/pipe"), op.remove(`/pipe/${n % 7}`, n % 3));
-      requests.push(op.getChildren("/pipe", false, OpCode.getChildren2), op.create("/pipe/s", { flags: 2 }));
+      requests.push(
+        op.create(`/pipe/${n % 7}`, { data: `${n}` }),
+        op.getData(`/pipe/${n % 5}`),
+        op.ping,
+      );
+      requests.push(
+        op.setData(`/pipe/${n % 3}`, `${n}`, n % 4),
+        op.sync("/pipe"),
+        op.remove(`/pipe/${n % 7}`, n % 3),
+      );
+      requests.push(
+        op.getChildren("/pipe", false, OpCode.getChildren2),
+        op.create("/pipe/s", { flags: 2 }),
+      );
     }
     const replies = await client.askAll(requests);
     expect(replies).toHaveLength(requests.length);
@@ -393,7 +462,12 @@ function compare(reference: (typeof REFERENCES)[number]): void {
         w.raw(frame(() => {}));
       },
     ];
-    for (const request of [op.create("/more"), op.getData("/more"), op.setData("/more", ""), op.remove("/more")]) {
+    for (const request of [
+      op.create("/more"),
+      op.getData("/more"),
+      op.setData("/more", ""),
+      op.remove("/more"),
+    ]) {
       await client.ask(longer(request));
     }
   });

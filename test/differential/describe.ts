@@ -1,6 +1,6 @@
 /**
- * Describes a frame without the parts that must differ between two servers: session ids, passwords, times. Everything
- * else is included; bytes after the end of a record are shown in hex.
+ * Describes a frame without the parts that must differ between two servers: session ids, passwords,
+ * times. Everything else is included; bytes after the end of a record are shown in hex.
  */
 import { JuteError, JuteReader } from "../../src/common/protocol/jute/jute-reader.ts";
 import { OpCode, Xid } from "../../src/common/protocol/opcodes.ts";
@@ -17,16 +17,25 @@ export interface Described {
 }
 
 /**
- * `op`: opcode of the request that the frame answers; undefined for an event. `base`: zxids are shown relative to it.
+ * `op`: opcode of the request that the frame answers; undefined for an event. `base`: zxids are
+ * shown relative to it.
  */
-export function describeReply(frame: Buffer, op: number | undefined, sessionId: bigint, base: number): Described {
+export function describeReply(
+  frame: Buffer,
+  op: number | undefined,
+  sessionId: bigint,
+  base: number,
+): Described {
   const reader = new JuteReader(frame);
   const xid = reader.int();
   const zxid = reader.long();
   const err = reader.int();
   let record: unknown = "none";
-  if (xid === Xid.notification) record = { type: reader.int(), state: reader.int(), path: reader.ustring() };
-  else if (err === NO_REPLY_BODY && op !== undefined) record = describeRecord(reader, op, sessionId, base);
+  if (xid === Xid.notification) {
+    record = { type: reader.int(), state: reader.int(), path: reader.ustring() };
+  } else if (err === NO_REPLY_BODY && op !== undefined) {
+    record = describeRecord(reader, op, sessionId, base);
+  }
   return {
     xid,
     zxid: describeZxid(zxid, base),
@@ -100,7 +109,8 @@ function describeResults(reader: JuteReader, sessionId: bigint, base: number): u
     const done = reader.bool();
     const err = reader.int();
     if (done) return [...results, { type, done, err }];
-    const record = type === OpCode.error ? { err: reader.int() } : describeRecord(reader, type, sessionId, base);
+    const record =
+      type === OpCode.error ? { err: reader.int() } : describeRecord(reader, type, sessionId, base);
     results.push({ type, err, record });
   }
 }
@@ -114,7 +124,8 @@ function describeStat(reader: JuteReader, sessionId: bigint, base: number): unkn
     pzxid: describeZxid(stat.pzxid, base),
     // Two txns may have the same millisecond.
     times: ctime === 0 && mtime === 0 ? "zero" : mtime >= ctime ? "set" : "backwards",
-    ephemeralOwner: ephemeralOwner === 0n ? "none" : ephemeralOwner === sessionId ? "own" : "another's",
+    ephemeralOwner:
+      ephemeralOwner === 0n ? "none" : ephemeralOwner === sessionId ? "own" : "another's",
   };
 }
 

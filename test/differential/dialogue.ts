@@ -3,12 +3,25 @@
 import { once } from "node:events";
 import { expect } from "vitest";
 import { type Ensemble, startEnsemble } from "../../linearizability/cluster/ensemble.ts";
-import { apacheClassPath, apacheVersion, referenceClassPath, unless } from "../../linearizability/cluster/installed.ts";
+import {
+  apacheClassPath,
+  apacheVersion,
+  referenceClassPath,
+  unless,
+} from "../../linearizability/cluster/installed.ts";
 import { apacheLauncher } from "../../linearizability/cluster/launch.ts";
 import { OpCode, Xid } from "../../src/common/protocol/opcodes.ts";
-import { type ConnectFields, connectFrame, replyIn, request } from "../../src/testing/support/raw-client.ts";
+import {
+  type ConnectFields,
+  connectFrame,
+  replyIn,
+  request,
+} from "../../src/testing/support/raw-client.ts";
 import type { RawRequest } from "../../src/testing/support/raw-requests.ts";
-import { type StandaloneClient, StandaloneServer } from "../../src/testing/support/standalone-server.ts";
+import {
+  type StandaloneClient,
+  StandaloneServer,
+} from "../../src/testing/support/standalone-server.ts";
 import { TcpClient } from "../../src/testing/support/tcp-client.ts";
 import { type Described, describeConnectResponse, describeReply, sessionIn } from "./describe.ts";
 
@@ -21,7 +34,10 @@ const PATIENCE_MS = 5000;
 export interface Leniency {
   /** Apache uses a zxid for a read that it cannot decode. */
   readonly zxid?: boolean;
-  /** The end of a session deletes its znodes in an unspecified order, and their events have the same order. */
+  /**
+   * The end of a session deletes its znodes in an unspecified order, and their events have the same
+   * order.
+   */
   readonly eventOrder?: boolean;
 }
 
@@ -33,7 +49,10 @@ export interface Sides {
   readonly isOld: boolean;
 }
 
-/** The versions of Apache ZooKeeper to compare with. We follow 3.9 where they differ (docs/deviations.md). */
+/**
+ * The versions of Apache ZooKeeper to compare with. We follow 3.9 where they differ
+ * (docs/deviations.md).
+ */
 export const REFERENCES = [
   { version: "3.8", classPath: apacheVersion?.startsWith("3.8.") ? apacheClassPath : null },
   { version: "3.9", classPath: referenceClassPath },
@@ -45,12 +64,26 @@ export const REFERENCES = [
 type Reference = (typeof REFERENCES)[number];
 
 /** `more`: additional lines of Apache's zoo.cfg. */
-export async function startSides({ classPath, isOld }: Reference, more: readonly string[] = []): Promise<Sides> {
-  const settings = ["tickTime=2000", `maxSessionTimeout=${SESSION_TIMEOUT_MS}`, "maxClientCnxns=0", ...more];
+export async function startSides(
+  { classPath, isOld }: Reference,
+  more: readonly string[] = [],
+): Promise<Sides> {
+  const settings = [
+    "tickTime=2000",
+    `maxSessionTimeout=${SESSION_TIMEOUT_MS}`,
+    "maxClientCnxns=0",
+    ...more,
+  ];
   const launcher = apacheLauncher(undefined, classPath);
   return {
     own: new StandaloneServer({ maxSessionTimeoutMs: SESSION_TIMEOUT_MS }),
-    apache: await startEnsemble({ servers: 1, kind: "apache", launcher, settings, timeoutMs: 60_000 }),
+    apache: await startEnsemble({
+      servers: 1,
+      kind: "apache",
+      launcher,
+      settings,
+      timeoutMs: 60_000,
+    }),
     isOld,
   };
 }
@@ -114,7 +147,9 @@ export class Pair {
 
   /** `of`: the client whose session to continue. */
   async connect({ of, ...fields }: ConnectFields & { readonly of?: Pair } = {}): Promise<void> {
-    this.say((at) => connectFrame({ timeOut: SESSION_TIMEOUT_MS, sessionId: of?.sessionIds[at] ?? 0n, ...fields }));
+    this.say((at) =>
+      connectFrame({ timeOut: SESSION_TIMEOUT_MS, sessionId: of?.sessionIds[at] ?? 0n, ...fields }),
+    );
     const answers = await this.#frames();
     const [ours, theirs] = answers.map((frames) => frames.map(describeConnectResponse));
     expect(ours).toEqual(theirs);
@@ -127,10 +162,14 @@ export class Pair {
   }
 
   /**
-   * Sends one request. Both servers must answer with the same frames, and either both or none must close the
-   * connection.
+   * Sends one request. Both servers must answer with the same frames, and either both or none must
+   * close the connection.
    */
-  async ask([type, write]: RawRequest, leniency: Leniency = {}, xid = this.#nextXid++): Promise<Described[]> {
+  async ask(
+    [type, write]: RawRequest,
+    leniency: Leniency = {},
+    xid = this.#nextXid++,
+  ): Promise<Described[]> {
     return this.askAll([[type, write]], leniency, xid);
   }
 
@@ -194,7 +233,9 @@ export class Pair {
       });
     });
     this.#asked = [];
-    if (leniency.eventOrder === true) for (const told of [ours, theirs]) sortEvents(told as Described[]);
+    if (leniency.eventOrder === true) {
+      for (const told of [ours, theirs]) sortEvents(told as Described[]);
+    }
     expect(ours, "ours, compared with Apache's").toEqual(theirs);
     await this.closes();
     if (leniency.zxid === true) await this.#findBases();
@@ -217,7 +258,10 @@ export class Pair {
       ours.push(...more);
       if (!this.#own.closed) this.#own.server.endTurn();
     }
-    await this.#apache.until(() => theirs.push(...this.#apache.frames()) >= ours.length, PATIENCE_MS);
+    await this.#apache.until(
+      () => theirs.push(...this.#apache.frames()) >= ours.length,
+      PATIENCE_MS,
+    );
     return [ours, theirs];
   }
 
@@ -226,11 +270,16 @@ export class Pair {
     if (this.#own.closed) return;
     this.say(() => request(Xid.ping, OpCode.ping));
     const answers = await this.#frames();
-    for (const [at, frames] of answers.entries()) this.#dialogue.bases[at] = replyIn(frames[0] as Buffer).zxid;
+    for (const [at, frames] of answers.entries()) {
+      this.#dialogue.bases[at] = replyIn(frames[0] as Buffer).zxid;
+    }
   }
 }
 
-/** Sorts each group of consecutive events separately, so that their position relative to replies is preserved. */
+/**
+ * Sorts each group of consecutive events separately, so that their position relative to replies is
+ * preserved.
+ */
 function sortEvents(told: Described[]): void {
   const text = (one: Described): string => JSON.stringify(one);
   for (let start = 0; start < told.length; start++) {

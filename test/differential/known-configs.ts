@@ -1,6 +1,6 @@
 /**
- * zoo.cfg files from distributions, images, Helm charts, operators and other projects, reduced to their settings.
- * Apache ZooKeeper 3.8 starts with each of them as the server with myid 1.
+ * zoo.cfg files from distributions, images, Helm charts, operators and other projects, reduced to
+ * their settings. Apache ZooKeeper 3.8 starts with each of them as the server with myid 1.
  */
 export interface KnownConfig {
   readonly text: string;
@@ -9,13 +9,17 @@ export interface KnownConfig {
 }
 
 const threeServers = (port = "") =>
-  ["zk-0", "zk-1", "zk-2"].map((host, at) => `server.${at + 1}=${host}.zk:2888:3888${port}`).join("\n");
+  ["zk-0", "zk-1", "zk-2"]
+    .map((host, at) => `server.${at + 1}=${host}.zk:2888:3888${port}`)
+    .join("\n");
 
 const sample = "tickTime=2000\ninitLimit=10\nsyncLimit=5\ndataDir=DATA\nclientPort=2181\n";
 
 export const KNOWN_CONFIGS: Readonly<Record<string, KnownConfig>> = {
   "zoo_sample.cfg": { text: sample },
-  "Debian's package": { text: `${sample}\n#server.1=zookeeper1:2888:3888\n#preAllocSize=65536\n#leaderServes=yes\n` },
+  "Debian's package": {
+    text: `${sample}\n#server.1=zookeeper1:2888:3888\n#preAllocSize=65536\n#leaderServes=yes\n`,
+  },
   "the official image, alone": {
     text: `dataDir=DATA
 dataLogDir=DATA/log
@@ -64,7 +68,9 @@ server.2=zk-1.zk.svc.cluster.local:2888:3888;2181
 server.3=zk-2.zk.svc.cluster.local:2888:3888;2181`,
   },
   "Kafka's zookeeper.properties": {
-    text: "dataDir=DATA\nclientPort=2181\nmaxClientCnxns=0\nadmin.enableServer=false\n# admin.serverPort=8080\n",
+    text:
+      "dataDir=DATA\nclientPort=2181\nmaxClientCnxns=0\nadmin.enableServer=false\n" +
+      "# admin.serverPort=8080\n",
   },
   "Confluent's image": {
     text: `

@@ -13,15 +13,17 @@ function isMalformed(body: TxnBody): boolean {
 }
 
 /**
- * A txn without the parts that differ between servers: zxids (because of malformed reads), times, session ids, and
- * digests, which depend on these.
+ * A txn without the parts that differ between servers: zxids (because of malformed reads), times,
+ * session ids, and digests, which depend on these.
  */
 function describeTxn({ cxid, digest, body }: Txn): unknown {
   const told = { cxid, digest: digest === null ? "none" : digest.version };
-  if (body.type === OpCode.closeSession) return { ...told, type: body.type, paths: [...(body.paths ?? [])].sort() };
+  if (body.type === OpCode.closeSession) {
+    return { ...told, type: body.type, paths: [...(body.paths ?? [])].sort() };
+  }
   if (body.type === OpCode.multi && body.txns.some(isError)) {
-    // For a failed multi, Apache logs the ops before the failed one as if they had succeeded; all readers treat them as
-    // errors.
+    // For a failed multi, Apache logs the ops before the failed one as if they had succeeded; all
+    // readers treat them as errors.
     return {
       ...told,
       type: body.type,

@@ -1,6 +1,6 @@
 /**
- * The same random programs run on node-zookeeper-client and on its replacement, each behind a proxy that breaks
- * connections, and must see the same callbacks, events and states in the same order.
+ * The same random programs run on node-zookeeper-client and on its replacement, each behind a proxy
+ * that breaks connections, and must see the same callbacks, events and states in the same order.
  */
 import { once } from "node:events";
 import fc from "fast-check";
@@ -38,7 +38,10 @@ interface Call {
 }
 
 interface Step {
-  /** `outage`: the calls are made without a connection. `lost answers`: it breaks after they were executed. */
+  /**
+   * `outage`: the calls are made without a connection. `lost answers`: it breaks after they were
+   * executed.
+   */
   readonly fault: "none" | "outage" | "lost answers" | "change while away";
   readonly calls: readonly Call[];
 }
@@ -50,11 +53,18 @@ const callOf = (methods: readonly Call["method"][]) =>
     watcher: fc.constantFrom(0, 0, 1, null),
   });
 const calls = fc.array(callOf(METHODS), { minLength: 1, maxLength: 8 });
-// The original sets its watches again only after the calls that have waited, and so misses what those cause.
-const reads = fc.array(callOf(["getData", "exists", "getChildren"]), { minLength: 1, maxLength: 4 });
+// The original sets its watches again only after the calls that have waited, and so misses what
+// those cause.
+const reads = fc.array(callOf(["getData", "exists", "getChildren"]), {
+  minLength: 1,
+  maxLength: 4,
+});
 const step: fc.Arbitrary<Step> = fc.oneof(
   { weight: 6, arbitrary: fc.record({ fault: fc.constant("none" as const), calls }) },
-  { weight: 2, arbitrary: fc.record({ fault: fc.constant("none" as const), calls: fc.tuple(callOf(LONG)) }) },
+  {
+    weight: 2,
+    arbitrary: fc.record({ fault: fc.constant("none" as const), calls: fc.tuple(callOf(LONG)) }),
+  },
   {
     weight: 1,
     arbitrary: fc.record({
@@ -85,9 +95,13 @@ function shown(value: unknown): unknown {
   if (Buffer.isBuffer(value) || value instanceof Error) return String(value);
   if (Array.isArray(value)) return value.map(shown).sort();
   if (typeof value !== "object" || value === null) return value === undefined ? "undefined" : value;
-  const fields = Object.entries(value).filter(([name]) => name !== "specification" && name !== "chrootPath");
+  const fields = Object.entries(value).filter(
+    ([name]) => name !== "specification" && name !== "chrootPath",
+  );
   const isLong = (name: string) => /zxid|time|Owner/.test(name);
-  return Object.fromEntries(fields.map(([name, it]) => [name, isLong(name) ? it.length : shown(it)]).sort());
+  return Object.fromEntries(
+    fields.map(([name, it]) => [name, isLong(name) ? it.length : shown(it)]).sort(),
+  );
 }
 
 async function programOn(library: Library, options: Partial<original.Option> = {}) {
@@ -95,30 +109,50 @@ async function programOn(library: Library, options: Partial<original.Option> = {
   const proxy = await openProxy(ensemble.addresses);
   const client = library.createClient(proxy.address + chroot, { spinDelay: 20, ...options });
   const said: string[] = [];
-  const watchers = [0, 1].map((index) => (event: original.Event) => void said.push(`watcher ${index}: ${event}`));
+  const watchers = [0, 1].map(
+    (index) => (event: original.Event) => void said.push(`watcher ${index}: ${event}`),
+  );
   const call = ({ method, path, watcher }: Call): Promise<void> =>
     new Promise((resolve) => {
       const callback = (...results: unknown[]) =>
         resolve(void said.push(`${method} ${path}: ${JSON.stringify(results.map(shown))}`));
       const data = Buffer.from(method);
-      if (method === "multi")
-        client.transaction().setData(path, data).create(`${path}/m`).remove(`${path}/m`).commit(callback);
-      else if (method === "ephemeral") client.create(path, library.CreateMode.EPHEMERAL, callback);
-      else if (method === "stale") client.setData(path, data, 1, callback);
-      else {
+      if (method === "multi") {
+        client
+          .transaction()
+          .setData(path, data)
+          .create(`${path}/m`)
+          .remove(`${path}/m`)
+          .commit(callback);
+      } else if (method === "ephemeral") {
+        client.create(path, library.CreateMode.EPHEMERAL, callback);
+      } else if (method === "stale") {
+        client.setData(path, data, 1, callback);
+      } else {
         const isRead = method === "getData" || method === "exists" || method === "getChildren";
         const middle = /create|setData|mkdirp/.test(method)
           ? [data]
           : isRead && watcher !== null
             ? [watchers[watcher]]
             : [];
-        (client as unknown as Record<string, (...args: unknown[]) => void>)[method]!(path, ...middle, callback);
+        (client as unknown as Record<string, (...args: unknown[]) => void>)[method]!(
+          path,
+          ...middle,
+          callback,
+        );
       }
     });
   client.on("state", (state) => said.push(`state ${state}`));
   client.connect();
   await once(client, "connected");
-  return { client, proxy, chroot, said, call, rest: () => call({ method: "exists", path: "/", watcher: null }) };
+  return {
+    client,
+    proxy,
+    chroot,
+    said,
+    call,
+    rest: () => call({ method: "exists", path: "/", watcher: null }),
+  };
 }
 
 async function play(
@@ -139,7 +173,8 @@ async function play(
   } else {
     const heal = proxy.cut();
     await once(client, "disconnected");
-    const answered = fault === "outage" ? callAll() : other.set(chroot + calls[0]!.path, "other").catch(() => {});
+    const answered =
+      fault === "outage" ? callAll() : other.set(chroot + calls[0]!.path, "other").catch(() => {});
     await (fault === "outage" ? sleep(outageMs) : answered);
     heal();
     await answered;
@@ -170,16 +205,23 @@ async function compare(
 }
 
 test(`random programs (TEST_SEED=${SEED})`, async () => {
-  const property = fc.asyncProperty(fc.array(step, { minLength: 20, maxLength: 20 }), async (steps) => {
-    await compare(async (program) => {
-      for (const one of steps) await play(program, one);
-    });
-  });
+  const property = fc.asyncProperty(
+    fc.array(step, { minLength: 20, maxLength: 20 }),
+    async (steps) => {
+      await compare(async (program) => {
+        for (const one of steps) await play(program, one);
+      });
+    },
+  );
   await fc.assert(property, { seed: SEED, numRuns: 20, endOnFailure: true });
 });
 
 test("writes wait through an outage of three seconds, in their order", async () => {
-  const calls = (["create", "setData", "getData"] as const).map((method) => ({ method, path: "/a", watcher: null }));
+  const calls = (["create", "setData", "getData"] as const).map((method) => ({
+    method,
+    path: "/a",
+    watcher: null,
+  }));
   const said = await compare((program) => play(program, { fault: "outage", calls }, 3000));
   expect(said.join("\n")).toMatch(/create \/a: \[null.*getData \/a: \[null,"setData"/s);
 });
@@ -193,26 +235,33 @@ test("a watcher that sets itself again with exists and getData is called once fo
     };
     await call({ method: "create", path: "/a", watcher: null });
     watcher();
-    for (let count = 0; count < 4; count++)
+    for (let count = 0; count < 4; count++) {
       await rest()
         .then(() => other.setData(`${chroot}/a`, "x"))
         .then(rest);
+    }
   });
   expect(said.filter((line) => line === "called")).toHaveLength(5);
 });
 
 test("with `retries`, a call whose answer is lost is made again", async () => {
   const calls = [{ method: "create", path: "/a", watcher: null }] as const;
-  const said = await compare((program) => play(program, { fault: "lost answers", calls }), { retries: 1 });
+  const said = await compare((program) => play(program, { fault: "lost answers", calls }), {
+    retries: 1,
+  });
   expect(said.join()).toContain("NODE_EXISTS");
 });
 
 test("an expired session is reported, and ends the client", async () => {
   const said = await compare(async ({ client, proxy, rest, said }) => {
     const id = client.getSessionId().readBigInt64BE() as SessionId;
-    const ended = new Promise<void>((resolve) => client.once("expired", () => client.once("disconnected", resolve)));
+    const ended = new Promise<void>((resolve) =>
+      client.once("expired", () => client.once("disconnected", resolve)),
+    );
     const heal = proxy.cut();
-    const heir = connect(ensemble.addresses, { session: { id, password: client.getSessionPassword() } });
+    const heir = connect(ensemble.addresses, {
+      session: { id, password: client.getSessionPassword() },
+    });
     await heir.connected();
     await heir.close();
     said.length = 0;
@@ -220,5 +269,9 @@ test("an expired session is reported, and ends the client", async () => {
     await ended;
     await rest();
   });
-  expect(said).toEqual(["state EXPIRED[-122]", "state DISCONNECTED[0]", expect.stringContaining("CONNECTION_LOSS")]);
+  expect(said).toEqual([
+    "state EXPIRED[-122]",
+    "state DISCONNECTED[0]",
+    expect.stringContaining("CONNECTION_LOSS"),
+  ]);
 });

@@ -1,10 +1,16 @@
 /**
- * Random scripts for two servers: a few clients write, read, watch, connect and disconnect on a few paths, so that they
- * interact. The scripts avoid all intended differences from Apache (docs/deviations.md).
+ * Random scripts for two servers: a few clients write, read, watch, connect and disconnect on a few
+ * paths, so that they interact. The scripts avoid all intended differences from Apache
+ * (docs/deviations.md).
  */
 import fc from "fast-check";
 import type { Acl } from "../../spec/vocabulary.ts";
-import { AddWatchMode, CreateFlags, OpCode, WatcherType } from "../../src/common/protocol/opcodes.ts";
+import {
+  AddWatchMode,
+  CreateFlags,
+  OpCode,
+  WatcherType,
+} from "../../src/common/protocol/opcodes.ts";
 import {
   CreateRequest,
   DeleteRequest,
@@ -20,8 +26,8 @@ import * as op from "../../src/testing/support/raw-requests.ts";
 export const CLIENTS = 3;
 
 /**
- * For a request: a function that creates it, given the root path of the script. Everything else is plain data, so that
- * failures are readable.
+ * For a request: a function that creates it, given the root path of the script. Everything else is
+ * plain data, so that failures are readable.
  */
 export type Act =
   | {
@@ -30,9 +36,19 @@ export type Act =
       readonly what: string;
       readonly request: (root: string) => RawRequest;
     }
-  /** 3.8.0 requires no permission for this, and is asked only about readable nodes (ZOOKEEPER-2590). */
-  | { readonly act: "exists"; readonly client: number; readonly path: string; readonly watch: boolean }
-  /** The client drops its connection and comes back to its session, with the watches that it remembers. */
+  /**
+   * 3.8.0 requires no permission for this, and is asked only about readable nodes (ZOOKEEPER-2590).
+   */
+  | {
+      readonly act: "exists";
+      readonly client: number;
+      readonly path: string;
+      readonly watch: boolean;
+    }
+  /**
+   * The client drops its connection and comes back to its session, with the watches that it
+   * remembers.
+   */
   | { readonly act: "reconnect"; readonly client: number; readonly watched: readonly string[] }
   /** The client closes its session and opens another. */
   | { readonly act: "close"; readonly client: number };
@@ -105,7 +121,9 @@ const create = (types: fc.Arbitrary<number>): fc.Arbitrary<Made> =>
     });
 const remove = fc
   .record({ below: path, at: version })
-  .map(({ below, at }) => made(`delete ${below} ${at}`, (root) => op.remove(`${root}${below}`, at)));
+  .map(({ below, at }) =>
+    made(`delete ${below} ${at}`, (root) => op.remove(`${root}${below}`, at)),
+  );
 const setData = fc
   .record({ below: path, content: data, at: version })
   .map(({ below, content, at }) =>
@@ -117,14 +135,18 @@ const check = fc
 const setAcl = fc
   .record({ below: path, access: acl, at: version })
   .map(({ below, access, at }) =>
-    made(`setACL ${below} ${at} ${JSON.stringify(access)}`, (root) => op.setAcl(`${root}${below}`, access, at)),
+    made(`setACL ${below} ${at} ${JSON.stringify(access)}`, (root) =>
+      op.setAcl(`${root}${below}`, access, at),
+    ),
   );
 
 const multi = (types: fc.Arbitrary<number>) =>
   fc
     .array(fc.oneof(create(types), remove, setData, check), { maxLength: 5 })
     .map((ops) =>
-      made(`multi [${ops.map(({ what }) => what).join("; ")}]`, (root) => op.multi(ops.map((it) => it.request(root)))),
+      made(`multi [${ops.map(({ what }) => what).join("; ")}]`, (root) =>
+        op.multi(ops.map((it) => it.request(root))),
+      ),
     );
 const multiRead = fc
   .array(
@@ -150,13 +172,17 @@ const read = (watched: fc.Arbitrary<boolean>): fc.Arbitrary<Made> =>
     const at = (root: string) => `${root}${below}`;
     switch (kind) {
       case 0:
-        return made(`getAllChildrenNumber ${below}`, (root) => op.plain(OpCode.getAllChildrenNumber, at(root)));
+        return made(`getAllChildrenNumber ${below}`, (root) =>
+          op.plain(OpCode.getAllChildrenNumber, at(root)),
+        );
       case 1:
         return made(`getData ${below} ${watch}`, (root) => op.getData(at(root), watch));
       case 2:
         return made(`getChildren ${below} ${watch}`, (root) => op.getChildren(at(root), watch));
       case 3:
-        return made(`getChildren2 ${below} ${watch}`, (root) => op.getChildren(at(root), watch, OpCode.getChildren2));
+        return made(`getChildren2 ${below} ${watch}`, (root) =>
+          op.getChildren(at(root), watch, OpCode.getChildren2),
+        );
       case 4:
         return made(`getACL ${below}`, (root) => op.getAcl(at(root)));
       case 5:
@@ -166,15 +192,25 @@ const read = (watched: fc.Arbitrary<boolean>): fc.Arbitrary<Made> =>
     }
   });
 
-const persistentWatches = (modes: readonly AddWatchMode[], types: readonly WatcherType[]): fc.Arbitrary<Made> =>
+const persistentWatches = (
+  modes: readonly AddWatchMode[],
+  types: readonly WatcherType[],
+): fc.Arbitrary<Made> =>
   fc
     .tuple(path, fc.nat({ max: 3 }), fc.constantFrom(...modes), fc.constantFrom(...types))
     .map(([below, kind, mode, type]) => {
-      if (kind < 2) return made(`addWatch ${below} ${mode}`, (root) => op.addWatch(`${root}${below}`, mode));
+      if (kind < 2) {
+        return made(`addWatch ${below} ${mode}`, (root) => op.addWatch(`${root}${below}`, mode));
+      }
       // 3.8.0 finds the watches of other sessions too.
-      if (kind === 2 && types.length > 1)
-        return made(`checkWatches ${below} ${type}`, (root) => op.checkWatches(`${root}${below}`, type));
-      return made(`removeWatches ${below} ${type}`, (root) => op.removeWatches(`${root}${below}`, type));
+      if (kind === 2 && types.length > 1) {
+        return made(`checkWatches ${below} ${type}`, (root) =>
+          op.checkWatches(`${root}${below}`, type),
+        );
+      }
+      return made(`removeWatches ${below} ${type}`, (root) =>
+        op.removeWatches(`${root}${below}`, type),
+      );
     });
 
 const auth = fc
@@ -182,8 +218,8 @@ const auth = fc
   .map((who) => made(`addauth ${who}`, () => op.auth("digest", who)));
 
 /**
- * Whole records generated from their declarations: any version, permission bits and data; only the path is one of the
- * script's.
+ * Whole records generated from their declarations: any version, permission bits and data; only the
+ * path is one of the script's.
  */
 const declared: fc.Arbitrary<Made> = fc.oneof(
   fc
@@ -244,7 +280,10 @@ const asked = (request: fc.Arbitrary<Made>): fc.Arbitrary<Act> =>
     toString: () => `${who}: ${what}`,
   }));
 
-/** `modes`: of the script's persistent watches. In 3.8, a watch replaces one of another kind, so a script has one kind. */
+/**
+ * `modes`: of the script's persistent watches. In 3.8, a watch replaces one of another kind, so a
+ * script has one kind.
+ */
 function acts(modes: readonly AddWatchMode[], isOld: boolean): fc.Arbitrary<Act> {
   const persistent = isOld && modes.length > 0;
   const types = isOld ? [WatcherType.any] : Object.values(WatcherType);

@@ -1,7 +1,7 @@
 /**
- * Executes random scripts on our server and a running Apache ZooKeeper: all clients must receive the same after every
- * step, including all fields of each Stat. A failure prints its seed: `TEST_SEED=… npx vitest run
- * test/differential/random`.
+ * Executes random scripts on our server and a running Apache ZooKeeper: all clients must receive
+ * the same after every step, including all fields of each Stat. A failure prints its seed:
+ * `TEST_SEED=… npx vitest run test/differential/random`.
  */
 import fc from "fast-check";
 import { afterAll, beforeAll, describe, test } from "vitest";
@@ -14,25 +14,33 @@ const SEED = Number(process.env["TEST_SEED"] ?? 8421);
 const SCRIPTS = Number(process.env["DIFFERENTIAL_SCRIPTS"] ?? 300);
 const ACTS = 40;
 
-for (const reference of REFERENCES)
-  describe.skipIf(reference.lacks !== "")(`random scripts on us and on ${reference.version}${reference.lacks}`, () => {
-    let sides: Sides;
+for (const reference of REFERENCES) {
+  describe.skipIf(reference.lacks !== "")(
+    `random scripts on us and on ${reference.version}${reference.lacks}`,
+    () => {
+      let sides: Sides;
 
-    beforeAll(async () => {
-      // Only answers are compared, so the disk does not matter.
-      sides = await startSides(reference, ["forceSync=no"]);
-    }, 90_000);
+      beforeAll(async () => {
+        // Only answers are compared, so the disk does not matter.
+        sides = await startSides(reference, ["forceSync=no"]);
+      }, 90_000);
 
-    afterAll(() => sides?.apache[Symbol.asyncDispose]());
+      afterAll(() => sides?.apache[Symbol.asyncDispose]());
 
-    test(`${SCRIPTS} scripts`, { timeout: 60_000 + SCRIPTS * 200 }, async () => {
-      let roots = 0;
-      const same = fc.asyncProperty(scripts(ACTS, reference.isOld), (script) => play(sides, `/r${roots++}`, script));
-      await fc.assert(same, { seed: SEED, numRuns: SCRIPTS, endOnFailure: true });
-    });
-  });
+      test(`${SCRIPTS} scripts`, { timeout: 60_000 + SCRIPTS * 200 }, async () => {
+        let roots = 0;
+        const same = fc.asyncProperty(scripts(ACTS, reference.isOld), (script) =>
+          play(sides, `/r${roots++}`, script),
+        );
+        await fc.assert(same, { seed: SEED, numRuns: SCRIPTS, endOnFailure: true });
+      });
+    },
+  );
+}
 
-/** Compares what every client hears after every act. `root`: a path that no earlier script has used. */
+/**
+ * Compares what every client hears after every act. `root`: a path that no earlier script has used.
+ */
 async function play(sides: Sides, root: string, script: readonly Act[]): Promise<void> {
   const dialogue = new Dialogue(sides);
   const clients: Pair[] = [];
@@ -48,13 +56,15 @@ async function perform(dialogue: Dialogue, clients: Pair[], act: Act, root: stri
   switch (act.act) {
     case "ask":
       await client.ask(act.request(root), { eventOrder: true });
-      // Rejected credentials and forbidden requests end a connection, which was compared with the answer.
+      // Rejected credentials and forbidden requests end a connection, which was compared with the
+      // answer.
       if (await client.closes()) clients[act.client] = await dialogue.connect();
       break;
     case "exists": {
       const path = `${root}${act.path}`;
-      if (!dialogue.isOld || (await mayRead(client, path)))
+      if (!dialogue.isOld || (await mayRead(client, path))) {
         await client.ask(op.exists(path, act.watch), { eventOrder: true });
+      }
       break;
     }
     case "reconnect": {
@@ -64,7 +74,9 @@ async function perform(dialogue: Dialogue, clients: Pair[], act: Act, root: stri
       clients[act.client] = back;
       // Only Apache reports missed events of other nodes.
       const watched: string[] = [];
-      for (const below of act.watched) if (await mayRead(back, `${root}${below}`)) watched.push(`${root}${below}`);
+      for (const below of act.watched) {
+        if (await mayRead(back, `${root}${below}`)) watched.push(`${root}${below}`);
+      }
       await back.askEach((base) => op.setWatches(base, watched, watched, watched));
       break;
     }

@@ -1,4 +1,7 @@
-/** A leader of each kind starts from the same generated history, and learners with every last zxid come to both. */
+/**
+ * A leader of each kind starts from the same generated history, and learners with every last zxid
+ * come to both.
+ */
 import { mkdirSync, writeFileSync } from "node:fs";
 import { connect } from "node:net";
 import { join } from "node:path";
@@ -21,13 +24,20 @@ import { StorageHarness } from "../../src/testing/support/storage-harness.ts";
 
 const FIRST_SEED = Number(process.env["TEST_SEED"] ?? 1);
 const EPOCHS = [1, 2, 3, 4, 5] as Epoch[];
-const LEARNERS = EPOCHS.flatMap((epoch) => [0, 1, 2, 3, 4, 5].map((counter) => makeZxid(epoch, counter)));
+const LEARNERS = EPOCHS.flatMap((epoch) =>
+  [0, 1, 2, 3, 4, 5].map((counter) => makeZxid(epoch, counter)),
+);
 
-/** Txns before its last snapshot are only in the log, and those after it also in the leader's memory. */
+/**
+ * Txns before its last snapshot are only in the log, and those after it also in the leader's
+ * memory.
+ */
 function history(random: Random): FakeDisk {
   const server = StorageHarness.fresh();
   for (const epoch of EPOCHS) {
-    for (const kind of ["acceptedEpoch", "currentEpoch"] as const) server.storage.writeEpoch(kind, epoch);
+    for (const kind of ["acceptedEpoch", "currentEpoch"] as const) {
+      server.storage.writeEpoch(kind, epoch);
+    }
     for (let counter = 1, count = random.int(0, 4); counter <= count; counter++) {
       server.logDurably(makeZxid(epoch, counter), makeZxid(epoch, counter));
       if (random.chance(0.12)) server.takeSnapshot();
@@ -71,8 +81,9 @@ async function plansOf(kind: ServerKind, disk: FakeDisk): Promise<Record<string,
     settings: ["standaloneEnabled=false", "snapshotSizeFactor=0"],
     seed: (dataDir) => {
       mkdirSync(join(dataDir, "version-2"), { recursive: true });
-      for (const [name, bytes] of [...disk.files("log"), ...disk.files("snap")])
+      for (const [name, bytes] of [...disk.files("log"), ...disk.files("snap")]) {
         writeFileSync(join(dataDir, "version-2", name), bytes);
+      }
     },
   });
   const leader = ensemble.server(1);

@@ -1,6 +1,6 @@
 /**
- * Configurations that start Apache ZooKeeper also start our server, with the same meaning: Apache's own parser reads
- * the same files.
+ * Configurations that start Apache ZooKeeper also start our server, with the same meaning: Apache's
+ * own parser reads the same files.
  */
 import { mkdirSync, mkdtempSync, rmSync, writeFileSync } from "node:fs";
 import { tmpdir } from "node:os";
@@ -57,12 +57,19 @@ function ours(file: string): string | null {
 
 /** The result of Apache's parser for each file, without the file's name. */
 async function theirs(files: readonly string[]): Promise<string[]> {
-  const options = ["-Xmx128m", "-XX:TieredStopAtLevel=1", "-Dorg.slf4j.simpleLogger.defaultLogLevel=off"];
+  const options = [
+    "-Xmx128m",
+    "-XX:TieredStopAtLevel=1",
+    "-Dorg.slf4j.simpleLogger.defaultLogLevel=off",
+  ];
   const { stdout } = await execa("java", [...options, "-cp", apacheClassPath!, PROBE, ...files]);
   return stdout.split("\n").map((line) => line.slice(line.indexOf("\t") + 1));
 }
 
-/** Lines that are added to a configuration of three servers: correct, unusual and wrong values of every kind. */
+/**
+ * Lines that are added to a configuration of three servers: correct, unusual and wrong values of
+ * every kind.
+ */
 const LINES = [
   ...[
     "tickTime",
@@ -71,12 +78,17 @@ const LINES = [
     "connectToLearnerMasterLimit",
     "maxClientCnxns",
     "clientPortListenBacklog",
-  ].flatMap((key) => ["-1", "7", "+7", "007", "1.5", "7s", "", "99999999999"].map((value) => `${key}=${value}`)),
-  ...["minSessionTimeout", "maxSessionTimeout", "autopurge.snapRetainCount", "autopurge.purgeInterval"].flatMap((key) =>
-    ["-1", "0", "30000", "soon"].map((value) => `${key}=${value}`),
+  ].flatMap((key) =>
+    ["-1", "7", "+7", "007", "1.5", "7s", "", "99999999999"].map((value) => `${key}=${value}`),
   ),
-  ...["standaloneEnabled", "reconfigEnabled", "quorumListenOnAllIPs", "syncEnabled"].flatMap((key) =>
-    ["true", "FALSE", "yes", "1", ""].map((value) => `${key}=${value}`),
+  ...[
+    "minSessionTimeout",
+    "maxSessionTimeout",
+    "autopurge.snapRetainCount",
+    "autopurge.purgeInterval",
+  ].flatMap((key) => ["-1", "0", "30000", "soon"].map((value) => `${key}=${value}`)),
+  ...["standaloneEnabled", "reconfigEnabled", "quorumListenOnAllIPs", "syncEnabled"].flatMap(
+    (key) => ["true", "FALSE", "yes", "1", ""].map((value) => `${key}=${value}`),
   ),
   ...[
     "forceSync",
@@ -86,7 +98,9 @@ const LINES = [
     "preAllocSize",
     "commitLogCount",
     "globalOutstandingLimit",
-  ].flatMap((key) => ["yes", "NO", "false", "0", "-5", "12k", ""].map((value) => `${key}=${value}`)),
+  ].flatMap((key) =>
+    ["yes", "NO", "false", "0", "-5", "12k", ""].map((value) => `${key}=${value}`),
+  ),
   ...[
     "db.autocreate",
     "enforceQuota",
@@ -125,7 +139,8 @@ const LINES = [
 ];
 
 const THREE =
-  "tickTime=2000\ninitLimit=10\nsyncLimit=5\ndataDir=DATA\nclientPort=2181\nserver.1=a:2888:3888\nserver.2=b:2888:3888\nserver.3=c:2889:3889\n";
+  "tickTime=2000\ninitLimit=10\nsyncLimit=5\ndataDir=DATA\nclientPort=2181\n" +
+  "server.1=a:2888:3888\nserver.2=b:2888:3888\nserver.3=c:2889:3889\n";
 
 describe.skipIf(!javaCompiler)(
   `zoo.cfg beside Apache's parser${unless(javaCompiler, "a JDK with Apache ZooKeeper")}`,
@@ -137,10 +152,14 @@ describe.skipIf(!javaCompiler)(
       names.forEach((name, at) => void expect.soft(ours(files[at]!), name).toBe(apache[at]));
     });
 
-    test("no setting with which Apache starts prevents the start", { timeout: 60_000 }, async () => {
+    test("no setting with which Apache starts prevents the start", {
+      timeout: 60_000,
+    }, async () => {
       const files = LINES.map((line) => write({ text: `${THREE}${line}\n` }));
       const apache = await theirs(files);
-      const stopped = LINES.filter((_, at) => apache[at]!.startsWith("starts") && ours(files[at]!) === null);
+      const stopped = LINES.filter(
+        (_, at) => apache[at]!.startsWith("starts") && ours(files[at]!) === null,
+      );
       expect(stopped).toEqual([]);
       expect(apache.filter((answer) => answer.startsWith("stops")).length).toBeGreaterThan(20);
     });

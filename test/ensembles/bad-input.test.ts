@@ -1,6 +1,6 @@
 /**
- * Invalid input from unknown clients and damaged disks, while other clients use the servers: the sender gets
- * ZooKeeper's answer, the log names the problem, and other clients are not affected.
+ * Invalid input from unknown clients and damaged disks, while other clients use the servers: the
+ * sender gets ZooKeeper's answer, the log names the problem, and other clients are not affected.
  */
 import {
   appendFileSync,
@@ -53,7 +53,9 @@ describe("invalid input from clients", () => {
 
   async function expectNobodyNoticed(): Promise<void> {
     expect((await bystander.getData("/bystander")).data?.toString()).toBe("well");
-    expect((await bystander.setData("/bystander", "well")).ephemeralOwner).toBe(bystander.sessionId);
+    expect((await bystander.setData("/bystander", "well")).ephemeralOwner).toBe(
+      bystander.sessionId,
+    );
     expect(bystander.generation).toBe(1);
     expect(await server.mode()).toBe("leader");
   }
@@ -75,7 +77,9 @@ describe("invalid input from clients", () => {
   test("a wrong password is refused, and the session's owner keeps its connection", async () => {
     const stolen = connectFrame({ sessionId: bystander.sessionId, passwd: garbage(16) });
     const answer = await exchange(server.clientPort, [stolen]);
-    expect(answer?.subarray(4)).toEqual(Buffer.concat([int(0), int(0), long(0n), int(16), Buffer.alloc(17)]));
+    expect(answer?.subarray(4)).toEqual(
+      Buffer.concat([int(0), int(0), long(0n), int(16), Buffer.alloc(17)]),
+    );
     await expectNobodyNoticed();
   });
 
@@ -87,14 +91,19 @@ describe("invalid input from clients", () => {
 
   test("a truncated record is answered with MARSHALLINGERROR, and the session continues", async () => {
     const cut = request(1, ...op.cut(op.getData("/a".repeat(50)), 99));
-    const answer = await exchange(server.clientPort, [connectFrame(), cut, request(2, ...op.closeSession)]);
+    const answer = await exchange(server.clientPort, [
+      connectFrame(),
+      cut,
+      request(2, ...op.closeSession),
+    ]);
     expect(answer!.readInt32BE(41 + 4)).toBe(1);
     expect(answer!.readInt32BE(41 + 16)).toBe(MARSHALLINGERROR);
     expect(answer!.readInt32BE(61 + 4)).toBe(2);
     await expectNobodyNoticed();
   });
 
-  // Apache checks the parent before the path, so some invalid paths are reported as nodes with a missing parent.
+  // Apache checks the parent before the path, so some invalid paths are reported as nodes with a
+  // missing parent.
   test.each([
     ["relative", BADARGUMENTS],
     ["/a\u0000b", BADARGUMENTS],
@@ -108,7 +117,11 @@ describe("invalid input from clients", () => {
     ["/a/", NONODE],
   ])("a create of the path %j gets %i", async (path, code) => {
     const create = request(1, ...op.create(path));
-    const answer = await exchange(server.clientPort, [connectFrame(), create, request(2, ...op.closeSession)]);
+    const answer = await exchange(server.clientPort, [
+      connectFrame(),
+      create,
+      request(2, ...op.closeSession),
+    ]);
     expect(answer!.readInt32BE(41 + 4)).toBe(1);
     expect(answer!.readInt32BE(41 + 16)).toBe(code);
     await expectNobodyNoticed();
@@ -118,17 +131,26 @@ describe("invalid input from clients", () => {
     expect(await exchange(server.clientPort, [Buffer.from("abcd")])).toEqual(Buffer.alloc(0));
   });
 
-  test.each(["quorum", "election"])("invalid bytes on the %s port end only that connection", async (kind) => {
-    const port = kind === "quorum" ? server.ports.quorum : server.ports.election;
-    for (const [index, length] of [1, 40, 4096, 300_000].entries()) await exchange(port, [garbage(length, index + 1)]);
-    await exchange(port, [int(-1), garbage(100)]);
-    await exchange(port, [long(-65536n), long(99n), int(1 << 30), garbage(100)]);
-    await expectNobodyNoticed();
-    expect((await ensemble.followers()).length).toBe(2);
-  });
+  test.each(["quorum", "election"])(
+    "invalid bytes on the %s port end only that connection",
+    async (kind) => {
+      const port = kind === "quorum" ? server.ports.quorum : server.ports.election;
+      for (const [index, length] of [1, 40, 4096, 300_000].entries()) {
+        await exchange(port, [garbage(length, index + 1)]);
+      }
+      await exchange(port, [int(-1), garbage(100)]);
+      await exchange(port, [long(-65536n), long(99n), int(1 << 30), garbage(100)]);
+      await expectNobodyNoticed();
+      expect((await ensemble.followers()).length).toBe(2);
+    },
+  );
 
-  test("fifty connections that send garbage do not affect other clients", { timeout: 60_000 }, async () => {
-    const others = Array.from({ length: 50 }, (_, i) => exchange(server.clientPort, [garbage(3, i + 1)]));
+  test("fifty connections that send garbage do not affect other clients", {
+    timeout: 60_000,
+  }, async () => {
+    const others = Array.from({ length: 50 }, (_, i) =>
+      exchange(server.clientPort, [garbage(3, i + 1)]),
+    );
     await expectNobodyNoticed();
     await Promise.all(others);
     await expectNobodyNoticed();
@@ -183,7 +205,8 @@ describe("damaged disks", () => {
     const end = usedBytes(file);
     // Half a record, as after a crash during a write; it was never acknowledged.
     const descriptor = openSync(file, "r+");
-    // The log has txns for opening the session, creating 50 znodes and closing the session; this would be the next one.
+    // The log has txns for opening the session, creating 50 znodes and closing the session; this
+    // would be the next one.
     const nextZxid = 53n;
     const entry = Buffer.concat([long(0n), int(1), long(nextZxid), garbage(40)]);
     writeSync(descriptor, Buffer.concat([long(12345n), int(200), entry]), 0, 72, end);
@@ -209,7 +232,9 @@ describe("damaged disks", () => {
     expect(server.log).not.toContain("    at ");
   });
 
-  test("if the newest snapshot is damaged, the one before it is used", { timeout: 60_000 }, async () => {
+  test("if the newest snapshot is damaged, the one before it is used", {
+    timeout: 60_000,
+  }, async () => {
     await using ensemble = await startEnsemble({ servers: 1, settings: ["snapCount=30"] });
     const { server, file: newest } = await killedAfter(ensemble, 200, "snapshot");
     flipBit(newest, Math.floor(statSync(newest).size / 2));
@@ -219,7 +244,9 @@ describe("damaged disks", () => {
     expect(server.log).toMatch(/WARN .*snapshot\.[0-9a-f]+/);
   });
 
-  test("a snapshot that was incomplete when the server was killed is ignored", { timeout: 60_000 }, async () => {
+  test("a snapshot that was incomplete when the server was killed is ignored", {
+    timeout: 60_000,
+  }, async () => {
     await using ensemble = await startEnsemble({ servers: 1, settings: ["snapCount=30"] });
     const { server, file: newest } = await killedAfter(ensemble, 200, "snapshot");
     truncateSync(newest, Math.floor(statSync(newest).size / 2));

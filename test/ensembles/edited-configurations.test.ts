@@ -1,6 +1,6 @@
 /**
- * With `reconfigEnabled`, the data contains a configuration too. A configuration that the operator has written has
- * precedence.
+ * With `reconfigEnabled`, the data contains a configuration too. A configuration that the operator
+ * has written has precedence.
  */
 import { cpSync, readFileSync, rmSync } from "node:fs";
 import { join } from "node:path";
@@ -13,11 +13,18 @@ import { connect } from "./one-session.ts";
 const SETTINGS = ["reconfigEnabled=true", "standaloneEnabled=false", "skipACL=yes"];
 const OBSERVER = "server.9=127.0.0.1:1:2:observer;127.0.0.1:3";
 
-const fileOf = (server: ServerProcess, name: string): string => readFileSync(join(server.directory, name), "utf8");
+const fileOf = (server: ServerProcess, name: string): string =>
+  readFileSync(join(server.directory, name), "utf8");
 
-/** Three servers with the node /a. Their configuration is in a snapshot, or in the txn of a reconfig. */
+/**
+ * Three servers with the node /a. Their configuration is in a snapshot, or in the txn of a
+ * reconfig.
+ */
 async function used(reconfigured: boolean): Promise<Ensemble> {
-  const ensemble = await startEnsemble({ servers: 3, settings: [...SETTINGS, `snapCount=${reconfigured ? 1000 : 4}`] });
+  const ensemble = await startEnsemble({
+    servers: 3,
+    settings: [...SETTINGS, `snapCount=${reconfigured ? 1000 : 4}`],
+  });
   await using zk = connect(ensemble.addresses);
   if (reconfigured) await zk.reconfig({ joining: [OBSERVER] });
   await zk.create("/a");
@@ -62,7 +69,9 @@ describe.each([
     await original.server(1).kill();
     copyData(original.server(1), other.server(1));
     other.server(1).start();
-    await until("its data", async () => other.server(1).log.includes("Snapshot and log are loaded"));
+    await until("its data", async () =>
+      other.server(1).log.includes("Snapshot and log are loaded"),
+    );
     other.server(2).start();
     await other.serves(15_000);
     await using zk = connect(other.server(1).address);
@@ -76,7 +85,9 @@ describe.each([
     const last = ensemble.server(3);
     last.configure((text) => text.replace(/^server\.[12]=.*\n/gm, ""));
     last.start();
-    const file = await until("the advice", async () => / run: rm (\S+)/.exec(last.log)?.[1], { timeoutMs: 10_000 });
+    const file = await until("the advice", async () => / run: rm (\S+)/.exec(last.log)?.[1], {
+      timeoutMs: 10_000,
+    });
     expect(await last.mode()).toBe(null);
     await last.kill();
     rmSync(file);
@@ -88,12 +99,16 @@ describe.each([
   });
 });
 
-test("a zoo.cfg that is generated at each start does not undo a reconfig", { timeout: 60_000 }, async () => {
+test("a zoo.cfg that is generated at each start does not undo a reconfig", {
+  timeout: 60_000,
+}, async () => {
   await using ensemble = await used(true);
   for (let start = 0; start < 2; start++) {
     await ensemble.killAll();
     ensemble.startAll();
-    for (const server of ensemble.servers) expect(await configurationOf(server)).toContain(OBSERVER);
+    for (const server of ensemble.servers) {
+      expect(await configurationOf(server)).toContain(OBSERVER);
+    }
   }
   await ensemble.killAll();
   for (const server of ensemble.servers) rmSync(/ run: rm (\S+)/.exec(server.log)![1]!);

@@ -1,4 +1,7 @@
-/** Servers are killed with kill -9 under load: acknowledged writes remain, and sessions continue, on all servers. */
+/**
+ * Servers are killed with kill -9 under load: acknowledged writes remain, and sessions continue, on
+ * all servers.
+ */
 import { mkdirSync, writeFileSync } from "node:fs";
 import { join } from "node:path";
 import { expect, test } from "vitest";
@@ -15,7 +18,9 @@ async function startWriters(ensemble: Ensemble): Promise<SteadyWriter[]> {
   const zk = connect(ensemble.addresses);
   await zk.create("/load", null);
   await zk.close();
-  return Promise.all(Array.from({ length: WRITERS }, (_, i) => SteadyWriter.start(ensemble.addresses, `w${i}`)));
+  return Promise.all(
+    Array.from({ length: WRITERS }, (_, i) => SteadyWriter.start(ensemble.addresses, `w${i}`)),
+  );
 }
 
 /** Waits for some more writes. */
@@ -28,10 +33,15 @@ async function moreWrites(writers: readonly SteadyWriter[], count = 50): Promise
   }
 }
 
-/** Connects a client to this server only. `lost` returns the client's later state changes, after one more write. */
+/**
+ * Connects a client to this server only. `lost` returns the client's later state changes, after one
+ * more write.
+ */
 async function undisturbed(server: ServerProcess): Promise<{ lost(): Promise<string[]> }> {
   const states: string[] = [];
-  const zk = connect(server.address, { observer: { stateChanged: (state) => void states.push(state) } });
+  const zk = connect(server.address, {
+    observer: { stateChanged: (state) => void states.push(state) },
+  });
   await zk.connected();
   states.length = 0;
   return {
@@ -44,9 +54,16 @@ async function undisturbed(server: ServerProcess): Promise<{ lost(): Promise<str
   };
 }
 
-async function expectNothingLost(ensemble: Ensemble, writers: readonly SteadyWriter[]): Promise<void> {
-  for (const server of ensemble.servers)
-    expect(differences(writers, await loadOf(server)), `on server ${server.id}`).toEqual({ lost: [], invented: [] });
+async function expectNothingLost(
+  ensemble: Ensemble,
+  writers: readonly SteadyWriter[],
+): Promise<void> {
+  for (const server of ensemble.servers) {
+    expect(differences(writers, await loadOf(server)), `on server ${server.id}`).toEqual({
+      lost: [],
+      invented: [],
+    });
+  }
 }
 
 test("after repeated kill -9 of the leader, no acknowledged write is lost and all sessions continue", {
@@ -67,12 +84,16 @@ test("after repeated kill -9 of the leader, no acknowledged write is lost and al
   }
   await Promise.all(writers.map((writer) => writer.stop()));
   expect(writers.map(({ zk }) => zk.sessionId)).toEqual(sessions);
-  for (const { zk, ephemeral } of writers) expect((await zk.exists(ephemeral))?.ephemeralOwner).toBe(zk.sessionId);
+  for (const { zk, ephemeral } of writers) {
+    expect((await zk.exists(ephemeral))?.ephemeralOwner).toBe(zk.sessionId);
+  }
   await expectNothingLost(ensemble, writers);
   await Promise.all(writers.map(({ zk }) => zk.close()));
 });
 
-test("after kill -9 of all three servers, every acknowledged write is still there", { timeout: 120_000 }, async () => {
+test("after kill -9 of all three servers, every acknowledged write is still there", {
+  timeout: 120_000,
+}, async () => {
   await using ensemble = await startEnsemble({ servers: 3 });
   const writers = await startWriters(ensemble);
   for (let round = 0; round < 2; round++) {
@@ -83,14 +104,21 @@ test("after kill -9 of all three servers, every acknowledged write is still ther
     await moreWrites(writers);
   }
   await Promise.all(writers.map((writer) => writer.stop()));
-  for (const { zk, ephemeral } of writers) expect((await zk.exists(ephemeral))?.ephemeralOwner).toBe(zk.sessionId);
+  for (const { zk, ephemeral } of writers) {
+    expect((await zk.exists(ephemeral))?.ephemeralOwner).toBe(zk.sessionId);
+  }
   await expectNothingLost(ensemble, writers);
   await Promise.all(writers.map(({ zk }) => zk.close()));
 });
 
-test("a follower with an empty data directory receives all data again", { timeout: 120_000 }, async () => {
+test("a follower with an empty data directory receives all data again", {
+  timeout: 120_000,
+}, async () => {
   // Enough txns that the leader must send its whole tree instead of single txns.
-  await using ensemble = await startEnsemble({ servers: 3, settings: ["snapCount=400", "commitLogCount=100"] });
+  await using ensemble = await startEnsemble({
+    servers: 3,
+    settings: ["snapCount=400", "commitLogCount=100"],
+  });
   const writers = await startWriters(ensemble);
   await moreWrites(writers, 300);
   const [follower] = await ensemble.followers();
@@ -113,7 +141,11 @@ test("a follower with an empty data directory receives all data again", { timeou
 test("with db.autocreate=false a server without data does not vote, and joins the servers that have data", {
   timeout: 90_000,
 }, async () => {
-  await using ensemble = await startEnsemble({ servers: 3, settings: ["db.autocreate=false"], start: false });
+  await using ensemble = await startEnsemble({
+    servers: 3,
+    settings: ["db.autocreate=false"],
+    start: false,
+  });
   for (const { directory } of ensemble.servers) {
     mkdirSync(directory);
     writeFileSync(join(directory, "initialize"), "");
@@ -130,8 +162,8 @@ test("with db.autocreate=false a server without data does not vote, and joins th
   emptied!.wipe();
   emptied!.start();
   leader.start();
-  // Writes that the two remaining servers had committed together with the third may be exactly those that the emptied
-  // server has lost.
+  // Writes that the two remaining servers had committed together with the third may be exactly
+  // those that the emptied server has lost.
   await sleep(3000);
   expect([await emptied!.mode(), await leader.mode()]).toEqual([null, null]);
   other!.start();
@@ -140,7 +172,9 @@ test("with db.autocreate=false a server without data does not vote, and joins th
   await expectNothingLost(ensemble, writers);
 });
 
-test("a follower that was stopped receives only its missing txns", { timeout: 90_000 }, async () => {
+test("a follower that was stopped receives only its missing txns", {
+  timeout: 90_000,
+}, async () => {
   await using ensemble = await startEnsemble({ servers: 3 });
   const writers = await startWriters(ensemble);
   const [follower] = await ensemble.followers();
@@ -148,7 +182,8 @@ test("a follower that was stopped receives only its missing txns", { timeout: 90
   await moreWrites(writers, 30);
   follower!.start();
   await follower!.serves();
-  // A server that is paused for longer than syncLimit is disconnected by its leader, and joins again.
+  // A server that is paused for longer than syncLimit is disconnected by its leader, and joins
+  // again.
   await moreWrites(writers);
   follower!.pause();
   await sleep(6000);

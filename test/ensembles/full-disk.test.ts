@@ -16,7 +16,8 @@ function tmpfsMounts(): boolean {
   const probe = "/tmp/zoetrope-tmpfs-probe";
   mkdirSync(probe, { recursive: true });
   const mounted =
-    execaSync("mount", ["-t", "tmpfs", "-o", "size=64k", "probe", probe], { reject: false }).exitCode === 0;
+    execaSync("mount", ["-t", "tmpfs", "-o", "size=64k", "probe", probe], { reject: false })
+      .exitCode === 0;
   if (mounted) execaSync("umount", [probe]);
   rmSync(probe, { recursive: true, force: true });
   return mounted;
@@ -35,7 +36,9 @@ class SmallDisks implements Disposable {
   }
 
   [Symbol.dispose](): void {
-    for (const server of this.#servers) execaSync("umount", ["-l", server.filesDir], { reject: false });
+    for (const server of this.#servers) {
+      execaSync("umount", ["-l", server.filesDir], { reject: false });
+    }
   }
 }
 
@@ -47,7 +50,11 @@ test.runIf(mayMount)(
   "when a disk is full, reads continue, and writes continue as soon as there is space (needs Linux, root)",
   { timeout: 120_000 },
   async () => {
-    await using ensemble = await startEnsemble({ servers: 3, start: false, settings: ["preAllocSize=64"] });
+    await using ensemble = await startEnsemble({
+      servers: 3,
+      start: false,
+      settings: ["preAllocSize=64"],
+    });
     using _disks = new SmallDisks(ensemble.servers);
     ensemble.startAll();
     await ensemble.serves();
@@ -63,10 +70,14 @@ test.runIf(mayMount)(
     for (const victim of [await ensemble.leader(), (await ensemble.followers())[0]!]) {
       await moreWrites();
       fillDisk(victim.filesDir);
-      await until("the server to notice", () => / ERROR The disk is full: /.test(victim.log), { timeoutMs: 30_000 });
+      await until("the server to notice", () => / ERROR The disk is full: /.test(victim.log), {
+        timeoutMs: 30_000,
+      });
       await moreWrites();
       freeDisk(victim.filesDir);
-      await until("the server to go on", () => / INFO {2}There is room /.test(victim.log), { timeoutMs: 30_000 });
+      await until("the server to go on", () => / INFO {2}There is room /.test(victim.log), {
+        timeoutMs: 30_000,
+      });
       await ensemble.serves();
     }
 
@@ -75,8 +86,8 @@ test.runIf(mayMount)(
     const reader = connect(ensemble.addresses);
     await reader.exists("/load");
     for (const server of ensemble.servers) fillDisk(server.filesDir);
-    // Writes still succeed while the logs have allocated blocks. After that, there is no write for longer than
-    // syncLimit, and sessions must survive.
+    // Writes still succeed while the logs have allocated blocks. After that, there is no write for
+    // longer than syncLimit, and sessions must survive.
     for (let before = -1; writer.acknowledged.size !== before; ) {
       before = writer.acknowledged.size;
       await sleep(STALLED_MS);
@@ -86,8 +97,12 @@ test.runIf(mayMount)(
     for (const server of ensemble.servers) freeDisk(server.filesDir);
     await moreWrites();
     await writer.stop();
-    for (const server of ensemble.servers)
-      expect(differences([writer], await loadOf(server)), `on server ${server.id}`).toEqual({ lost: [], invented: [] });
+    for (const server of ensemble.servers) {
+      expect(differences([writer], await loadOf(server)), `on server ${server.id}`).toEqual({
+        lost: [],
+        invented: [],
+      });
+    }
     await writer.zk.close();
     await reader.close();
   },

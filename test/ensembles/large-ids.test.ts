@@ -8,11 +8,16 @@ import { inCheckout } from "../../src/testing/support/checkout.ts";
 
 const IDS = [1001, 70_000, 2 ** 31 - 2];
 
-test("every id that zoo.cfg accepts can leave, join and be made the leader", { timeout: 90_000 }, async () => {
+test("every id that zoo.cfg accepts can leave, join and be made the leader", {
+  timeout: 90_000,
+}, async () => {
   await using ensemble = await startEnsemble({
     servers: 3,
     start: false,
-    settings: ["reconfigEnabled=true", "DigestAuthenticationProvider.superDigest=super:D/InIHSb7yEEbrWz8b9l71RjZJU="],
+    settings: [
+      "reconfigEnabled=true",
+      "DigestAuthenticationProvider.superDigest=super:D/InIHSb7yEEbrWz8b9l71RjZJU=",
+    ],
     ownSettings: ({ admin }) => [
       "admin.enableServer=true",
       `admin.serverPort=${admin}`,

@@ -1,4 +1,7 @@
-/** Every server can read acknowledged data again, however large it is and whatever jute.maxbuffer is now. */
+/**
+ * Every server can read acknowledged data again, however large it is and whatever jute.maxbuffer is
+ * now.
+ */
 import { expect, test } from "vitest";
 import { type Ensemble, startEnsemble } from "../../linearizability/cluster/ensemble.ts";
 import type { ZooKeeper } from "../../src/client/index.ts";
@@ -14,7 +17,9 @@ async function createEphemerals(zk: ZooKeeper): Promise<void> {
   for (let first = 0; first < EPHEMERALS; first += OPS_OF_MULTI) {
     const transaction = zk.transaction();
     for (let i = first; i < first + OPS_OF_MULTI; i++) {
-      transaction.create(`/locks/a-name-that-is-as-long-as-many-are-${i}`, null, { ephemeral: true });
+      transaction.create(`/locks/a-name-that-is-as-long-as-many-are-${i}`, null, {
+        ephemeral: true,
+      });
     }
     multis.push(transaction.commit());
   }
@@ -33,7 +38,9 @@ async function expectEverywhere(ensemble: Ensemble, locks: number): Promise<void
   for (const server of ensemble.servers) {
     const zk = connect(server.address);
     await zk.sync("/");
-    expect((await zk.getData("/large")).data?.equals(DATA), `/large on server ${server.id}`).toBe(true);
+    expect((await zk.getData("/large")).data?.equals(DATA), `/large on server ${server.id}`).toBe(
+      true,
+    );
     expect(await zk.getChildren("/locks"), `locks on server ${server.id}`).toHaveLength(locks);
     await zk.close();
   }

@@ -4,7 +4,11 @@ import { once } from "node:events";
 import { createConnection } from "node:net";
 import { setTimeout as sleep } from "node:timers/promises";
 import { expect, test } from "vitest";
-import { type Ensemble, type EnsembleOptions, startEnsemble } from "../../linearizability/cluster/ensemble.ts";
+import {
+  type Ensemble,
+  type EnsembleOptions,
+  startEnsemble,
+} from "../../linearizability/cluster/ensemble.ts";
 import { apacheClassPath } from "../../linearizability/cluster/installed.ts";
 import { zoetrope } from "../../linearizability/cluster/launch.ts";
 import { freePorts } from "../../linearizability/cluster/ports.ts";
@@ -23,7 +27,8 @@ async function operated({
   const ports = await freePorts(3);
   const ensemble = await startEnsemble({
     servers: 3,
-    // An Apache server may take itself for the leader although it has changed its vote, and then waits for initLimit.
+    // An Apache server may take itself for the leader although it has changed its vote, and then
+    // waits for initLimit.
     settings: [
       "tickTime=2000",
       "initLimit=5",
@@ -46,34 +51,47 @@ test("each server becomes the leader in turn; no request fails, and no client lo
 }, async () => {
   const { ensemble, admin } = await operated();
   await using _ = ensemble;
-  const writers = await Promise.all(ensemble.servers.map(({ id, address }) => SteadyWriter.start(address, `w${id}`)));
+  const writers = await Promise.all(
+    ensemble.servers.map(({ id, address }) => SteadyWriter.start(address, `w${id}`)),
+  );
   for (const successor of [1, 2, 3, 1]) {
     const before = await ensemble.leader();
     const outcome = await lead(String(successor), "--admin", admin);
     if (before.id === successor) {
-      expect(outcome).toEqual({ exitCode: 1, output: expect.stringContaining(`Server ${successor} already leads`) });
+      expect(outcome).toEqual({
+        exitCode: 1,
+        output: expect.stringContaining(`Server ${successor} already leads`),
+      });
       continue;
     }
     expect(outcome, ensemble.logs).toEqual({ exitCode: 0, output: `Server ${successor} leads.` });
     expect((await ensemble.leader()).id).toBe(successor);
     const written = writers.map(({ acknowledged }) => acknowledged.size);
-    await until("every client to write", () => writers.every(({ acknowledged }, i) => acknowledged.size > written[i]!));
+    await until("every client to write", () =>
+      writers.every(({ acknowledged }, i) => acknowledged.size > written[i]!),
+    );
   }
   const [, second = "", third = ""] = admin.split(",");
   const nobody = `127.0.0.1:${(await freePorts(1))[0]}`;
   expect(await lead("3", "--admin", `${nobody},${second}`)).toEqual({
     exitCode: 1,
-    output: `${nobody}: no answer: connect ECONNREFUSED ${nobody}.\n${second}: Only the leader can do this: server 1.\nName the leader's AdminServer with --admin.`,
+    output:
+      `${nobody}: no answer: connect ECONNREFUSED ${nobody}.\n${second}: ` +
+      "Only the leader can do this: server 1.\nName the leader's AdminServer with --admin.",
   });
   expect(await lead("4", "--admin", `${third},${admin}`)).toEqual({
     exitCode: 1,
-    output: expect.stringContaining("The leader has not changed: server 4 is not a voting member of this ensemble."),
+    output: expect.stringContaining(
+      "The leader has not changed: server 4 is not a voting member of this ensemble.",
+    ),
   });
   await Promise.all(writers.map((writer) => writer.stop()));
-  // A lost connection would have made the results of its requests unknown; some were always in progress.
+  // A lost connection would have made the results of its requests unknown; some were always in
+  // progress.
   expect(writers.map(({ unknown }) => unknown.size)).toEqual([0, 0, 0]);
-  for (const server of ensemble.servers)
+  for (const server of ensemble.servers) {
     expect(differences(writers, await loadOf(server))).toEqual({ lost: [], invented: [] });
+  }
   await Promise.all(writers.map(({ zk }) => zk.close()));
 });
 
@@ -81,10 +99,17 @@ test("a stopped leader that freezes past its time limit ends, although it then m
   timeout: 60_000,
 }, async () => {
   // The first tick is due after the time limit for stopping.
-  await using ensemble = await startEnsemble({ servers: 3, settings: ["tickTime=8000", "syncLimit=1"] });
+  await using ensemble = await startEnsemble({
+    servers: 3,
+    settings: ["tickTime=8000", "syncLimit=1"],
+  });
   const leader = await ensemble.leader();
   // This client never closes its side, so the server waits for it.
-  const client = createConnection({ host: "127.0.0.1", port: leader.clientPort, allowHalfOpen: true });
+  const client = createConnection({
+    host: "127.0.0.1",
+    port: leader.clientPort,
+    allowHalfOpen: true,
+  });
   const connectRequest = Buffer.alloc(48);
   connectRequest.writeInt32BE(44, 0);
   connectRequest.writeInt32BE(30_000, 16);
@@ -98,7 +123,9 @@ test("a stopped leader that freezes past its time limit ends, although it then m
   // A slow machine may have reached the limit already.
   if (leader.running) leader.pause();
   // Without a leader, the server would open its quorum port for the next election.
-  await Promise.all(ensemble.servers.filter((server) => server !== leader).map((server) => server.kill()));
+  await Promise.all(
+    ensemble.servers.filter((server) => server !== leader).map((server) => server.kill()),
+  );
   await sleep(8200);
   leader.resume();
   expect(await stopped, leader.log).toBe(0);
@@ -113,7 +140,8 @@ test.skipIf(apacheClassPath === null)(
   async () => {
     const { ensemble, admin } = await operated({ kind: ["apache", "apache", "zoetrope"] });
     await using _ = ensemble;
-    // The servers start with equal histories, so the largest number leads or an earlier quorum without it.
+    // The servers start with equal histories, so the largest number leads or an earlier quorum
+    // without it.
     while ((await ensemble.leader()).id !== 3) {
       await (await ensemble.leader()).kill();
       await ensemble.leader();
@@ -151,6 +179,9 @@ test.skipIf(apacheClassPath === null)(
     const zk = connect(ensemble.servers[1]!.address);
     await zk.reconfig({ joining: [`server.4=127.0.0.1:${quorum}:${election}:observer;${client}`] });
     await zk.close();
-    expect(await lead("2", "--admin", admin), ensemble.logs).toEqual({ exitCode: 0, output: "Server 2 leads." });
+    expect(await lead("2", "--admin", admin), ensemble.logs).toEqual({
+      exitCode: 0,
+      output: "Server 2 leads.",
+    });
   },
 );

@@ -7,7 +7,8 @@ import type { ServerProcess } from "../../linearizability/cluster/server-process
 import { sleep } from "../../linearizability/cluster/until.ts";
 import { connect } from "../../src/client/index.ts";
 
-const three = () => startEnsemble({ servers: 3, ownSettings: ({ home }) => [`dataLogDir=${home}-log`] });
+const three = () =>
+  startEnsemble({ servers: 3, ownSettings: ({ home }) => [`dataLogDir=${home}-log`] });
 const logOf = ({ directory }: ServerProcess): string => `${directory}-log`;
 
 /** Also removes lastCommitted, which may lag and so must not be what tells of the loss. */
@@ -79,7 +80,9 @@ describe("servers that lose their logs", { timeout: 120_000 }, () => {
     await write(ensemble.server(1));
     await Promise.all(ensemble.servers.map(unmount));
     ensemble.startAll();
-    for (const server of ensemble.servers) await expect.poll(() => server.log).toContain("cause=LOG_LOST");
+    for (const server of ensemble.servers) {
+      await expect.poll(() => server.log).toContain("cause=LOG_LOST");
+    }
     await Promise.all(ensemble.servers.map(mount));
     ensemble.startAll();
     await ensemble.serves();

@@ -1,4 +1,7 @@
-/** An Apache ZooKeeper ensemble is replaced server by server under load, and back, as `zoetrope check-migration` says. */
+/**
+ * An Apache ZooKeeper ensemble is replaced server by server under load, and back, as `zoetrope
+ * check-migration` says.
+ */
 import { join } from "node:path";
 import { fileURLToPath } from "node:url";
 import { expect, test } from "vitest";
@@ -14,7 +17,11 @@ test.skipIf(!isInstalled)(
   `an ensemble moves to Zoetrope and back without losing a write or a session${unless(isInstalled, "Apache ZooKeeper or kazoo")}`,
   { timeout: 400_000 },
   async () => {
-    await using ensemble = await startEnsemble({ servers: 3, kind: "apache", settings: ["tickTime=1000"] });
+    await using ensemble = await startEnsemble({
+      servers: 3,
+      kind: "apache",
+      settings: ["tickTime=1000"],
+    });
     await using writer = new InteractiveProgram(kazooPython!, [WRITER, ensemble.addresses]);
     await writer.hears(/ready/);
     const move = async (kind: ServerKind, ...options: readonly string[]): Promise<void> => {
@@ -23,7 +30,9 @@ test.skipIf(!isInstalled)(
       for (let left = 3; left > 0; left--) {
         const { exitCode, output } = await check();
         expect(exitCode, output).toBe(0);
-        const server = ensemble.server(Number(/Replace this server next: Server (\d)/.exec(output)?.[1]));
+        const server = ensemble.server(
+          Number(/Replace this server next: Server (\d)/.exec(output)?.[1]),
+        );
         expect(await server.mode()).toBe(left === 1 ? "leader" : "follower");
         if (left === 3) {
           const withFiles = await check("--config", join(server.directory, "zoo.cfg"));

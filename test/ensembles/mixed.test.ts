@@ -25,7 +25,9 @@ describe.skipIf(apacheClassPath === null)(
       expect(leader.kind).toBe("apache");
 
       const zk = connect(ours.address, { sessionTimeoutMs: 15_000 });
-      const other = connect(ensemble.server(leader.id === 2 ? 3 : 2).address, { sessionTimeoutMs: 15_000 });
+      const other = connect(ensemble.server(leader.id === 2 ? 3 : 2).address, {
+        sessionTimeoutMs: 15_000,
+      });
       await zk.create("/mixed", "through Zoetrope");
       await zk.create("/mixed/e", null, { ephemeral: true });
       await other.sync("/mixed");
@@ -38,7 +40,10 @@ describe.skipIf(apacheClassPath === null)(
       expect((await zk.getData("/mixed")).data?.toString()).toBe("through Apache");
       const sets = Array.from({ length: 500 }, (_, i) => zk.setData("/mixed", `value ${i}`, i + 1));
       expect((await Promise.all(sets)).at(-1)).toMatchObject({ version: 501 });
-      const stats = await Promise.all([zk.exists("/mixed"), other.sync("/").then(() => other.exists("/mixed"))]);
+      const stats = await Promise.all([
+        zk.exists("/mixed"),
+        other.sync("/").then(() => other.exists("/mixed")),
+      ]);
       expect(stats[0]).toEqual(stats[1]);
 
       const { sessionId } = zk;
@@ -64,7 +69,10 @@ describe.skipIf(apacheClassPath === null)(
     });
 
     test("all servers can restart with the data on their disks", { timeout: 120_000 }, async () => {
-      await using ensemble = await startEnsemble({ servers: 3, kind: ["zoetrope", "apache", "apache"] });
+      await using ensemble = await startEnsemble({
+        servers: 3,
+        kind: ["zoetrope", "apache", "apache"],
+      });
       const zk = connect(ensemble.addresses);
       await zk.create("/kept", "1");
       for (let i = 0; i < 300; i++) await zk.setData("/kept", String(i));

@@ -1,4 +1,7 @@
-/** A reconfig moves the ports of a running server; the same with Apache ZooKeeper, if it is installed. */
+/**
+ * A reconfig moves the ports of a running server; the same with Apache ZooKeeper, if it is
+ * installed.
+ */
 import { readFileSync } from "node:fs";
 import { join } from "node:path";
 import { expect, onTestFinished, test } from "vitest";
@@ -43,7 +46,9 @@ test.for(["zoetrope", "apache"] as const)(
       for await (const state of zk.states()) if (state === "Disconnected") lost++;
     })();
     await zk.reconfig({
-      joining: [`server.1=127.0.0.1:${quorumPort}:${electionPort}:participant;127.0.0.1:${clientPort}`],
+      joining: [
+        `server.1=127.0.0.1:${quorumPort}:${electionPort}:participant;127.0.0.1:${clientPort}`,
+      ],
     });
     await until("the new client port", async () => (await modeOf(clientPort)) === "follower");
     expect(await modeOf(moved.clientPort)).toBe(undefined);

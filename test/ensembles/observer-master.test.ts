@@ -1,6 +1,6 @@
 /**
- * Observers of Zoetrope and of Apache ZooKeeper that learn from each other's followers (`observerMasterPort`). On one
- * machine, only one follower can have the port.
+ * Observers of Zoetrope and of Apache ZooKeeper that learn from each other's followers
+ * (`observerMasterPort`). On one machine, only one follower can have the port.
  */
 import { describe, expect, onTestFinished, test } from "vitest";
 import { type Ensemble, startEnsemble } from "../../linearizability/cluster/ensemble.ts";
@@ -27,10 +27,14 @@ async function ensembleOf(voters: ServerKind, observer: ServerKind): Promise<Ens
 const syncedObservers = async (server: ServerProcess): Promise<string | undefined> =>
   /^zk_synced_observers\t(.*)$/m.exec(await server.ask("mntr"))?.[1];
 
-/** If server 1 needs more than a second, the observer first learns from the leader, which notices later that it left. */
+/**
+ * If server 1 needs more than a second, the observer first learns from the leader, which notices
+ * later that it left.
+ */
 async function learnsFromFollower(ensemble: Ensemble): Promise<void> {
   const leader = await ensemble.leader();
-  const counts = () => Promise.all([ensemble.server(1), leader].map((one) => syncedObservers(one).catch(() => "")));
+  const counts = () =>
+    Promise.all([ensemble.server(1), leader].map((one) => syncedObservers(one).catch(() => "")));
   await expect.poll(counts).toEqual(["1", "0"]);
 }
 
@@ -40,7 +44,10 @@ function clientOf(server: ServerProcess): ZooKeeper {
   return zk;
 }
 
-/** A client of the observer and one of the leader see each other's writes, and both keep their session. */
+/**
+ * A client of the observer and one of the leader see each other's writes, and both keep their
+ * session.
+ */
 async function workTogether(ensemble: Ensemble, path: string): Promise<void> {
   // A follower counts its observer before that serves clients.
   await ensemble.server(4).serves();
@@ -54,9 +61,14 @@ async function workTogether(ensemble: Ensemble, path: string): Promise<void> {
   expect((await Promise.all(sets)).at(-1)).toMatchObject({ version: 300 });
   expect(seen).toEqual(["NodeDataChanged"]);
   await other.sync(path);
-  // Apache's leader may answer a sync of its own client before it has applied everything that is committed.
-  if (ensemble.server(3).kind === "apache")
-    await until("the leader to apply the writes", async () => (await other.exists(path))?.version === 300);
+  // Apache's leader may answer a sync of its own client before it has applied everything that is
+  // committed.
+  if (ensemble.server(3).kind === "apache") {
+    await until(
+      "the leader to apply the writes",
+      async () => (await other.exists(path))?.version === 300,
+    );
+  }
   expect(String((await other.getData(path)).data)).toBe("value 299");
   await other.setData(path, "from the leader");
   await zk.sync(path);
@@ -66,7 +78,10 @@ async function workTogether(ensemble: Ensemble, path: string): Promise<void> {
   await sleep(5000);
   expect((await other.exists(`${path}/e`))?.ephemeralOwner).toBe(sessionId);
   await zk.close();
-  await until("the end of the ephemeral node", async () => (await other.exists(`${path}/e`)) === null);
+  await until(
+    "the end of the ephemeral node",
+    async () => (await other.exists(`${path}/e`)) === null,
+  );
 }
 
 test("a Zoetrope observer learns from a follower, from the leader when that dies, and from the follower again", {
@@ -75,7 +90,9 @@ test("a Zoetrope observer learns from a follower, from the leader when that dies
   await using ensemble = await ensembleOf("zoetrope", "zoetrope");
   const leader = await ensemble.leader();
   await learnsFromFollower(ensemble);
-  await expect.poll(() => ensemble.server(4).ask("mntr")).toMatch(/^zk_observer_master_id\t[123]$/m);
+  await expect
+    .poll(() => ensemble.server(4).ask("mntr"))
+    .toMatch(/^zk_observer_master_id\t[123]$/m);
   await workTogether(ensemble, "/a");
   const zk = clientOf(ensemble.server(4));
   await zk.exists("/a");
@@ -84,7 +101,10 @@ test("a Zoetrope observer learns from a follower, from the leader when that dies
     for await (const state of zk.states()) states.push(state);
   })();
   await ensemble.server(1).kill();
-  await until("the leader to serve the observer", async () => (await syncedObservers(leader)) === "1");
+  await until(
+    "the leader to serve the observer",
+    async () => (await syncedObservers(leader)) === "1",
+  );
   await zk.setData("/a", "after");
   expect(states).not.toContain("Disconnected");
   ensemble.server(1).start();
@@ -112,7 +132,10 @@ describe.skipIf(apacheClassPath === null)(
       await learnsFromFollower(ensemble);
       await workTogether(ensemble, "/a");
       await follower.kill();
-      await until("the leader to serve the observer", async () => (await syncedObservers(leader)) === "1");
+      await until(
+        "the leader to serve the observer",
+        async () => (await syncedObservers(leader)) === "1",
+      );
       follower.start();
       await until("the observer to return", observed, { timeoutMs: 60_000 });
       await workTogether(ensemble, "/b");
@@ -130,9 +153,13 @@ describe.skipIf(apacheClassPath === null)(
       const zk = clientOf(ensemble.server(3));
       for (let i = 0; i < 20; i++) await zk.create(`/b${i}`, "1");
       master.start();
-      await until("the observer to return", async () => (await syncedObservers(master).catch(() => "")) === "1", {
-        timeoutMs: 60_000,
-      });
+      await until(
+        "the observer to return",
+        async () => (await syncedObservers(master).catch(() => "")) === "1",
+        {
+          timeoutMs: 60_000,
+        },
+      );
       await workTogether(ensemble, "/c");
       const reader = clientOf(ensemble.server(4));
       expect(await reader.getChildren("/")).toEqual(expect.arrayContaining(["b0", "b19", "c"]));

@@ -34,30 +34,40 @@ function flipBit({ filesDir }: ServerProcess, at = 1000): { name: string; bytes:
 for (const others of ["zoetrope", "apache"] as const) {
   const isPossible = others === "zoetrope" || apacheClassPath !== null;
   const name = `a follower with a damaged log is repaired by ${others} servers, and keeps that log`;
-  test.runIf(isPossible)(`${name}${unless(isPossible, "Apache ZooKeeper")}`, { timeout: 120_000 }, async () => {
-    await using ensemble = await startEnsemble({
-      servers: 3,
-      kind: ["zoetrope", others, others],
-      settings: ["preAllocSize=64"],
-    });
-    const victim = ensemble.server(1);
-    await write(victim);
-    await victim.kill();
-    const { name, bytes } = flipBit(victim);
-    victim.start();
-    expect(await victim.serves()).toBe("follower");
-    expect(await countAt(victim)).toBe(NODES);
-    expect(victim.log).toMatch(new RegExp(`ERROR .*${name} is damaged at offset \\d+.*code=DAMAGED`));
-    const aside = readdirSync(victim.filesDir).find((one) => one.startsWith("damaged-") && one.endsWith(name))!;
-    expect(readFileSync(join(victim.filesDir, aside)).equals(bytes)).toBe(true);
-    await (await ensemble.leader()).kill();
-    await ensemble.leader();
-    await victim.serves();
-    expect(await countAt(victim)).toBe(NODES);
-  });
+  test.runIf(isPossible)(
+    `${name}${unless(isPossible, "Apache ZooKeeper")}`,
+    { timeout: 120_000 },
+    async () => {
+      await using ensemble = await startEnsemble({
+        servers: 3,
+        kind: ["zoetrope", others, others],
+        settings: ["preAllocSize=64"],
+      });
+      const victim = ensemble.server(1);
+      await write(victim);
+      await victim.kill();
+      const { name, bytes } = flipBit(victim);
+      victim.start();
+      expect(await victim.serves()).toBe("follower");
+      expect(await countAt(victim)).toBe(NODES);
+      expect(victim.log).toMatch(
+        new RegExp(`ERROR .*${name} is damaged at offset \\d+.*code=DAMAGED`),
+      );
+      const aside = readdirSync(victim.filesDir).find(
+        (one) => one.startsWith("damaged-") && one.endsWith(name),
+      )!;
+      expect(readFileSync(join(victim.filesDir, aside)).equals(bytes)).toBe(true);
+      await (await ensemble.leader()).kill();
+      await ensemble.leader();
+      await victim.serves();
+      expect(await countAt(victim)).toBe(NODES);
+    },
+  );
 }
 
-test("the last copy of committed txns is kept, and salvage continues from it", { timeout: 120_000 }, async () => {
+test("the last copy of committed txns is kept, and salvage continues from it", {
+  timeout: 120_000,
+}, async () => {
   await using ensemble = await startEnsemble({ servers: 3, settings: ["preAllocSize=64"] });
   const [a, b, c] = ensemble.servers as [ServerProcess, ServerProcess, ServerProcess];
   await countAt(c);
@@ -72,7 +82,16 @@ test("the last copy of committed txns is kept, and salvage continues from it", {
   expect(await a.ended).toBe(1);
   expect(a.log).toContain("HISTORY_AT_STAKE");
   const salvage = () =>
-    zoetrope("salvage", a.dataDir, b.dataDir, c.dataDir, "--from", a.dataDir, "--apply", "--servers=3");
+    zoetrope(
+      "salvage",
+      a.dataDir,
+      b.dataDir,
+      c.dataDir,
+      "--from",
+      a.dataDir,
+      "--apply",
+      "--servers=3",
+    );
   expect(await salvage()).toMatchObject({ exitCode: 1 });
   await ensemble.stopAll();
   expect(await salvage()).toMatchObject({ exitCode: 0 });
@@ -81,22 +100,32 @@ test("the last copy of committed txns is kept, and salvage continues from it", {
   for (const server of ensemble.servers) expect(await countAt(server)).toBe(NODES);
 });
 
-test("salvage finds the best of the damaged copies, and says what is lost", { timeout: 120_000 }, async () => {
+test("salvage finds the best of the damaged copies, and says what is lost", {
+  timeout: 120_000,
+}, async () => {
   await using ensemble = await startEnsemble({ servers: 3, settings: ["preAllocSize=64"] });
   await write(ensemble.server(1));
   await ensemble.killAll();
   for (const server of ensemble.servers) {
     const log = readdirSync(server.filesDir).find((one) => one.startsWith("log."))!;
-    flipBit(server, readFileSync(join(server.filesDir, log)).indexOf(server.id === 2 ? "/n40" : "/n20"));
+    flipBit(
+      server,
+      readFileSync(join(server.filesDir, log)).indexOf(server.id === 2 ? "/n40" : "/n20"),
+    );
   }
   ensemble.server(3).wipe();
   const directories = ensemble.servers.map(({ dataDir }) => dataDir);
-  for (const options of [[], ["--servers=3"]])
-    expect((await zoetrope("salvage", directories[0]!, "--apply", ...options)).output).toContain("would split");
+  for (const options of [[], ["--servers=3"]]) {
+    expect((await zoetrope("salvage", directories[0]!, "--apply", ...options)).output).toContain(
+      "would split",
+    );
+  }
   const { output } = await zoetrope("salvage", ...directories);
   expect(output).toContain(`continues from ${directories[1]}`);
   expect(output).toMatch(/Lost: the txns of .* after 0x\w+29, up to 0x\w+34/);
-  expect(await zoetrope("salvage", ...directories, "--apply", "--servers=3")).toMatchObject({ exitCode: 0 });
+  expect(await zoetrope("salvage", ...directories, "--apply", "--servers=3")).toMatchObject({
+    exitCode: 0,
+  });
   ensemble.startAll();
   await ensemble.serves();
   for (const server of ensemble.servers) expect(await countAt(server)).toBe(40);
@@ -112,8 +141,12 @@ test.skipIf(apacheClassPath === null)(
       start: false,
       settings: ["preAllocSize=64"],
     });
-    for (const server of ensemble.servers)
-      server.wrap = (launch) => ({ ...launch, env: { ...launch.env, _JAVA_OPTIONS: "-Dfile.encoding=US-ASCII" } });
+    for (const server of ensemble.servers) {
+      server.wrap = (launch) => ({
+        ...launch,
+        env: { ...launch.env, _JAVA_OPTIONS: "-Dfile.encoding=US-ASCII" },
+      });
+    }
     for (const [index, kind] of (["apache", "apache", "zoetrope", "zoetrope"] as const).entries()) {
       for (const server of ensemble.servers) server.kind = kind;
       ensemble.startAll();
@@ -122,11 +155,18 @@ test.skipIf(apacheClassPath === null)(
       await zk.create(`/n${index}-café`);
       await zk.close();
       expect(await countAt(ensemble.server(1))).toBe(index + 1);
-      if (index === 0)
+      if (index === 0) {
         expect(
-          (await zoetrope("salvage", ...ensemble.servers.map(({ dataDir }) => dataDir), "--apply", "--servers=3"))
-            .output,
+          (
+            await zoetrope(
+              "salvage",
+              ...ensemble.servers.map(({ dataDir }) => dataDir),
+              "--apply",
+              "--servers=3",
+            )
+          ).output,
         ).toContain("Stop it first");
+      }
       await ensemble.killAll();
     }
     expect(ensemble.logs).toContain("code=DIGEST_MISMATCH");
@@ -134,8 +174,13 @@ test.skipIf(apacheClassPath === null)(
   },
 );
 
-test("a running server finds a flipped bit, and later starts from its own files", { timeout: 60_000 }, async () => {
-  await using ensemble = await startEnsemble({ servers: 1, settings: ["tickTime=200", "preAllocSize=64"] });
+test("a running server finds a flipped bit, and later starts from its own files", {
+  timeout: 60_000,
+}, async () => {
+  await using ensemble = await startEnsemble({
+    servers: 1,
+    settings: ["tickTime=200", "preAllocSize=64"],
+  });
   const server = ensemble.server(1);
   await write(server);
   flipBit(server);

@@ -42,15 +42,21 @@ test("all servers are restarted in turn: clients of the others do not notice, an
   await Promise.all(writers.map((writer) => writer.stop()));
   expect(writers.map((writer) => writer.zk.sessionId)).toEqual(sessions);
   for (const { ephemeral } of writers) expect(await zk.exists(ephemeral)).not.toBeNull();
-  expect(differences(writers, await loadOf(ensemble.server(1)))).toEqual({ lost: [], invented: [] });
+  expect(differences(writers, await loadOf(ensemble.server(1)))).toEqual({
+    lost: [],
+    invented: [],
+  });
   await Promise.all([zk, ...writers.map((writer) => writer.zk)].map((client) => client.close()));
   const longest = pauses.map((pause) => pause.toFixed(0)).join(", ");
-  process.stdout.write(`Servers restarted in turn. Longest pauses of writers on the others: ${longest} ms\n`);
+  process.stdout.write(
+    `Servers restarted in turn. Longest pauses of writers on the others: ${longest} ms\n`,
+  );
 });
 
 /** A client whose server was restarted may still be connecting. */
 async function everybodyWrites(writers: readonly SteadyWriter[]): Promise<void> {
   const before = writers.map(({ acknowledged }) => acknowledged.size);
-  const written = () => writers.every(({ acknowledged }, index) => acknowledged.size > before[index]! + 50);
+  const written = () =>
+    writers.every(({ acknowledged }, index) => acknowledged.size > before[index]! + 50);
   await until("every client to write", written, { timeoutMs: SESSION_MS });
 }

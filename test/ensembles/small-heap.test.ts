@@ -14,25 +14,30 @@ const WATCHES = {
     op.addWatch(`/${n.toString(2).padStart(24, "0")}`, AddWatchMode.persistentRecursive),
 };
 
-test.for(Object.entries(WATCHES))("a server with a heap of 64 MB survives four clients with %s", async ([, watch]) => {
-  const launcher = zoetropeLauncher({ nodeArgs: ["--max-old-space-size=64"] });
-  await using ensemble = await startEnsemble({ servers: 1, launcher });
-  const port = ensemble.server(1).clientPort;
-  let watches = 0;
-  const untilDisconnected = async (): Promise<void> => {
-    const client = await TcpClient.open({ port });
-    let unanswered = 0;
-    const send = (): void => {
-      unanswered = 500;
-      client.send(Buffer.concat(Array.from({ length: unanswered }, () => request(0, ...watch(watches++)))));
+test.for(Object.entries(WATCHES))(
+  "a server with a heap of 64 MB survives four clients with %s",
+  async ([, watch]) => {
+    const launcher = zoetropeLauncher({ nodeArgs: ["--max-old-space-size=64"] });
+    await using ensemble = await startEnsemble({ servers: 1, launcher });
+    const port = ensemble.server(1).clientPort;
+    let watches = 0;
+    const untilDisconnected = async (): Promise<void> => {
+      const client = await TcpClient.open({ port });
+      let unanswered = 0;
+      const send = (): void => {
+        unanswered = 500;
+        client.send(
+          Buffer.concat(Array.from({ length: unanswered }, () => request(0, ...watch(watches++)))),
+        );
+      };
+      client.onReply = () => void (--unanswered === 0 && send());
+      send();
+      await new Promise<void>((resolve) => {
+        client.onLost = resolve;
+      });
     };
-    client.onReply = () => void (--unanswered === 0 && send());
-    send();
-    await new Promise<void>((resolve) => {
-      client.onLost = resolve;
-    });
-  };
-  await Promise.all(Array.from({ length: 4 }, untilDisconnected));
-  await (await TcpClient.open({ port })).close();
-  expect(ensemble.server(1).log).toContain("CLIENT_MEMORY_LOW");
-});
+    await Promise.all(Array.from({ length: 4 }, untilDisconnected));
+    await (await TcpClient.open({ port })).close();
+    expect(ensemble.server(1).log).toContain("CLIENT_MEMORY_LOW");
+  },
+);

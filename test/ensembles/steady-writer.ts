@@ -7,7 +7,10 @@ import { connect } from "./one-session.ts";
 
 /** Number of concurrent writes, so that some are in progress at every crash. */
 const DEPTH = 8;
-/** Between two writes of one of them. Without it, most of the tests' time goes into more writes than they need. */
+/**
+ * Between two writes of one of them. Without it, most of the tests' time goes into more writes than
+ * they need.
+ */
 const PAUSE_MS = 40;
 const PAUSE_AFTER_LOSS_MS = 20;
 
@@ -78,7 +81,9 @@ export async function loadOf(server: ServerProcess): Promise<Map<string, string>
       found.set(path, (await zk.getData(path)).data?.toString() ?? "");
     };
     // Read in batches, so that not all replies are in memory at once.
-    for (let i = 0; i < paths.length; i += 1000) await Promise.all(paths.slice(i, i + 1000).map(read));
+    for (let i = 0; i < paths.length; i += 1000) {
+      await Promise.all(paths.slice(i, i + 1000).map(read));
+    }
     return found;
   } finally {
     await zk.close();

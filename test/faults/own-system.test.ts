@@ -1,4 +1,7 @@
-/** `npm run faults` and its check, as docs/check-your-ensemble.md and docs/history-format.md describe them. */
+/**
+ * `npm run faults` and its check, as docs/check-your-ensemble.md and docs/history-format.md
+ * describe them.
+ */
 import { cpSync, mkdtempSync, readFileSync, rmSync, writeFileSync } from "node:fs";
 import { tmpdir } from "node:os";
 import { join } from "node:path";
@@ -16,12 +19,16 @@ afterAll(() => rmSync(folder, { recursive: true, force: true }));
 const OPTIONS = { cwd: folder, all: true, reject: false } as const;
 const FAULTS = inCheckout("build/linearizability/run/main.js");
 const faults = (...args: string[]) => execaNode(FAULTS, ["--load=0.3", ...args], OPTIONS);
-const check = (...args: string[]) => execaNode(inCheckout("build/linearizability/checker/main.js"), args, OPTIONS);
+const check = (...args: string[]) =>
+  execaNode(inCheckout("build/linearizability/checker/main.js"), args, OPTIONS);
 const childrenOf = (addresses: string, path: string) =>
   inSession(addresses, (zk) => zk.sync(path).then(() => zk.getChildren(path)));
 
 test("a given ensemble with other data is judged with its logs under a module's faults, and left as it was", async () => {
-  await using ensemble = await startEnsemble({ servers: 3, settings: ["snapCount=20", "preAllocSize=16"] });
+  await using ensemble = await startEnsemble({
+    servers: 3,
+    settings: ["snapCount=20", "preAllocSize=16"],
+  });
   const { addresses, pids, servers } = ensemble;
   await inSession(addresses, async (zk) => {
     await zk.create("/theirs");
@@ -52,7 +59,10 @@ test("a given ensemble with other data is judged with its logs under a module's 
   const [run] = newestRuns(join(folder, "runs"));
   cpSync(run!, `${run}-2`, { recursive: true });
   writeFileSync(join(run!, "summary.json"), '{"findings": ["server 1 ended by itself"]}');
-  expect(await check()).toMatchObject({ exitCode: 1, all: expect.stringContaining("1 of 2 histories are valid.") });
+  expect(await check()).toMatchObject({
+    exitCode: 1,
+    all: expect.stringContaining("1 of 2 histories are valid."),
+  });
 }, 240_000);
 
 test("after a start has failed, no other server is stopped", async () => {
@@ -66,7 +76,9 @@ test("after a start has failed, no other server is stopped", async () => {
     "--start=echo no such unit >&2; false",
     "--out=failed",
   );
-  for await (const line of running) if (line.includes("heal: no more faults")) running.kill("SIGINT");
+  for await (const line of running) {
+    if (line.includes("heal: no more faults")) running.kill("SIGINT");
+  }
   expect((await running).all).toMatch(/"start" of server .* has failed: .*: no such unit/);
   expect(ensemble.running).toHaveLength(2);
 }, 120_000);
@@ -78,10 +90,18 @@ test.each(["Ctrl-C", "a closed output"])(
     const { addresses } = ensemble;
     await inSession(addresses, (zk) => zk.create("/mine"));
     const running = faults(`--connect=${addresses}/mine`, "--stop=false", "--start=false");
-    await expect.poll(() => inSession(addresses, (zk) => zk.getAllChildrenNumber("/mine"))).toBeGreaterThan(20);
-    if (how === "Ctrl-C") running.kill("SIGINT");
-    else running.stdout.destroy();
-    expect(await running).toMatchObject({ exitCode: 130, all: expect.stringContaining("--nemesis none") });
+    await expect
+      .poll(() => inSession(addresses, (zk) => zk.getAllChildrenNumber("/mine")))
+      .toBeGreaterThan(20);
+    if (how === "Ctrl-C") {
+      running.kill("SIGINT");
+    } else {
+      running.stdout.destroy();
+    }
+    expect(await running).toMatchObject({
+      exitCode: 130,
+      all: expect.stringContaining("--nemesis none"),
+    });
     expect(await childrenOf(addresses, "/mine")).toEqual([]);
   },
 );
@@ -89,7 +109,9 @@ test.each(["Ctrl-C", "a closed output"])(
 test.skipIf(referenceClassPath === null)(
   `a command's servers are killed with their shell${unless(referenceClassPath !== null, "Apache ZooKeeper 3.9")}`,
   async () => {
-    const command = `java -Xmx128m -XX:TieredStopAtLevel=1 -cp '${referenceClassPath}' org.apache.zookeeper.server.quorum.QuorumPeerMain {config}; true`;
+    const command =
+      `java -Xmx128m -XX:TieredStopAtLevel=1 -cp '${referenceClassPath}' ` +
+      "org.apache.zookeeper.server.quorum.QuorumPeerMain {config}; true";
     const { all, exitCode } = await faults(
       `--command=${command}`,
       "--nemesis=kill-leader",
@@ -99,7 +121,9 @@ test.skipIf(referenceClassPath === null)(
     );
     expect(exitCode, all).toBe(0);
     // Apache's answers may be wrong on a busy machine, so the verdict is not required.
-    expect((await check("--under=command")).all).toMatch(/atomic broadcast +[\d,]+ txns +(holds|nothing found)/);
+    expect((await check("--under=command")).all).toMatch(
+      /atomic broadcast +[\d,]+ txns +(holds|nothing found)/,
+    );
     const repeat = openRun(newestRuns(join(folder, "command"))[0]!).manifest.command.replace(
       "npm run faults --",
       `node ${FAULTS} --list`,
@@ -115,10 +139,15 @@ test.each([
   ["--containers=a", "--containers needs --connect"],
   ["--peer=etcd", "--peer takes"],
 ])("%s is refused with a sentence", async (args, sentence) => {
-  expect(await faults(...args.split(" "))).toMatchObject({ exitCode: 2, all: expect.stringContaining(sentence) });
+  expect(await faults(...args.split(" "))).toMatchObject({
+    exitCode: 2,
+    all: expect.stringContaining(sentence),
+  });
 });
 
-const EXAMPLE = /```jsonl\n(.*?)```/s.exec(readFileSync(inCheckout("docs/history-format.md"), "utf8"))![1]!;
+const EXAMPLE = /```jsonl\n(.*?)```/s.exec(
+  readFileSync(inCheckout("docs/history-format.md"), "utf8"),
+)![1]!;
 
 test.each([
   ["the documented example", EXAMPLE, 1, "verdict: violation of read after sync"],
@@ -128,11 +157,24 @@ test.each([
     0,
     "verdict: valid",
   ],
-  ["an unknown error", EXAMPLE.replace("NONODE", "NoNode"), 2, ":7: field err: expected the name of an error"],
-  ["a clock that goes back", EXAMPLE.replace('"t":40', '"t":25'), 2, ":5: field t: expected 30 or later"],
+  [
+    "an unknown error",
+    EXAMPLE.replace("NONODE", "NoNode"),
+    2,
+    ":7: field err: expected the name of an error",
+  ],
+  [
+    "a clock that goes back",
+    EXAMPLE.replace('"t":40', '"t":25'),
+    2,
+    ":5: field t: expected 30 or later",
+  ],
   ["a history of Jepsen", "0 :invoke :read nil\n", 2, "add --model register"],
   ["an empty file", "", 2, "expected a history"],
 ])("the verdict on %s", async (_, text, exitCode, sentence) => {
   writeFileSync(join(folder, "history"), text);
-  expect(await check("history")).toMatchObject({ exitCode, all: expect.stringContaining(sentence) });
+  expect(await check("history")).toMatchObject({
+    exitCode,
+    all: expect.stringContaining(sentence),
+  });
 });

@@ -1,4 +1,7 @@
-/** `npm run check:zab` finds known bugs of Apache ZooKeeper. `npm run check -- zab` runs it on our own server. */
+/**
+ * `npm run check:zab` finds known bugs of Apache ZooKeeper. `npm run check -- zab` runs it on our
+ * own server.
+ */
 import { existsSync, mkdtempSync, rmSync } from "node:fs";
 import { tmpdir } from "node:os";
 import { join } from "node:path";
@@ -11,45 +14,60 @@ const out = mkdtempSync(join(tmpdir(), "zoetrope-zab-"));
 afterAll(() => rmSync(out, { recursive: true, force: true }));
 
 const zab = (...args: string[]) =>
-  execaNode(inCheckout("build/linearizability/peers/main.js"), [`--out=${out}`, ...args], { reject: false });
+  execaNode(inCheckout("build/linearizability/peers/main.js"), [`--out=${out}`, ...args], {
+    reject: false,
+  });
 const isInstalled = ["3.9.1", "3.9.3", "3.9.4"].every(
-  (version) => referenceClassPath !== null && existsSync(join(referenceClassPath, `../../../apache-${version}`)),
+  (version) =>
+    referenceClassPath !== null &&
+    existsSync(join(referenceClassPath, `../../../apache-${version}`)),
 );
 const LEADS = "EPOCH_ANNOUNCED,SYNCHRONIZE,SERVING";
 const JOINS = "FOLLOWERINFO,ACKEPOCH,HISTORY_SENT,ACK";
 
-describe.skipIf(!isInstalled)(`Apache ZooKeeper${unless(isInstalled, "one of 3.9.1, 3.9.3 and 3.9.4")}`, () => {
-  test("generated paths find the bugs of 3.9.1", async () => {
-    const running = zab("--peer=3.9.1", "--seed=1", "--shrink-seconds=0");
-    const wanted = new Set(["4394", "4643", "4646"]);
-    for await (const line of running)
-      if (wanted.delete(/ZOOKEEPER-(\d+)/.exec(line)?.[1] ?? "") && wanted.size === 0) running.kill();
-    expect([...wanted]).toEqual([]);
-  }, 400_000);
+describe.skipIf(!isInstalled)(
+  `Apache ZooKeeper${unless(isInstalled, "one of 3.9.1, 3.9.3 and 3.9.4")}`,
+  () => {
+    test("generated paths find the bugs of 3.9.1", async () => {
+      const running = zab("--peer=3.9.1", "--seed=1", "--shrink-seconds=0");
+      const wanted = new Set(["4394", "4643", "4646"]);
+      for await (const line of running) {
+        if (wanted.delete(/ZOOKEEPER-(\d+)/.exec(line)?.[1] ?? "") && wanted.size === 0) {
+          running.kill();
+        }
+      }
+      expect([...wanted]).toEqual([]);
+    }, 400_000);
 
-  test.each([
-    [4394, "3.9.1", "3.9.3", `peer-leads,${LEADS},propose,FOLLOWERINFO,ACKEPOCH,HISTORY_SENT,commit`],
-    [
-      4925,
-      "3.9.3",
-      "3.9.4",
-      `server-leads,${LEADS},${JOINS},propose,commit,peers-crash,peer-leads,${LEADS},propose,commit,${JOINS},peers-crash,server-leads`,
-    ],
-    [
-      5094,
-      "3.9.4",
-      "zoetrope",
-      `peer-leads,${LEADS},${JOINS},propose,commit,propose,ACK,link-breaks,peers-crash,peer-leads,${LEADS},FOLLOWERINFO,ACKEPOCH,propose,commit,link-breaks`,
-    ],
-  ])(
-    "ZOOKEEPER-%d is reported for %s, and not for %s",
-    async (report, broken, mended, path) => {
-      const { stdout } = await zab(`--peer=${broken},${mended}`, `--path=${path}`);
-      expect(stdout.split("\n").slice(-2), stdout).toEqual([
-        expect.stringContaining(`ZOOKEEPER-${report}`),
-        expect.stringContaining("no violation"),
-      ]);
-    },
-    120_000,
-  );
-});
+    test.each([
+      [
+        4394,
+        "3.9.1",
+        "3.9.3",
+        `peer-leads,${LEADS},propose,FOLLOWERINFO,ACKEPOCH,HISTORY_SENT,commit`,
+      ],
+      [
+        4925,
+        "3.9.3",
+        "3.9.4",
+        `server-leads,${LEADS},${JOINS},propose,commit,peers-crash,peer-leads,${LEADS},propose,commit,${JOINS},peers-crash,server-leads`,
+      ],
+      [
+        5094,
+        "3.9.4",
+        "zoetrope",
+        `peer-leads,${LEADS},${JOINS},propose,commit,propose,ACK,link-breaks,peers-crash,peer-leads,${LEADS},FOLLOWERINFO,ACKEPOCH,propose,commit,link-breaks`,
+      ],
+    ])(
+      "ZOOKEEPER-%d is reported for %s, and not for %s",
+      async (report, broken, mended, path) => {
+        const { stdout } = await zab(`--peer=${broken},${mended}`, `--path=${path}`);
+        expect(stdout.split("\n").slice(-2), stdout).toEqual([
+          expect.stringContaining(`ZOOKEEPER-${report}`),
+          expect.stringContaining("no violation"),
+        ]);
+      },
+      120_000,
+    );
+  },
+);

@@ -1,4 +1,7 @@
-/** Hostile clients and a well-behaved one on an in-memory server. The well-behaved client must not be affected. */
+/**
+ * Hostile clients and a well-behaved one on an in-memory server. The well-behaved client must not
+ * be affected.
+ */
 import { ErrorCode } from "../../src/common/protocol/error-codes.ts";
 import { OpCode } from "../../src/common/protocol/opcodes.ts";
 import { Random } from "../../src/testing/random.ts";
@@ -36,7 +39,12 @@ export function fuzz(seed: number, steps: number): FuzzOutcome {
   } catch (error) {
     problem = (error as Error).stack ?? String(error);
   }
-  return { requests: run.requests, answers: run.answers, longestTurnMs: run.longestTurnMs, problem };
+  return {
+    requests: run.requests,
+    answers: run.answers,
+    longestTurnMs: run.longestTurnMs,
+    problem,
+  };
 }
 
 class FuzzRun {
@@ -56,7 +64,10 @@ class FuzzRun {
   constructor(seed: number) {
     this.#random = new Random(seed);
     this.#hostile = new HostileRequests(this.#random);
-    this.#must(this.#witness.one(...op.create("/witness")).err === ErrorCode.OK, "the witness has a node");
+    this.#must(
+      this.#witness.one(...op.create("/witness")).err === ErrorCode.OK,
+      "the witness has a node",
+    );
     for (let i = 0; i < HOSTILE_CLIENTS; i++) this.#clients.push(this.#server.connect(40_000));
     this.#server.immediate = false;
   }
@@ -78,10 +89,19 @@ class FuzzRun {
     this.#witnesses();
     const { totalBytes } = server.service.memory.now();
     this.#must(server.service.connectionCount === 1, "only the witness is left");
-    this.#must(server.service.watches.watchCount === 0, `${server.service.watches.watchCount} watches are left`);
-    this.#must(server.counters.outstanding === 0, `${server.counters.outstanding} requests are left`);
+    this.#must(
+      server.service.watches.watchCount === 0,
+      `${server.service.watches.watchCount} watches are left`,
+    );
+    this.#must(
+      server.counters.outstanding === 0,
+      `${server.counters.outstanding} requests are left`,
+    );
     this.#must(totalBytes < MIB, `${totalBytes} bytes are still kept`);
-    this.#must(server.unexpected.length === 0, `events that no chart expects: ${server.unexpected.join()}`);
+    this.#must(
+      server.unexpected.length === 0,
+      `events that no chart expects: ${server.unexpected.join()}`,
+    );
     const errors = server.reports.filter(({ level }) => level === "error");
     this.#must(errors.length === 0, `errors: ${JSON.stringify(errors.slice(0, 3))}`);
   }
@@ -112,7 +132,8 @@ class FuzzRun {
   }
 
   /**
-   * Reads must be answered in their turn, writes when they are committed, and modest clients must not be disconnected.
+   * Reads must be answered in their turn, writes when they are committed, and modest clients must
+   * not be disconnected.
    */
   #witnesses(): void {
     const { service } = this.#server;
@@ -122,7 +143,10 @@ class FuzzRun {
     this.#server.commit();
     this.#server.endTurn();
     const [written] = this.#witness.replies();
-    this.#must(written?.err === ErrorCode.OK, "the witness's write is answered when it is committed");
+    this.#must(
+      written?.err === ErrorCode.OK,
+      "the witness's write is answered when it is committed",
+    );
     const { totalBytes } = service.memory.now();
     this.#must(totalBytes <= MEMORY_BYTES + TURN_BYTES, `${totalBytes} bytes are kept for clients`);
   }

@@ -9,7 +9,10 @@ const COUNTS = [0, 1, 2, 30, 700, 6000];
 const LENGTHS = [1, 20, 900, 30_000, 400_000];
 const HOSTILE_INTS = [-1, -2, 0, 1, 0x7fffffff, -0x80000000, 0x00ffffff, 65_536];
 const NAMES = ["a", "b", "é", "\u001b[2J", "\u202e", "%s", "zookeeper", ".", ""];
-/** The maximum size of a request: slightly above the server's limit, which is therefore exceeded now and then. */
+/**
+ * The maximum size of a request: slightly above the server's limit, which is therefore exceeded now
+ * and then.
+ */
 const MOST_BYTES = 1_060_000;
 
 export class HostileRequests {
@@ -37,7 +40,10 @@ export class HostileRequests {
     const path = this.#path();
     switch (this.#random.below(16)) {
       case 0:
-        return op.create(path, { data: Buffer.alloc(this.#length()), flags: this.#random.below(4) });
+        return op.create(path, {
+          data: Buffer.alloc(this.#length()),
+          flags: this.#random.below(4),
+        });
       case 1:
         return op.create(path, { acl: this.#acl() });
       case 2:
@@ -56,9 +62,15 @@ export class HostileRequests {
       case 7:
         return op.setWatches(this.#random.below(9), this.#paths(), this.#paths(), this.#paths());
       case 8:
-        return op.addWatch(path, this.#random.pick([AddWatchMode.persistent, AddWatchMode.persistentRecursive, 7]));
+        return op.addWatch(
+          path,
+          this.#random.pick([AddWatchMode.persistent, AddWatchMode.persistentRecursive, 7]),
+        );
       case 9:
-        return op.plain(this.#random.pick([OpCode.getEphemerals, OpCode.getAllChildrenNumber]), path);
+        return op.plain(
+          this.#random.pick([OpCode.getEphemerals, OpCode.getAllChildrenNumber]),
+          path,
+        );
       case 10:
         return op.auth("digest", `user${this.#random.below(400)}:x`);
       case 11:
@@ -76,7 +88,11 @@ export class HostileRequests {
 
   #read(path: string): op.RawRequest {
     const watch = this.#random.chance(0.5);
-    return this.#random.pick([op.getData(path, watch), op.exists(path, watch), op.getChildren(path, watch)]);
+    return this.#random.pick([
+      op.getData(path, watch),
+      op.exists(path, watch),
+      op.getChildren(path, watch),
+    ]);
   }
 
   /** Mostly changes that succeed together: new names below the root. */
@@ -85,14 +101,18 @@ export class HostileRequests {
     let made = 0;
     return this.#many(() => {
       const path = `${prefix}${made++}`;
-      return this.#random.chance(0.001) ? op.check(path) : op.create(path, { flags: this.#random.chance(0.5) ? 1 : 0 });
+      return this.#random.chance(0.001)
+        ? op.check(path)
+        : op.create(path, { flags: this.#random.chance(0.5) ? 1 : 0 });
     });
   }
 
   #acl(): Acl[] {
     return this.#many((i) => {
       const scheme = this.#random.pick(["auth", "digest", "digest", "ip", "world"]);
-      const id = { auth: "", digest: `u${i}:x`, ip: `10.0.${i % 256}.0/24`, world: "anyone" }[scheme] as string;
+      const id = { auth: "", digest: `u${i}:x`, ip: `10.0.${i % 256}.0/24`, world: "anyone" }[
+        scheme
+      ] as string;
       return { perms: 1 + this.#random.below(31), scheme, id };
     });
   }

@@ -1,5 +1,6 @@
 /**
- * `npm run tool -- fuzz`: hostile but mostly valid requests to an in-memory server, with a well-behaved client as the witness.
+ * `npm run tool -- fuzz`: hostile but mostly valid requests to an in-memory server, with a
+ * well-behaved client as the witness.
  */
 import { commandLine, integer, positive, runTool } from "../../src/cli/command-line.ts";
 import { fuzz } from "./fuzz-run.ts";
@@ -35,13 +36,15 @@ await runTool(command, ({ seconds, steps, seed: onlySeed }) => {
     if (outcome.problem !== null) {
       failed++;
       process.stdout.write(
-        `seed ${seed}: ${outcome.problem}\n  npm run tool -- fuzz --seed ${seed} --steps ${steps}\n`,
+        `seed ${seed}: ${outcome.problem}\n  npm run tool -- fuzz --seed ` +
+          `${seed} --steps ${steps}\n`,
       );
     }
     seed++;
   } while (onlySeed === undefined && performance.now() < endMs);
   process.stdout.write(
-    `${runs} runs, ${requests} requests, ${failed} failed; the longest turn took ${longestTurnMs.toFixed(0)} ms (seed ${slowestSeed})\n`,
+    `${runs} runs, ${requests} requests, ${failed} failed; ` +
+      `the longest turn took ${longestTurnMs.toFixed(0)} ms (seed ${slowestSeed})\n`,
   );
   return failed > 0 ? 1 : 0;
 });

@@ -1,8 +1,16 @@
 /**
- * Executes the code in docs/guide and compares its output with the comments. Each TypeScript block is a separate
- * module; `127.0.0.1:2181` is an in-memory ensemble.
+ * Executes the code in docs/guide and compares its output with the comments. Each TypeScript block
+ * is a separate module; `127.0.0.1:2181` is an in-memory ensemble.
  */
-import { copyFileSync, mkdirSync, mkdtempSync, readdirSync, rmSync, symlinkSync, writeFileSync } from "node:fs";
+import {
+  copyFileSync,
+  mkdirSync,
+  mkdtempSync,
+  readdirSync,
+  rmSync,
+  symlinkSync,
+  writeFileSync,
+} from "node:fs";
 import { tmpdir } from "node:os";
 import { basename, join } from "node:path";
 import { inspect } from "node:util";
@@ -28,7 +36,9 @@ const promised = (source: string): string[] =>
 /** Blocks with tests are executed by their test runners, in test/consumers. */
 const runnable = (page: string): string[] =>
   blocksOf(page, "ts").filter((source) => !/from "(vitest|@jest\/globals)"/.test(source));
-const pages = readdirSync(GUIDE).filter((file) => file.endsWith(".md") && runnable(file).length > 0);
+const pages = readdirSync(GUIDE).filter(
+  (file) => file.endsWith(".md") && runnable(file).length > 0,
+);
 
 test("every example compiles in strict TypeScript", async () => {
   mkdirSync(EXTRACTED, { recursive: true });
@@ -44,34 +54,47 @@ test("every example compiles in strict TypeScript", async () => {
     `zoetrope${name.slice(1)}`,
     [inCheckout(file.replace(/build\/(.*)\.js/, "$1.ts"))],
   ]);
-  const compilerOptions = { paths: Object.fromEntries(sources), noUnusedLocals: false, noUnusedParameters: false };
+  const compilerOptions = {
+    paths: Object.fromEntries(sources),
+    noUnusedLocals: false,
+    noUnusedParameters: false,
+  };
   writeFileSync(
     join(EXTRACTED, "tsconfig.json"),
     JSON.stringify({ extends: "../../tsconfig.json", compilerOptions, files, include: [] }),
   );
-  const { all } = await execa("tsc", ["-p", EXTRACTED], { preferLocal: true, reject: false, all: true });
+  const { all } = await execa("tsc", ["-p", EXTRACTED], {
+    preferLocal: true,
+    reject: false,
+    all: true,
+  });
   expect(all).toBe("");
 });
 
 describe.each(pages)("%s", (page) => {
   const blocks = runnable(page);
-  test.each(blocks.map((source, index) => [index + 1, source] as const))("block %i", async (index, source) => {
-    await using ensemble = await TestEnsemble.start({ servers: 3, hosts: ["127.0.0.1"] });
-    expect(ensemble.leader).not.toBeNull();
-    mkdirSync(EXTRACTED, { recursive: true });
-    const file = join(EXTRACTED, `${page}-${index}.ts`);
-    writeFileSync(file, source);
-    const printed: string[] = [];
-    const log = vi.spyOn(console, "log").mockImplementation((...values: unknown[]) => {
-      printed.push(values.map((value) => (typeof value === "string" ? value : inspect(value))).join(" "));
-    });
-    try {
-      await import(/* @vite-ignore */ file);
-    } finally {
-      log.mockRestore();
-    }
-    expect(printed).toEqual(promised(source));
-  });
+  test.each(blocks.map((source, index) => [index + 1, source] as const))(
+    "block %i",
+    async (index, source) => {
+      await using ensemble = await TestEnsemble.start({ servers: 3, hosts: ["127.0.0.1"] });
+      expect(ensemble.leader).not.toBeNull();
+      mkdirSync(EXTRACTED, { recursive: true });
+      const file = join(EXTRACTED, `${page}-${index}.ts`);
+      writeFileSync(file, source);
+      const printed: string[] = [];
+      const log = vi.spyOn(console, "log").mockImplementation((...values: unknown[]) => {
+        printed.push(
+          values.map((value) => (typeof value === "string" ? value : inspect(value))).join(" "),
+        );
+      });
+      try {
+        await import(/* @vite-ignore */ file);
+      } finally {
+        log.mockRestore();
+      }
+      expect(printed).toEqual(promised(source));
+    },
+  );
 });
 
 test.skipIf(kazooPython === null)(`Python${unless(kazooPython !== null, "kazoo")}`, async () => {
@@ -84,34 +107,46 @@ test.skipIf(kazooPython === null)(`Python${unless(kazooPython !== null, "kazoo")
   expect(stdout).toBe("{}");
 });
 
-test.skipIf(!curl)(`commands for operators${unless(curl, "curl")}`, { timeout: 60_000 }, async () => {
-  const directory = mkdtempSync(join(tmpdir(), "zoetrope-operate-"));
-  onTestFinished(() => rmSync(directory, { recursive: true, force: true }));
-  const [client, admin] = await freePorts(2);
-  const here = (text: string): string => text.replaceAll(":2181", `:${client}`).replaceAll("8080", `${admin}`);
-  const [config] = blocksOf("operate.md", "ini");
-  writeFileSync(join(directory, "zoo.cfg"), here((config as string).replace("2181", `${client}`)));
-  mkdirSync(join(directory, "bin"));
-  symlinkSync(join(ROOT, "bin", "zoetrope"), join(directory, "bin", "zoetrope"));
-  for (const id of [1, 2, 3])
-    copyFileSync(join(ROOT, `src/cli/explain/fixtures/apache-outages-${id}.log`), join(directory, `zk${id}.log`));
-  const [start, ...others] = blocksOf("operate.md", "sh");
-  const script = [
-    `set -e; PATH="${directory}/bin:$PATH"`,
-    start,
-    "server=$!; trap 'kill $server; wait $server' EXIT",
-    "until curl -fs http://127.0.0.1:8080/readyz; do sleep 0.05; done",
-    "zoetrope cli -server 127.0.0.1:2181 create /app 1",
-    ...others,
-  ];
-  const { all, exitCode } = await execa("bash", ["-c", here(script.join("\n"))], {
-    cwd: directory,
-    all: true,
-    reject: false,
-    timeout: 50_000,
-  });
-  expect(all).toMatch(
-    /The nodes are the same\.[\s\S]*Nodes to create: 0;[\s\S]*restored is ready[\s\S]*server 2, the leader, was paused\.[\s\S]*Nothing is damaged\.$/m,
-  );
-  expect(exitCode).toBe(0);
-});
+test.skipIf(!curl)(
+  `commands for operators${unless(curl, "curl")}`,
+  { timeout: 60_000 },
+  async () => {
+    const directory = mkdtempSync(join(tmpdir(), "zoetrope-operate-"));
+    onTestFinished(() => rmSync(directory, { recursive: true, force: true }));
+    const [client, admin] = await freePorts(2);
+    const here = (text: string): string =>
+      text.replaceAll(":2181", `:${client}`).replaceAll("8080", `${admin}`);
+    const [config] = blocksOf("operate.md", "ini");
+    writeFileSync(
+      join(directory, "zoo.cfg"),
+      here((config as string).replace("2181", `${client}`)),
+    );
+    mkdirSync(join(directory, "bin"));
+    symlinkSync(join(ROOT, "bin", "zoetrope"), join(directory, "bin", "zoetrope"));
+    for (const id of [1, 2, 3]) {
+      copyFileSync(
+        join(ROOT, `src/cli/explain/fixtures/apache-outages-${id}.log`),
+        join(directory, `zk${id}.log`),
+      );
+    }
+    const [start, ...others] = blocksOf("operate.md", "sh");
+    const script = [
+      `set -e; PATH="${directory}/bin:$PATH"`,
+      start,
+      "server=$!; trap 'kill $server; wait $server' EXIT",
+      "until curl -fs http://127.0.0.1:8080/readyz; do sleep 0.05; done",
+      "zoetrope cli -server 127.0.0.1:2181 create /app 1",
+      ...others,
+    ];
+    const { all, exitCode } = await execa("bash", ["-c", here(script.join("\n"))], {
+      cwd: directory,
+      all: true,
+      reject: false,
+      timeout: 50_000,
+    });
+    expect(all).toMatch(
+      /The nodes are the same\.[\s\S]*Nodes to create: 0;[\s\S]*restored is ready[\s\S]*server 2, the leader, was paused\.[\s\S]*Nothing is damaged\.$/m,
+    );
+    expect(exitCode).toBe(0);
+  },
+);

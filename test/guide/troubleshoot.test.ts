@@ -1,4 +1,7 @@
-/** Brings real servers into the situations of docs/guide/troubleshoot.md, and types what the page says. */
+/**
+ * Brings real servers into the situations of docs/guide/troubleshoot.md, and types what the page
+ * says.
+ */
 import { readdirSync, readFileSync, renameSync, rmSync, writeFileSync } from "node:fs";
 import { join } from "node:path";
 import { execa } from "execa";
@@ -11,7 +14,9 @@ import { inCheckout } from "../../src/testing/support/checkout.ts";
 import { GUIDE } from "./blocks.ts";
 
 const PAGE = readFileSync(join(GUIDE, "troubleshoot.md"), "utf8");
-const SECTIONS = new Map(PAGE.split("\n### ").map((text) => [text.slice(0, text.indexOf("\n")), text]));
+const SECTIONS = new Map(
+  PAGE.split("\n### ").map((text) => [text.slice(0, text.indexOf("\n")), text]),
+);
 const ZOETROPE = inCheckout("bin/zoetrope");
 
 interface Situation {
@@ -37,20 +42,29 @@ const spoil =
   (kind: "log" | "snapshot", change: (file: string) => void) =>
   (server: ServerProcess): void => {
     const folder = join(kind === "log" ? logsOf(server) : server.dataDir, "version-2");
-    for (const name of readdirSync(folder)) if (name.startsWith(`${kind}.`)) change(join(folder, name));
+    for (const name of readdirSync(folder)) {
+      if (name.startsWith(`${kind}.`)) change(join(folder, name));
+    }
   };
 const damage = spoil("log", (file) =>
   writeFileSync(file, readFileSync(file, "latin1").replace("/second", "/sekond"), "latin1"),
 );
-const loseLog = (server: ServerProcess) => rmSync(join(logsOf(server), "version-2"), { recursive: true, force: true });
+const loseLog = (server: ServerProcess) =>
+  rmSync(join(logsOf(server), "version-2"), { recursive: true, force: true });
 const promise =
   (text: string) =>
   (_: ServerProcess, { servers }: Ensemble): void => {
-    for (const { filesDir } of servers)
-      for (const name of ["acceptedEpoch", "acceptedEpoch.copy"]) writeFileSync(join(filesDir, name), text);
+    for (const { filesDir } of servers) {
+      for (const name of ["acceptedEpoch", "acceptedEpoch.copy"]) {
+        writeFileSync(join(filesDir, name), text);
+      }
+    }
   };
 
-async function emptyTheOthers(_: ServerProcess, { servers: [, ...others] }: Ensemble): Promise<void> {
+async function emptyTheOthers(
+  _: ServerProcess,
+  { servers: [, ...others] }: Ensemble,
+): Promise<void> {
   for (const server of others) server.wipe();
   others.forEach(loseLog);
   for (const server of others) server.start();
@@ -92,8 +106,20 @@ const SITUATIONS: readonly Situation[] = [
     says: "LOG_LOST",
     cause: (_, { servers }) => servers.slice(0, 2).forEach(loseLog),
   },
-  { title: "A majority is damaged", servers: 3, layouts: [false], says: "BAD_EPOCH_FILE", cause: promise("x") },
-  { title: "A majority is damaged", servers: 3, layouts: [false], says: "ACCEPTED_EPOCH_BEHIND", cause: promise("0") },
+  {
+    title: "A majority is damaged",
+    servers: 3,
+    layouts: [false],
+    says: "BAD_EPOCH_FILE",
+    cause: promise("x"),
+  },
+  {
+    title: "A majority is damaged",
+    servers: 3,
+    layouts: [false],
+    says: "ACCEPTED_EPOCH_BEHIND",
+    cause: promise("0"),
+  },
   {
     title: "A majority is damaged",
     servers: 3,
@@ -111,15 +137,32 @@ const SITUATIONS: readonly Situation[] = [
       renameSync(`${dataDir}.copy/version-2`, filesDir);
     },
   },
-  { title: "The only server is damaged", servers: 1, says: "CORRUPT_RECORD", cause: damage, kept: ["first"] },
+  {
+    title: "The only server is damaged",
+    servers: 1,
+    says: "CORRUPT_RECORD",
+    cause: damage,
+    kept: ["first"],
+  },
   {
     title: "A majority is damaged",
     servers: 3,
     says: "DAMAGED",
     cause: (_, { servers }) => servers.slice(0, 2).forEach(damage),
   },
-  { title: "This server has writes that the others lack", servers: 3, says: "FOREIGN_SERVER", cause: emptyTheOthers },
-  { title: "Take the data of the others", servers: 3, says: "FOREIGN_SERVER", cause: emptyTheOthers, kept: [] },
+  {
+    title: "This server has writes that the others lack",
+    servers: 3,
+    says: "FOREIGN_SERVER",
+    cause: emptyTheOthers,
+  },
+  {
+    title: "Take the data of the others",
+    servers: 3,
+    says: "FOREIGN_SERVER",
+    cause: emptyTheOthers,
+    kept: [],
+  },
   {
     title: "A member is started alone",
     servers: 3,
@@ -158,13 +201,16 @@ async function type(title: string, ensemble: Ensemble): Promise<string> {
     LOGS: logsOf(first),
     ADMIN: `http://127.0.0.1:${first.ports.admin}`,
   };
-  for (const { id, log } of ensemble.servers) writeFileSync(join(first.directory, "..", `zk${id}.log`), log);
+  for (const { id, log } of ensemble.servers) {
+    writeFileSync(join(first.directory, "..", `zk${id}.log`), log);
+  }
   let output = "";
   for (const line of /```sh\n(.*?)\n```/s.exec(SECTIONS.get(title)!)![1]!.split("\n")) {
     const command = line
       .replace(/DIR(\d)/g, env.LOGS === env.DATA ? "$1" : "$1/zoo.cfg")
       .replace("ZXID", /--after (\w+)/.exec(output)?.[1] ?? "");
-    output += (await execa("bash", ["-ec", command], { env, cwd: join(first.directory, "..") })).stdout;
+    output += (await execa("bash", ["-ec", command], { env, cwd: join(first.directory, "..") }))
+      .stdout;
   }
   return output;
 }
@@ -172,13 +218,18 @@ async function type(title: string, ensemble: Ensemble): Promise<string> {
 describe.skipIf(!curl)(`the commands${unless(curl, "curl")}`, { timeout: 90_000 }, () => {
   test("that only look work on running servers", async () => {
     await using ensemble = await filled(3, true);
-    await expect(execa(ZOETROPE, ["compare", ensemble.server(1).dataDir, ensemble.server(2).dataDir])).rejects.toThrow(
-      "give its zoo.cfg",
-    );
+    await expect(
+      execa(ZOETROPE, ["compare", ensemble.server(1).dataDir, ensemble.server(2).dataDir]),
+    ).rejects.toThrow("give its zoo.cfg");
     let output = "";
-    for (const [title, text] of SECTIONS)
-      if (text.includes("```sh") && !SITUATIONS.some((it) => it.title === title)) output += await type(title, ensemble);
-    expect(output).toMatch(/^ok.*leader_id.*leads epoch.*fsynctime.*num_total_watches.*The nodes are the same/s);
+    for (const [title, text] of SECTIONS) {
+      if (text.includes("```sh") && !SITUATIONS.some((it) => it.title === title)) {
+        output += await type(title, ensemble);
+      }
+    }
+    expect(output).toMatch(
+      /^ok.*leader_id.*leads epoch.*fsynctime.*num_total_watches.*The nodes are the same/s,
+    );
     expect(output).toContain(`pid=${ensemble.server(1).pid},`);
     expect(output).not.toMatch(/"error" ?: ?"/);
   });
@@ -202,13 +253,18 @@ describe.skipIf(!curl)(`the commands${unless(curl, "curl")}`, { timeout: 90_000 
       ensemble.startAll();
       await first.serves();
       await using zk = connect(first.address);
-      expect((await zk.getChildren("/")).toSorted()).toEqual([...(kept ?? ["first", "second", "third"]), "zookeeper"]);
+      expect((await zk.getChildren("/")).toSorted()).toEqual([
+        ...(kept ?? ["first", "second", "third"]),
+        "zookeeper",
+      ]);
     },
   );
 });
 
 test("the page has every alert", () => {
-  const alerts = readFileSync(inCheckout("deploy/prometheus/alerts.yml"), "utf8").match(/(?<=- alert: )\w+/g)!;
+  const alerts = readFileSync(inCheckout("deploy/prometheus/alerts.yml"), "utf8").match(
+    /(?<=- alert: )\w+/g,
+  )!;
   expect(alerts.filter((name) => !PAGE.includes(`**${name}**`))).toEqual([]);
 });
 
@@ -218,7 +274,8 @@ test("the page has every code with which storage stops a server", () => {
       .filter((name) => /(?<!\.test)\.ts$/.test(name))
       .map((name) => readFileSync(inCheckout(join(folder, name)), "utf8")),
   );
-  const raised = /(?:because\(|damageIn\([^"\n]*|(?:DamageError\(\{|"STORAGE_FAILED",)\s*code:)\s*"([A-Z_]+)"/g;
+  const raised =
+    /(?:because\(|damageIn\([^"\n]*|(?:DamageError\(\{|"STORAGE_FAILED",)\s*code:)\s*"([A-Z_]+)"/g;
   const codes = [...sources.join("").matchAll(raised)].map(([, code]) => code);
   expect(codes.length).toBeGreaterThan(15);
   expect(codes.filter((code) => !PAGE.includes(`\`${code}\``))).toEqual([]);

@@ -1,5 +1,16 @@
-/** The package as its users get it: packed, installed into an empty project, and used from there. */
-import { cpSync, mkdtempSync, readdirSync, readFileSync, rmSync, statSync, symlinkSync, writeFileSync } from "node:fs";
+/**
+ * The package as its users get it: packed, installed into an empty project, and used from there.
+ */
+import {
+  cpSync,
+  mkdtempSync,
+  readdirSync,
+  readFileSync,
+  rmSync,
+  statSync,
+  symlinkSync,
+  writeFileSync,
+} from "node:fs";
 import { tmpdir } from "node:os";
 import { join, relative } from "node:path";
 import { execa } from "execa";
@@ -18,30 +29,51 @@ const manifest = JSON.parse(readFileSync(inCheckout("package.json"), "utf8")) as
 };
 
 async function pack(folder: string): Promise<string> {
-  const { stdout } = await execa("npm", ["pack", "--silent", "--pack-destination", place], { cwd: folder });
+  const { stdout } = await execa("npm", ["pack", "--silent", "--pack-destination", place], {
+    cwd: folder,
+  });
   return join(place, stdout);
 }
 
-/** Works without a registry: the run-time dependencies are put there first, and npm removes those that nobody declares. */
+/**
+ * Works without a registry: the run-time dependencies are put there first, and npm removes those
+ * that nobody declares.
+ */
 async function install(cwd: string, ...packages: string[]): Promise<void> {
-  const { stdout } = await execa("npm", ["ls", "--omit=dev", "--all", "--parseable"], { cwd: ROOT, lines: true });
-  for (const folder of stdout.slice(1)) cpSync(folder, join(cwd, relative(ROOT, folder)), { recursive: true });
+  const { stdout } = await execa("npm", ["ls", "--omit=dev", "--all", "--parseable"], {
+    cwd: ROOT,
+    lines: true,
+  });
+  for (const folder of stdout.slice(1)) {
+    cpSync(folder, join(cwd, relative(ROOT, folder)), { recursive: true });
+  }
   writeFileSync(join(cwd, "package.json"), '{ "name": "user", "version": "1.0.0" }');
-  await execa("npm", ["install", "--offline", "--no-audit", "--no-fund", "--install-links", ...packages], { cwd });
+  await execa(
+    "npm",
+    ["install", "--offline", "--no-audit", "--no-fund", "--install-links", ...packages],
+    { cwd },
+  );
 }
 
-const shipped = (): string[] => readdirSync(join(installed, "build"), { recursive: true, encoding: "utf8" });
+const shipped = (): string[] =>
+  readdirSync(join(installed, "build"), { recursive: true, encoding: "utf8" });
 
 beforeAll(async () => {
   const tarball = `file:${await pack(ROOT)}`;
   writeAliases(join(place, "aliases"), tarball);
-  const aliases = ["node-zookeeper-client", "zookeeper"].map((name) => `${name}@file:${join(place, "aliases", name)}`);
+  const aliases = ["node-zookeeper-client", "zookeeper"].map(
+    (name) => `${name}@file:${join(place, "aliases", name)}`,
+  );
   await install(project, tarball, ...aliases);
 }, 180_000);
 
 afterAll(() => rmSync(place, { recursive: true, force: true }));
 
-const run = async (file: string, source: string, { cwd = project, flags = [] as string[] } = {}) => {
+const run = async (
+  file: string,
+  source: string,
+  { cwd = project, flags = [] as string[] } = {},
+) => {
   writeFileSync(join(cwd, file), source);
   const { stdout, stderr } = await execa(process.execPath, [...flags, file], { cwd });
   expect(stderr).toBe("");
@@ -54,11 +86,13 @@ test("every export can be imported, and required, without a warning", async () =
   const names = EXPORTED.map((name) => `zoetrope${name.slice(1)}`);
   const imported = await run(
     "import.mjs",
-    `for (const name of ${JSON.stringify(names)}) console.log(name, Object.keys(await import(name)).length > 0);`,
+    `for (const name of ${JSON.stringify(names)}) console.log(name, ` +
+      "Object.keys(await import(name)).length > 0);",
   );
   const required = await run(
     "require.cjs",
-    `for (const name of ${JSON.stringify(names)}) console.log(name, Object.keys(require(name)).length > 0);`,
+    `for (const name of ${JSON.stringify(names)}) console.log(name, ` +
+      "Object.keys(require(name)).length > 0);",
   );
   expect(imported).toBe(names.map((name) => `${name} true`).join("\n"));
   expect(required).toBe(imported);
@@ -92,13 +126,20 @@ test("programs for the older clients work with their package names", async () =>
   expect(await run("older.mjs", named)).toBe("true -122 1");
 });
 
-test.for([[], ["--no-experimental-require-module"]])("require returns the class of zookeeper (%s)", async (flags) => {
-  const source = 'const ZooKeeper = require("zoetrope/compat/zookeeper"); console.log(new ZooKeeper("a:1").state);';
-  expect(await run("class.cjs", source, { flags })).toBe("0");
-});
+test.for([[], ["--no-experimental-require-module"]])(
+  "require returns the class of zookeeper (%s)",
+  async (flags) => {
+    const source =
+      'const ZooKeeper = require("zoetrope/compat/zookeeper"); ' +
+      'console.log(new ZooKeeper("a:1").state);';
+    expect(await run("class.cjs", source, { flags })).toBe("0");
+  },
+);
 
 test("a process that imports and requires the package has one copy of it", async () => {
-  const source = 'import("zoetrope").then(({ connect }) => console.log(connect === require("zoetrope").connect));';
+  const source =
+    'import("zoetrope").then(({ connect }) => console.log(connect === ' +
+    'require("zoetrope").connect));';
   expect(await run("both.cjs", source)).toBe("true");
 });
 
@@ -148,12 +189,17 @@ test("the types are valid in strict TypeScript", async () => {
     "--lib",
     "es2022,esnext.disposable",
   ];
-  const { stdout } = await execa(process.execPath, [compiler, ...options, "user.mts"], { cwd: project, reject: false });
+  const { stdout } = await execa(process.execPath, [compiler, ...options, "user.mts"], {
+    cwd: project,
+    reject: false,
+  });
   expect(stdout).toBe("");
 });
 
 test("the command runs", async () => {
-  const { stdout } = await execa(join(project, "node_modules", ".bin", "zoetrope"), ["version"], { cwd: project });
+  const { stdout } = await execa(join(project, "node_modules", ".bin", "zoetrope"), ["version"], {
+    cwd: project,
+  });
   expect(stdout).toMatch(/^Zoetrope \d/);
 });
 
@@ -165,25 +211,34 @@ test("it has the modules that its exports and its command import, and no others"
 
 test("every module finds the packages that it imports", async () => {
   const modules = shipped().filter((file) => file.endsWith(".js") && file !== "src/cli/main.js");
-  await run("all.mjs", modules.map((file) => `import "./node_modules/zoetrope/build/${file}";`).join("\n"));
+  await run(
+    "all.mjs",
+    modules.map((file) => `import "./node_modules/zoetrope/build/${file}";`).join("\n"),
+  );
 });
 
 test("npm sbom lists the run-time dependencies", async () => {
   const options = ["--sbom-format=cyclonedx", "--package-lock-only", "--install-links"];
   const { stdout } = await execa("npm", ["sbom", ...options], { cwd: project });
-  for (const name of ["xstate", "ws"]) expect(stdout).toContain(`pkg:npm/${name}@${manifest.dependencies[name]}`);
+  for (const name of ["xstate", "ws"]) {
+    expect(stdout).toContain(`pkg:npm/${name}@${manifest.dependencies[name]}`);
+  }
 });
 
 test("the pages contain the licences of the packages that they bundle", () => {
-  const page = (name: string): string => readFileSync(join(installed, "build", "web", `${name}.html`), "utf8");
+  const page = (name: string): string =>
+    readFileSync(join(installed, "build", "web", `${name}.html`), "utf8");
   expect(page("live")).toMatch(/== preact \S+ \(MIT\) ==[^=]+Permission is hereby granted/);
-  for (const name of ["preact", "xstate", "buffer", "ieee754"]) expect(page("lab")).toContain(`\n== ${name} `);
+  for (const name of ["preact", "xstate", "buffer", "ieee754"]) {
+    expect(page("lab")).toContain(`\n== ${name} `);
+  }
 });
 
 test("stack traces show the TypeScript sources", async () => {
   const args = ["--enable-source-maps", "--eval", 'require("zoetrope").connect("")'];
   const { stderr } = await execa(process.execPath, args, { cwd: project, reject: false });
-  const [, file, line] = /node_modules\/zoetrope\/(src\/\S+\.ts):(\d+)/.exec(stderr) ?? expect.fail(stderr);
+  const [, file, line] =
+    /node_modules\/zoetrope\/(src\/\S+\.ts):(\d+)/.exec(stderr) ?? expect.fail(stderr);
   expect(stderr).toContain(readFileSync(inCheckout(file!), "utf8").split("\n")[Number(line) - 1]);
 });
 
@@ -199,17 +254,25 @@ test("the client package works alone, has no server, has source maps, and instal
   expect(readdirSync(join(folder, "build", "src"))).toEqual(["client", "common"]);
   await install(cwd, await pack(folder));
   const files = readdirSync(cwd, { recursive: true, encoding: "utf8" });
-  expect(files.reduce((bytes, file) => bytes + statSync(join(cwd, file)).size, 0)).toBeLessThan(5e6);
+  expect(files.reduce((bytes, file) => bytes + statSync(join(cwd, file)).size, 0)).toBeLessThan(
+    5e6,
+  );
   const args = ["--enable-source-maps", "--eval", 'require("zoetrope-client").connect("")'];
-  expect((await execa(process.execPath, args, { cwd, reject: false })).stderr).toMatch(/client\/connect\.ts:\d+/);
+  expect((await execa(process.execPath, args, { cwd, reject: false })).stderr).toMatch(
+    /client\/connect\.ts:\d+/,
+  );
   const source = `import { connect } from "zoetrope-client"; import { acquireLock } from "zoetrope-client/recipes";
     console.log(typeof connect, typeof acquireLock);`;
   expect(await run("client-alone.mjs", source, { cwd })).toBe("function function");
 
   // An application uses this package, and its tests the ensemble of the other.
-  cpSync(join(cwd, "node_modules", "zoetrope-client"), join(project, "node_modules", "zoetrope-client"), {
-    recursive: true,
-  });
+  cpSync(
+    join(cwd, "node_modules", "zoetrope-client"),
+    join(project, "node_modules", "zoetrope-client"),
+    {
+      recursive: true,
+    },
+  );
   const together = `import { connect, NoNode } from "zoetrope-client"; import { acquireLock } from "zoetrope-client/recipes";
     import { TestEnsemble } from "zoetrope/testing";
     const ensemble = await TestEnsemble.start();

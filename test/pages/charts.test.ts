@@ -1,4 +1,7 @@
-/** The viewer of charts in a real browser at 1280 × 720: build/charts/index.html, and the page of a counterexample. */
+/**
+ * The viewer of charts in a real browser at 1280 × 720: build/charts/index.html, and the page of a
+ * counterexample.
+ */
 import { mkdtempSync, readdirSync, rmSync } from "node:fs";
 import { tmpdir } from "node:os";
 import { join } from "node:path";
@@ -28,7 +31,10 @@ describe.skipIf(executablePath === "")("the viewer of charts (needs chromium)", 
     errors = [];
     page = await browser.newPage({ viewport: SCREEN });
     page.on("pageerror", (error) => errors.push(String(error)));
-    page.on("request", (request) => request.url().startsWith("file:") || errors.push(request.url()));
+    page.on(
+      "request",
+      (request) => request.url().startsWith("file:") || errors.push(request.url()),
+    );
   });
   afterEach(async () => {
     await page.close();
@@ -41,7 +47,9 @@ describe.skipIf(executablePath === "")("the viewer of charts (needs chromium)", 
   const details = () => page.getByRole("complementary", { name: "Details" });
   const clickArrow = (name: string | RegExp) => button(name).locator("text").first().click();
   const labels = (selector: string, within: Page | Locator = page) =>
-    within.locator(`${selector}[aria-label]`).evaluateAll((all) => all.map((it) => it.getAttribute("aria-label")));
+    within
+      .locator(`${selector}[aria-label]`)
+      .evaluateAll((all) => all.map((it) => it.getAttribute("aria-label")));
   /** Where the drawing is on the screen, and its scale. */
   const drawing = () =>
     page.locator(".overview > g").evaluate((it) => {
@@ -53,10 +61,15 @@ describe.skipIf(executablePath === "")("the viewer of charts (needs chromium)", 
     await page.goto(INDEX);
     await pane("follower").waitFor();
     for (const { name, role } of VIEWS) {
-      if (role === "") await page.getByLabel("Other charts").selectOption(name);
-      else await page.getByRole("link", { name, exact: true }).click();
+      if (role === "") {
+        await page.getByLabel("Other charts").selectOption(name);
+      } else {
+        await page.getByRole("link", { name, exact: true }).click();
+      }
       await pane(name).waitFor();
-      await expect.poll(async () => (await drawing()).scale, { message: name }).toBeGreaterThan(0.85);
+      await expect
+        .poll(async () => (await drawing()).scale, { message: name })
+        .toBeGreaterThan(0.85);
       const { x, y, right } = await drawing();
       expect([x > -1, y > 0, right < SCREEN.width + 1], name).not.toContain(false);
       await button("Fit").click();
@@ -72,8 +85,9 @@ describe.skipIf(executablePath === "")("the viewer of charts (needs chromium)", 
       "newEpoch ← event.epoch",
       "step f.1.2",
       "the model checker",
-    ])
+    ]) {
       await details().getByText(text).waitFor();
+    }
     await button(/^spec\/peer\/learner.states.ts:\d+$/).click();
     expect((await page.getByRole("dialog").locator("mark").allTextContents()).join("")).toMatch(
       /^ *\{ *guard: "newerEpoch"/,
@@ -94,7 +108,9 @@ describe.skipIf(executablePath === "")("the viewer of charts (needs chromium)", 
     await details().getByText("the leader's history is on the disk").waitFor();
     await button("following › persistingCurrentEpoch: CURRENT_EPOCH_WRITTEN").waitFor();
     await button(/^spec\/proof\/zab.ts:\d+$/).click();
-    expect(await page.getByRole("dialog").locator("mark").first().textContent()).toContain("ackNewLeader: {");
+    expect(await page.getByRole("dialog").locator("mark").first().textContent()).toContain(
+      "ackNewLeader: {",
+    );
   });
 
   test("an arrow names the guards that are tried before it, and the effects that depend on the state", async () => {
@@ -120,10 +136,15 @@ describe.skipIf(executablePath === "")("the viewer of charts (needs chromium)", 
     await page.mouse.move(100, 300);
     await changes(page.mouse.wheel(0, -200));
     await changes(
-      pane("leader").dragTo(pane("leader"), { sourcePosition: { x: 50, y: 50 }, targetPosition: { x: 150, y: 90 } }),
+      pane("leader").dragTo(pane("leader"), {
+        sourcePosition: { x: 50, y: 50 },
+        targetPosition: { x: 150, y: 90 },
+      }),
     );
     await changes(button("Zoom out").click());
-    for (const key of ["+", "-", "ArrowLeft", "ArrowDown"]) await changes(pane("leader").press(key));
+    for (const key of ["+", "-", "ArrowLeft", "ArrowDown"]) {
+      await changes(pane("leader").press(key));
+    }
     await button("Zoom in").click();
     await button("leading.broadcast").click();
     await details().waitFor();
@@ -176,42 +197,76 @@ describe.skipIf(executablePath === "")("the viewer of charts (needs chromium)", 
     await button("Close following.synchronization").click();
     await page.getByLabel("Search").fill("awaitingUpToDate");
     await page.keyboard.press("Enter");
-    await expect.poll(() => labels(".selected")).toEqual(["following.synchronization.awaitingUpToDate"]);
+    await expect
+      .poll(() => labels(".selected"))
+      .toEqual(["following.synchronization.awaitingUpToDate"]);
   });
 
   test("events lead from an election to serving, back a step, and into another role", async () => {
     await page.goto(INDEX);
     await button("looking").click();
-    const events = ["ELECTED [else]", "LEADER_CONNECTED", "LEADERINFO [newerEpoch]", "ACCEPTED_EPOCH_WRITTEN", "DIFF"];
+    const events = [
+      "ELECTED [else]",
+      "LEADER_CONNECTED",
+      "LEADERINFO [newerEpoch]",
+      "ACCEPTED_EPOCH_WRITTEN",
+      "DIFF",
+    ];
     const fire = (name: string) =>
       page.getByRole("region", { name: "Events" }).getByRole("button", { name }).first().click();
-    for (const name of [...events, "NEWLEADER [wantedEpoch]", "HISTORY_LOGGED", "CURRENT_EPOCH_WRITTEN", "UPTODATE"])
+    for (const name of [
+      ...events,
+      "NEWLEADER [wantedEpoch]",
+      "HISTORY_LOGGED",
+      "CURRENT_EPOCH_WRITTEN",
+      "UPTODATE",
+    ]) {
       await fire(name);
+    }
     expect(await labels(".walked")).toEqual(["following.broadcast"]);
-    await expect.poll(async () => (await button("following.broadcast").boundingBox())!.y).toBeLessThan(SCREEN.height);
-    expect(await button("following.broadcast").textContent()).toMatch(/PROPOSAL.*send ACK.*COMMIT/s);
+    await expect
+      .poll(async () => (await button("following.broadcast").boundingBox())!.y)
+      .toBeLessThan(SCREEN.height);
+    expect(await button("following.broadcast").textContent()).toMatch(
+      /PROPOSAL.*send ACK.*COMMIT/s,
+    );
     await details().getByText("Fired UPTODATE: packet.send ACK, learner.open.").waitFor();
     await button("Step back").click();
-    await expect.poll(() => labels(".walked")).toEqual(["following.synchronization.awaitingUpToDate"]);
+    await expect
+      .poll(() => labels(".walked"))
+      .toEqual(["following.synchronization.awaitingUpToDate"]);
     for (const name of ["LEADER_LOST", "SETTLED [else]", "ELECTED [electedSelf]"]) await fire(name);
-    await expect.poll(() => labels(".walked", pane("leader"))).toEqual(["leading.discovery.awaitingFollowers"]);
+    await expect
+      .poll(() => labels(".walked", pane("leader")))
+      .toEqual(["leading.discovery.awaitingFollowers"]);
   });
 
   test("side by side, a packet marks where it is taken, and can be followed there", async () => {
     await page.goto(INDEX);
     await page.getByRole("link", { name: "side by side" }).click();
     await clickArrow(/^UPTODATE to/);
-    await expect.poll(() => labels(".marked", pane("learner-handler"))).toContain("ACK to awaitingStart");
+    await expect
+      .poll(() => labels(".marked", pane("learner-handler")))
+      .toContain("ACK to awaitingStart");
     await clickArrow("at once to leading.broadcast");
-    await expect.poll(() => labels(".marked", pane("learner-handler"))).toEqual(["at once to streaming"]);
+    await expect
+      .poll(() => labels(".marked", pane("learner-handler")))
+      .toEqual(["at once to streaming"]);
     await clickArrow("at once to awaitingAckEpoch");
-    await expect.poll(() => labels(".marked", pane("follower"))).toContain("following.discovery.awaitingLeaderInfo");
-    await button(/^LEADERINFO \[sameEpoch\]/, page.getByRole("region", { name: "Taken by follower" })).click();
+    await expect
+      .poll(() => labels(".marked", pane("follower")))
+      .toContain("following.discovery.awaitingLeaderInfo");
+    await button(
+      /^LEADERINFO \[sameEpoch\]/,
+      page.getByRole("region", { name: "Taken by follower" }),
+    ).click();
     await expect
       .poll(() => labels(".marked", pane("learner-handler")))
       .toEqual(["ACKEPOCH to awaitingSynchronization"]);
     await button(/^ACKEPOCH →/).click();
-    await expect.poll(() => labels(".marked", pane("leader"))).toContain("leading.discovery.awaitingEpochAcks");
+    await expect
+      .poll(() => labels(".marked", pane("leader")))
+      .toContain("leading.discovery.awaitingEpochAcks");
   });
 
   test("is dark if the system is, and a button changes that", async () => {
@@ -237,12 +292,17 @@ describe.skipIf(executablePath === "")("the viewer of charts (needs chromium)", 
         "--diagrams",
         folder,
       ]);
-      await page.goto(pathToFileURL(join(folder, readdirSync(folder).find((name) => name.endsWith(".html"))!)).href);
+      await page.goto(
+        pathToFileURL(join(folder, readdirSync(folder).find((name) => name.endsWith(".html"))!))
+          .href,
+      );
       await pane(/^(leader|follower): /).waitFor();
       expect(await button("Next step").isDisabled()).toBe(true);
       await page.locator("g.step").first().click();
       await page.getByText(/^1 of \d+: elect s\d/).waitFor();
-      await expect.poll(() => labels(".active")).toEqual([expect.stringMatching(/^(leading|following)\.discovery\./)]);
+      await expect
+        .poll(() => labels(".active"))
+        .toEqual([expect.stringMatching(/^(leading|following)\.discovery\./)]);
       await page.locator(".active[aria-label]").click();
       await button("Step back").click();
       await pane("peer: looking.voting").waitFor();

@@ -48,7 +48,10 @@ describe.skipIf(executablePath === "")("the lab (needs chromium)", () => {
     const logs = page.getByRole("table", { name: "Logs" });
     await logs.getByTitle("epoch 1, txn 3: committed", { exact: true }).nth(4).waitFor();
     await page.getByRole("button", { name: "Cut off the leader" }).click();
-    await logs.getByTitle("epoch 2, txn 2: committed", { exact: true }).nth(3).waitFor({ timeout: 60_000 });
+    await logs
+      .getByTitle("epoch 2, txn 2: committed", { exact: true })
+      .nth(3)
+      .waitFor({ timeout: 60_000 });
     const lost = await logs
       .getByTitle(/^epoch 1.*logged/)
       .last()
@@ -82,16 +85,20 @@ describe.skipIf(executablePath === "")("the lab (needs chromium)", () => {
     expect(errors).toEqual([]);
   });
 
-  test.for(SCENES)("the scene $title plays to its end", { timeout: 150_000 }, async ({ title, steps }) => {
-    await page.getByRole("combobox", { name: "Scene" }).selectOption(title);
-    await page.getByLabel("Pace").selectOption({ label: "10 times as fast" });
-    await page.requestGC();
-    for (const { say } of steps.slice(1)) {
-      await page.getByRole("button", { name: "Next", exact: true }).click({ timeout: 60_000 });
-      await page.getByText(say).waitFor();
-    }
-    expect(errors).toEqual([]);
-  });
+  test.for(SCENES)(
+    "the scene $title plays to its end",
+    { timeout: 150_000 },
+    async ({ title, steps }) => {
+      await page.getByRole("combobox", { name: "Scene" }).selectOption(title);
+      await page.getByLabel("Pace").selectOption({ label: "10 times as fast" });
+      await page.requestGC();
+      for (const { say } of steps.slice(1)) {
+        await page.getByRole("button", { name: "Next", exact: true }).click({ timeout: 60_000 });
+        await page.getByText(say).waitFor();
+      }
+      expect(errors).toEqual([]);
+    },
+  );
 
   test("the servers have the same traces as in Node.js", async () => {
     const hash = createHash("sha256");
@@ -110,7 +117,11 @@ describe.skipIf(executablePath === "")("the lab (needs chromium)", () => {
       async ([seed, untilMs]) => {
         const { zoetrope } = globalThis as unknown as { zoetrope: { LabWorld: typeof LabWorld } };
         const trace: string[] = [];
-        const inPage = new zoetrope.LabWorld({ seed, servers: 3, traced: (id, line) => trace.push(`${id} ${line}`) });
+        const inPage = new zoetrope.LabWorld({
+          seed,
+          servers: 3,
+          traced: (id, line) => trace.push(`${id} ${line}`),
+        });
         await inPage.run(untilMs);
         inPage.stop();
         return trace;

@@ -1,4 +1,7 @@
-/** Pages about an ensemble in a real browser: the messages between its servers, and its charts in Stately's inspector. */
+/**
+ * Pages about an ensemble in a real browser: the messages between its servers, and its charts in
+ * Stately's inspector.
+ */
 import { mkdirSync, mkdtempSync, rmSync, writeFileSync } from "node:fs";
 import { tmpdir } from "node:os";
 import { join } from "node:path";
@@ -13,7 +16,9 @@ const executablePath = (await execa("which", ["chromium"], { reject: false })).s
 const IDS = [1, 2, 3];
 const PORTS_EACH = 4;
 
-/** Like Stately's page: asks its parent for messages, and receives those with a type and a version. */
+/**
+ * Like Stately's page: asks its parent for messages, and receives those with a type and a version.
+ */
 const INSPECTOR = `<script>
 const actors = new Set();
 addEventListener("message", ({ data }) => {
@@ -34,7 +39,8 @@ describe.skipIf(executablePath === "")("an ensemble's pages (need chromium)", ()
 
   beforeAll(async () => {
     const ports = await freePorts(IDS.length * PORTS_EACH);
-    const portsOf = (id: number): readonly number[] => ports.slice((id - 1) * PORTS_EACH, id * PORTS_EACH);
+    const portsOf = (id: number): readonly number[] =>
+      ports.slice((id - 1) * PORTS_EACH, id * PORTS_EACH);
     admin = IDS.map((id) => `127.0.0.1:${portsOf(id)[1]}`);
     clients = IDS.map((id) => `127.0.0.1:${portsOf(id)[0]}`).join(",");
     servers = await Promise.all(
@@ -60,7 +66,10 @@ describe.skipIf(executablePath === "")("an ensemble's pages (need chromium)", ()
         return startServer(file);
       }),
     );
-    browser = await chromium.launch({ executablePath, args: ["--host-resolver-rules=MAP foreign.example 127.0.0.1"] });
+    browser = await chromium.launch({
+      executablePath,
+      args: ["--host-resolver-rules=MAP foreign.example 127.0.0.1"],
+    });
   }, 120_000);
 
   afterAll(async () => {
@@ -85,8 +94,9 @@ describe.skipIf(executablePath === "")("an ensemble's pages (need chromium)", ()
     // The titles contain all messages, also those whose names have no space.
     const titles = async () => (await diagram.locator("title").allTextContents()).join("\n");
     await expect.poll(titles).toMatch(/Server 1 to Server 2: votes for \d \(0x0\)\n/);
-    for (const name of ["FOLLOWERINFO", "LEADERINFO", "ACKEPOCH", "NEWLEADER", "ACK", "UPTODATE"])
+    for (const name of ["FOLLOWERINFO", "LEADERINFO", "ACKEPOCH", "NEWLEADER", "ACK", "UPTODATE"]) {
       await expect.poll(titles).toMatch(new RegExp(`Server \\d to Server \\d: ${name}\\b`));
+    }
     await page.getByRole("button", { name: "Now" }).click();
     await page.getByText("Idle servers exchange only pings, which are not shown.").waitFor();
     await expect
@@ -119,19 +129,25 @@ describe.skipIf(executablePath === "")("an ensemble's pages (need chromium)", ()
 
   test("the inspector's page passes the charts of all servers to Stately's inspector", async () => {
     const page = await browser.newPage();
-    await page.route("https://stately.ai/**", (route) => route.fulfill({ contentType: "text/html", body: INSPECTOR }));
+    await page.route("https://stately.ai/**", (route) =>
+      route.fulfill({ contentType: "text/html", body: INSPECTOR }),
+    );
     await page.goto(`http://${admin[0]}/inspector?with=${admin.slice(1).join(",")}`);
     const body = page.frameLocator("iframe").locator("body");
     await expect
       .poll(() => body.textContent())
       .toMatch(/server 3: peer {"leading":"broadcast"}|server 3: peer {"following"/);
     // Each server sends its charts through its own connection.
-    for (const id of IDS) await expect.poll(() => body.textContent()).toContain(`server ${id}: election`);
+    for (const id of IDS) {
+      await expect.poll(() => body.textContent()).toContain(`server ${id}: election`);
+    }
     await expect.poll(() => body.textContent()).toMatch(/server \d: learner\.\d+ "streaming"/);
     const others = servers.splice(0, 1);
     others[0]?.stop();
     await others[0]?.ended;
-    await page.getByText(`${admin[0]} does not answer. Reload this page when the server runs again.`).waitFor();
+    await page
+      .getByText(`${admin[0]} does not answer. Reload this page when the server runs again.`)
+      .waitFor();
     // The others see that its connections have ended.
     await expect
       .poll(() =>

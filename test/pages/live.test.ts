@@ -50,8 +50,9 @@ describe.skipIf(executablePath === "")("the live page (needs chromium)", () => {
       answer();
       await page.getByText("Server 0 runs alone.").waitFor();
       await page.getByRole("group", { name: "peer: standalone" }).waitFor();
-      for (const text of ["120 s ago", "0/s", "0 ms"])
+      for (const text of ["120 s ago", "0/s", "0 ms"]) {
         await page.locator("figure text").getByText(text, { exact: true }).first().waitFor();
+      }
       await page.getByText(/standalone since \d\d:\d\d:\d\d\.\d{3},/).waitFor();
       // Opens a connection without a session, like a port check.
       const silent = createConnection(clientPort, "127.0.0.1");
@@ -59,7 +60,9 @@ describe.skipIf(executablePath === "")("the live page (needs chromium)", () => {
       silent.destroy();
       await zk.create("/app", '{"colour": "green"}');
       await zk.create("/app/worker", "", { ephemeral: true });
-      await page.getByRole("button", { name: `0x${BigInt.asUintN(64, zk.sessionId).toString(16)}` }).click();
+      await page
+        .getByRole("button", { name: `0x${BigInt.asUintN(64, zk.sessionId).toString(16)}` })
+        .click();
       await page.getByText("Ephemeral znodes: 1").waitFor();
 
       // The page becomes a client of the server.
@@ -83,7 +86,9 @@ describe.skipIf(executablePath === "")("the live page (needs chromium)", () => {
       await server.ended;
       await page.getByText("No server answers.").waitFor();
       await page.getByRole("tab", { name: "Charts" }).click();
-      expect(await page.locator(".columns").getByText("The server does not answer.").count()).toBe(2);
+      expect(await page.locator(".columns").getByText("The server does not answer.").count()).toBe(
+        2,
+      );
       expect(await page.getByText(/No client|data is still/).count()).toBe(0);
       expect(errors).toEqual([]);
     } finally {

@@ -1,4 +1,7 @@
-/** The report of the history checker in a real browser, for a history whose paths and faults look like HTML. */
+/**
+ * The report of the history checker in a real browser, for a history whose paths and faults look
+ * like HTML.
+ */
 import { mkdtempSync, rmSync, writeFileSync } from "node:fs";
 import { tmpdir } from "node:os";
 import { join } from "node:path";

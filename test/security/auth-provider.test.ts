@@ -16,8 +16,13 @@ function written(files: Readonly<Record<string, string>>): string {
 }
 
 test("its identities are those of ACLs, also for writes through a follower", async () => {
-  const source = /```js\n(\/\/ tokens\.mjs.*?)```/s.exec(readFileSync(inCheckout("docs/guide/secure.md"), "utf8"))![1]!;
-  const directory = written({ "tokens.mjs": source, "tokens.json": '{ "t1": ["ann", "admins"], "t2": ["bob"] }' });
+  const source = /```js\n(\/\/ tokens\.mjs.*?)```/s.exec(
+    readFileSync(inCheckout("docs/guide/secure.md"), "utf8"),
+  )![1]!;
+  const directory = written({
+    "tokens.mjs": source,
+    "tokens.json": '{ "t1": ["ann", "admins"], "t2": ["bob"] }',
+  });
   const settings = [
     `authProvider.1=${directory}/tokens.mjs`,
     "enforce.auth.enabled=true",
@@ -40,12 +45,15 @@ test("its identities are those of ACLs, also for writes through a follower", asy
 });
 
 test.each([
-  ["export default { scheme: 'super', authenticate: () => [] }", "a word that names no other scheme"],
+  [
+    "export default { scheme: 'super', authenticate: () => [] }",
+    "a word that names no other scheme",
+  ],
   ["export default { scheme: 'a', async authenticate() {} }", "must not be async"],
   ["throw new Error('no such thing')", "Cannot load the authProvider"],
 ])("the start stops with the module: %s", (source, sentence) => {
   const directory = written({ "provider.mjs": source });
-  expect(() => loadConfig("zoo.cfg", new Map(), `dataDir=d\nauthProvider.1=${directory}/provider.mjs`)).toThrow(
-    sentence,
-  );
+  expect(() =>
+    loadConfig("zoo.cfg", new Map(), `dataDir=d\nauthProvider.1=${directory}/provider.mjs`),
+  ).toThrow(sentence);
 });

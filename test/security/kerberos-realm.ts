@@ -1,4 +1,6 @@
-/** A Kerberos realm for a test: MIT's KDC on a port of 127.0.0.1, with keytabs for its principals. */
+/**
+ * A Kerberos realm for a test: MIT's KDC on a port of 127.0.0.1, with keytabs for its principals.
+ */
 
 import { existsSync, mkdirSync, writeFileSync } from "node:fs";
 import { connect } from "node:net";
@@ -8,11 +10,9 @@ import { freePorts } from "../../linearizability/cluster/ports.ts";
 import { until } from "../../linearizability/cluster/until.ts";
 
 /** Not in the PATH of a normal user. */
-const [KDC, ADMIN, DATABASE] = ["krb5kdc", "kadmin.local", "kdb5_util"].map((name) => `/usr/sbin/${name}`) as [
-  string,
-  string,
-  string,
-];
+const [KDC, ADMIN, DATABASE] = ["krb5kdc", "kadmin.local", "kdb5_util"].map(
+  (name) => `/usr/sbin/${name}`,
+) as [string, string, string];
 
 /** Whether a realm can be started. */
 export const kerberos: boolean = [KDC, ADMIN, DATABASE].every((file) => existsSync(file));
@@ -77,13 +77,19 @@ export class KerberosRealm implements AsyncDisposable {
   /** For programs that log in as this principal, with MIT's library. */
   environmentOf(principal: string): Readonly<Record<string, string>> {
     const keytab = this.keytab(principal);
-    return { KRB5_CONFIG: this.config, KRB5_CLIENT_KTNAME: keytab, KRB5CCNAME: `FILE:${keytab}.tickets` };
+    return {
+      KRB5_CONFIG: this.config,
+      KRB5_CLIENT_KTNAME: keytab,
+      KRB5CCNAME: `FILE:${keytab}.tickets`,
+    };
   }
 
   /** Creates a principal, or gives it a new key, and returns a keytab with all its keys. */
   keytab(principal: string): string {
     const file = join(this.#directory, `${principal.replace("/", "-")}.keytab`);
-    if (!existsSync(file)) this.#run(ADMIN, "-r", this.name, "-q", `addprinc -randkey ${principal}`);
+    if (!existsSync(file)) {
+      this.#run(ADMIN, "-r", this.name, "-q", `addprinc -randkey ${principal}`);
+    }
     this.#run(ADMIN, "-r", this.name, "-q", `ktadd -k ${file} ${principal}`);
     return file;
   }

@@ -1,4 +1,6 @@
-/** Clients that log in with Kerberos: Apache ZooKeeper's shell, a KDC, and a server with a keytab. */
+/**
+ * Clients that log in with Kerberos: Apache ZooKeeper's shell, a KDC, and a server with a keytab.
+ */
 
 import { mkdtempSync, rmSync, writeFileSync } from "node:fs";
 import { tmpdir } from "node:os";
@@ -13,7 +15,8 @@ import { KerberosRealm, kerberos } from "./kerberos-realm.ts";
 const possible = kerberos && apacheClassPath !== null;
 const missing = kerberos ? "Apache ZooKeeper" : "krb5-kdc";
 const kazoo =
-  kazooPython !== null && execaSync(kazooPython, ["-c", "import puresasl, kerberos"], { reject: false }).exitCode === 0;
+  kazooPython !== null &&
+  execaSync(kazooPython, ["-c", "import puresasl, kerberos"], { reject: false }).exitCode === 0;
 const SERVICE = "zookeeper/zk.test";
 
 describe.skipIf(!possible)(`Kerberos logins${unless(possible, missing)}`, () => {
@@ -21,11 +24,21 @@ describe.skipIf(!possible)(`Kerberos logins${unless(possible, missing)}`, () => 
   afterAll(() => rmSync(directory, { recursive: true, force: true }));
 
   /** Runs one command of Apache's shell as this user. */
-  async function shell(realm: KerberosRealm, user: string, server: string, ...command: string[]): Promise<string> {
+  async function shell(
+    realm: KerberosRealm,
+    user: string,
+    server: string,
+    ...command: string[]
+  ): Promise<string> {
     const jaas = join(directory, `${user}.jaas`);
     const keytab = join(directory, realm.name, `${user}.keytab`);
-    const options = `useKeyTab=true storeKey=true useTicketCache=false keyTab="${keytab}" principal="${user}@${realm.name}"`;
-    writeFileSync(jaas, `Client { com.sun.security.auth.module.Krb5LoginModule required ${options}; };`);
+    const options =
+      `useKeyTab=true storeKey=true useTicketCache=false keyTab="${keytab}" ` +
+      `principal="${user}@${realm.name}"`;
+    writeFileSync(
+      jaas,
+      `Client { com.sun.security.auth.module.Krb5LoginModule required ${options}; };`,
+    );
     const properties = {
       "java.security.auth.login.config": jaas,
       "java.security.krb5.conf": realm.config,
@@ -34,8 +47,18 @@ describe.skipIf(!possible)(`Kerberos logins${unless(possible, missing)}`, () => 
     };
     const java = ["-Xmx64m", "-XX:TieredStopAtLevel=1"];
     for (const [key, value] of Object.entries(properties)) java.push(`-D${key}=${value}`);
-    const main = ["-cp", apacheClassPath as string, "org.apache.zookeeper.ZooKeeperMain", "-server", server];
-    const { all } = await execa("java", [...java, ...main, ...command], { all: true, reject: false, timeout: 50_000 });
+    const main = [
+      "-cp",
+      apacheClassPath as string,
+      "org.apache.zookeeper.ZooKeeperMain",
+      "-server",
+      server,
+    ];
+    const { all } = await execa("java", [...java, ...main, ...command], {
+      all: true,
+      reject: false,
+      timeout: 50_000,
+    });
     return all;
   }
 
@@ -48,33 +71,62 @@ describe.skipIf(!possible)(`Kerberos logins${unless(possible, missing)}`, () => 
   ): Promise<Ensemble> {
     const jaas = join(directory, `${realm.name}.jaas`);
     const options = `useKeyTab=true storeKey=true keyTab="${keytab}" principal="${principal}"`;
-    writeFileSync(jaas, `Server { com.sun.security.auth.module.Krb5LoginModule required ${options}; };`);
-    const files = [`java.security.auth.login.config=${jaas}`, `java.security.krb5.conf=${realm.config}`];
-    return startEnsemble({ servers: 1, settings: [...files, "sessionRequireClientSASLAuth=true", ...settings] });
+    writeFileSync(
+      jaas,
+      `Server { com.sun.security.auth.module.Krb5LoginModule required ${options}; };`,
+    );
+    const files = [
+      `java.security.auth.login.config=${jaas}`,
+      `java.security.krb5.conf=${realm.config}`,
+    ];
+    return startEnsemble({
+      servers: 1,
+      settings: [...files, "sessionRequireClientSASLAuth=true", ...settings],
+    });
   }
 
   test("a user owns what the ACL names", { timeout: 120_000 }, async () => {
     const name = "OWN.TEST";
-    await using realm = await KerberosRealm.start(join(directory, name), name, "aes256-cts-hmac-sha1-96");
+    await using realm = await KerberosRealm.start(
+      join(directory, name),
+      name,
+      "aes256-cts-hmac-sha1-96",
+    );
     for (const user of ["alice", "bob"]) realm.keytab(user);
     await using ensemble = await serverOf(realm, realm.keytab(SERVICE));
     const { addresses } = ensemble;
-    const created = await shell(realm, "alice", addresses, "create", "/own", "hers", `sasl:alice@${name}:cdrwa`);
+    const created = await shell(
+      realm,
+      "alice",
+      addresses,
+      "create",
+      "/own",
+      "hers",
+      `sasl:alice@${name}:cdrwa`,
+    );
     expect(created).toContain("Created /own");
     expect(await shell(realm, "alice", addresses, "get", "/own")).toContain("hers");
-    expect(await shell(realm, "bob", addresses, "get", "/own")).toContain("Insufficient permission : /own");
+    expect(await shell(realm, "bob", addresses, "get", "/own")).toContain(
+      "Insufficient permission : /own",
+    );
   });
 
   test("the service can get a new key while the server runs", { timeout: 120_000 }, async () => {
     const name = "ROTATED.TEST";
-    await using realm = await KerberosRealm.start(join(directory, name), name, "aes256-cts-hmac-sha1-96");
+    await using realm = await KerberosRealm.start(
+      join(directory, name),
+      name,
+      "aes256-cts-hmac-sha1-96",
+    );
     realm.keytab("alice");
     await using ensemble = await serverOf(realm, realm.keytab(SERVICE), undefined, [
       "kerberos.removeRealmFromPrincipal=true",
     ]);
     expect(await shell(realm, "alice", ensemble.addresses, "whoami")).toContain("sasl: alice");
     realm.keytab(SERVICE);
-    await until("the server to read the keytab", () => ensemble.logs.includes("The changed keytab was read"));
+    await until("the server to read the keytab", () =>
+      ensemble.logs.includes("The changed keytab was read"),
+    );
     expect(await shell(realm, "alice", ensemble.addresses, "whoami")).toContain("sasl: alice");
   });
 
@@ -85,13 +137,22 @@ describe.skipIf(!possible)(`Kerberos logins${unless(possible, missing)}`, () => 
     },
     async () => {
       const name = "PYTHON.TEST";
-      await using realm = await KerberosRealm.start(join(directory, name), name, "aes256-cts-hmac-sha1-96");
+      await using realm = await KerberosRealm.start(
+        join(directory, name),
+        name,
+        "aes256-cts-hmac-sha1-96",
+      );
       // The name that MIT's library derives from the address.
       await using ensemble = await serverOf(realm, realm.keytab("zookeeper/127.0.0.1"), "*");
       const script = join(import.meta.dirname, "kazoo_kerberos.py");
       const args = [script, ensemble.addresses.replace(/^.*:/, ""), "/own", `alice@${name}`];
       const env = realm.environmentOf("alice");
-      const { all } = await execa(kazooPython as string, args, { all: true, reject: false, env, timeout: 50_000 });
+      const { all } = await execa(kazooPython as string, args, {
+        all: true,
+        reject: false,
+        env,
+        timeout: 50_000,
+      });
       expect(all.trim()).toBe("own");
     },
   );

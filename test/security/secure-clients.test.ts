@@ -1,6 +1,17 @@
-/** Clients with TLS, certificates and SASL: which are accepted or refused, and the messages in the log. */
+/**
+ * Clients with TLS, certificates and SASL: which are accepted or refused, and the messages in the
+ * log.
+ */
 
-import { mkdirSync, mkdtempSync, readFileSync, renameSync, rmSync, symlinkSync, writeFileSync } from "node:fs";
+import {
+  mkdirSync,
+  mkdtempSync,
+  readFileSync,
+  renameSync,
+  rmSync,
+  symlinkSync,
+  writeFileSync,
+} from "node:fs";
 import { connect as connectPlain } from "node:net";
 import { tmpdir } from "node:os";
 import { join } from "node:path";
@@ -9,7 +20,12 @@ import { execa } from "execa";
 import { afterAll, beforeAll, describe, expect, test } from "vitest";
 import { Authority, openssl } from "../../linearizability/cluster/certificates.ts";
 import { startEnsemble } from "../../linearizability/cluster/ensemble.ts";
-import { apacheTlsClassPath, javaCompiler, kazooPython, unless } from "../../linearizability/cluster/installed.ts";
+import {
+  apacheTlsClassPath,
+  javaCompiler,
+  kazooPython,
+  unless,
+} from "../../linearizability/cluster/installed.ts";
 import { zoetrope } from "../../linearizability/cluster/launch.ts";
 import { freePorts } from "../../linearizability/cluster/ports.ts";
 import type { ServerProcess } from "../../linearizability/cluster/server-process.ts";
@@ -32,8 +48,16 @@ describe.skipIf(!openssl)(`a server with TLS and SASL${unless(openssl, "openssl"
   });
 
   /** The answer to `ruok` over TLS; empty if the server closes the connection instead. */
-  async function ask(port: number, options: ConnectionOptions): Promise<{ answer: string; common: string }> {
-    const socket = connect({ host: "127.0.0.1", port, ca: readFileSync(authority.certificate), ...options });
+  async function ask(
+    port: number,
+    options: ConnectionOptions,
+  ): Promise<{ answer: string; common: string }> {
+    const socket = connect({
+      host: "127.0.0.1",
+      port,
+      ca: readFileSync(authority.certificate),
+      ...options,
+    });
     let answer = "";
     socket.on("data", (chunk) => {
       answer += chunk;
@@ -45,16 +69,20 @@ describe.skipIf(!openssl)(`a server with TLS and SASL${unless(openssl, "openssl"
       });
       socket.once("error", () => resolve("")).once("close", () => resolve(""));
     });
-    await new Promise((resolve) => (socket.destroyed ? resolve(null) : socket.once("close", resolve)));
+    await new Promise((resolve) =>
+      socket.destroyed ? resolve(null) : socket.once("close", resolve),
+    );
     return { answer, common };
   }
 
-  const logged = (text: string) => until(`the log to say: ${text}`, () => server.log.includes(text));
+  const logged = (text: string) =>
+    until(`the log to say: ${text}`, () => server.log.includes(text));
 
   beforeAll(async () => {
     directory = mkdtempSync(join(tmpdir(), "zoetrope-tls-"));
     authority = new Authority(directory);
-    // Like a secret mounted by Kubernetes: the file is a link into a directory that is itself reached through a link.
+    // Like a secret mounted by Kubernetes: the file is a link into a directory that is itself
+    // reached through a link.
     mkdirSync(file("first"));
     mkdirSync(file("second"));
     for (const name of ["first", "second"]) {
@@ -94,19 +122,33 @@ describe.skipIf(!openssl)(`a server with TLS and SASL${unless(openssl, "openssl"
   });
 
   test("accepts a trusted certificate on both ports, and also plain connections", async () => {
-    for (const port of [securePort, server.clientPort])
+    for (const port of [securePort, server.clientPort]) {
       expect(await ask(port, client("ann"))).toMatchObject({ answer: "imok", common: "first" });
+    }
     expect(await server.ask("ruok")).toBe("imok");
   });
 
   test.for<[string, () => ConnectionOptions, string]>([
     ["no certificate", () => ({}), "it showed no certificate (clientAuth=need)"],
     ["a foreign certificate", () => client("foreign"), 'its certificate of "foreign" is refused'],
-    ["an expired certificate", () => client("expired"), 'its certificate of "expired" is refused: CERT_HAS_EXPIRED'],
-    ["a revoked certificate", () => client("revoked"), 'its certificate of "revoked" is refused: CERT_REVOKED'],
+    [
+      "an expired certificate",
+      () => client("expired"),
+      'its certificate of "expired" is refused: CERT_HAS_EXPIRED',
+    ],
+    [
+      "a revoked certificate",
+      () => client("revoked"),
+      'its certificate of "revoked" is refused: CERT_REVOKED',
+    ],
     [
       "an old protocol",
-      () => ({ ...client("ann"), maxVersion: "TLSv1.1", minVersion: "TLSv1.1", ciphers: "ALL@SECLEVEL=0" }),
+      () => ({
+        ...client("ann"),
+        maxVersion: "TLSv1.1",
+        minVersion: "TLSv1.1",
+        ciphers: "ALL@SECLEVEL=0",
+      }),
       "no version of TLS",
     ],
   ])("refuses %s, and says so", async ([, options, message]) => {
@@ -116,14 +158,26 @@ describe.skipIf(!openssl)(`a server with TLS and SASL${unless(openssl, "openssl"
 
   test("logs a message if a client does not trust its certificate", async () => {
     // Node's client closes the connection without an alert; OpenSSL's sends one, like Java's.
-    const options = ["-connect", `127.0.0.1:${securePort}`, "-verify_return_error", "-CAfile", file("unknown.pem")];
-    await execa("openssl", ["s_client", ...options], { reject: false, stdin: "ignore", timeout: 10_000 });
+    const options = [
+      "-connect",
+      `127.0.0.1:${securePort}`,
+      "-verify_return_error",
+      "-CAfile",
+      file("unknown.pem"),
+    ];
+    await execa("openssl", ["s_client", ...options], {
+      reject: false,
+      stdin: "ignore",
+      timeout: 10_000,
+    });
     await logged("it does not accept this server's certificate");
   });
 
   test("is not blocked by clients that begin a TLS handshake and send nothing more", async () => {
     const hello = Buffer.from("160301", "hex");
-    const silent = Array.from({ length: 1200 }, () => connectPlain({ host: "127.0.0.1", port: securePort }));
+    const silent = Array.from({ length: 1200 }, () =>
+      connectPlain({ host: "127.0.0.1", port: securePort }),
+    );
     for (const socket of silent) socket.on("error", () => {}).write(hello);
     await logged("1000 newer connections have not completed theirs either");
     expect((await ask(securePort, client("ann"))).answer).toBe("imok");
@@ -131,11 +185,18 @@ describe.skipIf(!openssl)(`a server with TLS and SASL${unless(openssl, "openssl"
   });
 
   test("uses new certificates without a restart, as Kubernetes replaces them, and keeps existing connections", async () => {
-    const old: TLSSocket = connect({ port: securePort, ca: readFileSync(authority.certificate), ...client("ann") });
+    const old: TLSSocket = connect({
+      port: securePort,
+      ca: readFileSync(authority.certificate),
+      ...client("ann"),
+    });
     await new Promise((resolve) => old.once("secureConnect", resolve));
     symlinkSync("second", file("..data_tmp"));
     renameSync(file("..data_tmp"), file("..data"));
-    await until("the new certificate", async () => (await ask(securePort, client("ann"))).common === "second");
+    await until(
+      "the new certificate",
+      async () => (await ask(securePort, client("ann"))).common === "second",
+    );
     const answer = new Promise((resolve) => old.once("data", (chunk) => resolve(String(chunk))));
     old.write("ruok");
     expect(await answer).toBe("imok");
@@ -148,30 +209,45 @@ describe.skipIf(!openssl)(`a server with TLS and SASL${unless(openssl, "openssl"
     await zk.create("/typescript", "x", { acl: [{ perms: 31, scheme: "sasl", id: "bob" }] });
     expect(String((await zk.getData("/typescript")).data)).toBe("x");
     await zk.close();
-    const unknown = connectClient(`127.0.0.1:${securePort}`, { tls, sasl: { ...sasl, password: "guess" } });
+    const unknown = connectClient(`127.0.0.1:${securePort}`, {
+      tls,
+      sasl: { ...sasl, password: "guess" },
+    });
     await expect(unknown.getData("/typescript")).rejects.toThrow("AuthFailed");
     const stores = `zookeeper.client.secure=true
 zookeeper.ssl.keyStore.location=${file("ann.pem")}
 zookeeper.ssl.trustStore.location=${authority.certificate}
 java.security.auth.login.config=${file("jaas.conf")}\n`;
     writeFileSync(file("client.cfg"), stores);
-    const options = ["-server", `127.0.0.1:${securePort}`, "-client-configuration", file("client.cfg")];
+    const options = [
+      "-server",
+      `127.0.0.1:${securePort}`,
+      "-client-configuration",
+      file("client.cfg"),
+    ];
     expect((await zoetrope("cli", ...options, "get", "/typescript")).output).toMatch(/^x$/m);
     const env = { CLIENT_JVMFLAGS: `-Xmx1g ${stores.replace(/^(?=.)/gm, "-D")}` };
-    const { stdout } = await execa(here("../../bin/zkCli.sh"), ["-server", server.address, "whoami"], { env });
+    const { stdout } = await execa(
+      here("../../bin/zkCli.sh"),
+      ["-server", server.address, "whoami"],
+      { env },
+    );
     expect(stdout).toContain("x509: CN=ann");
   });
 
-  test.skipIf(kazooPython === null)(`serves kazoo${unless(kazooPython !== null, "kazoo")}`, async () => {
-    const run = (password: string) =>
-      execa(kazooPython!, [here("kazoo_secure.py"), String(securePort), directory, password], {
-        all: true,
-        reject: false,
-      });
-    expect((await run("secret")).all).toContain("ok ['ip', 'x509', 'sasl']");
-    expect((await run("guess")).all).toContain("refused");
-    await logged('SASL user "bob" has a wrong password');
-  });
+  test.skipIf(kazooPython === null)(
+    `serves kazoo${unless(kazooPython !== null, "kazoo")}`,
+    async () => {
+      const run = (password: string) =>
+        execa(kazooPython!, [here("kazoo_secure.py"), String(securePort), directory, password], {
+          all: true,
+          reject: false,
+        });
+      expect((await run("secret")).all).toContain("ok ['ip', 'x509', 'sasl']");
+      expect((await run("guess")).all).toContain("refused");
+      await logged('SASL user "bob" has a wrong password');
+    },
+  );
 
   test.skipIf(!java)(
     `serves Apache's Java client${unless(java, "a JDK with Apache ZooKeeper and Netty")}`,
@@ -192,7 +268,13 @@ java.security.auth.login.config=${file("jaas.conf")}\n`;
       ];
       const { all } = await execa(
         "java",
-        [...options, "-cp", apacheTlsClassPath!, here("SecureSession.java"), `127.0.0.1:${securePort}`],
+        [
+          ...options,
+          "-cp",
+          apacheTlsClassPath!,
+          here("SecureSession.java"),
+          `127.0.0.1:${securePort}`,
+        ],
         {
           cwd: directory,
           all: true,

@@ -1,4 +1,7 @@
-/** Servers that use TLS between each other, including Apache's, and a migration to TLS without losing the quorum. */
+/**
+ * Servers that use TLS between each other, including Apache's, and a migration to TLS without
+ * losing the quorum.
+ */
 import { mkdtempSync, readFileSync, rmSync, writeFileSync } from "node:fs";
 import { connect as connectPlain } from "node:net";
 import { tmpdir } from "node:os";
@@ -11,8 +14,15 @@ import type { ServerProcess } from "../../linearizability/cluster/server-process
 import { until } from "../../linearizability/cluster/until.ts";
 import { connect } from "../../src/client/index.ts";
 
-/** The steps from Apache's administrator's guide, with a rolling restart for each: sslQuorum, portUnification. */
-const STEPS = { takesBoth: [false, true], connectsSecurely: [true, true], onlySecure: [true, false] } as const;
+/**
+ * The steps from Apache's administrator's guide, with a rolling restart for each: sslQuorum,
+ * portUnification.
+ */
+const STEPS = {
+  takesBoth: [false, true],
+  connectsSecurely: [true, true],
+  onlySecure: [true, false],
+} as const;
 
 describe.skipIf(!openssl)(`servers with TLS between them${unless(openssl, "openssl")}`, () => {
   let directory: string;
@@ -38,7 +48,11 @@ describe.skipIf(!openssl)(`servers with TLS between them${unless(openssl, "opens
     server.set("portUnification", String(portUnification));
   }
 
-  async function restart(ensemble: Ensemble, server: ServerProcess, step: keyof typeof STEPS): Promise<void> {
+  async function restart(
+    ensemble: Ensemble,
+    server: ServerProcess,
+    step: keyof typeof STEPS,
+  ): Promise<void> {
     await server.stop();
     set(server, step);
     server.start();
@@ -86,15 +100,23 @@ describe.skipIf(!openssl)(`servers with TLS between them${unless(openssl, "opens
         const file = join(directory, name);
         writeFileSync(
           file,
-          `QuorumServer { ${module} user_zk="pw"; }; QuorumLearner { ${module} username="zk" password="${password}"; };`,
+          `QuorumServer { ${module} user_zk="pw"; }; ` +
+            `QuorumLearner { ${module} username="zk" password="${password}"; };`,
         );
         return file;
       };
       const right = jaas("right.conf", "pw");
       vi.stubEnv("JAVA_TOOL_OPTIONS", `-Djava.security.auth.login.config=${right}`);
       onTestFinished(() => void vi.unstubAllEnvs());
-      const logins = ["enableSasl", "learnerRequireSasl", "serverRequireSasl"].map((key) => `quorum.auth.${key}=true`);
-      const settings = ["tickTime=1000", ...stores(), ...logins, `java.security.auth.login.config=${right}`];
+      const logins = ["enableSasl", "learnerRequireSasl", "serverRequireSasl"].map(
+        (key) => `quorum.auth.${key}=true`,
+      );
+      const settings = [
+        "tickTime=1000",
+        ...stores(),
+        ...logins,
+        `java.security.auth.login.config=${right}`,
+      ];
       const kind = ["zoetrope", "zoetrope", "apache"] as const;
       await using ensemble = await startEnsemble({ servers: 3, kind, settings, start: false });
       for (const server of ensemble.servers) set(server, "onlySecure");
@@ -109,12 +131,20 @@ describe.skipIf(!openssl)(`servers with TLS between them${unless(openssl, "opens
     },
   );
 
-  test("refuse plain connections and connections without a trusted certificate", { timeout: 90_000 }, async () => {
-    const unknown = new Authority(directory, "unknown").issue("foreign", "/CN=foreign", { hosts: "IP:127.0.0.1" });
+  test("refuse plain connections and connections without a trusted certificate", {
+    timeout: 90_000,
+  }, async () => {
+    const unknown = new Authority(directory, "unknown").issue("foreign", "/CN=foreign", {
+      hosts: "IP:127.0.0.1",
+    });
     const elsewhere = authority.issue("elsewhere", "/CN=elsewhere", { hosts: "IP:192.0.2.1" });
     await using ensemble = await startEnsemble({ servers: 3, settings: stores(), start: false });
     for (const server of ensemble.servers) set(server, "onlySecure");
-    const [first, second, third] = ensemble.servers as [ServerProcess, ServerProcess, ServerProcess];
+    const [first, second, third] = ensemble.servers as [
+      ServerProcess,
+      ServerProcess,
+      ServerProcess,
+    ];
     for (const [pem, message] of [
       [unknown, 'its certificate of "foreign" is refused'],
       [elsewhere, "it was made for IP Address:192.0.2.1, not for 127.0.0.1"],

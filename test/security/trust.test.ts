@@ -1,4 +1,7 @@
-/** For each TLS setting: whom it lets in and whom it keeps out, on every port and in both directions. */
+/**
+ * For each TLS setting: whom it lets in and whom it keeps out, on every port and in both
+ * directions.
+ */
 import dns from "node:dns/promises";
 import { once } from "node:events";
 import { copyFileSync, mkdtempSync, readFileSync, rmSync, writeFileSync } from "node:fs";
@@ -58,7 +61,8 @@ function transport(port: ListenPort, settings: Settings, log: string[] = []) {
     port === "client" || port === "secureClient"
       ? `secureClientPort=1\nclient.portUnification=true\n${lines("ssl.", settings)}`
       : `sslQuorum=true\n${lines("ssl.quorum.", settings)}`;
-  const ensemble = "dataDir=d\ninitLimit=5\nsyncLimit=2\nserver.1=192.0.2.1:2:3\nserver.2=member.test:2:3\n";
+  const ensemble =
+    "dataDir=d\ninitLimit=5\nsyncLimit=2\nserver.1=192.0.2.1:2:3\nserver.2=member.test:2:3\n";
   const { config } = parseConfig(ensemble + tls, "zoo.cfg");
   const transports = transportsFor(
     config,
@@ -95,11 +99,16 @@ function isAnswered(port: number, options: SecureContextOptions): Promise<boolea
 }
 
 /** Whether `call` sends anything to a TLS server with these options. */
-async function isCalled(options: SecureContextOptions, call: (port: number) => void): Promise<boolean> {
+async function isCalled(
+  options: SecureContextOptions,
+  call: (port: number) => void,
+): Promise<boolean> {
   const server = createServer(options);
   call(await listen(server));
   return new Promise((resolve) => {
-    server.on("secureConnection", (socket) => resolve(receivesData(socket))).on("tlsClientError", () => resolve(false));
+    server
+      .on("secureConnection", (socket) => resolve(receivesData(socket)))
+      .on("tlsClientError", () => resolve(false));
   });
 }
 
@@ -112,7 +121,12 @@ const connecting =
   (to: ListenPort): Admits =>
   (settings, other) =>
     isCalled(other, (port) => {
-      const socket: Socket = transport(to, settings).connect(HOST, port, () => socket.end("hello"), ignore);
+      const socket: Socket = transport(to, settings).connect(
+        HOST,
+        port,
+        () => socket.end("hello"),
+        ignore,
+      );
     });
 
 function openAdminServer(settings: Settings): Promise<number> {
@@ -134,7 +148,8 @@ function openAdminServer(settings: Settings): Promise<number> {
   return service.open();
 }
 
-const adminServer: Admits = async (settings, other) => isAnswered(await openAdminServer(settings), other);
+const adminServer: Admits = async (settings, other) =>
+  isAnswered(await openAdminServer(settings), other);
 
 function clientConfiguration(text: string) {
   writeFileSync(file("client.cfg"), text);
@@ -150,13 +165,20 @@ const shell: Admits = (settings, other) =>
     onTestFinished(() => zk.close());
   });
 
-const CLIENT_PORTS = { secureClientPort: accepting("secureClient"), "a unified clientPort": accepting("client") };
+const CLIENT_PORTS = {
+  secureClientPort: accepting("secureClient"),
+  "a unified clientPort": accepting("client"),
+};
 const SERVER_PORTS = {
   "the election port": accepting("election"),
   "the quorum port": accepting("quorum"),
   observerMasterPort: accepting("observerMaster"),
 };
-const CALLERS = { "a voter": connecting("election"), "a learner": connecting("quorum"), "the shell": shell };
+const CALLERS = {
+  "a voter": connecting("election"),
+  "a learner": connecting("quorum"),
+  "the shell": shell,
+};
 
 describe.skipIf(!openssl)(`trust${unless(openssl, "openssl")}`, () => {
   beforeAll(() => {
@@ -182,50 +204,55 @@ describe.skipIf(!openssl)(`trust${unless(openssl, "openssl")}`, () => {
 
   afterAll(() => rmSync(directory, { recursive: true, force: true }));
 
-  describe.each(Object.entries({ ...CLIENT_PORTS, ...SERVER_PORTS, "the AdminServer": adminServer, ...CALLERS }))(
-    "%s",
-    (_, admits) => {
-      test("trusts the trust store, and not the authority in its key store", async () => {
-        expect(await admits({}, peer("good"))).toBe(true);
-        expect(await admits({}, peer("sibling"))).toBe(false);
-        expect(await admits({}, peer("expired"))).toBe(false);
-        expect(await admits({}, {})).toBe(false);
-      });
+  describe.each(
+    Object.entries({
+      ...CLIENT_PORTS,
+      ...SERVER_PORTS,
+      "the AdminServer": adminServer,
+      ...CALLERS,
+    }),
+  )("%s", (_, admits) => {
+    test("trusts the trust store, and not the authority in its key store", async () => {
+      expect(await admits({}, peer("good"))).toBe(true);
+      expect(await admits({}, peer("sibling"))).toBe(false);
+      expect(await admits({}, peer("expired"))).toBe(false);
+      expect(await admits({}, {})).toBe(false);
+    });
 
-      test("trusts an intermediate authority without its root", async () => {
-        const settings = { "trustStore.location": "intermediate.pem" };
-        expect(await admits(settings, peer("below"))).toBe(true);
-        expect(await admits(settings, peer("sibling"))).toBe(false);
-      });
+    test("trusts an intermediate authority without its root", async () => {
+      const settings = { "trustStore.location": "intermediate.pem" };
+      expect(await admits(settings, peer("below"))).toBe(true);
+      expect(await admits(settings, peer("sibling"))).toBe(false);
+    });
 
-      test("trusts a single certificate without its authority", async () => {
-        const settings = { "trustStore.location": "sibling.crt" };
-        expect(await admits(settings, peer("sibling"))).toBe(true);
-        expect(await admits(settings, peer("server"))).toBe(false);
-      });
+    test("trusts a single certificate without its authority", async () => {
+      const settings = { "trustStore.location": "sibling.crt" };
+      expect(await admits(settings, peer("sibling"))).toBe(true);
+      expect(await admits(settings, peer("server"))).toBe(false);
+    });
 
-      test("obeys revocation lists", async () => {
-        const settings = { crl: "true", "crl.location": "revoked.crl" };
+    test("obeys revocation lists", async () => {
+      const settings = { crl: "true", "crl.location": "revoked.crl" };
+      expect(await admits(settings, peer("good"))).toBe(true);
+      expect(await admits(settings, peer("revoked"))).toBe(false);
+    });
+
+    test.each<Settings>([{ protocol: "TLSv1.3" }, { enabledProtocols: "TLSv1.1,TLSv1.3" }])(
+      "refuses TLS 1.2 with %o",
+      async (settings) => {
         expect(await admits(settings, peer("good"))).toBe(true);
-        expect(await admits(settings, peer("revoked"))).toBe(false);
-      });
+        expect(await admits(settings, peer("good", { maxVersion: "TLSv1.2" }))).toBe(false);
+      },
+    );
 
-      test.each<Settings>([{ protocol: "TLSv1.3" }, { enabledProtocols: "TLSv1.1,TLSv1.3" }])(
-        "refuses TLS 1.2 with %o",
-        async (settings) => {
-          expect(await admits(settings, peer("good"))).toBe(true);
-          expect(await admits(settings, peer("good", { maxVersion: "TLSv1.2" }))).toBe(false);
-        },
-      );
-
-      test("uses only the listed cipher suites", async () => {
-        const settings = { ciphersuites: "TLS_ECDHE_ECDSA_WITH_AES_256_GCM_SHA384" };
-        expect(await admits(settings, peer("good"))).toBe(true);
-        for (const ciphers of ["ECDHE-ECDSA-AES128-GCM-SHA256", "TLS_AES_128_GCM_SHA256"])
-          expect(await admits(settings, peer("good", { ciphers }))).toBe(false);
-      });
-    },
-  );
+    test("uses only the listed cipher suites", async () => {
+      const settings = { ciphersuites: "TLS_ECDHE_ECDSA_WITH_AES_256_GCM_SHA384" };
+      expect(await admits(settings, peer("good"))).toBe(true);
+      for (const ciphers of ["ECDHE-ECDSA-AES128-GCM-SHA256", "TLS_AES_128_GCM_SHA256"]) {
+        expect(await admits(settings, peer("good", { ciphers }))).toBe(false);
+      }
+    });
+  });
 
   test.each(Object.entries({ ...SERVER_PORTS, ...CALLERS }))(
     "%s refuses another member's certificate, whatever its common name",
@@ -244,7 +271,9 @@ describe.skipIf(!openssl)(`trust${unless(openssl, "openssl")}`, () => {
       expect(await admits({ allowReverseDnsLookup: "false" }, peer("good"))).toBe(true);
       for (const address of [HOST, "192.0.2.2"]) {
         vi.spyOn(dns, "lookup").mockResolvedValue([{ address, family: 4 }] as never);
-        for (const name of ["member", "named"]) expect(await admits({}, peer(name))).toBe(address === HOST);
+        for (const name of ["member", "named"]) {
+          expect(await admits({}, peer(name))).toBe(address === HOST);
+        }
       }
     },
   );
@@ -258,27 +287,41 @@ describe.skipIf(!openssl)(`trust${unless(openssl, "openssl")}`, () => {
     },
   );
 
-  test.each(Object.entries(CLIENT_PORTS))("%s obeys clientAuth and clientHostnameVerification", async (_, admits) => {
-    expect(await admits({ clientAuth: "want" }, {})).toBe(true);
-    expect(await admits({ clientAuth: "want" }, peer("sibling"))).toBe(false);
-    expect(await admits({ "trustStore.location": "" }, peer("sibling"))).toBe(false);
-    expect(await admits({}, peer("named"))).toBe(true);
-    const verified = { clientHostnameVerification: "true" };
-    expect(await admits(verified, peer("named"))).toBe(false);
-    expect(await admits({ ...verified, allowReverseDnsLookup: "true" }, peer("named"))).toBe(true);
-  });
+  test.each(Object.entries(CLIENT_PORTS))(
+    "%s obeys clientAuth and clientHostnameVerification",
+    async (_, admits) => {
+      expect(await admits({ clientAuth: "want" }, {})).toBe(true);
+      expect(await admits({ clientAuth: "want" }, peer("sibling"))).toBe(false);
+      expect(await admits({ "trustStore.location": "" }, peer("sibling"))).toBe(false);
+      expect(await admits({}, peer("named"))).toBe(true);
+      const verified = { clientHostnameVerification: "true" };
+      expect(await admits(verified, peer("named"))).toBe(false);
+      expect(await admits({ ...verified, allowReverseDnsLookup: "true" }, peer("named"))).toBe(
+        true,
+      );
+    },
+  );
 
-  test.each(Object.entries(CALLERS))("%s ignores NODE_TLS_REJECT_UNAUTHORIZED", async (_, admits) => {
-    vi.stubEnv("NODE_TLS_REJECT_UNAUTHORIZED", "0");
-    vi.spyOn(process, "emitWarning").mockImplementation(ignore);
-    expect(await admits({}, peer("expired"))).toBe(false);
-  });
+  test.each(Object.entries(CALLERS))(
+    "%s ignores NODE_TLS_REJECT_UNAUTHORIZED",
+    async (_, admits) => {
+      vi.stubEnv("NODE_TLS_REJECT_UNAUTHORIZED", "0");
+      vi.spyOn(process, "emitWarning").mockImplementation(ignore);
+      expect(await admits({}, peer("expired"))).toBe(false);
+    },
+  );
 
   test("a client gets the protection that it asks for, or an error", () => {
     expect(clientConfiguration("zookeeper.client.secure=True").tls).toBeDefined();
-    expect(() => clientConfiguration("zookeeper.client.secure=yes")).toThrow("expected true or false");
-    expect(() => clientConfiguration("zoetrope.ssl.crl.location=l")).toThrow("ssl.crl=true is missing");
-    expect(() => readClientConfiguration(null, new Map([["zookeeper.ssl.ocsp", "true"]]))).toThrow("not supported");
+    expect(() => clientConfiguration("zookeeper.client.secure=yes")).toThrow(
+      "expected true or false",
+    );
+    expect(() => clientConfiguration("zoetrope.ssl.crl.location=l")).toThrow(
+      "ssl.crl=true is missing",
+    );
+    expect(() => readClientConfiguration(null, new Map([["zookeeper.ssl.ocsp", "true"]]))).toThrow(
+      "not supported",
+    );
     const tls = { pfx: readFileSync(file("server.p12")), passphrase: "secret" };
     expect(() => connectClient(HOST, { tls })).toThrow("Use tls.key and tls.cert");
   });
@@ -292,14 +335,21 @@ describe.skipIf(!openssl)(`trust${unless(openssl, "openssl")}`, () => {
     await vi.waitFor(() => expect(log.join()).toContain("were reloaded"), 10_000);
     expect(await isAnswered(port, peer("good"))).toBe(false);
     expect(await isAnswered(port, peer("below"))).toBe(true);
-    const options = { host: HOST, port, rejectUnauthorized: false, ...peer("below", { maxVersion: "TLSv1.2" }) };
+    const options = {
+      host: HOST,
+      port,
+      rejectUnauthorized: false,
+      ...peer("below", { maxVersion: "TLSv1.2" }),
+    };
     const first = connect(options);
     const [session] = await once(first, "session");
     const second = connect({ ...options, session }).resume();
     onTestFinished(() => void [first.destroy(), second.destroy()]);
     await once(second, "secureConnect");
     expect(second.isSessionReused()).toBe(false);
-    const outcome = await new Promise((resolve) => second.on("error", resolve).renegotiate({}, resolve));
+    const outcome = await new Promise((resolve) =>
+      second.on("error", resolve).renegotiate({}, resolve),
+    );
     expect(outcome).toMatchObject({ code: "ERR_SSL_NO_RENEGOTIATION" });
   }, 20_000);
 
@@ -313,7 +363,11 @@ describe.skipIf(!openssl)(`trust${unless(openssl, "openssl")}`, () => {
       write: (chunk, _, done) => raw.write(Buffer.concat([chunk, suffix]), done),
     });
     raw.on("data", (chunk) => carrier.push(chunk));
-    const socket = connect({ socket: carrier, rejectUnauthorized: false, ...peer("good", { maxVersion: "TLSv1.2" }) });
+    const socket = connect({
+      socket: carrier,
+      rejectUnauthorized: false,
+      ...peer("good", { maxVersion: "TLSv1.2" }),
+    });
     await once(socket.on("error", ignore), "secureConnect");
     suffix = BAD_RECORD;
     socket.write("CONNECT a:1 HTTP/1.1\r\nHost: a\r\n\r\n");

@@ -34,7 +34,9 @@ export const ACCESS: readonly Cost[] = [
     servers: 3,
     async ask(_, open) {
       const client = await open();
-      for (const i of range(250)) await client.call([auth("digest", `${i}${"x".repeat(ALMOST_MIB)}:secret`)]);
+      for (const i of range(250)) {
+        await client.call([auth("digest", `${i}${"x".repeat(ALMOST_MIB)}:secret`)]);
+      }
       await client.call([create("/a")]);
     },
   },
@@ -44,7 +46,10 @@ export const ACCESS: readonly Cost[] = [
     servers: 3,
     async ask(_, open) {
       const client = await open();
-      await client.call([create("/a"), ...range(250).map((i) => auth("digest", `${i}${"x".repeat(200)}:secret`))]);
+      await client.call([
+        create("/a"),
+        ...range(250).map((i) => auth("digest", `${i}${"x".repeat(200)}:secret`)),
+      ]);
       client.repeat(5000, setData("/a", ""));
       client.repeat(5000, sync("/a"));
       await client.answered();
@@ -97,7 +102,11 @@ export const ACCESS: readonly Cost[] = [
     async ask(_, open) {
       const client = await open();
       const acl = (node: number) =>
-        range(20_000).map((i) => ({ perms: 31, scheme: "digest", id: `${node}${i.toString(36)}:x` }));
+        range(20_000).map((i) => ({
+          perms: 31,
+          scheme: "digest",
+          id: `${node}${i.toString(36)}:x`,
+        }));
       for (const node of range(10)) await client.call([create(`/acl${node}`, { acl: acl(node) })]);
       await authenticate(client, 250);
       client.repeat(1000, getData("/acl1"));
@@ -113,7 +122,9 @@ export const ACCESS: readonly Cost[] = [
       await authenticate(client, 250);
       const ids = { digest: (i: number) => `user${i}:x`, ip: (i: number) => `2001:db8::${i}/64` };
       for (const [scheme, id] of Object.entries(ids)) {
-        await client.call([create(`/${scheme}`, { acl: range(16).map((i) => ({ perms: 31, scheme, id: id(i) })) })]);
+        await client.call([
+          create(`/${scheme}`, { acl: range(16).map((i) => ({ perms: 31, scheme, id: id(i) })) }),
+        ]);
         await client.call([multi(Array(20_000).fill(getData(`/${scheme}`)), OpCode.multiRead)]);
       }
     },
@@ -124,7 +135,9 @@ export const ACCESS: readonly Cost[] = [
     async ask(_, open) {
       const client = await open();
       for (const group of range(80)) {
-        const acl = (i: number) => [{ perms: 31, scheme: "digest", id: `${similarText(group * 50 + i)}:x` }];
+        const acl = (i: number) => [
+          { perms: 31, scheme: "digest", id: `${similarText(group * 50 + i)}:x` },
+        ];
         await client.call([multi(range(50).map((i) => create(`/${group}-${i}`, { acl: acl(i) })))]);
       }
     },

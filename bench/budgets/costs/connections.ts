@@ -2,17 +2,33 @@
 import { connect } from "node:net";
 import { sleep } from "../../../linearizability/cluster/until.ts";
 import { type Epoch, makeZxid, type ServerId } from "../../../spec/vocabulary.ts";
-import { writeInitialMessage, writeNotification } from "../../../src/common/protocol/quorum/notification.ts";
-import { PacketType, writeQuorumPacket } from "../../../src/common/protocol/quorum/quorum-packet.ts";
+import {
+  writeInitialMessage,
+  writeNotification,
+} from "../../../src/common/protocol/quorum/notification.ts";
+import {
+  PacketType,
+  writeQuorumPacket,
+} from "../../../src/common/protocol/quorum/quorum-packet.ts";
 import { bytesOf, create, exists, setData } from "../../../src/testing/support/raw-requests.ts";
 import { ALMOST_MIB, type Cost, range } from "./cost.ts";
 
-/** A new server introduces itself on the election port. A member would take its connection back at once. */
-const introduction = bytesOf((w) => writeInitialMessage(w, { sid: 9 as ServerId, addresses: ["127.0.0.1:1"] }));
+/**
+ * A new server introduces itself on the election port. A member would take its connection back at
+ * once.
+ */
+const introduction = bytesOf((w) =>
+  writeInitialMessage(w, { sid: 9 as ServerId, addresses: ["127.0.0.1:1"] }),
+);
 /** Asks the other server for its vote. */
 const questionWith = (config: string): Buffer =>
   bytesOf((w) => {
-    const vote = { leader: 3 as ServerId, zxid: makeZxid(0, 0), electionEpoch: 1, peerEpoch: 0 as Epoch };
+    const vote = {
+      leader: 3 as ServerId,
+      zxid: makeZxid(0, 0),
+      electionEpoch: 1,
+      peerEpoch: 0 as Epoch,
+    };
     writeNotification(w, { state: "LOOKING", vote, version: 2, config });
   });
 const question = questionWith("");
@@ -25,8 +41,11 @@ async function flood(port: number, bytes: Buffer, first = introduction): Promise
   socket.write(first);
   const endMs = performance.now() + 12_000;
   while (performance.now() < endMs && !socket.destroyed) {
-    if (socket.writableNeedDrain) await sleep(1);
-    else socket.write(bytes);
+    if (socket.writableNeedDrain) {
+      await sleep(1);
+    } else {
+      socket.write(bytes);
+    }
     await sleep(0);
   }
   socket.destroy();
@@ -51,11 +70,17 @@ export const CONNECTIONS: readonly Cost[] = [
   },
   {
     name: "sockets-close",
-    what: "opens 10,000 sessions with a watch each, and its process ends, so that all sockets close at once",
-    budget: { ms: 500, because: "the kernel reports sockets in order, and it and Node need some 30 µs to close each" },
+    what:
+      "opens 10,000 sessions with a watch each, and its process ends, " +
+      "so that all sockets close at once",
+    budget: {
+      ms: 500,
+      because: "the kernel reports sockets in order, and it and Node need some 30 µs to close each",
+    },
     async ask(_, open) {
-      for (const _ of range(100))
+      for (const _ of range(100)) {
         await Promise.all(range(100).map(async () => (await open()).call([exists("/none", true)])));
+      }
     },
   },
   {
@@ -70,7 +95,8 @@ export const CONNECTIONS: readonly Cost[] = [
     what: "sends messages of one byte on the election port for 12 s",
     servers: 3,
     atFollower: true,
-    ask: ({ electionPort }) => flood(electionPort, Buffer.alloc(500_000, Buffer.from([0, 0, 0, 1, 0]))),
+    ask: ({ electionPort }) =>
+      flood(electionPort, Buffer.alloc(500_000, Buffer.from([0, 0, 0, 1, 0]))),
   },
   {
     name: "election-lists",
@@ -82,7 +108,10 @@ export const CONNECTIONS: readonly Cost[] = [
         .map((i) => `server.${i + 1}=h${i}:1:2\n`)
         .join("")
         .padEnd(500_000, "\n");
-      return flood(electionPort, Buffer.concat([1, 2].map((version) => questionWith(`${list}version=${version}`))));
+      return flood(
+        electionPort,
+        Buffer.concat([1, 2].map((version) => questionWith(`${list}version=${version}`))),
+      );
     },
   },
   {
@@ -90,7 +119,8 @@ export const CONNECTIONS: readonly Cost[] = [
     what: "sends a configuration with 60,000 blanks in a line on the election port",
     servers: 3,
     atFollower: true,
-    ask: ({ electionPort }) => flood(electionPort, questionWith(`server.1=a${" ".repeat(60_000)}b`)),
+    ask: ({ electionPort }) =>
+      flood(electionPort, questionWith(`server.1=a${" ".repeat(60_000)}b`)),
   },
   {
     name: "quorum-pings",

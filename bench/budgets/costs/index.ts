@@ -1,6 +1,6 @@
 /**
- * Valid requests that cost far more than their size suggests. Each is sent by one client, or by a peer, and must not
- * affect other clients.
+ * Valid requests that cost far more than their size suggests. Each is sent by one client, or by a
+ * peer, and must not affect other clients.
  */
 
 import { ACCESS } from "./access.ts";

@@ -1,7 +1,13 @@
 /** Monitoring jobs that ask a server with much to list, and the server's own clean-up. */
 import { connect } from "node:net";
 import { sleep } from "../../../linearizability/cluster/until.ts";
-import { create, createTtl, exists, remove, setWatches } from "../../../src/testing/support/raw-requests.ts";
+import {
+  create,
+  createTtl,
+  exists,
+  remove,
+  setWatches,
+} from "../../../src/testing/support/raw-requests.ts";
 import type { TcpClient } from "../../../src/testing/support/tcp-client.ts";
 import { ALMOST_MIB, type Cost, EPHEMERAL, type Place, range } from "./cost.ts";
 
@@ -21,7 +27,8 @@ function send(port: number, text: string): Promise<void> {
 
 /** Asks for each command as a four-letter word and at the AdminServer, then for the metrics. */
 async function monitor(place: Place, words: readonly string[], atOnce = 1): Promise<void> {
-  const ask = (port: number, text: string) => Promise.all(range(atOnce).map(() => send(port, text)));
+  const ask = (port: number, text: string) =>
+    Promise.all(range(atOnce).map(() => send(port, text)));
   await place.prepared();
   for (const word of words) {
     await ask(place.clientPort, word);
@@ -56,7 +63,9 @@ export const MONITORING: readonly Cost[] = [
     name: "list-long-watches",
     what: "asks for wchc with 100 watched names of 1 MB of control characters",
     async ask(place, open) {
-      for (const i of range(100)) await (await open()).call([exists(`/${"\x01".repeat(ALMOST_MIB - i)}`, true)]);
+      for (const i of range(100)) {
+        await (await open()).call([exists(`/${"\x01".repeat(ALMOST_MIB - i)}`, true)]);
+      }
       await place.prepared();
       await send(place.clientPort, "wchc");
     },
@@ -67,10 +76,11 @@ export const MONITORING: readonly Cost[] = [
     async ask(place, open) {
       await watchMillion(open);
       await place.prepared();
-      for (const _ of range(50))
+      for (const _ of range(50)) {
         connect({ host: "127.0.0.1", port: place.clientPort })
           .on("error", () => {})
           .write("wchc");
+      }
       await sleep(15_000);
     },
   },
@@ -80,8 +90,9 @@ export const MONITORING: readonly Cost[] = [
     http: true,
     async ask(place, open) {
       const client = await open();
-      for (const group of range(200))
+      for (const group of range(200)) {
         await client.call(range(1000).map((i) => create(`/${group}-${i}`, { flags: EPHEMERAL })));
+      }
       await monitor(place, ["dump"]);
     },
   },
@@ -94,7 +105,9 @@ export const MONITORING: readonly Cost[] = [
       const client = await open();
       const parent = `/${"x".repeat(ALMOST_MIB)}`;
       await client.call([create(parent)]);
-      for (const i of range(600)) await client.call([create(`${parent}/${i}`, { flags: EPHEMERAL })]);
+      for (const i of range(600)) {
+        await client.call([create(`${parent}/${i}`, { flags: EPHEMERAL })]);
+      }
       await monitor(place, ["dump"]);
     },
   },
@@ -129,9 +142,14 @@ export const MONITORING: readonly Cost[] = [
       const client = await open();
       const parent = `/${"x".repeat(ALMOST_MIB)}`;
       await client.call([create(parent)]);
-      for (const i of range(300)) await client.call([createTtl(`${parent}/${i}`, PERSISTENT_WITH_TTL, 1)]);
-      for (const group of range(300))
-        await client.call(range(1000).map((i) => createTtl(`/${group}-${i}`, PERSISTENT_WITH_TTL, 1)));
+      for (const i of range(300)) {
+        await client.call([createTtl(`${parent}/${i}`, PERSISTENT_WITH_TTL, 1)]);
+      }
+      for (const group of range(300)) {
+        await client.call(
+          range(1000).map((i) => createTtl(`/${group}-${i}`, PERSISTENT_WITH_TTL, 1)),
+        );
+      }
       await place.prepared();
       await checked;
     },

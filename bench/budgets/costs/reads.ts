@@ -31,7 +31,8 @@ export const READS: readonly Cost[] = [
     async ask(_, open) {
       const client = await open();
       await client.call([create("/big", { data: Buffer.alloc(ALMOST_MIB) })]);
-      const reads = (count: number): RawRequest => multi(Array(count).fill(getData("/big")), OpCode.multiRead);
+      const reads = (count: number): RawRequest =>
+        multi(Array(count).fill(getData("/big")), OpCode.multiRead);
       await client.call([reads(50_000)]);
       client.repeat(100, reads(15));
       await client.answered();
@@ -68,7 +69,10 @@ export const READS: readonly Cost[] = [
   {
     name: "long-children",
     what: "50 clients list 30 children with names of 1 MB",
-    budget: { ms: 250, because: "one answer of 30 MB is written in one step, so that it shows one state of the tree" },
+    budget: {
+      ms: 250,
+      because: "one answer of 30 MB is written in one step, so that it shows one state of the tree",
+    },
     async ask(_, open) {
       const clients = await Promise.all(range(50).map(open));
       for (const i of range(30)) await clients[0]?.call([create(`/${i}${"x".repeat(ALMOST_MIB)}`)]);
@@ -82,7 +86,9 @@ export const READS: readonly Cost[] = [
       const client = await open();
       const parent = `/${"x".repeat(ALMOST_MIB)}`;
       await client.call([create(parent), exists("/none", true)]);
-      for (const i of range(1000)) await client.call([create(`${parent}/${i}`, { flags: EPHEMERAL })]);
+      for (const i of range(1000)) {
+        await client.call([create(`${parent}/${i}`, { flags: EPHEMERAL })]);
+      }
       await client.call([plain(OpCode.getEphemerals, "/")]);
       await client.call([closeSession]);
     },

@@ -2,7 +2,14 @@
 
 import { AddWatchMode } from "../../../src/common/protocol/opcodes.ts";
 import { similarText } from "../../../src/testing/support/colliding-names.ts";
-import { addWatch, create, exists, multi, setData, setWatches } from "../../../src/testing/support/raw-requests.ts";
+import {
+  addWatch,
+  create,
+  exists,
+  multi,
+  setData,
+  setWatches,
+} from "../../../src/testing/support/raw-requests.ts";
 import { ALMOST_MIB, type Cost, range } from "./cost.ts";
 
 export const WATCHES: readonly Cost[] = [
@@ -22,7 +29,7 @@ export const WATCHES: readonly Cost[] = [
     what: "watches 3,500 names of 17 KB that differ only at the end",
     async ask(_, open) {
       const client = await open();
-      for (const group of range(70))
+      for (const group of range(70)) {
         await client.call([
           setWatches(
             0,
@@ -31,6 +38,7 @@ export const WATCHES: readonly Cost[] = [
             [],
           ),
         ]);
+      }
     },
   },
   {
@@ -48,7 +56,7 @@ export const WATCHES: readonly Cost[] = [
     what: "5 clients with 400,000 watches each leave at the same time",
     async ask(_, open) {
       for (const [at, client] of (await Promise.all(range(5).map(open))).entries()) {
-        for (const group of range(40))
+        for (const group of range(40)) {
           await client.call([
             setWatches(
               0,
@@ -57,6 +65,7 @@ export const WATCHES: readonly Cost[] = [
               [],
             ),
           ]);
+        }
       }
     },
   },
@@ -65,7 +74,9 @@ export const WATCHES: readonly Cost[] = [
     what: "has recursive watches on paths of 10,000 different lengths, and pipelines 20,000 writes",
     async ask(_, open) {
       const client = await open();
-      await client.call(range(10_000).map((i) => addWatch(`/x${"x".repeat(i)}`, AddWatchMode.persistentRecursive)));
+      await client.call(
+        range(10_000).map((i) => addWatch(`/x${"x".repeat(i)}`, AddWatchMode.persistentRecursive)),
+      );
       await client.call([create("/a"), multi(Array(2000).fill(setData("/a", "")))]);
       client.repeat(20_000, setData("/a", ""));
       await client.answered();
@@ -74,7 +85,10 @@ export const WATCHES: readonly Cost[] = [
   {
     name: "recursive-levels",
     what: "watches each of 3,000 levels of a path recursively, and writes at its bottom",
-    budget: { ms: 200, because: "one multi looks up 300,000 watched paths, and its events precede any later answer" },
+    budget: {
+      ms: 200,
+      because: "one multi looks up 300,000 watched paths, and its events precede any later answer",
+    },
     async ask(_, open) {
       const client = await open();
       const paths = range(3000).map((i) => "/d".repeat(i + 1));
@@ -106,7 +120,9 @@ export const WATCHES: readonly Cost[] = [
     async ask(_, open) {
       const writer = await open();
       await writer.call([create("/a")]);
-      for (const _ of range(60)) await (await open()).call([addWatch("/a", AddWatchMode.persistent)]);
+      for (const _ of range(60)) {
+        await (await open()).call([addWatch("/a", AddWatchMode.persistent)]);
+      }
       writer.repeat(5, multi(Array(10_000).fill(setData("/a", ""))));
       await writer.answered();
     },

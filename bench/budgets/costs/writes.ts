@@ -3,16 +3,26 @@
 import { sleep } from "../../../linearizability/cluster/until.ts";
 import { AddWatchMode, OpCode } from "../../../src/common/protocol/opcodes.ts";
 import { collidingNames } from "../../../src/testing/support/colliding-names.ts";
-import { addWatch, check, create, multi, remove, setData } from "../../../src/testing/support/raw-requests.ts";
+import {
+  addWatch,
+  check,
+  create,
+  multi,
+  remove,
+  setData,
+} from "../../../src/testing/support/raw-requests.ts";
 import { type Cost, createMany, EPHEMERAL, range } from "./cost.ts";
 
 export const WRITES: readonly Cost[] = [
   {
     name: "multis",
-    what: "pipelines multis of a megabyte: 100 of 40,000 checks, 20 of 10,000 creates and as many deletes",
+    what:
+      "pipelines multis of a megabyte: " +
+      "100 of 40,000 checks, 20 of 10,000 creates and as many deletes",
     budget: {
       ms: 300,
-      because: "a multi is prepared in one step and applied in another, so that nobody sees a part of it",
+      because:
+        "a multi is prepared in one step and applied in another, so that nobody sees a part of it",
     },
     async ask(_, open) {
       const client = await open();
@@ -33,14 +43,17 @@ export const WRITES: readonly Cost[] = [
       const client = await open();
       const paths = collidingNames(40_000).map((name) => `/${name}`);
       for (const change of [create, remove]) {
-        for (let from = 0; from < paths.length; from += 2000)
+        for (let from = 0; from < paths.length; from += 2000) {
           await client.call([multi(paths.slice(from, from + 2000).map((path) => change(path)))]);
+        }
       }
     },
   },
   {
     name: "deep-paths",
-    what: "makes a path of 3,000 levels, watches its top recursively, and writes at its bottom 20,000 times",
+    what:
+      "makes a path of 3,000 levels, watches its top recursively, " +
+      "and writes at its bottom 20,000 times",
     async ask(_, open) {
       const client = await open();
       let path = "";
@@ -67,7 +80,10 @@ export const WRITES: readonly Cost[] = [
   {
     name: "many-sessions",
     what: "abandons 10,000 sessions with a node each, thousands of which expire together",
-    budget: { ms: 300, because: "all sessions that are due in a tick expire in it, at some 30 µs each" },
+    budget: {
+      ms: 300,
+      because: "all sessions that are due in a tick expire in it, at some 30 µs each",
+    },
     settings: ["tickTime=2000"],
     async ask(_, open) {
       for (const group of range(100)) {

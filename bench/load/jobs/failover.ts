@@ -7,19 +7,23 @@ import type { FailoverJob, FailoverOutcome, JobContext } from "./job.ts";
 
 const TIMEOUT_MS = 30_000;
 /**
- * Delay in ms between reconnection attempts. Apache's clients wait up to a second, which would hide the servers' own
- * times.
+ * Delay in ms between reconnection attempts. Apache's clients wait up to a second, which would hide
+ * the servers' own times.
  */
 const RETRY_MS = 5;
 /**
- * A server without a leader may accept a connection and not answer; clients then try the next server after this time.
+ * A server without a leader may accept a connection and not answer; clients then try the next
+ * server after this time.
  */
 const PATIENCE_MS = 1000;
 /** Time before the kill that is included in the plot. */
 const BEFORE_MS = 1500;
 const STABLE_XID = 1;
 
-/** One client: writes, and reconnects with its session to the next server when the connection is lost. */
+/**
+ * One client: writes, and reconnects with its session to the next server when the connection is
+ * lost.
+ */
 class Survivor {
   readonly acknowledged: number[] = [];
   /** Time of the first answer to a request sent after the kill. */
@@ -61,8 +65,16 @@ class Survivor {
   /** Uses one connection until it is lost. */
   async #live(): Promise<void> {
     const port = this.#ports[this.#port % this.#ports.length] as number;
-    const known = this.#session === null ? {} : { sessionId: this.#session.sessionId, passwd: this.#session.passwd };
-    const session = await TcpClient.open({ port, timeOut: TIMEOUT_MS, patienceMs: PATIENCE_MS, ...known });
+    const known =
+      this.#session === null
+        ? {}
+        : { sessionId: this.#session.sessionId, passwd: this.#session.passwd };
+    const session = await TcpClient.open({
+      port,
+      timeOut: TIMEOUT_MS,
+      patienceMs: PATIENCE_MS,
+      ...known,
+    });
     this.#session = session;
     await new Promise<void>((gone) => {
       this.#gone = gone;
@@ -102,7 +114,9 @@ export async function failover(
   await sleep(watchMs);
   for (const survivor of survivors) survivor.stop();
   await Promise.all(lives);
-  const acknowledgedMs = survivors.flatMap(({ acknowledged }) => acknowledged.map((at) => at - killedAt));
+  const acknowledgedMs = survivors.flatMap(({ acknowledged }) =>
+    acknowledged.map((at) => at - killedAt),
+  );
   return {
     acknowledgedMs: acknowledgedMs.sort((a, b) => a - b),
     servedMs: survivors.map(({ servedAt }) => (servedAt === null ? null : servedAt - killedAt)),

@@ -36,8 +36,8 @@ export interface LoadJob extends OnPorts {
   readonly sessions: number;
   readonly outstanding: number;
   /**
-   * Requests per second of all sessions together, independent of the answers; null: the next request is sent when one
-   * is answered.
+   * Requests per second of all sessions together, independent of the answers; null: the next
+   * request is sent when one is answered.
    */
   readonly ratePerSecond: number | null;
   readonly warmUpMs: number;
@@ -67,7 +67,9 @@ export interface TurnsLoad {
 }
 
 export interface TurnsOutcome {
-  /** CPU time of all servers per request in µs: by load, then by target, in the order of the rounds. */
+  /**
+   * CPU time of all servers per request in µs: by load, then by target, in the order of the rounds.
+   */
   readonly micros: readonly (readonly (readonly number[])[])[];
 }
 
@@ -87,7 +89,8 @@ export interface LoadOutcome {
   /** Longest delay of the generator itself in sending requests that were due, in ms. */
   readonly lateMs: number;
   /**
-   * Number of requests that were due but could not be sent because too many were unanswered, which indicates overload.
+   * Number of requests that were due but could not be sent because too many were unanswered, which
+   * indicates overload.
    */
   readonly dropped: number;
 }
@@ -99,14 +102,19 @@ export interface FanOutJob extends OnPorts {
   readonly rounds: number;
 }
 
-/** `sessions` set `watches` watches in total, each on a different znode, which is then written once. */
+/**
+ * `sessions` set `watches` watches in total, each on a different znode, which is then written once.
+ */
 export interface DistinctWatchesJob extends OnPorts {
   readonly kind: "distinct-watches";
   readonly sessions: number;
   readonly watches: number;
 }
 
-/** Each of the `sessions` watches the same `paths` absent znodes. They are all set at the moment "closes". */
+/**
+ * Each of the `sessions` watches the same `paths` absent znodes. They are all set at the moment
+ * "closes".
+ */
 export interface HeldWatchesJob extends OnPorts {
   readonly kind: "held-watches";
   readonly sessions: number;
@@ -122,7 +130,9 @@ export interface WatchOutcome {
   readonly fired: number;
 }
 
-/** Opens `count` sessions, at most `atOnce` of them at the same time, and keeps them for `holdMs`. */
+/**
+ * Opens `count` sessions, at most `atOnce` of them at the same time, and keeps them for `holdMs`.
+ */
 export interface SessionsJob extends OnPorts {
   readonly kind: "sessions";
   readonly count: number;
@@ -136,7 +146,8 @@ export interface SessionsOutcome {
 }
 
 /**
- * Sessions that write continuously and reconnect when they lose their server. The message "kill" announces the kill.
+ * Sessions that write continuously and reconnect when they lose their server. The message "kill"
+ * announces the kill.
  */
 export interface FailoverJob extends OnPorts {
   readonly kind: "failover";
@@ -148,7 +159,10 @@ export interface FailoverJob extends OnPorts {
 export interface FailoverOutcome {
   /** Times of acknowledged writes in ms relative to the kill; negative before it. */
   readonly acknowledgedMs: readonly number[];
-  /** Time from the kill to the first answer to a request sent after it, by session; null if there was none in time. */
+  /**
+   * Time from the kill to the first answer to a request sent after it, by session; null if there
+   * was none in time.
+   */
   readonly servedMs: readonly (number | null)[];
 }
 

@@ -16,7 +16,10 @@ import { distinctWatches, fanOut } from "./watching.ts";
 
 const CHECKOUT = inCheckout(".");
 
-/** A short run of every kind of load against a real server, so that the bench does not break unnoticed. */
+/**
+ * A short run of every kind of load against a real server, so that the bench does not break
+ * unnoticed.
+ */
 let ensemble: Ensemble;
 const moments: Moment[] = [];
 const context: JobContext = {
@@ -32,7 +35,10 @@ beforeAll(async () => {
 
 afterAll(() => stopSystem(ensemble));
 
-/** Keeps the window of a load open until this many requests are answered, however slow the machine is. */
+/**
+ * Keeps the window of a load open until this many requests are answered, however slow the machine
+ * is.
+ */
 function awaiting(answers: number, whenOpen = (): void => {}): JobContext {
   const open = vi.spyOn(LoadSession, "open");
   onTestFinished(() => open.mockRestore());
@@ -47,29 +53,48 @@ function awaiting(answers: number, whenOpen = (): void => {}): JobContext {
   };
 }
 
-test.for([0, 1])("--connect stays below one znode and leaves nothing, with exit code %i", async (exitCode) => {
-  const chroot = `/own${exitCode}`;
-  await using zk = connect(ensemble.addresses);
-  await zk.create(chroot);
-  const outside = await zk.exists("/");
-  const out = join(ensemble.server(1).dataDir, "bench.json");
-  const options = [
-    "--connect",
-    ensemble.addresses + chroot,
-    "--only=r90",
-    "--rounds=1",
-    "--seconds=0.3",
-    `--out=${out}`,
-  ];
-  const bench = execaNode(inCheckout("build/bench/main.js"), options, { reject: false });
-  await expect.poll(() => zk.getAllChildrenNumber(chroot)).toBe(1001);
-  if (exitCode === 1) bench.kill("SIGINT");
-  expect(await bench).toMatchObject({ exitCode, stderr: "", stdout: expect.not.stringMatching(/NaN|Infinity/) });
-  expect([await zk.getChildren(chroot), await zk.exists("/")]).toEqual([[], outside]);
-  if (exitCode === 0) expect(readFileSync(out.replace(/json$/, "html"), "utf8")).toContain("Latency by offered load");
-});
+test.for([0, 1])(
+  "--connect stays below one znode and leaves nothing, with exit code %i",
+  async (exitCode) => {
+    const chroot = `/own${exitCode}`;
+    await using zk = connect(ensemble.addresses);
+    await zk.create(chroot);
+    const outside = await zk.exists("/");
+    const out = join(ensemble.server(1).dataDir, "bench.json");
+    const options = [
+      "--connect",
+      ensemble.addresses + chroot,
+      "--only=r90",
+      "--rounds=1",
+      "--seconds=0.3",
+      `--out=${out}`,
+    ];
+    const bench = execaNode(inCheckout("build/bench/main.js"), options, { reject: false });
+    await expect.poll(() => zk.getAllChildrenNumber(chroot)).toBe(1001);
+    if (exitCode === 1) bench.kill("SIGINT");
+    expect(await bench).toMatchObject({
+      exitCode,
+      stderr: "",
+      stdout: expect.not.stringMatching(/NaN|Infinity/),
+    });
+    expect([await zk.getChildren(chroot), await zk.exists("/")]).toEqual([[], outside]);
+    if (exitCode === 0) {
+      expect(readFileSync(out.replace(/json$/, "html"), "utf8")).toContain(
+        "Latency by offered load",
+      );
+    }
+  },
+);
 
-const KINDS: readonly WorkKind[] = ["mix", "exists", "children", "ephemerals", "sequential", "multi", "sync-read"];
+const KINDS: readonly WorkKind[] = [
+  "mix",
+  "exists",
+  "children",
+  "ephemerals",
+  "sequential",
+  "multi",
+  "sync-read",
+];
 
 test.each(KINDS)("%s: requests are answered without an error", async (kind) => {
   const { ports, pids } = ensemble;
@@ -97,19 +122,33 @@ test("a load with a fixed rate sends the requested number of requests and drops 
 });
 
 test("every watcher of a znode is notified of each write", async () => {
-  const outcome = await fanOut({ kind: "fan-out", ports: ensemble.ports, watchers: 40, rounds: 3 }, context);
+  const outcome = await fanOut(
+    { kind: "fan-out", ports: ensemble.ports, watchers: 40, rounds: 3 },
+    context,
+  );
   expect(outcome.latency.count).toBe(120);
 });
 
 test("the watcher of each znode is notified", async () => {
-  const job = { kind: "distinct-watches", ports: ensemble.ports, sessions: 7, watches: 300 } as const;
+  const job = {
+    kind: "distinct-watches",
+    ports: ensemble.ports,
+    sessions: 7,
+    watches: 300,
+  } as const;
   const outcome = await distinctWatches(job, context);
   expect(outcome.fired).toBe(300);
 });
 
 test("sessions are opened, kept and closed, and each step is reported", async () => {
   moments.length = 0;
-  const job = { kind: "sessions", ports: ensemble.ports, count: 60, atOnce: 20, holdMs: 50 } as const;
+  const job = {
+    kind: "sessions",
+    ports: ensemble.ports,
+    count: 60,
+    atOnce: 20,
+    holdMs: 50,
+  } as const;
   const outcome = await manySessions(job, context);
   expect(outcome.latency.count).toBe(60);
   expect(moments).toEqual(["opens", "closes"]);

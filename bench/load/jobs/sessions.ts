@@ -20,7 +20,13 @@ interface Opening {
 }
 
 /** Sends pings from the start, because opening many sessions can take longer than their timeout. */
-export async function openSessions({ ports, count, atOnce, timeoutMs, opened }: Opening): Promise<TcpClient[]> {
+export async function openSessions({
+  ports,
+  count,
+  atOnce,
+  timeoutMs,
+  opened,
+}: Opening): Promise<TcpClient[]> {
   const sessions: TcpClient[] = [];
   setInterval(() => {
     for (const session of sessions) session.ping();
@@ -53,14 +59,19 @@ async function openPatiently(options: SessionOptions): Promise<TcpClient> {
   }
 }
 
-export async function manySessions(job: SessionsJob, { moment, fail }: JobContext): Promise<SessionsOutcome> {
+export async function manySessions(
+  job: SessionsJob,
+  { moment, fail }: JobContext,
+): Promise<SessionsOutcome> {
   const { ports, count, atOnce, holdMs } = job;
   const latency = createHistogram();
   const startedMs = performance.now();
   const opened = (micros: number) => recordLatency(latency, micros);
   const sessions = await openSessions({ ports, count, atOnce, timeoutMs: TIMEOUT_MS, opened });
   const seconds = (performance.now() - startedMs) / 1000;
-  for (const session of sessions) session.onLost = () => fail(new Error("The server closed an idle connection"));
+  for (const session of sessions) {
+    session.onLost = () => fail(new Error("The server closed an idle connection"));
+  }
   await moment("opens");
   await sleep(holdMs);
   await moment("closes");
@@ -72,7 +83,9 @@ export async function manySessions(job: SessionsJob, { moment, fail }: JobContex
 async function closeAll(sessions: TcpClient[]): Promise<void> {
   const lane = async () => {
     // Sessions that were removed here receive no more pings.
-    for (let session = sessions.pop(); session !== undefined; session = sessions.pop()) await session.close();
+    for (let session = sessions.pop(); session !== undefined; session = sessions.pop()) {
+      await session.close();
+    }
   };
   for (const session of sessions) session.onLost = () => {};
   await Promise.all(Array.from({ length: 200 }, lane));

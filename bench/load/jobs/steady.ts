@@ -11,21 +11,42 @@ import type { JobContext, LoadJob, LoadOutcome, OutcomeOf, PrepareJob } from "./
 
 const PREPARING_OUTSTANDING = 500;
 const NODEEXISTS = -110;
-/** Maximum number of unanswered requests per session. A server that keeps up with the rate never reaches it. */
+/**
+ * Maximum number of unanswered requests per session. A server that keeps up with the rate never
+ * reaches it.
+ */
 const MOST_UNANSWERED = 100_000;
-/** Precision of the platform's timers. A request that is late by less counts from the time when it was sent. */
+/**
+ * Precision of the platform's timers. A request that is late by less counts from the time when it
+ * was sent.
+ */
 const TIMER_MS = 2;
 
 export function newTally(): Tally {
-  return { reads: createHistogram(), writes: createHistogram(), errors: 0, firstError: 0, open: false };
+  return {
+    reads: createHistogram(),
+    writes: createHistogram(),
+    errors: 0,
+    firstError: 0,
+    open: false,
+  };
 }
 
-export async function prepare({ ports, work, only }: PrepareJob, { fail }: JobContext): Promise<OutcomeOf["prepare"]> {
+export async function prepare(
+  { ports, work, only }: PrepareJob,
+  { fail }: JobContext,
+): Promise<OutcomeOf["prepare"]> {
   const port = ports[0] as number;
   let requests = 0;
   for (const ring of only === "values" ? [valuesRing(work)] : preparationOf(work)) {
     const tally = newTally();
-    const session = await LoadSession.open({ port, ring, first: 0, outstanding: PREPARING_OUTSTANDING, tally });
+    const session = await LoadSession.open({
+      port,
+      ring,
+      first: 0,
+      outstanding: PREPARING_OUTSTANDING,
+      tally,
+    });
     session.onFailure(fail);
     session.start(ring.length);
     await session.idle();
@@ -45,8 +66,11 @@ export async function load(job: LoadJob, context: JobContext): Promise<LoadOutco
   const clients = job.work.kind === "churn" ? shortSessions(job, tally) : sessions;
   for (const client of clients) client.onFailure(context.fail);
   const pace = ratePerSecond === null ? null : new Pace(sessions, ratePerSecond);
-  if (pace === null) for (const client of clients) client.start();
-  else pace.start();
+  if (pace === null) {
+    for (const client of clients) client.start();
+  } else {
+    pace.start();
+  }
   await sleep(warmUpMs);
   await context.moment("opens");
   const cpuBefore = pids.map(cpuSeconds);
@@ -88,7 +112,10 @@ function shortSessions({ ports, work, sessions }: LoadJob, tally: Tally): ShortS
   );
 }
 
-function openAll({ hosts, ports, tls = false, work, sessions, outstanding, ratePerSecond }: LoadJob, tally: Tally) {
+function openAll(
+  { hosts, ports, tls = false, work, sessions, outstanding, ratePerSecond }: LoadJob,
+  tally: Tally,
+) {
   const shared: RequestRing | null = isPrivate(work.kind) ? null : ringOf(work, 0);
   return Promise.all(
     Array.from({ length: sessions }, (_, i) => {
@@ -96,14 +123,23 @@ function openAll({ hosts, ports, tls = false, work, sessions, outstanding, rateP
       const ring = shared ?? ringOf(work, i);
       const first = shared === null ? 0 : Math.floor((i * ring.length) / sessions);
       const limit = ratePerSecond === null ? outstanding : MOST_UNANSWERED;
-      return LoadSession.open({ host: hosts?.[i % ports.length], port, tls, ring, first, outstanding: limit, tally });
+      return LoadSession.open({
+        host: hosts?.[i % ports.length],
+        port,
+        tls,
+        ring,
+        first,
+        outstanding: limit,
+        tally,
+      });
     }),
   );
 }
 
 /**
- * An open loop: requests are sent on a schedule that does not depend on the answers, and their latency counts from the
- * scheduled time. A stall of the server thus affects all requests that fall into it (no coordinated omission).
+ * An open loop: requests are sent on a schedule that does not depend on the answers, and their
+ * latency counts from the scheduled time. A stall of the server thus affects all requests that fall
+ * into it (no coordinated omission).
  */
 class Pace {
   lateMs = 0;

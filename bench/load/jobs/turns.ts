@@ -1,6 +1,6 @@
 /**
- * The same loads on several systems in short turns. Other activity on the machine affects all systems equally, because
- * it either lasts longer than a turn or is over within one.
+ * The same loads on several systems in short turns. Other activity on the machine affects all
+ * systems equally, because it either lasts longer than a turn or is over within one.
  */
 
 import { sleep } from "../../../linearizability/cluster/until.ts";
@@ -48,10 +48,16 @@ async function inTurns(load: TurnsLoad, fail: JobContext["fail"]): Promise<numbe
   }
   // A turn lasts until the next one starts, so that work after the last answer is included.
   const microsPerSecond = 1e6 / (load.requests * load.sessions);
-  return marks.map((own) => own.slice(1).map((cpu, round) => (cpu - own[round]!) * microsPerSecond));
+  return marks.map((own) =>
+    own.slice(1).map((cpu, round) => (cpu - own[round]!) * microsPerSecond),
+  );
 }
 
-async function open({ work, sessions, requests }: TurnsLoad, target: Target, fail: JobContext["fail"]): Promise<Side> {
+async function open(
+  { work, sessions, requests }: TurnsLoad,
+  target: Target,
+  fail: JobContext["fail"],
+): Promise<Side> {
   const { ports, pids } = target;
   const tally = newTally();
   const shared = isPrivate(work.kind) ? null : ringOf(work, 0);
@@ -59,7 +65,13 @@ async function open({ work, sessions, requests }: TurnsLoad, target: Target, fai
     Array.from({ length: sessions }, (_, i) => {
       const ring = shared ?? ringOf(work, i);
       const first = shared === null ? 0 : Math.floor((i * ring.length) / sessions);
-      return LoadSession.open({ port: ports[i % ports.length] as number, ring, first, outstanding: requests, tally });
+      return LoadSession.open({
+        port: ports[i % ports.length] as number,
+        ring,
+        first,
+        outstanding: requests,
+        tally,
+      });
     }),
   );
   for (const session of opened) session.onFailure(fail);

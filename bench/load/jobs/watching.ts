@@ -4,7 +4,13 @@ import { request } from "../../../src/testing/support/raw-client.ts";
 import { create, exists, getData, setData } from "../../../src/testing/support/raw-requests.ts";
 import type { TcpClient } from "../../../src/testing/support/tcp-client.ts";
 import { latenciesOf, recordLatency } from "../latencies.ts";
-import type { DistinctWatchesJob, FanOutJob, HeldWatchesJob, JobContext, WatchOutcome } from "./job.ts";
+import type {
+  DistinctWatchesJob,
+  FanOutJob,
+  HeldWatchesJob,
+  JobContext,
+  WatchOutcome,
+} from "./job.ts";
 import { openSessions } from "./sessions.ts";
 
 const FAN_OUT_PATH = "/bench-fan-out";
@@ -16,10 +22,19 @@ const SETTING_OUTSTANDING = 200;
 const FIRING_OUTSTANDING = 50;
 const PATIENCE_MS = 60_000;
 
-export async function fanOut({ ports, watchers, rounds }: FanOutJob, { fail }: JobContext): Promise<WatchOutcome> {
+export async function fanOut(
+  { ports, watchers, rounds }: FanOutJob,
+  { fail }: JobContext,
+): Promise<WatchOutcome> {
   const writer = await openWriter(ports, fail);
   await writer.all([createFrame(FAN_OUT_PATH)], 1, true);
-  const sessions = await openSessions({ ports, count: watchers, atOnce: 200, timeoutMs: TIMEOUT_MS, opened: () => {} });
+  const sessions = await openSessions({
+    ports,
+    count: watchers,
+    atOnce: 200,
+    timeoutMs: TIMEOUT_MS,
+    opened: () => {},
+  });
   const latency = createHistogram();
   let setSeconds = 0;
   let firedSeconds = 0;
@@ -29,7 +44,9 @@ export async function fanOut({ ports, watchers, rounds }: FanOutJob, { fail }: J
     await Promise.all(sessions.map((session) => replyTo(session, watch)));
     setSeconds += (performance.now() - setMs) / 1000;
     const sentMs = performance.now();
-    const told = countdown(watchers, () => recordLatency(latency, (performance.now() - sentMs) * 1000));
+    const told = countdown(watchers, () =>
+      recordLatency(latency, (performance.now() - sentMs) * 1000),
+    );
     for (const session of sessions) session.onNotification = told.one;
     await writer.all([setFrame(FAN_OUT_PATH)], 1);
     await told.done;
@@ -40,14 +57,26 @@ export async function fanOut({ ports, watchers, rounds }: FanOutJob, { fail }: J
   return { latency: latenciesOf(latency), setSeconds, firedSeconds, fired: watchers * rounds };
 }
 
-export async function distinctWatches(job: DistinctWatchesJob, { fail }: JobContext): Promise<WatchOutcome> {
+export async function distinctWatches(
+  job: DistinctWatchesJob,
+  { fail }: JobContext,
+): Promise<WatchOutcome> {
   const { ports, sessions: count, watches } = job;
   const writer = await openWriter(ports, fail);
   const paths = Array.from({ length: watches }, (_, i) => `${DISTINCT_PATH}/${i}`);
   await writer.all([DISTINCT_PATH, ...paths].map(createFrame), SETTING_OUTSTANDING, true);
-  const sessions = await openSessions({ ports, count, atOnce: 50, timeoutMs: TIMEOUT_MS, opened: () => {} });
+  const sessions = await openSessions({
+    ports,
+    count,
+    atOnce: 50,
+    timeoutMs: TIMEOUT_MS,
+    opened: () => {},
+  });
   const setMs = performance.now();
-  const own = sessions.map((session, i) => ({ session, paths: paths.filter((_, at) => at % count === i) }));
+  const own = sessions.map((session, i) => ({
+    session,
+    paths: paths.filter((_, at) => at % count === i),
+  }));
   await Promise.all(
     own.map(({ session, paths: watched }) =>
       new Requests(session, fail).all(
@@ -58,7 +87,8 @@ export async function distinctWatches(job: DistinctWatchesJob, { fail }: JobCont
   );
   const setSeconds = (performance.now() - setMs) / 1000;
   const latency = createHistogram();
-  // Matched by order: writes are answered, and watches fire, in the order in which the writes were sent.
+  // Matched by order: writes are answered, and watches fire, in the order in which the writes were
+  // sent.
   const told = countdown(watches, () => {});
   for (const { session } of own) session.onNotification = told.one;
   const firedMs = performance.now();
@@ -70,9 +100,14 @@ export async function distinctWatches(job: DistinctWatchesJob, { fail }: JobCont
   return { latency: latenciesOf(latency), setSeconds, firedSeconds, fired: watches };
 }
 
-export async function heldWatches(job: HeldWatchesJob, { fail, moment }: JobContext): Promise<null> {
+export async function heldWatches(
+  job: HeldWatchesJob,
+  { fail, moment }: JobContext,
+): Promise<null> {
   const pathOf = (i: number) => `/${String(i).padStart(job.pathLength - 1, "w")}`;
-  const frames = Array.from({ length: job.paths }, (_, i) => request(0, ...exists(pathOf(i), true)));
+  const frames = Array.from({ length: job.paths }, (_, i) =>
+    request(0, ...exists(pathOf(i), true)),
+  );
   const sessions = await openSessions({
     ports: job.ports,
     count: job.sessions,
@@ -80,14 +115,25 @@ export async function heldWatches(job: HeldWatchesJob, { fail, moment }: JobCont
     timeoutMs: TIMEOUT_MS,
     opened: () => {},
   });
-  await Promise.all(sessions.map((session) => new Requests(session, fail).all(frames, SETTING_OUTSTANDING, true)));
+  await Promise.all(
+    sessions.map((session) => new Requests(session, fail).all(frames, SETTING_OUTSTANDING, true)),
+  );
   await moment("closes");
   for (const session of sessions) session.drop();
   return null;
 }
 
-async function openWriter(ports: readonly number[], fail: (error: Error) => void): Promise<Requests> {
-  const [session] = await openSessions({ ports, count: 1, atOnce: 1, timeoutMs: TIMEOUT_MS, opened: () => {} });
+async function openWriter(
+  ports: readonly number[],
+  fail: (error: Error) => void,
+): Promise<Requests> {
+  const [session] = await openSessions({
+    ports,
+    count: 1,
+    atOnce: 1,
+    timeoutMs: TIMEOUT_MS,
+    opened: () => {},
+  });
   return new Requests(session as TcpClient, fail);
 }
 
@@ -103,9 +149,15 @@ class Requests {
   }
 
   /**
-   * Resolves when all requests are answered. `tolerant`: ignore errors. `latency`: receives the time of each answer.
+   * Resolves when all requests are answered. `tolerant`: ignore errors. `latency`: receives the
+   * time of each answer.
    */
-  all(frames: readonly Buffer[], outstanding: number, tolerant = false, latency?: RecordableHistogram): Promise<void> {
+  all(
+    frames: readonly Buffer[],
+    outstanding: number,
+    tolerant = false,
+    latency?: RecordableHistogram,
+  ): Promise<void> {
     return new Promise((resolve) => {
       let sent = 0;
       let answered = 0;
@@ -115,11 +167,18 @@ class Requests {
         this.session.send(frames[sent++] as Buffer);
       };
       this.session.onReply = ({ err }) => {
-        if (err !== 0 && !tolerant) this.#fail(new Error(`A request was answered with error ${err}`));
-        if (latency !== undefined) recordLatency(latency, (performance.now() - (sentMs[answered] as number)) * 1000);
+        if (err !== 0 && !tolerant) {
+          this.#fail(new Error(`A request was answered with error ${err}`));
+        }
+        if (latency !== undefined) {
+          recordLatency(latency, (performance.now() - (sentMs[answered] as number)) * 1000);
+        }
         answered++;
-        if (answered === frames.length) resolve();
-        else if (sent < frames.length) next();
+        if (answered === frames.length) {
+          resolve();
+        } else if (sent < frames.length) {
+          next();
+        }
       };
       while (sent < Math.min(outstanding, frames.length)) next();
     });
@@ -133,11 +192,17 @@ function replyTo(session: TcpClient, bytes: Buffer): Promise<void> {
   });
 }
 
-function countdown(count: number, each: () => void): { readonly one: () => void; readonly done: Promise<void> } {
+function countdown(
+  count: number,
+  each: () => void,
+): { readonly one: () => void; readonly done: Promise<void> } {
   let left = count;
   let finish: () => void = () => {};
   const done = new Promise<void>((resolve, reject) => {
-    const timer = setTimeout(() => reject(new Error(`${left} watch events are missing`)), PATIENCE_MS);
+    const timer = setTimeout(
+      () => reject(new Error(`${left} watch events are missing`)),
+      PATIENCE_MS,
+    );
     finish = () => {
       clearTimeout(timer);
       resolve();

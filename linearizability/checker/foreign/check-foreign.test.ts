@@ -33,7 +33,11 @@ describe("a key-value store", () => {
       `:process 3, :type :invoke, :f :put, :key ${key}, :value "1"`,
       `:process 3, :type :ok, :f :put, :key ${key}, :value "1"`,
     ]);
-    expect(judge(...put, ...get("1"))).toMatchObject({ verdict: "valid", partitions: 2, operations: 3 });
+    expect(judge(...put, ...get("1"))).toMatchObject({
+      verdict: "valid",
+      partitions: 2,
+      operations: 3,
+    });
     expect(judge(...put, ...get("")).verdict).toBe("violation");
   });
 
@@ -46,9 +50,13 @@ describe("a key-value store", () => {
 });
 
 describe("a register", () => {
-  const judge = (...lines: string[]) => checkForeign(lines.join("\n"), "register", "jepsen").verdict;
+  const judge = (...lines: string[]) =>
+    checkForeign(lines.join("\n"), "register", "jepsen").verdict;
 
-  const ok = (f: string, asked: string, answer = asked) => [`0 :invoke :${f} ${asked}`, `0 :ok :${f} ${answer}`];
+  const ok = (f: string, asked: string, answer = asked) => [
+    `0 :invoke :${f} ${asked}`,
+    `0 :ok :${f} ${answer}`,
+  ];
 
   test.each([
     ["9007199254740992", "9007199254740993"],
@@ -84,8 +92,12 @@ describe("a register", () => {
     const write = ["0 :invoke :write 3", "0 :ok :write 3"];
     expect(judge(...write, "1 :invoke :cas [3 4]", "1 :ok :cas [3 4]")).toBe("valid");
     expect(judge(...write, "1 :invoke :cas [2 4]", "1 :ok :cas [2 4]")).toBe("violation");
-    expect(judge(...write, "1 :invoke :cas [3 4]", "1 :fail :cas [3 4]", ...ok("read", "nil", "3"))).toBe("valid");
-    expect(judge(...write, "1 :invoke :cas [3 4]", "1 :fail :cas [3 4]", ...ok("read", "nil", "4"))).toBe("violation");
+    expect(
+      judge(...write, "1 :invoke :cas [3 4]", "1 :fail :cas [3 4]", ...ok("read", "nil", "3")),
+    ).toBe("valid");
+    expect(
+      judge(...write, "1 :invoke :cas [3 4]", "1 :fail :cas [3 4]", ...ok("read", "nil", "4")),
+    ).toBe("violation");
     expect(judge(...write, "1 :invoke :cas [2 4]", "1 :fail :cas [2 4]")).toBe("valid");
   });
 
@@ -100,7 +112,10 @@ describe("a register", () => {
       {:type :info, :f :start, :process :nemesis, :value nil} ; a comment
       {:type :ok, :f :write, :value 1, :process 0}
       #jepsen.history.Op{:type :invoke, :f :cas, :value [1 2], :process 0} {:type :ok, :f :cas, :value [1 2], :process 0}]`;
-    expect(checkForeign(history, "register", "edn")).toMatchObject({ verdict: "valid", operations: 2 });
+    expect(checkForeign(history, "register", "edn")).toMatchObject({
+      verdict: "valid",
+      operations: 2,
+    });
   });
 });
 
@@ -108,13 +123,18 @@ test("an invalid history causes an error with the line number", () => {
   expect(() => checkForeign("{:process 0 :type :invoke :f", "kv", "edn")).toThrow(ForeignError);
   expect(() => checkForeign("\n17", "kv", "edn")).toThrow("line 2: expected a map");
   expect(() => checkForeign("1 :ok :read nil", "register", "jepsen")).toThrow("has not invoked");
-  expect(() => checkForeign("1 :invoke :read nil\n1 :invoke :read nil", "register", "jepsen")).toThrow("invokes again");
-  expect(() => checkForeign("1 :invoke :jump 3\n1 :ok :jump 3", "register", "jepsen")).toThrow("not :jump");
+  expect(() =>
+    checkForeign("1 :invoke :read nil\n1 :invoke :read nil", "register", "jepsen"),
+  ).toThrow("invokes again");
+  expect(() => checkForeign("1 :invoke :jump 3\n1 :ok :jump 3", "register", "jepsen")).toThrow(
+    "not :jump",
+  );
 });
 
 test("an event in EDN has the line in which it begins, and its strings may contain brackets", () => {
   const text =
-    '; [a comment}\n[{:process 0, :type :invoke,\n :f :put, :value "]}("} {:process 0, :type :ok, :f :put, :value (1 :a)}] ; end';
+    '; [a comment}\n[{:process 0, :type :invoke,\n :f :put, :value "]}("} {:process 0, ' +
+    ":type :ok, :f :put, :value (1 :a)}] ; end";
   expect(parseEdnHistory(text)).toMatchObject([
     { line: 2, value: "]}(" },
     { line: 3, value: [1, Symbol.for(":a")] },

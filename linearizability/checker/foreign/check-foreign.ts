@@ -1,4 +1,7 @@
-/** Judges a history of another system: searches for an order of the operations that its model allows. */
+/**
+ * Judges a history of another system: searches for an order of the operations that its model
+ * allows.
+ */
 
 import type { Entry } from "../search/problem.ts";
 import { BUDGETS, rotate } from "../search/search.ts";
@@ -18,7 +21,10 @@ export interface ForeignVerdict {
   readonly verdict: "valid" | "violation" | "unknown";
   readonly operations: number;
   readonly partitions: number;
-  /** Sentences: which operation cannot be ordered and after which others; or which keys are undecided. */
+  /**
+   * Sentences: which operation cannot be ordered and after which others; or which keys are
+   * undecided.
+   */
   readonly why: readonly string[];
   /** null if there is no violation. */
   readonly broken: BrokenKey | null;
@@ -31,33 +37,51 @@ export interface BrokenKey {
 }
 
 /** An initial value counts as a write before the first line. */
-const INITIAL = { process: "0", f: "write", outcome: "ok", call: -2, end: -1, line: 0, endLine: 0 } as const;
+const INITIAL = {
+  process: "0",
+  f: "write",
+  outcome: "ok",
+  call: -2,
+  end: -1,
+  line: 0,
+  endLine: 0,
+} as const;
 
 /** `initial`: the first value of each register. Throws ForeignError. */
-export function checkForeign(text: string, model: ModelName, format: Format, initial: Scalar = null): ForeignVerdict {
+export function checkForeign(
+  text: string,
+  model: ModelName,
+  format: Format,
+  initial: Scalar = null,
+): ForeignVerdict {
   const operations = operationsOf(readEvents(text, model, format));
   const byKey = new Map<string, ForeignOperation[]>();
   for (const operation of operations) {
     const others = byKey.get(operation.key);
-    if (others === undefined)
+    if (others === undefined) {
       byKey.set(
         operation.key,
         initial === null
           ? [operation]
           : [{ ...INITIAL, key: operation.key, asked: initial, answer: initial }, operation],
       );
-    else others.push(operation);
+    } else {
+      others.push(operation);
+    }
   }
   const candidates = [...byKey].map(([key, own]) => ({ key, own, search: searchOf(own, model) }));
   const { invalid, open } = rotate(candidates, BUDGETS);
   const counts = { operations: operations.length, partitions: candidates.length, broken: null };
-  if (!operations.some(({ outcome }) => outcome === "ok"))
+  if (!operations.some(({ outcome }) => outcome === "ok")) {
     return { verdict: "unknown", ...counts, why: ["No operation in it has succeeded."] };
+  }
   if (invalid !== null) {
     const broken = { key: invalid.key, operations: invalid.own };
     return { verdict: "violation", ...counts, why: explain(invalid), broken };
   }
-  const why = open.map(({ key, search }) => `${nameOf(key)}: no answer after ${search.size} states.`);
+  const why = open.map(
+    ({ key, search }) => `${nameOf(key)}: no answer after ${search.size} states.`,
+  );
   return { verdict: open.length > 0 ? "unknown" : "valid", ...counts, why };
 }
 
@@ -102,7 +126,8 @@ function explain({
   const lines = [`${nameOf(key)}: no order of its ${own.length} operations explains all answers.`];
   if (stuck === undefined) return lines;
   lines.push(
-    `The longest legal order has ${order.length}; then ${describeForeign(stuck)} cannot be placed. It ends with`,
+    `The longest legal order has ${order.length}; ` +
+      `then ${describeForeign(stuck)} cannot be placed. It ends with`,
   );
   return [...lines, ...order.slice(-5).map((index) => `  ${describeForeign(own[index]!)}`)];
 }

@@ -1,4 +1,6 @@
-/** Descriptions of operations in foreign histories, used on the terminal, in stories and on pages. */
+/**
+ * Descriptions of operations in foreign histories, used on the terminal, in stories and on pages.
+ */
 import { printEdn } from "./edn.ts";
 import { type ForeignOperation, isRead, type Value } from "./events.ts";
 
@@ -16,7 +18,10 @@ export function describeAnswer(operation: ForeignOperation): string {
 /** Adds the process and the line number. */
 export function describeForeign(operation: ForeignOperation): string {
   const { process, line } = operation;
-  return `process ${process}: ${describeRequest(operation)} ${describeAnswer(operation)} (line ${line})`;
+  return (
+    `process ${process}: ${describeRequest(operation)} ` +
+    `${describeAnswer(operation)} (line ${line})`
+  );
 }
 
 export function nameOf(key: string): string {

@@ -3,7 +3,10 @@ import { EDNListParser } from "edn-data/dist/parse.js";
 import { messageOf } from "../../../src/common/errors.ts";
 import { EVENT_TYPES, ForeignError, type ForeignEvent, isScalar, type Value } from "./events.ts";
 
-/** The library would round a long, and read 1.0 as 1. Here each number and keyword becomes a Scalar, or else a symbol of EDN. */
+/**
+ * The library would round a long, and read 1.0 as 1. Here each number and keyword becomes a Scalar,
+ * or else a symbol of EDN.
+ */
 class ExactParser extends EDNListParser {
   constructor() {
     super({ mapAs: "map", listAs: "array" });
@@ -15,9 +18,13 @@ class ExactParser extends EDNListParser {
     if (token.startsWith("##")) this.state = "NaN";
     super.match();
     const [, digits] = /^\+?(-?(?:0|[1-9]\d*))N?$/.exec(token) ?? [];
-    if (digits !== undefined) this.result = Number.isSafeInteger(Number(digits)) ? Number(digits) : BigInt(digits);
-    else if (token.startsWith(":")) this.result = Symbol.for(token) as never;
-    else if (/^[-+]?\d/.test(token)) this.result = { sym: token };
+    if (digits !== undefined) {
+      this.result = Number.isSafeInteger(Number(digits)) ? Number(digits) : BigInt(digits);
+    } else if (token.startsWith(":")) {
+      this.result = Symbol.for(token) as never;
+    } else if (/^[-+]?\d/.test(token)) {
+      this.result = { sym: token };
+    }
   }
 }
 
@@ -41,7 +48,8 @@ export function parseEdnHistory(text: string): ForeignEvent[] {
   let startLine = 1;
   try {
     parser.next("(");
-    // The parser does not report positions, so it gets the text in pieces, without the brackets around the events.
+    // The parser does not report positions, so it gets the text in pieces, without the brackets
+    // around the events.
     for (const [piece, bracket] of `${text}\n`.matchAll(PIECES)) {
       if (isBetweenEvents() && bracket !== undefined) continue;
       if (isBetweenEvents()) startLine = line;
@@ -73,17 +81,26 @@ function plain(value: unknown): Value {
 /** null if the event is not from a client. A record has a tag before its map. */
 function eventOf(parsed: unknown, line: number): ForeignEvent | null {
   const map = (parsed as { val?: unknown } | null)?.val ?? parsed;
-  const field = (name: string): Value => (map instanceof Map ? plain(map.get(Symbol.for(name)) ?? null) : null);
+  const field = (name: string): Value =>
+    map instanceof Map ? plain(map.get(Symbol.for(name)) ?? null) : null;
   const process = field(":process");
   const f = field(":f");
   const key = field(":key");
   if (printEdn(process) === ":nemesis") return null;
   const type = EVENT_TYPES.find((it) => printEdn(field(":type")) === `:${it}`);
-  if (type === undefined || typeof f !== "symbol" || process === null || !isScalar(process) || !isScalar(key))
+  if (
+    type === undefined ||
+    typeof f !== "symbol" ||
+    process === null ||
+    !isScalar(process) ||
+    !isScalar(key)
+  ) {
     throw new ForeignError(
       line,
-      "expected a map such as {:process 3, :type :invoke, :f :write, :value 1}, with or without a simple :key.",
+      "expected a map such as {:process 3, :type :invoke, :f :write, :value 1}, " +
+        "with or without a simple :key.",
     );
+  }
   return {
     process: printEdn(process),
     type,

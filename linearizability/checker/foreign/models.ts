@@ -1,4 +1,6 @@
-/** Models for foreign histories: a register, and a value of a key-value store that supports append. */
+/**
+ * Models for foreign histories: a register, and a value of a key-value store that supports append.
+ */
 import { mix } from "../search/state-cache.ts";
 import type { Model } from "../search/wgl.ts";
 import type { ForeignOperation, Scalar } from "./events.ts";

@@ -1,11 +1,14 @@
-/** Reads the events of another system's history, and refuses all that its model does not understand. */
+/**
+ * Reads the events of another system's history, and refuses all that its model does not understand.
+ */
 import { parseEdn, parseEdnHistory, printEdn } from "./edn.ts";
 import { ForeignError, type ForeignEvent, isPair, isRead, isScalar, type Value } from "./events.ts";
 
 export type ModelName = "register" | "kv";
 export type Format = "jepsen" | "edn";
 
-export const formatOf = (text: string): Format => (/^(\s|;.*\n|[[(])*(#[\w.]+\s*)?\{/.test(text) ? "edn" : "jepsen");
+export const formatOf = (text: string): Format =>
+  /^(\s|;.*\n|[[(])*(#[\w.]+\s*)?\{/.test(text) ? "edn" : "jepsen";
 
 type Shape = readonly [wanted: string, fits: (value: Value) => boolean];
 const SCALAR: Shape = ["nil, an integer, a string, a keyword or a boolean", isScalar];
@@ -29,20 +32,24 @@ export function readEvents(text: string, model: ModelName, format: Format): Fore
   const parsed = format === "jepsen" ? parseLog(text) : parseEdnHistory(text);
   const shapes = SHAPES[model];
   const unknown = parsed.find(({ f }) => !shapes.has(f));
-  if (unknown)
+  if (unknown) {
     throw new ForeignError(
       unknown.line,
       `the model ${model} knows :${[...shapes.keys()].join(", :")}, and not :${unknown.f}.`,
     );
+  }
   const first = parsed[0];
-  const hasTuples = first?.key === "" && isPair(first.value) && (first.f !== "cas" || isPair(first.value[1]));
+  const hasTuples =
+    first?.key === "" && isPair(first.value) && (first.f !== "cas" || isPair(first.value[1]));
   const events = hasTuples ? parsed.map(withKey) : parsed;
   for (const { f, type, key, value, line } of events) {
     const [wanted, fits] = shapes.get(f)!;
-    if ((type === "invoke" || (type === "ok" && isRead({ f }))) && !fits(value))
+    if ((type === "invoke" || (type === "ok" && isRead({ f }))) && !fits(value)) {
       throw new ForeignError(line, `the value of :${f} must be ${wanted}.`);
-    if (type === "invoke" && (key === "") !== (events[0]!.key === ""))
+    }
+    if (type === "invoke" && (key === "") !== (events[0]!.key === "")) {
       throw new ForeignError(line, "either every operation has a key, or none.");
+    }
   }
   return events;
 }
@@ -50,12 +57,20 @@ export function readEvents(text: string, model: ModelName, format: Format): Fore
 /** With jepsen.independent, a value is `[key value]`. */
 function withKey(event: ForeignEvent): ForeignEvent {
   const { type, value, line } = event;
-  if (isPair(value) && isScalar(value[0])) return { ...event, key: printEdn(value[0]), value: value[1] };
+  if (isPair(value) && isScalar(value[0])) {
+    return { ...event, key: printEdn(value[0]), value: value[1] };
+  }
   if (type === "fail" || type === "info") return event;
-  throw new ForeignError(line, "expected [key value], as in the first operation. A register cannot hold a vector.");
+  throw new ForeignError(
+    line,
+    "expected [key value], as in the first operation. A register cannot hold a vector.",
+  );
 }
 
-/** `INFO  jepsen.util - 3 :invoke :cas [1 2]`; the text before the process is optional, and so is an error after the value. */
+/**
+ * `INFO jepsen.util - 3 :invoke :cas [1 2]`; the text before the process is optional, and so is an
+ * error after the value.
+ */
 const EVENT = /(?:^|\s)(\d+|:?nemesis)\s+:(invoke|ok|fail|info)\s+:(\S+)\s*(.*)$/;
 const ALMOST_EVENT = /(?:^|[-:]\s)\s*\w+\s+:\w+(\s+:|$)/;
 
@@ -68,11 +83,12 @@ function parseLog(text: string): ForeignEvent[] {
     const [, process, type, f, rest] = EVENT.exec(content) ?? [];
     if (process?.endsWith("nemesis") || /^([;#]|$)/.test(content)) return [];
     if (process === undefined && isLog && !ALMOST_EVENT.test(content)) return [];
-    if (process === undefined)
+    if (process === undefined) {
       throw new ForeignError(
         line,
         'expected a process, a type, a function and a value, such as "3 :invoke :cas [1 2]".',
       );
+    }
     try {
       const values = type === "fail" || type === "info" ? [null] : parseEdn(rest!);
       return [

@@ -1,6 +1,7 @@
 /**
- * Determines which entries of a partition depend on each other. This avoids most of the search: independent entries can
- * be ordered either way, and among lost writes with the same effect only their number matters.
+ * Determines which entries of a partition depend on each other. This avoids most of the search:
+ * independent entries can be ordered either way, and among lost writes with the same effect only
+ * their number matters.
  */
 
 import { MODES } from "../../history/format.ts";
@@ -60,8 +61,8 @@ function findTouches(
     single[ids[0]!] ??= ids;
     return single[ids[0]!]!;
   };
-  // The name of a sequential node whose create was never answered is unknown: any node with the same parent may be that
-  // node.
+  // The name of a sequential node whose create was never answered is unknown: any node with the
+  // same parent may be that node.
   const add = (path: string): void => {
     names.add(path);
     if (numbered.has(parentOf(path))) names.add(parentOf(path));
@@ -82,18 +83,26 @@ function findTouches(
       const i = step.op;
       if (ended.has(operations.session[i]!)) names.add(sessionKey(operations.session[i]!));
       const isPlain =
-        operations.op[i] === Op.setData || operations.op[i] === Op.getData || operations.op[i] === Op.exists;
+        operations.op[i] === Op.setData ||
+        operations.op[i] === Op.getData ||
+        operations.op[i] === Op.exists;
       for (const { path, mode } of createsOf(operations, i)) {
         addWithParent(path);
         if (isSequential(mode)) names.add(parentOf(path));
       }
       if (operations.op[i] === Op.multi) {
         for (const { op, args } of operations.extra[i]!.ops ?? []) {
-          if (op === "delete") addWithParent(args.path);
-          else if (op !== "create") add(args.path);
+          if (op === "delete") {
+            addWithParent(args.path);
+          } else if (op !== "create") {
+            add(args.path);
+          }
         }
-      } else if (isPlain) add(operations.path[i]!);
-      else if (operations.op[i] !== Op.create) addWithParent(operations.path[i]!);
+      } else if (isPlain) {
+        add(operations.path[i]!);
+      } else if (operations.op[i] !== Op.create) {
+        addWithParent(operations.path[i]!);
+      }
     }
     entries[index]!.touches = keys();
   }
@@ -119,7 +128,9 @@ function createsOf(operations: Operations, i: number): Created[] {
   if (operations.op[i] === Op.create) {
     const mode = MODES[operations.mode[i]!]!;
     const asked = { path: operations.path[i]!, mode, session };
-    return operations.created[i] === null ? [asked] : [asked, { path: operations.created[i]!, mode, session }];
+    return operations.created[i] === null
+      ? [asked]
+      : [asked, { path: operations.created[i]!, mode, session }];
   }
   const { ops, results } = operations.extra[i]!;
   if (operations.op[i] !== Op.multi || ops === undefined) return [];
@@ -145,8 +156,8 @@ function findLike(operations: Operations, entries: readonly Bound[], steps: read
 }
 
 /**
- * If the last lost writes of a client all have the same effect, their order does not matter. If this holds for several
- * clients with the same effect, their writes are interchangeable.
+ * If the last lost writes of a client all have the same effect, their order does not matter. If
+ * this holds for several clients with the same effect, their writes are interchangeable.
  */
 function pool(
   operations: Operations,
@@ -186,7 +197,11 @@ function dataSeen(operations: Operations, steps: readonly Step[]): Set<string | 
 }
 
 /** null if no other operation can have the same effect. */
-function effectOf(operations: Operations, i: number, seen: ReadonlySet<string | null>): string | null {
+function effectOf(
+  operations: Operations,
+  i: number,
+  seen: ReadonlySet<string | null>,
+): string | null {
   const { path, version, data, mode, session } = operations;
   const value = seen.has(data[i]!) ? ["seen", data[i]!] : [];
   switch (operations.op[i]!) {

@@ -1,11 +1,13 @@
 /**
- * Converts the operations of a partition to entries of the search, with the interval in which each takes effect:
- * - updates, including failed ones: from request to answer; without an answer they are optional and have no upper
- *   limit;
- * - reads after a sync of their session: from the sync's request to the read's answer, like an update;
- * - plain reads: any time after the session's earlier operations, up to their answer. They are ordered relative to
- *   their own session,
- *   not to real time in other sessions (ordered sequential consistency, which is what ZooKeeper guarantees).
+ * Converts the operations of a partition to entries of the search, with the interval in which each
+ * takes effect:
+ * - updates, including failed ones: from request to answer; without an answer they are optional and
+ *   have no upper limit;
+ * - reads after a sync of their session: from the sync's request to the read's answer, like an
+ *   update;
+ * - plain reads: any time after the session's earlier operations, up to their answer. They are
+ *   ordered relative to their own session, not to real time in other sessions (ordered sequential
+ *   consistency, which is what ZooKeeper guarantees).
  */
 
 import { MODES } from "../../history/format.ts";
@@ -16,18 +18,32 @@ import { isEphemeral, isSequential, type Partition, parentOf } from "./partition
 import type { Problem, Step } from "./problem.ts";
 import type { SessionEnd } from "./session-ends.ts";
 
-/** Errors that follow from the state of the tree. Other errors only mean that nothing happened, and are ignored. */
-const DECIDED = new Set(["NONODE", "NODEEXISTS", "BADVERSION", "NOTEMPTY", "NOCHILDRENFOREPHEMERALS"]);
+/**
+ * Errors that follow from the state of the tree. Other errors only mean that nothing happened, and
+ * are ignored.
+ */
+const DECIDED = new Set([
+  "NONODE",
+  "NODEEXISTS",
+  "BADVERSION",
+  "NOTEMPTY",
+  "NOCHILDRENFOREPHEMERALS",
+]);
 const ALWAYS_THERE = ["/", "/zookeeper", "/zookeeper/config", "/zookeeper/quota"];
 
-/** By operation: time at which the last preceding sync of its session was requested; -1 if there is none. */
+/**
+ * By operation: time at which the last preceding sync of its session was requested; -1 if there is
+ * none.
+ */
 export function syncsBefore({ operations }: History): Float64Array {
   const before = new Float64Array(operations.count).fill(-1);
   const last = new Map<number, number>();
   for (let i = 0; i < operations.count; i++) {
     const client = clientOf(operations, i);
     before[i] = last.get(client) ?? -1;
-    if (operations.op[i] === Op.sync && operations.outcome[i] === Outcome.ok) last.set(client, operations.invoked[i]!);
+    if (operations.op[i] === Op.sync && operations.outcome[i] === Outcome.ok) {
+      last.set(client, operations.invoked[i]!);
+    }
   }
   return before;
 }
@@ -57,22 +73,29 @@ export function problemOf(
     const client = clientOf(operations, i);
     const after = last.get(client) ?? -1;
     const invoked = operations.invoked[i]!;
-    const call = isRead(operations.op[i]!) ? Math.max(syncs[i]!, after < 0 ? -1 : entries[after]!.call) : invoked;
+    const call = isRead(operations.op[i]!)
+      ? Math.max(syncs[i]!, after < 0 ? -1 : entries[after]!.call)
+      : invoked;
     // An unanswered write whose value was read took effect before that read was answered.
     const end = unknown ? (shown.get(i) ?? Number.POSITIVE_INFINITY) : operations.completed[i]!;
     const optional = unknown && !shown.has(i);
     if (!unknown) last.set(client, entries.length);
     if (!lanes.has(client)) lanes.set(client, lanes.size);
     const lane = isWrite(operations.op[i]!) ? lanes.get(client)! : -1;
-    // A failed operation changes nothing, but it can restrict the order of earlier lost writes of its client.
+    // A failed operation changes nothing, but it can restrict the order of earlier lost writes of
+    // its client.
     if (optional) lossy.add(client);
-    const pure = isRead(operations.op[i]!) || (operations.outcome[i] === Outcome.fail && !lossy.has(client));
+    const pure =
+      isRead(operations.op[i]!) || (operations.outcome[i] === Outcome.fail && !lossy.has(client));
     const afterLost = lane < 0 ? -1 : (lastShown.get(client) ?? -1);
     if (unknown && !optional) lastShown.set(client, entries.length);
     // Of the requests in progress when a connection broke, a prefix took effect.
     const sent = unknown && operations.xid[i] !== 0 && operations.conn[i]! > 0;
     const before = sent ? lastLost.get(client) : undefined;
-    const prefix = before !== undefined && operations.conn[entries[before]!.op] === operations.conn[i] ? before : -1;
+    const prefix =
+      before !== undefined && operations.conn[entries[before]!.op] === operations.conn[i]
+        ? before
+        : -1;
     if (sent) lastLost.set(client, entries.length);
     entries.push({ op: i, call, end, optional, after, afterLost, prefix, lane, pure, ...UNBOUND });
     const told = partition.told.get(i);
@@ -82,10 +105,19 @@ export function problemOf(
   for (const session of owners) {
     const end = ends.get(session);
     if (end === undefined) continue;
-    // The end follows all answers to the client: a server that still answers does not know of the end yet.
+    // The end follows all answers to the client: a server that still answers does not know of the
+    // end yet.
     const after = lastOf(last, session);
     const ending = { op: end.op, call: end.call, end: end.end, optional: !end.certain };
-    entries.push({ ...ending, after, afterLost: -1, prefix: -1, lane: -1, pure: false, ...UNBOUND });
+    entries.push({
+      ...ending,
+      after,
+      afterLost: -1,
+      prefix: -1,
+      lane: -1,
+      pure: false,
+      ...UNBOUND,
+    });
     steps.push({ kind: "end", session, certain: end.certain });
   }
   bind(operations, partition.paths, entries, steps);
@@ -108,11 +140,16 @@ export function createsEphemeral(operations: Operations, i: number): boolean {
 
 function lastOf(last: ReadonlyMap<number, number>, session: number): number {
   let latest = -1;
-  for (const [client, entry] of last) if (Math.floor(client / CLIENTS) === session) latest = Math.max(latest, entry);
+  for (const [client, entry] of last) {
+    if (Math.floor(client / CLIENTS) === session) latest = Math.max(latest, entry);
+  }
   return latest;
 }
 
-/** Parents in other partitions are assumed to exist. A znode that no operation created cannot be judged. */
+/**
+ * Parents in other partitions are assumed to exist. A znode that no operation created cannot be
+ * judged.
+ */
 function givenBy(
   operations: Operations,
   { paths, ops, told }: Partition,
@@ -124,25 +161,40 @@ function givenBy(
   let selfDeleting = null as string | null;
   const note = (path: string, mode: string, name: string | null): void => {
     if (mode === "container" || mode.endsWith("WithTTL")) selfDeleting = path;
-    if (name !== null || !isSequential(mode)) created.add(name ?? path);
-    else prefixes.push(path);
+    if (name !== null || !isSequential(mode)) {
+      created.add(name ?? path);
+    } else {
+      prefixes.push(path);
+    }
   };
   for (const i of ops) {
     const { results, ops: subs } = operations.extra[i]!;
-    if (operations.op[i] === Op.create) note(operations.path[i]!, MODES[operations.mode[i]!]!, operations.created[i]!);
+    if (operations.op[i] === Op.create) {
+      note(operations.path[i]!, MODES[operations.mode[i]!]!, operations.created[i]!);
+    }
     for (const [at, { op, args }] of (subs ?? []).entries()) {
       const result = results?.[at];
-      if (op === "create") note(args.path, args.mode, typeof result === "object" ? (result.path ?? null) : null);
+      if (op === "create") {
+        note(args.path, args.mode, typeof result === "object" ? (result.path ?? null) : null);
+      }
     }
   }
-  if (selfDeleting !== null) return { given, blind: `the leader may delete ${selfDeleting} at any time` };
-  const isCreated = (path: string): boolean => created.has(path) || prefixes.some((prefix) => path.startsWith(prefix));
+  if (selfDeleting !== null) {
+    return { given, blind: `the leader may delete ${selfDeleting} at any time` };
+  }
+  const isCreated = (path: string): boolean =>
+    created.has(path) || prefixes.some((prefix) => path.startsWith(prefix));
   for (const i of ops) {
     const lacking = told.get(i)?.there.find((path) => own.has(path) && !isCreated(path));
     if (lacking !== undefined) return { given, blind: `no recorded operation created ${lacking}` };
-    if (operations.outcome[i] !== Outcome.ok || operations.op[i] === Op.multi || told.has(i)) continue;
-    const path = operations.op[i] === Op.create ? parentOf(operations.path[i]!) : operations.path[i]!;
-    if (own.has(path) && !isCreated(path)) return { given, blind: `no recorded operation created ${path}` };
+    if (operations.outcome[i] !== Outcome.ok || operations.op[i] === Op.multi || told.has(i)) {
+      continue;
+    }
+    const path =
+      operations.op[i] === Op.create ? parentOf(operations.path[i]!) : operations.path[i]!;
+    if (own.has(path) && !isCreated(path)) {
+      return { given, blind: `no recorded operation created ${path}` };
+    }
   }
   return { given, blind: null };
 }
@@ -156,8 +208,8 @@ function clientOf({ proc, session }: Operations, i: number): number {
 // Finds unanswered writes that certainly took effect, because their unique value was read.
 
 /**
- * By operation: the time by which it had taken effect, that is of the first answer with its value. `ops`: the
- * operations of a partition.
+ * By operation: the time by which it had taken effect, that is of the first answer with its value.
+ * `ops`: the operations of a partition.
  */
 function shownIn(operations: Operations, ops: readonly number[]): Map<number, number> {
   const { op, outcome, path, data, completed } = operations;
@@ -172,13 +224,21 @@ function shownIn(operations: Operations, ops: readonly number[]): Map<number, nu
   };
   for (const i of ops) {
     if (outcome[i] === Outcome.fail) continue;
-    if (op[i] === Op.setData) writes(path[i]!, data[i]!, i);
-    else if (op[i] === Op.create && isSequential(MODES[operations.mode[i]!]!)) anywhere.add(data[i]!);
-    else if (op[i] === Op.create) writes(path[i]!, data[i]!, i);
+    if (op[i] === Op.setData) {
+      writes(path[i]!, data[i]!, i);
+    } else if (op[i] === Op.create && isSequential(MODES[operations.mode[i]!]!)) {
+      anywhere.add(data[i]!);
+    } else if (op[i] === Op.create) {
+      writes(path[i]!, data[i]!, i);
+    }
     for (const { op: sub, args } of operations.extra[i]!.ops ?? []) {
-      if (sub === "setData") writes(args.path, args.data, i);
-      else if (sub === "create" && isSequential(args.mode)) anywhere.add(args.data);
-      else if (sub === "create") writes(args.path, args.data, i);
+      if (sub === "setData") {
+        writes(args.path, args.data, i);
+      } else if (sub === "create" && isSequential(args.mode)) {
+        anywhere.add(args.data);
+      } else if (sub === "create") {
+        writes(args.path, args.data, i);
+      }
     }
   }
   for (const i of ops) {

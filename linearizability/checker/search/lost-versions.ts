@@ -1,9 +1,17 @@
 /**
- * Versions that were read but that no answered write has created must come from unanswered ("lost") writes. When the
- * search decides to leave out a lost write, enough others must remain for these versions. Otherwise the missing version
- * would be noticed only thousands of operations later, after trying all orders in between.
+ * Versions that were read but that no answered write has created must come from unanswered ("lost")
+ * writes. When the search decides to leave out a lost write, enough others must remain for these
+ * versions. Otherwise the missing version would be noticed only thousands of operations later,
+ * after trying all orders in between.
  */
-import { isRead, Op, type Operations, Outcome, STAT_FIELDS, STAT_WIDTH } from "../../history/operations.ts";
+import {
+  isRead,
+  Op,
+  type Operations,
+  Outcome,
+  STAT_FIELDS,
+  STAT_WIDTH,
+} from "../../history/operations.ts";
 import type { Entry, Step } from "./problem.ts";
 import { lastingIn } from "./seen-versions.ts";
 
@@ -13,11 +21,14 @@ const VERSION_AT = STAT_FIELDS.indexOf("version");
 interface Gaps {
   /** Versions created by lost writes, ascending. */
   readonly versions: readonly number[];
-  /** For each version, the time by which it existed: that of the first answer with this or a later version. */
+  /**
+   * For each version, the time by which it existed: that of the first answer with this or a later
+   * version.
+   */
   readonly until: readonly number[];
   /**
-   * For each version, the lost writes that can only have created this one, because they were conditional on the
-   * previous version.
+   * For each version, the lost writes that can only have created this one, because they were
+   * conditional on the previous version.
    */
   readonly only: readonly (readonly number[])[];
   /** Unconditional lost writes, by the time of their request. */
@@ -61,17 +72,22 @@ export class LostVersions {
   }
 
   /**
-   * Whether the remaining lost writes suffice after this entry was ordered. `versionOf` returns the present version of
-   * a znode.
+   * Whether the remaining lost writes suffice after this entry was ordered. `versionOf` returns the
+   * present version of a znode.
    */
   canFollow(index: number, versionOf: (path: string) => number): boolean {
     const canSpare = (lost: number): boolean =>
       this.#fills.get(lost)!.every((path) => this.#canFill(this.#gaps.get(path)!, versionOf(path)));
     if (this.#fills.has(index) && !canSpare(index)) return false;
-    return (this.#passes.get(index) ?? []).every((lost) => this.#done[lost] === 1 || canSpare(lost));
+    return (this.#passes.get(index) ?? []).every(
+      (lost) => this.#done[lost] === 1 || canSpare(lost),
+    );
   }
 
-  /** Whether each missing version can be matched with a different lost write that was requested early enough. */
+  /**
+   * Whether each missing version can be matched with a different lost write that was requested
+   * early enough.
+   */
   #canFill({ versions, until, only, writers }: Gaps, version: number): boolean {
     let needed = 0;
     let found = 0;
@@ -88,7 +104,9 @@ export class LostVersions {
   }
 
   #canCome(lost: number): boolean {
-    return this.#done[lost] === 0 && !this.#after.get(lost)!.some((later) => this.#done[later] === 1);
+    return (
+      this.#done[lost] === 0 && !this.#after.get(lost)!.some((later) => this.#done[later] === 1)
+    );
   }
 
   #findGaps(path: string, { made, shown, lost, isVague }: Told): void {
@@ -114,7 +132,9 @@ export class LostVersions {
     }
   }
 
-  /** A client's lost writes are ordered in sequence and before its next answered one, or not at all. */
+  /**
+   * A client's lost writes are ordered in sequence and before its next answered one, or not at all.
+   */
   #findPassed(): void {
     const open = new Map<number, { readonly lost: number; readonly after: number[] }[]>();
     for (const [index, { lane, optional }] of this.#entries.entries()) {
@@ -132,13 +152,19 @@ export class LostVersions {
         const after: number[] = [];
         this.#after.set(index, after);
         open.set(lane, [...still, { lost: index, after }]);
-      } else open.set(lane, still);
+      } else {
+        open.set(lane, still);
+      }
     }
   }
 }
 
 /** By path, for znodes that are never deleted. */
-function tellingOf(operations: Operations, entries: readonly Entry[], steps: readonly Step[]): Map<string, Told> {
+function tellingOf(
+  operations: Operations,
+  entries: readonly Entry[],
+  steps: readonly Step[],
+): Map<string, Told> {
   const { op, outcome, path, stat, stats, extra, version } = operations;
   const told = new Map<string, Told>();
   for (const one of lastingIn(operations, steps)) {
@@ -165,16 +191,20 @@ function tellingOf(operations: Operations, entries: readonly Entry[], steps: rea
       const sets = ops.filter((sub) => sub.op === "setData").map(({ args }) => args.path);
       for (const where of new Set(sets)) told.get(where)?.lost.push({ index, wanted: -1 });
       // Two changes of the same znode in one multi create two versions.
-      for (const where of sets) if (sets.indexOf(where) !== sets.lastIndexOf(where)) show(where, undefined, end, true);
+      for (const where of sets) {
+        if (sets.indexOf(where) !== sets.lastIndexOf(where)) show(where, undefined, end, true);
+      }
     } else if (op[i] === Op.setData || isRead(op[i]!)) {
       const seen = stat[i]! < 0 ? undefined : stats[stat[i]! * STAT_WIDTH + VERSION_AT]!;
       show(path[i]!, seen, end, op[i] === Op.setData);
     } else {
       for (const [at, { op: sub, args }] of ops.entries()) {
         const result = results?.[at];
-        if (sub === "setData")
+        if (sub === "setData") {
           show(args.path, typeof result === "object" ? result.stat?.version : undefined, end, true);
-        else if (sub === "check" && args.version >= 0) show(args.path, args.version, end, false);
+        } else if (sub === "check" && args.version >= 0) {
+          show(args.path, args.version, end, false);
+        }
       }
     }
   }

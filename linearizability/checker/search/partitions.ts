@@ -1,11 +1,11 @@
 /**
- * Divides operations into partitions that can be searched separately. Linearizability is local: each znode can be
- * judged alone, which makes the search feasible. Znodes belong to the same partition if one operation spans them
- * (multi), and a parent and its children do if an answer depends on both (sequential names, deletes of parents, lists
- * of children).
+ * Divides operations into partitions that can be searched separately. Linearizability is local:
+ * each znode can be judged alone, which makes the search feasible. Znodes belong to the same
+ * partition if one operation spans them (multi), and a parent and its children do if an answer
+ * depends on both (sequential names, deletes of parents, lists of children).
  *
- * Lists of children could join whole trees. If a partition would become too large, a list is instead split into
- * statements for each child's partition: the child exists, or it does not.
+ * Lists of children could join whole trees. If a partition would become too large, a list is
+ * instead split into statements for each child's partition: the child exists, or it does not.
  */
 import type { SubOperation } from "../../history/format.ts";
 import { MODES } from "../../history/format.ts";
@@ -18,7 +18,9 @@ export interface Partition {
   readonly paths: readonly string[];
   /** Indices of operations, ascending. */
   readonly ops: readonly number[];
-  /** Statements of split lists about these paths, by operation. Other lists are ordinary operations. */
+  /**
+   * Statements of split lists about these paths, by operation. Other lists are ordinary operations.
+   */
   readonly told: ReadonlyMap<number, Told>;
 }
 
@@ -55,19 +57,32 @@ export function partition(history: History): Partition[] {
   const joined = grouped(operations, new Set([...bound, ...listed]));
   const sizes = new Map<number, number>();
   for (const group of joined.first) {
-    if (group >= 0) sizes.set(joined.groups.root(group), (sizes.get(joined.groups.root(group)) ?? 0) + 1);
+    if (group >= 0) {
+      sizes.set(joined.groups.root(group), (sizes.get(joined.groups.root(group)) ?? 0) + 1);
+    }
   }
-  const sizeOf = (path: string): number => sizes.get(joined.groups.root(joined.groups.of(path))) ?? 0;
+  const sizeOf = (path: string): number =>
+    sizes.get(joined.groups.root(joined.groups.of(path))) ?? 0;
   const split = new Set([...listed].filter((path) => sizeOf(path) > MOST_JOINED));
   if (split.size === 0) return partsOf(operations, joined, new Map());
-  const grouping = grouped(operations, new Set([...bound, ...listed].filter((path) => !split.has(path))));
+  const grouping = grouped(
+    operations,
+    new Set([...bound, ...listed].filter((path) => !split.has(path))),
+  );
   return partsOf(operations, grouping, toldBySplit(operations, grouping.groups, split));
 }
 
-/** All operations as one partition. The order of a session's reads is not local: each znode may have an order, and the whole none. */
+/**
+ * All operations as one partition. The order of a session's reads is not local: each znode may have
+ * an order, and the whole none.
+ */
 export function undivided({ operations }: History): Partition {
-  const ops = Array.from({ length: operations.count }, (_, i) => i).filter((i) => pathsOf(operations, i).length > 0);
-  const paths = ops.flatMap((i) => pathsOf(operations, i)).flatMap((path) => [path, parentOf(path)]);
+  const ops = Array.from({ length: operations.count }, (_, i) => i).filter(
+    (i) => pathsOf(operations, i).length > 0,
+  );
+  const paths = ops
+    .flatMap((i) => pathsOf(operations, i))
+    .flatMap((path) => [path, parentOf(path)]);
   return { name: "/", paths: [...new Set(paths)], ops, told: new Map() };
 }
 
@@ -83,8 +98,11 @@ function grouped(operations: Operations, joined: ReadonlySet<string>): Grouping 
   for (let i = 0; i < operations.count; i++) {
     for (const path of pathsOf(operations, i)) {
       const group = groups.of(path);
-      if (first[i] === -1) first[i] = group;
-      else groups.join(first[i]!, group);
+      if (first[i] === -1) {
+        first[i] = group;
+      } else {
+        groups.join(first[i]!, group);
+      }
       const parent = parentOf(path);
       if (path !== "/" && joined.has(parent)) groups.join(group, groups.of(parent));
     }
@@ -102,14 +120,19 @@ function toldBySplit(
   for (let i = 0; i < operations.count; i++) {
     if (operations.op[i] !== Op.getChildren || !split.has(operations.path[i]!)) continue;
     lists.push(i);
-    for (const name of operations.extra[i]!.children ?? []) groups.of(childOf(operations.path[i]!, name));
+    for (const name of operations.extra[i]!.children ?? []) {
+      groups.of(childOf(operations.path[i]!, name));
+    }
   }
   const children = new Map<string, string[]>();
   for (const [path] of groups.paths()) {
     if (path === "/" || !split.has(parentOf(path))) continue;
     const others = children.get(parentOf(path));
-    if (others === undefined) children.set(parentOf(path), [path]);
-    else others.push(path);
+    if (others === undefined) {
+      children.set(parentOf(path), [path]);
+    } else {
+      others.push(path);
+    }
   }
   const told = new Map<number, Map<number, { there: string[]; gone: string[] }>>();
   for (const i of lists) {
@@ -168,7 +191,9 @@ function partsOf(
 function listedParents(operations: Operations, bound: ReadonlySet<string>): Set<string> {
   const listed = new Set<string>();
   for (let i = 0; i < operations.count; i++) {
-    if (operations.op[i] === Op.getChildren && !bound.has(operations.path[i]!)) listed.add(operations.path[i]!);
+    if (operations.op[i] === Op.getChildren && !bound.has(operations.path[i]!)) {
+      listed.add(operations.path[i]!);
+    }
   }
   return listed;
 }
@@ -180,8 +205,11 @@ const OF_THE_PARENT: ReadonlySet<string> = new Set(["NONODE", "NOCHILDRENFOREPHE
 function parentsThatMatter(operations: Operations): Set<string> {
   const parents = new Set<string>();
   const sub = ({ op, args }: SubOperation, mayLackParent: boolean): void => {
-    if (op === "delete") parents.add(args.path);
-    else if (op === "create" && (mayLackParent || isSequential(args.mode))) parents.add(parentOf(args.path));
+    if (op === "delete") {
+      parents.add(args.path);
+    } else if (op === "create" && (mayLackParent || isSequential(args.mode))) {
+      parents.add(parentOf(args.path));
+    }
   };
   for (let i = 0; i < operations.count; i++) {
     const path = operations.path[i]!;
@@ -191,17 +219,23 @@ function parentsThatMatter(operations: Operations): Set<string> {
         break;
       case Op.create:
         if (isSequential(MODES[operations.mode[i]!]!)) parents.add(parentOf(path));
-        if (operations.outcome[i] === Outcome.fail && OF_THE_PARENT.has(operations.err[i]!))
+        if (operations.outcome[i] === Outcome.fail && OF_THE_PARENT.has(operations.err[i]!)) {
           parents.add(parentOf(path));
+        }
         break;
       case Op.multi:
-        for (const one of operations.extra[i]!.ops ?? []) sub(one, OF_THE_PARENT.has(operations.err[i]!));
+        for (const one of operations.extra[i]!.ops ?? []) {
+          sub(one, OF_THE_PARENT.has(operations.err[i]!));
+        }
     }
   }
   return parents;
 }
 
-/** For an unanswered sequential create, the name without its number stands for the name that it received. */
+/**
+ * For an unanswered sequential create, the name without its number stands for the name that it
+ * received.
+ */
 function createdName(operations: Operations, i: number): string {
   return operations.created[i] ?? operations.path[i]!;
 }

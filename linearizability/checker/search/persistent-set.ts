@@ -1,8 +1,9 @@
 /**
- * Selects the entries that must be tried next. The entry with the earliest return must be ordered before any that has
- * not been called yet. Entries that depend on it may have to precede it, and so may entries that depend on those. All
- * others can be ordered later without missing a solution (a persistent set, as in partial-order reduction). Znodes
- * connected only by a multi are thereby searched almost as fast as separate ones.
+ * Selects the entries that must be tried next. The entry with the earliest return must be ordered
+ * before any that has not been called yet. Entries that depend on it may have to precede it, and so
+ * may entries that depend on those. All others can be ordered later without missing a solution (a
+ * persistent set, as in partial-order reduction). Znodes connected only by a multi are thereby
+ * searched almost as fast as separate ones.
  */
 import type { Entry } from "./problem.ts";
 
@@ -10,8 +11,8 @@ const NONE = -1;
 
 export class PersistentSet {
   /**
-   * The entry with the earliest return, which must be ordered next or after some of the other selected ones; -1 if
-   * there is none.
+   * The entry with the earliest return, which must be ordered next or after some of the other
+   * selected ones; -1 if there is none.
    */
   due = NONE;
   readonly #entries: readonly Entry[];
@@ -28,8 +29,8 @@ export class PersistentSet {
   readonly #window: number[] = [];
 
   /**
-   * `next`: linked list of calls and returns, shared with the search; `done`: which entries are ordered. The search
-   * changes both.
+   * `next`: linked list of calls and returns, shared with the search; `done`: which entries are
+   * ordered. The search changes both.
    */
   constructor(entries: readonly Entry[], next: Int32Array, done: Uint8Array) {
     const most = (values: Iterable<number>): number => {
@@ -96,6 +97,9 @@ export class PersistentSet {
     const { touches, lane, optional } = this.#entries[index]!;
     for (const key of touches) if (this.#touched[key] === this.#number) return true;
     // A lost write can no longer be ordered after a later write of the same client.
-    return lane >= 0 && (this.#lost[lane] === this.#number || (optional && this.#lanes[lane] === this.#number));
+    return (
+      lane >= 0 &&
+      (this.#lost[lane] === this.#number || (optional && this.#lanes[lane] === this.#number))
+    );
   }
 }

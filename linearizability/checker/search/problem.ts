@@ -13,31 +13,47 @@ export interface Problem {
 export interface Entry {
   /** Index of the operation in the history. */
   readonly op: number;
-  /** The operation takes effect between `call` and `end`, on a common time scale; `end` can be Infinity. */
+  /**
+   * The operation takes effect between `call` and `end`, on a common time scale; `end` can be
+   * Infinity.
+   */
   readonly call: number;
   readonly end: number;
   /** Whether the operation may not have taken effect at all. */
   readonly optional: boolean;
   /**
-   * Index of an entry that must precede this one regardless of time (an earlier one of the same session); -1 if there
-   * is none.
+   * Index of an entry that must precede this one regardless of time (an earlier one of the same
+   * session); -1 if there is none.
    */
   readonly after: number;
-  /** Another such entry: an earlier write of the same lane that was not answered, but took effect. */
+  /**
+   * Another such entry: an earlier write of the same lane that was not answered, but took effect.
+   */
   readonly afterLost: number;
-  /** The previous unanswered request on the same connection; this one takes effect only if that one does. */
+  /**
+   * The previous unanswered request on the same connection; this one takes effect only if that one
+   * does.
+   */
   readonly prefix: number;
-  /** Number of the client for updates; -1 for all others. Updates of one lane are ordered by their index. */
+  /**
+   * Number of the client for updates; -1 for all others. Updates of one lane are ordered by their
+   * index.
+   */
   readonly lane: number;
   /**
-   * Whether the entry changes no state and is not preceded by an optional one of its lane. It can be ordered as soon as
-   * its answer matches, without trying other positions, since any order with a later position remains valid with this
-   * one.
+   * Whether the entry changes no state and is not preceded by an optional one of its lane. It can
+   * be ordered as soon as its answer matches, without trying other positions, since any order with
+   * a later position remains valid with this one.
    */
   readonly pure: boolean;
-  /** Numbers of the things it depends on. Entries without a common number can be ordered either way. */
+  /**
+   * Numbers of the things it depends on. Entries without a common number can be ordered either way.
+   */
   readonly touches: readonly number[];
-  /** The previous one of the entries that are interchangeable with this one, in any lane; -1 if there is none. */
+  /**
+   * The previous one of the entries that are interchangeable with this one, in any lane; -1 if
+   * there is none.
+   */
   readonly pooled: number;
 }
 
@@ -46,5 +62,8 @@ export type Step =
   | { readonly kind: "op"; readonly op: number }
   /** The statements of a split list about this partition. */
   | { readonly kind: "told"; readonly there: readonly string[]; readonly gone: readonly string[] }
-  /** `certain`: the session certainly ended; otherwise the end is ordered only if it deletes something. */
+  /**
+   * `certain`: the session certainly ended; otherwise the end is ordered only if it deletes
+   * something.
+   */
   | { readonly kind: "end"; readonly session: number; readonly certain: boolean };

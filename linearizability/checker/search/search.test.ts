@@ -1,6 +1,6 @@
 /**
- * Histories for which trying all orders would take forever: the search must find a valid order, and still reject
- * invalid histories.
+ * Histories for which trying all orders would take forever: the search must find a valid order, and
+ * still reject invalid histories.
  */
 import { expect, test } from "vitest";
 import type { Line } from "../../history/format.ts";
@@ -21,17 +21,23 @@ function lists(historyWriter: HistoryWriter, children: number) {
   const writer = historyWriter.actor(1);
   const reader = historyWriter.actor(2);
   historyWriter.answer(historyWriter.ask(writer, create("/set", "", "persistent")));
-  for (let i = 0; i < children; i++)
+  for (let i = 0; i < children; i++) {
     historyWriter.answer(historyWriter.ask(writer, create(`/set/${i}`, "", "persistent")));
+  }
   historyWriter.answer(historyWriter.ask(reader, { op: "sync", args: { path: "/" } }));
-  return historyWriter.answer(historyWriter.ask(reader, { op: "getChildren", args: { path: "/set" } }));
+  return historyWriter.answer(
+    historyWriter.ask(reader, { op: "getChildren", args: { path: "/set" } }),
+  );
 }
 
 /** The last reader's list without one child. */
 function without(lines: readonly Line[], name: string): Line[] {
   return lines.map((line) => {
     if (line.kind !== "ok" || !("children" in line.res)) return line;
-    return { ...line, res: { ...line.res, children: line.res.children.filter((child) => child !== name) } } as Line;
+    return {
+      ...line,
+      res: { ...line.res, children: line.res.children.filter((child) => child !== name) },
+    } as Line;
   });
 }
 
@@ -51,7 +57,9 @@ test("if a hundred concurrent writes are lost, the later answers determine how m
     const historyWriter = new HistoryWriter();
     const actor = historyWriter.actor(1);
     historyWriter.answer(historyWriter.ask(actor, create("/log", "", "persistent")));
-    const lost = Array.from({ length: 100 }, (_, i) => historyWriter.ask(actor, setData("/log", String(i))));
+    const lost = Array.from({ length: 100 }, (_, i) =>
+      historyWriter.ask(actor, setData("/log", String(i))),
+    );
     for (const asking of lost.slice(0, happened)) historyWriter.order(asking);
     historyWriter.lose(actor);
     historyWriter.connect(actor, 2);
@@ -61,7 +69,10 @@ test("if a hundred concurrent writes are lost, the later answers determine how m
     const wrong = lines.map((line) => {
       if (line.kind !== "ok" || !("stat" in line.res) || line.res.stat === undefined) return line;
       const { stat } = line.res;
-      return { ...line, res: { ...line.res, stat: { ...stat, version: stat.version + 200 } } } as Line;
+      return {
+        ...line,
+        res: { ...line.res, stat: { ...stat, version: stat.version + 200 } },
+      } as Line;
     });
     expect(checkBySearch(historyOf(wrong), [20_000]).result).not.toBe("valid");
   }
@@ -73,7 +84,9 @@ test("the lost writes of many clients are only counted, so that too many are rep
     const reader = historyWriter.actor(1);
     historyWriter.answer(historyWriter.ask(reader, create("/log", "", "persistent")));
     const writers = Array.from({ length: 40 }, (_, i) => historyWriter.actor(2 + i));
-    const lost = writers.map((writer, i) => historyWriter.ask(writer, setData("/log", String(i % 20))));
+    const lost = writers.map((writer, i) =>
+      historyWriter.ask(writer, setData("/log", String(i % 20))),
+    );
     for (const asking of lost.slice(0, happened)) historyWriter.order(asking);
     for (const writer of writers) historyWriter.lose(writer);
     historyWriter.answer(historyWriter.ask(reader, setData("/log", "after")));
@@ -82,7 +95,9 @@ test("the lost writes of many clients are only counted, so that too many are rep
     const wrong = lines.map((line) => {
       if (line.kind !== "ok" || !("stat" in line.res) || line.res.stat === undefined) return line;
       const { stat } = line.res;
-      return stat.version === 0 ? line : { ...line, res: { ...line.res, stat: { ...stat, version: 42 } } };
+      return stat.version === 0
+        ? line
+        : { ...line, res: { ...line.res, stat: { ...stat, version: 42 } } };
     });
     expect(checkBySearch(historyOf(wrong as Line[]), [20_000]).result).toBe("invalid");
   }
@@ -92,12 +107,19 @@ test("znodes connected by multis are searched nearly as fast as separate ones", 
   const historyWriter = new HistoryWriter();
   const paths = Array.from({ length: 12 }, (_, i) => `/r${i}`);
   const maker = historyWriter.actor(1);
-  for (const path of paths) historyWriter.answer(historyWriter.ask(maker, create(path, "", "persistent")));
-  const sets = paths.map((path) => ({ op: "setData", args: { path, data: "m", version: -1 } }) as const);
+  for (const path of paths) {
+    historyWriter.answer(historyWriter.ask(maker, create(path, "", "persistent")));
+  }
+  const sets = paths.map(
+    (path) => ({ op: "setData", args: { path, data: "m", version: -1 } }) as const,
+  );
   historyWriter.answer(historyWriter.ask(maker, { op: "multi", args: { ops: sets } }));
-  // All requests are concurrent: one order of each pair is valid, and only the last one's version shows which.
+  // All requests are concurrent: one order of each pair is valid, and only the last one's version
+  // shows which.
   const asked = paths.flatMap((path, i) =>
-    ["x", "y"].map((data, j) => historyWriter.ask(historyWriter.actor(2 + 2 * i + j), setData(path, data))),
+    ["x", "y"].map((data, j) =>
+      historyWriter.ask(historyWriter.actor(2 + 2 * i + j), setData(path, data)),
+    ),
   );
   for (const asking of asked) historyWriter.order(asking);
   for (const asking of asked.toReversed()) historyWriter.answer(asking);
@@ -134,7 +156,12 @@ test("a search stops at its budget even if most attempts lead to known states", 
   const entries = Array.from({ length: 1030 }, (_, op): Entry => {
     return { ...entry, op, call: op, optional: op < 30, pure: false };
   });
-  const search = new Search(entries, { apply: (index) => index < 30, undo: () => {}, high: 0, low: 0 });
+  const search = new Search(entries, {
+    apply: (index) => index < 30,
+    undo: () => {},
+    high: 0,
+    low: 0,
+  });
   expect(search.run(1000)).toBe("open");
   expect(search.steps).toBe(100_000);
   expect(search.size).toBeLessThan(1000);

@@ -1,7 +1,8 @@
 /**
- * Algorithm B: searches for any valid order of the operations. It applies Wing, Gong and Lowe's search to each
- * partition, in turns with growing budgets, so that one difficult partition does not delay the others. As an
- * independent second opinion, it uses no zxids and shares no code with the witness.
+ * Algorithm B: searches for any valid order of the operations. It applies Wing, Gong and Lowe's
+ * search to each partition, in turns with growing budgets, so that one difficult partition does not
+ * delay the others. As an independent second opinion, it uses no zxids and shares no code with the
+ * witness.
  */
 import type { History } from "../../history/history.ts";
 import { isRead } from "../../history/operations.ts";
@@ -14,7 +15,10 @@ import { sessionEnds } from "./session-ends.ts";
 import { Search } from "./wgl.ts";
 import { ZnodeModel } from "./znode-model.ts";
 
-/** Maximum number of states per partition in each round. After the last round, the result is "unknown". */
+/**
+ * Maximum number of states per partition in each round. After the last round, the result is
+ * "unknown".
+ */
 export const BUDGETS: readonly number[] = [20_000, 200_000, 2_000_000, 8_000_000];
 
 export interface SearchVerdict {
@@ -26,8 +30,8 @@ export interface SearchVerdict {
   /** For each partition that it leaves to the witness, the reason. */
   readonly skipped: readonly string[];
   /**
-   * For an invalid partition: the longest valid order (indices of operations; -1 is the end of a session), and the
-   * operation that cannot follow it.
+   * For an invalid partition: the longest valid order (indices of operations; -1 is the end of a
+   * session), and the operation that cannot follow it.
    */
   readonly stuck: Stuck | null;
 }
@@ -62,7 +66,11 @@ export function checkBySearch(
   const unsynced = run();
   if (unsynced.result === "invalid") return unsynced;
   const ofSync = { property: "C8 sync", anomaly: "stale value after sync" } as const;
-  return { ...verdict, doubts: unsynced.doubts, violations: verdict.violations.map((it) => ({ ...it, ...ofSync })) };
+  return {
+    ...verdict,
+    doubts: unsynced.doubts,
+    violations: verdict.violations.map((it) => ({ ...it, ...ofSync })),
+  };
 }
 
 interface Candidate extends Rotated {
@@ -79,8 +87,9 @@ interface Rotated {
 const IN_ROW = [2, 4, 6];
 
 /**
- * Runs searches in turns until each has a result or the last budget is used. Stops at the first invalid partition. If
- * the full search does not finish, a search with few optional operations may find an order much faster.
+ * Runs searches in turns until each has a result or the last budget is used. Stops at the first
+ * invalid partition. If the full search does not finish, a search with few optional operations may
+ * find an order much faster.
  */
 export function rotate<T extends Rotated>(
   candidates: readonly T[],
@@ -95,11 +104,16 @@ export function rotate<T extends Rotated>(
       if (result === "invalid") return { invalid: candidate, open: [] };
       if (result !== "open") continue;
       const few = IN_ROW[round];
-      if (few === undefined || candidate.withFew?.(few).run(budget) !== "valid") next.push(candidate);
+      if (few === undefined || candidate.withFew?.(few).run(budget) !== "valid") {
+        next.push(candidate);
+      }
     }
     open = next;
-    if (open.length > 0)
-      progress(`${open.length} of ${candidates.length} searches have no answer after ${budget} states`);
+    if (open.length > 0) {
+      progress(
+        `${open.length} of ${candidates.length} searches have no answer after ${budget} states`,
+      );
+    }
   }
   return { invalid: null, open };
 }
@@ -124,7 +138,9 @@ class Rotation {
 
   run(): SearchVerdict {
     const { operations } = this.#history;
-    const judged = this.#problems.filter(({ blind, entries }) => blind === null && entries.length > 0);
+    const judged = this.#problems.filter(
+      ({ blind, entries }) => blind === null && entries.length > 0,
+    );
     const candidates = judged.map((problem): Candidate => {
       const withFew = (mostInRow?: number): Search => {
         return new Search(problem.entries, new ZnodeModel(operations, problem), mostInRow);
@@ -140,12 +156,27 @@ class Rotation {
     const { invalid, open } = rotate(candidates, this.#budgets, this.#progress);
     if (invalid !== null) {
       const stuck = stuckOf(invalid);
-      return { result: "invalid", violations: [this.#violation(stuck)], doubts: [], stuck, ...counts };
+      return {
+        result: "invalid",
+        violations: [this.#violation(stuck)],
+        doubts: [],
+        stuck,
+        ...counts,
+      };
     }
     const doubts = open.map(({ problem, search }): Doubt => {
-      return { reason: "search too long", summary: `${problem.name}: no answer after ${search.size} states.` };
+      return {
+        reason: "search too long",
+        summary: `${problem.name}: no answer after ${search.size} states.`,
+      };
     });
-    return { result: open.length > 0 ? "unknown" : "valid", violations: [], doubts, stuck: null, ...counts };
+    return {
+      result: open.length > 0 ? "unknown" : "valid",
+      violations: [],
+      doubts,
+      stuck: null,
+      ...counts,
+    };
   }
 
   #violation({ partition: name, op, order }: Stuck): Violation {
@@ -153,10 +184,13 @@ class Rotation {
     const what = op < 0 ? "a session's end" : describeOp(operations, op);
     const before = order.filter((i) => i >= 0).slice(-2);
     return {
-      property: op >= 0 && isRead(operations.op[op]!) ? "C4 single system image" : "C1 linearizable writes",
+      property:
+        op >= 0 && isRead(operations.op[op]!) ? "C4 single system image" : "C1 linearizable writes",
       rule: "search",
       anomaly: "no legal order",
-      summary: `${name}: no order of its operations explains all answers; after ${order.length} of them ${what} cannot be placed.`,
+      summary:
+        `${name}: no order of its operations explains all answers; ` +
+        `after ${order.length} of them ${what} cannot be placed.`,
       ops: [...(op < 0 ? [] : [op]), ...before],
       line: op < 0 ? -1 : operations.completeLine[op]!,
       zxid: -1,
@@ -165,7 +199,13 @@ class Rotation {
   }
 }
 
-function stuckOf({ problem, search }: { readonly problem: Problem; readonly search: Search }): Stuck {
+function stuckOf({
+  problem,
+  search,
+}: {
+  readonly problem: Problem;
+  readonly search: Search;
+}): Stuck {
   const { entries, name } = problem;
   return {
     partition: name,

@@ -1,10 +1,18 @@
 /**
- * Collects the versions of a znode that appear in answers, with their values. A znode that is created once and never
- * deleted has each version once, so all operations that saw a version must be ordered before the next update. Without
- * this rule, the search would notice a premature update only much later, after trying all orders in between.
+ * Collects the versions of a znode that appear in answers, with their values. A znode that is
+ * created once and never deleted has each version once, so all operations that saw a version must
+ * be ordered before the next update. Without this rule, the search would notice a premature update
+ * only much later, after trying all orders in between.
  */
 import { MODES, type SubOperation } from "../../history/format.ts";
-import { isRead, Op, type Operations, Outcome, STAT_FIELDS, STAT_WIDTH } from "../../history/operations.ts";
+import {
+  isRead,
+  Op,
+  type Operations,
+  Outcome,
+  STAT_FIELDS,
+  STAT_WIDTH,
+} from "../../history/operations.ts";
 import { isEphemeral, isSequential } from "./partitions.ts";
 import type { Step } from "./problem.ts";
 
@@ -37,8 +45,11 @@ export class SeenVersions {
       for (const [at, { op: sub, args }] of ops.entries()) {
         const result = results?.[at];
         const stat = typeof result === "object" ? result.stat : undefined;
-        if (sub === "check") this.#add(args.path, args.version, change);
-        else if (sub === "setData") this.#add(args.path, stat === undefined ? args.version : stat.version - 1, change);
+        if (sub === "check") {
+          this.#add(args.path, args.version, change);
+        } else if (sub === "setData") {
+          this.#add(args.path, stat === undefined ? args.version : stat.version - 1, change);
+        }
       }
     } else if (stat[i]! >= 0 && (isRead(op[i]!) || op[i] === Op.setData)) {
       const version = stats[stat[i]! * STAT_WIDTH + VERSION_AT]!;
@@ -52,7 +63,9 @@ export class SeenVersions {
     return (this.#waiting.get(path)?.get(version) ?? 0) === 0;
   }
 
-  /** Whether a read returned a different value for this version; then this write did not create it. */
+  /**
+   * Whether a read returned a different value for this version; then this write did not create it.
+   */
   isOther(path: string, version: number, data: string | null): boolean {
     const read = this.#values.get(path)?.get(version);
     return read !== undefined && read !== data;
@@ -60,7 +73,14 @@ export class SeenVersions {
 
   #read(i: number): void {
     const { op, outcome, path, data, stat, stats } = this.#operations;
-    if (op[i] !== Op.getData || outcome[i] !== Outcome.ok || stat[i]! < 0 || !this.#waiting.has(path[i]!)) return;
+    if (
+      op[i] !== Op.getData ||
+      outcome[i] !== Outcome.ok ||
+      stat[i]! < 0 ||
+      !this.#waiting.has(path[i]!)
+    ) {
+      return;
+    }
     let values = this.#values.get(path[i]!);
     if (values === undefined) {
       values = new Map();
@@ -87,15 +107,19 @@ export function lastingIn(operations: Operations, steps: readonly Step[]): Set<s
     if (isEphemeral(mode) || (isSequential(mode) && name === null)) gone.add(known);
   };
   const sub = ({ op, args }: SubOperation, name: string | null): void => {
-    if (op === "delete") gone.add(args.path);
-    else if (op === "create") create(args.path, args.mode, name);
+    if (op === "delete") {
+      gone.add(args.path);
+    } else if (op === "create") {
+      create(args.path, args.mode, name);
+    }
   };
   const unnamed: string[] = [];
   for (const step of steps) {
     if (step.kind !== "op" || operations.outcome[step.op] === Outcome.fail) continue;
     const i = step.op;
-    if (operations.op[i] === Op.delete) gone.add(operations.path[i]!);
-    else if (operations.op[i] === Op.create) {
+    if (operations.op[i] === Op.delete) {
+      gone.add(operations.path[i]!);
+    } else if (operations.op[i] === Op.create) {
       const mode = MODES[operations.mode[i]!]!;
       create(operations.path[i]!, mode, operations.created[i]!);
       if (isSequential(mode) && operations.created[i] === null) unnamed.push(operations.path[i]!);
@@ -105,13 +129,17 @@ export function lastingIn(operations: Operations, steps: readonly Step[]): Set<s
         const result = results?.[at];
         const name = typeof result === "object" ? (result.path ?? null) : null;
         sub(one, name);
-        if (one.op === "create" && isSequential(one.args.mode) && name === null) unnamed.push(one.args.path);
+        if (one.op === "create" && isSequential(one.args.mode) && name === null) {
+          unnamed.push(one.args.path);
+        }
       }
     }
   }
   const lasting = new Set<string>();
   for (const [path, times] of made) {
-    if (times === 1 && !gone.has(path) && !unnamed.some((prefix) => path.startsWith(prefix))) lasting.add(path);
+    if (times === 1 && !gone.has(path) && !unnamed.some((prefix) => path.startsWith(prefix))) {
+      lasting.add(path);
+    }
   }
   return lasting;
 }

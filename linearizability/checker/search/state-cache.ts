@@ -1,6 +1,6 @@
 /**
- * A set of visited states, as 128-bit hashes in typed arrays. A Set of strings would be limited to 2^24 entries and use
- * far more memory.
+ * A set of visited states, as 128-bit hashes in typed arrays. A Set of strings would be limited to
+ * 2^24 entries and use far more memory.
  */
 const WIDTH = 4;
 const FIRST_SLOTS = 256;
@@ -10,7 +10,10 @@ export class StateCache {
   #words = new Uint32Array(FIRST_SLOTS * WIDTH);
   size = 0;
 
-  /** Returns false if the hash was already in the set. The four words form the hash; all zeros mark an empty slot. */
+  /**
+   * Returns false if the hash was already in the set. The four words form the hash; all zeros mark
+   * an empty slot.
+   */
   add(a: number, b: number, c: number, d: number): boolean {
     if (this.size * 2 >= this.#slots) this.#grow();
     if (!insert(this.#words, this.#slots, a, b, c, d)) return false;
@@ -34,7 +37,14 @@ export class StateCache {
   }
 }
 
-function insert(words: Uint32Array, slots: number, a: number, b: number, c: number, d: number): boolean {
+function insert(
+  words: Uint32Array,
+  slots: number,
+  a: number,
+  b: number,
+  c: number,
+  d: number,
+): boolean {
   const mask = slots - 1;
   for (let slot = (a ^ c) & mask; ; slot = (slot + 1) & mask) {
     const at = slot * WIDTH;

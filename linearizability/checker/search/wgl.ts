@@ -1,8 +1,8 @@
 /**
- * Wing and Gong's search with Lowe's cache, for one partition: looks for an order of the operations that the model
- * allows, with each operation between its call and its return. Calls and returns are in a linked list, from which an
- * operation is removed when it is ordered, and to which it returns when the search backtracks. The search can be
- * interrupted after a budget and continued later.
+ * Wing and Gong's search with Lowe's cache, for one partition: looks for an order of the operations
+ * that the model allows, with each operation between its call and its return. Calls and returns are
+ * in a linked list, from which an operation is removed when it is ordered, and to which it returns
+ * when the search backtracks. The search can be interrupted after a budget and continued later.
  */
 
 import { PersistentSet } from "./persistent-set.ts";
@@ -11,7 +11,10 @@ import { mix, StateCache } from "./state-cache.ts";
 
 /** A state machine with undo. */
 export interface Model {
-  /** Applies entry `index` if its answer matches the state; otherwise returns false and changes nothing. */
+  /**
+   * Applies entry `index` if its answer matches the state; otherwise returns false and changes
+   * nothing.
+   */
   apply(index: number): boolean;
   /** Reverts the last applied entry. */
   undo(): void;
@@ -25,14 +28,15 @@ export type SearchResult = "valid" | "invalid" | "open";
 const NONE = -1;
 
 /**
- * Attempts to place an operation that a state may cost on average. With many lost writes, most attempts lead to states
- * that are known already, and a budget of states alone would last for hours.
+ * Attempts to place an operation that a state may cost on average. With many lost writes, most
+ * attempts lead to states that are known already, and a budget of states alone would last for
+ * hours.
  */
 const STEPS_PER_STATE = 100;
 
 /**
- * The order in which entries are tried: first those that change nothing, then those that certainly took effect, and
- * optional ones only if no other fits.
+ * The order in which entries are tried: first those that change nothing, then those that certainly
+ * took effect, and optional ones only if no other fits.
  */
 const Turn = { pure: 0, certain: 1, optional: 2 } as const;
 
@@ -51,7 +55,9 @@ export class Search {
   readonly #turns: Uint8Array;
   readonly #choice: PersistentSet;
   readonly #mostInRow: number;
-  /** Number of consecutive optional entries at the end of the order; and the same before each step. */
+  /**
+   * Number of consecutive optional entries at the end of the order; and the same before each step.
+   */
   #inRow = 0;
   readonly #inRowBefore: Int32Array;
   #depth = 0;
@@ -66,8 +72,15 @@ export class Search {
   stuckAt = NONE;
   steps = 0;
 
-  /** `mostInRow`: maximum number of consecutive optional entries. With a limit, the result "invalid" is meaningless. */
-  constructor(entries: readonly Entry[], model: Model, mostInRow: number = Number.POSITIVE_INFINITY) {
+  /**
+   * `mostInRow`: maximum number of consecutive optional entries. With a limit, the result "invalid"
+   * is meaningless.
+   */
+  constructor(
+    entries: readonly Entry[],
+    model: Model,
+    mostInRow: number = Number.POSITIVE_INFINITY,
+  ) {
     const count = entries.length;
     this.#mostInRow = mostInRow;
     this.#inRowBefore = new Int32Array(count);
@@ -77,7 +90,9 @@ export class Search {
     this.#previous = new Int32Array(2 * count + 1).fill(NONE);
     this.#done = new Uint8Array(count);
     this.#stack = new Int32Array(count);
-    this.#latest = new Int32Array(entries.reduce((most, { lane }) => Math.max(most, lane), -1) + 1).fill(NONE);
+    this.#latest = new Int32Array(
+      entries.reduce((most, { lane }) => Math.max(most, lane), -1) + 1,
+    ).fill(NONE);
     this.#latestBefore = new Int32Array(count);
     this.#left = entries.filter(({ optional }) => !optional).length;
     this.#turns = Uint8Array.from(entries, ({ pure, optional }) => {
@@ -94,7 +109,10 @@ export class Search {
     return this.#cache.size;
   }
 
-  /** Continues until there is a result, or until `budget` states have been visited in total, or their share of steps. */
+  /**
+   * Continues until there is a result, or until `budget` states have been visited in total, or
+   * their share of steps.
+   */
   run(budget: number): SearchResult {
     const count = this.entries.length;
     const mostSteps = budget * STEPS_PER_STATE;
@@ -108,16 +126,20 @@ export class Search {
         if (taken && (turn !== Turn.pure || node === this.#choice.due)) {
           this.#restart(Turn.pure);
         } else {
-          // The removed entry still points to its successor in the list, which may be its own return.
+          // The removed entry still points to its successor in the list, which may be its own
+          // return.
           const next = this.#next[node]!;
           this.#at = taken && next === count + node ? this.#next[next]! : next;
         }
-        if (this.#cache.size >= budget || this.steps >= mostSteps) return this.#left > 0 ? "open" : "valid";
+        if (this.#cache.size >= budget || this.steps >= mostSteps) {
+          return this.#left > 0 ? "open" : "valid";
+        }
       } else if (this.#turn !== Turn.optional) {
         this.#turn++;
         this.#at = this.#next[2 * count]!;
       } else {
-        // Reached the return of an unordered operation, or the end of the list: this order cannot be completed.
+        // Reached the return of an unordered operation, or the end of the list: this order cannot
+        // be completed.
         this.#remember(node);
         if (!this.#goBack()) return "invalid";
       }
@@ -154,8 +176,15 @@ export class Search {
 
   #take(index: number): boolean {
     const entry = this.entries[index]!;
-    if (!this.#isDone(entry.after) || !this.#isDone(entry.afterLost) || !this.#isDone(entry.prefix)) return false;
-    // A lost write may be missing in the order, but cannot come after later ones of the same client.
+    if (
+      !this.#isDone(entry.after) ||
+      !this.#isDone(entry.afterLost) ||
+      !this.#isDone(entry.prefix)
+    ) {
+      return false;
+    }
+    // A lost write may be missing in the order, but cannot come after later ones of the same
+    // client.
     const { lane, optional } = entry;
     if (optional && this.#inRow >= this.#mostInRow) return false;
     if (lane >= 0 && this.#latest[lane]! > index) return false;
@@ -166,7 +195,8 @@ export class Search {
     const low = this.#low ^ mix(index, 2);
     const inRow = optional ? this.#inRow + 1 : 0;
     const again = this.#mostInRow === Number.POSITIVE_INFINITY ? 0 : mix(inRow, 3);
-    // If the same set of ordered operations has led to the same state before, the result is the same.
+    // If the same set of ordered operations has led to the same state before, the result is the
+    // same.
     if (!entry.pure && !this.#cache.add(high | 1, low ^ again, model.high, model.low)) {
       model.undo();
       return false;
@@ -220,14 +250,16 @@ export class Search {
   }
 
   #remember(node: number): void {
-    if (this.#depth < this.best.length || (this.#depth === this.best.length && this.stuckAt >= 0)) return;
+    if (this.#depth < this.best.length || (this.#depth === this.best.length && this.stuckAt >= 0)) {
+      return;
+    }
     this.best = this.#stack.slice(0, this.#depth);
     this.stuckAt = node < 0 ? NONE : node - this.entries.length;
   }
 
   /**
-   * Sorts calls and returns by time. At equal times calls come first, which only widens the intervals and therefore
-   * causes no false violations.
+   * Sorts calls and returns by time. At equal times calls come first, which only widens the
+   * intervals and therefore causes no false violations.
    */
   #link(): void {
     const { entries } = this;
@@ -237,7 +269,8 @@ export class Search {
       nodes.push(index);
       if (end !== Number.POSITIVE_INFINITY) nodes.push(count + index);
     }
-    const time = (node: number): number => (node < count ? entries[node]!.call : entries[node - count]!.end);
+    const time = (node: number): number =>
+      node < count ? entries[node]!.call : entries[node - count]!.end;
     nodes.sort((a, b) => time(a) - time(b) || Number(a >= count) - Number(b >= count) || a - b);
     let last = 2 * count;
     for (const node of nodes) {
@@ -249,11 +282,15 @@ export class Search {
 
   #lift(index: number): void {
     this.#unlink(index);
-    if (this.entries[index]!.end !== Number.POSITIVE_INFINITY) this.#unlink(this.entries.length + index);
+    if (this.entries[index]!.end !== Number.POSITIVE_INFINITY) {
+      this.#unlink(this.entries.length + index);
+    }
   }
 
   #unlift(index: number): void {
-    if (this.entries[index]!.end !== Number.POSITIVE_INFINITY) this.#relink(this.entries.length + index);
+    if (this.entries[index]!.end !== Number.POSITIVE_INFINITY) {
+      this.#relink(this.entries.length + index);
+    }
     this.#relink(index);
   }
 

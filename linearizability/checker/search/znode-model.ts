@@ -1,11 +1,19 @@
 /**
- * Model of znodes for the search: value and version in one state (as in Jepsen's test of etcd), existence, and the
- * counter for sequential children. Registers, sets, queues and locks can all be expressed with it. It was written from
- * the programmer's guide and shares no code with the witness and its reference tree.
+ * Model of znodes for the search: value and version in one state (as in Jepsen's test of etcd),
+ * existence, and the counter for sequential children. Registers, sets, queues and locks can all be
+ * expressed with it. It was written from the programmer's guide and shares no code with the witness
+ * and its reference tree.
  */
 import type { SubOperation } from "../../history/format.ts";
 import { MODES } from "../../history/format.ts";
-import { isWrite, Op, type Operations, Outcome, STAT_FIELDS, STAT_WIDTH } from "../../history/operations.ts";
+import {
+  isWrite,
+  Op,
+  type Operations,
+  Outcome,
+  STAT_FIELDS,
+  STAT_WIDTH,
+} from "../../history/operations.ts";
 import { LostVersions } from "./lost-versions.ts";
 import { isEphemeral, isSequential, parentOf } from "./partitions.ts";
 import type { Problem, Step } from "./problem.ts";
@@ -28,7 +36,8 @@ type Undo = readonly [path: string, node: Node | undefined];
 
 const DIGITS = 10;
 /**
- * The answer is possible in this state, but the operation would change a version that another operation has yet to see.
+ * The answer is possible in this state, but the operation would change a version that another
+ * operation has yet to see.
  */
 const OUT_OF_PLACE = "out of place";
 const VERSION_AT = STAT_FIELDS.indexOf("version");
@@ -59,7 +68,10 @@ export class ZnodeModel implements Model {
   #changes = true;
 
   /** `given`: znodes that are assumed to exist, such as parents in other partitions. */
-  constructor(operations: Operations, { entries, steps, given }: Pick<Problem, "entries" | "steps" | "given">) {
+  constructor(
+    operations: Operations,
+    { entries, steps, given }: Pick<Problem, "entries" | "steps" | "given">,
+  ) {
     this.#operations = operations;
     this.#steps = steps;
     this.#given = given;
@@ -77,7 +89,10 @@ export class ZnodeModel implements Model {
     const step = this.#steps[index]!;
     if (step.kind === "op") this.#seen.count(step.op, -1);
     this.#lost.mark(index, true);
-    if (this.#step(step) && this.#lost.canFollow(index, (path) => this.#nodes.get(path)?.version ?? -1)) {
+    if (
+      this.#step(step) &&
+      this.#lost.canFollow(index, (path) => this.#nodes.get(path)?.version ?? -1)
+    ) {
       this.#marks.push(mark);
       this.#applied.push(index);
       return true;
@@ -107,14 +122,18 @@ export class ZnodeModel implements Model {
       case "op":
         return this.#operation(step.op);
       case "told":
-        return step.there.every((path) => this.#nodes.has(path)) && !step.gone.some((path) => this.#nodes.has(path));
+        return (
+          step.there.every((path) => this.#nodes.has(path)) &&
+          !step.gone.some((path) => this.#nodes.has(path))
+        );
       case "end":
         return this.#end(step);
     }
   }
 
   #operation(i: number): boolean {
-    const { op, outcome, err, path, version, data, mode, session, created, extra } = this.#operations;
+    const { op, outcome, err, path, version, data, mode, session, created, extra } =
+      this.#operations;
     const known = outcome[i] !== Outcome.info;
     const wanted = outcome[i] === Outcome.fail ? err[i]! : "";
     // A session that has ended cannot write.
@@ -128,21 +147,31 @@ export class ZnodeModel implements Model {
       case Op.create: {
         const done = this.#create(path[i]!, data[i]!, MODES[mode[i]!]!, session[i]!);
         if (!this.#fits(known, done.err, wanted)) return false;
-        return !known || wanted !== "" || (done.path === created[i] && this.#versionFits(i, done.path));
+        return (
+          !known || wanted !== "" || (done.path === created[i] && this.#versionFits(i, done.path))
+        );
       }
       case Op.delete:
         return this.#fits(known, this.#delete(path[i]!, version[i]!), wanted);
       case Op.setData:
-        if (!this.#fits(known, this.#setData(path[i]!, data[i]!, version[i]!), wanted)) return false;
+        if (!this.#fits(known, this.#setData(path[i]!, data[i]!, version[i]!), wanted)) {
+          return false;
+        }
         return !known || wanted !== "" || this.#versionFits(i, path[i]!);
       default:
-        return this.#multi(extra[i]!.ops ?? [], session[i]!, known, wanted, extra[i]!.results ?? []);
+        return this.#multi(
+          extra[i]!.ops ?? [],
+          session[i]!,
+          known,
+          wanted,
+          extra[i]!.results ?? [],
+        );
     }
   }
 
   /**
-   * An operation with an unknown result may have been refused too. It is then in the order only because later requests
-   * of its connection took effect.
+   * An operation with an unknown result may have been refused too. It is then in the order only
+   * because later requests of its connection took effect.
    */
   #fits(known: boolean, err: string, wanted: string): boolean {
     return known ? err === wanted : err !== OUT_OF_PLACE;
@@ -167,7 +196,12 @@ export class ZnodeModel implements Model {
     return names.every((name) => this.#nodes.has(below + name));
   }
 
-  #create(asked: string, data: string | null, mode: string, session: number): { err: string; path: string } {
+  #create(
+    asked: string,
+    data: string | null,
+    mode: string,
+    session: number,
+  ): { err: string; path: string } {
     const parentPath = parentOf(asked);
     const parent = this.#nodes.get(parentPath);
     if (parent === undefined && !this.#given.has(parentPath)) return { err: "NONODE", path: asked };
@@ -179,7 +213,11 @@ export class ZnodeModel implements Model {
     this.#put(path, { path, data, version: 0, owner, created: 0, children: 0 });
     if (owner !== 0) this.#ownedBy(owner).add(path);
     if (parent !== undefined) {
-      this.#put(parentPath, { ...parent, created: parent.created + 1, children: parent.children + 1 });
+      this.#put(parentPath, {
+        ...parent,
+        created: parent.created + 1,
+        children: parent.children + 1,
+      });
     }
     return { err: "", path };
   }
@@ -197,7 +235,8 @@ export class ZnodeModel implements Model {
     const node = this.#nodes.get(path);
     if (node === undefined) return "NONODE";
     if (version !== -1 && version !== node.version) return "BADVERSION";
-    const isOutOfPlace = !this.#seen.isOver(path, node.version) || this.#seen.isOther(path, node.version + 1, data);
+    const isOutOfPlace =
+      !this.#seen.isOver(path, node.version) || this.#seen.isOther(path, node.version + 1, data);
     if (this.#changes && isOutOfPlace) return OUT_OF_PLACE;
     this.#put(path, { ...node, data, version: node.version + 1 });
     return "";
@@ -208,7 +247,10 @@ export class ZnodeModel implements Model {
     session: number,
     known: boolean,
     wanted: string,
-    results: readonly ({ readonly path?: string; readonly stat?: { readonly version: number } } | string)[],
+    results: readonly (
+      | { readonly path?: string; readonly stat?: { readonly version: number } }
+      | string
+    )[],
   ): boolean {
     const mark = this.#undo.length;
     // A refused operation changes nothing.
@@ -223,7 +265,9 @@ export class ZnodeModel implements Model {
       }
       if (!known || wanted !== "" || result === undefined || typeof result === "string") continue;
       if (result.path !== undefined && result.path !== path) return false;
-      if (result.stat !== undefined && result.stat.version !== this.#nodes.get(path)?.version) return false;
+      if (result.stat !== undefined && result.stat.version !== this.#nodes.get(path)?.version) {
+        return false;
+      }
     }
     return wanted === "";
   }
@@ -289,8 +333,11 @@ export class ZnodeModel implements Model {
   #replace(path: string, node: Node | undefined): void {
     this.#toggle(this.#nodes.get(path));
     this.#toggle(node);
-    if (node === undefined) this.#nodes.delete(path);
-    else this.#nodes.set(path, node);
+    if (node === undefined) {
+      this.#nodes.delete(path);
+    } else {
+      this.#nodes.set(path, node);
+    }
   }
 
   /** The hash of the state is the XOR of the nodes' hashes. */

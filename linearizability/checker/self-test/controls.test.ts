@@ -1,4 +1,7 @@
-/** Valid histories that look suspicious: neither algorithm may report a violation, with logs or without. */
+/**
+ * Valid histories that look suspicious: neither algorithm may report a violation, with logs or
+ * without.
+ */
 import { expect, test } from "vitest";
 import { historyOf } from "../../history/read-history.ts";
 import { checkHistory } from "../check-history.ts";
@@ -311,7 +314,10 @@ const CONTROLS: Readonly<Record<string, string>> = {
 test.each(Object.entries(CONTROLS))("%s", (_, script) => {
   const { lines, logs } = play(script, "legal");
   for (const box of [logs, null]) {
-    const { violations, doubts, search } = checkHistory(historyOf(lines), { logs: box, tickTimeMs: 1000 });
+    const { violations, doubts, search } = checkHistory(historyOf(lines), {
+      logs: box,
+      tickTimeMs: 1000,
+    });
     expect([...violations, ...doubts].map(({ summary }) => summary)).toEqual([]);
     expect(search?.result).toBe("valid");
   }

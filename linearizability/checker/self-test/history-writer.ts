@@ -1,8 +1,15 @@
 /**
- * Executes histories step by step: a client sends a request, the leader orders it, and the answer arrives or is lost.
- * Everything not specified follows the rules, so a history is valid unless the script changes something.
+ * Executes histories step by step: a client sends a request, the leader orders it, and the answer
+ * arrives or is lost. Everything not specified follows the rules, so a history is valid unless the
+ * script changes something.
  */
-import { type ClientStat, type Outcome, type Stamp, type Write, ZnodeTree } from "../../../spec/models/znode-tree.ts";
+import {
+  type ClientStat,
+  type Outcome,
+  type Stamp,
+  type Write,
+  ZnodeTree,
+} from "../../../spec/models/znode-tree.ts";
 import type { Zxid } from "../../../spec/vocabulary.ts";
 import { formatSessionId, makeZxid, type SessionId } from "../../../spec/vocabulary.ts";
 import type { Txn } from "../../../src/common/protocol/txn.ts";
@@ -83,7 +90,12 @@ export class HistoryWriter {
   constructor({ emit = (line) => this.lines.push(line), lineUs = () => 1000 }: StageOptions = {}) {
     this.#emit = emit;
     this.#lineUs = lineUs;
-    this.line({ kind: "header", format: HISTORY_FORMAT, version: HISTORY_VERSION, startedAt: STARTED_AT });
+    this.line({
+      kind: "header",
+      format: HISTORY_FORMAT,
+      version: HISTORY_VERSION,
+      startedAt: STARTED_AT,
+    });
   }
 
   get now(): number {
@@ -132,10 +144,26 @@ export class HistoryWriter {
 
   ask(actor: Actor, asked: Asked): Asking {
     if (actor.server === 0) this.connect(actor);
-    const asking = { id: ++this.#ids, xid: ++actor.xid, actor, conn: actor.conn, asked, zxid: 0, outcome: null };
+    const asking = {
+      id: ++this.#ids,
+      xid: ++actor.xid,
+      actor,
+      conn: actor.conn,
+      asked,
+      zxid: 0,
+      outcome: null,
+    };
     actor.waiting.push(asking);
     const { op, args } = asked;
-    this.line({ kind: "invoke", t: this.#tick(), id: asking.id, xid: asking.xid, ...whereOf(actor), op, args });
+    this.line({
+      kind: "invoke",
+      t: this.#tick(),
+      id: asking.id,
+      xid: asking.xid,
+      ...whereOf(actor),
+      op,
+      args,
+    });
     return asking;
   }
 
@@ -155,12 +183,18 @@ export class HistoryWriter {
     return this.deliver(asking, this.answerAt(asking, at));
   }
 
-  /** The answer of a server that has applied the txns up to `at`. `tree`: its tree, if the caller has it. */
+  /**
+   * The answer of a server that has applied the txns up to `at`. `tree`: its tree, if the caller
+   * has it.
+   */
   answerAt(asking: Asking, at: number, tree?: ZnodeTree): Answer {
-    if (writeOfAsked(asking.asked) === null) return { zxid: at, ...readOf(asking.asked, tree ?? this.tree(at)) };
+    if (writeOfAsked(asking.asked) === null) {
+      return { zxid: at, ...readOf(asking.asked, tree ?? this.tree(at)) };
+    }
     if (asking.zxid === 0) this.order(asking);
     const { zxid, asked, outcome } = asking;
-    const err = outcome!.err ?? outcome!.results?.find((result) => result.err !== null)?.err ?? null;
+    const err =
+      outcome!.err ?? outcome!.results?.find((result) => result.err !== null)?.err ?? null;
     return { zxid, err, res: err === null ? resultOf(asked, outcome!) : null };
   }
 
@@ -171,7 +205,12 @@ export class HistoryWriter {
     const common = { t: this.#tick(), id, xid, zxid, ...whereOf(actor) };
     if (err !== null) {
       const results = asking.outcome?.results?.map((result) => result.err ?? "OK");
-      return this.line({ kind: "fail", ...common, err, ...(results === undefined ? {} : { res: { results } }) });
+      return this.line({
+        kind: "fail",
+        ...common,
+        err,
+        ...(results === undefined ? {} : { res: { results } }),
+      });
     }
     const line = this.line({ kind: "ok", ...common, res: res! });
     if (asked.op === "closeSession") this.#gone(actor, "closed");
@@ -246,11 +285,24 @@ export class HistoryWriter {
   }
 
   #commit(write: Write, session: SessionId, cxid: number): Outcome {
-    const stamp = { session, zxid: zxidAfter(this.txns.length + 1), time: STARTED_AT + Math.floor(this.#t / 1000) };
+    const stamp = {
+      session,
+      zxid: zxidAfter(this.txns.length + 1),
+      time: STARTED_AT + Math.floor(this.#t / 1000),
+    };
     const owned = write.op === "closeSession" ? this.#leader.ephemeralsOf(session) : [];
     const outcome = this.#leader.write(write, stamp);
     this.writes.push({ write, stamp });
-    this.txns.push(makeTxn(session, cxid, stamp.zxid as Zxid, stamp.time, txnBodyOf(write, outcome, { owned }), null));
+    this.txns.push(
+      makeTxn(
+        session,
+        cxid,
+        stamp.zxid as Zxid,
+        stamp.time,
+        txnBodyOf(write, outcome, { owned }),
+        null,
+      ),
+    );
     return outcome;
   }
 }

@@ -1,6 +1,6 @@
 /**
- * Incomplete logs: servers were emptied, and some of their txns are only in copies, or nowhere. Missing information
- * must not cause violations, but real violations must still be found.
+ * Incomplete logs: servers were emptied, and some of their txns are only in copies, or nowhere.
+ * Missing information must not cause violations, but real violations must still be found.
  */
 import { mkdirSync, mkdtempSync, rmSync, writeFileSync } from "node:fs";
 import { tmpdir } from "node:os";
@@ -18,7 +18,8 @@ import { logOf, withDigests } from "./txns.ts";
 
 const EPOCH = 2 ** 32;
 const get = (path: string) => ({ op: "getData", args: { path } }) as const;
-const set = (path: string, data: string) => ({ op: "setData", args: { path, data, version: -1 } }) as const;
+const set = (path: string, data: string) =>
+  ({ op: "setData", args: { path, data, version: -1 } }) as const;
 
 interface Told {
   readonly lines: readonly Line[];
@@ -26,8 +27,8 @@ interface Told {
 }
 
 /**
- * Five writes of two clients (seven txns including their sessions), each read by the other client. The last `newEpoch`
- * txns are from a second leader.
+ * Five writes of two clients (seven txns including their sessions), each read by the other client.
+ * The last `newEpoch` txns are from a second leader.
  */
 function story({ newEpoch = 0, backAt = 0 } = {}): Told {
   const writer = new HistoryWriter();
@@ -36,7 +37,10 @@ function story({ newEpoch = 0, backAt = 0 } = {}): Told {
   const answered: Asking[] = [];
   const ask = (...[actor, asked]: Parameters<HistoryWriter["ask"]>): void => {
     answered.push(writer.ask(actor, asked));
-    writer.answer(answered.at(-1)!, backAt > 0 && answered.length === 8 ? makeZxid(1, backAt) : undefined);
+    writer.answer(
+      answered.at(-1)!,
+      backAt > 0 && answered.length === 8 ? makeZxid(1, backAt) : undefined,
+    );
   };
   ask(one, create("/a", "0", "persistent"));
   ask(two, get("/a"));
@@ -77,8 +81,13 @@ function copy(server: number, txns: readonly Txn[]): ServerLog {
 
 /** The verdict, properties and doubts. */
 function judged(lines: readonly Line[], logs: readonly ServerLog[]): string[] {
-  const { verdict, violations, doubts } = checkHistory(historyOf(lines), { logs, tickTimeMs: 1000 });
-  const properties = violations.map(({ property, anomaly }) => `${property.split(" ")[0]}: ${anomaly}`);
+  const { verdict, violations, doubts } = checkHistory(historyOf(lines), {
+    logs,
+    tickTimeMs: 1000,
+  });
+  const properties = violations.map(
+    ({ property, anomaly }) => `${property.split(" ")[0]}: ${anomaly}`,
+  );
   return [verdict, ...new Set([...properties, ...doubts.map(({ reason }) => reason)])];
 }
 
@@ -106,22 +115,27 @@ describe("servers were emptied", () => {
 
   test("the copy of an emptied log completes it", () => {
     const { lines, txns } = story();
-    expect(judged(lines, [copy(1, txns.slice(0, 4)), log(1, txns.slice(5)), log(2, txns.slice(3))])).toEqual(["valid"]);
+    expect(
+      judged(lines, [copy(1, txns.slice(0, 4)), log(1, txns.slice(5)), log(2, txns.slice(3))]),
+    ).toEqual(["valid"]);
   });
 
   test("several copies are combined", () => {
     const { lines, txns } = story({ newEpoch: 2 });
-    const copies = [copy(1, txns.slice(0, 3)), copy(2, txns.slice(2, 5)), copy(3, txns.slice(4, 6))];
+    const copies = [
+      copy(1, txns.slice(0, 3)),
+      copy(2, txns.slice(2, 5)),
+      copy(3, txns.slice(4, 6)),
+    ];
     const logs = [...copies, logAfter(1, txns.slice(5))];
     expect(judged(lines, logs)).toEqual(["valid"]);
   });
 
   test("copies with a gap between them are not combined", () => {
     const { lines, txns } = story();
-    expect(judged(lines, [copy(1, txns.slice(0, 3)), log(1, txns.slice(4)), log(2, txns.slice(4))])).toEqual([
-      "unknown",
-      "incomplete logs",
-    ]);
+    expect(
+      judged(lines, [copy(1, txns.slice(0, 3)), log(1, txns.slice(4)), log(2, txns.slice(4))]),
+    ).toEqual(["unknown", "incomplete logs"]);
   });
 });
 
@@ -144,13 +158,18 @@ describe("a tail that only an emptied server had", () => {
       compression: "gzip",
       read: () => Buffer.alloc(0),
     } as const;
-    expect(judged(lines, [{ ...back, snapshots: [received] }, log(1, txns), log(2, txns)])).toEqual(["valid"]);
+    expect(judged(lines, [{ ...back, snapshots: [received] }, log(1, txns), log(2, txns)])).toEqual(
+      ["valid"],
+    );
     expect(judged(lines, [back, log(1, txns), log(2, txns)])).toContain("Z2: logs part");
   });
 
   test("is not used as evidence if no log shows how its epoch ended", () => {
     const rest = [1, 2].map((id) => logAfter(id, txns.slice(-2)));
-    expect(judged(lines, [copy(1, [...old, ...tail]), ...rest])).toEqual(["unknown", "incomplete logs"]);
+    expect(judged(lines, [copy(1, [...old, ...tail]), ...rest])).toEqual([
+      "unknown",
+      "incomplete logs",
+    ]);
   });
 
   test("is a lost write if it was acknowledged and all other servers continued without it", () => {
@@ -169,8 +188,13 @@ describe("a gap between two epochs", () => {
   test("is bridged if the next digest matches", () => {
     expect(judged(lines, logs(txns))).toEqual(["unknown", "incomplete logs"]);
     expect(judged(lines, logs(withDigests(txns)))).toEqual(["valid"]);
-    const { remarks } = checkHistory(historyOf(lines), { logs: logs(withDigests(txns)), tickTimeMs: 1000 });
-    expect(remarks.join()).toMatch(/^No log shows what lies between .* nothing there changed the tree\.$/);
+    const { remarks } = checkHistory(historyOf(lines), {
+      logs: logs(withDigests(txns)),
+      tickTimeMs: 1000,
+    });
+    expect(remarks.join()).toMatch(
+      /^No log shows what lies between .* nothing there changed the tree\.$/,
+    );
   });
 
   test("is not bridged if a write is missing in it", () => {
@@ -178,7 +202,9 @@ describe("a gap between two epochs", () => {
   });
 
   test("does not hide later errors", () => {
-    const wrong = JSON.parse(JSON.stringify(lines).replace('"res":{"data":"4"', '"res":{"data":"3"')) as Line[];
+    const wrong = JSON.parse(
+      JSON.stringify(lines).replace('"res":{"data":"4"', '"res":{"data":"3"'),
+    ) as Line[];
     expect(wrong).not.toEqual(lines);
     expect(judged(wrong, logs(withDigests(txns)))[0]).toBe("violation");
   });
@@ -191,8 +217,16 @@ describe("txns at the end of an epoch that came with a snapshot", () => {
 
   test("are not missing if a snapshot replaced them", () => {
     const zxid = txns.at(-3)!.zxid;
-    const received = { name: "", size: 0, zxid, compression: "gzip", read: () => Buffer.alloc(0) } as const;
-    expect(judged(lines, [{ ...without, snapshots: [received] }, log(1, txns), log(2, txns)])).toEqual(["valid"]);
+    const received = {
+      name: "",
+      size: 0,
+      zxid,
+      compression: "gzip",
+      read: () => Buffer.alloc(0),
+    } as const;
+    expect(
+      judged(lines, [{ ...without, snapshots: [received] }, log(1, txns), log(2, txns)]),
+    ).toEqual(["valid"]);
   });
 
   test("are missing if there is no snapshot", () => {
@@ -219,7 +253,9 @@ describe("errors that are still found", () => {
 
   test("a wrong read before the gap", () => {
     const { lines, txns } = story();
-    const wrong = JSON.parse(JSON.stringify(lines).replace('"res":{"data":"0"', '"res":{"data":"?"')) as Line[];
+    const wrong = JSON.parse(
+      JSON.stringify(lines).replace('"res":{"data":"0"', '"res":{"data":"?"'),
+    ) as Line[];
     const logs = [copy(1, txns.slice(0, 4)), log(1, txns.slice(5))];
     expect(judged(wrong, logs)[0]).toBe("violation");
     expect(judged(lines, logs)).toEqual(["unknown", "incomplete logs"]);

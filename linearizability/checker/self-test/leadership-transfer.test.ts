@@ -24,13 +24,29 @@ test.each<readonly [string, TxnBody, string]>([
   const asking = writer.ask(client, create("/a", "0", "persistent"));
   writer.answer(asking);
   writer.txns.push(
-    makeTxn(0n as SessionId, 0, (writer.txns.at(-1)!.zxid + 1) as Zxid, writer.txns.at(-1)!.time, body, null),
+    makeTxn(
+      0n as SessionId,
+      0,
+      (writer.txns.at(-1)!.zxid + 1) as Zxid,
+      writer.txns.at(-1)!.time,
+      body,
+      null,
+    ),
   );
   const lines = writer.end();
   // A client without a session yet, as in every recorded run.
-  const connection: Line = { kind: "conn", t: 0, proc: 2, session: "0x0", conn: 0, server: 0, state: "disconnected" };
+  const connection: Line = {
+    kind: "conn",
+    t: 0,
+    proc: 2,
+    session: "0x0",
+    conn: 0,
+    server: 0,
+    state: "disconnected",
+  };
   const history = historyOf([lines[0]!, connection, ...lines.slice(1)]);
-  expect(checkHistory(history, { logs: [serverLogOf(1, [logOf(writer.txns)])], tickTimeMs: 1000 }).verdict).toBe(
-    verdict,
-  );
+  expect(
+    checkHistory(history, { logs: [serverLogOf(1, [logOf(writer.txns)])], tickTimeMs: 1000 })
+      .verdict,
+  ).toBe(verdict);
 });

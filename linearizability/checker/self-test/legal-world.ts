@@ -1,12 +1,19 @@
 /**
- * The generator of valid histories: random clients on a HistoryWriter. Servers lag behind the leader, clients have
- * several operations in progress, connections break, and sessions expire. Everything depends on one seed.
+ * The generator of valid histories: random clients on a HistoryWriter. Servers lag behind the
+ * leader, clients have several operations in progress, connections break, and sessions expire.
+ * Everything depends on one seed.
  */
 import { type Change, ZnodeTree } from "../../../spec/models/znode-tree.ts";
 import type { Txn } from "../../../src/common/protocol/txn.ts";
 import { Random } from "../../../src/testing/random.ts";
 import type { Line, StatRecord } from "../../history/format.ts";
-import { type Actor, type Answer, type Asking, HistoryWriter, zxidAfter } from "./history-writer.ts";
+import {
+  type Actor,
+  type Answer,
+  type Asking,
+  HistoryWriter,
+  zxidAfter,
+} from "./history-writer.ts";
 import { askAnything, type Knowledge, type Mix } from "./mixes.ts";
 import { type Asked, writeOfAsked } from "./requests.ts";
 
@@ -23,13 +30,16 @@ export interface WorldOptions {
   /** Probability that a session expires before its client has reconnected. */
   readonly expires?: number;
   /**
-   * Whether a client that reconnects may be answered before its server has applied the writes of its last connection.
-   * Apache ZooKeeper does that; Zoetrope does not.
+   * Whether a client that reconnects may be answered before its server has applied the writes of
+   * its last connection. Apache ZooKeeper does that; Zoetrope does not.
    */
   readonly writesReturn?: boolean;
   /** Whether every client ends with a sync and reads. */
   readonly finalReads?: boolean;
-  /** A fault, with which the history may be invalid: reads and syncs see the tree of up to three txns earlier. */
+  /**
+   * A fault, with which the history may be invalid: reads and syncs see the tree of up to three
+   * txns earlier.
+   */
   readonly careless?: boolean;
 }
 
@@ -67,8 +77,15 @@ export class LegalWorld {
     const staleness = () => (careless ? random.below(4) : 0);
     this.#random = random;
     this.#writer = writer;
-    this.#servers = Array.from({ length: servers }, (_, i) => ({ id: i + 1, tree: new ZnodeTree(), applied: 0 }));
-    this.#clients = Array.from({ length: procs }, (_, i) => new Client(writer, writer.actor(i + 1), staleness));
+    this.#servers = Array.from({ length: servers }, (_, i) => ({
+      id: i + 1,
+      tree: new ZnodeTree(),
+      applied: 0,
+    }));
+    this.#clients = Array.from(
+      { length: procs },
+      (_, i) => new Client(writer, writer.actor(i + 1), staleness),
+    );
   }
 
   get txns(): readonly Txn[] {
@@ -81,15 +98,24 @@ export class LegalWorld {
     const { mix, breaks, expires, pipeline, finalReads } = this.#options;
     for (const client of this.#clients) this.#connect(client, random.pick(this.#servers));
     for (const asked of mix.prepare) this.#complete(this.#clients[0]!, [asked]);
-    for (let asked = 0; asked < operations || this.#clients.some(({ underway }) => underway > 0); ) {
+    for (
+      let asked = 0;
+      asked < operations || this.#clients.some(({ underway }) => underway > 0);
+    ) {
       const client = random.pick(this.#clients);
-      if (client.server === null) this.#bringBack(client, expires);
-      else if (random.chance(breaks)) client.disconnect(random);
-      else if (asked < operations && client.underway < pipeline && random.chance(0.4)) {
+      if (client.server === null) {
+        this.#bringBack(client, expires);
+      } else if (random.chance(breaks)) {
+        client.disconnect(random);
+      } else if (asked < operations && client.underway < pipeline && random.chance(0.4)) {
         asked++;
-        if (client.planned.length === 0) client.planned = askAnything(random, mix, client, String(asked));
+        if (client.planned.length === 0) {
+          client.planned = askAnything(random, mix, client, String(asked));
+        }
         client.ask(client.planned.shift()!);
-      } else this.#move(client);
+      } else {
+        this.#move(client);
+      }
     }
     for (const client of this.#clients) while (client.server === null) this.#bringBack(client, 0);
     for (const server of this.#servers) while (this.#apply(server));
@@ -107,13 +133,20 @@ export class LegalWorld {
     while (client.underway > 0) this.#move(client);
   }
 
-  /** One step of a client's connection: the server takes a request, applies a txn, or a message arrives. */
+  /**
+   * One step of a client's connection: the server takes a request, applies a txn, or a message
+   * arrives.
+   */
   #move(client: Client): void {
     const roll = this.#random.below(5);
     // Applying is the rarest step, so that servers lag.
-    if (roll === 0) this.#apply(client.server!);
-    else if (roll < 3) client.serve();
-    else client.receive();
+    if (roll === 0) {
+      this.#apply(client.server!);
+    } else if (roll < 3) {
+      client.serve();
+    } else {
+      client.receive();
+    }
   }
 
   /** The server applies the next txn, if there is one. */
@@ -130,23 +163,32 @@ export class LegalWorld {
     const random = this.#random;
     // The leader may receive writes of the broken connection until the client has reconnected.
     const late = client.late.shift();
-    if (late !== undefined && client.sessionOpen && random.chance(0.7)) client.order(late);
-    else client.late = [];
+    if (late !== undefined && client.sessionOpen && random.chance(0.7)) {
+      client.order(late);
+    } else {
+      client.late = [];
+    }
     if (client.sessionOpen && random.chance(expires)) {
       this.#writer.expire(client.actor);
       client.sessionOpen = false;
     }
     if (random.chance(0.5)) return;
     const able = this.#servers.filter(({ applied }) => zxidAfter(applied) >= client.actor.lastZxid);
-    if (able.length > 0) this.#connect(client, random.pick(able));
-    else this.#apply(random.pick(this.#servers));
+    if (able.length > 0) {
+      this.#connect(client, random.pick(able));
+    } else {
+      this.#apply(random.pick(this.#servers));
+    }
   }
 
   #connect(client: Client, server: Server): void {
     if (!client.sessionOpen && client.actor.session !== 0n) this.#writer.told(client.actor);
     this.#writer.connect(client.actor, server.id);
     // A server applies the creation of a new session before it answers.
-    const needed = Math.max(client.actor.lastZxid, this.#options.writesReturn ? 0 : client.orderedZxid);
+    const needed = Math.max(
+      client.actor.lastZxid,
+      this.#options.writesReturn ? 0 : client.orderedZxid,
+    );
     while (zxidAfter(server.applied) < needed) this.#apply(server);
     client.connected(server);
   }
@@ -171,7 +213,10 @@ class Client implements Knowledge {
   #unanswered: Asking[] = [];
   /** Replies and events in transit to the client. */
   #inbox: (() => void)[] = [];
-  /** Watches on the server for this connection, and watches that the client knows it has set: "kind path". */
+  /**
+   * Watches on the server for this connection, and watches that the client knows it has set: "kind
+   * path".
+   */
   readonly #served = new Set<string>();
   readonly #left = new Set<string>();
 
@@ -200,11 +245,17 @@ class Client implements Knowledge {
     for (const watch of this.#left) {
       const [kind, path] = watch.split(" ") as [string, string];
       const node = server.tree.nodes.get(path);
-      if ((kind === "data" || kind === "child") && node === undefined) this.#event("deleted", path, -1);
-      else if (kind === "data" && node!.mzxid > this.actor.lastZxid) this.#event("dataChanged", path, -1);
-      else if (kind === "exist" && node !== undefined) this.#event("created", path, -1);
-      else if (kind === "child" && node!.pzxid > this.actor.lastZxid) this.#event("childrenChanged", path, -1);
-      else this.#served.add(`${kind === "exist" ? "data" : kind} ${path}`);
+      if ((kind === "data" || kind === "child") && node === undefined) {
+        this.#event("deleted", path, -1);
+      } else if (kind === "data" && node!.mzxid > this.actor.lastZxid) {
+        this.#event("dataChanged", path, -1);
+      } else if (kind === "exist" && node !== undefined) {
+        this.#event("created", path, -1);
+      } else if (kind === "child" && node!.pzxid > this.actor.lastZxid) {
+        this.#event("childrenChanged", path, -1);
+      } else {
+        this.#served.add(`${kind === "exist" ? "data" : kind} ${path}`);
+      }
     }
   }
 
@@ -212,7 +263,9 @@ class Client implements Knowledge {
     for (let arrive = random.below(this.#inbox.length + 1); arrive > 0; arrive--) this.receive();
     // One of those messages may have ended the session.
     if (this.server === null) return;
-    const unsent = this.#unanswered.filter(({ zxid, asked }) => zxid === 0 && writeOfAsked(asked) !== null);
+    const unsent = this.#unanswered.filter(
+      ({ zxid, asked }) => zxid === 0 && writeOfAsked(asked) !== null,
+    );
     this.late = unsent.slice(0, random.below(unsent.length + 1));
     this.#writer.lose(this.actor);
     this.#writer.fault("cut", [], `The connection of p${this.actor.proc} breaks.`);
@@ -244,8 +297,9 @@ class Client implements Knowledge {
 
   /** The server has applied a txn: events come before the replies that waited for it. */
   applied({ tree, applied }: Server): void {
-    for (const change of tree.changes)
+    for (const change of tree.changes) {
       if (this.#triggers(change)) this.#event(change.kind, change.path, zxidAfter(applied));
+    }
     this.#answer();
   }
 
@@ -254,11 +308,19 @@ class Client implements Knowledge {
     const { tree, applied } = this.server!;
     while (this.sessionOpen || this.#unanswered.some(({ asked }) => asked.op === "closeSession")) {
       const [head] = this.#unanswered;
-      if (head === undefined || (needsLeader(head.asked) && (head.zxid === 0 || head.zxid > zxidAfter(applied))))
+      if (
+        head === undefined ||
+        (needsLeader(head.asked) && (head.zxid === 0 || head.zxid > zxidAfter(applied)))
+      ) {
         return;
+      }
       this.#unanswered.shift();
       const seen = Math.max(1, applied - this.#staleness());
-      const answer = this.#writer.answerAt(head, zxidAfter(seen), seen === applied ? tree : undefined);
+      const answer = this.#writer.answerAt(
+        head,
+        zxidAfter(seen),
+        seen === applied ? tree : undefined,
+      );
       const watch = watchOf(head.asked, answer);
       if (watch !== null) this.#served.add(watch.replace(/^exist /, "data "));
       this.#inbox.push(() => {
@@ -274,8 +336,9 @@ class Client implements Knowledge {
     let fires = this.#served.has(`persistent ${path}`);
     for (const used of firedBy(kind)) fires = this.#served.delete(`${used} ${path}`) || fires;
     if (fires || kind === "childrenChanged") return fires;
-    for (let root = path; root !== ""; root = root.slice(0, root.lastIndexOf("/")))
+    for (let root = path; root !== ""; root = root.slice(0, root.lastIndexOf("/"))) {
       if (this.#served.has(`persistentRecursive ${root}`)) return true;
+    }
     return false;
   }
 

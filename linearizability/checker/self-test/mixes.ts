@@ -1,4 +1,7 @@
-/** The kinds of operations that random clients ask for, and mixes of them with the nodes that they need. */
+/**
+ * The kinds of operations that random clients ask for, and mixes of them with the nodes that they
+ * need.
+ */
 import type { Random } from "../../../src/testing/random.ts";
 import { type Asked, create } from "./requests.ts";
 
@@ -34,7 +37,8 @@ const read = (op: "getData" | "exists" | "getChildren", path: string, watch = fa
   op,
   args: watch ? { path, watch } : { path },
 });
-const set = (path: string, data: string, version = -1) => ({ op: "setData", args: { path, data, version } }) as const;
+const set = (path: string, data: string, version = -1) =>
+  ({ op: "setData", args: { path, data, version } }) as const;
 const remove = (path: string, version = -1): Asked => ({ op: "delete", args: { path, version } });
 const sync = (path: string): Asked => ({ op: "sync", args: { path } });
 
@@ -47,7 +51,9 @@ const KINDS = {
   delete: ({ n }) => [remove(`/s/${n}`)],
   list: () => [read("getChildren", "/q")],
   enqueue: ({ data }) => [create("/q/n-", data, "persistentSequential")],
-  dequeue: ({ random, known: { queue } }) => [remove(`/q/${queue.length === 0 ? "n-0000000000" : random.pick(queue)}`)],
+  dequeue: ({ random, known: { queue } }) => [
+    remove(`/q/${queue.length === 0 ? "n-0000000000" : random.pick(queue)}`),
+  ],
   ephemeral: ({ n, data }) => [create(`/e/${n}`, data, "ephemeral")],
   multi: ({ path, n, data, version }) => [
     { op: "multi", args: { ops: [{ op: "check", args: { path, version } }, set(`/r${n}`, data)] } },
@@ -74,22 +80,46 @@ const KINDS = {
       op: "multi",
       args: {
         ops: [
-          { op: "create", args: { path: `${path}/${n}${random.pick(["", "/x", "/x/y"])}`, data, mode: "persistent" } },
+          {
+            op: "create",
+            args: {
+              path: `${path}/${n}${random.pick(["", "/x", "/x/y"])}`,
+              data,
+              mode: "persistent",
+            },
+          },
         ],
       },
     },
   ],
   deleteBelow: ({ path, n }) => [remove(`${path}/${n}`)],
   multiGuess: ({ random, path, n, data }) => [
-    { op: "multi", args: { ops: [{ op: "check", args: { path, version: random.int(-1, 1) } }, set(`/r${n}`, data)] } },
+    {
+      op: "multi",
+      args: {
+        ops: [{ op: "check", args: { path, version: random.int(-1, 1) } }, set(`/r${n}`, data)],
+      },
+    },
   ],
 } satisfies Record<string, (choice: Choice) => Asked[]>;
 
 /** The next operations of a client. */
-export function askAnything(random: Random, { keys, weights }: Mix, known: Knowledge, data: string): Asked[] {
+export function askAnything(
+  random: Random,
+  { keys, weights }: Mix,
+  known: Knowledge,
+  data: string,
+): Asked[] {
   const path = `/r${random.below(keys)}`;
   const version = known.versions.get(path) ?? random.below(2);
-  return KINDS[random.weighted(weights)]({ random, known, path, n: random.below(keys), data, version });
+  return KINDS[random.weighted(weights)]({
+    random,
+    known,
+    path,
+    n: random.below(keys),
+    data,
+    version,
+  });
 }
 
 function registers(keys: number): Asked[] {
@@ -99,12 +129,25 @@ function registers(keys: number): Asked[] {
 /** All kinds of operations on few znodes. */
 export function everything(keys = 2): Mix {
   const reads = { get: 6, exists: 2, list: 2, sync: 1, syncGet: 3 };
-  const writes = { set: 6, cas: 4, create: 3, delete: 3, enqueue: 3, dequeue: 2, ephemeral: 3, multi: 3, close: 0.3 };
+  const writes = {
+    set: 6,
+    cas: 4,
+    create: 3,
+    delete: 3,
+    enqueue: 3,
+    dequeue: 2,
+    ephemeral: 3,
+    multi: 3,
+    close: 0.3,
+  };
   const watches = { watchGet: 3, watchExists: 3, watchList: 3, watchForEver: 1, watchBelow: 1 };
   return {
     keys,
     weights: { ...reads, ...writes, ...watches },
-    prepare: [...registers(keys), ...["/q", "/e", "/s"].map((path) => create(path, "", "persistent"))],
+    prepare: [
+      ...registers(keys),
+      ...["/q", "/e", "/s"].map((path) => create(path, "", "persistent")),
+    ],
     final: [
       ...Array.from({ length: keys }, (_, i) => read("getData", `/r${i}`)),
       read("getChildren", "/q"),
@@ -140,6 +183,13 @@ export function familyMix(keys: number): Mix {
 /** Registers that come and go. Only the first exists at the start. */
 export function smallMix(keys: number): Mix {
   const reads = { get: 5, existsRegister: 1, listRegister: 1, sync: 2 };
-  const writes = { set: 4, cas: 3, createRegister: 2, deleteRegister: 2, multiGuess: 1, belowRegister: 1 };
+  const writes = {
+    set: 4,
+    cas: 3,
+    createRegister: 2,
+    deleteRegister: 2,
+    multiGuess: 1,
+    belowRegister: 1,
+  };
   return { keys, weights: { ...reads, ...writes }, prepare: registers(1) };
 }

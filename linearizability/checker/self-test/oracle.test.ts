@@ -1,7 +1,7 @@
 /**
- * Many small histories, each judged by both algorithms and by a third that tries every order (oracle.ts).
- * About half are invalid, and many others look invalid but are not. `describeSmall` prints the history of a
- * failing seed.
+ * Many small histories, each judged by both algorithms and by a third that tries every order
+ * (oracle.ts). About half are invalid, and many others look invalid but are not. `describeSmall`
+ * prints the history of a failing seed.
  */
 import { expect, test } from "vitest";
 import type { Line } from "../../history/format.ts";
@@ -38,7 +38,9 @@ test("for many small histories, both checkers agree with a search of all orders"
     const small = smallHistory(seed);
     const history = historyOf(small.lines.map(unintroduced));
     const disagreement = compare(small, history, counted);
-    if (disagreement !== null) expect.fail(`seed ${seed}: ${disagreement}\n${describeSmall(history)}`);
+    if (disagreement !== null) {
+      expect.fail(`seed ${seed}: ${disagreement}\n${describeSmall(history)}`);
+    }
   }
   expect(counted.legal).toBeGreaterThan(HISTORIES * 0.4);
   expect(counted.illegal + counted.wrongZxids).toBeGreaterThan(HISTORIES * 0.4);
@@ -47,7 +49,10 @@ test("for many small histories, both checkers agree with a search of all orders"
   expect(counted.missed).toBeLessThan(HISTORIES * 0.0015);
 });
 
-/** Resets the last seen zxid that a client reported to a new server, since the alterations do not update it. */
+/**
+ * Resets the last seen zxid that a client reported to a new server, since the alterations do not
+ * update it.
+ */
 function unintroduced(line: Line): Line {
   if (line.kind !== "conn") return line;
   const { lastZxidSeen: _, ...rest } = line;
@@ -56,32 +61,47 @@ function unintroduced(line: Line): Line {
 
 /** null if all agree. */
 function compare(small: SmallHistory, history: History, counted: Counted): string | null {
-  const search = checkHistory(history, { logs: null, tickTimeMs: TICK_MS, only: "search" }).search!.result;
-  // Each partition is searched alone, which is equivalent to searching all at once, except for reads of other znodes.
+  const search = checkHistory(history, { logs: null, tickTimeMs: TICK_MS, only: "search" }).search!
+    .result;
+  // Each partition is searched alone, which is equivalent to searching all at once, except for
+  // reads of other znodes.
   const parts = partition(history).every(({ ops }) => hasOrder(history, ops));
   const ofParts = checkBySearch(history, BUDGETS, () => {}).result;
-  if ((ofParts === "valid") !== parts) return `the search says ${ofParts}; every order of each part: ${parts}`;
+  if ((ofParts === "valid") !== parts) {
+    return `the search says ${ofParts}; every order of each part: ${parts}`;
+  }
   const ordered = hasOrder(history);
-  if ((search === "valid") !== ordered) return `the search says ${search}; every order of the whole: ${ordered}`;
+  if ((search === "valid") !== ordered) {
+    return `the search says ${search}; every order of the whole: ${ordered}`;
+  }
   if (ordered && !parts) return "there is an order of all operations, but not of a part of them";
 
   const logs = [serverLogOf(1, [logOf(small.txns)])];
   const logged = hasWitness(history, fatesOf(small, history));
   const white = checkHistory(history, { logs, tickTimeMs: TICK_MS, only: "witness" });
   // The invariants of rule 11 demand more than an order, which is all that the oracle looks for.
-  const isOrdered = white.doubts.length === 0 && white.violations.every(({ rule }) => rule === "11 invariants");
-  if (isOrdered !== logged) return `with logs the witness says ${white.verdict}; the oracle ${logged}`;
+  const isOrdered =
+    white.doubts.length === 0 && white.violations.every(({ rule }) => rule === "11 invariants");
+  if (isOrdered !== logged) {
+    return `with logs the witness says ${white.verdict}; the oracle ${logged}`;
+  }
 
   const traced = hasWitness(history, null);
   const black = checkHistory(history, { logs: null, tickTimeMs: TICK_MS, only: "witness" });
   const both = black.verdict === "valid" && search === "valid";
-  if (!both && traced) return `without logs the checkers refuse what the oracle takes: ${black.violations[0]?.summary}`;
+  if (!both && traced) {
+    return `without logs the checkers refuse what the oracle takes: ${black.violations[0]?.summary}`;
+  }
   if (logged && !traced) return "with logs the oracle takes what it refuses without";
   if (traced && !ordered) return "there is a witness, but no order";
   if (!small.altered && !logged) return "it was legal when it was made";
-  if (logged) counted.legal++;
-  else if (ordered) counted.wrongZxids++;
-  else counted.illegal++;
+  if (logged) {
+    counted.legal++;
+  } else if (ordered) {
+    counted.wrongZxids++;
+  } else {
+    counted.illegal++;
+  }
   if (both && !traced) counted.missed++;
   return null;
 }

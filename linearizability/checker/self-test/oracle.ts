@@ -1,11 +1,12 @@
 /**
- * The simplest definition of a valid history: tries every order. It is feasible for half a dozen operations and is the
- * reference for both algorithms, with which it shares nothing but the columns of a history.
+ * The simplest definition of a valid history: tries every order. It is feasible for half a dozen
+ * operations and is the reference for both algorithms, with which it shares nothing but the columns
+ * of a history.
  *
- * Ordered sequential consistency: the updates of all clients have one order. Each client's operations are in the order
- * of its requests. An operation that was answered before an update or a sync was requested precedes it. A read after a
- * sync counts as if it had been requested with the sync, in real time. An unanswered operation may take effect at any
- * later time, or never.
+ * Ordered sequential consistency: the updates of all clients have one order. Each client's
+ * operations are in the order of its requests. An operation that was answered before an update or a
+ * sync was requested precedes it. A read after a sync counts as if it had been requested with the
+ * sync, in real time. An unanswered operation may take effect at any later time, or never.
  */
 import type { SubOperation, SubResult } from "../../history/format.ts";
 import { MODES } from "../../history/format.ts";
@@ -20,7 +21,9 @@ export function hasOrder(history: History, only?: readonly number[]): boolean {
     // Unanswered operations need not take effect; all others must.
     if (left.every((at) => items[at]!.unknown)) return true;
     return left.some((at) => {
-      if (left.some((other) => comesBefore(items[other]!, items[at]!) && !items[other]!.unknown)) return false;
+      if (left.some((other) => comesBefore(items[other]!, items[at]!) && !items[other]!.unknown)) {
+        return false;
+      }
       if (order.some((other) => comesBefore(items[at]!, items[other]!))) return false;
       const next = [...order, at];
       return isExplained(history.operations, items, next) && place(next);
@@ -30,7 +33,11 @@ export function hasOrder(history: History, only?: readonly number[]): boolean {
 }
 
 /** Whether the answer of the last operation matches, given the order of all. */
-function isExplained(operations: Operations, items: readonly Item[], order: readonly number[]): boolean {
+function isExplained(
+  operations: Operations,
+  items: readonly Item[],
+  order: readonly number[],
+): boolean {
   const tree = new TinyTree();
   for (const at of order.slice(0, -1)) tree.run(operations, items[at]!.op, null);
   const last = items[order.at(-1)!]!;
@@ -39,30 +46,40 @@ function isExplained(operations: Operations, items: readonly Item[], order: read
 }
 
 /**
- * The same with the zxids in the answers, which determine the order. `fates`: positions of unanswered writes in the
- * servers' logs (0: not there); null: unknown, so that every free position is tried.
+ * The same with the zxids in the answers, which determine the order. `fates`: positions of
+ * unanswered writes in the servers' logs (0: not there); null: unknown, so that every free position
+ * is tried.
  */
 export function hasWitness(history: History, fates: ReadonlyMap<number, number> | null): boolean {
   const { operations } = history;
   const items = itemsOf(history, undefined, true);
-  const taken = items.filter(({ unknown, op }) => !unknown && isWrite(operations.op[op]!)).map(({ zxid }) => zxid);
+  const taken = items
+    .filter(({ unknown, op }) => !unknown && isWrite(operations.op[op]!))
+    .map(({ zxid }) => zxid);
   if (new Set(taken).size < taken.length) return false;
-  const isLogged = ({ op, unknown, update, zxid }: Item): boolean => unknown || !update || fates?.get(op) === zxid;
+  const isLogged = ({ op, unknown, update, zxid }: Item): boolean =>
+    unknown || !update || fates?.get(op) === zxid;
   if (fates !== null && !items.every(isLogged)) return false;
   const unknown = items.filter((item) => item.unknown);
   const from = Math.min(...items.map(({ zxid }) => zxid || 2 ** 33));
   const to = Math.max(...items.map(({ zxid }) => zxid));
   const assign = (at: number): boolean => {
     const item = unknown[at];
-    if (item === undefined)
+    if (item === undefined) {
       return isWitness(
         operations,
         items.filter(({ zxid }) => zxid > 0),
         fates !== null,
       );
+    }
     const places = fates === null ? range(from, to + unknown.length) : [fates.get(item.op) ?? 0];
     for (const zxid of fates === null ? [0, ...places] : places) {
-      if (zxid > 0 && items.some((other) => other.zxid === zxid && (other.unknown || taken.includes(zxid)))) continue;
+      if (
+        zxid > 0 &&
+        items.some((other) => other.zxid === zxid && (other.unknown || taken.includes(zxid)))
+      ) {
+        continue;
+      }
       item.zxid = zxid;
       if (assign(at + 1)) return true;
     }
@@ -79,9 +96,13 @@ function isWitness(operations: Operations, items: readonly Item[], prefix: boole
     if (isUpdate(x)) return isUpdate(y) ? x.zxid < y.zxid : x.zxid <= y.zxid;
     return isUpdate(y) ? x.zxid < y.zxid : x.zxid <= y.zxid;
   };
-  for (const x of items) for (const y of items) if (x !== y && comesBefore(x, y) && !precedes(x, y)) return false;
+  for (const x of items) {
+    for (const y of items) if (x !== y && comesBefore(x, y) && !precedes(x, y)) return false;
+  }
   if (prefix && hasHole(operations, items)) return false;
-  const order = [...items].sort((x, y) => x.zxid - y.zxid || Number(isUpdate(y)) - Number(isUpdate(x)));
+  const order = [...items].sort(
+    (x, y) => x.zxid - y.zxid || Number(isUpdate(y)) - Number(isUpdate(x)),
+  );
   const tree = new TinyTree();
   return order.every((item) => {
     const told = tree.run(operations, item.op, item.zxid);
@@ -129,13 +150,16 @@ function itemsOf({ operations }: History, only?: readonly number[], syncs = fals
     const kind = operations.op[op]!;
     const unknown = operations.outcome[op] === Outcome.info;
     const update = isWrite(kind);
-    if (kind === Op.sync && operations.outcome[op] === Outcome.ok) synced.set(client, operations.invoked[op]!);
+    if (kind === Op.sync && operations.outcome[op] === Outcome.ok) {
+      synced.set(client, operations.invoked[op]!);
+    }
     const refused = operations.outcome[op] === Outcome.fail && REFUSED.has(operations.err[op]!);
     if (kind > Op.sync || (kind === Op.sync && !syncs) || (unknown && !update) || refused) continue;
     const call = update || kind === Op.sync ? operations.invoked[op]! : (synced.get(client) ?? -1);
     const zxid = unknown ? 0 : operations.zxid[op]!;
-    if (only === undefined || only.includes(op))
+    if (only === undefined || only.includes(op)) {
       items.push({ op, client, unknown, update, call, end: operations.completed[op]!, zxid });
+    }
   }
   return items;
 }
@@ -166,7 +190,12 @@ interface Told {
 }
 
 class TinyTree {
-  #nodes = new Map(["/", "/zookeeper", "/zookeeper/config", "/zookeeper/quota"].map((path) => [path, newNode("", 0)]));
+  #nodes = new Map(
+    ["/", "/zookeeper", "/zookeeper/config", "/zookeeper/quota"].map((path) => [
+      path,
+      newNode("", 0),
+    ]),
+  );
 
   run(operations: Operations, i: number, zxid: number | null): Told {
     const path = operations.path[i]!;
@@ -198,7 +227,9 @@ class TinyTree {
   #create(asked: string, data: string | null, mode: string, zxid: number): Told {
     const parent = this.#nodes.get(above(asked));
     if (parent === undefined) return { err: "NONODE" };
-    const path = mode.includes("Sequential") ? asked + String(parent.made).padStart(10, "0") : asked;
+    const path = mode.includes("Sequential")
+      ? asked + String(parent.made).padStart(10, "0")
+      : asked;
     if (this.#nodes.has(path)) return { err: "NODEEXISTS" };
     this.#nodes.set(path, newNode(data, zxid));
     this.#nodes.set(above(path), { ...parent, made: parent.made + 1, pzxid: zxid });
@@ -227,10 +258,13 @@ class TinyTree {
     const before = new Map(this.#nodes);
     const results: Told[] = [];
     for (const { op, args } of ops) {
-      if (op === "create") results.push(this.#create(args.path, args.data, args.mode, zxid));
-      else if (op === "delete") results.push(this.#delete(args.path, args.version, zxid));
-      else if (op === "setData") results.push(this.#set(args.path, args.data, args.version, zxid));
-      else {
+      if (op === "create") {
+        results.push(this.#create(args.path, args.data, args.mode, zxid));
+      } else if (op === "delete") {
+        results.push(this.#delete(args.path, args.version, zxid));
+      } else if (op === "setData") {
+        results.push(this.#set(args.path, args.data, args.version, zxid));
+      } else {
         const { err, node } = this.#look(args.path);
         const wrong = err === "" && args.version !== -1 && args.version !== node!.version;
         results.push({ err: wrong ? "BADVERSION" : err });
@@ -245,7 +279,9 @@ class TinyTree {
 
   #children(path: string): string[] {
     const below = path === "/" ? "/" : `${path}/`;
-    const names = [...this.#nodes.keys()].filter((other) => other !== "/" && other.startsWith(below));
+    const names = [...this.#nodes.keys()].filter(
+      (other) => other !== "/" && other.startsWith(below),
+    );
     return names.map((name) => name.slice(below.length)).filter((name) => !name.includes("/"));
   }
 }
@@ -258,7 +294,10 @@ function above(path: string): string {
   return path.slice(0, path.lastIndexOf("/")) || "/";
 }
 
-/** Whether the answer of operation `i` matches the tree. `zxids`: whether to compare the zxids in its Stat too. */
+/**
+ * Whether the answer of operation `i` matches the tree. `zxids`: whether to compare the zxids in
+ * its Stat too.
+ */
 function fits(operations: Operations, i: number, told: Told, zxids: boolean): boolean {
   if (operations.outcome[i] === Outcome.fail || told.err !== "") {
     const codes = operations.extra[i]!.results;
@@ -276,7 +315,10 @@ function fits(operations: Operations, i: number, told: Told, zxids: boolean): bo
     const results = (operations.extra[i]!.results ?? []) as readonly SubResult[];
     return results.every(({ path, stat }, at) => {
       const { node, path: made } = told.results![at]!;
-      return (path === undefined || path === made) && (stat === undefined || stat.version === node!.version);
+      return (
+        (path === undefined || path === made) &&
+        (stat === undefined || stat.version === node!.version)
+      );
     });
   }
   const stat = operations.statOf(i);
@@ -284,7 +326,9 @@ function fits(operations: Operations, i: number, told: Told, zxids: boolean): bo
   const { version, czxid, mzxid, pzxid, made, children } = told.node!;
   if (stat.version !== version) return false;
   if (!zxids) return true;
-  if (stat.numChildren !== children.length || stat.cversion !== made * 2 - children.length) return false;
+  if (stat.numChildren !== children.length || stat.cversion !== made * 2 - children.length) {
+    return false;
+  }
   return stat.czxid === czxid && stat.mzxid === mzxid && stat.pzxid === pzxid;
 }
 

@@ -1,6 +1,6 @@
 /**
- * Invalid histories, each with a similar valid one: the first must be rejected by the rule that it violates, the second
- * must pass.
+ * Invalid histories, each with a similar valid one: the first must be rejected by the rule that it
+ * violates, the second must pass.
  */
 import { describe, expect, test } from "vitest";
 import type { Line } from "../../history/format.ts";
@@ -44,12 +44,16 @@ function judge({ script, property, black = property, search = false }: Pair): vo
     expect.stringMatching(`^${property} `),
   );
   if (black !== null) {
-    expect(findings(bad.lines, null), "the bad twin, without logs").toContainEqual(expect.stringMatching(`^${black} `));
-  }
-  if (search)
-    expect(checkHistory(historyOf(bad.lines), { logs: null, tickTimeMs: 1000, only: "search" }).search?.result).toBe(
-      "invalid",
+    expect(findings(bad.lines, null), "the bad twin, without logs").toContainEqual(
+      expect.stringMatching(`^${black} `),
     );
+  }
+  if (search) {
+    expect(
+      checkHistory(historyOf(bad.lines), { logs: null, tickTimeMs: 1000, only: "search" }).search
+        ?.result,
+    ).toBe("invalid");
+  }
 }
 
 /** Properties with their anomalies, and doubts. */

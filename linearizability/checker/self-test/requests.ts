@@ -5,10 +5,17 @@ import type { Operation } from "../../history/format.ts";
 
 /** An operation without its answer. */
 export type Asked = {
-  [Op in Operation["op"]]: { readonly op: Op; readonly args: Extract<Operation, { op: Op }>["args"] };
+  [Op in Operation["op"]]: {
+    readonly op: Op;
+    readonly args: Extract<Operation, { op: Op }>["args"];
+  };
 }[Operation["op"]];
 
-export function create(path: string, data: string | null, mode: Extract<CreateMode, string>): Asked {
+export function create(
+  path: string,
+  data: string | null,
+  mode: Extract<CreateMode, string>,
+): Asked {
   return { op: "create", args: { path, data, mode } };
 }
 
@@ -32,7 +39,9 @@ export function writeOfAsked(asked: Asked): Write | null {
         op: "multi",
         ops: asked.args.ops.map(
           ({ op, args }): SubWrite =>
-            op === "create" ? { op, ...args, acl: OPEN, mode: args.mode as CreateMode } : ({ op, ...args } as SubWrite),
+            op === "create"
+              ? { op, ...args, acl: OPEN, mode: args.mode as CreateMode }
+              : ({ op, ...args } as SubWrite),
         ),
       };
     case "closeSession":

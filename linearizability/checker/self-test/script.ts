@@ -1,6 +1,7 @@
 /**
- * Histories as short scripts, each of which defines a valid history and an invalid one ("bad twin"). The lines are
- * executed in order by history-writer.ts, which computes all answers; only the errors are written explicitly:
+ * Histories as short scripts, each of which defines a valid history and an invalid one ("bad
+ * twin"). The lines are executed in order by history-writer.ts, which computes all answers; only
+ * the errors are written explicitly:
  *
  *     1 create /a 0            client 1 sends a request and is answered
  *     1 set /a x as w          … and this write is called w
@@ -82,7 +83,12 @@ class Player {
       case "digest":
         return void writer.digest(Number(name), path);
       case "server":
-        return void writer.line({ kind: "server", t: writer.now, server: Number(name), state: path as "looking" });
+        return void writer.line({
+          kind: "server",
+          t: writer.now,
+          server: Number(name),
+          state: path as "looking",
+        });
       case "fault":
         return writer.fault(name, [1]);
       default:
@@ -111,7 +117,10 @@ class Player {
         return writer.told(actor);
       case "sees": {
         const zxid = at === undefined ? writer.last : this.#place(at.slice(1));
-        return this.#alter(writer.event(actor, rest[0] as WatchEvent["type"], rest[1]!, zxid), alteration);
+        return this.#alter(
+          writer.event(actor, rest[0] as WatchEvent["type"], rest[1]!, zxid),
+          alteration,
+        );
       }
       case "ask":
         return void this.#ask(proc, rest);
@@ -127,14 +136,20 @@ class Player {
 
   #ask(proc: number, words: readonly string[]): Asking {
     const as = words.lastIndexOf("as");
-    const asking = this.#writer.ask(this.#writer.actor(proc), askedOf(as < 0 ? words : words.slice(0, as)));
+    const asking = this.#writer.ask(
+      this.#writer.actor(proc),
+      askedOf(as < 0 ? words : words.slice(0, as)),
+    );
     if (as >= 0) this.#named.set(words[as + 1]!, asking);
     return asking;
   }
 
   #answer(asking: Asking, words: readonly string[], alteration: readonly string[]): void {
     const at = alteration.find((word) => word.startsWith("@")) ?? words[0];
-    const line = this.#writer.answer(asking, at === undefined ? undefined : this.#place(at.slice(1)));
+    const line = this.#writer.answer(
+      asking,
+      at === undefined ? undefined : this.#place(at.slice(1)),
+    );
     this.#alter(
       this.#writer.lines.findLast((other) => other === line)!,
       alteration.filter((word) => !word.startsWith("@")),
@@ -184,7 +199,11 @@ class Player {
       case "ok":
         line.kind = "ok";
         delete line["err"];
-        line.res = { ...EMPTY_RESULTS, path: pathOf(asking!), stat: this.#statFor(asking!, line["zxid"] as number) };
+        line.res = {
+          ...EMPTY_RESULTS,
+          path: pathOf(asking!),
+          stat: this.#statFor(asking!, line["zxid"] as number),
+        };
         return;
       case "zxid":
       case "xid":
@@ -210,7 +229,8 @@ class Player {
         return;
       case "sub": {
         // In the first result of a multi.
-        (line.res!["results"] as { stat: Record<string, unknown> }[])[0]!.stat["version"] = Number(value);
+        (line.res!["results"] as { stat: Record<string, unknown> }[])[0]!.stat["version"] =
+          Number(value);
         return;
       }
       default:
@@ -221,8 +241,19 @@ class Player {
   /** The Stat that the operation would have returned if it had succeeded. */
   #statFor(asking: Asking, zxid: number): StatRecord {
     const stat = this.#writer.tree(zxid).stat(pathOf(asking));
-    const blank = { czxid: zxid, mzxid: zxid, pzxid: zxid, ctime: 0, mtime: 0, version: 0, cversion: 0, aversion: 0 };
-    return statRecord(stat ?? ({ ...blank, ephemeralOwner: 0n, dataLength: 0, numChildren: 0 } as ClientStat));
+    const blank = {
+      czxid: zxid,
+      mzxid: zxid,
+      pzxid: zxid,
+      ctime: 0,
+      mtime: 0,
+      version: 0,
+      cversion: 0,
+      aversion: 0,
+    };
+    return statRecord(
+      stat ?? ({ ...blank, ephemeralOwner: 0n, dataLength: 0, numChildren: 0 } as ClientStat),
+    );
   }
 }
 

@@ -20,10 +20,16 @@ export function smallHistory(seed: number): SmallHistory {
   const load = { mix: smallMix(random.int(1, 2)), procs: random.int(1, 3), pipeline: 3 };
   const faults = { careless, writesReturn: true, breaks: random.pick([0, 0.025, 0.09]) };
   const lines: Line[] = [];
-  const world = new LegalWorld({ seed: random.below(2 ** 31), ...load, ...faults }, (line) => lines.push(line));
+  const world = new LegalWorld({ seed: random.below(2 ** 31), ...load, ...faults }, (line) =>
+    lines.push(line),
+  );
   world.run(random.int(1, MAX_OPERATIONS - 1));
   const altered = random.chance(0.5);
-  return { lines: altered ? alter(lines, random) : lines, txns: world.txns, altered: altered || careless };
+  return {
+    lines: altered ? alter(lines, random) : lines,
+    txns: world.txns,
+    altered: altered || careless,
+  };
 }
 
 // ---- alterations
@@ -33,7 +39,10 @@ function alter(lines: readonly Line[], random: Random): Line[] {
   const answers = changed.filter((line) => line.kind === "ok" || line.kind === "fail") as Answer[];
   // Later answers are preferred, because they are more likely to contradict something.
   for (let tries = 0; tries < 20; tries++) {
-    const answer = answers[answers.length - 1 - Math.min(random.below(answers.length), random.below(answers.length))]!;
+    const answer =
+      answers[
+        answers.length - 1 - Math.min(random.below(answers.length), random.below(answers.length))
+      ]!;
     if (random.pick(ALTERATIONS)(answer, changed, random)) break;
   }
   return changed;
@@ -83,8 +92,11 @@ const ALTERATIONS: readonly ((answer: Answer, lines: Line[], random: Random) => 
   function otherChildren(answer, _, random) {
     const { res } = answer as unknown as Loose;
     if (res?.children === undefined) return false;
-    if (res.children.length > 0 && random.chance(0.5)) res.children.pop();
-    else res.children.push("x");
+    if (res.children.length > 0 && random.chance(0.5)) {
+      res.children.pop();
+    } else {
+      res.children.push("x");
+    }
     return true;
   },
   /** Swaps two answers of different clients. */
@@ -101,13 +113,18 @@ const ALTERATIONS: readonly ((answer: Answer, lines: Line[], random: Random) => 
     lines[at] = two as unknown as Line;
     lines[other] = one as unknown as Line;
     return lines.every(
-      (line, index) => line.kind === "header" || index === 0 || timeOf(lines[index - 1]!) <= timeOf(line),
+      (line, index) =>
+        line.kind === "header" || index === 0 || timeOf(lines[index - 1]!) <= timeOf(line),
     );
   },
-  /** Replaces the answer by that of some txns earlier or later, so that the read is stale or ahead. */
+  /**
+   * Replaces the answer by that of some txns earlier or later, so that the read is stale or ahead.
+   */
   function otherAnswer(answer, lines, random) {
     const loose = answer as unknown as Loose;
-    const twins = lines.filter((line) => line.kind === "ok" && "res" in line && line !== answer) as unknown as Loose[];
+    const twins = lines.filter(
+      (line) => line.kind === "ok" && "res" in line && line !== answer,
+    ) as unknown as Loose[];
     const twin = twins.length === 0 ? undefined : random.pick(twins);
     if (twin?.res?.stat === undefined || loose.res?.stat === undefined) return false;
     loose.res.stat = { ...twin.res.stat };

@@ -1,6 +1,6 @@
 /**
- * I9: a server's snapshot, updated with the log, equals the tree of the log; a snapshot of a different tree is
- * rejected.
+ * I9: a server's snapshot, updated with the log, equals the tree of the log; a snapshot of a
+ * different tree is rejected.
  */
 import { mkdtempSync, readFileSync, rmSync, statSync } from "node:fs";
 import { tmpdir } from "node:os";
@@ -58,7 +58,8 @@ test.each([3, 4, 5])("a snapshot after %i txns equals the tree of the log", (cou
   expect(findings(writer, snapshot)).toEqual([]);
 });
 
-// Txns 1 and 3 create sessions, which are not part of the digest, so a snapshot without them cannot be detected.
+// Txns 1 and 3 create sessions, which are not part of the digest, so a snapshot without them cannot
+// be detected.
 test.each([2, 4, 5])("a snapshot without txn %i is rejected", (gone) => {
   const writer = story();
   writer.end();

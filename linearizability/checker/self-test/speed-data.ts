@@ -54,10 +54,13 @@ function writeRun(folder: string, { operations, ...world }: SpeedRun): void {
     writeSync(file, buffer);
     buffer = "";
   };
-  const legal = new LegalWorld({ seed: 1, servers: SERVERS, breaks: 0.00002, expires: 0.1, ...world }, (line) => {
-    buffer += `${JSON.stringify(line)}\n`;
-    if (buffer.length > BUFFER_CHARS) flush();
-  });
+  const legal = new LegalWorld(
+    { seed: 1, servers: SERVERS, breaks: 0.00002, expires: 0.1, ...world },
+    (line) => {
+      buffer += `${JSON.stringify(line)}\n`;
+      if (buffer.length > BUFFER_CHARS) flush();
+    },
+  );
   legal.run(operations);
   flush();
   closeSync(file);

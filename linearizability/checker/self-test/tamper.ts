@@ -1,15 +1,16 @@
 /**
- * The servers' logs of a scripted history, and the errors that can be introduced into them. `log 2 cut w`: server 2 (or
- * `all`) has lost w and all later txns.
+ * The servers' logs of a scripted history, and the errors that can be introduced into them. `log 2
+ * cut w`: server 2 (or `all`) has lost w and all later txns.
  *
  * - lose w: w is missing, but later txns are there. cut w: the log ends before w.
- * - again w [77]: w is repeated at the end with a new zxid (as another request, with cxid 77). old w: w is repeated at
- *   the end unchanged.
+ * - again w [77]: w is repeated at the end with a new zxid (as another request, with cxid 77). old
+ *   w: w is repeated at the end unchanged.
  * - cxid w 77, data w x, version w 7, path w /x, fail w: the txn has other contents.
- * - owned w /a,/b: a close lists these ephemeral nodes. session 2: the txn that creates client 2's session is missing.
+ * - owned w /a,/b: a close lists these ephemeral nodes. session 2: the txn that creates client 2's
+ *   session is missing.
  * - twice 2: that txn occurs a second time.
- * - foreign delete /x: a txn of an unrecorded client at the end. digests: adds digests; digest w: with a wrong one at
- *   w.
+ * - foreign delete /x: a txn of an unrecorded client at the end. digests: adds digests; digest w:
+ *   with a wrong one at w.
  */
 
 import { makeZxid, type SessionId } from "../../../spec/vocabulary.ts";
@@ -32,7 +33,9 @@ export function tamperedLogs(
   return servers.map((server) => {
     let txns: Txn[] = [...writer.txns];
     for (const [which, verb, ...rest] of tampering) {
-      if (which === "all" || which === String(server)) txns = tampered(txns, verb!, rest, writer, zxidOf);
+      if (which === "all" || which === String(server)) {
+        txns = tampered(txns, verb!, rest, writer, zxidOf);
+      }
     }
     return serverLogOf(server, [logOf(txns)]);
   });
@@ -49,7 +52,9 @@ function tampered(
   const isIt = ({ zxid }: Txn): boolean => zxid === zxidOf(name);
   const it = (): Txn => txns.find(isIt)!;
   const changed = (change: (body: TxnBody) => object): Txn[] =>
-    txns.map((txn) => (isIt(txn) ? with_(txn, { body: { ...txn.body, ...change(txn.body) } as TxnBody }) : txn));
+    txns.map((txn) =>
+      isIt(txn) ? with_(txn, { body: { ...txn.body, ...change(txn.body) } as TxnBody }) : txn,
+    );
   const next = makeZxid(1, txns.length + 1);
   switch (verb) {
     case "lose":
@@ -71,17 +76,30 @@ function tampered(
     case "owned":
       return changed(() => ({ paths: value === "" ? [] : value.split(",") }));
     case "fail":
-      return txns.map((txn) => (isIt(txn) ? with_(txn, { body: { type: OpCode.error, err: ErrorCode.NONODE } }) : txn));
+      return txns.map((txn) =>
+        isIt(txn) ? with_(txn, { body: { type: OpCode.error, err: ErrorCode.NONODE } }) : txn,
+      );
     case "session":
-      return txns.filter(({ sessionId, body }) => sessionId !== session() || body.type !== OpCode.createSession);
+      return txns.filter(
+        ({ sessionId, body }) => sessionId !== session() || body.type !== OpCode.createSession,
+      );
     case "twice": {
-      const made = txns.find(({ sessionId, body }) => sessionId === session() && body.type === OpCode.createSession)!;
+      const made = txns.find(
+        ({ sessionId, body }) => sessionId === session() && body.type === OpCode.createSession,
+      )!;
       return [...txns, with_(made, { zxid: next })];
     }
     case "foreign":
       return [
         ...txns,
-        makeTxn(UNKNOWN_SESSION, 0, next, STARTED_AT, { type: OpCode.createSession, timeOut: 6000 }, null),
+        makeTxn(
+          UNKNOWN_SESSION,
+          0,
+          next,
+          STARTED_AT,
+          { type: OpCode.createSession, timeOut: 6000 },
+          null,
+        ),
         foreign(name, value, next),
       ];
     case "digests":
@@ -99,7 +117,9 @@ function with_(txn: Txn, changes: Partial<Txn>): Txn {
 }
 
 function firstSession(writer: HistoryWriter, proc: number): SessionId {
-  const line = writer.lines.find((one) => one.kind === "conn" && one.proc === proc && one.session !== "0x0");
+  const line = writer.lines.find(
+    (one) => one.kind === "conn" && one.proc === proc && one.session !== "0x0",
+  );
   return BigInt((line as { session: string }).session) as SessionId;
 }
 

@@ -2,11 +2,18 @@
 
 import { JuteWriter } from "../../../src/common/protocol/jute/jute-writer.ts";
 import { encodeTxn, type Txn } from "../../../src/common/protocol/txn.ts";
-import { logHeader, putRecord, RECORD_OVERHEAD_BYTES } from "../../../src/server/persistence/log/log-format.ts";
+import {
+  logHeader,
+  putRecord,
+  RECORD_OVERHEAD_BYTES,
+} from "../../../src/server/persistence/log/log-format.ts";
 import { Database } from "../../../src/server/tree/database.ts";
 
 /** Adds the digest of the tree after each txn. `isWrong`: this digest is off by one. */
-export function withDigests(txns: readonly Txn[], isWrong: (txn: Txn) => boolean = () => false): Txn[] {
+export function withDigests(
+  txns: readonly Txn[],
+  isWrong: (txn: Txn) => boolean = () => false,
+): Txn[] {
   const database = new Database({ extendedTypes: true });
   return txns.map((txn) => {
     database.apply(txn);

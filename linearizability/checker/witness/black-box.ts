@@ -7,7 +7,11 @@ import { lowerBound } from "./merged-log.ts";
 import { Fate, isOrderedError, type Timeline } from "./timeline.ts";
 import { UncertainState } from "./uncertain-state.ts";
 
-export function resolveByTraces(history: History, findings: Findings, localSessions: boolean): Timeline {
+export function resolveByTraces(
+  history: History,
+  findings: Findings,
+  localSessions: boolean,
+): Timeline {
   return new BlackBox(history, findings).run(localSessions);
 }
 
@@ -28,7 +32,10 @@ class BlackBox {
   readonly #place: Float64Array;
   /** zxid → operation. */
   readonly #taken = new Map<number, number>();
-  /** Unanswered writes by the path that they may have changed; sequential creates by their name without the number. */
+  /**
+   * Unanswered writes by the path that they may have changed; sequential creates by their name
+   * without the number.
+   */
   readonly #open = new Map<string, Effect[]>();
   /** By unanswered operation: it can only have taken effect after this zxid. */
   readonly #after = new Map<number, number>();
@@ -49,9 +56,14 @@ class BlackBox {
     for (let i = 0; i < operations.count; i++) {
       const outcome = operations.outcome[i]!;
       const zxid = operations.zxid[i]!;
-      if (localSessions && outcome === Outcome.ok) for (const { owner } of effectsOf(operations, i)) owners.add(owner);
+      if (localSessions && outcome === Outcome.ok) {
+        for (const { owner } of effectsOf(operations, i)) owners.add(owner);
+      }
       // The close of a local session is no txn.
-      const mayBeLocal = localSessions && operations.op[i] === Op.closeSession && !owners.has(operations.session[i]!);
+      const mayBeLocal =
+        localSessions &&
+        operations.op[i] === Op.closeSession &&
+        !owners.has(operations.session[i]!);
       if (!isWrite(operations.op[i]!) || mayBeLocal) {
         if (outcome !== Outcome.info && zxid > 0) this.#settle(i, Fate.observed, zxid);
       } else if (outcome === Outcome.info) {
@@ -87,8 +99,11 @@ class BlackBox {
     for (const effect of effectsOf(this.#history.operations, i)) {
       this.#uncertain.add(effect, after);
       const others = this.#open.get(effect.path);
-      if (others === undefined) this.#open.set(effect.path, [effect]);
-      else others.push(effect);
+      if (others === undefined) {
+        this.#open.set(effect.path, [effect]);
+      } else {
+        others.push(effect);
+      }
     }
   }
 
@@ -107,8 +122,9 @@ class BlackBox {
       if (!isWrite(operations.op[i]!) || operations.outcome[i] === Outcome.fail) continue;
       for (const { owner, path, unnumbered } of effectsOf(operations, i)) {
         const until = last.get(owner) ?? 0;
-        if (owner !== 0 && until < Number.POSITIVE_INFINITY)
+        if (owner !== 0 && until < Number.POSITIVE_INFINITY) {
           this.#uncertain.add({ path, kind: "delete", unnumbered }, until);
+        }
       }
     }
   }
@@ -127,7 +143,9 @@ class BlackBox {
         const first = mzxid === czxid ? data : undefined;
         this.#explain({ path, kind: "create", zxid: czxid, data: first, seenBy: i });
       }
-      if (mzxid > czxid && !this.#taken.has(mzxid)) this.#explain({ path, kind: "set", zxid: mzxid, data, seenBy: i });
+      if (mzxid > czxid && !this.#taken.has(mzxid)) {
+        this.#explain({ path, kind: "set", zxid: mzxid, data, seenBy: i });
+      }
     }
   }
 
@@ -136,11 +154,15 @@ class BlackBox {
     const { operations } = this.#history;
     const prefix = withoutNumber(path);
     const named = this.#open.get(path) ?? [];
-    const numbered = prefix === null ? [] : (this.#open.get(prefix) ?? []).filter(({ unnumbered }) => unnumbered);
+    const numbered =
+      prefix === null ? [] : (this.#open.get(prefix) ?? []).filter(({ unnumbered }) => unnumbered);
     const able = [...named, ...numbered].filter((effect) => {
       if (effect.kind !== kind || zxid <= this.#after.get(effect.op)!) return false;
       if (data !== undefined && effect.data !== data) return false;
-      return this.#fate[effect.op] === Fate.unknown && operations.invoked[effect.op]! < operations.completed[seenBy]!;
+      return (
+        this.#fate[effect.op] === Fate.unknown &&
+        operations.invoked[effect.op]! < operations.completed[seenBy]!
+      );
     });
     if (able.length === 0) return this.#phantom(trace);
     // Several writes may have caused it, so none can be identified.
@@ -159,7 +181,9 @@ class BlackBox {
       property: "C6 reads return only written values",
       rule: "black box",
       anomaly: "phantom write",
-      summary: `${describeOp(operations, seenBy)} shows that ${path} was ${what} at ${hex(zxid)}, which no request can have done.`,
+      summary:
+        `${describeOp(operations, seenBy)} shows that ${path} was ${what} at ${hex(zxid)}, ` +
+        "which no request can have done.",
       ops: [seenBy],
       line: operations.completeLine[seenBy]!,
       zxid,
@@ -173,7 +197,9 @@ class BlackBox {
       property: "Z3 total order",
       rule: "3 uniqueness",
       anomaly: "two writes with one zxid",
-      summary: `Two writes were both answered with ${hex(zxid)}: ${describeOp(operations, other)} and ${describeOp(operations, i)}.`,
+      summary:
+        `Two writes were both answered with ${hex(zxid)}: ` +
+        `${describeOp(operations, other)} and ${describeOp(operations, i)}.`,
       ops: [i, other],
       line: operations.completeLine[i]!,
       zxid,

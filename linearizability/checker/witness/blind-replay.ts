@@ -1,9 +1,15 @@
 /**
- * Replays operations on uncertain znodes (uncertain-state.ts): the tree is changed to match the clients' answers, so that the rest
- * of it remains exact. A read of an uncertain znode is only required not to return a value older than the last write
- * that certainly took effect.
+ * Replays operations on uncertain znodes (uncertain-state.ts): the tree is changed to match the
+ * clients' answers, so that the rest of it remains exact. A read of an uncertain znode is only
+ * required not to return a value older than the last write that certainly took effect.
  */
-import { type Change, type ModelNode, parentOf, type Stamp, type ZnodeTree } from "../../../spec/models/znode-tree.ts";
+import {
+  type Change,
+  type ModelNode,
+  parentOf,
+  type Stamp,
+  type ZnodeTree,
+} from "../../../spec/models/znode-tree.ts";
 import type { History } from "../../history/history.ts";
 import { Op, Outcome, STAT_WIDTH } from "../../history/operations.ts";
 import { hex, quote } from "../describe.ts";
@@ -24,7 +30,9 @@ export class BlindReplay {
   readonly #history: History;
   readonly #timeline: Timeline;
   readonly #tree: ZnodeTree;
-  /** By path: the last write that certainly changed it, up to the present position of the replay. */
+  /**
+   * By path: the last write that certainly changed it, up to the present position of the replay.
+   */
   readonly #last = new Map<string, { readonly effect: Effect; readonly zxid: number }>();
 
   constructor(history: History, timeline: Timeline, tree: ZnodeTree) {
@@ -68,7 +76,10 @@ export class BlindReplay {
   }
 
   hidesRead(i: number): boolean {
-    return this.#timeline.uncertain.node(this.#history.operations.path[i]!, this.#timeline.place[i]!);
+    return this.#timeline.uncertain.node(
+      this.#history.operations.path[i]!,
+      this.#timeline.place[i]!,
+    );
   }
 
   /** Returns null if the answer is possible. */
@@ -81,7 +92,9 @@ export class BlindReplay {
     const version = operations.stats[row * STAT_WIDTH + VERSION_AT]!;
     const data = operations.op[i] === Op.getData ? `${quote(operations.data[i]!)}, ` : "";
     const actual = `${data}version ${version}, mzxid ${hex(mzxid)}`;
-    if (mzxid > this.#timeline.place[i]!) return { expected: "nothing newer than the reply itself", actual };
+    if (mzxid > this.#timeline.place[i]!) {
+      return { expected: "nothing newer than the reply itself", actual };
+    }
     if (last === undefined || mzxid > last.zxid) return null;
     const { kind, data: written, version: told, owner, mortal } = last.effect;
     if (mzxid < last.zxid) {
@@ -89,14 +102,19 @@ export class BlindReplay {
       return { expected: `what was ${what} at ${hex(last.zxid)}`, actual };
     }
     if (kind === "delete") return { expected: `deleted at ${hex(last.zxid)}`, actual };
-    if (operations.op[i] === Op.getData && operations.data[i] !== written) return { expected: quote(written), actual };
+    if (operations.op[i] === Op.getData && operations.data[i] !== written) {
+      return { expected: quote(written), actual };
+    }
     const found = operations.stats[row * STAT_WIDTH + OWNER_AT]!;
     if (kind === "create" && !mortal && owner !== found) {
-      const name = (session: number): string => operations.sessions.text(operations.sessions.ids[session]!);
+      const name = (session: number): string =>
+        operations.sessions.text(operations.sessions.ids[session]!);
       return { expected: `ephemeralOwner ${name(owner)}`, actual: `ephemeralOwner ${name(found)}` };
     }
     const expected = kind === "create" ? 0 : told;
-    return expected === null || expected === version ? null : { expected: `version ${expected}`, actual };
+    return expected === null || expected === version
+      ? null
+      : { expected: `version ${expected}`, actual };
   }
 
   /** A list of children in which some may have appeared or disappeared unnoticed. */
@@ -122,7 +140,10 @@ export class BlindReplay {
         this.#clear(path, stamp);
         this.#require(parentOf(path), stamp);
         const lasting = owner !== 0 ? "ephemeral" : "persistent";
-        tree.write({ op: "create", path, data, acl: OPEN, mode: mortal ? "container" : lasting }, stamp);
+        tree.write(
+          { op: "create", path, data, acl: OPEN, mode: mortal ? "container" : lasting },
+          stamp,
+        );
         return true;
       }
       case "set": {

@@ -10,7 +10,9 @@ export interface Stretch {
 export class Coverage {
   readonly log: ServerLog;
   readonly stretches: readonly Stretch[];
-  /** Indices of txns before which txns are missing without an explanation, such as missing evidence. */
+  /**
+   * Indices of txns before which txns are missing without an explanation, such as missing evidence.
+   */
   readonly holes: readonly number[];
   #at = 0;
 
@@ -19,7 +21,14 @@ export class Coverage {
     const stretches: Stretch[] = [];
     const holes: number[] = [];
     for (let first = 0, i = 1; i <= zxids.length && zxids.length > 0; i++) {
-      if (i < zxids.length && !torn.has(i) && follows(zxids[i - 1]!, zxids[i]!) && !leapsOver(log, i)) continue;
+      if (
+        i < zxids.length &&
+        !torn.has(i) &&
+        follows(zxids[i - 1]!, zxids[i]!) &&
+        !leapsOver(log, i)
+      ) {
+        continue;
+      }
       if (i < zxids.length && !isExplained(log, i)) {
         holes.push(i);
         continue;
@@ -42,7 +51,9 @@ export class Coverage {
   /** The last txn accepted by `counts` that the log contains without a gap after `zxid`. */
   lastFrom(zxid: number, counts: (zxid: number) => boolean): number {
     const { zxids } = this.log;
-    const stretch = this.stretches.find(({ first, last }) => zxids[first]! <= zxid && zxids[last]! >= zxid);
+    const stretch = this.stretches.find(
+      ({ first, last }) => zxids[first]! <= zxid && zxids[last]! >= zxid,
+    );
     let at = stretch?.last ?? -1;
     while (at >= 0 && zxids[at]! > zxid && !counts(zxids[at]!)) at--;
     return zxids[at] ?? -1;
@@ -69,8 +80,8 @@ function isExplained(log: ServerLog, i: number): boolean {
 }
 
 /**
- * A new epoch does not reveal whether epochs were skipped. A snapshot whose zxid is not that of a logged txn came from
- * a leader.
+ * A new epoch does not reveal whether epochs were skipped. A snapshot whose zxid is not that of a
+ * logged txn came from a leader.
  */
 function leapsOver({ zxids, snapshots }: ServerLog, i: number): boolean {
   // Checked first, since it is true for nearly all txns, and a long run has thousands of snapshots.

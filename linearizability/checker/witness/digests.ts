@@ -1,6 +1,6 @@
 /**
- * Compares digests: those in logs and snapshots, and those reported by the servers. Equal histories must lead to equal
- * trees.
+ * Compares digests: those in logs and snapshots, and those reported by the servers. Equal histories
+ * must lead to equal trees.
  */
 import { formatZxid, type Zxid } from "../../../spec/vocabulary.ts";
 import { OperatingError } from "../../../src/common/errors.ts";
@@ -11,8 +11,8 @@ import type { MergedLog } from "./merged-log.ts";
 import { parseSnapshot } from "./parse-snapshot.ts";
 
 /**
- * A snapshot received from a running leader may contain parts of up to this many txns after its zxid. After replaying
- * them, it is exact.
+ * A snapshot received from a running leader may contain parts of up to this many txns after its
+ * zxid. After replaying them, it is exact.
  */
 const FUZZY_TXNS = 20_000;
 
@@ -41,12 +41,16 @@ function checkReported({ digests }: History, findings: Findings): void {
       .sort(([, a], [, b]) => b.size - a.size)
       .map(([digest, servers]) => `${digest} on server ${[...servers].join(" and ")}`);
     const since =
-      agreed < 0 ? "" : ` They last agreed at ${formatZxid(agreed as Zxid)}: see what was written after it.`;
+      agreed < 0
+        ? ""
+        : ` They last agreed at ${formatZxid(agreed as Zxid)}: see what was written after it.`;
     findings.add({
       property: "I10 digests agree",
       rule: "digests",
       anomaly: "servers with different trees",
-      summary: `At ${formatZxid(zxid as Zxid)} the tree's digest is ${[most, ...others].join(", ")}.${since}`,
+      summary:
+        `At ${formatZxid(zxid as Zxid)} the tree's digest is ` +
+        `${[most, ...others].join(", ")}.${since}`,
       expected: most!,
       actual: others.join(", "),
       ops: [],
@@ -80,7 +84,9 @@ class DigestReplay {
           property: "I10 digests agree",
           rule: "digests",
           anomaly: "digest in the log differs",
-          summary: `Txn ${formatZxid(txn.zxid)} was logged with a digest that the tree does not have after it.`,
+          summary:
+            `Txn ${formatZxid(txn.zxid)} was logged with a digest that the tree ` +
+            "does not have after it.",
           ops: [],
           line: -1,
           zxid: txn.zxid,
@@ -102,11 +108,16 @@ class DigestReplay {
   }
 
   #hasDigests(): boolean {
-    for (let row = 0; row < this.#log.count; row++) if (this.#log.txn(row).digest !== null) return true;
+    for (let row = 0; row < this.#log.count; row++) {
+      if (this.#log.txn(row).digest !== null) return true;
+    }
     return false;
   }
 
-  /** The newest snapshot of each server, loaded and updated to the point where it is no longer fuzzy. */
+  /**
+   * The newest snapshot of each server, loaded and updated to the point where it is no longer
+   * fuzzy.
+   */
   #snapshotDigests(): Map<number, { name: string; digest: Database["digest"] }[]> {
     const wanted = new Map<number, { name: string; digest: Database["digest"] }[]>();
     for (const { name, snapshots, final } of this.#log.logs) {
@@ -123,8 +134,8 @@ class DigestReplay {
   }
 
   /**
-   * null if the snapshot is incomplete, which is normal in runs with disk faults, or if the log does not reach far
-   * enough.
+   * null if the snapshot is incomplete, which is normal in runs with disk faults, or if the log
+   * does not reach far enough.
    */
   #restore(snapshot: Buffer, zxid: Zxid): { zxid: Zxid; digest: Database["digest"] } | null {
     const database = new Database({ extendedTypes: true });

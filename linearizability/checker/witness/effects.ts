@@ -1,4 +1,7 @@
-/** The changes of each znode by a write, derived from its request and answer. Used in black-box mode. */
+/**
+ * The changes of each znode by a write, derived from its request and answer. Used in black-box
+ * mode.
+ */
 import type { SubOperation } from "../../history/format.ts";
 import { MODES } from "../../history/format.ts";
 import { Op, type Operations, STAT_WIDTH } from "../../history/operations.ts";
@@ -30,7 +33,13 @@ export function effectsOf(operations: Operations, i: number): Effect[] {
   const session = operations.session[i]!;
   switch (operations.op[i]!) {
     case Op.create:
-      return [{ ...plain, data, ...made(path, MODES[operations.mode[i]!]!, session, operations.created[i]!) }];
+      return [
+        {
+          ...plain,
+          data,
+          ...made(path, MODES[operations.mode[i]!]!, session, operations.created[i]!),
+        },
+      ];
     case Op.setData: {
       const row = operations.stat[i]!;
       const version = row < 0 ? null : operations.stats[row * STAT_WIDTH + VERSION_AT]!;
@@ -50,7 +59,9 @@ export function effectsOf(operations: Operations, i: number): Effect[] {
         if (sub.op === "create") {
           return [{ ...value, ...made(sub.args.path, sub.args.mode, session, told.path ?? null) }];
         }
-        return [{ ...value, path: sub.args.path, kind: "set", version: told.stat?.version ?? null }];
+        return [
+          { ...value, path: sub.args.path, kind: "set", version: told.stat?.version ?? null },
+        ];
       });
     default:
       return [];

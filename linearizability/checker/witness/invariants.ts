@@ -1,10 +1,13 @@
 /**
- * Rule 11: the invariants of `spec/invariants` that the history and the logs can decide. The model checker evaluates the
- * same functions. Only in white-box mode.
+ * Rule 11: the invariants of `spec/invariants` that the history and the logs can decide. The model
+ * checker evaluates the same functions. Only in white-box mode.
  */
 import { byName } from "../../../spec/invariants/by-name.ts";
 import { CLIENT_INVARIANTS } from "../../../spec/invariants/client.invariants.ts";
-import { type RecordedWorld, SERVICE_INVARIANTS } from "../../../spec/invariants/service.invariants.ts";
+import {
+  type RecordedWorld,
+  SERVICE_INVARIANTS,
+} from "../../../spec/invariants/service.invariants.ts";
 import { SESSION_INVARIANTS, type TxnHeader } from "../../../spec/invariants/session.invariants.ts";
 import { epochOf, makeZxid, type Zxid } from "../../../spec/vocabulary.ts";
 import { OpCode } from "../../../src/common/protocol/opcodes.ts";
@@ -27,7 +30,9 @@ const OF_A_SESSION = [
   ...byName(SERVICE_INVARIANTS, "AcknowledgedIsCommitted", "NoWriteReturns", "ConnectedMeansAlive"),
 ];
 
-const REPORTED_AS: Readonly<Record<(typeof OF_A_SESSION)[number]["name"], readonly [Property, anomaly: string]>> = {
+const REPORTED_AS: Readonly<
+  Record<(typeof OF_A_SESSION)[number]["name"], readonly [Property, anomaly: string]>
+> = {
   WritesInOrder: ["C2 FIFO client order", "writes out of order"],
   CloseIsFinal: ["S3 expiry is final", "write after the session's end"],
   AcknowledgedIsCommitted: ["C5 durability", "lost write"],
@@ -45,7 +50,10 @@ export function checkInvariants(history: History, timeline: Timeline, findings: 
       if (holds(world)) continue;
       const ops = culprits(all, (some) => !holds(sessions.worldOf(some)));
       const [property, anomaly] = REPORTED_AS[name];
-      const facts = [...ops.map((i) => sessions.describe(i)), ...sessions.describeEnd(all[0]!)].join("; ");
+      const facts = [
+        ...ops.map((i) => sessions.describe(i)),
+        ...sessions.describeEnd(all[0]!),
+      ].join("; ");
       findings.add({
         property,
         rule: RULE,
@@ -68,8 +76,11 @@ function culprits(ops: readonly number[], fails: (ops: readonly number[]) => boo
     let high = most;
     while (low < high) {
       const middle = (low + high) >> 1;
-      if (suffices(middle)) high = middle;
-      else low = middle + 1;
+      if (suffices(middle)) {
+        high = middle;
+      } else {
+        low = middle + 1;
+      }
     }
     return low;
   };
@@ -105,13 +116,19 @@ class Sessions {
     for (let row = timeline.count - 1; row >= 0; row--) {
       if (timeline.op[row]! >= 0) this.#rows.set(timeline.op[row]!, row);
       if (timeline.type![row] !== OpCode.closeSession) continue;
-      if (timeline.op[row]! < 0) this.#expiries.set(timeline.session[row]!, row);
-      else this.#expiries.delete(timeline.session[row]!);
+      if (timeline.op[row]! < 0) {
+        this.#expiries.set(timeline.session[row]!, row);
+      } else {
+        this.#expiries.delete(timeline.session[row]!);
+      }
     }
     for (const { state, proc, conn, session, timeoutMs = 0, t } of connections) {
       const key = `${proc} ${conn}`;
-      if (state === "connected") this.#timeouts.set(operations.sessions.index(session), timeoutMs * 1000);
-      else if (state !== "connecting" && !this.#disconnected.has(key)) this.#disconnected.set(key, t);
+      if (state === "connected") {
+        this.#timeouts.set(operations.sessions.index(session), timeoutMs * 1000);
+      } else if (state !== "connecting" && !this.#disconnected.has(key)) {
+        this.#disconnected.set(key, t);
+      }
     }
   }
 
@@ -119,14 +136,20 @@ class Sessions {
     const { session: sessions, xid, conn, zxid, outcome, op } = this.#history.operations;
     const expiry = this.#expiries.get(sessions[ops[0]!]!);
     const rows = [...ops.map((i) => this.#rows.get(i)), expiry].filter((row) => row !== undefined);
-    const isWritten = (i: number) => outcome[i] === Outcome.ok && isWrite(op[i]!) && op[i] !== Op.closeSession;
+    const isWritten = (i: number) =>
+      outcome[i] === Outcome.ok && isWrite(op[i]!) && op[i] !== Op.closeSession;
     const client = {
       session: "",
-      phase: expiry !== undefined && ops.some((i) => this.#believesAt(i, expiry)) ? "connected" : "disconnected",
+      phase:
+        expiry !== undefined && ops.some((i) => this.#believesAt(i, expiry))
+          ? "connected"
+          : "disconnected",
       answers: ops
         .filter((i) => zxid[i]! > 0)
         .map((i) => ({ xid: xid[i]!, connection: conn[i]!, zxid: zxid[i]!, wrote: isWritten(i) })),
-      unanswered: ops.filter((i) => outcome[i] === Outcome.info).map((i) => ({ xid: xid[i]!, connection: conn[i]! })),
+      unanswered: ops
+        .filter((i) => outcome[i] === Outcome.info)
+        .map((i) => ({ xid: xid[i]!, connection: conn[i]! })),
     };
     return { log: rows.sort((a, b) => a - b).map((row) => this.#headerOf(row)), clients: [client] };
   }
@@ -134,38 +157,64 @@ class Sessions {
   describe(i: number): string {
     const { operations } = this.#history;
     const row = this.#rows.get(i);
-    const asked = `${describeOp(operations, i)}, sent at ${seconds(operations.invoked[i]!)} on connection ${operations.conn[i]},`;
+    const asked =
+      `${describeOp(operations, i)}, ` +
+      `sent at ${seconds(operations.invoked[i]!)} on connection ${operations.conn[i]},`;
     if (operations.zxid[i]! > 0) return `${asked} was answered at ${hex(operations.zxid[i]!)}`;
-    return `${asked} got no answer${row === undefined ? "" : ` and is txn ${hex(this.#timeline.zxids[row]!)}`}`;
+    return (
+      `${asked} got no ` +
+      `answer${row === undefined ? "" : ` and is txn ${hex(this.#timeline.zxids[row]!)}`}`
+    );
   }
 
   describeEnd(i: number): string[] {
     const session = this.#history.operations.session[i]!;
     const row = this.#expiries.get(session);
     if (row === undefined) return [];
-    const at = `${seconds(momentOf(this.#history, this.#timeline, row))} with ${hex(this.#timeline.zxids[row]!)}`;
-    return [`the session, whose timeout is ${seconds(this.#timeouts.get(session) ?? 0)}, expired at ${at}`];
+    const at =
+      `${seconds(momentOf(this.#history, this.#timeline, row))} with ` +
+      `${hex(this.#timeline.zxids[row]!)}`;
+    return [
+      `the session, whose timeout is ${seconds(this.#timeouts.get(session) ?? 0)}, ` +
+        `expired at ${at}`,
+    ];
   }
 
   /**
-   * Whether the answer to this operation let the client believe in its session, and its locks, when the txn in this row was
-   * made. The time counts from the request, so that a slow answer or a busy client causes no false alarm.
+   * Whether the answer to this operation let the client believe in its session, and its locks, when
+   * the txn in this row was made. The time counts from the request, so that a slow answer or a busy
+   * client causes no false alarm.
    */
   #believesAt(i: number, row: number): boolean {
     const { operations, startedAt } = this.#history;
     if (startedAt === 0 || operations.zxid[i]! <= 0) return false;
-    const promisedUntil = operations.invoked[i]! + BELIEF * (this.#timeouts.get(operations.session[i]!) ?? 0);
-    const disconnected = this.#disconnected.get(`${operations.proc[i]} ${operations.conn[i]}`) ?? promisedUntil;
-    return Math.min(promisedUntil, disconnected) > momentOf(this.#history, this.#timeline, row) + CLOCKS_US;
+    const promisedUntil =
+      operations.invoked[i]! + BELIEF * (this.#timeouts.get(operations.session[i]!) ?? 0);
+    const disconnected =
+      this.#disconnected.get(`${operations.proc[i]} ${operations.conn[i]}`) ?? promisedUntil;
+    return (
+      Math.min(promisedUntil, disconnected) >
+      momentOf(this.#history, this.#timeline, row) + CLOCKS_US
+    );
   }
 
   #headerOf(row: number): TxnHeader {
     const { zxids, op, type, txn } = this.#timeline;
     const body = type![row] === OpCode.multi ? txn!(row).body : null;
-    const hasFailed = body?.type === OpCode.multi && body.txns.some((sub) => sub.type === OpCode.error);
+    const hasFailed =
+      body?.type === OpCode.multi && body.txns.some((sub) => sub.type === OpCode.error);
     const kind =
-      type![row] === OpCode.closeSession ? "close" : type![row] === OpCode.error || hasFailed ? "error" : "write";
-    return { zxid: zxids[row]!, session: "", cxid: this.#history.operations.xid[op[row]!] ?? 0, kind };
+      type![row] === OpCode.closeSession
+        ? "close"
+        : type![row] === OpCode.error || hasFailed
+          ? "error"
+          : "write";
+    return {
+      zxid: zxids[row]!,
+      session: "",
+      cxid: this.#history.operations.xid[op[row]!] ?? 0,
+      kind,
+    };
   }
 }
 
@@ -185,7 +234,9 @@ function checkSeenZxids({ operations }: History, { zxids }: Timeline, findings: 
       property: "C6 reads return only written values",
       rule: RULE,
       anomaly: "answer shows an uncommitted txn",
-      summary: `${name} fails: ${describeOp(operations, i)} was answered at ${hex(seenZxid)}, but that epoch has committed nothing after ${hex(committedZxid)}.`,
+      summary:
+        `${name} fails: ${describeOp(operations, i)} was answered at ${hex(seenZxid)}, ` +
+        `but that epoch has committed nothing after ${hex(committedZxid)}.`,
       expected: sentence,
       ops: [i],
       line: operations.completeLine[i]!,

@@ -6,10 +6,15 @@ const LENGTH_BYTES = 4;
 const OTHER_BYTES = 1024;
 
 /**
- * Whether the list contains the nodes that the session owned, each once. Nodes may be missing only if they would not
- * have fitted into a record of `juteMaxBuffer` bytes; servers delete all nodes of the session, listed or not.
+ * Whether the list contains the nodes that the session owned, each once. Nodes may be missing only
+ * if they would not have fitted into a record of `juteMaxBuffer` bytes; servers delete all nodes of
+ * the session, listed or not.
  */
-export function listsOwned(listed: readonly string[], owned: readonly string[], juteMaxBuffer: number): boolean {
+export function listsOwned(
+  listed: readonly string[],
+  owned: readonly string[],
+  juteMaxBuffer: number,
+): boolean {
   const left = new Set(owned);
   let bytes = OTHER_BYTES;
   for (const path of listed) {

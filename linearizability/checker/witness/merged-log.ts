@@ -1,11 +1,12 @@
 /**
- * Rule 1: all logs are parts of one sequence G. Merges the logs by zxid, reports contradictions, and provides what the
- * other rules need: each txn with its zxid and its client.
+ * Rule 1: all logs are parts of one sequence G. Merges the logs by zxid, reports contradictions,
+ * and provides what the other rules need: each txn with its zxid and its client.
  *
- * A log covers the ranges that it contains without a gap; a txn missing there did not happen for that server. A server
- * that was down at the end may have txns that were never committed; such orphans are not part of G. The same applies to
- * a copy of a log that was taken before the server lost it. Where no log exists, or none reaches back to the beginning,
- * G has a gap, and nothing that depends on it is judged, unless digests prove that the tree did not change in between.
+ * A log covers the ranges that it contains without a gap; a txn missing there did not happen for
+ * that server. A server that was down at the end may have txns that were never committed; such
+ * orphans are not part of G. The same applies to a copy of a log that was taken before the server
+ * lost it. Where no log exists, or none reaches back to the beginning, G has a gap, and nothing
+ * that depends on it is judged, unless digests prove that the tree did not change in between.
  */
 import { epochOf, type Zxid } from "../../../spec/vocabulary.ts";
 import { opName } from "../../../src/common/protocol/opcodes.ts";
@@ -26,8 +27,8 @@ export interface LogGap {
   /** The last logged txn before the gap; -1 if the beginning is missing. */
   readonly before: number;
   /**
-   * The last txn that was certainly committed; -1 if there is none. Logged txns between this one and `before` may not
-   * be part of G.
+   * The last txn that was certainly committed; -1 if there is none. Logged txns between this one
+   * and `before` may not be part of G.
    */
   readonly certain: number;
   readonly next: number;
@@ -41,7 +42,10 @@ export class MergedLog {
   /** For each txn, the index of a log that contains it, and the position there. */
   readonly #log: Int32Array;
   readonly #at: Int32Array;
-  /** Txns that were logged but never committed, by zxid, with the names of the logs that contain them. */
+  /**
+   * Txns that were logged but never committed, by zxid, with the names of the logs that contain
+   * them.
+   */
   readonly orphans: ReadonlyMap<number, string>;
   readonly #gaps: readonly LogGap[];
   /** Sentences about missing evidence. */
@@ -79,8 +83,8 @@ export class MergedLog {
   }
 
   /**
-   * Whether G may contain a txn with this zxid that is in no log. (In a bridged gap it can only be one that changed
-   * nothing, such as a refused write.)
+   * Whether G may contain a txn with this zxid that is in no log. (In a bridged gap it can only be
+   * one that changed nothing, such as a refused write.)
    */
   hides(zxid: number): boolean {
     return this.#gaps.some(({ certain, next }) => zxid > certain && zxid < next);
@@ -102,7 +106,9 @@ export class MergedLog {
 
   /** Names of the logs that contain the txn, for reports. */
   holders(zxid: number): string[] {
-    return this.logs.filter(({ zxids }) => zxids[lowerBound(zxids, zxid)] === zxid).map(({ name }) => name);
+    return this.logs
+      .filter(({ zxids }) => zxids[lowerBound(zxids, zxid)] === zxid)
+      .map(({ name }) => name);
   }
 
   get first(): number {
@@ -120,7 +126,10 @@ interface Rows {
   readonly at: Int32Array;
 }
 
-/** `answered` returns the largest zxid up to a given one that a client received. `isShared`: what came before the run does not matter. */
+/**
+ * `answered` returns the largest zxid up to a given one that a client received. `isShared`: what
+ * came before the run does not matter.
+ */
 export function mergeLogs(
   logs: readonly ServerLog[],
   answered: (upTo: number) => number,
@@ -135,7 +144,9 @@ export function mergeLogs(
   const { orphans, unsettled } = settle(covered, contested, findings);
   const kept = { zxids: merged.zxids, log: merged.log, at: merged.at };
   const agreed = orphans.size === 0 ? kept : without(kept, (zxid) => orphans.has(zxid));
-  const found = gapsOf(covered, agreed.zxids, answered).filter(({ next }) => !isShared || answered(next - 1) > 0);
+  const found = gapsOf(covered, agreed.zxids, answered).filter(
+    ({ next }) => !isShared || answered(next - 1) > 0,
+  );
   const doubtful = found.filter(({ certain, before }) => certain < before);
   const isDoubtful = (zxid: number): boolean =>
     doubtful.some(({ certain, before }) => zxid > certain && zxid <= before);
@@ -166,7 +177,9 @@ function checkBreaks({ log, holes }: Coverage, findings: Findings): void {
       property: "I8 log continuity",
       rule: RULE,
       anomaly: "gap in a log",
-      summary: `${log.name} goes on with ${hex(next)} after ${hex(before)}, and no snapshot holds what lies between.`,
+      summary:
+        `${log.name} goes on with ${hex(next)} after ${hex(before)}, ` +
+        "and no snapshot holds what lies between.",
       ops: [],
       line: -1,
       zxid: next,
@@ -180,15 +193,24 @@ interface Contest {
   readonly without: number[];
 }
 
-/** Merges the txns of all logs, each once, and records which of them are missing in a log that covers them. */
-function unite(covered: readonly Coverage[], contested: Map<number, Contest>, findings: Findings): Rows {
+/**
+ * Merges the txns of all logs, each once, and records which of them are missing in a log that
+ * covers them.
+ */
+function unite(
+  covered: readonly Coverage[],
+  contested: Map<number, Contest>,
+  findings: Findings,
+): Rows {
   const logs = covered.map(({ log }) => log);
   const size = logs.reduce((sum, { zxids }) => sum + zxids.length, 0);
   const zxids = new Float64Array(size);
   const owner = new Int32Array(size);
   const place = new Int32Array(size);
   const next = logs.map(() => 0);
-  /** By log: its next zxid. A long run has dozens of logs, all of which are checked for each txn. */
+  /**
+   * By log: its next zxid. A long run has dozens of logs, all of which are checked for each txn.
+   */
   const heads = Float64Array.from(logs, ({ zxids }) => zxids[0] ?? Number.POSITIVE_INFINITY);
   let count = 0;
   for (;;) {
@@ -227,8 +249,11 @@ function unite(covered: readonly Coverage[], contested: Map<number, Contest>, fi
 function contestOf(covered: readonly Coverage[], next: readonly number[], zxid: number): Contest {
   const contest: Contest = { holders: [], without: [] };
   for (const [i, coverage] of covered.entries()) {
-    if (coverage.log.zxids[next[i]!] === zxid) contest.holders.push(i);
-    else if (coverage.covers(zxid)) contest.without.push(i);
+    if (coverage.log.zxids[next[i]!] === zxid) {
+      contest.holders.push(i);
+    } else if (coverage.covers(zxid)) {
+      contest.without.push(i);
+    }
   }
   return contest;
 }
@@ -237,12 +262,26 @@ function sameEntry(a: ServerLog, i: number, b: ServerLog, j: number): boolean {
   return a.sums[i] === b.sums[j] && a.to[i]! - a.from[i]! === b.to[j]! - b.from[j]!;
 }
 
-function fork(a: ServerLog, i: number, b: ServerLog, j: number, zxid: number, findings: Findings): void {
+function fork(
+  a: ServerLog,
+  i: number,
+  b: ServerLog,
+  j: number,
+  zxid: number,
+  findings: Findings,
+): void {
   const one = decodeTxn(entryAt(a, i));
   const other = decodeTxn(entryAt(b, j));
-  // Apache turns the other parts of a failed multi into errors when it applies it, which may be before it has logged it.
-  if (isFailedMulti(one) && isFailedMulti(other) && one.sessionId === other.sessionId && one.cxid === other.cxid)
+  // Apache turns the other parts of a failed multi into errors when it applies it, which may be
+  // before it has logged it.
+  if (
+    isFailedMulti(one) &&
+    isFailedMulti(other) &&
+    one.sessionId === other.sessionId &&
+    one.cxid === other.cxid
+  ) {
     return;
+  }
   findings.add({
     property: "Z2 agreement",
     rule: RULE,
@@ -257,9 +296,10 @@ function fork(a: ServerLog, i: number, b: ServerLog, j: number, zxid: number, fi
 }
 
 /**
- * A disputed txn is an orphan if the logs that contain it end with it, or with other disputed txns: their servers
- * crashed with it and did not return, or received a snapshot afterwards, which replaces the earlier log. If such a log
- * continues with txns that the others have too, the logs have diverged permanently.
+ * A disputed txn is an orphan if the logs that contain it end with it, or with other disputed txns:
+ * their servers crashed with it and did not return, or received a snapshot afterwards, which
+ * replaces the earlier log. If such a log continues with txns that the others have too, the logs
+ * have diverged permanently.
  */
 function settle(
   covered: readonly Coverage[],
@@ -278,8 +318,11 @@ function settle(
     }
     const entry = logs[parted[0]!]!;
     const txn = describeTxn(decodeTxn(entryAt(entry, lowerBound(entry.zxids, zxid))));
-    const summary = `The log of ${names(logs, without)} goes on without txn ${hex(zxid)}, which ${names(logs, parted)} kept: ${txn}.`;
-    // Copies taken before damage show an earlier state; the server may have been told to truncate it since.
+    const summary =
+      `The log of ${names(logs, without)} goes on without txn ${hex(zxid)}, ` +
+      `which ${names(logs, parted)} kept: ${txn}.`;
+    // Copies taken before damage show an earlier state; the server may have been told to truncate
+    // it since.
     if (!parted.some((i) => logs[i]!.final) || !without.some((i) => logs[i]!.final)) {
       if (unsettled.length < MAX_SENTENCES) unsettled.push(summary);
       continue;
@@ -305,13 +348,20 @@ function without({ zxids, log, at }: Rows, isGone: (zxid: number) => boolean): R
 }
 
 /**
- * Gaps that no log covers. At the end of an epoch that no log contains together with the next epoch, there may be txns
- * that were logged but never committed; only txns up to the last one that a client was told of are certain.
+ * Gaps that no log covers. At the end of an epoch that no log contains together with the next
+ * epoch, there may be txns that were logged but never committed; only txns up to the last one that
+ * a client was told of are certain.
  */
-function gapsOf(covered: readonly Coverage[], zxids: Float64Array, answered: (upTo: number) => number): LogGap[] {
+function gapsOf(
+  covered: readonly Coverage[],
+  zxids: Float64Array,
+  answered: (upTo: number) => number,
+): LogGap[] {
   const gaps: LogGap[] = [];
   const isBeginning = ({ log }: Coverage): boolean => log.startsEmpty && log.zxids[0] === zxids[0];
-  if (zxids.length > 0 && !covered.some(isBeginning)) gaps.push({ before: -1, certain: -1, next: zxids[0]! });
+  if (zxids.length > 0 && !covered.some(isBeginning)) {
+    gaps.push({ before: -1, certain: -1, next: zxids[0]! });
+  }
   for (let i = 1; i < zxids.length; i++) {
     const before = zxids[i - 1]!;
     const next = zxids[i]!;
@@ -323,13 +373,19 @@ function gapsOf(covered: readonly Coverage[], zxids: Float64Array, answered: (up
 }
 
 function describeGap({ before, certain, next }: LogGap): string {
-  if (before < 0) return `No log reaches back to the beginning: the first txn of any is ${hex(next)}.`;
-  const unsure = certain < before ? `, nor whether what follows ${hex(certain)} was ever committed` : "";
+  if (before < 0) {
+    return `No log reaches back to the beginning: the first txn of any is ${hex(next)}.`;
+  }
+  const unsure =
+    certain < before ? `, nor whether what follows ${hex(certain)} was ever committed` : "";
   return `No log shows what lies between ${hex(before)} and ${hex(next)}${unsure}.`;
 }
 
 function describeBridge({ before, next }: LogGap): string {
-  return `No log shows what lies between ${hex(before)} and ${hex(next)}; the digest behind it says that nothing there changed the tree.`;
+  return (
+    `No log shows what lies between ${hex(before)} and ${hex(next)}; ` +
+    "the digest behind it says that nothing there changed the tree."
+  );
 }
 
 function names(logs: readonly ServerLog[], indices: readonly number[]): string {
@@ -342,8 +398,11 @@ export function lowerBound(values: Float64Array, value: number): number {
   let high = values.length;
   while (low < high) {
     const middle = (low + high) >>> 1;
-    if (values[middle]! < value) low = middle + 1;
-    else high = middle;
+    if (values[middle]! < value) {
+      low = middle + 1;
+    } else {
+      high = middle;
+    }
   }
   return low;
 }
@@ -364,16 +423,22 @@ function plain(value: unknown): unknown {
   return typeof value === "bigint" ? String(value) : value;
 }
 
-// Uses digests to bridge gaps between logs. The entry of a txn contains the digest of the tree after it. If the txn
-// after a gap has the digest that results from the txns before the gap, nothing in between changed a znode; even a node
-// that was created and deleted would have changed its parent's Stat. Only a change that this txn itself overwrites
-// could be hidden, unless a client was told of it. The gap may still contain refused writes and session txns.
+// Uses digests to bridge gaps between logs. The entry of a txn contains the digest of the tree
+// after it. If the txn after a gap has the digest that results from the txns before the gap,
+// nothing in between changed a znode; even a node that was created and deleted would have changed
+// its parent's Stat. Only a change that this txn itself overwrites could be hidden, unless a client
+// was told of it. The gap may still contain refused writes and session txns.
 
 /**
- * Number of gaps, from the first one on, that are bridged. After an unbridged gap, the tree is unknown.
+ * Number of gaps, from the first one on, that are bridged. After an unbridged gap, the tree is
+ * unknown.
  * @param answered returns the largest zxid up to a given one that a client received
  */
-function bridgedBy(log: MergedLog, gaps: readonly LogGap[], answered: (upTo: number) => number): number {
+function bridgedBy(
+  log: MergedLog,
+  gaps: readonly LogGap[],
+  answered: (upTo: number) => number,
+): number {
   if (gaps.length === 0 || gaps[0]!.before < 0) return 0;
   const database = new Database({ extendedTypes: true });
   let bridged = 0;

@@ -1,7 +1,8 @@
 /**
- * Rule 10, S8: the session of a vanished client expires by itself, and its ephemeral nodes are deleted. Violations
- * appear in clients' answers as nodes that still exist, and in the logs, if there are any. A server may have noticed an
- * attempt to reconnect, so the time counts from the client's last attempt.
+ * Rule 10, S8: the session of a vanished client expires by itself, and its ephemeral nodes are
+ * deleted. Violations appear in clients' answers as nodes that still exist, and in the logs, if
+ * there are any. A server may have noticed an attempt to reconnect, so the time counts from the
+ * client's last attempt.
  */
 import { OpCode } from "../../../src/common/protocol/opcodes.ts";
 import type { Connection } from "../../history/format.ts";
@@ -28,21 +29,34 @@ export function checkOverdueSessions(
   findings: Findings,
 ): void {
   const gone = goneClients(history);
-  const logged = new Set(timeline.session.filter((_, row) => timeline.type?.[row] === OpCode.createSession));
-  for (const session of gone.keys()) if (localSessions && !logged.has(session)) gone.delete(session);
+  const logged = new Set(
+    timeline.session.filter((_, row) => timeline.type?.[row] === OpCode.createSession),
+  );
+  for (const session of gone.keys()) {
+    if (localSessions && !logged.has(session)) gone.delete(session);
+  }
   if (gone.size === 0) return;
   const quiet = new FaultFreePeriods(history, 0, outagesOf(history));
   const seen = lastSeen(history, gone);
   const closed = closedAt(history, timeline);
   for (const [session, { last, timeoutMs }] of gone) {
-    const isOverdue = (at: number): boolean => quiet.longestWithin(last.t, at) > 2 * timeoutMs * 1000 + SLACK_US;
+    const isOverdue = (at: number): boolean =>
+      quiet.longestWithin(last.t, at) > 2 * timeoutMs * 1000 + SLACK_US;
     const witness = seen.get(session);
     const end = closed?.get(session) ?? history.endedAt;
     const since = (at: number): string => `${((at - last.t) / 1e6).toFixed(1)} s`;
-    const told = `The client of ${last.session} (p${last.proc}) was gone at ${(last.t / 1e6).toFixed(1)} s, and its timeout is ${timeoutMs} ms.`;
+    const told =
+      `The client of ${last.session} (p${last.proc}) was gone at ${(last.t / 1e6).toFixed(1)} s, ` +
+      `and its timeout is ${timeoutMs} ms.`;
     if (witness !== undefined && isOverdue(history.operations.invoked[witness]!)) {
-      const text = `${since(history.operations.invoked[witness]!)} later its session still lives: ${describeOp(history.operations, witness)} shows its ephemeral node.`;
-      add(`${told} ${text}`, [witness, ...makerOf(history, witness)], history.operations.completeLine[witness]!);
+      const text =
+        `${since(history.operations.invoked[witness]!)} later its session still lives: ` +
+        `${describeOp(history.operations, witness)} shows its ephemeral node.`;
+      add(
+        `${told} ${text}`,
+        [witness, ...makerOf(history, witness)],
+        history.operations.completeLine[witness]!,
+      );
     } else if (closed !== null && isOverdue(end)) {
       const text = closed.has(session)
         ? `Its session was closed ${since(end)} later.`
@@ -74,9 +88,13 @@ function goneClients({ connections, operations }: History): Map<number, Gone> {
     if (session === 0) continue;
     if (last.state === "connected") timeouts.set(session, last.timeoutMs ?? 0);
     const timeoutMs = timeouts.get(session) ?? 0;
-    const isGone = last.state === "vanished" || last.state === "disconnected" || last.state === "connecting";
-    if (isGone && timeoutMs > 0) gone.set(session, { last, timeoutMs });
-    else gone.delete(session);
+    const isGone =
+      last.state === "vanished" || last.state === "disconnected" || last.state === "connecting";
+    if (isGone && timeoutMs > 0) {
+      gone.set(session, { last, timeoutMs });
+    } else {
+      gone.delete(session);
+    }
   }
   return gone;
 }
@@ -97,7 +115,9 @@ function lastSeen({ operations }: History, gone: ReadonlyMap<number, Gone>): Map
 function makerOf({ operations }: History, shown: number): number[] {
   const path = operations.path[shown]!;
   for (let i = shown - 1; i >= 0; i--) {
-    if (operations.op[i] === Op.create && (operations.created[i] ?? operations.path[i]) === path) return [i];
+    if (operations.op[i] === Op.create && (operations.created[i] ?? operations.path[i]) === path) {
+      return [i];
+    }
   }
   return [];
 }
@@ -110,7 +130,9 @@ function closedAt(
   if (type === null || !complete || startedAt === 0) return null;
   const closed = new Map<number, number>();
   for (let row = 0; row < count; row++) {
-    if (type[row] === OpCode.closeSession) closed.set(session[row]!, (time[row]! - startedAt + 1) * 1000);
+    if (type[row] === OpCode.closeSession) {
+      closed.set(session[row]!, (time[row]! - startedAt + 1) * 1000);
+    }
   }
   return closed;
 }

@@ -1,6 +1,9 @@
 import { gunzipSync } from "node:zlib";
 import { MAGIC } from "../../../src/server/persistence/snapshot/compression.ts";
-import { type SnapshotDigest, SnapshotError } from "../../../src/server/persistence/snapshot/snapshot-format.ts";
+import {
+  type SnapshotDigest,
+  SnapshotError,
+} from "../../../src/server/persistence/snapshot/snapshot-format.ts";
 import { SnapshotParser } from "../../../src/server/persistence/snapshot/snapshot-reader.ts";
 import type { Database } from "../../../src/server/tree/database.ts";
 

@@ -23,14 +23,17 @@ export function storyOf(path: string, history: History, timeline: Timeline): Pat
     const zxid = timeline.zxids[row]!;
     const op = timeline.op[row]!;
     if (write.op === "closeSession") {
-      if (closes(path, row, story, history, timeline)) story.push({ zxid, op, kind: "closeSession", data: null });
+      if (closes(path, row, story, history, timeline)) {
+        story.push({ zxid, op, kind: "closeSession", data: null });
+      }
       continue;
     }
     for (const part of write.op === "multi" ? write.ops : [write as SubWrite]) {
       const named = created(part, op, history) ?? part.path;
       if (named !== path) continue;
       const data = part.op === "create" || part.op === "setData" ? part.data : null;
-      const kind = part.op === "create" || part.op === "setData" || part.op === "delete" ? part.op : "other";
+      const kind =
+        part.op === "create" || part.op === "setData" || part.op === "delete" ? part.op : "other";
       if (part.op !== "check") story.push({ zxid, op, kind, data });
     }
   }
@@ -47,10 +50,15 @@ function effectOf(row: number, { operations }: History, timeline: Timeline): Wri
 
 /** A sequential create has another name in its request than in the log. */
 function created(part: SubWrite, op: number, { operations }: History): string | null {
-  return part.op === "create" && op >= 0 && operations.op[op] === Op.create ? operations.created[op]! : null;
+  return part.op === "create" && op >= 0 && operations.op[op] === Op.create
+    ? operations.created[op]!
+    : null;
 }
 
-/** Whether the session that ends at this row owns the node, according to the txn or else to the create. */
+/**
+ * Whether the session that ends at this row owns the node, according to the txn or else to the
+ * create.
+ */
 function closes(
   path: string,
   row: number,
@@ -61,7 +69,13 @@ function closes(
   const body = timeline.txn?.(row).body;
   if (body?.type === OpCode.closeSession && body.paths !== null) return body.paths.includes(path);
   const last = story.findLast(({ kind }) => kind !== "setData" && kind !== "other");
-  if (last?.kind !== "create" || last.op < 0 || operations.session[last.op] !== timeline.session[row]) return false;
+  if (
+    last?.kind !== "create" ||
+    last.op < 0 ||
+    operations.session[last.op] !== timeline.session[row]
+  ) {
+    return false;
+  }
   const request = requestOf(operations, last.op);
   const parts = request?.op === "multi" ? request.ops : [request as SubWrite];
   return parts.some((part) => part.op === "create" && String(part.mode).startsWith("ephemeral"));

@@ -9,11 +9,17 @@ import { lowerBound } from "./merged-log.ts";
 import { Fate, type Timeline } from "./timeline.ts";
 
 export const STALE = "stale read after sync";
-/** ZooKeeper documents that a sync can be stale while two servers believe that they lead, and says nothing of zxids. */
+/**
+ * ZooKeeper documents that a sync can be stale while two servers believe that they lead, and says
+ * nothing of zxids.
+ */
 const KINDS = {
   stale: { property: "C8 sync", anomaly: STALE },
   deposed: { property: "C9 linearizable sync", anomaly: `${STALE} at a deposed leader` },
-  behind: { property: "C9 linearizable sync", anomaly: "sync answered before the server has caught up" },
+  behind: {
+    property: "C9 linearizable sync",
+    anomaly: "sync answered before the server has caught up",
+  },
 } as const;
 
 /** `observers`: all operations except writes that have a zxid, sorted by it. */
@@ -31,7 +37,9 @@ export function checkRealTime(
     const zxid = row < count ? zxids[row]! : Number.POSITIVE_INFINITY;
     for (; next < observers.length && place[observers[next]!]! < zxid; next++) {
       const observer = observers[next]!;
-      if (operations.completed[observer]! < latest) addFuture(operations, observer, latestOp, timeline, findings);
+      if (operations.completed[observer]! < latest) {
+        addFuture(operations, observer, latestOp, timeline, findings);
+      }
     }
     const i = row < count ? op[row]! : -1;
     if (i < 0) continue;
@@ -43,12 +51,20 @@ export function checkRealTime(
   }
 }
 
-function addDisorder(operations: Operations, i: number, later: number, { place }: Timeline, findings: Findings): void {
+function addDisorder(
+  operations: Operations,
+  i: number,
+  later: number,
+  { place }: Timeline,
+  findings: Findings,
+): void {
   findings.add({
     property: "C1 linearizable writes",
     rule: "6 real time",
     anomaly: "order against real time",
-    summary: `${describeOp(operations, i)} was answered before ${describeOp(operations, later)} was asked for, but is ordered after it (${hex(place[i]!)} after ${hex(place[later]!)}).`,
+    summary:
+      `${describeOp(operations, i)} was answered before ${describeOp(operations, later)} was ` +
+      `asked for, but is ordered after it (${hex(place[i]!)} after ${hex(place[later]!)}).`,
     ops: [i, later],
     line: operations.completeLine[i]!,
     zxid: place[i]!,
@@ -56,12 +72,20 @@ function addDisorder(operations: Operations, i: number, later: number, { place }
   });
 }
 
-function addFuture(operations: Operations, i: number, later: number, { place }: Timeline, findings: Findings): void {
+function addFuture(
+  operations: Operations,
+  i: number,
+  later: number,
+  { place }: Timeline,
+  findings: Findings,
+): void {
   findings.add({
     property: "C6 reads return only written values",
     rule: "6 real time",
     anomaly: "answer from the future",
-    summary: `${describeOp(operations, i)} was answered at ${hex(place[i]!)}, before ${describeOp(operations, later)}, ordered at ${hex(place[later]!)}, was asked for.`,
+    summary:
+      `${describeOp(operations, i)} was answered at ${hex(place[i]!)}, ` +
+      `before ${describeOp(operations, later)}, ordered at ${hex(place[later]!)}, was asked for.`,
     ops: [i, later],
     line: operations.completeLine[i]!,
     zxid: place[i]!,
@@ -70,8 +94,9 @@ function addFuture(operations: Operations, i: number, later: number, { place }: 
 }
 
 /**
- * Finds the largest zxid in answers up to a given time, with prefix maxima over the completions. Reads count too: a
- * value that was read is committed, whether its writer has received an answer or not.
+ * Finds the largest zxid in answers up to a given time, with prefix maxima over the completions.
+ * Reads count too: a value that was read is committed, whether its writer has received an answer or
+ * not.
  */
 class AnsweredBy {
   readonly #times: Float64Array;
@@ -79,9 +104,13 @@ class AnsweredBy {
 
   constructor(operations: Operations, { fate, place }: Timeline) {
     // Completions are recorded in the order of their lines, so sorting by line sorts them by time.
-    const byLine = new Int32Array(operations.completeLine.reduce((most, line) => Math.max(most, line), 0) + 1).fill(-1);
+    const byLine = new Int32Array(
+      operations.completeLine.reduce((most, line) => Math.max(most, line), 0) + 1,
+    ).fill(-1);
     for (let i = 0; i < operations.count; i++) {
-      if (fate[i] === Fate.ordered || fate[i] === Fate.observed) byLine[operations.completeLine[i]!] = i;
+      if (fate[i] === Fate.ordered || fate[i] === Fate.observed) {
+        byLine[operations.completeLine[i]!] = i;
+      }
     }
     const order = byLine.filter((i) => i >= 0);
     this.#times = Float64Array.from(order, (i) => operations.completed[i]!);
@@ -99,8 +128,8 @@ class AnsweredBy {
 }
 
 /**
- * The most informative operation that a stale read or sync has missed: a write to its znode, otherwise any write,
- * otherwise the newest answer.
+ * The most informative operation that a stale read or sync has missed: a write to its znode,
+ * otherwise any write, otherwise the newest answer.
  */
 function missedBy(
   operations: Operations,
@@ -110,7 +139,13 @@ function missedBy(
 ): number {
   let best = seen;
   for (let i = 0; i < operations.count; i++) {
-    if (fate[i] !== Fate.ordered || place[i]! <= place[read]! || operations.outcome[i] !== Outcome.ok) continue;
+    if (
+      fate[i] !== Fate.ordered ||
+      place[i]! <= place[read]! ||
+      operations.outcome[i] !== Outcome.ok
+    ) {
+      continue;
+    }
     if (operations.completed[i]! >= operations.invoked[sync]!) continue;
     if (changesAnswer(operations, i, read)) return i;
     if (fate[best] !== Fate.ordered || place[i]! > place[best]!) best = i;
@@ -144,12 +179,23 @@ export function checkSync({ operations }: History, timeline: Timeline, findings:
       behind.delete(floor.sync);
       const isDeposed = epochOf(place[i] as Zxid) < epochOf(newestAt(i) as Zxid);
       const kind =
-        KINDS[missesChange(operations, timeline, i, place[floor.seen]!) ? (isDeposed ? "deposed" : "stale") : "behind"];
-      const missed = findings.isFull(kind.anomaly) ? floor.seen : missedBy(operations, timeline, i, floor);
+        KINDS[
+          missesChange(operations, timeline, i, place[floor.seen]!)
+            ? isDeposed
+              ? "deposed"
+              : "stale"
+            : "behind"
+        ];
+      const missed = findings.isFull(kind.anomaly)
+        ? floor.seen
+        : missedBy(operations, timeline, i, floor);
       findings.add({
         ...kind,
         rule: "7 sync",
-        summary: `${describeOp(operations, i)} reads at ${hex(place[i]!)}, though ${describeOp(operations, missed)} had been answered at ${hex(place[missed]!)} before the sync ahead of it was sent.`,
+        summary:
+          `${describeOp(operations, i)} reads at ${hex(place[i]!)}, ` +
+          `though ${describeOp(operations, missed)} had been answered at ${hex(place[missed]!)} ` +
+          "before the sync ahead of it was sent.",
         ops: [i, floor.sync, missed],
         line: operations.completeLine[i]!,
         zxid: place[i]!,
@@ -161,7 +207,12 @@ export function checkSync({ operations }: History, timeline: Timeline, findings:
 }
 
 /** Whether a write after a read's zxid and up to this one would have changed its answer. */
-function missesChange(operations: Operations, { zxids, op, place }: Timeline, read: number, upTo: number): boolean {
+function missesChange(
+  operations: Operations,
+  { zxids, op, place }: Timeline,
+  read: number,
+  upTo: number,
+): boolean {
   return op
     .subarray(lowerBound(zxids, place[read]! + 1), lowerBound(zxids, upTo + 1))
     .some((i) => i >= 0 && changesAnswer(operations, i, read));
@@ -175,15 +226,29 @@ function changesAnswer(operations: Operations, write: number, read: number): boo
   return operations.outcome[write] !== Outcome.fail && effectsOf(operations, write).some(isSeen);
 }
 
-/** The reads after such a sync are not necessarily stale, because the server may have caught up in between. */
-function addBehind(operations: Operations, timeline: Timeline, i: number, seen: number, findings: Findings): void {
+/**
+ * The reads after such a sync are not necessarily stale, because the server may have caught up in
+ * between.
+ */
+function addBehind(
+  operations: Operations,
+  timeline: Timeline,
+  i: number,
+  seen: number,
+  findings: Findings,
+): void {
   const { place } = timeline;
   const kind = KINDS.behind;
-  const missed = findings.isFull(kind.anomaly) ? seen : missedBy(operations, timeline, i, { seen, sync: i });
+  const missed = findings.isFull(kind.anomaly)
+    ? seen
+    : missedBy(operations, timeline, i, { seen, sync: i });
   findings.add({
     ...kind,
     rule: "7 sync",
-    summary: `${describeOp(operations, i)} was answered at ${hex(place[i]!)}, though ${describeOp(operations, missed)} had been answered at ${hex(place[missed]!)} before it was sent.`,
+    summary:
+      `${describeOp(operations, i)} was answered at ${hex(place[i]!)}, though ` +
+      `${describeOp(operations, missed)} had been answered at ` +
+      `${hex(place[missed]!)} before it was sent.`,
     ops: [i, missed],
     line: operations.completeLine[i]!,
     zxid: place[i]!,

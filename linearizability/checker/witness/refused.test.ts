@@ -1,4 +1,7 @@
-/** A request that the leader refuses before ordering it gets a zxid, but no position in its client's order. */
+/**
+ * A request that the leader refuses before ordering it gets a zxid, but no position in its client's
+ * order.
+ */
 import { expect, test } from "vitest";
 import { makeZxid } from "../../../spec/vocabulary.ts";
 import { ErrorCode } from "../../../src/common/protocol/error-codes.ts";
@@ -17,8 +20,8 @@ function judge(writer: HistoryWriter) {
 }
 
 /**
- * A request is delayed on a blocked connection while its client continues elsewhere; then the old server receives the
- * request.
+ * A request is delayed on a blocked connection while its client continues elsewhere; then the old
+ * server receives the request.
  */
 function lateRequest(err: number) {
   const writer = new HistoryWriter();
@@ -29,7 +32,14 @@ function lateRequest(err: number) {
   writer.answer(writer.ask(actor, create("/next", "2", "persistent")));
   const zxid = makeZxid(1, writer.txns.length + 1);
   const body = { type: OpCode.error, err } as const;
-  writer.txns.push({ ...writer.txns[0]!, cxid: late.xid, zxid, type: OpCode.error, body, digest: null });
+  writer.txns.push({
+    ...writer.txns[0]!,
+    cxid: late.xid,
+    zxid,
+    type: OpCode.error,
+    body,
+    digest: null,
+  });
   return writer;
 }
 
@@ -51,10 +61,19 @@ test("the same applies to a late multi", () => {
   const errors = [ErrorCode.SESSIONMOVED, ErrorCode.RUNTIMEINCONSISTENCY];
   const txns = errors.map((err) => ({ type: OpCode.error, err }) as const);
   const body = { type: OpCode.multi, txns } as const;
-  writer.txns.push({ ...writer.txns[0]!, cxid: late.xid, zxid, type: OpCode.multi, body, digest: null });
+  writer.txns.push({
+    ...writer.txns[0]!,
+    cxid: late.xid,
+    zxid,
+    type: OpCode.multi,
+    body,
+    digest: null,
+  });
   expect(judge(writer)).toEqual([]);
 });
 
 test("a late request that was executed violates the order", () => {
-  expect(judge(lateRequest(ErrorCode.NODEEXISTS))).toContain("C2 FIFO client order: writes out of order");
+  expect(judge(lateRequest(ErrorCode.NODEEXISTS))).toContain(
+    "C2 FIFO client order: writes out of order",
+  );
 });

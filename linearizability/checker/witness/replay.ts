@@ -1,6 +1,7 @@
 /**
- * Rules 4 and 5: applies every write in the order of zxids to the reference tree, and compares every read with the tree
- * at its zxid. An answer must match exactly: error, created path, data, children, and all fields of the Stat.
+ * Rules 4 and 5: applies every write in the order of zxids to the reference tree, and compares
+ * every read with the tree at its zxid. An answer must match exactly: error, created path, data,
+ * children, and all fields of the Stat.
  */
 
 import { type Caller, may, shownAcl } from "../../../spec/models/permissions.ts";
@@ -35,7 +36,12 @@ const MAX_DIFFERENCES = 50;
 const NO_EFFECT: Outcome = { err: null };
 
 /** Errors that a read cannot return. */
-const WRITES_ONLY: ReadonlySet<string> = new Set(["NODEEXISTS", "BADVERSION", "NOTEMPTY", "NOCHILDRENFOREPHEMERALS"]);
+const WRITES_ONLY: ReadonlySet<string> = new Set([
+  "NODEEXISTS",
+  "BADVERSION",
+  "NOTEMPTY",
+  "NOCHILDRENFOREPHEMERALS",
+]);
 
 /** Returns false if the replay was stopped, so that the state after it is unknown. */
 export function replay(
@@ -76,14 +82,22 @@ class Replay {
   /** The last operation that differed from the reference tree. */
   #wrongOp = -1;
 
-  constructor(history: History, timeline: Timeline, watched: WatchedChanges, findings: Findings, settings: Settings) {
+  constructor(
+    history: History,
+    timeline: Timeline,
+    watched: WatchedChanges,
+    findings: Findings,
+    settings: Settings,
+  ) {
     this.#history = history;
     this.#timeline = timeline;
     this.#watched = watched;
     this.#findings = findings;
     this.#settings = settings;
     this.#recorded = new Set(
-      history.connections.map(({ session }) => BigInt.asIntN(64, BigInt(session))).filter((id) => id !== 0n),
+      history.connections
+        .map(({ session }) => BigInt.asIntN(64, BigInt(session)))
+        .filter((id) => id !== 0n),
     );
     this.#blind = timeline.txn === null ? new BlindReplay(history, timeline, this.#tree) : null;
   }
@@ -108,20 +122,36 @@ class Replay {
     const { operations } = this.#history;
     const i = op[row]!;
     const owner = operations.sessions.ids[session[row]!]! as SessionId;
-    const stamp = { session: owner, zxid, time: time[row]!, caller: i < 0 ? undefined : this.#callerOf(i) };
+    const stamp = {
+      session: owner,
+      zxid,
+      time: time[row]!,
+      caller: i < 0 ? undefined : this.#callerOf(i),
+    };
     if (this.#blind?.takes(i, zxid)) {
       this.#checkOwnZxid(i, zxid);
       return this.#watched.note(zxid, this.#blind.force(i, stamp));
     }
     const txn = this.#timeline.txn?.(row) ?? null;
     let write: Write | null = null;
-    if (i >= 0 && !this.#isBeyondModel(i)) write = requestOf(operations, i);
-    else if (txn !== null) write = writeOf(txn);
+    if (i >= 0 && !this.#isBeyondModel(i)) {
+      write = requestOf(operations, i);
+    } else if (txn !== null) {
+      write = writeOf(txn);
+    }
     if (write === null || (i < 0 && this.#isOfOthers(write, owner))) return;
     const ephemerals = txn?.type === OpCode.closeSession ? this.#tree.ephemeralsOf(owner) : null;
     if (txn !== null) this.#checkOwner(write, txn, owner, i, zxid);
-    if (txn?.body.type === OpCode.deleteContainer && !this.#tree.isRemovable(txn.body.path, txn.time))
-      this.#impossible(txn, `${txn.body.path} is neither a container that was emptied nor past its time to live`, zxid);
+    if (
+      txn?.body.type === OpCode.deleteContainer &&
+      !this.#tree.isRemovable(txn.body.path, txn.time)
+    ) {
+      this.#impossible(
+        txn,
+        `${txn.body.path} is neither a container that was emptied nor past its time to live`,
+        zxid,
+      );
+    }
     const outcome = this.#tree.write(write, stamp);
     if (this.#tree.changes.length > 0) this.#watched.note(zxid, inOrderOf(txn, this.#tree.changes));
     if (ephemerals !== null && txn !== null) this.#checkClose(ephemerals, txn, zxid);
@@ -136,7 +166,10 @@ class Replay {
     if (this.#wrongOp === i) this.#diverge(i, zxid);
   }
 
-  /** The servers have done something else than the reference tree. Answers that follow from what they did are no further anomalies. */
+  /**
+   * The servers have done something else than the reference tree. Answers that follow from what
+   * they did are no further anomalies.
+   */
   #diverge(i: number, zxid: number): void {
     for (const effect of effectsOf(this.#history.operations, i)) {
       this.#blamed.add(effect.path);
@@ -149,19 +182,27 @@ class Replay {
 
   #isOfOthers(write: Write, owner: SessionId): boolean {
     const { root } = this.#settings;
-    return root !== undefined && !this.#recorded.has(owner) && !("path" in write && write.path.startsWith(`${root}/`));
+    return (
+      root !== undefined &&
+      !this.#recorded.has(owner) &&
+      !("path" in write && write.path.startsWith(`${root}/`))
+    );
   }
 
   /** undefined if the request names identities. */
   #callerOf(i: number): Caller | undefined {
     const { acl, ops } = this.#history.operations.extra[i]!;
-    const isKnown = isForAnyone(acl) && (ops?.every(({ args }) => !("acl" in args) || isForAnyone(args.acl)) ?? true);
+    const isKnown =
+      isForAnyone(acl) &&
+      (ops?.every(({ args }) => !("acl" in args) || isForAnyone(args.acl)) ?? true);
     return isKnown ? this.#settings.caller : undefined;
   }
 
   #isBeyondModel(i: number): boolean {
     const { outcome, err } = this.#history.operations;
-    return outcome[i] === Ended.fail && BEYOND_MODEL.has(err[i]!) && this.#callerOf(i) === undefined;
+    return (
+      outcome[i] === Ended.fail && BEYOND_MODEL.has(err[i]!) && this.#callerOf(i) === undefined
+    );
   }
 
   #isFirst(i: number): boolean {
@@ -180,7 +221,9 @@ class Replay {
     if (this.#isBeyondModel(i)) return;
     if (operations.op[i] === Op.multi) return this.#checkMulti(i, outcome.results ?? []);
     if (operations.outcome[i] === Ended.fail) {
-      if (outcome.err !== operations.err[i]) this.#wrongWrite(i, outcome.err ?? "success", operations.err[i]!);
+      if (outcome.err !== operations.err[i]) {
+        this.#wrongWrite(i, outcome.err ?? "success", operations.err[i]!);
+      }
       return;
     }
     if (outcome.err !== null) return this.#wrongWrite(i, outcome.err, "success");
@@ -224,8 +267,17 @@ class Replay {
       if (result.path !== undefined && result.path !== outcome.path) {
         return this.#wrongWrite(i, outcome.path ?? "", result.path, "C3");
       }
-      if (result.stat !== undefined && outcome.stat !== undefined && result.stat.version !== outcome.stat.version) {
-        return this.#wrongWrite(i, `version ${outcome.stat.version}`, `version ${result.stat.version}`, "C3");
+      if (
+        result.stat !== undefined &&
+        outcome.stat !== undefined &&
+        result.stat.version !== outcome.stat.version
+      ) {
+        return this.#wrongWrite(
+          i,
+          `version ${outcome.stat.version}`,
+          `version ${result.stat.version}`,
+          "C3",
+        );
       }
     }
   }
@@ -244,10 +296,15 @@ class Replay {
     if (this.#isBeyondModel(i)) return errors || operations.outcome[i] !== Ended.fail;
     const shouldFail = failed(outcome);
     let difference: [expected: string, actual: string] | null = null;
-    if (shouldFail !== errors)
+    if (shouldFail !== errors) {
       difference = [describeOutcome(outcome), errors ? operations.err[i] || "an error" : "success"];
-    else if (!errors) difference = this.#txnDifference(i, txn, outcome);
-    else if (txn.body.type === OpCode.error && outcome.err !== null && txn.body.err !== ErrorCode[outcome.err]) {
+    } else if (!errors) {
+      difference = this.#txnDifference(i, txn, outcome);
+    } else if (
+      txn.body.type === OpCode.error &&
+      outcome.err !== null &&
+      txn.body.err !== ErrorCode[outcome.err]
+    ) {
       difference = [outcome.err, `error ${txn.body.err}`];
     }
     if (difference === null) return true;
@@ -256,20 +313,27 @@ class Replay {
     const isNumber = expected.startsWith("version ") || expected.startsWith("/");
     const own = shouldFail !== errors ? "C1" : isNumber ? "C10" : "Z1";
     const hint = operations.op[i] === Op.multi ? "C3" : own;
-    this.#findings.add(blameWrite(this.#history, this.#timeline, i, expected, `${actual} (in the log)`, hint));
+    this.#findings.add(
+      blameWrite(this.#history, this.#timeline, i, expected, `${actual} (in the log)`, hint),
+    );
     return false;
   }
 
   #txnDifference(i: number, { body }: Txn, outcome: Outcome): [string, string] | null {
     const { operations } = this.#history;
     if (body.type === OpCode.setData) {
-      if (body.version !== outcome.stat?.version)
+      if (body.version !== outcome.stat?.version) {
         return [`version ${outcome.stat?.version}`, `version ${body.version}`];
-      if (textOf(body.data) !== operations.data[i]) return [quote(operations.data[i]!), quote(textOf(body.data))];
+      }
+      if (textOf(body.data) !== operations.data[i]) {
+        return [quote(operations.data[i]!), quote(textOf(body.data))];
+      }
     }
     if (body.type === OpCode.create || body.type === OpCode.create2) {
       if (body.path !== outcome.path) return [outcome.path ?? "", body.path];
-      if (textOf(body.data) !== operations.data[i]) return [quote(operations.data[i]!), quote(textOf(body.data))];
+      if (textOf(body.data) !== operations.data[i]) {
+        return [quote(operations.data[i]!), quote(textOf(body.data))];
+      }
     }
     return null;
   }
@@ -283,14 +347,31 @@ class Replay {
     if (write.op === "createSession") {
       if (!sessions.has(owner)) return;
       this.#sessionFault("S1 sessions are transactions", "session created twice", owner, i, zxid);
-    } else if (!sessions.has(owner) && owner !== 0n && this.#timeline.complete && txn.type !== OpCode.error) {
+    } else if (
+      !sessions.has(owner) &&
+      owner !== 0n &&
+      this.#timeline.complete &&
+      txn.type !== OpCode.error
+    ) {
       // A session may be closed twice, by its client and by expiry at the same time.
       if (write.op === "closeSession" || isFailedMulti(txn)) return;
-      // A local session may write anything but ephemeral nodes; rule 11 checks that it was not closed.
-      if (this.#settings.localSessions && !(write.op === "create" && String(write.mode).startsWith("ephemeral")))
+      // A local session may write anything but ephemeral nodes; rule 11 checks that it was not
+      // closed.
+      if (
+        this.#settings.localSessions &&
+        !(write.op === "create" && String(write.mode).startsWith("ephemeral"))
+      ) {
         return;
+      }
       const session = operations.sessions.text(owner);
-      this.#sessionFault("S3 expiry is final", "write after the session's end", owner, i, zxid, session);
+      this.#sessionFault(
+        "S3 expiry is final",
+        "write after the session's end",
+        owner,
+        i,
+        zxid,
+        session,
+      );
     }
   }
 
@@ -325,7 +406,9 @@ class Replay {
       property: "S4 a close deletes exactly the session's ephemerals",
       rule: "10 sessions",
       anomaly: "close deletes the wrong nodes",
-      summary: `The close of ${this.#history.operations.sessions.text(sessionId)} at ${formatZxid(zxid as Zxid)} deletes ${actual}; the session owns ${expected}.`,
+      summary:
+        `The close of ${this.#history.operations.sessions.text(sessionId)} at ` +
+        `${formatZxid(zxid as Zxid)} deletes ${actual}; the session owns ${expected}.`,
       expected,
       actual,
       ops: [],
@@ -341,7 +424,9 @@ class Replay {
       property: "Z1 integrity",
       rule: "4 replay",
       anomaly: "txn that cannot be applied",
-      summary: `Txn ${formatZxid(zxid)} (type ${body.type}) cannot be applied to the tree at its place: ${reason}.`,
+      summary:
+        `Txn ${formatZxid(zxid)} (type ${body.type}) cannot be applied to the tree at ` +
+        `its place: ${reason}.`,
       ops: [],
       line: -1,
       zxid: at,
@@ -364,15 +449,25 @@ class Replay {
     }
     const node = this.#tree.nodes.get(path);
     if (node === undefined || err !== "") {
-      if (node !== undefined) this.#wrongRead(i, `a node with ${this.#describeNode(path)}`, "NONODE");
-      else if (err === "") this.#wrongRead(i, "NONODE", this.#describeRead(i));
+      if (node !== undefined) {
+        this.#wrongRead(i, `a node with ${this.#describeNode(path)}`, "NONODE");
+      } else if (err === "") {
+        this.#wrongRead(i, "NONODE", this.#describeRead(i));
+      }
       return;
     }
     if (operations.op[i] === Op.getData && operations.data[i] !== node.data) {
-      return this.#wrongRead(i, `${quote(node.data)}, ${this.#describeNode(path)}`, this.#describeRead(i));
+      return this.#wrongRead(
+        i,
+        `${quote(node.data)}, ${this.#describeNode(path)}`,
+        this.#describeRead(i),
+      );
     }
     if (operations.op[i] === Op.getChildren && !this.#isListOf(i, node)) {
-      const { expected, actual } = describeDifference([...node.children], operations.extra[i]!.children ?? []);
+      const { expected, actual } = describeDifference(
+        [...node.children],
+        operations.extra[i]!.children ?? [],
+      );
       return this.#wrongRead(i, expected, actual);
     }
     if (this.#isStatOf(i, node)) return;
@@ -386,8 +481,11 @@ class Replay {
     const acl = this.#tree.nodes.get(path)?.acl;
     if (caller === undefined || !isForAnyone(acl)) return;
     const mayRead =
-      acl === undefined || (op[i] === Op.getACL ? shownAcl(caller, acl) !== null : may(caller, "read", acl));
-    if (mayRead !== (err === "")) return this.#wrongRead(i, mayRead ? "no refusal" : "NOAUTH", err || "an answer");
+      acl === undefined ||
+      (op[i] === Op.getACL ? shownAcl(caller, acl) !== null : may(caller, "read", acl));
+    if (mayRead !== (err === "")) {
+      return this.#wrongRead(i, mayRead ? "no refusal" : "NOAUTH", err || "an answer");
+    }
     if (op[i] !== Op.getACL || err !== "" || acl === undefined) return;
     const [expected, actual] = [acl, extra[i]!.acl ?? []].map(
       (list) => `permissions ${list.map(({ perms }) => perms)}`,
@@ -398,8 +496,9 @@ class Replay {
   #isListOf(i: number, node: ModelNode): boolean {
     const { operations } = this.#history;
     const { uncertain, place } = this.#timeline;
-    if (this.#blind !== null && uncertain.list(operations.path[i]!, place[i]!))
+    if (this.#blind !== null && uncertain.list(operations.path[i]!, place[i]!)) {
       return this.#blind.fitsChildren(i, node);
+    }
     return sameNames(operations.extra[i]!.children ?? [], node.children);
   }
 
@@ -439,20 +538,32 @@ class Replay {
     const { operations } = this.#history;
     const stat = operations.statOf(i);
     const data = operations.op[i] === Op.getData ? `${quote(operations.data[i]!)}, ` : "";
-    return stat === null ? `${data}a node` : `${data}version ${stat.version}, mzxid ${formatZxid(stat.mzxid as Zxid)}`;
+    return stat === null
+      ? `${data}a node`
+      : `${data}version ${stat.version}, mzxid ${formatZxid(stat.mzxid as Zxid)}`;
   }
 
   /** The first field that differs. Unknown times are not compared. */
-  #statDifference(i: number, expected: ClientStat | null): { expected: string; actual: string } | null {
+  #statDifference(
+    i: number,
+    expected: ClientStat | null,
+  ): { expected: string; actual: string } | null {
     const { operations } = this.#history;
     const row = operations.stat[i]!;
     if (row < 0 || expected === null) return null;
     const { stats, sessions } = operations;
     const at = row * STAT_WIDTH;
-    const differs = (field: string, wanted: number, found: number): { expected: string; actual: string } | null =>
+    const differs = (
+      field: string,
+      wanted: number,
+      found: number,
+    ): { expected: string; actual: string } | null =>
       wanted === found || Number.isNaN(wanted)
         ? null
-        : { expected: `${field} ${shown(field, wanted)}`, actual: `${field} ${shown(field, found)}` };
+        : {
+            expected: `${field} ${shown(field, wanted)}`,
+            actual: `${field} ${shown(field, found)}`,
+          };
     const owner = sessions.ids[stats[at + 8]!]!;
     if (owner !== expected.ephemeralOwner && !ownerOfOtherKind(owner)) {
       return {
@@ -468,7 +579,12 @@ class Replay {
       differs("dataLength", expected.dataLength, stats[at + 9]!) ??
       differs("ctime", expected.ctime, stats[at + 3]!) ??
       differs("mtime", expected.mtime, stats[at + 4]!);
-    if (own !== null || this.#timeline.uncertain.list(operations.path[i]!, this.#timeline.place[i]!)) return own;
+    if (
+      own !== null ||
+      this.#timeline.uncertain.list(operations.path[i]!, this.#timeline.place[i]!)
+    ) {
+      return own;
+    }
     return (
       differs("cversion", expected.cversion, stats[at + 6]!) ??
       differs("pzxid", expected.pzxid, stats[at + 2]!) ??
@@ -477,7 +593,8 @@ class Replay {
   }
 }
 
-const isForAnyone = (acl: readonly { scheme: string }[] = []): boolean => acl.every(({ scheme }) => scheme === "world");
+const isForAnyone = (acl: readonly { scheme: string }[] = []): boolean =>
+  acl.every(({ scheme }) => scheme === "world");
 
 /** Containers and TTL nodes have owners that are not sessions; the model shows 0 for them. */
 function ownerOfOtherKind(owner: bigint): boolean {
@@ -490,11 +607,19 @@ function failed({ err, results }: Outcome): boolean {
 }
 
 function describeOutcome(outcome: Outcome = NO_EFFECT): string {
-  if (outcome.results !== undefined) return outcome.results.map(({ err }) => err ?? "OK").join(", ");
+  if (outcome.results !== undefined) {
+    return outcome.results.map(({ err }) => err ?? "OK").join(", ");
+  }
   return outcome.err ?? outcome.path ?? "success";
 }
 
-function describeStat({ version, mzxid }: { readonly version: number; readonly mzxid: number }): string {
+function describeStat({
+  version,
+  mzxid,
+}: {
+  readonly version: number;
+  readonly mzxid: number;
+}): string {
   return `version ${version}, mzxid ${formatZxid(mzxid as Zxid)}`;
 }
 
@@ -507,6 +632,7 @@ function inOrderOf(txn: Txn | null, changes: readonly Change[]): readonly Change
   if (txn?.body.type !== OpCode.closeSession || txn.body.paths === null) return changes;
   const ranks = new Map(txn.body.paths.map((path, at) => [path, at]));
   // The change of a parent follows the deletion of its child.
-  const rankOf = (at: number) => ranks.get(changes[changes[at]!.kind === "deleted" ? at : at - 1]!.path) ?? ranks.size;
+  const rankOf = (at: number) =>
+    ranks.get(changes[changes[at]!.kind === "deleted" ? at : at - 1]!.path) ?? ranks.size;
   return [...changes.keys()].sort((a, b) => rankOf(a) - rankOf(b)).map((at) => changes[at]!);
 }

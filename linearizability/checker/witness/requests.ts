@@ -36,12 +36,19 @@ export function requestOf(operations: Operations, i: number): Write | null {
 
 function subRequest({ op, args }: SubOperation): SubWrite {
   if (op !== "create") return { op, ...args } as SubWrite;
-  return { op, path: args.path, data: args.data, acl: args.acl ?? OPEN, mode: modeOf(args.mode, args.ttlMs) };
+  return {
+    op,
+    path: args.path,
+    data: args.data,
+    acl: args.acl ?? OPEN,
+    mode: modeOf(args.mode, args.ttlMs),
+  };
 }
 
 function modeOf(mode: ModeName, ttlMs = 0): CreateMode {
-  if (mode === "persistentWithTTL" || mode === "persistentSequentialWithTTL")
+  if (mode === "persistentWithTTL" || mode === "persistentSequentialWithTTL") {
     return { ttlMs, isSequential: mode.includes("Sequential") };
+  }
   return mode;
 }
 
@@ -87,7 +94,11 @@ function subWriteOf(body: SubTxn | TxnBody): SubWrite | null {
 }
 
 function createOf(
-  { path, data, acl }: { readonly path: string; readonly data: Buffer | null; readonly acl: readonly Acl[] },
+  {
+    path,
+    data,
+    acl,
+  }: { readonly path: string; readonly data: Buffer | null; readonly acl: readonly Acl[] },
   mode: CreateMode,
 ): SubWrite {
   return { op: "create", path, data: textOf(data), acl, mode };

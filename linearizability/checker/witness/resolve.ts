@@ -17,7 +17,12 @@ interface Headers {
   readonly type: Int32Array;
 }
 
-export function resolveByLog(history: History, log: MergedLog, findings: Findings, localSessions = false): Timeline {
+export function resolveByLog(
+  history: History,
+  log: MergedLog,
+  findings: Findings,
+  localSessions = false,
+): Timeline {
   return new Resolver(history, log, findings).run(localSessions);
 }
 
@@ -48,18 +53,27 @@ class Resolver {
     // A server in read-only mode creates local sessions, whatever the setting.
     const readOnly = this.#history.connections.filter(({ state }) => state === "readOnly");
     const ofReadOnly = new Set(readOnly.map((line) => operations.sessions.index(line.session)));
-    const isLocal = (index: number) => (localSessions || ofReadOnly.has(index)) && !global.has(index);
+    const isLocal = (index: number) =>
+      (localSessions || ofReadOnly.has(index)) && !global.has(index);
     const closesLocally = (i: number): boolean =>
       operations.op[i] === Op.closeSession && isLocal(operations.session[i]!);
     const open: number[] = [];
     for (let i = 0; i < operations.count; i++) {
       const outcome = operations.outcome[i];
       if (!isWrite(operations.op[i]!) || closesLocally(i)) {
-        if (outcome !== Outcome.info && operations.zxid[i]! > 0) this.#settle(i, Fate.observed, operations.zxid[i]!);
-      } else if (outcome === Outcome.ok || (outcome === Outcome.fail && isOrderedError(operations.err[i]!))) {
+        if (outcome !== Outcome.info && operations.zxid[i]! > 0) {
+          this.#settle(i, Fate.observed, operations.zxid[i]!);
+        }
+      } else if (
+        outcome === Outcome.ok ||
+        (outcome === Outcome.fail && isOrderedError(operations.err[i]!))
+      ) {
         // Without a zxid, the request never left the client.
-        if (operations.zxid[i]! > 0) this.#acknowledged(i);
-        else open.push(i);
+        if (operations.zxid[i]! > 0) {
+          this.#acknowledged(i);
+        } else {
+          open.push(i);
+        }
       } else {
         open.push(i);
       }
@@ -92,14 +106,18 @@ class Resolver {
     const { operations } = this.#history;
     const zxid = operations.zxid[i]!;
     const row = this.#log.find(zxid);
-    if (row < 0) return this.#log.hides(zxid) ? this.#settle(i, Fate.ordered, zxid) : this.#lost(i, zxid);
+    if (row < 0) {
+      return this.#log.hides(zxid) ? this.#settle(i, Fate.ordered, zxid) : this.#lost(i, zxid);
+    }
     const other = this.#op[row]!;
     if (other >= 0) {
       this.#findings.add({
         property: "Z3 total order",
         rule: "3 uniqueness",
         anomaly: "two writes with one zxid",
-        summary: `Two writes were both answered with ${hex(zxid)}: ${this.#name(other)} and ${this.#name(i)}.`,
+        summary:
+          `Two writes were both answered with ${hex(zxid)}: ` +
+          `${this.#name(other)} and ${this.#name(i)}.`,
         ops: [i, other],
         line: operations.completeLine[i]!,
         zxid,
@@ -107,7 +125,10 @@ class Resolver {
       return;
     }
     const { session, cxid } = this.#headers;
-    if (session[row] !== operations.session[i] || (operations.xid[i] !== 0 && cxid[row] !== operations.xid[i])) {
+    if (
+      session[row] !== operations.session[i] ||
+      (operations.xid[i] !== 0 && cxid[row] !== operations.xid[i])
+    ) {
       this.#findings.add({
         property: "C1 linearizable writes",
         rule: "1 logs",
@@ -128,13 +149,19 @@ class Resolver {
     const { operations } = this.#history;
     const wasRefused = operations.outcome[i] === Outcome.fail;
     const holders = this.#log.orphans.get(zxid);
-    const where = holders === undefined ? "No log has it" : `Only ${holders} has it, and was left behind by the others`;
+    const where =
+      holders === undefined
+        ? "No log has it"
+        : `Only ${holders} has it, and was left behind by the others`;
     this.#findings.add({
       property: "C5 durability",
       rule: "1 logs",
-      // A lost refusal changed nothing, but it had a position in the order, so the txns after it may be lost too.
+      // A lost refusal changed nothing, but it had a position in the order, so the txns after it
+      // may be lost too.
       anomaly: wasRefused ? "lost refusal" : "lost write",
-      summary: `${this.#name(i)} was ${wasRefused ? "refused" : "acknowledged"} at ${hex(zxid)}. ${where}.`,
+      summary:
+        `${this.#name(i)} was ${wasRefused ? "refused" : "acknowledged"} at ` +
+        `${hex(zxid)}. ${where}.`,
       ops: [i],
       line: operations.completeLine[i]!,
       zxid,
@@ -147,12 +174,16 @@ class Resolver {
     const { session, cxid, type } = this.#headers;
     const unclaimed = new Map<number, number[]>();
     for (let row = 0; row < this.#log.count; row++) {
-      // Creations and expirations of sessions have cxid 0; a client's own closeSession has another one.
+      // Creations and expirations of sessions have cxid 0; a client's own closeSession has another
+      // one.
       if (this.#op[row]! >= 0 || (isSessionTxn(type[row]!) && cxid[row] === 0)) continue;
       const key = keyOf(session[row]!, cxid[row]!);
       const rows = unclaimed.get(key);
-      if (rows === undefined) unclaimed.set(key, [row]);
-      else rows.push(row);
+      if (rows === undefined) {
+        unclaimed.set(key, [row]);
+      } else {
+        rows.push(row);
+      }
     }
     return unclaimed;
   }
@@ -161,12 +192,15 @@ class Resolver {
     const { operations } = this.#history;
     const row = unclaimed.get(keyOf(operations.session[i]!, operations.xid[i]!))?.shift();
     if (row === undefined) {
-      if (operations.outcome[i] === Outcome.info && this.#log.gaps.length > 0) this.#fate[i] = Fate.unknown;
+      if (operations.outcome[i] === Outcome.info && this.#log.gaps.length > 0) {
+        this.#fate[i] = Fate.unknown;
+      }
       return;
     }
     const zxid = this.#log.zxids[row]!;
     const refusal = this.#refusal(row);
-    // A late request of a session that has moved gets a zxid, but no position in its client's order.
+    // A late request of a session that has moved gets a zxid, but no position in its client's
+    // order.
     if (refusal !== null && !isOrderedError(refusal)) return;
     // The client received no answer, and the model would have executed the request.
     if (refusal !== null && BEYOND_MODEL.has(refusal)) return this.#settle(i, Fate.refused, -1);
@@ -194,7 +228,9 @@ class Resolver {
     const { body } = this.#log.txn(row);
     if (body.type === OpCode.error) return errorName(body.err);
     const subs = body.type === OpCode.multi ? body.txns : [];
-    for (const sub of subs) if (sub.type === OpCode.error && sub.err < ErrorCode.OK) return errorName(sub.err);
+    for (const sub of subs) {
+      if (sub.type === OpCode.error && sub.err < ErrorCode.OK) return errorName(sub.err);
+    }
     return null;
   }
 
@@ -215,8 +251,11 @@ class Resolver {
       for (const row of rows) {
         const { session, cxid, type } = this.#headers;
         if (recorded[session[row]!] !== 1 || type[row] === OpCode.deleteContainer) continue;
-        // A leader creates one when it transfers the leadership and when a session moves. It changes nothing.
-        if ((session[row] === nobody || cxid[row] === MOVE_CXID) && type[row] === OpCode.error) continue;
+        // A leader creates one when it transfers the leadership and when a session moves. It
+        // changes nothing.
+        if ((session[row] === nobody || cxid[row] === MOVE_CXID) && type[row] === OpCode.error) {
+          continue;
+        }
         const zxid = this.#log.zxids[row]!;
         const twin = claimed.get(keyOf(session[row]!, cxid[row]!));
         const txn = describeTxn(this.#log.txn(row));
@@ -227,7 +266,8 @@ class Resolver {
           summary:
             twin === undefined
               ? `Txn ${hex(zxid)} is of a request that its client never made: ${txn}.`
-              : `${this.#name(twin)} is in the log as ${hex(this.#place[twin]!)} and again as ${hex(zxid)}.`,
+              : `${this.#name(twin)} is in the log as ${hex(this.#place[twin]!)} and ` +
+                `again as ${hex(zxid)}.`,
           actual: txn,
           ops: twin === undefined ? [] : [twin],
           line: -1,

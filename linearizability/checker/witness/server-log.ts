@@ -1,12 +1,17 @@
 /**
- * The txn log of one server as columns: its txns, and where their bytes are. It is read with the production code for
- * the file format, but without recovery: here, a damaged record ends the file, and nothing after it counts as evidence.
+ * The txn log of one server as columns: its txns, and where their bytes are. It is read with the
+ * production code for the file format, but without recovery: here, a damaged record ends the file,
+ * and nothing after it counts as evidence.
  */
 import { readdirSync, readFileSync, statSync } from "node:fs";
 import { join } from "node:path";
 import { counterOf, epochOf, type Zxid } from "../../../spec/vocabulary.ts";
 import { OperatingError } from "../../../src/common/errors.ts";
-import { parseLogName, parseSnapshotName, type SnapshotFile } from "../../../src/server/persistence/file-names.ts";
+import {
+  parseLogName,
+  parseSnapshotName,
+  type SnapshotFile,
+} from "../../../src/server/persistence/file-names.ts";
 import {
   isLogHeader,
   LOG_HEADER_BYTES,
@@ -23,7 +28,10 @@ export interface ServerLog {
   readonly server: number;
   /** "server 2", or "server 2, before-1" for a copy taken during the run. */
   readonly name: string;
-  /** Whether this is the log at the end of the run; only those must agree with each other completely. */
+  /**
+   * Whether this is the log at the end of the run; only those must agree with each other
+   * completely.
+   */
   readonly final: boolean;
   /** Ascending. */
   readonly zxids: Float64Array;
@@ -37,10 +45,17 @@ export interface ServerLog {
   readonly snapshots: readonly (SnapshotFile & Pick<Source, "read">)[];
   /** Indices of txns before which part of the log could not be read. */
   readonly torn: ReadonlySet<number>;
-  /** Whether nothing preceded its first txn: the server started with an empty tree, and all logs since then exist. */
+  /**
+   * Whether nothing preceded its first txn: the server started with an empty tree, and all logs
+   * since then exist.
+   */
   readonly startsEmpty: boolean;
   /** Records whose zxid is not larger than the previous one's. */
-  readonly backwards: readonly { readonly zxid: number; readonly after: number; readonly file: string }[];
+  readonly backwards: readonly {
+    readonly zxid: number;
+    readonly after: number;
+    readonly file: string;
+  }[];
   /** Sentences about unreadable parts. */
   readonly damage: readonly string[];
 }
@@ -50,20 +65,28 @@ export function entryAt(log: ServerLog, index: number): Buffer {
 }
 
 /**
- * One log for each folder below `folder` that contains log files or snapshots: the server's own, and copies named
- * `before-<n>`.
+ * One log for each folder below `folder` that contains log files or snapshots: the server's own,
+ * and copies named `before-<n>`.
  */
 export function readServerLogs(server: number, folder: string): ServerLog[] {
   const sources = new Map<string, Source[]>();
   const visit = (directory: string, copy: string): void => {
     for (const entry of readdirSync(directory, { withFileTypes: true })) {
       const path = join(directory, entry.name);
-      if (entry.isDirectory()) visit(path, /^before-/.test(entry.name) ? entry.name : copy);
-      else if (/^(log|snapshot)\./.test(entry.name)) {
-        const source = { name: entry.name, size: statSync(path).size, read: () => readFileSync(path) };
+      if (entry.isDirectory()) {
+        visit(path, /^before-/.test(entry.name) ? entry.name : copy);
+      } else if (/^(log|snapshot)\./.test(entry.name)) {
+        const source = {
+          name: entry.name,
+          size: statSync(path).size,
+          read: () => readFileSync(path),
+        };
         const others = sources.get(copy);
-        if (others === undefined) sources.set(copy, [source]);
-        else others.push(source);
+        if (others === undefined) {
+          sources.set(copy, [source]);
+        } else {
+          others.push(source);
+        }
       }
     }
   };
@@ -73,21 +96,32 @@ export function readServerLogs(server: number, folder: string): ServerLog[] {
 
 /** `copy`: the name of a copy that was taken during the run; "" for the files at its end. */
 export function logOfFiles(server: number, copy: string, files: readonly Source[]): ServerLog {
-  const builder = new ServerLogBuilder(server, copy === "" ? `server ${server}` : `server ${server}, ${copy}`);
+  const builder = new ServerLogBuilder(
+    server,
+    copy === "" ? `server ${server}` : `server ${server}, ${copy}`,
+  );
   const logs = files.flatMap((file) => named(file, parseLogName));
   for (const { read, name } of logs.sort((a, b) => a.zxid - b.zxid)) builder.file(name, read());
-  const snapshots = files.flatMap((file) => named(file, parseSnapshotName)).sort((a, b) => a.zxid - b.zxid);
+  const snapshots = files
+    .flatMap((file) => named(file, parseSnapshotName))
+    .sort((a, b) => a.zxid - b.zxid);
   return builder.finish(copy === "", snapshots, startOf(snapshots));
 }
 
-/** Reads a log from the bytes of its files, oldest first. For tests, and for logs contained in a history. */
+/**
+ * Reads a log from the bytes of its files, oldest first. For tests, and for logs contained in a
+ * history.
+ */
 export function serverLogOf(server: number, files: readonly Buffer[]): ServerLog {
   const builder = new ServerLogBuilder(server, `server ${server}`);
   for (const [index, bytes] of files.entries()) builder.file(`log ${index + 1}`, bytes);
   return builder.finish(true, [], 0);
 }
 
-/** Zxid of the empty tree with which the server started; -1 if unknown, because the oldest snapshots are missing. */
+/**
+ * Zxid of the empty tree with which the server started; -1 if unknown, because the oldest snapshots
+ * are missing.
+ */
 function startOf([oldest]: ServerLog["snapshots"]): number {
   if (oldest === undefined) return -1;
   return oldest.zxid === 0 || isEmptyTree(oldest.read()) ? oldest.zxid : -1;
@@ -130,16 +164,25 @@ class ServerLogBuilder {
     const length = lengthWithoutZeros(padded);
     if (length === 0) return;
     if (!isLogHeader(padded)) return this.#unreadable(`${this.#name}: ${name} has no header`);
-    // Preallocated files consist mostly of zeros. A few are kept, because an entry may end with zeros.
+    // Preallocated files consist mostly of zeros. A few are kept, because an entry may end with
+    // zeros.
     const isPadded = padded.length > length + KEPT_ZEROS;
     const bytes = isPadded ? Buffer.from(padded.subarray(0, length + KEPT_ZEROS)) : padded;
     const index = this.#files.push(bytes) - 1;
     const scanner = this.#scanner;
     scanner.reset(bytes, LOG_HEADER_BYTES);
     while (scanner.next()) {
-      if (scanner.zxid <= this.#last) this.#backwards.push({ zxid: scanner.zxid, after: this.#last, file: name });
-      else
-        this.#push(scanner.zxid, bytes.readUInt32BE(scanner.recordAt + 4), index, scanner.entryFrom, scanner.entryTo);
+      if (scanner.zxid <= this.#last) {
+        this.#backwards.push({ zxid: scanner.zxid, after: this.#last, file: name });
+      } else {
+        this.#push(
+          scanner.zxid,
+          bytes.readUInt32BE(scanner.recordAt + 4),
+          index,
+          scanner.entryFrom,
+          scanner.entryTo,
+        );
+      }
     }
     if (scanner.stop === "damaged" || lengthWithoutZeros(bytes.subarray(scanner.offset)) > 0) {
       this.#unreadable(`${this.#name}: ${name} cannot be read after offset ${scanner.offset}`);
@@ -219,7 +262,9 @@ function named<T extends { readonly name: string }>(
   return parsed === null ? [] : [{ ...parsed, read: file.read }];
 }
 
-/** Whether `next` directly follows `before`: counters start at 1 in each epoch and increase by one. */
+/**
+ * Whether `next` directly follows `before`: counters start at 1 in each epoch and increase by one.
+ */
 export function follows(before: number, next: number): boolean {
   if (epochOf(before as Zxid) === epochOf(next as Zxid)) return next === before + 1;
   return counterOf(next as Zxid) === 1;

@@ -17,7 +17,11 @@ class Client {
   skipped = -1;
 }
 
-export function checkSessionOrder({ operations }: History, timeline: Timeline, findings: Findings): void {
+export function checkSessionOrder(
+  { operations }: History,
+  timeline: Timeline,
+  findings: Findings,
+): void {
   const { fate, place } = timeline;
   const clients = new Map<number, Client>();
   const { outcome, conn, completeLine, zxid } = operations;
@@ -41,8 +45,8 @@ export function checkSessionOrder({ operations }: History, timeline: Timeline, f
   };
 
   for (let i = 0; i < operations.count; i++) {
-    // A request of the client library itself: each new connection starts with it, before the waiting requests of the
-    // application.
+    // A request of the client library itself: each new connection starts with it, before the
+    // waiting requests of the application.
     if (operations.op[i] === Op.setWatches) continue;
     const key = clientOf(operations, i);
     let client = clients.get(key);
@@ -54,9 +58,15 @@ export function checkSessionOrder({ operations }: History, timeline: Timeline, f
     const write = isWrite(operations.op[i]!);
     if (outcome[i] !== Outcome.info && zxid[i]! > 0) {
       const { answered, seen } = client;
-      // The client library sends its watches before all requests that waited for the new connection.
+      // The client library sends its watches before all requests that waited for the new
+      // connection.
       const queued = operations.op[i] !== Op.setWatches;
-      if (queued && answered >= 0 && conn[answered] === conn[i] && completeLine[answered]! > completeLine[i]!) {
+      if (
+        queued &&
+        answered >= 0 &&
+        conn[answered] === conn[i] &&
+        completeLine[answered]! > completeLine[i]!
+      ) {
         add("C2 FIFO client order", "replies out of order", i, answered, (it, that) => {
           return `${it} was answered before ${that}, which was asked for first on the same connection.`;
         });
@@ -64,7 +74,10 @@ export function checkSessionOrder({ operations }: History, timeline: Timeline, f
       if (queued) client.answered = i;
       if (seen >= 0 && zxid[i]! < zxid[seen]!) {
         add("C4 single system image", "zxid goes back", i, seen, (it, that) => {
-          return `${it} was answered at ${hex(zxid[i]!)} after ${that} at ${hex(zxid[seen]!)}: the client went back in time.`;
+          return (
+            `${it} was answered at ${hex(zxid[i]!)} after ${that} at ${hex(zxid[seen]!)}: ` +
+            "the client went back in time."
+          );
         });
       } else if (fate[i] === Fate.ordered && seen >= 0 && zxid[i] === zxid[seen]) {
         add("C2 FIFO client order", "effect before its turn", i, seen, (it, that) => {
@@ -79,12 +92,18 @@ export function checkSessionOrder({ operations }: History, timeline: Timeline, f
       const { written, skipped, seen } = client;
       if (fate[i] === Fate.resolved && seen >= 0 && place[i]! <= zxid[seen]!) {
         add("C2 FIFO client order", "effect before its turn", i, seen, (it, that) => {
-          return `${it} is txn ${hex(place[i]!)}, which ${that}, asked for before it, has already seen.`;
+          return (
+            `${it} is txn ${hex(place[i]!)}, which ${that}, asked for before it, ` +
+            "has already seen."
+          );
         });
       }
       if (written >= 0 && place[i]! < place[written]!) {
         add("C2 FIFO client order", "writes out of order", i, written, (it, that) => {
-          return `${it} took effect at ${hex(place[i]!)}, before ${that} at ${hex(place[written]!)}, which was asked for first.`;
+          return (
+            `${it} took effect at ${hex(place[i]!)}, before ${that} at ${hex(place[written]!)}, ` +
+            "which was asked for first."
+          );
         });
       }
       if (written < 0 || place[i]! > place[written]!) client.written = i;
@@ -93,15 +112,21 @@ export function checkSessionOrder({ operations }: History, timeline: Timeline, f
           return `${it} took effect, but not ${that}, sent before it on the same connection.`;
         });
       }
-    } else if (outcome[i] === Outcome.info && fate[i] === Fate.none && operations.xid[i] !== 0 && conn[i]! > 0) {
+    } else if (
+      outcome[i] === Outcome.info &&
+      fate[i] === Fate.none &&
+      operations.xid[i] !== 0 &&
+      conn[i]! > 0
+    ) {
       client.skipped = i;
     }
   }
 }
 
 /**
- * A client reports the last zxid it has seen, so that a server that is behind it refuses the connection. A zxid that is
- * too small is an error, even if by chance the server was not behind or no answer shows it.
+ * A client reports the last zxid it has seen, so that a server that is behind it refuses the
+ * connection. A zxid that is too small is an error, even if by chance the server was not behind or
+ * no answer shows it.
  */
 export function checkIntroductions({ operations, connections }: History, findings: Findings): void {
   const { completeLine, outcome, zxid } = operations;
@@ -109,7 +134,9 @@ export function checkIntroductions({ operations, connections }: History, finding
   if (introductions.length === 0) return;
   const byLine = new Int32Array(introductions.at(-1)!.line + 1).fill(-1);
   for (let i = 0; i < operations.count; i++) {
-    if (outcome[i] !== Outcome.info && completeLine[i]! < byLine.length) byLine[completeLine[i]!] = i;
+    if (outcome[i] !== Outcome.info && completeLine[i]! < byLine.length) {
+      byLine[completeLine[i]!] = i;
+    }
   }
   /** By client: the operation with the largest zxid in its answer. */
   const seen = new Map<number, number>();
@@ -121,13 +148,17 @@ export function checkIntroductions({ operations, connections }: History, finding
       const client = clientOf(operations, i);
       if (zxid[i]! > zxid[seen.get(client) ?? i]! || !seen.has(client)) seen.set(client, i);
     }
-    const i = seen.get(clientOf({ proc: [proc], session: [operations.sessions.index(session)] }, 0));
+    const i = seen.get(
+      clientOf({ proc: [proc], session: [operations.sessions.index(session)] }, 0),
+    );
     if (i === undefined || lastZxidSeen === undefined || lastZxidSeen >= zxid[i]!) continue;
     findings.add({
       property: "C4 single system image",
       rule: "8 session order",
       anomaly: "client forgets what it has seen",
-      summary: `p${proc} told its new server that it had seen ${hex(lastZxidSeen)}, after ${describeOp(operations, i)} at ${hex(zxid[i]!)}.`,
+      summary:
+        `p${proc} told its new server that it had seen ${hex(lastZxidSeen)}, ` +
+        `after ${describeOp(operations, i)} at ${hex(zxid[i]!)}.`,
       ops: [i],
       line,
       zxid: zxid[i]!,
@@ -136,11 +167,16 @@ export function checkIntroductions({ operations, connections }: History, finding
 }
 
 /** Clients close a connection after an answer that is invalid or out of order. */
-export function checkBrokenConnections({ operations, connections }: History, findings: Findings): void {
+export function checkBrokenConnections(
+  { operations, connections }: History,
+  findings: Findings,
+): void {
   for (const { broken, proc, conn, server, line } of connections) {
     if (broken === undefined) continue;
     const unanswered = (i: number): boolean =>
-      operations.proc[i] === proc && operations.conn[i] === conn && operations.outcome[i] === Outcome.info;
+      operations.proc[i] === proc &&
+      operations.conn[i] === conn &&
+      operations.outcome[i] === Outcome.info;
     let due = 0;
     while (due < operations.count && !unanswered(due)) due++;
     findings.add({

@@ -1,7 +1,8 @@
 /**
- * Rule 10, the part about time and clients: sessions are created and closed by txns, and the leader does not expire a
- * session whose client was heard in time. (For sessions that should have expired see `overdue-sessions.ts`. The replay
- * checks that nothing is executed after the end of a session, and that its ephemeral nodes are deleted.)
+ * Rule 10, the part about time and clients: sessions are created and closed by txns, and the leader
+ * does not expire a session whose client was heard in time. (For sessions that should have expired
+ * see `overdue-sessions.ts`. The replay checks that nothing is executed after the end of a session,
+ * and that its ephemeral nodes are deleted.)
  */
 import { formatZxid, type Zxid } from "../../../spec/vocabulary.ts";
 import { OpCode } from "../../../src/common/protocol/opcodes.ts";
@@ -14,7 +15,10 @@ import type { Timeline } from "./timeline.ts";
 
 /** Time in µs during which a fault can have consequences (an election, a slow disk). */
 const GRACE_US = 10_000_000;
-/** A session expires at the tick after its timeout, and a follower reports its clients every half tick. */
+/**
+ * A session expires at the tick after its timeout, and a follower reports its clients every half
+ * tick.
+ */
 const SLACK_TICKS = 2;
 /** Tolerance in µs, since the leader's wall clock may have been adjusted during the run. */
 const CLOCKS_US = 500_000;
@@ -22,7 +26,10 @@ const CLOCKS_US = 500_000;
 interface Session {
   readonly index: number;
   timeoutMs: number;
-  /** Time in µs of the last sign that a server had received something from the client, and the operation. */
+  /**
+   * Time in µs of the last sign that a server had received something from the client, and the
+   * operation.
+   */
   servedAt: number;
   servedOp: number;
   expiredLine: number;
@@ -48,7 +55,13 @@ export function checkSessions(
   for (const session of sessions.values()) {
     if (session.connectedLine < 0 || (localSessions && !session.created)) continue;
     const name = history.operations.sessions.text(history.operations.sessions.ids[session.index]!);
-    const add = (property: Property, anomaly: string, line: number, ops: number[], summary: string): void => {
+    const add = (
+      property: Property,
+      anomaly: string,
+      line: number,
+      ops: number[],
+      summary: string,
+    ): void => {
       const zxid = session.closed < 0 ? -1 : timeline.zxids[session.closed]!;
       findings.add({ property, rule: "10 sessions", anomaly, summary, ops, line, zxid });
     };
@@ -66,27 +79,48 @@ export function checkSessions(
     if (session.expiredLine >= 0 && session.closed < 0 && timeline.complete) {
       const line = session.expiredLine;
       const summary = `The client of ${name} was told that it had expired, but no log closes it.`;
-      add("S9 an expired session is closed in the log", "expired without a close", line, [], summary);
+      add(
+        "S9 an expired session is closed in the log",
+        "expired without a close",
+        line,
+        [],
+        summary,
+      );
     } else if (session.expiredLine >= 0 && session.closed >= 0 && history.startedAt !== 0) {
-      // The client was told that its session had expired, but it had not been closed yet. This can happen if a server
-      // lags and does not know the session yet, or if a lost leader reported a close that was never committed.
+      // The client was told that its session had expired, but it had not been closed yet. This can
+      // happen if a server lags and does not know the session yet, or if a lost leader reported a
+      // close that was never committed.
       const closedAt = momentOf(history, timeline, session.closed);
       const later = closedAt - session.expiredAt;
       if (later > CLOCKS_US && quiet.between(session.expiredAt, closedAt)) {
         const line = session.expiredLine;
-        const summary = `The client of ${name} was told that it had expired, ${ms(later)} before the leader closed it.`;
-        add("S9 an expired session is closed in the log", "expired before its close", line, [], summary);
+        const summary =
+          `The client of ${name} was told that it had expired, ` +
+          `${ms(later)} before the leader closed it.`;
+        add(
+          "S9 an expired session is closed in the log",
+          "expired before its close",
+          line,
+          [],
+          summary,
+        );
       }
     }
     checkEarly(history, timeline, session, tickTimeMs, quiet, (op, summary) => {
-      add("S2 no early expiry", "expired too early", history.operations.completeLine[op]!, [op], `${name} ${summary}`);
+      add(
+        "S2 no early expiry",
+        "expired too early",
+        history.operations.completeLine[op]!,
+        [op],
+        `${name} ${summary}`,
+      );
     });
   }
 }
 
 /**
- * A server that has applied the close of a session must not answer its client any more. (Writes after the close are
- * checked by the replay.)
+ * A server that has applied the close of a session must not answer its client any more. (Writes
+ * after the close are checked by the replay.)
  */
 function checkReadsAfterEnd(
   { operations }: History,
@@ -96,7 +130,9 @@ function checkReadsAfterEnd(
 ): void {
   for (let i = 0; i < operations.count; i++) {
     const closed = sessions.get(operations.session[i]!)?.closed ?? -1;
-    if (closed < 0 || isWrite(operations.op[i]!) || operations.outcome[i] === Outcome.info) continue;
+    if (closed < 0 || isWrite(operations.op[i]!) || operations.outcome[i] === Outcome.info) {
+      continue;
+    }
     const end = zxids[closed]!;
     const zxid = operations.zxid[i]!;
     if (zxid < end) continue;
@@ -105,7 +141,9 @@ function checkReadsAfterEnd(
       property: "S3 expiry is final",
       rule: "10 sessions",
       anomaly: "answer after the session's end",
-      summary: `${name} was closed at ${formatZxid(end as Zxid)}; ${describeOp(operations, i)} was answered at ${formatZxid(zxid as Zxid)} all the same.`,
+      summary:
+        `${name} was closed at ${formatZxid(end as Zxid)}; ` +
+        `${describeOp(operations, i)} was answered at ${formatZxid(zxid as Zxid)} all the same.`,
       ops: [i],
       line: operations.completeLine[i]!,
       zxid,
@@ -154,8 +192,15 @@ function gather(history: History, timeline: Timeline): Map<number, Session> {
   }
   for (let i = 0; i < operations.count; i++) {
     const session = sessions.get(operations.session[i]!);
-    // Only answers to writes come from the leader; it does not learn of requests that an isolated follower answers.
-    if (session === undefined || operations.outcome[i] === Outcome.info || !isWrite(operations.op[i]!)) continue;
+    // Only answers to writes come from the leader; it does not learn of requests that an isolated
+    // follower answers.
+    if (
+      session === undefined ||
+      operations.outcome[i] === Outcome.info ||
+      !isWrite(operations.op[i]!)
+    ) {
+      continue;
+    }
     if (operations.zxid[i]! <= 0 || operations.invoked[i]! <= session.servedAt) continue;
     session.servedAt = operations.invoked[i]!;
     session.servedOp = i;
@@ -164,8 +209,8 @@ function gather(history: History, timeline: Timeline): Map<number, Session> {
 }
 
 /**
- * Time in µs since the start of the run by which the leader had created a txn; its clock has a resolution of a
- * millisecond.
+ * Time in µs since the start of the run by which the leader had created a txn; its clock has a
+ * resolution of a millisecond.
  */
 export function momentOf({ startedAt }: History, { time }: Timeline, row: number): number {
   return (time[row]! - startedAt + 1) * 1000;
@@ -181,7 +226,15 @@ function checkEarly(
   add: (op: number, summary: string) => void,
 ): void {
   const { closed, servedAt, servedOp, timeoutMs } = session;
-  if (closed < 0 || servedOp < 0 || timeline.op[closed]! >= 0 || timeoutMs === 0 || history.startedAt === 0) return;
+  if (
+    closed < 0 ||
+    servedOp < 0 ||
+    timeline.op[closed]! >= 0 ||
+    timeoutMs === 0 ||
+    history.startedAt === 0
+  ) {
+    return;
+  }
   const at = momentOf(history, timeline, closed);
   // An answer after the session's end is another violation, which is reported elsewhere.
   if (servedAt > at) return;
@@ -190,7 +243,9 @@ function checkEarly(
   const zxid = formatZxid(timeline.zxids[closed]! as Zxid);
   add(
     servedOp,
-    `was closed at ${zxid}, ${ms(at - servedAt)} after ${describeOp(history.operations, servedOp)} had been asked for; its timeout is ${timeoutMs} ms.`,
+    `was closed at ${zxid}, ${ms(at - servedAt)} after ` +
+      `${describeOp(history.operations, servedOp)} had been asked for; ` +
+      `its timeout is ${timeoutMs} ms.`,
   );
 }
 

@@ -1,7 +1,7 @@
 /**
- * The global order of events: all writes by zxid, with the operation that requested each, if its client was recorded.
- * White box: one row for each txn of the merged log. Black box: one row for each write that was answered or whose trace
- * was found (black-box.ts).
+ * The global order of events: all writes by zxid, with the operation that requested each, if its
+ * client was recorded. White box: one row for each txn of the merged log. Black box: one row for
+ * each write that was answered or whose trace was found (black-box.ts).
  */
 import type { Txn } from "../../../src/common/protocol/txn.ts";
 import type { UncertainState } from "./uncertain-state.ts";
@@ -17,7 +17,10 @@ export const Fate = {
   observed: 3,
   /** A write with an unknown result, because logs are missing. */
   unknown: 4,
-  /** A write without an answer that the log shows as refused, for a reason that the model does not know. */
+  /**
+   * A write without an answer that the log shows as refused, for a reason that the model does not
+   * know.
+   */
   refused: 5,
 } as const;
 
@@ -46,7 +49,10 @@ export interface Timeline {
   readonly wholeUntil: number;
 }
 
-/** Errors that the leader decides and that have a position in the order; all others are refusals before that. */
+/**
+ * Errors that the leader decides and that have a position in the order; all others are refusals
+ * before that.
+ */
 const ORDERED_ERRORS: ReadonlySet<string> = new Set([
   "NONODE",
   "NODEEXISTS",
@@ -60,7 +66,10 @@ const ORDERED_ERRORS: ReadonlySet<string> = new Set([
   "QUOTAEXCEEDED",
 ]);
 
-/** Errors that depend on identities and settings. Where those are unknown, the answer or the log is believed. */
+/**
+ * Errors that depend on identities and settings. Where those are unknown, the answer or the log is
+ * believed.
+ */
 export const BEYOND_MODEL: ReadonlySet<string> = new Set([
   "NOAUTH",
   "INVALIDACL",

@@ -1,8 +1,9 @@
 /**
- * Tracks what is uncertain in black-box mode. A write whose answer was lost may have taken effect or not; a session may
- * have expired unnoticed, together with its ephemeral nodes. The affected znodes are uncertain from the earliest zxid
- * at which this can have happened. For them, the replay accepts all answers that do not contradict writes that
- * certainly took effect; everything else is judged as strictly as with logs.
+ * Tracks what is uncertain in black-box mode. A write whose answer was lost may have taken effect
+ * or not; a session may have expired unnoticed, together with its ephemeral nodes. The affected
+ * znodes are uncertain from the earliest zxid at which this can have happened. For them, the replay
+ * accepts all answers that do not contradict writes that certainly took effect; everything else is
+ * judged as strictly as with logs.
  */
 import { parentOf } from "../../../spec/models/znode-tree.ts";
 import { type Effect, withoutNumber } from "./effects.ts";
@@ -23,7 +24,10 @@ export class UncertainState {
   }
 
   /** Records that this change may have happened after `zxid`. */
-  add({ path, kind, unnumbered }: Pick<Effect, "path" | "kind" | "unnumbered">, zxid: number): void {
+  add(
+    { path, kind, unnumbered }: Pick<Effect, "path" | "kind" | "unnumbered">,
+    zxid: number,
+  ): void {
     lower(unnumbered ? this.#prefixes : this.#nodes, path, zxid);
     if (kind === "create" || kind === "delete") lower(this.#lists, parentOf(path), zxid);
   }
@@ -45,9 +49,13 @@ export class UncertainState {
   write({ path, kind, unnumbered, mortal }: Effect, zxid: number): boolean {
     if (mortal || this.node(path, zxid)) return true;
     if (kind === "delete") return this.list(path, zxid);
-    // The number in an answered name comes from the parent's counter, which includes unanswered creates.
+    // The number in an answered name comes from the parent's counter, which includes unanswered
+    // creates.
     const numbered = unnumbered || withoutNumber(path) !== null;
-    return kind === "create" && (this.node(parentOf(path), zxid) || (numbered && this.list(parentOf(path), zxid)));
+    return (
+      kind === "create" &&
+      (this.node(parentOf(path), zxid) || (numbered && this.list(parentOf(path), zxid)))
+    );
   }
 
   /** Whether watches on this path cannot be judged. */

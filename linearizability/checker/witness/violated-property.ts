@@ -1,6 +1,6 @@
 /**
- * Classifies a contradiction between an answer and the tree: the violated property, and the other operations that prove
- * it.
+ * Classifies a contradiction between an answer and the tree: the violated property, and the other
+ * operations that prove it.
  */
 import type { ZnodeTree } from "../../../spec/models/znode-tree.ts";
 import { MODES } from "../../history/format.ts";
@@ -33,15 +33,21 @@ export function blameWrite(
   const path = subjectOfWrite(history, i, expected);
   const wrongVersion = expected === "BADVERSION" || actual === "BADVERSION";
   // The server chooses the name of a sequential node, which must therefore be free.
-  const isNumbered = operations.op[i] === Op.create && (MODES[operations.mode[i]!] ?? "").includes("Sequential");
+  const isNumbered =
+    operations.op[i] === Op.create && (MODES[operations.mode[i]!] ?? "").includes("Sequential");
   const wrongName = isNumbered && operations.err[i] === "NODEEXISTS";
-  const [property, anomaly] = WRITE_FAULTS[hint === "C1" && (wrongVersion || wrongName) ? "C10" : hint];
-  const before = storyOf(path, history, timeline).filter((event) => event.zxid < zxid && event.op >= 0);
+  const [property, anomaly] =
+    WRITE_FAULTS[hint === "C1" && (wrongVersion || wrongName) ? "C10" : hint];
+  const before = storyOf(path, history, timeline).filter(
+    (event) => event.zxid < zxid && event.op >= 0,
+  );
   return {
     property,
     rule: "4 replay",
     anomaly,
-    summary: `${describeOp(operations, i)} at ${hex(zxid)}: the writes before it lead to ${expected}, but the result is ${actual}.`,
+    summary:
+      `${describeOp(operations, i)} at ${hex(zxid)}: ` +
+      `the writes before it lead to ${expected}, but the result is ${actual}.`,
     expected,
     actual,
     ops: [i, ...before.slice(-2).map(({ op }) => op)],
@@ -76,12 +82,16 @@ export function blameRead(
     path === operations.path[i]
       ? judgeNode(history, tree, i, story, now)
       : judgeChild(story, now, tree.nodes.has(path));
-  const others = [now, witness].filter((event) => event !== undefined && event.op >= 0).map((event) => event!.op);
+  const others = [now, witness]
+    .filter((event) => event !== undefined && event.op >= 0)
+    .map((event) => event!.op);
   return {
     property,
     rule: "5 reads",
     anomaly,
-    summary: `${describeOp(operations, i)} at ${hex(zxid)}: the tree there has ${expected}, the reply says ${actual}.`,
+    summary:
+      `${describeOp(operations, i)} at ${hex(zxid)}: ` +
+      `the tree there has ${expected}, the reply says ${actual}.`,
     expected,
     actual,
     ops: [i, ...new Set(others.filter((op) => op !== i))],
@@ -98,14 +108,18 @@ interface Judgement {
   readonly witness?: PathEvent | undefined;
 }
 
-/** The node that a wrong read is about. For a list of children, the first one that is missing or should not exist. */
+/**
+ * The node that a wrong read is about. For a list of children, the first one that is missing or
+ * should not exist.
+ */
 function subjectOf({ operations }: History, tree: ZnodeTree, i: number): string {
   const path = operations.path[i]!;
   const node = tree.nodes.get(path);
   if (operations.op[i] !== Op.getChildren || node === undefined) return path;
   const found = new Set(operations.extra[i]!.children ?? []);
   const wrong =
-    [...found].find((name) => !node.children.has(name)) ?? [...node.children].find((name) => !found.has(name));
+    [...found].find((name) => !node.children.has(name)) ??
+    [...node.children].find((name) => !found.has(name));
   return wrong === undefined ? path : `${path === "/" ? "" : path}/${wrong}`;
 }
 
@@ -123,13 +137,17 @@ function judgeNode(
   const mzxid = row < 0 ? -1 : operations.stats[row * STAT_WIDTH + 1]!;
   const data = operations.op[i] === Op.getData ? operations.data[i]! : undefined;
   const seen = story.find((event) => event.zxid === mzxid);
-  const writers = data === undefined ? [] : story.filter((event) => isValue(event) && event.data === data);
+  const writers =
+    data === undefined ? [] : story.filter((event) => isValue(event) && event.data === data);
   const zxid = operations.zxid[i]!;
   if (mzxid === node.mzxid && (data === undefined || data === node.data)) {
     return { property: "C10 versions and sequence numbers", anomaly: "wrong Stat", witness: seen };
   }
   if (data !== undefined && writers.length === 0) {
-    return { property: "C6 reads return only written values", anomaly: "read of what was never written" };
+    return {
+      property: "C6 reads return only written values",
+      anomaly: "read of what was never written",
+    };
   }
   if (mzxid > zxid || writers.every((event) => event.zxid > zxid) === (data !== undefined)) {
     return {
@@ -139,7 +157,10 @@ function judgeNode(
     };
   }
   if (mzxid >= 0 && seen === undefined && mzxid < node.mzxid) {
-    return { property: "C6 reads return only written values", anomaly: "read of what was never written" };
+    return {
+      property: "C6 reads return only written values",
+      anomaly: "read of what was never written",
+    };
   }
   return {
     property: "C5 durability",
@@ -149,18 +170,33 @@ function judgeNode(
 }
 
 /** A node exists that should not, or does not exist although it should. */
-function judgeChild(story: readonly PathEvent[], now: PathEvent | undefined, shouldExist: boolean): Judgement {
+function judgeChild(
+  story: readonly PathEvent[],
+  now: PathEvent | undefined,
+  shouldExist: boolean,
+): Judgement {
   const created = story.findLast(({ kind }) => kind === "create");
-  if (shouldExist) return { property: "C5 durability", anomaly: "read misses a node", witness: created };
+  if (shouldExist) {
+    return { property: "C5 durability", anomaly: "read misses a node", witness: created };
+  }
   if (now?.kind === "closeSession") {
     const property = "S4 a close deletes exactly the session's ephemerals";
     return { property, anomaly: "ephemeral outlives its session", witness: created };
   }
-  if (now?.kind === "delete") return { property: "C5 durability", anomaly: "deleted node is back", witness: created };
-  if (created !== undefined) {
-    return { property: "C6 reads return only written values", anomaly: "read from the future", witness: created };
+  if (now?.kind === "delete") {
+    return { property: "C5 durability", anomaly: "deleted node is back", witness: created };
   }
-  return { property: "C6 reads return only written values", anomaly: "read of what was never written" };
+  if (created !== undefined) {
+    return {
+      property: "C6 reads return only written values",
+      anomaly: "read from the future",
+      witness: created,
+    };
+  }
+  return {
+    property: "C6 reads return only written values",
+    anomaly: "read of what was never written",
+  };
 }
 
 function isValue({ kind }: PathEvent): boolean {

@@ -19,7 +19,13 @@ export class Watch {
   /** Index of the next change that it must report. */
   #next: number;
 
-  constructor(kind: WatchKind, path: string, op: number, changes: readonly WatchedChange[], since: number) {
+  constructor(
+    kind: WatchKind,
+    path: string,
+    op: number,
+    changes: readonly WatchedChange[],
+    since: number,
+  ) {
     this.kind = kind;
     this.path = path;
     this.op = op;
@@ -56,21 +62,23 @@ export class Watch {
   concerns({ type, path }: WatchEvent): boolean {
     if (this.kind === "persistentRecursive") {
       return (
-        type !== "childrenChanged" && (path === this.path || path.startsWith(`${this.path === "/" ? "" : this.path}/`))
+        type !== "childrenChanged" &&
+        (path === this.path || path.startsWith(`${this.path === "/" ? "" : this.path}/`))
       );
     }
     return path === this.path && this.#hears(type);
   }
 
   /**
-   * Zxid of the change that the event reports to this watch; Infinity if it is not the next change that the watch must
-   * report. `catchingUp`: the watch was just set again, so the event may report the present state instead.
+   * Zxid of the change that the event reports to this watch; Infinity if it is not the next change
+   * that the watch must report. `catchingUp`: the watch was just set again, so the event may report
+   * the present state instead.
    */
   tells(event: WatchEvent, catchingUp: boolean): number {
     if (!this.concerns(event)) return NEVER;
     if (catchingUp && event.zxid < 0 && !this.isPersistent) return this.#tellsState(event);
-    // When a persistent watch is set again, it reports changes from an unknown point on; the same applies to a watch on
-    // a node that was created and deleted in the meantime.
+    // When a persistent watch is set again, it reports changes from an unknown point on; the same
+    // applies to a watch on a node that was created and deleted in the meantime.
     const anyLater = catchingUp && (this.isPersistent || this.kind === "exist");
     const last = anyLater ? this.#changes.length : this.#next + 1;
     for (let at = this.#next; at < last && at < this.#changes.length; at++) {
@@ -90,20 +98,30 @@ export class Watch {
     this.#next = this.#firstAfter(relativeZxid);
   }
 
-  /** Called for the first reply on a new connection, at `zxid`: earlier changes need not be reported any more. */
+  /**
+   * Called for the first reply on a new connection, at `zxid`: earlier changes need not be reported
+   * any more.
+   */
   caughtUp(zxid: number): void {
-    if (this.isPersistent) this.#next = this.#firstAfter(zxid);
+    if (this.isPersistent) {
+      this.#next = this.#firstAfter(zxid);
+    }
     // The node was created and deleted; whether this is reported depends on timing.
-    else if (this.kind === "exist" && this.#goneBy(zxid)) this.#next = this.#firstAfter(zxid);
+    else if (this.kind === "exist" && this.#goneBy(zxid)) {
+      this.#next = this.#firstAfter(zxid);
+    }
   }
 
   describeNext(): string {
     const change = this.#changes[this.#next];
-    return change === undefined ? "nothing" : `${change.kind} ${change.path} at ${formatZxid(change.zxid as Zxid)}`;
+    return change === undefined
+      ? "nothing"
+      : `${change.kind} ${change.path} at ${formatZxid(change.zxid as Zxid)}`;
   }
 
   /**
-   * setWatches compares the present state with what the client has seen; that state may result from any later change.
+   * setWatches compares the present state with what the client has seen; that state may result from
+   * any later change.
    */
   #tellsState({ type }: WatchEvent): number {
     const first = this.#next;
@@ -120,8 +138,11 @@ export class Watch {
     let gone = false;
     for (let at = this.#next; at < this.#changes.length && this.#changes[at]!.zxid <= zxid; at++) {
       const { kind } = this.#changes[at]!;
-      if (kind === "created" || kind === "dataChanged") gone = false;
-      else if (kind === "deleted") gone = true;
+      if (kind === "created" || kind === "dataChanged") {
+        gone = false;
+      } else if (kind === "deleted") {
+        gone = true;
+      }
     }
     return gone;
   }
@@ -131,8 +152,11 @@ export class Watch {
     let high = this.#changes.length;
     while (low < high) {
       const middle = (low + high) >>> 1;
-      if (this.#changes[middle]!.zxid <= zxid) low = middle + 1;
-      else high = middle;
+      if (this.#changes[middle]!.zxid <= zxid) {
+        low = middle + 1;
+      } else {
+        high = middle;
+      }
     }
     return this.#matching(low);
   }
@@ -157,7 +181,10 @@ export class Watch {
   }
 }
 
-/** The event that setWatches reports for a node whose last change was this; null if the watch is set silently. */
+/**
+ * The event that setWatches reports for a node whose last change was this; null if the watch is set
+ * silently.
+ */
 function stateEvent(kind: WatchKind, last: WatchedChange["kind"]): WatchedChange["kind"] | null {
   if (kind === "exist") return last === "deleted" ? null : "created";
   if (last === "deleted") return "deleted";

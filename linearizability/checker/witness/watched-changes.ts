@@ -24,10 +24,13 @@ export class WatchedChanges {
   constructor({ operations }: History, { uncertain }: Timeline) {
     this.#uncertain = uncertain;
     for (let i = 0; i < operations.count; i++) {
-      const recursive = operations.op[i] === Op.addWatch && operations.extra[i]!.watches === "persistentRecursive";
-      if (recursive) this.#below.set(operations.path[i]!, []);
-      else if (operations.watch[i] === 1 || operations.op[i] === Op.addWatch)
+      const recursive =
+        operations.op[i] === Op.addWatch && operations.extra[i]!.watches === "persistentRecursive";
+      if (recursive) {
+        this.#below.set(operations.path[i]!, []);
+      } else if (operations.watch[i] === 1 || operations.op[i] === Op.addWatch) {
         this.#changes.set(operations.path[i]!, []);
+      }
     }
   }
 

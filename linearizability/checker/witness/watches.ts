@@ -7,7 +7,12 @@ import type { Timeline } from "./timeline.ts";
 import { Watch, type WatchKind } from "./watch.ts";
 import type { WatchedChanges } from "./watched-changes.ts";
 
-export function checkWatches(history: History, timeline: Timeline, changes: WatchedChanges, findings: Findings): void {
+export function checkWatches(
+  history: History,
+  timeline: Timeline,
+  changes: WatchedChanges,
+  findings: Findings,
+): void {
   new WatchCheck(history, timeline, changes, findings).run();
 }
 
@@ -58,11 +63,15 @@ class WatchCheck {
     let at = 0;
     for (let line = 0; line < ops.length; line++) {
       const i = ops[line]!;
-      if (i >= 0) this.#reply(i, line);
-      else if (notes[at]?.line === line) {
+      if (i >= 0) {
+        this.#reply(i, line);
+      } else if (notes[at]?.line === line) {
         const note = notes[at++]!;
-        if (note.kind === "event") this.#event(note);
-        else this.#connection(note);
+        if (note.kind === "event") {
+          this.#event(note);
+        } else {
+          this.#connection(note);
+        }
       }
     }
     for (const client of this.#clients.values()) this.#connectionOver(client);
@@ -95,13 +104,23 @@ class WatchCheck {
     const index = this.#history.operations.sessions.index(session);
     if (state === "connecting" || index === 0) return;
     const known = this.#clients.get(proc);
-    if ((state === "connected" || state === "readOnly") && known?.session === index && conn > known.conn) {
+    if (
+      (state === "connected" || state === "readOnly") &&
+      known?.session === index &&
+      conn > known.conn
+    ) {
       this.#reconnected(known, conn, Math.max(known.lastZxid, lastZxidSeen ?? 0));
       return;
     }
     const client = this.#client(proc, index, conn);
-    if (state === "disconnected" || state === "expired" || state === "closed" || state === "vanished")
+    if (
+      state === "disconnected" ||
+      state === "expired" ||
+      state === "closed" ||
+      state === "vanished"
+    ) {
       this.#connectionOver(client);
+    }
     if (state === "expired" || state === "closed") client.watches.clear();
   }
 
@@ -127,11 +146,15 @@ class WatchCheck {
     const zxid = operations.zxid[i]!;
     if (zxid <= 0) return;
     const client = this.#client(operations.proc[i]!, operations.session[i]!, operations.conn[i]!);
-    // An answer on an earlier connection that was recorded late provides no information about this one.
+    // An answer on an earlier connection that was recorded late provides no information about this
+    // one.
     if (operations.conn[i]! < client.conn) return;
     if (zxid < client.told) this.#older(i, client, line);
-    if (client.catchingUp) this.#caughtUp(client, zxid, i);
-    else if (zxid >= client.nextDue) this.#checkDue(client, zxid, i);
+    if (client.catchingUp) {
+      this.#caughtUp(client, zxid, i);
+    } else if (zxid >= client.nextDue) {
+      this.#checkDue(client, zxid, i);
+    }
     client.lastZxid = Math.max(client.lastZxid, zxid);
     this.#register(client, i, zxid);
   }
@@ -144,7 +167,9 @@ class WatchCheck {
         if (ok) this.#leave(client, i, "data", zxid);
         return;
       case Op.exists:
-        if (ok || operations.err[i] === "NONODE") this.#leave(client, i, ok ? "data" : "exist", zxid);
+        if (ok || operations.err[i] === "NONODE") {
+          this.#leave(client, i, ok ? "data" : "exist", zxid);
+        }
         return;
       case Op.getChildren:
         if (ok) this.#leave(client, i, "child", zxid);
@@ -174,7 +199,8 @@ class WatchCheck {
       if (kind === "persistentRecursive") client.unjudged.add(path === "/" ? "/" : `${path}/`);
       return;
     }
-    const changes = kind === "persistentRecursive" ? this.#changes.below(path) : this.#changes.of(path);
+    const changes =
+      kind === "persistentRecursive" ? this.#changes.below(path) : this.#changes.of(path);
     const watch = new Watch(kind, path, i, changes, zxid);
     client.watches.set(key, watch);
     client.nextDue = Math.min(client.nextDue, watch.due);
@@ -197,14 +223,20 @@ class WatchCheck {
       if (watch.due <= zxid) {
         watch.overdueBy = i;
         client.overdue.push(watch.asOverdue());
-        if (watch.isPersistent) watch.skipTo(zxid);
-        else client.watches.delete(key);
+        if (watch.isPersistent) {
+          watch.skipTo(zxid);
+        } else {
+          client.watches.delete(key);
+        }
       }
       client.nextDue = Math.min(client.nextDue, watch.due);
     }
   }
 
-  /** The first reply of a new connection: the watches were set again before it, at a zxid up to this one. */
+  /**
+   * The first reply of a new connection: the watches were set again before it, at a zxid up to this
+   * one.
+   */
   #caughtUp(client: Client, zxid: number, i: number): void {
     client.catchingUp = false;
     for (const watch of client.watches.values()) watch.caughtUp(zxid);
@@ -219,15 +251,20 @@ class WatchCheck {
     if (event.conn < client.conn) return;
     if (!this.#changes.isCertain(event.path, false) || this.#matchOverdue(client, event)) return;
     let matched = Number.POSITIVE_INFINITY;
-    for (const watch of client.watches.values()) matched = Math.min(matched, watch.tells(event, client.catchingUp));
+    for (const watch of client.watches.values()) {
+      matched = Math.min(matched, watch.tells(event, client.catchingUp));
+    }
     if (matched === Number.POSITIVE_INFINITY) {
       if ([...client.unjudged].some((below) => `${event.path}/`.startsWith(below))) return;
       return this.#unexpected(client, event);
     }
     for (const [key, watch] of client.watches) {
       if (watch.tells(event, client.catchingUp) !== matched) continue;
-      if (watch.isPersistent) watch.advance();
-      else client.watches.delete(key);
+      if (watch.isPersistent) {
+        watch.advance();
+      } else {
+        client.watches.delete(key);
+      }
     }
     this.#checkOrder(client, event, matched);
     client.recent.push(event);
@@ -236,13 +273,24 @@ class WatchCheck {
 
   /** An event that arrives after a reply that reflects its change. */
   #matchOverdue(client: Client, event: Noted<WatchEvent>): boolean {
-    const at = client.overdue.findIndex((watch) => watch.tells(event, false) !== Number.POSITIVE_INFINITY);
+    const at = client.overdue.findIndex(
+      (watch) => watch.tells(event, false) !== Number.POSITIVE_INFINITY,
+    );
     if (at < 0) return false;
     const [watch] = client.overdue.splice(at, 1);
-    this.#add("W1 event before reply", "event after the reply that reflects it", event.line, watch!.due, event.path, {
-      ops: [watch!.overdueBy, watch!.op, ...this.#writer(watch!.due)],
-      summary: `${this.#name(watch!.overdueBy)} came before the event ${describeEvent(event)}, though its zxid reflects that change at ${hex(watch!.due)}.`,
-    });
+    this.#add(
+      "W1 event before reply",
+      "event after the reply that reflects it",
+      event.line,
+      watch!.due,
+      event.path,
+      {
+        ops: [watch!.overdueBy, watch!.op, ...this.#writer(watch!.due)],
+        summary:
+          `${this.#name(watch!.overdueBy)} came before the event ${describeEvent(event)}, ` +
+          `though its zxid reflects that change at ${hex(watch!.due)}.`,
+      },
+    );
     return true;
   }
 
@@ -250,16 +298,25 @@ class WatchCheck {
     if (!client.catchingUp && zxid < client.told) {
       this.#add("W2 events in order", "events out of order", event.line, zxid, event.path, {
         ops: this.#writer(zxid),
-        summary: `${describeEvent(event)} tells of ${hex(zxid)} after an event that told of ${hex(client.told)}.`,
+        summary:
+          `${describeEvent(event)} tells of ${hex(zxid)} after an event that told ` +
+          `of ${hex(client.told)}.`,
       });
     }
     client.told = Math.max(client.told, zxid);
     const [writer] = this.#writer(zxid);
     if (writer !== undefined && event.t < this.#history.operations.invoked[writer]!) {
-      this.#add("C6 reads return only written values", "event from the future", event.line, zxid, event.path, {
-        ops: [writer],
-        summary: `${describeEvent(event)} came before its cause was asked for: ${this.#name(writer)}.`,
-      });
+      this.#add(
+        "C6 reads return only written values",
+        "event from the future",
+        event.line,
+        zxid,
+        event.path,
+        {
+          ops: [writer],
+          summary: `${describeEvent(event)} came before its cause was asked for: ${this.#name(writer)}.`,
+        },
+      );
     }
   }
 
@@ -267,7 +324,9 @@ class WatchCheck {
   #older(i: number, client: Client, line: number): void {
     this.#add("W2 events in order", "reply from before an event", line, client.told, undefined, {
       ops: [i, ...this.#writer(client.told)],
-      summary: `${this.#name(i)} has zxid ${hex(this.#history.operations.zxid[i]!)}, after an event on this connection had told of ${hex(client.told)}.`,
+      summary:
+        `${this.#name(i)} has zxid ${hex(this.#history.operations.zxid[i]!)}, ` +
+        `after an event on this connection had told of ${hex(client.told)}.`,
     });
   }
 
@@ -277,13 +336,16 @@ class WatchCheck {
     const watching = [...client.watches.values()].filter((watch) => watch.concerns(event));
     const ops = watching.map(({ op }) => op);
     const { line, zxid, path } = event;
-    // An event with its zxid can be recognised as a duplicate, even if a persistent watch is still waiting.
+    // An event with its zxid can be recognised as a duplicate, even if a persistent watch is still
+    // waiting.
     if (watching.length > 0 && !(zxid > 0 && client.recent.some(same))) {
       const due = watching[0]!.due;
       const expected = watching[0]!.describeNext();
       this.#add("W5 events have the correct type", "event of the wrong kind", line, zxid, path, {
         ops: [...ops, ...this.#writer(due)],
-        summary: `${describeEvent(event)} came, but what happened first after the watch was left is ${expected}.`,
+        summary:
+          `${describeEvent(event)} came, ` +
+          `but what happened first after the watch was left is ${expected}.`,
       });
     } else if (client.recent.some(same)) {
       this.#add("W3 one event per change", "event told twice", line, zxid, path, {
@@ -300,10 +362,19 @@ class WatchCheck {
 
   #lost(watch: Watch): void {
     const { completeLine } = this.#history.operations;
-    this.#add("W4 no lost event", "lost event", completeLine[watch.overdueBy]!, watch.due, watch.path, {
-      ops: [watch.overdueBy, watch.op, ...this.#writer(watch.due)],
-      summary: `${this.#name(watch.overdueBy)} reflects ${watch.describeNext()}, but the watch left by ${this.#name(watch.op)} was never told.`,
-    });
+    this.#add(
+      "W4 no lost event",
+      "lost event",
+      completeLine[watch.overdueBy]!,
+      watch.due,
+      watch.path,
+      {
+        ops: [watch.overdueBy, watch.op, ...this.#writer(watch.due)],
+        summary:
+          `${this.#name(watch.overdueBy)} reflects ${watch.describeNext()}, ` +
+          `but the watch left by ${this.#name(watch.op)} was never told.`,
+      },
+    );
   }
 
   #add(
@@ -315,7 +386,16 @@ class WatchCheck {
     { ops, summary }: { readonly ops: readonly number[]; readonly summary: string },
   ): void {
     const where = path === undefined ? {} : { path };
-    this.#findings.add({ property, rule: "9 watches", anomaly, summary, ops, line, zxid, ...where });
+    this.#findings.add({
+      property,
+      rule: "9 watches",
+      anomaly,
+      summary,
+      ops,
+      line,
+      zxid,
+      ...where,
+    });
   }
 
   /** The operation that caused the change, if it was recorded. */
@@ -325,8 +405,11 @@ class WatchCheck {
     let high = count;
     while (low < high) {
       const middle = (low + high) >>> 1;
-      if (zxids[middle]! < zxid) low = middle + 1;
-      else high = middle;
+      if (zxids[middle]! < zxid) {
+        low = middle + 1;
+      } else {
+        high = middle;
+      }
     }
     return zxids[low] === zxid && op[low]! >= 0 ? [op[low]!] : [];
   }

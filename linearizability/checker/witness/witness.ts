@@ -1,6 +1,7 @@
 /**
- * Algorithm A: uses the zxids in the replies as proof. It sorts everything by zxid and replays it, in O(n log n) for a
- * whole history with all znodes. Rules 1 to 11 of docs/evidence/history-checker.md are in a file each.
+ * Algorithm A: uses the zxids in the replies as proof. It sorts everything by zxid and replays it,
+ * in O(n log n) for a whole history with all znodes. Rules 1 to 11 of
+ * docs/evidence/history-checker.md are in a file each.
  */
 
 import type { RunManifest } from "../../history/format.ts";
@@ -29,7 +30,9 @@ export interface WitnessOptions {
   /** Of the servers, in bytes; default: ZooKeeper's. */
   readonly juteMaxBuffer?: number | undefined;
   readonly access?: RunManifest["access"];
-  /** Whether a session is a txn only once it has created an ephemeral node (`localSessionsEnabled`). */
+  /**
+   * Whether a session is a txn only once it has created an ephemeral node (`localSessionsEnabled`).
+   */
   readonly localSessions?: boolean | undefined;
   readonly root?: RunManifest["root"];
 }
@@ -47,11 +50,19 @@ export interface WitnessVerdict {
 }
 
 export function checkByWitness(history: History, options: WitnessOptions): WitnessVerdict {
-  const { logs, root, tickTimeMs, localSessions = false, juteMaxBuffer = DEFAULT_JUTE_MAX_BUFFER } = options;
+  const {
+    logs,
+    root,
+    tickTimeMs,
+    localSessions = false,
+    juteMaxBuffer = DEFAULT_JUTE_MAX_BUFFER,
+  } = options;
   // Logins are not recorded, so only ACLs for world:anyone are judged.
-  const caller = logs === null || options.access === undefined ? undefined : { ...options.access, ids: [] };
+  const caller =
+    logs === null || options.access === undefined ? undefined : { ...options.access, ids: [] };
   const findings = new Findings();
-  const log = logs === null ? null : mergeLogs(logs, answeredIn(history), findings, root !== undefined);
+  const log =
+    logs === null ? null : mergeLogs(logs, answeredIn(history), findings, root !== undefined);
   const timeline =
     log === null
       ? resolveByTraces(history, findings, localSessions)
@@ -64,19 +75,29 @@ export function checkByWitness(history: History, options: WitnessOptions): Witne
   checkSessionOrder(history, timeline, findings);
   checkIntroductions(history, findings);
   checkBrokenConnections(history, findings);
-  if (replay(history, timeline, reads, changes, findings, { juteMaxBuffer, localSessions, caller, root }))
+  if (
+    replay(history, timeline, reads, changes, findings, {
+      juteMaxBuffer,
+      localSessions,
+      caller,
+      root,
+    })
+  ) {
     checkWatches(history, timeline, changes, findings);
+  }
   checkSessions(history, timeline, { tickTimeMs, localSessions }, findings);
   checkOverdueSessions(history, timeline, localSessions, findings);
   checkInvariants(history, timeline, findings);
   checkDigests(history, root === undefined ? log : null, findings);
-  const doubts = (log?.gaps ?? []).map((summary): Doubt => ({ reason: "incomplete logs", summary }));
+  const doubts = (log?.gaps ?? []).map(
+    (summary): Doubt => ({ reason: "incomplete logs", summary }),
+  );
   return { violations: findings.violations, counts: findings.counts, doubts, timeline, log };
 }
 
 /**
- * Returns the largest zxid up to a given one that any client received in an answer or an event. Only needed if logs are
- * incomplete.
+ * Returns the largest zxid up to a given one that any client received in an answer or an event.
+ * Only needed if logs are incomplete.
  */
 function answeredIn({ operations, events }: History): (upTo: number) => number {
   let sorted: Float64Array | null = null;
@@ -89,7 +110,11 @@ function answeredIn({ operations, events }: History): (upTo: number) => number {
   };
 }
 
-function byPlace({ operations }: History, { place }: Timeline, wanted: (i: number) => boolean): Int32Array {
+function byPlace(
+  { operations }: History,
+  { place }: Timeline,
+  wanted: (i: number) => boolean,
+): Int32Array {
   const chosen: number[] = [];
   for (let i = 0; i < operations.count; i++) if (wanted(i)) chosen.push(i);
   return Int32Array.from(chosen).sort((a, b) => place[a]! - place[b]! || a - b);

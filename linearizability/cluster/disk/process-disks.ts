@@ -19,7 +19,9 @@ export function processesLack(facility: Facility, { kind, isWrapped }: System): 
     case "failing syncs":
       return isWrapped ? "the server's own process is not known" : straceLacks();
     case "power failures":
-      return kind === "zoetrope" ? straceLacks() : "only positional writes to the log can be followed";
+      return kind === "zoetrope"
+        ? straceLacks()
+        : "only positional writes to the log can be followed";
     case "a small disk":
       if (process.platform !== "linux") return "a small file system is mounted with Linux's tmpfs";
       return process.getuid?.() === 0 ? null : "mounting a small file system takes root";
@@ -35,12 +37,20 @@ export class ProcessDisks implements Disks {
   /** Must be created before the servers start for the first time. */
   constructor(servers: readonly ServerProcess[], facilities: readonly Facility[], random: Random) {
     this.#servers = servers;
-    if (facilities.includes("power failures"))
+    if (facilities.includes("power failures")) {
       for (const server of servers) server.wrap = (launch) => noteWrites(launch, notesOf(server));
+    }
     if (!facilities.includes("a small disk")) return;
     const server = random.pick(servers);
     fs.mkdirSync(server.filesDir, { recursive: true });
-    execaSync("mount", ["-t", "tmpfs", "-o", `size=${SMALL_DISK}`, "zoetrope-faults", server.filesDir]);
+    execaSync("mount", [
+      "-t",
+      "tmpfs",
+      "-o",
+      `size=${SMALL_DISK}`,
+      "zoetrope-faults",
+      server.filesDir,
+    ]);
     this.small.push(server);
   }
 
@@ -71,11 +81,15 @@ export class ProcessDisks implements Disks {
     return () => freeDisk(filesDir);
   }
 
-  /** Keeps a random prefix of the unsynced writes and a part of the next one; the rest is undone. */
+  /**
+   * Keeps a random prefix of the unsynced writes and a part of the next one; the rest is undone.
+   */
   async cutPower(server: ServerProcess, random: Random): Promise<string> {
     await killTraced(server);
     const notes = fs.existsSync(notesOf(server)) ? fs.readFileSync(notesOf(server), "latin1") : "";
-    const writes = unsyncedWrites(notes).filter(({ file }) => file.startsWith(server.filesDir) && fs.existsSync(file));
+    const writes = unsyncedWrites(notes).filter(
+      ({ file }) => file.startsWith(server.filesDir) && fs.existsSync(file),
+    );
     // The restarted server gets a new record.
     fs.writeFileSync(notesOf(server), "");
     const kept = random.int(0, writes.length);
@@ -87,7 +101,10 @@ export class ProcessDisks implements Disks {
       lost += write.length - survives;
     }
     const unsynced = writes.reduce((sum, { length }) => sum + length, 0);
-    return `server ${server.id} loses ${lost} of ${unsynced} bytes that were not synced (${writes.length} writes)`;
+    return (
+      `server ${server.id} loses ${lost} of ${unsynced} bytes that were not synced ` +
+      `(${writes.length} writes)`
+    );
   }
 
   files({ filesDir, directory }: ServerProcess): DataFiles {
@@ -114,7 +131,13 @@ function notesOf({ directory }: ServerProcess): string {
 function blank({ file, offset, length }: UnsyncedWrite, survives: number): void {
   const descriptor = fs.openSync(file, "r+");
   try {
-    fs.writeSync(descriptor, Buffer.alloc(length - survives), 0, length - survives, offset + survives);
+    fs.writeSync(
+      descriptor,
+      Buffer.alloc(length - survives),
+      0,
+      length - survives,
+      offset + survives,
+    );
   } finally {
     fs.closeSync(descriptor);
   }

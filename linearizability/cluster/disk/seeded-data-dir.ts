@@ -5,7 +5,10 @@ import { OpCode } from "../../../src/common/protocol/opcodes.ts";
 import { makeTxn } from "../../../src/common/protocol/txn.ts";
 import { ADLER_START, adler32 } from "../../../src/server/persistence/adler32.ts";
 import { snapshotName } from "../../../src/server/persistence/file-names.ts";
-import { snapshotHeader, snapshotTrailer } from "../../../src/server/persistence/snapshot/snapshot-format.ts";
+import {
+  snapshotHeader,
+  snapshotTrailer,
+} from "../../../src/server/persistence/snapshot/snapshot-format.ts";
 import { Database } from "../../../src/server/tree/database.ts";
 import { TreeSnapshotter } from "../../../src/server/tree/tree-snapshotter.ts";
 import type { DataFiles } from "../testbed.ts";
@@ -18,8 +21,13 @@ export function seedDataDir(files: DataFiles, zxid: Zxid): void {
   // An error txn changes nothing, but sets the tree's zxid.
   const body = { type: OpCode.error, err: -101 } as const;
   database.apply(makeTxn(0n as SessionId, 0, zxid, 0, body, null));
-  files.write(snapshotName(zxid), Buffer.concat(Array.from(snapshotOf(database), (part) => Buffer.from(part))));
-  for (const name of ["currentEpoch", "acceptedEpoch"]) files.write(name, Buffer.from(String(epochOf(zxid))));
+  files.write(
+    snapshotName(zxid),
+    Buffer.concat(Array.from(snapshotOf(database), (part) => Buffer.from(part))),
+  );
+  for (const name of ["currentEpoch", "acceptedEpoch"]) {
+    files.write(name, Buffer.from(String(epochOf(zxid))));
+  }
 }
 
 export function writeSnapshot(path: string, database: Database): void {
@@ -31,7 +39,11 @@ export function writeSnapshot(path: string, database: Database): void {
 function* snapshotOf(database: Database): Generator<Buffer> {
   const source = new TreeSnapshotter(database);
   let sum = ADLER_START;
-  for (let part: Buffer | null = snapshotHeader(); part !== null; part = source.next(NODES_PER_SLICE)) {
+  for (
+    let part: Buffer | null = snapshotHeader();
+    part !== null;
+    part = source.next(NODES_PER_SLICE)
+  ) {
     sum = adler32(sum, part, 0, part.length);
     yield part;
   }

@@ -1,4 +1,7 @@
-/** Observes, delays or fails system calls of a process with strace, if it is installed and permitted. */
+/**
+ * Observes, delays or fails system calls of a process with strace, if it is installed and
+ * permitted.
+ */
 
 import { existsSync, readFileSync } from "node:fs";
 import { execa, execaSync } from "execa";
@@ -15,8 +18,20 @@ export function straceLacks(): string | null {
 }
 
 function probe(): string | null {
-  const inject = ["-f", "-qq", "-e", "trace=fdatasync", "-e", "inject=fdatasync:error=EIO", "-o", "/dev/null"];
-  const { code, exitCode } = execaSync("strace", [...inject, "true"], { reject: false, timeout: 10_000 });
+  const inject = [
+    "-f",
+    "-qq",
+    "-e",
+    "trace=fdatasync",
+    "-e",
+    "inject=fdatasync:error=EIO",
+    "-o",
+    "/dev/null",
+  ];
+  const { code, exitCode } = execaSync("strace", [...inject, "true"], {
+    reject: false,
+    timeout: 10_000,
+  });
   if (code === "ENOENT") return "strace is not installed";
   return exitCode === 0 ? null : "strace may not attach to processes here";
 }
@@ -26,10 +41,16 @@ export interface Injection {
   lift(): Promise<void>;
 }
 
-/** System calls that make data durable: syncs, and positional writes, because their descriptors may be synchronous. */
+/**
+ * System calls that make data durable: syncs, and positional writes, because their descriptors may
+ * be synchronous.
+ */
 const DURABLE_CALLS = "fsync,fdatasync,pwrite64,pwritev";
 
-/** Delay in µs of each observed write, as on a hard disk, so that there is unsynced data at any moment. */
+/**
+ * Delay in µs of each observed write, as on a hard disk, so that there is unsynced data at any
+ * moment.
+ */
 const NOTED_WRITE_US = 4000;
 
 /** Attaches to a running server and affects all its file writes and syncs until `lift`. */
@@ -52,7 +73,9 @@ export async function injectIntoSyncs(member: ServerProcess, what: string): Prom
 }
 
 /** strace reports this on its standard error. */
-function attached(tracer: PromiseLike<unknown> & { readonly stderr: NodeJS.ReadableStream }): Promise<void> {
+function attached(
+  tracer: PromiseLike<unknown> & { readonly stderr: NodeJS.ReadableStream },
+): Promise<void> {
   return new Promise((resolve) => {
     tracer.stderr.on("data", (chunk: Buffer) => {
       if (chunk.toString().includes("attached")) resolve();
@@ -62,27 +85,38 @@ function attached(tracer: PromiseLike<unknown> & { readonly stderr: NodeJS.Reada
 }
 
 /**
- * Starts a server under a tracer that records every file write and sync (`ProcessDisks.cutPower` reads the record). The tracer is
- * a grandchild (-D), so that the process that was started is the server itself.
+ * Starts a server under a tracer that records every file write and sync (`ProcessDisks.cutPower`
+ * reads the record). The tracer is a grandchild (-D), so that the process that was started is the
+ * server itself.
  */
 export function noteWrites(launch: Launch, notes: string): Launch {
   const noted = ["-e", `trace=openat,${DURABLE_CALLS}`, "-e", "signal=none", "-y", "-s", "0"];
   const late = ["-e", `inject=${DURABLE_CALLS}:delay_exit=${NOTED_WRITE_US}`];
   const options = ["-D", "-f", "-qq", "--seccomp-bpf", ...noted, ...late];
-  return { ...launch, command: "strace", args: [...options, "-o", notes, launch.command, ...launch.args] };
+  return {
+    ...launch,
+    command: "strace",
+    args: [...options, "-o", notes, launch.command, ...launch.args],
+  };
 }
 
 /**
- * Kills a traced server and waits until its tracer has written everything: a missing sync would make durable writes
- * look lost.
+ * Kills a traced server and waits until its tracer has written everything: a missing sync would
+ * make durable writes look lost.
  */
 export async function killTraced(member: ServerProcess): Promise<void> {
   const tracer = member.running ? tracerOf(member.pid) : 0;
   await member.kill();
-  if (tracer > 0)
-    await until("the tracer to end", () => !existsSync(`/proc/${tracer}`), { timeoutMs: 5000, everyMs: 10 });
+  if (tracer > 0) {
+    await until("the tracer to end", () => !existsSync(`/proc/${tracer}`), {
+      timeoutMs: 5000,
+      everyMs: 10,
+    });
+  }
 }
 
 function tracerOf(pid: number): number {
-  return Number(/^TracerPid:\s+(\d+)$/m.exec(readFileSync(`/proc/${pid}/status`, "latin1"))?.[1] ?? 0);
+  return Number(
+    /^TracerPid:\s+(\d+)$/m.exec(readFileSync(`/proc/${pid}/status`, "latin1"))?.[1] ?? 0,
+  );
 }

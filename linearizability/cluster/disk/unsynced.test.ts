@@ -24,7 +24,8 @@ test("a sync does not cover writes that began after it", () => {
 
 test("a sync that failed or was interrupted by the kill covers nothing", () => {
   const notes = [
-    `10  pwritev(18<${log}>, [{iov_base=""..., iov_len=60}, {iov_base=""..., iov_len=40}], 2, 16) = 100`,
+    `10  pwritev(18<${log}>, [{iov_base=""..., iov_len=60}, {iov_base=""..., ` +
+      "iov_len=40}], 2, 16) = 100",
     `11  fdatasync(18<${log}>) = -1 EIO (Input/output error)`,
     `12  fsync(18<${log}> <unfinished ...>`,
     "12  <... fsync resumed>)                = ?",

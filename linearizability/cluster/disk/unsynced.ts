@@ -1,6 +1,7 @@
 /**
- * Determines which data a power failure can destroy. From a tracer's record of one process (strace.ts), it finds the
- * written bytes that were neither covered by a completed sync nor written through a synchronous descriptor (O_DSYNC).
+ * Determines which data a power failure can destroy. From a tracer's record of one process
+ * (strace.ts), it finds the written bytes that were neither covered by a completed sync nor written
+ * through a synchronous descriptor (O_DSYNC).
  */
 
 export interface UnsyncedWrite {
@@ -9,7 +10,10 @@ export interface UnsyncedWrite {
   readonly length: number;
 }
 
-/** `4711  pwrite64(18</dir/log.1>, ""..., 120, 4096) = 120`, and the two halves of an interrupted call. */
+/**
+ * `4711 pwrite64(18</dir/log.1>, ""..., 120, 4096) = 120`, and the two halves of an interrupted
+ * call.
+ */
 const CALL = /^(\d+)\s+(\w+)\((.*)\)\s+= (-?\d+)/;
 const UNFINISHED = /^(\d+)\s+(\w+)\((.*) <unfinished \.\.\.>$/;
 const RESUMED = /^(\d+)\s+<\.\.\. (\w+) resumed>(.*)\)\s+= (-?\d+)/;
@@ -58,26 +62,36 @@ class Reading {
     const [, thread = "", , rest = "", returned = ""] = resumed;
     const begun = this.#begun.get(thread);
     this.#begun.delete(thread);
-    if (begun !== undefined) this.#returned(begun.name, begun.args + rest, Number(returned), begun.order);
+    if (begun !== undefined) {
+      this.#returned(begun.name, begun.args + rest, Number(returned), begun.order);
+    }
   }
 
   left(): UnsyncedWrite[] {
     // For calls in progress when the process was killed, the kernel may have done any part.
-    for (const { name, args } of this.#begun.values()) if (isWrite(name)) this.#written(args, lengthIn(args));
+    for (const { name, args } of this.#begun.values()) {
+      if (isWrite(name)) this.#written(args, lengthIn(args));
+    }
     const all = [...this.#pending.values()].flat().sort((a, b) => a.order - b.order);
     return all.map(({ file, offset, length }) => ({ file, offset, length }));
   }
 
   #returned(name: string, args: string, result: number, begunAt: number): void {
-    if (name === "openat") this.#opened(args, String(result));
-    else if (isWrite(name)) {
+    if (name === "openat") {
+      this.#opened(args, String(result));
+    } else if (isWrite(name)) {
       if (!this.#durable.has(FILE.exec(args)?.[1] ?? "")) this.#written(args, result);
-    } else if (result === 0) this.#synced(args, begunAt);
+    } else if (result === 0) {
+      this.#synced(args, begunAt);
+    }
   }
 
   #opened(args: string, descriptor: string): void {
-    if (/\bO_D?SYNC\b/.test(args)) this.#durable.add(descriptor);
-    else this.#durable.delete(descriptor);
+    if (/\bO_D?SYNC\b/.test(args)) {
+      this.#durable.add(descriptor);
+    } else {
+      this.#durable.delete(descriptor);
+    }
   }
 
   #written(args: string, length: number): void {

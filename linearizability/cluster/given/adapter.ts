@@ -1,4 +1,7 @@
-/** How faults reach the servers of an ensemble that somebody else has started: a module, shell commands, or containers. */
+/**
+ * How faults reach the servers of an ensemble that somebody else has started: a module, shell
+ * commands, or containers.
+ */
 import { mkdtempSync, readFileSync, rmSync } from "node:fs";
 import { tmpdir } from "node:os";
 import { dirname, join, resolve } from "node:path";
@@ -24,7 +27,8 @@ const PAIRS = [
 export type Action = (typeof PAIRS)[number][number];
 export const ACTIONS: readonly Action[] = PAIRS.flat();
 /** undefined if the action ends no fault. */
-export const faultEndedBy = (action: Action): Action | undefined => PAIRS.find(([, cure]) => cure === action)?.[0];
+export const faultEndedBy = (action: Action): Action | undefined =>
+  PAIRS.find(([, cure]) => cure === action)?.[0];
 
 /** A function returns, or resolves, when its work is done, and throws if that fails. */
 export type Adapter = Partial<Record<Action, (server: Address) => unknown>>;
@@ -36,7 +40,16 @@ export interface AdapterOptions extends Partial<Record<Action, string>> {
 
 /** The nemeses that work on a given ensemble, by the action that they need. */
 const NEMESES: readonly (readonly [Action | null, ...nemeses: string[]])[] = [
-  ["stop", "kill-leader", "kill-one", "kill-quorum", "kill-all", "kill-loop", "stop-one", "rolling-restart"],
+  [
+    "stop",
+    "kill-leader",
+    "kill-one",
+    "kill-quorum",
+    "kill-all",
+    "kill-loop",
+    "stop-one",
+    "rolling-restart",
+  ],
   ["pause", "pause-leader", "pause-one", "pause-all"],
   ["isolate", "partition-leader", "partition-one"],
   [null, "partition-clients", "connection-storm", "slow-readers"],
@@ -47,10 +60,16 @@ export function adapterLacks(adapter: Adapter, nemesis: string): string | null {
   const [action] = NEMESES.find((row) => row.includes(nemesis)) ?? [];
   if (action === undefined) return "it needs servers that this command starts itself";
   if (action === null || adapter[action]) return null;
-  return `it needs --${PAIRS.find(([fault]) => fault === action)!.join(" and --")}, or an adapter with these`;
+  return (
+    `it needs --${PAIRS.find(([fault]) => fault === action)!.join(" and --")}, ` +
+    "or an adapter with these"
+  );
 }
 
-/** Commands take the place of the module's functions, and those of the containers'. @throws UsageError */
+/**
+ * Commands take the place of the module's functions, and those of the containers'.
+ * @throws UsageError
+ */
 export async function adapterOf(options: AdapterOptions): Promise<Adapter> {
   const adapter = {
     ...(options.containers && ofContainers(options.containers)),
@@ -61,14 +80,22 @@ export async function adapterOf(options: AdapterOptions): Promise<Adapter> {
     if (line !== undefined) adapter[action] = (server) => inShell(line, server);
   }
   const half = PAIRS.find(([fault, cure]) => !adapter[fault] !== !adapter[cure]);
-  if (half)
-    throw new UsageError(`"${half[0]}" and "${half[1]}" are needed together, so that every fault can be ended.`);
+  if (half) {
+    throw new UsageError(
+      `"${half[0]}" and "${half[1]}" are needed together, so that every fault can be ended.`,
+    );
+  }
   return adapter;
 }
 
-/** A server that the command leaves behind must outlive this process and its Ctrl-C, and must not keep a pipe open. */
+/**
+ * A server that the command leaves behind must outlive this process and its Ctrl-C, and must not
+ * keep a pipe open.
+ */
 async function inShell(line: string, server: Address): Promise<void> {
-  const filled = line.replaceAll(/\{(id|host|port)\}/g, (_, name: keyof Address) => quoted(String(server[name])));
+  const filled = line.replaceAll(/\{(id|host|port)\}/g, (_, name: keyof Address) =>
+    quoted(String(server[name])),
+  );
   const file = join(mkdtempSync(join(tmpdir(), "zoetrope-adapter-")), "stderr");
   const { failed, exitCode } = await execa("sh", ["-c", `exec 2> ${quoted(file)}\n${filled}`], {
     detached: true,
@@ -86,7 +113,8 @@ function ofContainers(names: readonly string[]): Adapter {
     (...args: string[]) =>
     ({ id }: Address) =>
       execa(engine, [...args, names[id - 1]!], { detached: true });
-  // `pause` freezes all processes of a container, but needs cgroups. A signal reaches only the first.
+  // `pause` freezes all processes of a container, but needs cgroups. A signal reaches only the
+  // first.
   return {
     stop: (server) => run("kill")(server).then(() => run("wait")(server)),
     start: run("start"),
@@ -101,7 +129,12 @@ async function ofModule(file: string): Promise<Adapter> {
   });
   const exported = module.default ?? module;
   const actions = ACTIONS.filter((action) => typeof exported[action] === "function");
-  if (actions.length === 0)
-    throw new UsageError(`The adapter ${file} exports none of the functions ${ACTIONS.join(", ")}.`);
-  return Object.fromEntries(actions.map((action) => [action, (server: Address) => exported[action](server)]));
+  if (actions.length === 0) {
+    throw new UsageError(
+      `The adapter ${file} exports none of the functions ${ACTIONS.join(", ")}.`,
+    );
+  }
+  return Object.fromEntries(
+    actions.map((action) => [action, (server: Address) => exported[action](server)]),
+  );
 }

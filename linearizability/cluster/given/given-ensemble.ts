@@ -1,4 +1,7 @@
-/** A testbed made of an ensemble that runs already. Clients stay below one new znode, which is removed at the end. */
+/**
+ * A testbed made of an ensemble that runs already. Clients stay below one new znode, which is
+ * removed at the end.
+ */
 import { randomUUID } from "node:crypto";
 import { mkdirSync, readdirSync, readFileSync, statSync, writeFileSync } from "node:fs";
 import { basename, join } from "node:path";
@@ -117,7 +120,10 @@ export class GivenEnsemble implements Testbed, AsyncDisposable {
   /** Sentences about actions that have failed, and about a znode that is left behind. */
   readonly mishaps: string[] = [];
   readonly #halt = new AbortController();
-  /** Aborted when an action has failed, or a server has not come back. Another fault could then take the ensemble's quorum. */
+  /**
+   * Aborted when an action has failed, or a server has not come back. Another fault could then take
+   * the ensemble's quorum.
+   */
   readonly halted = this.#halt.signal;
   /** The faults that were tried and not ended yet, such as "stop 2". */
   readonly #faults = new Set<string>();
@@ -130,7 +136,9 @@ export class GivenEnsemble implements Testbed, AsyncDisposable {
   private constructor(given: Given, options: Options) {
     this.#given = given;
     this.#options = options;
-    this.servers = given.addresses.map((at) => new GivenServer(at, (action) => this.#perform(action, at)));
+    this.servers = given.addresses.map(
+      (at) => new GivenServer(at, (action) => this.#perform(action, at)),
+    );
     this.ids = this.servers.map(({ id }) => id);
     this.addresses = this.servers.map(({ address }) => address).join() + given.chroot;
     const ports = given.addresses.map(({ id, host, port }) => ({
@@ -143,7 +151,9 @@ export class GivenEnsemble implements Testbed, AsyncDisposable {
     }));
     this.network = new Network(ports, options.seed);
     this.sandbox = { chroot: given.chroot, root: `/zoetrope-${randomUUID().slice(0, 8)}` };
-    this.#modifiedBefore = new Map(given.dataDirs.flatMap(filesIn).map((file) => [file, statSync(file).mtimeMs]));
+    this.#modifiedBefore = new Map(
+      given.dataDirs.flatMap(filesIn).map((file) => [file, statSync(file).mtimeMs]),
+    );
     this.#roles = new Roles(this.servers, options.events.role);
   }
 
@@ -156,7 +166,8 @@ export class GivenEnsemble implements Testbed, AsyncDisposable {
     if (silent.length > 0) {
       ensemble.#roles.stop();
       throw new UsageError(
-        `No session can be opened at ${silent.join(", ")}. Each address must serve clients, without TLS or a login.`,
+        `No session can be opened at ${silent.join(", ")}. ` +
+          "Each address must serve clients, without TLS or a login.",
       );
     }
     const version = /version: ([^\s,-]+)/.exec(await servers[0]!.ask("srvr").catch(() => ""))?.[1];
@@ -195,7 +206,9 @@ export class GivenEnsemble implements Testbed, AsyncDisposable {
 
   async serves(timeoutMs: number): Promise<void> {
     await Promise.all(
-      this.servers.map((it) => it.done.then(() => until(`${it.address} to serve`, () => it.serves(), { timeoutMs }))),
+      this.servers.map((it) =>
+        it.done.then(() => until(`${it.address} to serve`, () => it.serves(), { timeoutMs })),
+      ),
     ).catch((error: unknown) => {
       this.#halt.abort();
       throw error;
@@ -211,12 +224,17 @@ export class GivenEnsemble implements Testbed, AsyncDisposable {
     return exchange(this.network.clientLinks.find(({ to }) => to === id)!.port, [bytes], forMs);
   }
 
-  /** Copies the logs that were written during the run. Of a snapshot only the name is needed: it explains a gap. */
+  /**
+   * Copies the logs that were written during the run. Of a snapshot only the name is needed: it
+   * explains a gap.
+   */
   copyLogs(): void {
     for (const [at, dataDir] of this.#given.dataDirs.entries()) {
       const folder = serverPath(this.#options.directory, at + 1);
       mkdirSync(folder, { recursive: true });
-      for (const file of filesIn(dataDir).filter((it) => statSync(it).mtimeMs !== this.#modifiedBefore.get(it))) {
+      for (const file of filesIn(dataDir).filter(
+        (it) => statSync(it).mtimeMs !== this.#modifiedBefore.get(it),
+      )) {
         const bytes = basename(file).startsWith("log.") ? readFileSync(file) : Buffer.alloc(0);
         writeFileSync(join(folder, basename(file)), bytes.subarray(0, lengthWithoutZeros(bytes)));
       }
@@ -238,7 +256,10 @@ export class GivenEnsemble implements Testbed, AsyncDisposable {
         CLEAN_WITHIN_MS,
       ).catch(() => false);
     await until("the removal", isGone, { timeoutMs: CLEAN_WITHIN_MS, everyMs: 1000 }).catch(() =>
-      this.#failed(`The run's znode could not be removed. In a ZooKeeper shell, type: deleteall ${chroot}${root}`),
+      this.#failed(
+        "The run's znode could not be removed. " +
+          `In a ZooKeeper shell, type: deleteall ${chroot}${root}`,
+      ),
     );
   }
 
@@ -263,20 +284,25 @@ export class GivenEnsemble implements Testbed, AsyncDisposable {
 
   async #attempt(action: Action, at: Address): Promise<void> {
     const server = this.servers[at.id - 1]!;
-    const call = async () => within(ACTION_WITHIN_MS, "its end", Promise.resolve(this.#given.adapter[action]!(at)));
+    const call = async () =>
+      within(ACTION_WITHIN_MS, "its end", Promise.resolve(this.#given.adapter[action]!(at)));
     const isSilent = async () => (await server.ask("srvr").catch(() => "")) === "";
     try {
-      // A Ctrl-C also ends the programs that a module has started, so the end of a fault is tried twice.
+      // A Ctrl-C also ends the programs that a module has started, so the end of a fault is tried
+      // twice.
       await (faultEndedBy(action) ? call().catch(call) : call());
-      if (action === "stop" || action === "pause")
+      if (action === "stop" || action === "pause") {
         await until("the server to fall silent", isSilent, { timeoutMs: SILENT_WITHIN_MS });
+      }
       if (action === "start") this.#options.events.started(server);
       if (action === "stop") {
         this.#roles.forget(server);
         this.#options.events.ended(server, "by the adapter", true);
       }
     } catch (error) {
-      this.#failed(`"${action}" of server ${at.id} (${server.address}) has failed: ${messageOf(error)}`);
+      this.#failed(
+        `"${action}" of server ${at.id} (${server.address}) has failed: ${messageOf(error)}`,
+      );
     }
   }
 }
@@ -284,5 +310,7 @@ export class GivenEnsemble implements Testbed, AsyncDisposable {
 /** The logs and snapshots at any depth. */
 export function filesIn(dataDir: string): string[] {
   const names = readdirSync(dataDir, { recursive: true, encoding: "utf8" });
-  return names.filter((name) => /^(log|snapshot)\.[0-9a-f]+/.test(basename(name))).map((name) => join(dataDir, name));
+  return names
+    .filter((name) => /^(log|snapshot)\.[0-9a-f]+/.test(basename(name)))
+    .map((name) => join(dataDir, name));
 }

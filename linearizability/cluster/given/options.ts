@@ -27,19 +27,34 @@ export async function givenOf(options: GivenOptions): Promise<Given | null> {
     return null;
   }
   const { servers, chroot } = orUsageError(() => parseConnectString(connect));
-  if ([containers, dataDirs].some((list) => list !== undefined && list.length !== servers.length))
+  if ([containers, dataDirs].some((list) => list !== undefined && list.length !== servers.length)) {
     throw new UsageError(
-      `--containers and --data-dirs need one entry for each of the ${servers.length} addresses, in their order.`,
+      `--containers and --data-dirs need one entry for each of the ${servers.length} ` +
+        "addresses, in their order.",
     );
-  if (dataDirs !== undefined && chroot !== "")
+  }
+  if (dataDirs !== undefined && chroot !== "") {
     throw new UsageError("--data-dirs needs a connect string without a chroot.");
-  for (const dataDir of dataDirs ?? [])
-    if (!orUsageError(() => filesIn(dataDir)).some((file) => basename(file).startsWith("snapshot.")))
+  }
+  for (const dataDir of dataDirs ?? []) {
+    if (
+      !orUsageError(() => filesIn(dataDir)).some((file) => basename(file).startsWith("snapshot."))
+    ) {
       throw new UsageError(
-        `There is no snapshot below ${dataDir}. Name a folder that contains the server's dataDir and dataLogDir.`,
+        `There is no snapshot below ${dataDir}. ` +
+          "Name a folder that contains the server's dataDir and dataLogDir.",
       );
+    }
+  }
   const addresses = servers.map(({ host, port }, at) => ({ id: at + 1, host, port }));
-  return { kind: "given", addresses, chroot, adapter: await adapterOf(options), dataDirs: dataDirs ?? [], args };
+  return {
+    kind: "given",
+    addresses,
+    chroot,
+    adapter: await adapterOf(options),
+    dataDirs: dataDirs ?? [],
+    args,
+  };
 }
 
 function orUsageError<T>(attempt: () => T): T {

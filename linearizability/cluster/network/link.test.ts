@@ -30,7 +30,14 @@ beforeEach(async () => {
   });
   server.listen({ host: "127.0.0.1", port: targetPort });
   await once(server, "listening");
-  link = new Link({ from: 1, to: 2, kind: "quorum", listenPort, targetPort, random: new Random(1) });
+  link = new Link({
+    from: 1,
+    to: 2,
+    kind: "quorum",
+    listenPort,
+    targetPort,
+    random: new Random(1),
+  });
   await link.listen();
 });
 

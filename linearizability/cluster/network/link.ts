@@ -1,6 +1,6 @@
 /**
- * A TCP proxy in front of one port of a server. Clients and other servers are given the proxy's port, so that each
- * direction of their connections can be disturbed separately.
+ * A TCP proxy in front of one port of a server. Clients and other servers are given the proxy's
+ * port, so that each direction of their connections can be disturbed separately.
  */
 
 import { connect, createServer, type Server, type Socket } from "node:net";
@@ -24,10 +24,11 @@ export interface LinkOptions {
 
 const HOST = "127.0.0.1";
 /**
- * Time in ms to wait until somebody listens on the target port. A proxy accepts a connection before it knows this, and
- * can then only reset it, while a kernel would have refused it. The difference matters: a server whose connection is
- * reset assumes that its leader is gone, but after a refusal it tries again. Leaders start to listen shortly after
- * their election, so links to quorum ports keep trying for a while.
+ * Time in ms to wait until somebody listens on the target port. A proxy accepts a connection before
+ * it knows this, and can then only reset it, while a kernel would have refused it. The difference
+ * matters: a server whose connection is reset assumes that its leader is gone, but after a refusal
+ * it tries again. Leaders start to listen shortly after their election, so links to quorum ports
+ * keep trying for a while.
  */
 const PATIENCE_MS: Readonly<Record<LinkKind, number>> = { quorum: 1000, election: 60, client: 60 };
 const RETRY_MS = 10;
@@ -52,7 +53,9 @@ export class Link implements Route {
     this.kind = options.kind;
     this.port = options.listenPort;
     this.#options = options;
-    this.#server = createServer({ allowHalfOpen: true, noDelay: true }, (near) => this.#accept(near));
+    this.#server = createServer({ allowHalfOpen: true, noDelay: true }, (near) =>
+      this.#accept(near),
+    );
   }
 
   get address(): string {
@@ -105,7 +108,17 @@ export class Link implements Route {
     const { forth, back } = this;
     const ended = (): void => void this.#relays.delete(relay);
     const patienceMs = PATIENCE_MS[this.kind];
-    const relay = new Relay({ near, forth, back, targetPort, targetHost, random, rewrite, patienceMs, ended });
+    const relay = new Relay({
+      near,
+      forth,
+      back,
+      targetPort,
+      targetHost,
+      random,
+      rewrite,
+      patienceMs,
+      ended,
+    });
     this.#relays.add(relay);
     relay.start();
   }
@@ -196,8 +209,11 @@ class Relay {
   #refused(): void {
     if (this.#over) return;
     this.#far = null;
-    if (performance.now() < this.#giveUpAtMs) this.#retry = setTimeout(this.#proceed, RETRY_MS);
-    else this.reset();
+    if (performance.now() < this.#giveUpAtMs) {
+      this.#retry = setTimeout(this.#proceed, RETRY_MS);
+    } else {
+      this.reset();
+    }
   }
 
   #pipe(source: Socket, wire: Wire, rewrite?: (first: Buffer) => Buffer): Pipe {

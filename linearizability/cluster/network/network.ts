@@ -1,11 +1,17 @@
 /**
- * All links of an ensemble: one from every server to the quorum port and the election port of every other, and one from
- * the clients to every server.
+ * All links of an ensemble: one from every server to the quorum port and the election port of every
+ * other, and one from the clients to every server.
  */
 
 import { Random } from "../../../src/testing/random.ts";
 import { freePorts, type ServerPorts, serverPorts } from "../ports.ts";
-import { type ClientRoutes, type LinkKind, PEER_PORTS, type PeerPort, type Routes } from "../testbed.ts";
+import {
+  type ClientRoutes,
+  type LinkKind,
+  PEER_PORTS,
+  type PeerPort,
+  type Routes,
+} from "../testbed.ts";
 import { Link } from "./link.ts";
 
 /** Represents clients as the start of a link. */
@@ -66,7 +72,9 @@ export class Network implements Routes {
 
   async openClientLinks(): Promise<ClientLinks> {
     const ports = await freePorts(this.servers.length);
-    const links = this.servers.map((server, index) => this.#newLink(CLIENTS, server, "client", ports[index]!));
+    const links = this.servers.map((server, index) =>
+      this.#newLink(CLIENTS, server, "client", ports[index]!),
+    );
     await Promise.all(links.map((link) => link.listen()));
     for (const link of links) this.#serverOfPort.set(link.port, link.to);
     const group = new ClientLinks(links, () => this.#clientLinks.delete(group));
@@ -85,7 +93,9 @@ export class Network implements Routes {
 
   async #openPeerLinks(): Promise<void> {
     const pairs = this.servers.flatMap((from) =>
-      this.servers.filter((to) => to !== from).flatMap((to) => PEER_PORTS.map((kind) => ({ from, to, kind }))),
+      this.servers
+        .filter((to) => to !== from)
+        .flatMap((to) => PEER_PORTS.map((kind) => ({ from, to, kind }))),
     );
     const ports = await freePorts(pairs.length);
     for (const [index, { from, to, kind }] of pairs.entries()) {
@@ -96,7 +106,8 @@ export class Network implements Routes {
   }
 
   #newLink(from: number, to: ServerPorts, kind: LinkKind, listenPort: number): Link {
-    const rewrite = kind === "election" ? (first: Buffer) => this.#introduce(first, from, to.id) : undefined;
+    const rewrite =
+      kind === "election" ? (first: Buffer) => this.#introduce(first, from, to.id) : undefined;
     return new Link({
       from,
       to: to.id,
@@ -110,9 +121,9 @@ export class Network implements Routes {
   }
 
   /**
-   * Apache's servers send each other their own election address and connect to it, which would bypass the links.
-   * Therefore the address is replaced; ports have the same number of digits, so the length of the message does not
-   * change.
+   * Apache's servers send each other their own election address and connect to it, which would
+   * bypass the links. Therefore the address is replaced; ports have the same number of digits, so
+   * the length of the message does not change.
    */
   #introduce(first: Buffer, from: number, to: number): Buffer {
     const own = this.servers.find((server) => server.id === from)?.election;

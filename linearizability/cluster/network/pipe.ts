@@ -1,11 +1,20 @@
-/** One direction of one connection: forwards bytes between two sockets, subject to the faults of its link. */
+/**
+ * One direction of one connection: forwards bytes between two sockets, subject to the faults of its
+ * link.
+ */
 import type { Socket } from "node:net";
 import type { Wire } from "../../../src/testing/host/wire.ts";
 import type { Random } from "../../../src/testing/random.ts";
 
-/** Above this number of buffered bytes the source is not read, so that a slow link fills up like a real one. */
+/**
+ * Above this number of buffered bytes the source is not read, so that a slow link fills up like a
+ * real one.
+ */
 const HIGH_WATER = 256 * 1024;
-/** Maximum number of slices per chunk. The rest is sent at once, since a large reply would otherwise take minutes. */
+/**
+ * Maximum number of slices per chunk. The rest is sent at once, since a large reply would otherwise
+ * take minutes.
+ */
 const MAX_SLICES = 48;
 
 interface Parcel {
@@ -120,7 +129,8 @@ export class Pipe {
   #write(parcel: Parcel, nowMs: number): boolean {
     const { wire, source } = this.#options;
     const target = this.#target as Socket;
-    const sliced = wire.sliceBytes > 0 && parcel.slices < MAX_SLICES && parcel.bytes.length > wire.sliceBytes;
+    const sliced =
+      wire.sliceBytes > 0 && parcel.slices < MAX_SLICES && parcel.bytes.length > wire.sliceBytes;
     let bytes = sliced ? parcel.bytes.subarray(0, wire.sliceBytes) : parcel.bytes;
     const left = this.#bytesLeft();
     const cut = bytes.length >= left;
@@ -130,7 +140,9 @@ export class Pipe {
     parcel.slices++;
     if (parcel.bytes.length === 0) this.#queue.shift();
     this.#queued -= bytes.length;
-    if (wire.bytesPerSecond > 0) this.#freeAtMs = nowMs + (bytes.length / wire.bytesPerSecond) * 1000;
+    if (wire.bytesPerSecond > 0) {
+      this.#freeAtMs = nowMs + (bytes.length / wire.bytesPerSecond) * 1000;
+    }
     if (!target.destroyed && target.writable && !target.write(bytes)) this.#blocked = true;
     if (this.#queued <= HIGH_WATER / 2 && source.isPaused()) source.resume();
     if (!cut) return true;
@@ -152,8 +164,11 @@ export class Pipe {
   #finish(): void {
     const target = this.#target as Socket;
     this.close();
-    if (this.#end === "ended") target.end();
-    else target.destroySoon();
+    if (this.#end === "ended") {
+      target.end();
+    } else {
+      target.destroySoon();
+    }
     this.#options.finished();
   }
 }

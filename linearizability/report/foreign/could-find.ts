@@ -1,4 +1,7 @@
-/** Determines which values an operation could have found at its position, in any valid order of the others. */
+/**
+ * Determines which values an operation could have found at its position, in any valid order of the
+ * others.
+ */
 import { entryOf, modelOf } from "../../checker/foreign/check-foreign.ts";
 import type { ForeignOperation } from "../../checker/foreign/events.ts";
 import type { ForeignModel, State } from "../../checker/foreign/models.ts";
@@ -8,13 +11,18 @@ import { type Model, Search } from "../../checker/search/wgl.ts";
 const BUDGET = 20_000;
 const MOST = 4;
 
-/** The first few values; empty if the others have no valid order either. `order`: an order to try first. */
+/**
+ * The first few values; empty if the others have no valid order either. `order`: an order to try
+ * first.
+ */
 export function couldFind(
   operations: readonly ForeignOperation[],
   asked: number,
   model: ModelName,
 ): { readonly values: readonly State[]; readonly order: readonly number[] } {
-  const entries = operations.map(entryOf).map((entry) => (entry.op === asked ? { ...entry, pure: true } : entry));
+  const entries = operations
+    .map(entryOf)
+    .map((entry) => (entry.op === asked ? { ...entry, pure: true } : entry));
   const values: State[] = [];
   let order: readonly number[] = [];
   while (values.length < MOST) {

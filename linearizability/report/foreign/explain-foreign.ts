@@ -6,7 +6,10 @@ import type { ModelName } from "../../checker/foreign/read-events.ts";
 import { couldFind } from "./could-find.ts";
 import { smallestOf } from "./smallest.ts";
 
-/** Number of operations in a story of ten lines; earlier ones are summarized as "… after N earlier ones". */
+/**
+ * Number of operations in a story of ten lines; earlier ones are summarized as "… after N earlier
+ * ones".
+ */
 const STORY_OPS = 6;
 
 export interface ForeignExplanation {
@@ -22,7 +25,11 @@ export interface ForeignExplanation {
   readonly story: readonly string[];
 }
 
-export function explainForeign({ key, operations }: BrokenKey, model: ModelName, file: string): ForeignExplanation {
+export function explainForeign(
+  { key, operations }: BrokenKey,
+  model: ModelName,
+  file: string,
+): ForeignExplanation {
   const smallest = smallestOf(operations, model);
   const search = searchOf(smallest, model);
   search.run(Number.POSITIVE_INFINITY);
@@ -32,11 +39,16 @@ export function explainForeign({ key, operations }: BrokenKey, model: ModelName,
   const found = values.map((value) => quote(value)).join(" or ");
   const why =
     values.length > 0
-      ? `In every order of the others that the clock allows, process ${wrong.process} finds ${found} here.`
-      : `After these ${search.order().length}, in this order or any other that the clock allows, ${describeRequest(wrong)} ${describeAnswer(wrong)} cannot be what a correct system answers.`;
+      ? "In every order of the others that the clock allows, " +
+        `process ${wrong.process} finds ${found} here.`
+      : `After these ${search.order().length}, in this order or any other that the clock allows, ` +
+        `${describeRequest(wrong)} ${describeAnswer(wrong)} cannot be what a ` +
+        "correct system answers.";
   const story = [
     `linearizability: no order explains all answers of ${nameOf(key)}.`,
-    `Of its ${operations.length} operations these ${smallest.length} suffice${model === "kv" ? " (what others appended is cut out of what was read)" : ""}; lines are those of ${file}:`,
+    `Of its ${operations.length} operations these ${smallest.length} ` +
+      `suffice${model === "kv" ? " (what others appended is cut out of what was read)" : ""}; ` +
+      `lines are those of ${file}:`,
     ...told(smallest, culprit),
     why,
   ];
@@ -53,10 +65,15 @@ function expectedOf(wrong: ForeignOperation, found: string): string {
 function told(smallest: readonly ForeignOperation[], culprit: number): string[] {
   const lines = smallest.map((one, i) => {
     const mark = i === culprit ? "  ← this one cannot be" : "";
-    return `${linesOf(one).padStart(12)}  process ${one.process}  ${describeRequest(one)} ${describeAnswer(one)}${mark}`;
+    return (
+      `${linesOf(one).padStart(12)}  process ${one.process}  ${describeRequest(one)} ` +
+      `${describeAnswer(one)}${mark}`
+    );
   });
   const shown = lines.length <= STORY_OPS ? lines : lines.slice(1 - STORY_OPS);
-  return shown.length === lines.length ? shown : [`… after ${lines.length - shown.length} earlier ones:`, ...shown];
+  return shown.length === lines.length
+    ? shown
+    : [`… after ${lines.length - shown.length} earlier ones:`, ...shown];
 }
 
 export function linesOf({ line, endLine }: ForeignOperation): string {

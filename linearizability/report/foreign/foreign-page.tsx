@@ -1,6 +1,11 @@
 /** The page for a foreign history, which has no times, servers and faults. */
 import type { BrokenKey, Foreign, ForeignVerdict } from "../../checker/foreign/check-foreign.ts";
-import { describeAnswer, describeForeign, describeRequest, nameOf } from "../../checker/foreign/describe.ts";
+import {
+  describeAnswer,
+  describeForeign,
+  describeRequest,
+  nameOf,
+} from "../../checker/foreign/describe.ts";
 import type { ForeignOperation } from "../../checker/foreign/events.ts";
 import { Outcome } from "../../history/operations.ts";
 import { type LanesData, Rows, stripOf } from "../lanes.ts";
@@ -23,9 +28,14 @@ export function foreignPage(
 ): Promise<string> {
   const { smallest, story, expected, actual, why } = explanation;
   const own = broken.operations;
-  const about = `${file}, judged as ${model === "kv" ? "a key-value store" : "a register"}, each key by itself. Reads without an answer, and operations that failed, are left out.`;
-  const told = model === "kv" ? " What others appended is cut out of the values that were read." : "";
-  const how = `Of ${whole(own.length)} operations these ${smallest.length} suffice: judged alone they are refused, too, whatever the others did.${told}`;
+  const about =
+    `${file}, judged as ${model === "kv" ? "a key-value store" : "a register"}, ` +
+    "each key by itself. Reads without an answer, and operations that failed, are left out.";
+  const told =
+    model === "kv" ? " What others appended is cut out of the values that were read." : "";
+  const how =
+    `Of ${whole(own.length)} operations these ${smallest.length} suffice: ` +
+    `judged alone they are refused, too, whatever the others did.${told}`;
   return documentOf(
     `violation: ${file}`,
     <>
@@ -44,7 +54,11 @@ export function foreignPage(
       </Head>
       <Story story={story} expected={expected} actual={actual} />
       <Smallest how={how} drawing={drawingOf(explanation)} alone={alone} />
-      <Order why={why} head={["process", "asked", "answer", `lines of ${file}`]} rows={rowsOf(explanation)} />
+      <Order
+        why={why}
+        head={["process", "asked", "answer", `lines of ${file}`]}
+        rows={rowsOf(explanation)}
+      />
       <Lanes
         data={lanesOf(own, explanation)}
         title={`All operations of ${nameOf(broken.key)}, by lines of the history`}
@@ -75,7 +89,12 @@ function drawingOf({ smallest, order, culprit }: ForeignExplanation): Drawing {
       tip: describeForeign(one),
     };
   });
-  return { lanes: processes.map((process) => ({ name: `process ${process}`, note: "" })), bars, events: [], moments };
+  return {
+    lanes: processes.map((process) => ({ name: `process ${process}`, note: "" })),
+    bars,
+    events: [],
+    moments,
+  };
 }
 
 function rowsOf({ smallest, order, culprit }: ForeignExplanation): OrderRow[] {
@@ -88,7 +107,10 @@ function rowsOf({ smallest, order, culprit }: ForeignExplanation): OrderRow[] {
   });
 }
 
-function lanesOf(own: readonly ForeignOperation[], { smallest, culprit }: ForeignExplanation): LanesData {
+function lanesOf(
+  own: readonly ForeignOperation[],
+  { smallest, culprit }: ForeignExplanation,
+): LanesData {
   const few = new Set(smallest.map(({ line }) => line));
   const invoked = Float64Array.from(own, ({ line }) => line * LINE_US);
   const endUs = own.reduce((last, { line, endLine }) => Math.max(last, line, endLine), 0) * LINE_US;
@@ -103,7 +125,16 @@ function lanesOf(own: readonly ForeignOperation[], { smallest, culprit }: Foreig
     const to = one.endLine * LINE_US;
     const row = rows.take(lane, from, isOpen ? one.end : to);
     const words = `${describeRequest(one)} ${describeAnswer(one)}`;
-    return [lane, row, from, isOpen ? -1 : to, Outcome[one.outcome], 0, few.has(one.line) ? 1 : 0, words];
+    return [
+      lane,
+      row,
+      from,
+      isOpen ? -1 : to,
+      Outcome[one.outcome],
+      0,
+      few.has(one.line) ? 1 : 0,
+      words,
+    ];
   });
   const end = Math.max(wrong.line, wrong.endLine) + 2;
   const begin = Math.max(smallest[0]!.line - 2, end - FOCUS_LINES);

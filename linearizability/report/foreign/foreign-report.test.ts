@@ -1,5 +1,6 @@
 /**
- * The report on an invalid foreign history, whose explanation by a few operations must be true for the whole history.
+ * The report on an invalid foreign history, whose explanation by a few operations must be true for
+ * the whole history.
  */
 import { mkdtempSync, readdirSync, readFileSync, rmSync, writeFileSync } from "node:fs";
 import { tmpdir } from "node:os";
@@ -44,7 +45,9 @@ async function report(text: string, kind: Foreign) {
     const files = readdirSync(`${file}.report`).sort();
     const read = (name: string): string => readFileSync(join(`${file}.report`, name), "utf8");
     const smallest = read(`smallest.${kind.format}`);
-    const data = JSON.parse(read("report.json")) as { explanation: { expected: string; smallest: { is: string }[] } };
+    const data = JSON.parse(read("report.json")) as {
+      explanation: { expected: string; smallest: { is: string }[] };
+    };
     return { page: readFileSync(page, "utf8"), story, files, smallest, data };
   } finally {
     rmSync(folder, { recursive: true });
@@ -65,7 +68,10 @@ test("a stale read of a register is reported with the actual and the expected va
     "process 3: read → 3 (line 10)",
   ]);
   expect(data.explanation.expected).toBe("read → 5");
-  expect(checkForeign(smallest, kind.model, kind.format)).toMatchObject({ verdict: "violation", operations: 3 });
+  expect(checkForeign(smallest, kind.model, kind.format)).toMatchObject({
+    verdict: "violation",
+    operations: 3,
+  });
 });
 
 test("for a value of several appends, only the wrong part is reported", async () => {
@@ -75,7 +81,10 @@ test("for a value of several appends, only the wrong part is reported", async ()
     `process 1: append "[b]" → ok (line 3)`,
     `process 7: get → "" (line 7)`,
   ]);
-  expect(checkForeign(smallest, kind.model, kind.format)).toMatchObject({ verdict: "violation", operations: 2 });
+  expect(checkForeign(smallest, kind.model, kind.format)).toMatchObject({
+    verdict: "violation",
+    operations: 2,
+  });
   // The script and its licences name addresses, but load nothing: see test/pages/report.test.ts.
   expect(page.split("<script>")[0]).not.toMatch(/(src|href)=(?!"data:)|https?:|@import|url\((?!#)/);
   expect(page.match(/<\/script>/g)).toHaveLength(1);
@@ -91,17 +100,35 @@ test.each(["register", "kv"] as const)("no part of a valid history is rejected: 
 });
 
 /**
- * Operations take effect one after the other, each between its call and its end; lost ones at any later time, or never.
+ * Operations take effect one after the other, each between its call and its end; lost ones at any
+ * later time, or never.
  */
 function legalHistory(seed: number, model: ModelName): ForeignOperation[] {
   const random = new Random(seed);
   const operations: ForeignOperation[] = [];
   let state: Value = model === "register" ? null : "";
-  const add = (moment: number, f: string, asked: Value, outcome: ForeignOperation["outcome"], answer: Value): void => {
+  const add = (
+    moment: number,
+    f: string,
+    asked: Value,
+    outcome: ForeignOperation["outcome"],
+    answer: Value,
+  ): void => {
     const call = moment - random.next() * 4;
     const end = outcome === "info" ? Number.POSITIVE_INFINITY : moment + random.next() * 4;
     const process = String(operations.length);
-    operations.push({ process, f, key: "", asked, outcome, answer, call, end, line: 1, endLine: 2 });
+    operations.push({
+      process,
+      f,
+      key: "",
+      asked,
+      outcome,
+      answer,
+      call,
+      end,
+      line: 1,
+      endLine: 2,
+    });
   };
   for (let moment = 0; moment < 8; moment++) {
     const isLost = random.chance(0.3);
@@ -110,7 +137,11 @@ function legalHistory(seed: number, model: ModelName): ForeignOperation[] {
     const text = random.chance(0.5) ? `[${moment}]` : random.pick(["a", "ab", "b", ""]);
     const from = random.below(3);
     const to = random.below(3);
-    switch (random.pick(model === "register" ? ["read", "write", "cas", "cas"] : ["get", "put", "append", "append"])) {
+    switch (
+      random.pick(
+        model === "register" ? ["read", "write", "cas", "cas"] : ["get", "put", "append", "append"],
+      )
+    ) {
       case "read":
         add(moment, "read", null, "ok", state);
         break;

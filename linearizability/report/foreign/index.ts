@@ -24,11 +24,16 @@ export async function writeForeignReport(
   const explanation = explainForeign(verdict.broken, kind.model, basename(file));
   const smallest = join(folder, `smallest.${kind.format}`);
   writeFileSync(smallest, `${eventsOf(explanation.smallest, kind.format).join("\n")}\n`);
-  const command = `npm run check:linearizability -- --model ${kind.model} --format ${kind.format} ${relative(process.cwd(), smallest)}`;
+  const command =
+    `npm run check:linearizability -- --model ${kind.model} --format ${kind.format} ` +
+    `${relative(process.cwd(), smallest)}`;
   const story = [...explanation.story, `Judge these operations alone: ${command}`];
   const page = join(folder, PAGE_FILE);
   const { foreignPage } = await import("./foreign-page.tsx");
-  writeFileSync(page, await foreignPage(basename(file), kind, verdict, { ...explanation, story }, command));
+  writeFileSync(
+    page,
+    await foreignPage(basename(file), kind, verdict, { ...explanation, story }, command),
+  );
   const data = dataOf(file, kind, verdict, { ...explanation, story });
   writeFileSync(join(folder, JSON_FILE), `${JSON.stringify(data, null, 2)}\n`);
   writeFileSync(join(folder, STORY_FILE), `${story.join("\n")}\n`);
@@ -41,7 +46,10 @@ function dataOf(
   { verdict, operations, partitions, broken }: ForeignVerdict & { readonly broken: BrokenKey },
   { smallest, order, culprit, why, expected, actual, story }: ForeignExplanation,
 ): object {
-  const name = (one: ForeignOperation): object => ({ lines: [one.line, one.endLine], is: describeForeign(one) });
+  const name = (one: ForeignOperation): object => ({
+    lines: [one.line, one.endLine],
+    is: describeForeign(one),
+  });
   const placed = [...order.map((i) => ({ ...name(smallest[i]!), fits: true }))];
   return {
     verdict,
@@ -68,7 +76,8 @@ function eventsOf(operations: readonly ForeignOperation[], format: Foreign["form
     const line = (type: string, value: Value): string =>
       format === "jepsen"
         ? `${process} :${type} :${f} ${printEdn(value)}`
-        : `{:process ${process}, :type :${type}, :f :${f},${key && ` :key ${key},`} :value ${printEdn(value)}}`;
+        : `{:process ${process}, :type :${type}, ` +
+          `:f :${f},${key && ` :key ${key},`} :value ${printEdn(value)}}`;
     events.push({ at: call, line: line("invoke", asked) });
     if (end !== Number.POSITIVE_INFINITY) events.push({ at: end, line: line(outcome, answer) });
   }

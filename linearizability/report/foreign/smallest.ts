@@ -1,7 +1,8 @@
 /**
- * Finds the smallest foreign history that shows a violation. An operation that has seen a value either keeps the
- * operations that wrote it, or is changed as if they had never happened. A valid order of the whole history would
- * therefore also be one of every part, so a violation in a part proves one in the whole.
+ * Finds the smallest foreign history that shows a violation. An operation that has seen a value
+ * either keeps the operations that wrote it, or is changed as if they had never happened. A valid
+ * order of the whole history would therefore also be one of every part, so a violation in a part
+ * proves one in the whole.
  */
 import { searchOf } from "../../checker/foreign/check-foreign.ts";
 import type { ForeignOperation, Value } from "../../checker/foreign/events.ts";
@@ -16,7 +17,8 @@ const BUDGET = 20_000;
 /** `all`: the operations of one key, which have no valid order. */
 export function smallestOf(all: readonly ForeignOperation[], model: ModelName): ForeignOperation[] {
   const operations = firstWrong(all, model);
-  const seen: Seen = model === "register" ? new SwappedValues(operations) : new JoinedTexts(operations);
+  const seen: Seen =
+    model === "register" ? new SwappedValues(operations) : new JoinedTexts(operations);
   const deadline = performance.now() + MAX_MS;
   const makers = operations.map((_, i) => seen.makersFor(i));
   /** When writers are removed, operations that have seen their values are removed too. */
@@ -43,21 +45,30 @@ export function smallestOf(all: readonly ForeignOperation[], model: ModelName): 
 }
 
 /** The shortest invalid prefix. Longer prefixes remain invalid, so it is found by binary search. */
-function firstWrong(operations: readonly ForeignOperation[], model: ModelName): readonly ForeignOperation[] {
+function firstWrong(
+  operations: readonly ForeignOperation[],
+  model: ModelName,
+): readonly ForeignOperation[] {
   const ends = operations.map(({ end }) => end).filter((end) => end !== Number.POSITIVE_INFINITY);
   ends.sort((a, b) => a - b);
   let from = 0;
   let to = ends.length - 1;
   while (from < to) {
     const middle = (from + to) >> 1;
-    if (searchOf(until(operations, ends[middle]!), model).run(BUDGET) === "invalid") to = middle;
-    else from = middle + 1;
+    if (searchOf(until(operations, ends[middle]!), model).run(BUDGET) === "invalid") {
+      to = middle;
+    } else {
+      from = middle + 1;
+    }
   }
   const first = until(operations, ends[to]!);
   return searchOf(first, model).run(BUDGET) === "invalid" ? first : operations;
 }
 
-/** The history up to a moment: operations answered later have an unknown result, and later reads are omitted. */
+/**
+ * The history up to a moment: operations answered later have an unknown result, and later reads are
+ * omitted.
+ */
 function until(operations: readonly ForeignOperation[], moment: number): ForeignOperation[] {
   return operations.flatMap((one): ForeignOperation[] => {
     if (one.call > moment) return [];
@@ -75,8 +86,9 @@ interface Seen {
 }
 
 /**
- * The operations that may have written the value that `reader` saw, except those whose value was certainly overwritten
- * before. If none is left, the last one is returned, since even a stale value was written by somebody.
+ * The operations that may have written the value that `reader` saw, except those whose value was
+ * certainly overwritten before. If none is left, the last one is returned, since even a stale value
+ * was written by somebody.
  */
 function lastMakers(
   operations: readonly ForeignOperation[],
@@ -86,7 +98,9 @@ function lastMakers(
 ): readonly number[] {
   let renewed = -1;
   for (const one of operations) {
-    if (one.outcome === "ok" && one.end < reader.call && renews(one)) renewed = Math.max(renewed, one.call);
+    if (one.outcome === "ok" && one.end < reader.call && renews(one)) {
+      renewed = Math.max(renewed, one.call);
+    }
   }
   const last = makers.filter((i) => operations[i]!.end >= renewed);
   return last.length > 0 ? last : makers.slice(-1);
@@ -128,8 +142,8 @@ function madeBy({ f, asked }: ForeignOperation): Value {
 }
 
 /**
- * For a value of a store that consists of appended texts. Texts that can be identified uniquely are removed together
- * with their writers.
+ * For a value of a store that consists of appended texts. Texts that can be identified uniquely are
+ * removed together with their writers.
  */
 class JoinedTexts implements Seen {
   readonly #operations: readonly ForeignOperation[];
@@ -140,7 +154,9 @@ class JoinedTexts implements Seen {
     this.#operations = operations;
     this.#texts = operations.map((one) => (isRead(one) ? "" : String(one.asked ?? "")));
     const written = this.#texts.filter((_, i) => !isRead(operations[i]!));
-    this.#canBeCut = operations.map(({ f }, i) => f === "append" && isUnmistakable(this.#texts[i]!, written));
+    this.#canBeCut = operations.map(
+      ({ f }, i) => f === "append" && isUnmistakable(this.#texts[i]!, written),
+    );
   }
 
   makersFor(i: number): readonly number[] {
@@ -160,14 +176,17 @@ class JoinedTexts implements Seen {
     return kept.map((i) => {
       const one = this.#operations[i]!;
       if (!isRead(one)) return one;
-      return { ...one, answer: gone.reduce((text, piece) => text.replaceAll(piece, ""), String(one.answer ?? "")) };
+      return {
+        ...one,
+        answer: gone.reduce((text, piece) => text.replaceAll(piece, ""), String(one.answer ?? "")),
+      };
     });
   }
 }
 
 /**
- * Whether a text inside a value certainly comes from its writer: its first letter occurs nowhere else in it, and no
- * other text has the same beginning.
+ * Whether a text inside a value certainly comes from its writer: its first letter occurs nowhere
+ * else in it, and no other text has the same beginning.
  */
 function isUnmistakable(text: string, written: readonly string[]): boolean {
   const [first] = text;

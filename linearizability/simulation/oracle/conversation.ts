@@ -1,4 +1,7 @@
-/** Judges all that a server sends on one client connection. It sees the bytes at the server's socket, whoever the client is. */
+/**
+ * Judges all that a server sends on one client connection. It sees the bytes at the server's
+ * socket, whoever the client is.
+ */
 import { createHash } from "node:crypto";
 import { type Caller, may } from "../../../spec/models/permissions.ts";
 import { Watches } from "../../../spec/models/watches.ts";
@@ -10,11 +13,27 @@ import { ReplyHeader, WatcherEvent } from "../../../src/common/protocol/records.
 import { EventType, KeeperState } from "../../../src/common/protocol/watch-events.ts";
 import type { ServerConfig } from "../../../src/server/config/config.ts";
 import { expectedRead } from "./expected-reads.ts";
-import { type Call, describeCall, describeVersion, hex, type Session, type Version } from "./facts.ts";
+import {
+  type Call,
+  describeCall,
+  describeVersion,
+  hex,
+  type Session,
+  type Version,
+} from "./facts.ts";
 import { Frames } from "./frames.ts";
 import { Handshake, type Place } from "./handshake.ts";
 import { errorsOf, OUTPUT_DELAY_MS } from "./ledger.ts";
-import { type Answer, difference, isKnown, isWrite, type Request, readAnswer, readRequest, shown } from "./messages.ts";
+import {
+  type Answer,
+  difference,
+  isKnown,
+  isWrite,
+  type Request,
+  readAnswer,
+  readRequest,
+  shown,
+} from "./messages.ts";
 
 interface DueEvent extends Change {
   readonly zxid: number;
@@ -35,7 +54,10 @@ export class Conversation {
   readonly #waiting: Call[] = [];
   #calls = 0;
   #lastWrite: Call | null = null;
-  /** The identities after all logins that were received, that were answered, and that were answered before `#seen`. */
+  /**
+   * The identities after all logins that were received, that were answered, and that were answered
+   * before `#seen`.
+   */
   readonly #callers: Record<"received" | "answered" | "seen", Caller>;
   /** The newest zxid that the client was shown, and the tree up to which its watches have fired. */
   #shownZxid: number | null = null;
@@ -69,9 +91,13 @@ export class Conversation {
     const { clock, config } = place.facts;
     this.#wasSilent ||= this.#isSilent;
     this.#heardMs = clock.nowMs;
-    for (const frame of this.#hasLastRequest ? [] : this.#in.of(chunk, config.juteMaxBuffer))
-      if (handshake.request === undefined) handshake.received(frame);
-      else if (!this.#hasLastRequest) this.#requested(frame);
+    for (const frame of this.#hasLastRequest ? [] : this.#in.of(chunk, config.juteMaxBuffer)) {
+      if (handshake.request === undefined) {
+        handshake.received(frame);
+      } else if (!this.#hasLastRequest) {
+        this.#requested(frame);
+      }
+    }
     this.#hasLastRequest ||= this.#in.isBroken;
     if (handshake.session !== null) handshake.session.activeMs = clock.nowMs;
   }
@@ -80,22 +106,32 @@ export class Conversation {
     const { handshake, place } = this;
     // The answer to a four-letter word has no frames.
     if (!handshake.request) return;
-    for (const frame of this.#out.of(chunk, 2 ** 28))
-      if (handshake.response !== null) this.#message(frame, handshake.session!);
-      else {
+    for (const frame of this.#out.of(chunk, 2 ** 28)) {
+      if (handshake.response !== null) {
+        this.#message(frame, handshake.session!);
+      } else {
         const isKnown = handshake.session !== null;
         handshake.sent(frame);
         if (!isKnown) for (const call of this.#waiting) this.#register(call);
       }
-    place.facts.verdict.require("RepliesInOrder", !this.#out.isBroken, () => `${this} gets bytes that are no frame`);
+    }
+    place.facts.verdict.require(
+      "RepliesInOrder",
+      !this.#out.isBroken,
+      () => `${this} gets bytes that are no frame`,
+    );
   }
 
   /** An answer with the end of the connection right behind it makes no client believe anything. */
   closedByServer(): void {
     const { session } = this.handshake;
     this.#isClosed = true;
-    if (session !== null && Math.max(this.#toldMs, this.handshake.answeredMs) === this.place.facts.clock.nowMs)
+    if (
+      session !== null &&
+      Math.max(this.#toldMs, this.handshake.answeredMs) === this.place.facts.clock.nowMs
+    ) {
       session.believedUntilMs = 0;
+    }
   }
 
   /** Whether the client has given the server a reason to close the connection. */
@@ -107,18 +143,25 @@ export class Conversation {
   get awaited(): { readonly what: () => string; readonly sinceMs: number } | null {
     const [call] = this.#waiting;
     const { request, response, arrivedMs } = this.handshake;
-    if (request && response === null) return { what: () => `the ConnectRequest of ${this}`, sinceMs: arrivedMs };
+    if (request && response === null) {
+      return { what: () => `the ConnectRequest of ${this}`, sinceMs: arrivedMs };
+    }
     return call === undefined
       ? null
       : { what: () => describeCall(call), sinceMs: Math.max(call.arrivedMs, this.#answeredMs) };
   }
 
-  /** The oldest event that the server owes to a client which waits for nothing else, and whose lease can be renewed. */
+  /**
+   * The oldest event that the server owes to a client which waits for nothing else, and whose lease
+   * can be renewed.
+   */
   owedEvent(): DueEvent | undefined {
     const { facts, ledger, process } = this.place;
     const applied = ledger.at(process.database.lastProcessedZxid);
     const isActive = facts.clock.nowMs - this.#heardMs < this.handshake.timeoutMs / 4;
-    if (!isActive || !applied?.isCommitted || this.awaited !== null || this.mayBeClosed) return undefined;
+    if (!isActive || !applied?.isCommitted || this.awaited !== null || this.mayBeClosed) {
+      return undefined;
+    }
     this.advance(applied);
     return this.#due.find(({ isOptional }) => !isOptional);
   }
@@ -132,14 +175,16 @@ export class Conversation {
     const { answered, seen } = this.#callers;
     for (let at = this.#seen ?? to; at.zxid < to.zxid; ) {
       at = at.next!;
-      for (const change of at.changes)
-        if (this.watches.fire(change) && may(answered, "read", change.acl!))
+      for (const change of at.changes) {
+        if (this.watches.fire(change) && may(answered, "read", change.acl!)) {
           this.#due.push({
             ...change,
             zxid: at.zxid,
             sinceMs: this.place.facts.clock.nowMs,
             isOptional: !may(seen, "read", change.acl!),
           });
+        }
+      }
     }
     if (to.zxid >= (this.#seen?.zxid ?? 0)) this.#seen = to;
     this.#callers.seen = answered;
@@ -156,7 +201,9 @@ export class Conversation {
     const type = frame.int();
     const request = readRequest(type, frame);
     const caller =
-      request?.type === OpCode.auth ? loggedIn(this.#callers.received, request, facts.config) : this.#callers.received;
+      request?.type === OpCode.auth
+        ? loggedIn(this.#callers.received, request, facts.config)
+        : this.#callers.received;
     const call: Call = {
       type,
       xid,
@@ -193,17 +240,21 @@ export class Conversation {
     const { xid, zxid, err } = ReplyHeader.read(frame);
     session.activeMs = clock.nowMs;
     if (xid === Xid.notification) return this.#event(WatcherEvent.read(frame), zxid);
-    const at = this.#waiting.findIndex((call) => (xid === Xid.ping || xid === Xid.auth ? call.xid === xid : true));
+    const at = this.#waiting.findIndex((call) =>
+      xid === Xid.ping || xid === Xid.auth ? call.xid === xid : true,
+    );
     const call = this.#waiting[at];
     if (
       !verdict.require(
         "RepliesInOrder",
         call?.xid === xid,
-        () => `${this} gets an answer to #${xid}, and waits for ${call ? describeCall(call) : "none"}`,
+        () =>
+          `${this} gets an answer to #${xid}, and waits for ${call ? describeCall(call) : "none"}`,
       ) ||
       !call
-    )
+    ) {
       return;
+    }
     this.#waiting.splice(at, 1);
     if (at === 0) this.#answeredMs = clock.nowMs;
     const answer = readAnswer(call.type, err, frame);
@@ -216,7 +267,8 @@ export class Conversation {
       () => `in the answer to ${describeCall(call)} at ${hex(zxid)}, ${wrong}`,
     );
     if (this.#hasLastRequest || err === ErrorCode.SESSIONEXPIRED) return;
-    // A client that has fallen silent is answered without a lease, unless it has ephemeral nodes to lose.
+    // A client that has fallen silent is answered without a lease, unless it has ephemeral nodes to
+    // lose.
     const isLate = clock.nowMs - this.#heardMs > this.handshake.timeoutMs / 4;
     if (isLate && this.#seen?.tree.ephemeralsOf(session.id).length === 0) return;
     this.handshake.answered(call.arrivedMs);
@@ -240,7 +292,9 @@ export class Conversation {
     verdict.require(
       "EventsFollowModel",
       lost === undefined,
-      () => `${describeCall(call)} is answered without the event ${lost!.kind} ${lost!.path} of ${hex(lost!.zxid)}`,
+      () =>
+        `${describeCall(call)} is answered without the event ${lost!.kind} ${lost!.path} ` +
+        `of ${hex(lost!.zxid)}`,
     );
     if (type === OpCode.ping) return {};
     const refusal = this.#refusal(call, err);
@@ -255,11 +309,16 @@ export class Conversation {
     }
     this.#checkOrder(call, zxid, session);
     if (type === OpCode.sync) this.place.synced(call, zxid);
-    if (!isWrite(type))
-      return request === null ? ErrorCode.MARSHALLINGERROR : this.#read(call, request, version, session);
-    const mayBeLocal = (config.localSessionsEnabled || session.isReadOnly) && !version.tree.sessions.has(session.id);
+    if (!isWrite(type)) {
+      return request === null
+        ? ErrorCode.MARSHALLINGERROR
+        : this.#read(call, request, version, session);
+    }
+    const mayBeLocal =
+      (config.localSessionsEnabled || session.isReadOnly) && !version.tree.sessions.has(session.id);
     if (type === OpCode.closeSession && mayBeLocal) return {};
-    const isOwn = version.calls.includes(call) && !errorsOf(version.txn!.body).includes(ErrorCode.SESSIONMOVED);
+    const isOwn =
+      version.calls.includes(call) && !errorsOf(version.txn!.body).includes(ErrorCode.SESSIONMOVED);
     verdict.require(
       "AcknowledgedIsCommitted",
       isOwn,
@@ -268,7 +327,9 @@ export class Conversation {
     return version.answer;
   }
 
-  /** The error with which a server may, or must, answer in place of its leader; 0 if there is none. */
+  /**
+   * The error with which a server may, or must, answer in place of its leader; 0 if there is none.
+   */
   #refusal({ type, arrivedMs }: Call, err: number): number {
     const { config, clock } = this.place.facts;
     const { response, session } = this.handshake;
@@ -278,9 +339,11 @@ export class Conversation {
       waitMs > 0 &&
       clock.nowMs - arrivedMs >= waitMs * 0.9 &&
       type !== OpCode.closeSession
-    )
+    ) {
       return err;
-    // A write right behind a ConnectRequest, if the client may have opened another connection since.
+    }
+    // A write right behind a ConnectRequest, if the client may have opened another connection
+    // since.
     if (
       err === ErrorCode.CONNECTIONLOSS &&
       isWrite(type) &&
@@ -300,7 +363,11 @@ export class Conversation {
     const answered = () => `${describeCall(call)} is answered at ${hex(zxid)}`;
     const last = committedWrites.findLast((write) => write.zxid! <= zxid);
     const overtakes = last?.connection === connection && last.index > index;
-    verdict.require("NoWriteOvertakes", !overtakes, () => `${answered()}, which shows ${describeCall(last!)}`);
+    verdict.require(
+      "NoWriteOvertakes",
+      !overtakes,
+      () => `${answered()}, which shows ${describeCall(last!)}`,
+    );
     if (firstAnswers.has(connection) || this.handshake.response!.readOnly) return;
     firstAnswers.set(connection, zxid);
     const older = committedWrites.findLast((write) => write.connection < connection);
@@ -316,7 +383,13 @@ export class Conversation {
     const events: string[] = [];
     const missed = ({ kind, path, acl }: Change) =>
       (!acl || may(caller, "read", acl)) && events.push(`${kind} ${path}`);
-    const answer = expectedRead(request, { tree, caller, session: session.id, watches: this.watches, missed });
+    const answer = expectedRead(request, {
+      tree,
+      caller,
+      session: session.id,
+      watches: this.watches,
+      missed,
+    });
     const wrong = difference({ events: this.#caughtUp.splice(0) }, { events });
     this.place.facts.verdict.require(
       "EventsFollowModel",
@@ -333,17 +406,21 @@ export class Conversation {
     tell?.(`← ${event()}`);
     if (zxid === -1) return void this.#caughtUp.push(`${kind} ${path}`);
     const version = this.#show(zxid, event);
-    const at = this.#due.findIndex((due) => due.zxid === zxid && due.kind === kind && due.path === path);
+    const at = this.#due.findIndex(
+      (due) => due.zxid === zxid && due.kind === kind && due.path === path,
+    );
     if (
       !verdict.require(
         "EventsFollowModel",
         at >= 0 && state === KeeperState.syncConnected,
         () => `no watch may cause ${event()}`,
       )
-    )
+    ) {
       return;
+    }
     // The end of a session deletes its nodes in any order.
-    const isUnordered = (due: DueEvent) => due.zxid === zxid && version?.txn?.type === OpCode.closeSession;
+    const isUnordered = (due: DueEvent) =>
+      due.zxid === zxid && version?.txn?.type === OpCode.closeSession;
     const lost = this.#due.slice(0, at).find((due) => !due.isOptional && !isUnordered(due));
     verdict.require(
       "EventsFollowModel",

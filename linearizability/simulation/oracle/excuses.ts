@@ -15,9 +15,17 @@ export type Cause =
   | "quota under way"
   | "later epoch without heartbeats";
 
-/** `code`: of a report, an exit or an answer. It passes while the cause lasts, and for `afterMs` more. */
-export const EXCUSES: readonly { readonly code: string; readonly cause: Cause; readonly afterMs: number }[] = [
-  // A server reports a failed write, and ends unless it can wait for room. It first removes an unfinished snapshot.
+/**
+ * `code`: of a report, an exit or an answer. It passes while the cause lasts, and for `afterMs`
+ * more.
+ */
+export const EXCUSES: readonly {
+  readonly code: string;
+  readonly cause: Cause;
+  readonly afterMs: number;
+}[] = [
+  // A server reports a failed write, and ends unless it can wait for room. It first removes an
+  // unfinished snapshot.
   { code: "EIO", cause: "EIO", afterMs: 1000 },
   { code: "ENOSPC", cause: "ENOSPC", afterMs: 1000 },
   { code: "DISK_FULL", cause: "ENOSPC", afterMs: 0 },
@@ -34,13 +42,16 @@ export const EXCUSES: readonly { readonly code: string; readonly cause: Cause; r
   { code: "unreadable message", cause: "stranger", afterMs: 10_000 },
   // Partitions can leave no server that could lead. The rule Progress fails if that is not true.
   { code: "HISTORY_ELSEWHERE", cause: "fault in the ensemble", afterMs: 1000 },
-  // As in Apache, a server that has accepted a later epoch than its leader's stays out. The run then restarts the leader.
+  // As in Apache, a server that has accepted a later epoch than its leader's stays out. The run
+  // then restarts the leader.
   { code: "left out", cause: "later epoch without heartbeats", afterMs: 0 },
-  // As in Apache, a leader judges by a new limit only when it has applied it, and the writes that were under way by then.
+  // As in Apache, a leader judges by a new limit only when it has applied it, and the writes that
+  // were under way by then.
   { code: "QUOTAEXCEEDED", cause: "quota under way", afterMs: 0 },
 ];
 
-export const excuseName = ({ code, cause }: (typeof EXCUSES)[number]): string => `excuse ${code} after ${cause}`;
+export const excuseName = ({ code, cause }: (typeof EXCUSES)[number]): string =>
+  `excuse ${code} after ${cause}`;
 
 export class Excuses {
   readonly #verdict: Verdict;
@@ -61,7 +72,8 @@ export class Excuses {
   covers(server: number, code: string): boolean {
     const excuse = EXCUSES.find(
       (it) =>
-        it.code === code && this.#nowMs() <= (this.#untilMs.get(`${server} ${it.cause}`) ?? Number.NaN) + it.afterMs,
+        it.code === code &&
+        this.#nowMs() <= (this.#untilMs.get(`${server} ${it.cause}`) ?? Number.NaN) + it.afterMs,
     );
     if (excuse !== undefined) this.#verdict.count(excuseName(excuse));
     return excuse !== undefined;

@@ -36,14 +36,25 @@ export function expectedRead(request: Request, reader: Reader): Answer {
       // All simulated leaders are Zoetrope, so they confirm (decision 12).
       return { path: request.path?.replace(/(\/zoetrope-confirmed)\?$/, "$1!") ?? null };
     case OpCode.whoAmI:
-      return { clientInfo: caller.ids.map(({ scheme, id }) => ({ authScheme: scheme, user: id.split(":")[0] })) };
+      return {
+        clientInfo: caller.ids.map(({ scheme, id }) => ({
+          authScheme: scheme,
+          user: id.split(":")[0],
+        })),
+      };
     case OpCode.getEphemerals:
-      return { ephemerals: tree.ephemeralsOf(session).filter((path) => path.startsWith(request.prefixPath ?? "")) };
+      return {
+        ephemerals: tree
+          .ephemeralsOf(session)
+          .filter((path) => path.startsWith(request.prefixPath ?? "")),
+      };
     case OpCode.multiRead: {
       if (!request.ops.every((op) => "watch" in op)) return ErrorCode.MARSHALLINGERROR;
       const results = request.ops.map(({ type, path }) => {
         const answer = ofNode(type, path, false, reader);
-        return typeof answer === "number" ? { type: OpCode.error, err: answer } : { type, ...answer };
+        return typeof answer === "number"
+          ? { type: OpCode.error, err: answer }
+          : { type, ...answer };
       });
       return { results };
     }
@@ -56,30 +67,56 @@ export function expectedRead(request: Request, reader: Reader): Answer {
     case OpCode.checkWatches:
     case OpCode.removeWatches: {
       const verb = request.type === OpCode.checkWatches ? "has" : "delete";
-      const found = SELECTED[request.kind]?.filter((kind) => watches.paths[kind][verb](request.path));
-      return found === undefined ? ErrorCode.MARSHALLINGERROR : found.length === 0 ? ErrorCode.NOWATCHER : {};
+      const found = SELECTED[request.kind]?.filter((kind) =>
+        watches.paths[kind][verb](request.path),
+      );
+      return found === undefined
+        ? ErrorCode.MARSHALLINGERROR
+        : found.length === 0
+          ? ErrorCode.NOWATCHER
+          : {};
     }
     case OpCode.setWatches:
     case OpCode.setWatches2:
       return setWatches(request, reader);
     default:
-      return "path" in request ? ofNode(request.type, request.path, "watch" in request && request.watch, reader) : {};
+      return "path" in request
+        ? ofNode(request.type, request.path, "watch" in request && request.watch, reader)
+        : {};
   }
 }
 
-function setWatches(request: Extract<Request, { relativeZxid: number }>, { tree, watches, missed }: Reader): Answer {
-  const lists = { data: request.dataWatches, exists: request.existWatches, children: request.childWatches };
-  for (const list of ["data", "exists", "children"] as const)
+function setWatches(
+  request: Extract<Request, { relativeZxid: number }>,
+  { tree, watches, missed }: Reader,
+): Answer {
+  const lists = {
+    data: request.dataWatches,
+    exists: request.existWatches,
+    children: request.childWatches,
+  };
+  for (const list of ["data", "exists", "children"] as const) {
     for (const path of lists[list]) {
       const kind = watches.restore(tree, list, path, request.relativeZxid);
-      if (kind !== null) missed({ kind, path, ...(tree.nodes.has(path) && { acl: tree.nodes.get(path)!.acl }) });
+      if (kind !== null) {
+        missed({ kind, path, ...(tree.nodes.has(path) && { acl: tree.nodes.get(path)!.acl }) });
+      }
     }
-  if (request.type === OpCode.setWatches2)
-    for (const kind of LASTING) for (const path of request[`${kind}Watches`]) watches.paths[kind].add(path);
+  }
+  if (request.type === OpCode.setWatches2) {
+    for (const kind of LASTING) {
+      for (const path of request[`${kind}Watches`]) watches.paths[kind].add(path);
+    }
+  }
   return {};
 }
 
-function ofNode(type: number, path: string, watch: boolean, { tree, caller, watches }: Reader): Answer {
+function ofNode(
+  type: number,
+  path: string,
+  watch: boolean,
+  { tree, caller, watches }: Reader,
+): Answer {
   const node = tree.nodes.get(path);
   if (node === undefined) {
     if (type === OpCode.exists && path.includes("\0")) return ErrorCode.BADARGUMENTS;
@@ -87,7 +124,8 @@ function ofNode(type: number, path: string, watch: boolean, { tree, caller, watc
     return ErrorCode.NONODE;
   }
   // Each server writes the configuration by itself.
-  const [data, stat] = path === CONFIG_PATH ? [ANYTHING, ANYTHING] : [bytesOf(node.data), tree.stat(path)];
+  const [data, stat] =
+    path === CONFIG_PATH ? [ANYTHING, ANYTHING] : [bytesOf(node.data), tree.stat(path)];
   if (type === OpCode.getACL) {
     const acl = shownAcl(caller, node.acl);
     return acl === null ? ErrorCode.NOAUTH : { acl, stat };
@@ -96,6 +134,8 @@ function ofNode(type: number, path: string, watch: boolean, { tree, caller, watc
   if (type === OpCode.getAllChildrenNumber) return { totalNumber: tree.subtree(path).length - 1 };
   const isList = type === OpCode.getChildren || type === OpCode.getChildren2;
   if (watch) watches.paths[isList ? "children" : "data"].add(path);
-  if (isList) return { children: tree.children(path), ...(type === OpCode.getChildren2 && { stat }) };
+  if (isList) {
+    return { children: tree.children(path), ...(type === OpCode.getChildren2 && { stat }) };
+  }
   return type === OpCode.exists ? { stat } : { data, stat };
 }

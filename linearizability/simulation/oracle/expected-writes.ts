@@ -1,5 +1,12 @@
 /** The txn and the answer that the reference tree gives for a write. */
-import type { Change, CreateMode, Stamp, SubWrite, Write, ZnodeTree } from "../../../spec/models/znode-tree.ts";
+import type {
+  Change,
+  CreateMode,
+  Stamp,
+  SubWrite,
+  Write,
+  ZnodeTree,
+} from "../../../spec/models/znode-tree.ts";
 import { parentOf } from "../../../spec/models/znode-tree.ts";
 import { ErrorCode } from "../../../src/common/protocol/error-codes.ts";
 import type { MultiOp } from "../../../src/common/protocol/multi.ts";
@@ -22,7 +29,13 @@ export interface Circumstances extends Stamp {
 }
 
 type Create = Extract<MultiOp, { flags: number }>;
-const MODES = ["persistent", "ephemeral", "persistentSequential", "ephemeralSequential", "container"] as const;
+const MODES = [
+  "persistent",
+  "ephemeral",
+  "persistentSequential",
+  "ephemeralSequential",
+  "container",
+] as const;
 const LONGEST_TTL_MS = 2 ** 40 - 1;
 
 export const refused = (tree: ZnodeTree, err: number): Expectation => ({
@@ -33,14 +46,23 @@ export const refused = (tree: ZnodeTree, err: number): Expectation => ({
 });
 
 /** For a txn whose body has been judged otherwise. */
-export function applied(before: ZnodeTree, write: Write, stamp: Stamp, answer: Answer = {}): Expectation {
+export function applied(
+  before: ZnodeTree,
+  write: Write,
+  stamp: Stamp,
+  answer: Answer = {},
+): Expectation {
   const tree = before.clone();
   tree.write(write, stamp);
   return { tree, changes: tree.changes, body: {}, answer };
 }
 
 /** `before` stays as it is. */
-export function expectedWrite(before: ZnodeTree, request: Request, circumstances: Circumstances): Expectation {
+export function expectedWrite(
+  before: ZnodeTree,
+  request: Request,
+  circumstances: Circumstances,
+): Expectation {
   const isMulti = request.type === OpCode.multi;
   const ops = isMulti ? request.ops : [request];
   if (ops.some((op) => "watch" in op)) return refused(before, ErrorCode.MARSHALLINGERROR);
@@ -54,7 +76,12 @@ export function expectedWrite(before: ZnodeTree, request: Request, circumstances
       const txns = ops.map((_, at) =>
         errorOf(at < done.length ? 0 : at > done.length ? ErrorCode.RUNTIMEINCONSISTENCY : one),
       );
-      return { tree: before, changes: [], body: { type: OpCode.multi, txns }, answer: { results: txns } };
+      return {
+        tree: before,
+        changes: [],
+        body: { type: OpCode.multi, txns },
+        answer: { results: txns },
+      };
     }
     changes.push(...tree.changes);
     const type = "flags" in op && op.type !== OpCode.create ? OpCode.create2 : op.type;
@@ -65,7 +92,12 @@ export function expectedWrite(before: ZnodeTree, request: Request, circumstances
   return { tree, changes, body, answer: { results: done.map((it) => it.answer) } };
 }
 
-function execute(tree: ZnodeTree, op: Request | MultiOp, index: number, circumstances: Circumstances) {
+function execute(
+  tree: ZnodeTree,
+  op: Request | MultiOp,
+  index: number,
+  circumstances: Circumstances,
+) {
   const write = writeOf(op, circumstances);
   if (typeof write === "number") return write;
   const ephemeral = write.op === "create" && String(write.mode).startsWith("ephemeral");
@@ -76,15 +108,28 @@ function execute(tree: ZnodeTree, op: Request | MultiOp, index: number, circumst
   const { type } = op;
   const { acl, version, aversion } = tree.nodes.get(path) ?? {};
   if (type === OpCode.setData) return { body: { ...op, version }, answer: { stat } };
-  if (type === OpCode.setACL) return { body: { type, path, acl, version: aversion }, answer: { stat } };
+  if (type === OpCode.setACL) {
+    return { body: { type, path, acl, version: aversion }, answer: { stat } };
+  }
   if (!("flags" in op)) return { body: { type, path }, answer: {} };
   const isContainer = op.flags === CreateFlags.container;
-  const kind = "ttl" in op ? { ttl: op.ttl } : isContainer ? { type: OpCode.createContainer } : { ephemeral };
-  const body = { type, path, data: op.data, acl, parentCVersion: tree.nodes.get(parentOf(path))!.cversion, ...kind };
+  const kind =
+    "ttl" in op ? { ttl: op.ttl } : isContainer ? { type: OpCode.createContainer } : { ephemeral };
+  const body = {
+    type,
+    path,
+    data: op.data,
+    acl,
+    parentCVersion: tree.nodes.get(parentOf(path))!.cversion,
+    ...kind,
+  };
   return { body, answer: type === OpCode.create ? { path } : { path, stat } };
 }
 
-function writeOf(op: Request | MultiOp, circumstances: Circumstances): SubWrite | (Write & { op: "setACL" }) | number {
+function writeOf(
+  op: Request | MultiOp,
+  circumstances: Circumstances,
+): SubWrite | (Write & { op: "setACL" }) | number {
   switch (op.type) {
     case OpCode.delete:
       return { ...op, op: "delete" };
@@ -97,7 +142,9 @@ function writeOf(op: Request | MultiOp, circumstances: Circumstances): SubWrite 
     default: {
       const { path, data, acl } = op as Create;
       const mode = modeOf(op as Create, circumstances);
-      return typeof mode === "number" ? mode : { op: "create", path, data: textOf(data), acl, mode };
+      return typeof mode === "number"
+        ? mode
+        : { op: "create", path, data: textOf(data), acl, mode };
     }
   }
 }

@@ -1,6 +1,11 @@
 /** What the parts of the oracle remember of a run, and share. Times are virtual, in ms. */
 import type { Caller } from "../../../spec/models/permissions.ts";
-import { formatSessionId, formatZxid, type SessionId, type Zxid } from "../../../spec/vocabulary.ts";
+import {
+  formatSessionId,
+  formatZxid,
+  type SessionId,
+  type Zxid,
+} from "../../../spec/vocabulary.ts";
 import { opName } from "../../../src/common/protocol/opcodes.ts";
 import type { Txn } from "../../../src/common/protocol/txn.ts";
 import type { ServerConfig } from "../../../src/server/config/config.ts";
@@ -16,7 +21,10 @@ export interface Facts {
   readonly clock: VirtualClock;
   readonly verdict: Verdict;
   readonly excuses: Excuses;
-  /** Since when there is no fault, nothing is left of one, and all servers serve; otherwise infinite. */
+  /**
+   * Since when there is no fault, nothing is left of one, and all servers serve; otherwise
+   * infinite.
+   */
   readonly quietSinceMs: number;
   /** By how much the rates of two clocks may differ. */
   readonly drift: number;
@@ -49,7 +57,10 @@ export interface Call {
   isRefused: boolean;
 }
 
-/** The reference tree after a proposed txn. Versions form a tree, since a txn may be lost; the committed ones form a chain. */
+/**
+ * The reference tree after a proposed txn. Versions form a tree, since a txn may be lost; the
+ * committed ones form a chain.
+ */
 export interface Version extends Expectation {
   readonly zxid: number;
   /** Both are null for the first tree. */
@@ -58,7 +69,10 @@ export interface Version extends Expectation {
   /** Its request. There are several if equal requests have the same xid. */
   readonly calls: readonly Call[];
   readonly closedSessions: ReadonlySet<SessionId>;
-  /** The last txn that changed a quota, and the last that was prepared before the leader had applied that. */
+  /**
+   * The last txn that changed a quota, and the last that was prepared before the leader had applied
+   * that.
+   */
   readonly quota: { readonly changedAt: number; readonly uncountedAt: number };
   /** The server that has proposed it. */
   readonly leader: number;
@@ -80,7 +94,10 @@ export class Session {
   movedAt = 0;
   /** Of each connection that has asked for it. */
   readonly timeoutsMs: number[] = [];
-  /** The connection that has asked last, and when; 0 if another one may still take the session from it. */
+  /**
+   * The connection that has asked last, and when; 0 if another one may still take the session from
+   * it.
+   */
   newest = { connection: 0, atMs: 0 };
   /** The times of the requests for it that have got no answer. */
   readonly unansweredMs = new Set<number>();
@@ -110,7 +127,8 @@ export class Session {
 export const hex = (zxid: number): string => (zxid < 0 ? String(zxid) : formatZxid(zxid as Zxid));
 
 export const describeCall = ({ type, xid, request, connection, server }: Call): string =>
-  `${request === null ? `a malformed ${opName(type)}` : shown(request)} (#${xid} on connection ${connection} to s${server})`;
+  `${request === null ? `a malformed ${opName(type)}` : shown(request)} (#${xid} on connection ` +
+  `${connection} to s${server})`;
 
 export const describeVersion = ({ zxid, txn, calls: [call] }: Version): string =>
   `${hex(zxid)}${call !== undefined ? `, the txn of ${describeCall(call)}` : txn === null ? "" : `, ${shown(txn.body)}`}`;

@@ -57,14 +57,20 @@ export class Files {
     });
     before(replica, "deliverTxn", ({ zxid }) => {
       this.#appliedMs = clock.nowMs;
-      if (this.#hasJob || config.snapCount === null || !storage.logsTxns || this.#facts.quietSinceMs > clock.nowMs)
+      if (
+        this.#hasJob ||
+        config.snapCount === null ||
+        !storage.logsTxns ||
+        this.#facts.quietSinceMs > clock.nowMs
+      ) {
         logged = [];
-      else
+      } else {
         verdict.require(
           "SnapshotsAreTaken",
           logged.indexOf(zxid) <= config.snapCount,
           () => `s${this.#id} has logged ${logged.length} txns without one`,
         );
+      }
     });
   }
 
@@ -80,21 +86,27 @@ export class Files {
     verdict.require(
       "PurgeKeepsEnough",
       isEnough || this.#isDamaged,
-      () => `s${this.#id} removes ${doomed.join(", ")}, and keeps ${kept.map(({ name }) => name).join(", ")}`,
+      () =>
+        `s${this.#id} removes ${doomed.join(", ")}, ` +
+        `and keeps ${kept.map(({ name }) => name).join(", ")}`,
     );
   }
 
-  /** The scrubber has found a file damaged; with null, it reports that it has replaced that file. */
+  /**
+   * The scrubber has found a file damaged; with null, it reports that it has replaced that file.
+   */
   scrubbed(file: string | null): void {
     // A new snapshot can have the name of the damaged one.
     const log = this.#foundDamaged.replace("log/", "");
-    if (file !== null) this.#foundDamaged = file;
-    else
+    if (file !== null) {
+      this.#foundDamaged = file;
+    } else {
       this.#facts.verdict.require(
         "DamageIsMended",
         !this.#disk.files("log").has(log),
         () => `s${this.#id} keeps ${log}`,
       );
+    }
   }
 
   /** A purge has ended, and no snapshot was taken meanwhile. */
@@ -132,7 +144,10 @@ export class Files {
   /** For a server that serves, and whose disk has nothing to do. */
   check(server: Server, random: Random): void {
     const { verdict, config } = this.#facts;
-    const epoch = Math.max(server.member.peer.context.newEpoch, epochOf(this.#ledger.committed.zxid as Zxid));
+    const epoch = Math.max(
+      server.member.peer.context.newEpoch,
+      epochOf(this.#ledger.committed.zxid as Zxid),
+    );
     for (const name of config.standalone ? [] : ["acceptedEpoch", "currentEpoch"]) {
       const text = String(this.#disk.durable("snap", name)?.whole()).split("\n")[0];
       verdict.require(
@@ -154,19 +169,32 @@ export class Files {
       read: () => bytes,
     }));
     const log = logOfFiles(this.#id, "", files);
-    let wrong = log.damage[0] ?? (log.backwards[0] ? `${hex(log.backwards[0].zxid)} is out of order` : null);
+    let wrong =
+      log.damage[0] ?? (log.backwards[0] ? `${hex(log.backwards[0].zxid)} is out of order` : null);
     for (const [at, zxid] of log.zxids.entries()) {
       const differs = difference(decodeTxn(entryAt(log, at)), this.#ledger.at(zxid)?.txn);
       wrong ??= differs && `in ${hex(zxid)}, ${differs}`;
     }
-    this.#facts.verdict.require("LogsAreWhole", wrong === null || this.#isDamaged, () => `on s${this.#id}, ${wrong}`);
+    this.#facts.verdict.require(
+      "LogsAreWhole",
+      wrong === null || this.#isDamaged,
+      () => `on s${this.#id}, ${wrong}`,
+    );
   }
 
   /** Starts from a copy of the disk that has lost its later snapshots. */
-  #checkSnapshot({ config, database: live }: Server, { name, zxid }: { name: string; zxid: number }): void {
+  #checkSnapshot(
+    { config, database: live }: Server,
+    { name, zxid }: { name: string; zxid: number },
+  ): void {
     const disk = this.#disk.clone(LOSES_UNSYNCED);
-    for (const later of this.#listed("snap")) if (later.zxid > zxid) disk.remove("snap", later.name);
-    const database = new Database({ digest: config.digestEnabled, extendedTypes: config.extendedTypesEnabled });
+    for (const later of this.#listed("snap")) {
+      if (later.zxid > zxid) disk.remove("snap", later.name);
+    }
+    const database = new Database({
+      digest: config.digestEnabled,
+      extendedTypes: config.extendedTypesEnabled,
+    });
     const harness = new StorageHarness(
       disk,
       { ...storageConfig(config), appliesOnlyCommitted: false },
@@ -175,7 +203,9 @@ export class Files {
     );
     harness.storage.recover();
     harness.settle();
-    const complaint = harness.reports.find(({ level }) => level !== "info" && level !== "debug")?.message;
+    const complaint = harness.reports.find(
+      ({ level }) => level !== "info" && level !== "debug",
+    )?.message;
     const last = database.lastProcessedZxid;
     // Across a gap, a start may fail or end early. It must never make up a tree.
     const hasGap = zxid < this.#receivedZxid;
@@ -201,7 +231,10 @@ export class Files {
     return [...this.#disk.files(area).keys()]
       .map((name) => ({
         name,
-        zxid: Number.parseInt(/^(?:log|snapshot)\.([0-9a-f]+)(\.gz|\.snappy)?$/.exec(name)?.[1] ?? "", 16),
+        zxid: Number.parseInt(
+          /^(?:log|snapshot)\.([0-9a-f]+)(\.gz|\.snappy)?$/.exec(name)?.[1] ?? "",
+          16,
+        ),
       }))
       .filter(({ zxid }) => zxid >= 0)
       .sort((a, b) => a.zxid - b.zxid);

@@ -1,6 +1,9 @@
 import { JuteReader } from "../../../src/common/protocol/jute/jute-reader.ts";
 
-/** Divides a stream into frames. Unlike those of the server's decoder, which it judges, they stay valid. */
+/**
+ * Divides a stream into frames. Unlike those of the server's decoder, which it judges, they stay
+ * valid.
+ */
 export class Frames {
   /** Whether a length was impossible. */
   isBroken = false;

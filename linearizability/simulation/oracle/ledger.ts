@@ -1,4 +1,7 @@
-/** Judges each txn when it is proposed, and keeps the reference tree after it. Judges the order when it is committed. */
+/**
+ * Judges each txn when it is proposed, and keeps the reference tree after it. Judges the order when
+ * it is committed.
+ */
 import { may } from "../../../spec/models/permissions.ts";
 import { QUOTAS, ZnodeTree } from "../../../spec/models/znode-tree.ts";
 import type { Acl } from "../../../spec/vocabulary.ts";
@@ -9,7 +12,15 @@ import { CONFIG_PATH } from "../../../src/server/tree/database.ts";
 import { listsOwned } from "../../checker/witness/lists.ts";
 import { writeOf } from "../../checker/witness/requests.ts";
 import { applied, type Expectation, expectedWrite, refused } from "./expected-writes.ts";
-import { type Call, describeCall, describeVersion, type Facts, hex, type Session, type Version } from "./facts.ts";
+import {
+  type Call,
+  describeCall,
+  describeVersion,
+  type Facts,
+  hex,
+  type Session,
+  type Version,
+} from "./facts.ts";
 import { difference, shown } from "./messages.ts";
 
 /** The server that first logs a txn. */
@@ -75,7 +86,9 @@ export class Ledger {
     const { calls, ...expectation } = isOwn
       ? { ...this.#ofLeader(txn, previous, proposer), calls: [] }
       : this.#ofClient(txn, previous, proposer);
-    const changedAt = expectation.changes.some(({ path }) => path.startsWith(QUOTAS)) ? zxid : previous.quota.changedAt;
+    const changedAt = expectation.changes.some(({ path }) => path.startsWith(QUOTAS))
+      ? zxid
+      : previous.quota.changedAt;
     const { closedSessions } = previous;
     this.latest = {
       ...expectation,
@@ -86,12 +99,19 @@ export class Ledger {
       next: null,
       isCommitted: false,
       leader: proposer.id,
-      closedSessions: type === OpCode.closeSession ? new Set([...closedSessions, sessionId]) : closedSessions,
-      quota: { changedAt, uncountedAt: proposer.appliedZxid < changedAt ? zxid : previous.quota.uncountedAt },
+      closedSessions:
+        type === OpCode.closeSession ? new Set([...closedSessions, sessionId]) : closedSessions,
+      quota: {
+        changedAt,
+        uncountedAt: proposer.appliedZxid < changedAt ? zxid : previous.quota.uncountedAt,
+      },
     };
     this.#versions.set(zxid, this.latest);
     for (const watcher of this.watchers) watcher(txn);
-    this.#facts.tell?.(`s${proposer.id} proposes ${hex(zxid)} for #${cxid} of ${shown(sessionId)}: ${shown(txn.body)}`);
+    this.#facts.tell?.(
+      `s${proposer.id} proposes ${hex(zxid)} for #${cxid} of ${shown(sessionId)}: ` +
+        `${shown(txn.body)}`,
+    );
   }
 
   /** An established leader has applied this txn. */
@@ -115,13 +135,20 @@ export class Ledger {
   #committed({ calls, changes, leader }: Version, { zxid, sessionId, cxid, body }: Txn): void {
     const { verdict, clock, config, drift } = this.#facts;
     const session = this.#facts.session(sessionId);
-    if (config.reconfigEnabled)
-      verdict.require("OnlyVotersPropose", this.voters.includes(leader), () => `s${leader} has made ${hex(zxid)}`);
+    if (config.reconfigEnabled) {
+      verdict.require(
+        "OnlyVotersPropose",
+        this.voters.includes(leader),
+        () => `s${leader} has made ${hex(zxid)}`,
+      );
+    }
     if (body.type === OpCode.reconfig) {
       this.voters = votersIn(String(body.data));
       this.#facts.disturbed();
     }
-    if (body.type === OpCode.createSession) session.activeMs = Math.max(session.activeMs, clock.nowMs);
+    if (body.type === OpCode.createSession) {
+      session.activeMs = Math.max(session.activeMs, clock.nowMs);
+    }
     if (body.type === OpCode.closeSession && cxid === 0 && !config.standalone && drift === 0) {
       session.expiredMs = Math.min(session.expiredMs, clock.nowMs);
       const leftMs = session.believedUntilMs - OUTPUT_DELAY_MS - clock.nowMs;
@@ -150,15 +177,22 @@ export class Ledger {
     verdict.require(
       "WritesInOrder",
       isNext,
-      () => `${takesEffect()}, ${last === call ? "for the second time" : `after ${describeCall(last!)}`}`,
+      () =>
+        `${takesEffect()}, ` +
+        `${last === call ? "for the second time" : `after ${describeCall(last!)}`}`,
     );
-    verdict.require("WritesInOrder", !call.isRefused, () => `${takesEffect()}, although it was refused`);
-    if (previousWrite !== null && config.throttledOpWaitTimeMs === 0)
+    verdict.require(
+      "WritesInOrder",
+      !call.isRefused,
+      () => `${takesEffect()}, although it was refused`,
+    );
+    if (previousWrite !== null && config.throttledOpWaitTimeMs === 0) {
       verdict.require(
         "WritesInOrder",
         previousWrite.zxid !== null,
         () => `${takesEffect()} without ${describeCall(previousWrite)}`,
       );
+    }
     const newest = Math.max(...firstAnswers.keys());
     verdict.require(
       "NoWriteReturns",
@@ -175,24 +209,47 @@ export class Ledger {
     const proposes = () => `s${proposer.id} proposes ${shown(body)} for ${session} at ${hex(zxid)}`;
     if (body.type === OpCode.error) return refused(tree, body.err);
     if (body.type === OpCode.createSession) {
-      verdict.require("SessionIdsAreNew", !tree.sessions.has(sessionId) && !closedSessions.has(sessionId), proposes);
-      const isGranted = session.timeoutsMs.length === 0 || session.timeoutsMs.includes(body.timeOut);
+      verdict.require(
+        "SessionIdsAreNew",
+        !tree.sessions.has(sessionId) && !closedSessions.has(sessionId),
+        proposes,
+      );
+      const isGranted =
+        session.timeoutsMs.length === 0 || session.timeoutsMs.includes(body.timeOut);
       verdict.require("HandshakeFollowsModel", isGranted, proposes);
     } else if (body.type === OpCode.closeSession) {
       const earlyMs = this.#lifeLeftMs(session, tree, proposer);
-      verdict.require("ExpiryNotEarly", earlyMs <= 0, () => `${proposes()}, ${Math.ceil(earlyMs)} ms too early`);
+      verdict.require(
+        "ExpiryNotEarly",
+        earlyMs <= 0,
+        () => `${proposes()}, ${Math.ceil(earlyMs)} ms too early`,
+      );
       return this.#close(txn, tree);
-    } else if (body.type === OpCode.deleteContainer)
-      verdict.require("RemovalNotEarly", tree.isRemovable(body.path, time, config.unusedContainerMs), proposes);
-    else verdict.require("TxnHasRequest", false, proposes);
+    } else if (body.type === OpCode.deleteContainer) {
+      verdict.require(
+        "RemovalNotEarly",
+        tree.isRemovable(body.path, time, config.unusedContainerMs),
+        proposes,
+      );
+    } else {
+      verdict.require("TxnHasRequest", false, proposes);
+    }
     return applied(tree, writeOf(txn)!, { session: sessionId, zxid, time });
   }
 
   /** Under faults, a leader need not have heard of a request that was answered. */
-  #lifeLeftMs({ id, timeoutsMs, servedMs }: Session, tree: ZnodeTree, { leadsSinceMs }: Proposer): number {
+  #lifeLeftMs(
+    { id, timeoutsMs, servedMs }: Session,
+    tree: ZnodeTree,
+    { leadsSinceMs }: Proposer,
+  ): number {
     const { clock, quietSinceMs, drift } = this.#facts;
     const timeoutMs = Math.min(tree.sessions.get(id) ?? 0, ...timeoutsMs);
-    return Math.max(leadsSinceMs, servedMs >= quietSinceMs ? servedMs : 0) + timeoutMs * (1 - drift) - clock.nowMs;
+    return (
+      Math.max(leadsSinceMs, servedMs >= quietSinceMs ? servedMs : 0) +
+      timeoutMs * (1 - drift) -
+      clock.nowMs
+    );
   }
 
   #close({ body, sessionId: session, zxid, time }: Txn, tree: ZnodeTree): Expectation {
@@ -238,34 +295,55 @@ export class Ledger {
     const { tree } = previous;
     const { sessionId: session, zxid, time, body } = txn;
     const errors = errorsOf(body);
-    const ofSession = (isEphemeral: boolean) => this.#sessionError(call, txn, previous, proposer, isEphemeral);
-    if (body.type === OpCode.error && ofSession(false) === ErrorCode.SESSIONMOVED) return refused(tree, body.err);
+    const ofSession = (isEphemeral: boolean) =>
+      this.#sessionError(call, txn, previous, proposer, isEphemeral);
+    if (body.type === OpCode.error && ofSession(false) === ErrorCode.SESSIONMOVED) {
+      return refused(tree, body.err);
+    }
     // A txn may be longer than its request, and no longer than twice jute.maxbuffer.
-    const isTooLong = errors[0] === ErrorCode.MARSHALLINGERROR && call.bytes > config.juteMaxBuffer / 2;
-    if (request === null || (isTooLong && request.type === OpCode.multi))
+    const isTooLong =
+      errors[0] === ErrorCode.MARSHALLINGERROR && call.bytes > config.juteMaxBuffer / 2;
+    if (request === null || (isTooLong && request.type === OpCode.multi)) {
       return refused(tree, ErrorCode.MARSHALLINGERROR);
-    if (request.type === OpCode.closeSession)
-      return body.type === OpCode.closeSession ? this.#close(txn, tree) : { ...refused(tree, 0), body: request };
+    }
+    if (request.type === OpCode.closeSession) {
+      return body.type === OpCode.closeSession
+        ? this.#close(txn, tree)
+        : { ...refused(tree, 0), body: request };
+    }
     if (request.type === OpCode.reconfig) {
       if (ofSession(false) !== 0) return refused(tree, ofSession(false));
       if (!config.reconfigEnabled) return refused(tree, ErrorCode.RECONFIGDISABLED);
       const changed = `${request.joiningServers},${request.leavingServers}`
         .split(",")
         .map((it) => Number(/\d+/.exec(it)));
-      const voters = [...this.voters.filter((id) => !changed.includes(id)), ...votersIn(request.joiningServers ?? "")];
+      const voters = [
+        ...this.voters.filter((id) => !changed.includes(id)),
+        ...votersIn(request.joiningServers ?? ""),
+      ];
       const possible: number[] = [ErrorCode.RECONFIGINPROGRESS, ErrorCode.NEWCONFIGNOQUORUM];
       if (voters.length < 2) possible.push(ErrorCode.BADARGUMENTS);
       if (request.curConfigId !== -1) possible.push(ErrorCode.BADVERSION);
       if (possible.includes(errors[0]!)) return refused(tree, errors[0]!);
-      if (!may(caller, "write", tree.nodes.get(CONFIG_PATH)!.acl)) return refused(tree, ErrorCode.NOAUTH);
-      if (body.type !== OpCode.reconfig) return { ...refused(tree, 0), body: { type: OpCode.reconfig } };
+      if (!may(caller, "write", tree.nodes.get(CONFIG_PATH)!.acl)) {
+        return refused(tree, ErrorCode.NOAUTH);
+      }
+      if (body.type !== OpCode.reconfig) {
+        return { ...refused(tree, 0), body: { type: OpCode.reconfig } };
+      }
       const isAsked = votersIn(String(body.data)).sort().join() === voters.sort().join();
       return {
         ...applied(tree, writeOf(txn)!, { session, zxid, time }, { data: body.data }),
         body: isAsked ? {} : { voters },
       };
     }
-    const circumstances = { session, zxid, time, caller, extendedTypesEnabled: config.extendedTypesEnabled };
+    const circumstances = {
+      session,
+      zxid,
+      time,
+      caller,
+      extendedTypesEnabled: config.extendedTypesEnabled,
+    };
     const exact = expectedWrite(tree, request, {
       ...circumstances,
       refusal: (_, isEphemeral) => ofSession(isEphemeral),
@@ -275,13 +353,19 @@ export class Ledger {
       const refusal = (at: number) => (errors[at] === ErrorCode.INVALIDACL ? errors[at] : 0);
       return expectedWrite(tree, request, { ...circumstances, refusal });
     }
-    if (proposer.appliedZxid >= previous.quota.uncountedAt || difference(body, exact.body) === null) return exact;
+    if (
+      proposer.appliedZxid >= previous.quota.uncountedAt ||
+      difference(body, exact.body) === null
+    ) {
+      return exact;
+    }
     excuses.note(proposer.id, "quota under way");
     if (!config.enforceQuota || !excuses.covers(proposer.id, "QUOTAEXCEEDED")) return exact;
     return expectedWrite(tree, request, {
       ...circumstances,
       caller: { ...caller, enforceQuota: false },
-      refusal: (at, isEphemeral) => (errors[at] === ErrorCode.QUOTAEXCEEDED ? errors[at] : ofSession(isEphemeral)),
+      refusal: (at, isEphemeral) =>
+        errors[at] === ErrorCode.QUOTAEXCEEDED ? errors[at] : ofSession(isEphemeral),
     });
   }
 
@@ -301,21 +385,36 @@ export class Ledger {
         (session.newest.atMs >= this.#facts.quietSinceMs || session.timeoutsMs.length === 2);
       if (told === ErrorCode.SESSIONMOVED && session.timeoutsMs.length > 1 && !isOwner) return told;
       // During a transfer, the txn of an expiry waits behind earlier requests.
-      return told === ErrorCode.SESSIONEXPIRED && this.#lifeLeftMs(session, tree, proposer) <= 0 ? told : 0;
+      return told === ErrorCode.SESSIONEXPIRED && this.#lifeLeftMs(session, tree, proposer) <= 0
+        ? told
+        : 0;
     }
     if (!localSessionsEnabled || closedSessions.has(sessionId)) return ErrorCode.SESSIONEXPIRED;
     if (!isEphemeral) return 0;
     // With upgrades, the session's own txn must have come first.
-    return localSessionsUpgradingEnabled ? ErrorCode.SESSIONEXPIRED : ErrorCode.EPHEMERALONLOCALSESSION;
+    return localSessionsUpgradingEnabled
+      ? ErrorCode.SESSIONEXPIRED
+      : ErrorCode.EPHEMERALONLOCALSESSION;
   }
 }
 
 /** The error of a txn, or of each op of a multi. */
 export const errorsOf = (body: Txn["body"]): number[] =>
-  (body.type === OpCode.multi ? body.txns : [body]).map((it) => (it.type === OpCode.error ? it.err : 0));
+  (body.type === OpCode.multi ? body.txns : [body]).map((it) =>
+    it.type === OpCode.error ? it.err : 0,
+  );
 
-const aclBytes = ({ acl = [], txns = [] }: { acl?: readonly Acl[]; txns?: readonly object[] }): number =>
-  [...acl.map(({ scheme, id }) => 12 + scheme.length + id.length), ...txns.map(aclBytes)].reduce((a, b) => a + b, 0);
+const aclBytes = ({
+  acl = [],
+  txns = [],
+}: {
+  acl?: readonly Acl[];
+  txns?: readonly object[];
+}): number =>
+  [...acl.map(({ scheme, id }) => 12 + scheme.length + id.length), ...txns.map(aclBytes)].reduce(
+    (a, b) => a + b,
+    0,
+  );
 
 const votersIn = (members: string): number[] =>
   Array.from(members.matchAll(/server\.(\d+)=[^,\n]*participant/g), ([, id]) => Number(id));

@@ -1,4 +1,6 @@
-/** When all clients are gone and all faults are over, a server must come to hold nothing for them. */
+/**
+ * When all clients are gone and all faults are over, a server must come to hold nothing for them.
+ */
 import type { Server } from "../../../src/server/server.ts";
 
 /** What the server still holds, and the counters that cannot be right, as `name=value`. */
@@ -17,7 +19,9 @@ export function leftoversOf({ view, database }: Server): string[] {
     unackedTxns: Math.max(0, ...learners.map(({ unackedTxns }) => unackedTxns)),
     clientMemory: view.clientMemory.now().totalBytes,
   };
-  const counted = [view.counters, ...learners.map(({ traffic }) => traffic)].flatMap((it) => Object.entries(it));
+  const counted = [view.counters, ...learners.map(({ traffic }) => traffic)].flatMap((it) =>
+    Object.entries(it),
+  );
   return [
     ...Object.entries(held).filter(([, value]) => value !== 0),
     ...counted.filter(([, value]) => typeof value === "number" && !(value >= 0)),

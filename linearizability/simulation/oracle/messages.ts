@@ -61,7 +61,9 @@ const RECORDS = {
 } as const;
 type Type = keyof typeof RECORDS;
 
-export type Request = { [T in Type]: { readonly type: T } & ReturnType<(typeof RECORDS)[T][0]["read"]> }[Type];
+export type Request = {
+  [T in Type]: { readonly type: T } & ReturnType<(typeof RECORDS)[T][0]["read"]>;
+}[Type];
 /** An error code, or the record of a success. */
 export type Answer = number | object;
 
@@ -77,12 +79,15 @@ export function writeRequest(writer: JuteWriter, request: Request): void {
 
 /** null if the bytes are no such request. */
 export function readRequest(type: number, reader: JuteReader): Request | null {
-  return isKnown(type) ? unlessMalformed(() => ({ type, ...RECORDS[type][0].read(reader) }) as Request) : null;
+  return isKnown(type)
+    ? unlessMalformed(() => ({ type, ...RECORDS[type][0].read(reader) }) as Request)
+    : null;
 }
 
 /** null if the rest of the frame is no such answer. */
 export function readAnswer(type: number, err: number, reader: JuteReader): Answer | null {
-  const answer = err === 0 && isKnown(type) ? unlessMalformed(() => RECORDS[type][1].read(reader)) : err;
+  const answer =
+    err === 0 && isKnown(type) ? unlessMalformed(() => RECORDS[type][1].read(reader)) : err;
   return reader.remaining === 0 ? answer : null;
 }
 
@@ -95,16 +100,23 @@ export function unlessMalformed<T>(read: () => T): T | null {
   }
 }
 
-/** The first difference, such as `stat.version is 2 instead of 3`; null if there is none. Lists of names have no order. */
+/**
+ * The first difference, such as `stat.version is 2 instead of 3`; null if there is none. Lists of
+ * names have no order.
+ */
 export function difference(actual: unknown, expected: unknown, field = ""): string | null {
   if (actual === expected || expected === ANYTHING) return null;
-  const differs = () => `${field.slice(1) || "it"} is ${shown(actual, field)} instead of ${shown(expected, field)}`;
-  if (typeof actual !== "object" || typeof expected !== "object" || !actual || !expected) return differs();
+  const differs = () =>
+    `${field.slice(1) || "it"} is ${shown(actual, field)} instead of ${shown(expected, field)}`;
+  if (typeof actual !== "object" || typeof expected !== "object" || !actual || !expected) {
+    return differs();
+  }
   if (Buffer.isBuffer(expected)) return expected.equals(actual as Buffer) ? null : differs();
   if (Array.isArray(expected) && Array.isArray(actual)) {
     if (actual.length !== expected.length) return differs();
-    if (typeof expected[0] === "string")
+    if (typeof expected[0] === "string") {
       return actual.toSorted().join() === expected.toSorted().join() ? null : differs();
+    }
   }
   if ("type" in expected && Reflect.get(actual, "type") !== expected.type) return differs();
   for (const key in expected) {
@@ -119,15 +131,18 @@ export function difference(actual: unknown, expected: unknown, field = ""): stri
 /** A request, an answer or a txn in one short line. */
 export function shown(value: unknown, field = ""): string {
   if (typeof value === "number" && /^$|err$/.test(field)) return errorName(value);
-  if (typeof value === "bigint" || (typeof value === "number" && /zxid$/i.test(field)))
+  if (typeof value === "bigint" || (typeof value === "number" && /zxid$/i.test(field))) {
     return `0x${value.toString(16)}`;
-  if (typeof value !== "object" || value === null || Buffer.isBuffer(value))
+  }
+  if (typeof value !== "object" || value === null || Buffer.isBuffer(value)) {
     return inspect(Buffer.isBuffer(value) ? String(value) : value, { maxStringLength: 60 });
-  if (Array.isArray(value))
+  }
+  if (Array.isArray(value)) {
     return `[${value
       .slice(0, 8)
       .map((it) => shown(it, field))
       .join(", ")}${value.length > 8 ? `, … ${value.length} in all` : ""}]`;
+  }
   if ("scheme" in value && "id" in value) return Object.values(value).join(":");
   const { type, ...rest } = value as { type?: number };
   const fields = Object.entries(rest).map(([key, inner]) => `${key} ${shown(inner, key)}`);

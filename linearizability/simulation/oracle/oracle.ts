@@ -1,6 +1,7 @@
 /**
- * Judges a simulated run while it happens, so that the first failure is the cause. It sees the servers' sockets for
- * clients, their txns, trees, reports and files. rules.ts lists what it requires, and excuses.ts what it lets pass.
+ * Judges a simulated run while it happens, so that the first failure is the cause. It sees the
+ * servers' sockets for clients, their txns, trees, reports and files. rules.ts lists what it
+ * requires, and excuses.ts what it lets pass.
  */
 import { REFINEMENT } from "../../../model-tests/refinement/actor.ts";
 import { before } from "../../../model-tests/refinement/intercept.ts";
@@ -26,8 +27,12 @@ import { Verdict } from "./rules.ts";
 
 /** So long after a fault, a server may still act on what it has noticed. */
 const AFTERMATH_MS = 1200;
-/** This includes two servers that answer each other's answers, because they run into the limit of the election port. */
-const UNREADABLE = /unreadable packet|invalid data|invalid election message|configuration that cannot be read/;
+/**
+ * This includes two servers that answer each other's answers, because they run into the limit of
+ * the election port.
+ */
+const UNREADABLE =
+  /unreadable packet|invalid data|invalid election message|configuration that cannot be read/;
 const ABOUT_A_REQUEST = /^a (client's|request is refused|reconfig is refused)/i;
 
 export interface OracleOptions extends Pick<Facts, "config" | "clock" | "tell"> {
@@ -59,13 +64,19 @@ export class Oracle implements Facts {
   readonly files = new Map<number, Files>();
   quietSinceMs = Number.POSITIVE_INFINITY;
   drift = 0;
-  /** The reference tree is copied for each txn. Runs with a large tree do without it, and judge only refinement and complaints. */
+  /**
+   * The reference tree is copied for each txn. Runs with a large tree do without it, and judge only
+   * refinement and complaints.
+   */
   hasReferenceTree = true;
   readonly #deadlines: Deadlines;
   readonly #sessions = new Map<SessionId, Session>();
   readonly #watched = new Map<number, Watched>();
   /** By epoch. `workedMs`: by server, the time of its last step while it served. */
-  readonly #epochs = new Map<number, { leader: Watched | null; sinceMs: number; workedMs: number[] }>();
+  readonly #epochs = new Map<
+    number,
+    { leader: Watched | null; sinceMs: number; workedMs: number[] }
+  >();
   #aftermathMs = 0;
   #isStopped = false;
 
@@ -87,7 +98,10 @@ export class Oracle implements Facts {
     return this.#sessions.get(id)!;
   }
 
-  /** The history that was watched so far has ended, as by a restore. Only complaints count from now on. */
+  /**
+   * The history that was watched so far has ended, as by a restore. Only complaints count from now
+   * on.
+   */
   stop(): void {
     this.#isStopped = true;
     this.refinement.stop();
@@ -103,8 +117,11 @@ export class Oracle implements Facts {
   /** To be called regularly while no fault is left and all servers serve. */
   quiet(): void {
     this.quietSinceMs = Math.min(this.quietSinceMs, this.clock.nowMs);
-    if (!this.#isStopped)
-      this.#deadlines.check([...this.#watched.values()].flatMap(({ conversations }) => [...conversations]));
+    if (!this.#isStopped) {
+      this.#deadlines.check(
+        [...this.#watched.values()].flatMap(({ conversations }) => [...conversations]),
+      );
+    }
   }
 
   /** To be called for each new process. */
@@ -112,17 +129,28 @@ export class Oracle implements Facts {
     if (this.#isStopped) return;
     if (!this.config.standalone) this.refinement.watch(server, disk);
     if (!this.hasReferenceTree) return;
-    const watched: Watched = { server, conversations: new Set(), mode: null, epoch: 0, lostLeaderMs: null };
+    const watched: Watched = {
+      server,
+      conversations: new Set(),
+      mode: null,
+      epoch: 0,
+      lostLeaderMs: null,
+    };
     const files = this.files.get(id) ?? new Files(this, this.ledger, id, disk);
     this.#watched.set(id, watched);
     this.files.set(id, files);
     files.watch(server);
     before(server.storage, "append", (zxid, entry) => {
       // A standalone server uses the zxids again that a crash has lost.
-      if (this.config.standalone || this.ledger.at(zxid) === undefined)
+      if (this.config.standalone || this.ledger.at(zxid) === undefined) {
         this.#proposed(id, decodeTxn(Buffer.from(entry)));
+      }
     });
-    before(server.replica, "deliverTxn", ({ zxid }) => server.member.primary !== null && this.#committed(id, zxid));
+    before(
+      server.replica,
+      "deliverTxn",
+      ({ zxid }) => server.member.primary !== null && this.#committed(id, zxid),
+    );
     before(
       server.service,
       "committed",
@@ -140,11 +168,15 @@ export class Oracle implements Facts {
     if (watched === undefined) return;
     const { server, mode: was } = watched;
     const mode = server.view.mode();
-    if (was !== null && was !== "read-only") this.#epoch(watched.epoch).workedMs[id] = this.clock.nowMs;
+    if (was !== null && was !== "read-only") {
+      this.#epoch(watched.epoch).workedMs[id] = this.clock.nowMs;
+    }
     if (mode === was) return;
     watched.mode = mode;
     if (mode === null) {
-      if (was !== "observer") this.verdict.require("Calm", !this.#isCalm, () => `s${id} is no longer a ${was}`);
+      if (was !== "observer") {
+        this.verdict.require("Calm", !this.#isCalm, () => `s${id} is no longer a ${was}`);
+      }
       return;
     }
     watched.lostLeaderMs = null;
@@ -159,30 +191,47 @@ export class Oracle implements Facts {
     const watched = this.#watched.get(id);
     if (watched === undefined || watched.mode !== null) return;
     const { member, service } = watched.server;
-    watched.lostLeaderMs = member.peer.context.kind === "observer" ? null : (watched.lostLeaderMs ?? nowMs);
+    watched.lostLeaderMs =
+      member.peer.context.kind === "observer" ? null : (watched.lostLeaderMs ?? nowMs);
     const leaderlessMs = Math.floor(nowMs - (watched.lostLeaderMs ?? nowMs));
     if (leaderlessMs <= LONGEST_WITHOUT_LEADER_MS) return;
     const hasClients = [...service.connections()].some(({ state }) => isServed[state]);
-    this.verdict.require("LeaderlessServerLetsGo", !hasClients, () => `s${id} has clients after ${leaderlessMs} ms`);
+    this.verdict.require(
+      "LeaderlessServerLetsGo",
+      !hasClients,
+      () => `s${id} has clients after ${leaderlessMs} ms`,
+    );
   }
 
   reported(id: number, { level, message, data }: Report): void {
     const isUnreadable = UNREADABLE.test(`${message} ${data?.["reason"]}`);
     const code = String(
-      isUnreadable ? "unreadable message" : (data?.["code"] ?? /^the server stops: (\w+)/.exec(message)?.[1]),
+      isUnreadable
+        ? "unreadable message"
+        : (data?.["code"] ?? /^the server stops: (\w+)/.exec(message)?.[1]),
     );
-    if (code === "PURGE" && !this.#isStopped) this.files.get(id)!.purges(data!["files"] as string[]);
-    if (code.startsWith("SCRUB_"))
+    if (code === "PURGE" && !this.#isStopped) {
+      this.files.get(id)!.purges(data!["files"] as string[]);
+    }
+    if (code.startsWith("SCRUB_")) {
       this.files.get(id)?.scrubbed(code === "SCRUB_REPAIRED" ? null : String(data!["file"]));
-    // The first election has an aftermath too: for a beat, an observer knows only the heartbeats from before it.
+    }
+    // The first election has an aftermath too: for a beat, an observer knows only the heartbeats
+    // from before it.
     const isSettled = this.#isCalm && this.clock.nowMs > AFTERMATH_MS && !this.#isStopped;
     const isNeedless = level === "warn" && isSettled && !ABOUT_A_REQUEST.test(message);
     const isComplaint =
-      level === "error" || isUnreadable || isNeedless || message.startsWith("an event that its chart");
+      level === "error" ||
+      isUnreadable ||
+      isNeedless ||
+      message.startsWith("an event that its chart");
     if (this.quietSinceMs > this.clock.nowMs) this.excuses.note(id, "fault in the ensemble");
     this.verdict.require("NoComplaint", !isComplaint || this.excuses.covers(id, code), () => {
       const version = this.ledger.at(Number(data?.["zxid"]));
-      return `s${id} reports: ${message} ${version ? `at ${describeVersion(version)}` : JSON.stringify(data ?? {})}`;
+      return (
+        `s${id} reports: ${message} ` +
+        `${version ? `at ${describeVersion(version)}` : JSON.stringify(data ?? {})}`
+      );
     });
   }
 
@@ -192,8 +241,12 @@ export class Oracle implements Facts {
       this.#checkTree(id, server, "ends the run");
       const all = [...conversations];
       const version = this.ledger.at(server.database.lastProcessedZxid)!;
-      if (all.some((it) => it.awaited !== null || it.mayBeClosed) || server.service.connectionCount !== all.length)
+      if (
+        all.some((it) => it.awaited !== null || it.mayBeClosed) ||
+        server.service.connectionCount !== all.length
+      ) {
         continue;
+      }
       for (const conversation of all) conversation.advance(version);
       const wrong = monitoringDifference(server, version, all, this.ledger.voters.length);
       this.verdict.require("MonitoringFollowsModel", wrong === null, () => `on s${id}, ${wrong}`);
@@ -217,8 +270,13 @@ export class Oracle implements Facts {
     const isOpen = () => this.#watched.get(server) === watched && conversations.has(conversation);
     const closes = (): void => {
       if (isOpen()) this.tell?.(`← s${server} closes connection ${connection}`);
-      if (isOpen() && this.#isCalm)
-        this.verdict.require("NoLossWithoutFault", conversation.mayBeClosed, () => `${conversation} is closed`);
+      if (isOpen() && this.#isCalm) {
+        this.verdict.require(
+          "NoLossWithoutFault",
+          conversation.mayBeClosed,
+          () => `${conversation} is closed`,
+        );
+      }
       conversation.closedByServer();
       conversations.delete(conversation);
     };
@@ -237,7 +295,9 @@ export class Oracle implements Facts {
   }
 
   #epoch(epoch: number) {
-    if (!this.#epochs.has(epoch)) this.#epochs.set(epoch, { leader: null, sinceMs: 0, workedMs: [] });
+    if (!this.#epochs.has(epoch)) {
+      this.#epochs.set(epoch, { leader: null, sinceMs: 0, workedMs: [] });
+    }
     return this.#epochs.get(epoch)!;
   }
 
@@ -249,10 +309,13 @@ export class Oracle implements Facts {
     const zxid = database.lastProcessedZxid;
     if (this.ledger.latest.zxid === 0 && zxid > 0) this.ledger.begin(zxid);
     // An operator may have restarted the servers with other members.
-    if (!this.config.reconfigEnabled && !this.config.standalone) this.ledger.voters = member.quorum.voters;
+    if (!this.config.reconfigEnabled && !this.config.standalone) {
+      this.ledger.voters = member.quorum.voters;
+    }
     const { committed } = this.ledger;
     const isDeposed =
-      !this.config.standalone && [...this.#epochs.keys()].some((later) => later > member.peer.context.newEpoch);
+      !this.config.standalone &&
+      [...this.#epochs.keys()].some((later) => later > member.peer.context.newEpoch);
     this.verdict.require(
       "Durability",
       zxid >= committed.zxid || isDeposed,
@@ -266,7 +329,8 @@ export class Oracle implements Facts {
     const { ledger, config } = this;
     const watched = this.#watched.get(id);
     if (watched === undefined) return;
-    // A leader may propose within the step that establishes it. A successor logs the txn of a transfer before its leader.
+    // A leader may propose within the step that establishes it. A successor logs the txn of a
+    // transfer before its leader.
     if (watched.server.member.primary !== null) this.#established(id, watched);
     const { leader, sinceMs } = this.#epoch(config.standalone ? 0 : epochOf(txn.zxid));
     const appliedZxid = leader!.server.database.lastProcessedZxid;
@@ -279,20 +343,27 @@ export class Oracle implements Facts {
         previous !== undefined,
         () => `nobody has logged the txn before ${hex(txn.zxid)}`,
       )
-    )
+    ) {
       return;
-    ledger.proposed(txn, previous!, { id: leader!.server.config.serverId || id, appliedZxid, leadsSinceMs: sinceMs });
+    }
+    ledger.proposed(txn, previous!, {
+      id: leader!.server.config.serverId || id,
+      appliedZxid,
+      leadsSinceMs: sinceMs,
+    });
   }
 
   #committed(id: number, zxid: Zxid): void {
     const version = this.ledger.at(zxid);
-    if (version === undefined)
+    if (version === undefined) {
       this.verdict.require(
         "TxnHasRequest",
         this.#isStopped,
         () => `s${id} has applied ${hex(zxid)}, which nobody has logged`,
       );
-    else this.ledger.commit(version);
+    } else {
+      this.ledger.commit(version);
+    }
   }
 
   #applied(id: number, { database }: Server, { zxid, body, digest }: Txn): void {
@@ -300,7 +371,8 @@ export class Oracle implements Facts {
     if (version === undefined) return;
     let wrong = database.agreesWith(digest)
       ? null
-      : (treeDifference(database, version.tree) ?? "all nodes are right, and the digest in the txn is not theirs");
+      : (treeDifference(database, version.tree) ??
+        "all nodes are right, and the digest in the txn is not theirs");
     if ("path" in body) wrong ??= nodeDifference(database, version.tree, body.path);
     this.verdict.require(
       "TreeFollowsModel",
@@ -320,7 +392,10 @@ export class Oracle implements Facts {
     );
   }
 
-  /** A stale answer needs a write at a new leader before the old one notices anything, so the cause is judged too. */
+  /**
+   * A stale answer needs a write at a new leader before the old one notices anything, so the cause
+   * is judged too.
+   */
   #synced(call: Call, zxid: number): void {
     const { after, arrivedMs, server } = call;
     const answered = () => `${describeCall(call)} is answered at ${hex(zxid)}`;
@@ -334,6 +409,8 @@ export class Oracle implements Facts {
       return worked(server) && 2 * call.voters.filter(worked).length > call.voters.length;
     });
     // With a reconfig in between, it is not known whose quorum was asked.
-    if (call.voters.join() === this.ledger.voters.join()) this.verdict.require("SyncAsksQuorum", isConfirmed, answered);
+    if (call.voters.join() === this.ledger.voters.join()) {
+      this.verdict.require("SyncAsksQuorum", isConfirmed, answered);
+    }
   }
 }

@@ -15,14 +15,20 @@ export function nodeDifference({ tree }: Database, model: ZnodeTree, path: strin
   const node = tree.get(path);
   const expected = model.nodes.get(path);
   if (path === CONFIG_PATH || node === expected) return null;
-  if (node === undefined || expected === undefined) return `${path} ${expected ? "is missing" : "exists"}`;
+  if (node === undefined || expected === undefined) {
+    return `${path} ${expected ? "is missing" : "exists"}`;
+  }
   const found = Object.assign(tree.stat(node), {
     data: textOf(tree.data(node)),
     acl: tree.acl(node),
     children: tree.numChildren(node),
     owner: tree.ephemeralOwner(node),
   });
-  const wrong = difference(found, { ...expected, children: expected.children.size, owner: storedOwner(expected) });
+  const wrong = difference(found, {
+    ...expected,
+    children: expected.children.size,
+    owner: storedOwner(expected),
+  });
   return wrong && `of ${path}, ${wrong}`;
 }
 
@@ -48,17 +54,25 @@ export function monitoringDifference(
   const { nodes, sessions } = version.tree;
   const words = new FourLetterWords(server);
   const ask = (word: string) => words.answer(word, Buffer.alloc(0))!;
-  const ephemerals = [...nodes].flatMap(([path, { owner }]) => (typeof owner === "bigint" ? [path] : []));
+  const ephemerals = [...nodes].flatMap(([path, { owner }]) =>
+    typeof owner === "bigint" ? [path] : [],
+  );
   const watched = (...kinds: (keyof Conversation["watches"]["paths"])[]) =>
-    conversations.map(({ watches }) => [...new Set(kinds.flatMap((kind) => [...watches.paths[kind]]))]);
+    conversations.map(({ watches }) => [
+      ...new Set(kinds.flatMap((kind) => [...watches.paths[kind]])),
+    ]);
   const ofData = watched("data", "persistent", "persistentRecursive");
   const paths = [...new Set(ofData.flat())];
   const sizes = [...nodes].map(([path, { data }]) =>
     Buffer.byteLength(path + ((path === CONFIG_PATH ? server.database.configText : data) ?? "")),
   );
-  const metrics = Array.from(ask("mntr").matchAll(/^zk_(\w+)\t(\d+)$/gm), ([, key, value]) => [key, Number(value)]);
+  const metrics = Array.from(ask("mntr").matchAll(/^zk_(\w+)\t(\d+)$/gm), ([, key, value]) => [
+    key,
+    Number(value),
+  ]);
   // Until its first txn, a leader shows the beginning of its epoch.
-  const epochZxid = server.view.mode() === "leader" ? server.member.peer.context.newEpoch * 2 ** 32 : 0;
+  const epochZxid =
+    server.view.mode() === "leader" ? server.member.peer.context.newEpoch * 2 ** 32 : 0;
   const listed = (word: string) => ask(word).match(/(?<=^\t?)\/.*$/gm) ?? [];
   return difference(
     {
@@ -89,7 +103,9 @@ export function monitoringDifference(
       dump: ephemerals,
       wchc: ofData.flat(),
       wchp: paths,
-      wchs: `${ofData.filter((own) => own.length > 0).length} connections watching ${paths.length} paths\nTotal watches:${ofData.flat().length}\n`,
+      wchs:
+        `${ofData.filter((own) => own.length > 0).length} connections watching ${paths.length} ` +
+        `paths\nTotal watches:${ofData.flat().length}\n`,
       cons: conversations.flatMap(({ handshake: { session } }) =>
         session === null ? [] : [formatSessionId(session.id)],
       ),

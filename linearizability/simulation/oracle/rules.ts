@@ -1,13 +1,18 @@
 /** What the simulator requires. Each run counts how often it has evaluated a rule. */
 export const RULES = {
-  TxnHasRequest: "A txn is of a request that its server has received, or of a kind that a leader makes by itself.",
+  TxnHasRequest:
+    "A txn is of a request that its server has received, " +
+    "or of a kind that a leader makes by itself.",
   TxnFollowsModel: "A txn is what the reference tree makes of its request after all earlier txns.",
   AnswerFollowsModel: "An answer is that of the reference tree at the answer's zxid.",
-  EventsFollowModel: "A connection gets exactly the events of its watches, in order, and before any later answer.",
+  EventsFollowModel:
+    "A connection gets exactly the events of its watches, in order, and before any later answer.",
   TreeFollowsModel: "A server's tree is the reference tree at its zxid.",
-  MonitoringFollowsModel: "The four-letter words show the nodes, sessions and watches of the reference tree.",
+  MonitoringFollowsModel:
+    "The four-letter words show the nodes, sessions and watches of the reference tree.",
   RepliesInOrder: "A connection's requests are answered once and in their order.",
-  WritesInOrder: "A write takes effect at most once, in its session's order, and never without those before it.",
+  WritesInOrder:
+    "A write takes effect at most once, in its session's order, and never without those before it.",
   NoWriteOvertakes: "No answer shows a write that its client has sent after the request.",
   NoWriteReturns: "After an answer on a newer connection, no write from an older one takes effect.",
   AcknowledgedIsCommitted: "The answer to a write names the txn of this very write.",
@@ -15,21 +20,29 @@ export const RULES = {
   Durability: "Every later history has what was committed.",
   ZxidNeverFalls: "A client never sees an older tree than before.",
   SyncSeesAcknowledgedWrites: "After a sync, a client sees all that was committed before it.",
-  SyncAsksQuorum: "Between a sync and its answer, a quorum has been at work in the epoch of its server.",
+  SyncAsksQuorum:
+    "Between a sync and its answer, a quorum has been at work in the epoch of its server.",
   OnlyVotersPropose: "A leader makes no txn after the reconfig that takes its vote.",
-  HandshakeFollowsModel: "A client gets the session, timeout and mode that its request and the settings decide.",
+  HandshakeFollowsModel:
+    "A client gets the session, timeout and mode that its request and the settings decide.",
   SessionIdsAreNew: "No session is opened twice.",
-  ExpiredOnlyIfClosed: "A client is told that its session has expired only if the session has ended.",
+  ExpiredOnlyIfClosed:
+    "A client is told that its session has expired only if the session has ended.",
   ExpiryNotEarly: "A session expires only after its whole timeout.",
-  ExpiryNotLate: "Without faults, a silent session expires within its timeout, the margin and two ticks.",
+  ExpiryNotLate:
+    "Without faults, a silent session expires within its timeout, the margin and two ticks.",
   ConnectedMeansAlive: "No answer lets a client believe in a session that has expired.",
-  RemovalNotEarly: "A leader removes only empty containers that were used, and empty nodes whose time to live is over.",
+  RemovalNotEarly:
+    "A leader removes only empty containers that were used, " +
+    "and empty nodes whose time to live is over.",
   RemovalNotLate: "Without faults, such a node is removed at the next check.",
   AnswerNotLate: "Without faults, every request is answered promptly.",
   EventNotLate: "Without faults, an event is sent as soon as its txn is applied.",
-  NoLossWithoutFault: "Without faults, a server closes a connection only for a reason that its client has given.",
+  NoLossWithoutFault:
+    "Without faults, a server closes a connection only for a reason that its client has given.",
   Calm: "Without faults, no voter stops serving.",
-  LeaderlessServerLetsGo: "A voter that knows that it has no leader keeps its clients for a second at most.",
+  LeaderlessServerLetsGo:
+    "A voter that knows that it has no leader keeps its clients for a second at most.",
   Progress: "A quorum that works takes writes, and after the faults all servers serve.",
   NothingLeaks: "When all clients are gone, a server comes to hold nothing for them.",
   LogsAreWhole: "The logs can be read, and have the txns as they were proposed.",
@@ -37,10 +50,13 @@ export const RULES = {
   SnapshotsAreTaken: "Without faults, a snapshot begins at least every snapCount txns.",
   PurgeKeepsEnough: "A purge keeps the newest snapshots with their logs, and nothing older.",
   DamageIsMended: "The scrubber replaces a damaged file, and then finds all files whole.",
-  MarksAreTrue: "The epoch files name the epoch of a serving voter, and lastCommitted names a committed txn.",
-  RestoreBeginsAnew: "A backup restores the committed tree, and old clients are told that their sessions are gone.",
+  MarksAreTrue:
+    "The epoch files name the epoch of a serving voter, and lastCommitted names a committed txn.",
+  RestoreBeginsAnew:
+    "A backup restores the committed tree, and old clients are told that their sessions are gone.",
   NoComplaint:
-    "No server reports an error or an unreadable message, warns without a fault, ends by itself or fails an assertion.",
+    "No server reports an error or an unreadable message, warns without a fault, " +
+    "ends by itself or fails an assertion.",
 } as const;
 export type Rule = keyof typeof RULES;
 

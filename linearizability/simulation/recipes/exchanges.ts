@@ -1,4 +1,7 @@
-/** Models of queues, counters and barriers: what was acknowledged has happened once, and what was refused has not. */
+/**
+ * Models of queues, counters and barriers: what was acknowledged has happened once, and what was
+ * refused has not.
+ */
 import {
   ErrorCode,
   NodeExists,
@@ -19,12 +22,19 @@ import { unless } from "../../../src/client/trees.ts";
 import { ACL, type CallOptions, HOME, type RecipeModel, type Stage, UNREADABLE } from "./stage.ts";
 
 const PATH = `${HOME}/a/b`;
-const ONCE_ERRORS: readonly number[] = [ErrorCode.CONNECTIONLOSS, ErrorCode.SESSIONEXPIRED, ErrorCode.SESSIONMOVED];
+const ONCE_ERRORS: readonly number[] = [
+  ErrorCode.CONNECTIONLOSS,
+  ErrorCode.SESSIONEXPIRED,
+  ErrorCode.SESSIONMOVED,
+];
 
 /** A write that cannot be repeated fails with its connection or its session. */
 const excused = ({ code }: ZooKeeperError): boolean => ONCE_ERRORS.includes(code);
 
-/** The writes of a model by their ids: true if acknowledged, false if refused, undefined if their outcome is open. */
+/**
+ * The writes of a model by their ids: true if acknowledged, false if refused, undefined if their
+ * outcome is open.
+ */
 class Ledger {
   readonly #stage: Stage;
   readonly #outcomes: (boolean | undefined)[] = [];
@@ -47,31 +57,47 @@ class Ledger {
     };
     this.#open++;
     const failed = (unknown: boolean) => settle(unknown ? undefined : false);
-    this.#stage.call(zk, timeoutMs, (options) => work(id, options), { done: () => settle(true), failed, excused });
+    this.#stage.call(zk, timeoutMs, (options) => work(id, options), {
+      done: () => settle(true),
+      failed,
+      excused,
+    });
   }
 
   /** Waits for the calls, and for what they may have left in the network. */
   async rest(): Promise<void> {
-    await this.#stage.eventually("Progress", () => (this.#open === 0 ? null : `${this.#open} writes go on.`));
+    await this.#stage.eventually("Progress", () =>
+      this.#open === 0 ? null : `${this.#open} writes go on.`,
+    );
     await this.#stage.sleep(2 * this.#stage.sessionMs);
   }
 
   get bounds(): [least: number, most: number] {
-    return [this.#outcomes.filter((it) => it).length, this.#outcomes.filter((it) => it !== false).length];
+    return [
+      this.#outcomes.filter((it) => it).length,
+      this.#outcomes.filter((it) => it !== false).length,
+    ];
   }
 
   /** @param mayLack so many acknowledged writes may be missing */
   compare(applied: readonly number[], mayLack = 0): void {
-    const fail = (detail: string) => this.#stage.fail("ExactlyOnce", `${detail} Applied: ${applied}.`);
-    const missing = this.#outcomes.flatMap((outcome, id) => (outcome && !applied.includes(id) ? id : []));
+    const fail = (detail: string) =>
+      this.#stage.fail("ExactlyOnce", `${detail} Applied: ${applied}.`);
+    const missing = this.#outcomes.flatMap((outcome, id) =>
+      outcome && !applied.includes(id) ? id : [],
+    );
     if (new Set(applied).size < applied.length) fail("A write has happened twice.");
-    if (applied.some((id) => this.#outcomes[id] === false)) fail("A write that was refused has happened.");
+    if (applied.some((id) => this.#outcomes[id] === false)) {
+      fail("A write that was refused has happened.");
+    }
     if (missing.length > mayLack) fail(`The acknowledged writes ${missing} are missing.`);
   }
 }
 
 async function intrude(zk: Operations, choice: number): Promise<void> {
-  await zk.create(`${PATH}/foreign0000000000`, null, { parents: true, acl: ACL }).catch(unless([NodeExists], null));
+  await zk
+    .create(`${PATH}/foreign0000000000`, null, { parents: true, acl: ACL })
+    .catch(unless([NodeExists], null));
   await zk.create(`${PATH}/foreign${choice}`, null, { acl: UNREADABLE });
 }
 
@@ -81,7 +107,9 @@ export function queueModel(stage: Stage): RecipeModel {
   let mayLack = 0;
   return {
     use({ zk }, choice, timeoutMs) {
-      if (choice % 2 === 0) return ledger.write(zk, timeoutMs, (id, options) => enqueue(zk, PATH, `${id}`, options));
+      if (choice % 2 === 0) {
+        return ledger.write(zk, timeoutMs, (id, options) => enqueue(zk, PATH, `${id}`, options));
+      }
       stage.call(zk, timeoutMs, (options) => dequeue(zk, PATH, options), {
         done: (item) => void taken.push(Number(item)),
         failed: (unknown) => (mayLack += Number(unknown)),
@@ -92,12 +120,15 @@ export function queueModel(stage: Stage): RecipeModel {
     async finish() {
       await ledger.rest();
       const names = await stage.witness((zk) => zk.getChildren(PATH).catch(() => []));
-      if (stage.calls > 0 && names.some((name) => name.startsWith("qn-")))
+      if (stage.calls > 0 && names.some((name) => name.startsWith("qn-"))) {
         stage.fail("Progress", "A consumer waits although there is an item.");
+      }
       for (const abort of [...stage.aborts]) abort();
       const { zk } = stage.actors[0]!;
       for (;;) {
-        const item = await dequeue(zk, PATH, { timeoutMs: 3000 }).catch(unless([OperationTimeout], null));
+        const item = await dequeue(zk, PATH, { timeoutMs: 3000 }).catch(
+          unless([OperationTimeout], null),
+        );
         if (item === null) return ledger.compare(taken, mayLack);
         taken.push(Number(item));
       }
@@ -117,8 +148,9 @@ export function counterModel(stage: Stage): RecipeModel {
       if (choice % 2 === 0) {
         additions.write(zk, timeoutMs, async (_, options) => {
           const result = await new Counter(zk, counter, { acl: options.acl }).add(1, options);
-          if (results.size === results.add(result).size)
+          if (results.size === results.add(result).size) {
             stage.fail("ExactlyOnce", `Two additions result in ${result}.`);
+          }
         });
       } else {
         appends.write(zk, timeoutMs, (id, { acl, ...limits }) => {
@@ -132,7 +164,9 @@ export function counterModel(stage: Stage): RecipeModel {
       await Promise.all([additions.rest(), appends.rest()]);
       const count = await new Counter(stage.actors[0]!.zk, counter).get({ linearizable: true });
       const [least, most] = additions.bounds;
-      if (count < least || count > most) stage.fail("ExactlyOnce", `The counter is ${count}, not ${least} to ${most}.`);
+      if (count < least || count > most) {
+        stage.fail("ExactlyOnce", `The counter is ${count}, not ${least} to ${most}.`);
+      }
       const ids = await stage.witness(
         async (zk) => (await zk.exists(list)) && (await zk.get(list, { as: "json" })).value,
       );
@@ -142,7 +176,10 @@ export function counterModel(stage: Stage): RecipeModel {
 }
 
 export function gateModel(stage: Stage): RecipeModel {
-  /** Whether the gate is closed for certain, and the number of opens so far. An open of unknown outcome never ends. */
+  /**
+   * Whether the gate is closed for certain, and the number of opens so far. An open of unknown
+   * outcome never ends.
+   */
   let isClosed = false;
   let opens = 0;
   let opening = 0;
@@ -169,11 +206,15 @@ export function gateModel(stage: Stage): RecipeModel {
         const done = (): void => {
           passing--;
           stage.note("a pass");
-          if (wasClosed && opens === opensBefore)
+          if (wasClosed && opens === opensBefore) {
             stage.fail("ClosedGateHolds", "A client has passed a closed barrier.");
+          }
         };
         passing++;
-        stage.call(zk, timeoutMs, (options) => passBarrier(zk, PATH, options), { done, failed: () => passing-- });
+        stage.call(zk, timeoutMs, (options) => passBarrier(zk, PATH, options), {
+          done,
+          failed: () => passing--,
+        });
       }
     },
     intrude: (zk, choice) => zk.setData(PATH, `${choice}`),
@@ -188,7 +229,10 @@ export function gateModel(stage: Stage): RecipeModel {
 
 export function doubleBarrierModel(stage: Stage): RecipeModel {
   const MEMBERS = 2;
-  /** For each member between entering and leaving: whether it still has the session in which it entered. */
+  /**
+   * For each member between entering and leaving: whether it still has the session in which it
+   * entered.
+   */
   const inside = new Set<() => boolean>();
   const leftEarly: (() => boolean)[] = [];
   let arrivals = 0;
@@ -206,7 +250,9 @@ export function doubleBarrierModel(stage: Stage): RecipeModel {
           const isAlive = () => zk.sessionId === session && !zk.ended.aborted;
           entering--;
           stage.note("an entry");
-          if (arrivals < MEMBERS) stage.fail("StartTogether", "The first member has entered alone.");
+          if (arrivals < MEMBERS) {
+            stage.fail("StartTogether", "The first member has entered alone.");
+          }
           inside.add(isAlive);
           stage.keep(async () => {
             inside.delete(isAlive);
@@ -215,7 +261,10 @@ export function doubleBarrierModel(stage: Stage): RecipeModel {
               leaving--;
               leftEarly.push(...earlier.filter((member) => inside.has(member)));
             };
-            stage.call(zk, timeoutMs, (options) => membership.leave(options), { done, failed: () => leaving-- });
+            stage.call(zk, timeoutMs, (options) => membership.leave(options), {
+              done,
+              failed: () => leaving--,
+            });
           });
         },
       });
@@ -224,12 +273,15 @@ export function doubleBarrierModel(stage: Stage): RecipeModel {
     async finish() {
       await stage.eventually("Progress", () => {
         for (const release of [...stage.releases]) release();
-        return entering < MEMBERS && leaving === 0 ? null : `${entering} wait to enter and ${leaving} to leave.`;
+        return entering < MEMBERS && leaving === 0
+          ? null
+          : `${entering} wait to enter and ${leaving} to leave.`;
       });
       // A client learns of the end of its session only later.
       await stage.sleep(2 * stage.sessionMs);
-      if (leftEarly.some((isAlive) => isAlive()))
+      if (leftEarly.some((isAlive) => isAlive())) {
         stage.fail("FinishTogether", "One has left while another was inside.");
+      }
     },
   };
 }

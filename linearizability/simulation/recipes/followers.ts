@@ -1,4 +1,7 @@
-/** Models of registrations, caches and loops: after the faults, each of them agrees with the servers. */
+/**
+ * Models of registrations, caches and loops: after the faults, each of them agrees with the
+ * servers.
+ */
 import { NoAuth, NodeExists, NoNode, type Operations } from "../../../src/client/index.ts";
 import { childPath } from "../../../src/client/paths.ts";
 import {
@@ -16,17 +19,25 @@ import { ACL, type CallOptions, HOME, type RecipeModel, type Stage, UNREADABLE }
 const ROOT = `${HOME}/services/web`;
 
 /** What a loop or a cache shows, and what it should; undefined if it has ended. */
-type Comparison = (tree: ReadonlyMap<string, string>) => readonly [shown: unknown, expected: unknown] | undefined;
+type Comparison = (
+  tree: ReadonlyMap<string, string>,
+) => readonly [shown: unknown, expected: unknown] | undefined;
 
 /** The data of the nodes that can be read, by path. */
 async function treeOf(zk: Operations, path = ROOT): Promise<[string, string][]> {
-  const node = await Promise.all([zk.getData(path), zk.getChildren(path)]).catch(unless([NoNode, NoAuth], null));
+  const node = await Promise.all([zk.getData(path), zk.getChildren(path)]).catch(
+    unless([NoNode, NoAuth], null),
+  );
   if (node === null) return [];
   const below = await Promise.all(node[1].map((name) => treeOf(zk, childPath(path, name))));
   return [[path, String(node[0].data)], ...below.flat()];
 }
 
-function compareAll(stage: Stage, property: string, comparisons: readonly Comparison[]): Promise<void> {
+function compareAll(
+  stage: Stage,
+  property: string,
+  comparisons: readonly Comparison[],
+): Promise<void> {
   return stage.eventually(property, async () => {
     const tree = new Map((await stage.witness(treeOf)).sort());
     for (const compare of comparisons) {
@@ -46,7 +57,8 @@ export function groupModel(stage: Stage): RecipeModel {
   const kept = new Set<{ readonly path: string; readonly node: KeptNode; data: string }>();
   const comparisons: Comparison[] = [];
   let joining = 0;
-  const members = (tree: ReadonlyMap<string, string>) => [...tree].filter(([path]) => path !== ROOT);
+  const members = (tree: ReadonlyMap<string, string>) =>
+    [...tree].filter(([path]) => path !== ROOT);
   const isRegistered: Comparison = (tree) => {
     const paths = [...kept].filter(({ node }) => !node.lost.aborted).map(({ path }) => path);
     const alone = [...kept].filter(({ path }) => path.includes("/own") && paths.includes(path));
@@ -69,20 +81,28 @@ export function groupModel(stage: Stage): RecipeModel {
           loop.isOver ? undefined : [sorted(loop.value ?? [["", ""]], `${ROOT}/`), members(tree)],
         );
       } else if (choice % 6 === 1) {
-        const loop = stage.follow(zk, (signal) => followServices(zk, `${HOME}/services`, "web", { signal }));
+        const loop = stage.follow(zk, (signal) =>
+          followServices(zk, `${HOME}/services`, "web", { signal }),
+        );
         const ids = (tree: ReadonlyMap<string, string>) =>
           members(tree).flatMap(([, data]) => (data.startsWith("{") ? JSON.parse(data).id : []));
-        comparisons.push((tree) => (loop.isOver ? undefined : [loop.value?.map(({ id }) => id).sort(), ids(tree)]));
+        comparisons.push((tree) =>
+          loop.isOver ? undefined : [loop.value?.map(({ id }) => id).sort(), ids(tree)],
+        );
       } else if (choice % 6 === 2) {
         const member = [...kept][choice % kept.size];
         if (member === undefined || member.node.lost.aborted) return;
         member.data = `changed ${choice}`;
-        member.node.setData(member.data).catch(() => member.node.lost.aborted || stage.fail("NoComplaint", "setData"));
+        member.node
+          .setData(member.data)
+          .catch(() => member.node.lost.aborted || stage.fail("NoComplaint", "setData"));
       } else {
         const id = choice % 6 === 3 ? `shared${choice % 5 === 0}` : `own${own++}`;
         const service = { name: "web", address: "a", id };
         const join = async (options: CallOptions): Promise<[KeptNode, string]> => {
-          if (choice % 6 < 5) return [await joinGroup(zk, ROOT, id, `${choice}`, options), `${choice}`];
+          if (choice % 6 < 5) {
+            return [await joinGroup(zk, ROOT, id, `${choice}`, options), `${choice}`];
+          }
           const node = await registerService(zk, `${HOME}/services`, service, options);
           return [node, JSON.stringify(node.instance)];
         };
@@ -107,7 +127,9 @@ export function groupModel(stage: Stage): RecipeModel {
     async intrude(zk, choice) {
       const victim = [...kept][choice % kept.size];
       if (choice % 3 === 0 && victim !== undefined) return zk.delete(victim.path);
-      await zk.create(`${ROOT}/foreign`, "not JSON", { parents: true, acl: ACL }).catch(unless([NodeExists], null));
+      await zk
+        .create(`${ROOT}/foreign`, "not JSON", { parents: true, acl: ACL })
+        .catch(unless([NodeExists], null));
       return zk.create(`${ROOT}/foreign-hidden`, null, { acl: UNREADABLE });
     },
     async finish() {
@@ -115,8 +137,11 @@ export function groupModel(stage: Stage): RecipeModel {
       // Two clients with one name must not replace each other's node without end.
       const before = await stage.witness((zk) => zk.exists(ROOT));
       await stage.sleep(500);
-      const changes = ((await stage.witness((zk) => zk.exists(ROOT)))?.cversion ?? 0) - (before?.cversion ?? 0);
-      if (changes > 4 * kept.size + 4) stage.fail("NoFight", `The group has changed ${changes} times at rest.`);
+      const changes =
+        ((await stage.witness((zk) => zk.exists(ROOT)))?.cversion ?? 0) - (before?.cversion ?? 0);
+      if (changes > 4 * kept.size + 4) {
+        stage.fail("NoFight", `The group has changed ${changes} times at rest.`);
+      }
     },
   };
 }
@@ -152,16 +177,23 @@ export function cacheModel(stage: Stage): RecipeModel {
         const loop = stage.follow(zk, (signal) => zk.watch(path, { signal }), look);
         const below = (tree: ReadonlyMap<string, string>) =>
           ["a", "b", "c"].filter((name) => tree.has(`${path}/${name}`));
-        comparisons.push((tree) => (loop.isOver ? undefined : [names, tree.has(path) ? below(tree) : null]));
+        comparisons.push((tree) =>
+          loop.isOver ? undefined : [names, tree.has(path) ? below(tree) : null],
+        );
       } else if (kind === 2) {
         const done = (cache: TreeCache): void => {
           const told = new Map([...cache.entries()].map(([one, { data }]) => [one, data]));
           const changes = cache.changes();
           const replay = async (): Promise<void> => {
             for await (const { type, path, node } of changes) {
-              if (told.has(path) === (type === "added")) stage.fail("ChangesAddUp", `${path} is ${type}.`);
-              if (type === "removed") told.delete(path);
-              else told.set(path, node.data);
+              if (told.has(path) === (type === "added")) {
+                stage.fail("ChangesAddUp", `${path} is ${type}.`);
+              }
+              if (type === "removed") {
+                told.delete(path);
+              } else {
+                told.set(path, node.data);
+              }
             }
           };
           const ended = replay();
@@ -180,12 +212,16 @@ export function cacheModel(stage: Stage): RecipeModel {
           );
         };
         stage.call(zk, timeoutMs, (options) => TreeCache.of(zk, ROOT, options), { done });
-      } else change(zk.with({ timeoutMs: 500 }), choice >> 3).catch(() => {});
+      } else {
+        change(zk.with({ timeoutMs: 500 }), choice >> 3).catch(() => {});
+      }
     },
     intrude: change,
     async finish() {
       await compareAll(stage, "NoLoopFallsSilent", comparisons);
-      await stage.witness((zk) => zk.set(paths[2]!, "last", { acl: ACL }).then(() => zk.setData(ROOT, "last")));
+      await stage.witness((zk) =>
+        zk.set(paths[2]!, "last", { acl: ACL }).then(() => zk.setData(ROOT, "last")),
+      );
       await compareAll(stage, "NoLoopFallsSilent", comparisons);
     },
   };

@@ -1,4 +1,7 @@
-/** Models of locks, permits and elections: who may hold at the same time, and that everybody gets a turn. */
+/**
+ * Models of locks, permits and elections: who may hold at the same time, and that everybody gets a
+ * turn.
+ */
 import {
   LeaseLost,
   NodeExists,
@@ -62,12 +65,21 @@ class Holders {
     const stage = this.#stage;
     const holder = { path, shares, fence, lost: { aborted: lost.aborted } };
     lost.addEventListener("abort", () => (holder.lost.aborted = true));
-    if (this.#permits === 1 && !shares) this.#writeBlindly(guardedClient(zk, { ...guard, loss: () => null }), holder);
-    const others = [...this.#holders].filter((it) => it.path === path && !it.lost.aborted && !(shares && it.shares));
-    if (others.length >= this.#permits && !lost.aborted)
-      stage.fail("NoTwoHolders", `${path} is granted with fence ${fence} beside ${others.map((it) => it.fence)}.`);
-    if (this.#permits === 1 && fence <= (this.#fences.get(path) ?? 0))
+    if (this.#permits === 1 && !shares) {
+      this.#writeBlindly(guardedClient(zk, { ...guard, loss: () => null }), holder);
+    }
+    const others = [...this.#holders].filter(
+      (it) => it.path === path && !it.lost.aborted && !(shares && it.shares),
+    );
+    if (others.length >= this.#permits && !lost.aborted) {
+      stage.fail(
+        "NoTwoHolders",
+        `${path} is granted with fence ${fence} beside ${others.map((it) => it.fence)}.`,
+      );
+    }
+    if (this.#permits === 1 && fence <= (this.#fences.get(path) ?? 0)) {
       stage.fail("FenceIncreases", `${path}: ${fence}`);
+    }
     if (!shares) this.#fences.set(path, fence);
     this.#holders.add(holder);
     void this.#watchSession(zk.sessionId, holder);
@@ -76,13 +88,18 @@ class Holders {
     return () => void this.#holders.delete(holder);
   }
 
-  /** A holder that never learns of its loss or release writes now and later. Only the servers can stop it. */
+  /**
+   * A holder that never learns of its loss or release writes now and later. Only the servers can
+   * stop it.
+   */
   #writeBlindly(zk: GuardedClient, { path, fence }: Holder): void {
     const stage = this.#stage;
     const written = ({ mzxid }: Stat): void => {
-      const isCrossed = (it: Write) => it.path === path && (it.fence - fence) * (it.zxid - mzxid) < 0;
-      if (this.#writes.some(isCrossed))
+      const isCrossed = (it: Write) =>
+        it.path === path && (it.fence - fence) * (it.zxid - mzxid) < 0;
+      if (this.#writes.some(isCrossed)) {
         stage.fail("NoTwoHolders", `A former holder of ${path} writes after a later one.`);
+      }
       this.#writes.push({ path, fence, zxid: mzxid });
     };
     const write = () => zk.setData(HOME, null).then(written, unless([ZooKeeperError], null));
@@ -93,20 +110,28 @@ class Holders {
   /** Another client need not be waiting for this to be wrong. */
   async #watchSession(session: SessionId, holder: Holder): Promise<void> {
     const stage = this.#stage;
-    for (; this.#holders.has(holder) && !holder.lost.aborted; await stage.sleep(20))
+    for (; this.#holders.has(holder) && !holder.lost.aborted; await stage.sleep(20)) {
       if (
         stage.databases.some(
-          ({ lastProcessedZxid, sessions }) => lastProcessedZxid >= holder.fence && !sessions.has(session),
+          ({ lastProcessedZxid, sessions }) =>
+            lastProcessedZxid >= holder.fence && !sessions.has(session),
         )
-      )
-        stage.fail("HolderHasSession", `The holder of ${holder.path} believes in a session that has ended.`);
+      ) {
+        stage.fail(
+          "HolderHasSession",
+          `The holder of ${holder.path} believes in a session that has ended.`,
+        );
+      }
+    }
   }
 
   #demandGone(paths: readonly string[]): void {
     const trees = this.#stage.databases.map((it) =>
       [...it.ephemeralOwners()].flatMap((owner) => it.ephemeralsOf(owner)),
     );
-    const passed = paths.find((path) => trees.length > 0 && trees.every((tree) => tree.includes(path)));
+    const passed = paths.find(
+      (path) => trees.length > 0 && trees.every((tree) => tree.includes(path)),
+    );
     if (passed !== undefined) this.#stage.fail("NoTwoHolders", `A contender has passed ${passed}.`);
   }
 
@@ -143,7 +168,10 @@ class Holders {
   }
 }
 
-/** A note, the parent of another lock with a number as its name, or a contender that nobody may read, which is returned. */
+/**
+ * A note, the parent of another lock with a number as its name, or a contender that nobody may
+ * read, which is returned.
+ */
 async function intrudeOn(
   stage: Stage,
   zk: Operations,
@@ -158,10 +186,18 @@ async function intrudeOn(
   if (choice % 3 === 0 || hidden === "") return [];
   const prefix = `foreign${choice}-${hidden}`;
   const remove = async (zk: Operations) => {
-    for (const name of await zk.getChildren(path)) if (name.startsWith(prefix)) await zk.deleteAll(`${path}/${name}`);
+    for (const name of await zk.getChildren(path)) {
+      if (name.startsWith(prefix)) await zk.deleteAll(`${path}/${name}`);
+    }
   };
-  const created = zk.create(`${path}/${prefix}`, null, { acl: UNREADABLE, ephemeral: true, sequential: true });
-  return [await created.finally(() => stage.later(stage.keep(async () => void stage.witness(remove))))];
+  const created = zk.create(`${path}/${prefix}`, null, {
+    acl: UNREADABLE,
+    ephemeral: true,
+    sequential: true,
+  });
+  return [
+    await created.finally(() => stage.later(stage.keep(async () => void stage.witness(remove)))),
+  ];
 }
 
 export function lockModel(stage: Stage): RecipeModel {
@@ -170,10 +206,24 @@ export function lockModel(stage: Stage): RecipeModel {
     use({ zk }, choice, timeoutMs) {
       const path = choice % 7 === 0 ? B : A;
       const add = (lease: Lease) => [holders.add(zk, path, lease)];
-      if (choice % 5 < 2)
-        return holders.acquire(zk, timeoutMs, (options) => acquireLock(zk, path, options), add, path === A);
-      if (choice % 5 === 2)
-        return holders.acquire(zk, timeoutMs, (options) => tryLock(zk, path, options), add, path === A);
+      if (choice % 5 < 2) {
+        return holders.acquire(
+          zk,
+          timeoutMs,
+          (options) => acquireLock(zk, path, options),
+          add,
+          path === A,
+        );
+      }
+      if (choice % 5 === 2) {
+        return holders.acquire(
+          zk,
+          timeoutMs,
+          (options) => tryLock(zk, path, options),
+          add,
+          path === A,
+        );
+      }
       if (choice % 5 === 3) {
         return holders.acquire(
           zk,
@@ -205,10 +255,12 @@ export function readWriteLockModel(stage: Stage): RecipeModel {
   return {
     use({ zk }, choice, timeoutMs) {
       const reads = choice % 3 > 0;
-      const acquire = (options: CallOptions) => (reads ? acquireReadLock : acquireWriteLock)(zk, A, options);
+      const acquire = (options: CallOptions) =>
+        (reads ? acquireReadLock : acquireWriteLock)(zk, A, options);
       holders.acquire(zk, timeoutMs, acquire, (lease) => [holders.add(zk, A, lease, reads)], true);
     },
-    intrude: async (zk, choice) => holders.hidden.push(...(await intrudeOn(stage, zk, A, choice, "__WRIT__"))),
+    intrude: async (zk, choice) =>
+      holders.hidden.push(...(await intrudeOn(stage, zk, A, choice, "__WRIT__"))),
     finish: () => holders.drain(),
   };
 }
@@ -236,19 +288,25 @@ export function electionModel(stage: Stage): RecipeModel {
   const followers: { value: Buffer | null | undefined; isOver: boolean }[] = [];
   const followersSee = (identity: string | null) =>
     stage.eventually("NoLoopFallsSilent", () => {
-      const wrong = followers.find(({ value, isOver }) => !isOver && (value && String(value)) !== identity);
-      return wrong === undefined ? null : `A follower names ${wrong.value} as the leader, and not ${identity}.`;
+      const wrong = followers.find(
+        ({ value, isOver }) => !isOver && (value && String(value)) !== identity,
+      );
+      return wrong === undefined
+        ? null
+        : `A follower names ${wrong.value} as the leader, and not ${identity}.`;
     });
   return {
     use({ zk }, choice, timeoutMs) {
-      if (choice % 4 === 0) followers.push(stage.follow(zk, (signal) => followLeader(zk, A, { signal })));
-      else
+      if (choice % 4 === 0) {
+        followers.push(stage.follow(zk, (signal) => followLeader(zk, A, { signal })));
+      } else {
         holders.acquire(
           zk,
           timeoutMs,
           (options) => lead(zk, A, `${choice}`, options),
           (it) => [holders.add(zk, A, it)],
         );
+      }
     },
     intrude: (zk, choice) => intrudeOn(stage, zk, A, choice, ""),
     async finish() {

@@ -32,16 +32,22 @@ test.for(MODELS)("%s", { timeout: 0 }, async ([name, model, expected]) => {
   const options = { seed, numRuns: RUNS, unbiased: true };
   let result = await fc.check(recipeProperty(model, seen), { ...options, endOnFailure: true });
   if (result.failed) {
-    const shrinking = { ...options, path: result.counterexamplePath ?? "", interruptAfterTimeLimit: SHRINK_WITHIN_MS };
+    const shrinking = {
+      ...options,
+      path: result.counterexamplePath ?? "",
+      interruptAfterTimeLimit: SHRINK_WITHIN_MS,
+    };
     const shrunk = await fc.check(recipeProperty(model, seen), shrinking);
     if (shrunk.errorInstance) result = shrunk;
     const replay = `TEST_SEED=${SEED} RECIPE_RUNS=${RUNS} npx vitest run simulation/recipes -t "^${name}"`;
     expect.fail(
-      `${result.errorInstance}\nSchedule, strikes, commands: ${result.counterexample}\nTo repeat it: ${replay}`,
+      `${result.errorInstance}\nSchedule, strikes, commands: ${result.counterexample}\n` +
+        `To repeat it: ${replay}`,
     );
   }
-  if (RUNS >= ENOUGH_RUNS)
+  if (RUNS >= ENOUGH_RUNS) {
     expect([...seen.keys()]).toEqual(
       expect.arrayContaining([...expected, "a call has given up", "a session has expired"]),
     );
+  }
 });

@@ -1,4 +1,7 @@
-/** Runs the commands that fast-check draws for a recipe, while the simulator's nemeses strike the servers. */
+/**
+ * Runs the commands that fast-check draws for a recipe, while the simulator's nemeses strike the
+ * servers.
+ */
 import fc from "fast-check";
 import { ZooKeeperError } from "../../../src/client/index.ts";
 import type { Disturbance } from "../../../src/testing/host/wire.ts";
@@ -47,11 +50,15 @@ function commandsOf(): fc.Arbitrary<Command>[] {
   const nth = (set: ReadonlySet<() => void>, index: number) => [...set][index % set.size]?.();
   const use = fc
     .tuple(actor, choice, timeoutMs)
-    .map(([a, c, ms]) => command(`use(${a}, ${c}, ${ms})`, ({ stage, recipe }) => recipe.use(stage.actors[a]!, c, ms)));
+    .map(([a, c, ms]) =>
+      command(`use(${a}, ${c}, ${ms})`, ({ stage, recipe }) => recipe.use(stage.actors[a]!, c, ms)),
+    );
   const pause = fc
     .constantFrom(0, 1, 2, 5, 20, 100, 300, 1000)
     .map((ms) => command(`pause(${ms})`, ({ context }) => context.sleep(ms)));
-  const release = choice.map((c) => command(`release(${c})`, ({ stage }) => nth(stage.releases, c)));
+  const release = choice.map((c) =>
+    command(`release(${c})`, ({ stage }) => nth(stage.releases, c)),
+  );
   const abort = choice.map((c) => command(`abort(${c})`, ({ stage }) => nth(stage.aborts, c)));
   const intrude = choice.map((c) =>
     command(`intrude(${c})`, ({ stage, recipe }) =>
@@ -60,9 +67,15 @@ function commandsOf(): fc.Arbitrary<Command>[] {
         .catch((error: unknown) => error instanceof ZooKeeperError || Promise.reject(error)),
     ),
   );
-  const restart = actor.map((a) => command(`restart(${a})`, ({ stage }) => stage.restart(stage.actors[a]!)));
+  const restart = actor.map((a) =>
+    command(`restart(${a})`, ({ stage }) => stage.restart(stage.actors[a]!)),
+  );
   const cut = fc
-    .tuple(actor, fc.constantFrom(...Object.keys(CUTS)), fc.constantFrom(5, 5, 50, 100, 700, 1300, 2500))
+    .tuple(
+      actor,
+      fc.constantFrom(...Object.keys(CUTS)),
+      fc.constantFrom(5, 5, 50, 100, 700, 1300, 2500),
+    )
     .map(([a, kind, ms]) =>
       command(`cut(${a}, ${kind}, ${ms})`, ({ stage, context }) => {
         const { links } = stage.actors[a]!.links;
@@ -100,8 +113,16 @@ function scheduleFor(seed: number, strikes: number): Schedule {
   const drawn = scheduleOf(seed, { withWorkload: true });
   const random = new Random(seed);
   const steps = Array.from({ length: strikes + 1 }, (_, at) => ({
-    ...({ waitMs: FAULT_MS / (strikes + 1), client: 0, server: "any server", seed: random.below(2 ** 31) } as const),
-    act: at === strikes ? "request" : random.pick(["kill-leader", ...drawn.acts.filter((act) => !(act in ACTS))]),
+    ...({
+      waitMs: FAULT_MS / (strikes + 1),
+      client: 0,
+      server: "any server",
+      seed: random.below(2 ** 31),
+    } as const),
+    act:
+      at === strikes
+        ? "request"
+        : random.pick(["kill-leader", ...drawn.acts.filter((act) => !(act in ACTS))]),
     holdMs: random.pick([20, 500, 4000]) * random.next(),
   }));
   const times = {
@@ -111,33 +132,46 @@ function scheduleFor(seed: number, strikes: number): Schedule {
     networkMs: random.pick([0.2, 1, 5]),
     diskMs: random.pick([0.2, 1, 5]),
   };
-  return { ...drawn, ...times, steps, workloads: [], lasting: null, endings: [], checksTraces: false };
+  return {
+    ...drawn,
+    ...times,
+    steps,
+    workloads: [],
+    lasting: null,
+    endings: [],
+    checksTraces: false,
+  };
 }
 
 /** @param seen receives what the runs have come upon */
 export function recipeProperty(modelOf: (stage: Stage) => RecipeModel, seen: Map<string, number>) {
   const commands = fc.commands(commandsOf(), { maxCommands: MOST_COMMANDS, size: "max" });
   const seeds = fc.noShrink(fc.noBias(fc.nat(1e9)));
-  return fc.asyncProperty(seeds, fc.noBias(fc.nat(MOST_STRIKES)), commands, async (seed, strikes, drawn) => {
-    const workloadOf = (cluster: SimulatedCluster): Workload => {
-      const stage = new Stage(cluster, seed, SESSION_MS, seen);
-      const recipe = modelOf(stage);
-      return {
-        name: "recipe",
-        about: "the commands of a recipe's model",
-        perSecond: 0,
-        setUp: () => stage.open(ACTORS),
-        run: async (context) => {
-          await fc.asyncModelRun(() => ({ model: {}, real: { stage, recipe, context } }), drawn);
-          await context.sleep(Number.MAX_SAFE_INTEGER);
-        },
-        finish: async () => {
-          await recipe.finish();
-          await stage.close();
-        },
+  return fc.asyncProperty(
+    seeds,
+    fc.noBias(fc.nat(MOST_STRIKES)),
+    commands,
+    async (seed, strikes, drawn) => {
+      const workloadOf = (cluster: SimulatedCluster): Workload => {
+        const stage = new Stage(cluster, seed, SESSION_MS, seen);
+        const recipe = modelOf(stage);
+        return {
+          name: "recipe",
+          about: "the commands of a recipe's model",
+          perSecond: 0,
+          setUp: () => stage.open(ACTORS),
+          run: async (context) => {
+            await fc.asyncModelRun(() => ({ model: {}, real: { stage, recipe, context } }), drawn);
+            await context.sleep(Number.MAX_SAFE_INTEGER);
+          },
+          finish: async () => {
+            await recipe.finish();
+            await stage.close();
+          },
+        };
       };
-    };
-    const { failures } = await simulate(scheduleFor(seed, strikes), { workloadOf });
-    if (failures.length > 0) throw new Error(`${failures[0]!.name}: ${failures[0]!.detail}`);
-  });
+      const { failures } = await simulate(scheduleFor(seed, strikes), { workloadOf });
+      if (failures.length > 0) throw new Error(`${failures[0]!.name}: ${failures[0]!.detail}`);
+    },
+  );
 }

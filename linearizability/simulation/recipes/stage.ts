@@ -1,4 +1,7 @@
-/** The clients of a recipe's model in a simulated run, and what must hold for the calls of every recipe. */
+/**
+ * The clients of a recipe's model in a simulated run, and what must hold for the calls of every
+ * recipe.
+ */
 import { getEventListeners } from "node:events";
 import {
   type Acl,
@@ -34,7 +37,10 @@ export interface Actor {
 
 export type CallOptions = WaitOptions & { readonly acl: readonly Acl[] };
 
-/** What one kind of recipe adds to the commands that all have. `choice` is a number that fast-check draws. */
+/**
+ * What one kind of recipe adds to the commands that all have. `choice` is a number that fast-check
+ * draws.
+ */
 export interface RecipeModel {
   /** Calls the recipe through `stage.call`, or starts a loop through `stage.follow`. */
   use(actor: Actor, choice: number, timeoutMs: number | undefined): void;
@@ -60,7 +66,12 @@ export class Stage {
   readonly #closed: ZooKeeper[] = [];
   #witness!: Actor;
 
-  constructor(cluster: SimulatedCluster, seed: number, sessionMs: number, seen: Map<string, number>) {
+  constructor(
+    cluster: SimulatedCluster,
+    seed: number,
+    sessionMs: number,
+    seen: Map<string, number>,
+  ) {
     this.#cluster = cluster;
     this.#random = Random.of(seed, "recipes");
     this.sessionMs = sessionMs;
@@ -93,7 +104,9 @@ export class Stage {
 
   /** What the servers that belong to a quorum have applied. */
   get databases() {
-    const serving = this.#cluster.servers.filter((server) => this.#cluster.role(server) !== "looking");
+    const serving = this.#cluster.servers.filter(
+      (server) => this.#cluster.role(server) !== "looking",
+    );
     return serving.map(({ process }) => process.server!.database);
   }
 
@@ -101,8 +114,14 @@ export class Stage {
     return this.#cluster.time.sleep(ms);
   }
 
-  /** Waits until the condition holds, as it must within a few session timeouts once the faults are over. */
-  async eventually(property: string, objection: () => string | null | Promise<string | null>): Promise<void> {
+  /**
+   * Waits until the condition holds, as it must within a few session timeouts once the faults are
+   * over.
+   */
+  async eventually(
+    property: string,
+    objection: () => string | null | Promise<string | null>,
+  ): Promise<void> {
     const untilMs = this.nowMs + 4 * this.sessionMs + 10_000;
     for (let said = await objection(); said !== null; said = await objection()) {
       if (this.nowMs > untilMs) return this.fail(property, said);
@@ -118,7 +137,10 @@ export class Stage {
     this.seen.set(what, (this.seen.get(what) ?? 0) + 1);
   }
 
-  /** Reads and writes by a client that uses no recipe; reads are linearizable, and the work is repeated if need be. */
+  /**
+   * Reads and writes by a client that uses no recipe; reads are linearizable, and the work is
+   * repeated if need be.
+   */
   witness<T>(work: (zk: Operations) => Promise<T>): Promise<T> {
     const { zk } = this.#witness;
     return persistently(zk, HOME, callLimit(zk, { linearizable: true }), work);
@@ -130,8 +152,8 @@ export class Stage {
   }
 
   /**
-   * Makes a call that must end at its deadline and at its abort, and may fail only for these reasons, with its client,
-   * or as `excused` says.
+   * Makes a call that must end at its deadline and at its abort, and may fail only for these
+   * reasons, with its client, or as `excused` says.
    */
   call<T>(
     zk: ZooKeeper,
@@ -143,7 +165,8 @@ export class Stage {
     let untilMs = this.nowMs + (timeoutMs ?? Number.POSITIVE_INFINITY);
     let isSettled = false;
     const demandEnd = (): void => {
-      const late = () => isSettled || this.fail("NoWaitPastDeadline", `A call goes on after ${untilMs} ms.`);
+      const late = () =>
+        isSettled || this.fail("NoWaitPastDeadline", `A call goes on after ${untilMs} ms.`);
       void this.sleep(untilMs - this.nowMs + 1).then(late);
     };
     const abort = (): void => {
@@ -156,8 +179,9 @@ export class Stage {
       isSettled = true;
       this.calls--;
       this.aborts.delete(abort);
-      if (getEventListeners(controller.signal, "abort").length > 0 && !controller.signal.aborted)
+      if (getEventListeners(controller.signal, "abort").length > 0 && !controller.signal.aborted) {
         void this.sleep(1).then(() => this.#demandNoListeners(controller.signal));
+      }
     };
     if (timeoutMs !== undefined) demandEnd();
     this.aborts.add(abort);
@@ -166,7 +190,8 @@ export class Stage {
       .finally(settled)
       .then(done, (error: ZooKeeperError) => {
         const isLimit =
-          this.nowMs >= untilMs - 1e-6 && (error instanceof OperationTimeout || controller.signal.aborted);
+          this.nowMs >= untilMs - 1e-6 &&
+          (error instanceof OperationTimeout || controller.signal.aborted);
         if (isLimit) this.note("a call has given up");
         if (!isLimit && !zk.ended.aborted && !excused?.(error)) throw error;
         failed?.(error instanceof ZooKeeperError && error.outcomeUnknown);
@@ -174,7 +199,10 @@ export class Stage {
       .catch((error: Error) => this.fail("NoComplaint", error.stack ?? String(error)));
   }
 
-  /** Runs a loop until the model aborts it or its client ends. `value` is the last one; `isOver` tells whether it counts. */
+  /**
+   * Runs a loop until the model aborts it or its client ends. `value` is the last one; `isOver`
+   * tells whether it counts.
+   */
   follow<T>(zk: ZooKeeper, loopOf: (signal: AbortSignal) => Loop<T>, each?: (value: T) => unknown) {
     const controller = new AbortController();
     const loop = loopOf(controller.signal);
@@ -182,8 +210,11 @@ export class Stage {
     const byReturn = this.#random.chance(0.5);
     const abort = (): void => {
       this.aborts.delete(abort);
-      if (byReturn) void loop.return();
-      else controller.abort(ABORTED);
+      if (byReturn) {
+        void loop.return();
+      } else {
+        controller.abort(ABORTED);
+      }
     };
     this.aborts.add(abort);
     this.calls++;
@@ -194,17 +225,24 @@ export class Stage {
       }
     };
     void run()
-      .catch((error: Error) => error === ABORTED || zk.ended.aborted || this.fail("NoComplaint", `${error.stack}`))
+      .catch(
+        (error: Error) =>
+          error === ABORTED || zk.ended.aborted || this.fail("NoComplaint", `${error.stack}`),
+      )
       .then(() => {
-        if (this.aborts.delete(abort) && !zk.ended.aborted)
+        if (this.aborts.delete(abort) && !zk.ended.aborted) {
           this.fail("NoLoopFallsSilent", "A loop has ended by itself.");
+        }
         follower.isOver = true;
         this.calls--;
       });
     return follower;
   }
 
-  /** Registers something that the model may release. The release must not hang. @returns the release, which works once */
+  /**
+   * Registers something that the model may release. The release must not hang.
+   * @returns the release, which works once
+   */
   keep(release: () => Promise<unknown>, withinMs = 1000): () => void {
     const once = (): void => {
       if (!this.releases.delete(once)) return;
@@ -213,26 +251,38 @@ export class Stage {
         () => (isSettled = true),
         (error: Error) => this.fail("NoComplaint", `${error.stack}`),
       );
-      void this.sleep(withinMs + 1).then(() => isSettled || this.fail("NoWaitPastDeadline", "A release hangs."));
+      void this.sleep(withinMs + 1).then(
+        () => isSettled || this.fail("NoWaitPastDeadline", "A release hangs."),
+      );
     };
     this.releases.add(once);
     return once;
   }
 
-  /** Mostly soon, so that a queue moves on. Sometimes after a session timeout, for which the client may be cut off. */
+  /**
+   * Mostly soon, so that a queue moves on. Sometimes after a session timeout, for which the client
+   * may be cut off.
+   */
   later(action: () => void, zk?: ZooKeeper): void {
     const ms = this.#random.pick([0, 5, 50, 50, 300, 300, 300, 1.5 * this.sessionMs]);
     const isCut = ms > this.sessionMs && this.#random.chance(0.5);
     const links = isCut ? (this.actors.find((actor) => actor.zk === zk)?.links.links ?? []) : [];
-    const lifts = links.flatMap(({ forth, back }) => [forth, back].map((wire) => wire.disturb({ hold: true })));
+    const lifts = links.flatMap(({ forth, back }) =>
+      [forth, back].map((wire) => wire.disturb({ hold: true })),
+    );
     void this.sleep(ms).then(() => [...lifts, action].forEach((end) => void end()));
   }
 
-  /** Ends all calls and releases everything. With the clients still connected, nothing of the recipes may remain. */
+  /**
+   * Ends all calls and releases everything. With the clients still connected, nothing of the
+   * recipes may remain.
+   */
   async close(): Promise<void> {
     await this.eventually("NoWaitPastDeadline", () => {
       for (const end of [...this.aborts, ...this.releases]) end();
-      return this.calls + this.releases.size === 0 ? null : `${this.calls} calls or loops have not ended.`;
+      return this.calls + this.releases.size === 0
+        ? null
+        : `${this.calls} calls or loops have not ended.`;
     });
     await this.eventually("NoOrphan", async () => {
       const left = await this.witness((zk) => this.#leftovers(zk, HOME));
@@ -243,23 +293,35 @@ export class Stage {
     await Promise.all([this.#witness, ...this.actors].map(({ zk }) => zk.close()));
   }
 
-  /** Ephemeral nodes, and nodes that did not get the ACL. Intruders have "foreign" in their names. */
+  /**
+   * Ephemeral nodes, and nodes that did not get the ACL. Intruders have "foreign" in their names.
+   */
   async #leftovers(zk: Operations, path: string): Promise<string[]> {
     if (path.includes("foreign")) return [];
-    const node = await Promise.all([zk.getAcl(path), zk.getChildren(path)]).catch(unless([NoNode], null));
+    const node = await Promise.all([zk.getAcl(path), zk.getChildren(path)]).catch(
+      unless([NoNode], null),
+    );
     if (node === null) return [];
     const [{ acl, stat }, names] = node;
-    const below = await Promise.all(names.map((name) => this.#leftovers(zk, childPath(path, name))));
-    const isWrong = stat.ephemeralOwner !== 0n || (path !== HOME && acl[0]?.perms !== ACL[0]?.perms);
+    const below = await Promise.all(
+      names.map((name) => this.#leftovers(zk, childPath(path, name))),
+    );
+    const isWrong =
+      stat.ephemeralOwner !== 0n || (path !== HOME && acl[0]?.perms !== ACL[0]?.perms);
     return [...(isWrong ? [path] : []), ...below.flat()];
   }
 
   #demandNoListeners(signal: AbortSignal): void {
-    if (getEventListeners(signal, "abort").length > 0) this.fail("NoLeak", "A call still listens to its signal.");
+    if (getEventListeners(signal, "abort").length > 0) {
+      this.fail("NoLeak", "A call still listens to its signal.");
+    }
   }
 
   #connect({ addresses }: ClientRoutes): ZooKeeper {
-    const zk = connect(addresses, { sessionTimeoutMs: this.sessionMs, world: this.#cluster.clientWorld(addresses) });
+    const zk = connect(addresses, {
+      sessionTimeoutMs: this.sessionMs,
+      world: this.#cluster.clientWorld(addresses),
+    });
     zk.onState((state) => state === "Expired" && this.note("a session has expired"));
     return zk;
   }
@@ -279,5 +341,7 @@ function leaksOf({ core, ended }: ZooKeeper): string[] {
     timers: core.timers.size,
     "listeners for its end": getEventListeners(ended, "abort").length,
   };
-  return Object.entries(held).flatMap(([name, count]) => (count === 0 ? [] : `a client has ${count} ${name}`));
+  return Object.entries(held).flatMap(([name, count]) =>
+    count === 0 ? [] : `a client has ${count} ${name}`,
+  );
 }

@@ -1,4 +1,7 @@
-/** Charts with features that the production charts use rarely or not at all, so that the comparison covers them too. */
+/**
+ * Charts with features that the production charts use rarely or not at all, so that the comparison
+ * covers them too.
+ */
 import fc from "fast-check";
 import { assign, setup } from "xstate";
 import { chartActions, hot } from "../../../spec/chart-actions.ts";
@@ -8,11 +11,19 @@ type Effect = { readonly type: "note.write"; readonly text: string };
 
 const say = (text: string) => ({ type: "note.write", params: { text } }) as const;
 
-/** Parallel regions, history, nested final states with onDone, eventless transitions, and assigns between effects. */
+/**
+ * Parallel regions, history, nested final states with onDone, eventless transitions, and assigns
+ * between effects.
+ */
 const regionsMachine = setup({
   types: {} as {
     context: { readonly laps: number; readonly limit: number };
-    events: { type: "NEXT" } | { type: "PAUSE" } | { type: "RESUME" } | { type: "ADD"; by: number } | { type: "READ" };
+    events:
+      | { type: "NEXT" }
+      | { type: "PAUSE" }
+      | { type: "RESUME" }
+      | { type: "ADD"; by: number }
+      | { type: "READ" };
     input: { readonly limit: number };
   },
   actions: chartActions<Effect>(),
@@ -26,7 +37,12 @@ const regionsMachine = setup({
   id: "fixture-regions",
   context: ({ input }) => ({ laps: 0, limit: input.limit }),
   initial: "running",
-  on: { ADD: { guard: "some", actions: assign({ laps: ({ context, event }) => context.laps + event.by }) } },
+  on: {
+    ADD: {
+      guard: "some",
+      actions: assign({ laps: ({ context, event }) => context.laps + event.by }),
+    },
+  },
   states: {
     running: {
       description: "Both regions are at it.",
@@ -45,13 +61,20 @@ const regionsMachine = setup({
               description: "On the left foot.",
               always: { guard: "tired", target: "rest" },
               after: {
-                lap: { target: "right", actions: [assign({ laps: ({ context }) => context.laps + 1 }), say("tick")] },
+                lap: {
+                  target: "right",
+                  actions: [assign({ laps: ({ context }) => context.laps + 1 }), say("tick")],
+                },
               },
               on: { NEXT: "right" },
             },
             right: {
               description: "On the right foot.",
-              entry: [say("right"), assign({ laps: ({ context }) => context.laps + 1 }), say("counted")],
+              entry: [
+                say("right"),
+                assign({ laps: ({ context }) => context.laps + 1 }),
+                say("counted"),
+              ],
               on: { NEXT: { target: "left", reenter: true } },
             },
             rest: { description: "Enough.", type: "final", entry: say("rest") },
@@ -80,7 +103,10 @@ const regionsMachine = setup({
   },
 });
 
-export const fixtures: readonly { readonly machine: typeof regionsMachine; readonly samples: ChartSamples }[] = [
+export const fixtures: readonly {
+  readonly machine: typeof regionsMachine;
+  readonly samples: ChartSamples;
+}[] = [
   {
     machine: regionsMachine,
     samples: {

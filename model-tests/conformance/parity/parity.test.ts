@@ -1,6 +1,7 @@
 /**
- * Production executes charts with a shared scope, a hot table and, for the simplest charts, a table of integers. All
- * three must be equivalent to xstate's public `transition()`. Random walks over every chart compare them step by step.
+ * Production executes charts with a shared scope, a hot table and, for the simplest charts, a table
+ * of integers. All three must be equivalent to xstate's public `transition()`. Random walks over
+ * every chart compare them step by step.
  */
 import { isDeepStrictEqual } from "node:util";
 import fc from "fast-check";
@@ -32,12 +33,17 @@ const MAX_ROUNDS = 160;
 /** How often the hot table's row for a configuration is checked, each time with another context. */
 const PROBES = 25;
 
-/** `toEqual` describes differences well, but is too slow for thousands of comparisons without one. */
+/**
+ * `toEqual` describes differences well, but is too slow for thousands of comparisons without one.
+ */
 function same(ours: unknown, theirs: unknown): void {
   if (!isDeepStrictEqual(ours, theirs)) expect(ours).toEqual(theirs);
 }
 
-/** Repeats random walks until all configurations were reached, since the comparison covers only what is reached. */
+/**
+ * Repeats random walks until all configurations were reached, since the comparison covers only what
+ * is reached.
+ */
 function everywhere(unseen: ReadonlySet<string>, walk: (round: number) => void): void {
   for (let round = 0; round === 0 || (round < MAX_ROUNDS && unseen.size > 0); round++) walk(round);
   expect([...unseen], "states that no walk has reached").toEqual([]);
@@ -48,9 +54,12 @@ function meaning(snapshot: AnyMachineSnapshot): unknown {
   return snapshot.machine.getPersistedSnapshot(snapshot);
 }
 
-const plain = (actions: readonly ChartAction[]) => actions.map(({ type, params }) => ({ type, params }));
+const plain = (actions: readonly ChartAction[]) =>
+  actions.map(({ type, params }) => ({ type, params }));
 const effectsOf = (actions: readonly ChartAction[]) =>
-  actions.filter(({ type }) => isEffect(type)).map(({ type, params }) => ({ type, ...(params as object) }));
+  actions
+    .filter(({ type }) => isEffect(type))
+    .map(({ type, params }) => ({ type, ...(params as object) }));
 
 /** A frozen context causes an error if the interpreter or a chart changes it in place. */
 function frozen(snapshot: AnyMachineSnapshot): AnyMachineSnapshot {
@@ -64,7 +73,10 @@ function deepFreeze(value: unknown): void {
   for (const inner of Object.values(value)) deepFreeze(inner);
 }
 
-/** Configurations in which a chart can remain: not those with an unguarded eventless transition or `onDone`. */
+/**
+ * Configurations in which a chart can remain: not those with an unguarded eventless transition or
+ * `onDone`.
+ */
 function restingPlaces(machine: AnyStateMachine): string[] {
   const rests = ({ active }: Configuration): boolean => {
     let resting = true;
@@ -92,7 +104,11 @@ class Timers {
 
   follow(actions: readonly ChartAction[]): void {
     for (const { type, params } of actions) {
-      const { id, delay, sendId } = (params ?? {}) as { id?: string; delay?: number; sendId?: string };
+      const { id, delay, sendId } = (params ?? {}) as {
+        id?: string;
+        delay?: number;
+        sendId?: string;
+      };
       if (type === "xstate.raise" && delay !== undefined && id !== undefined) this.armed.add(id);
       if (type === "xstate.cancel" && sendId !== undefined) this.armed.delete(sendId);
     }
@@ -105,7 +121,9 @@ const subjects = [
 ];
 
 test("every chart has sample data for its events", () => {
-  expect(charts.map(({ machine }) => machine.id).filter((id) => chartSamples[id] === undefined)).toEqual([]);
+  expect(
+    charts.map(({ machine }) => machine.id).filter((id) => chartSamples[id] === undefined),
+  ).toEqual([]);
 });
 
 // Takes seconds on an idle machine; the limit allows for a busy one.
@@ -128,7 +146,8 @@ describe.for(subjects)("$machine.id", { timeout: 90_000 }, ({ machine, samples =
         const ours = step(machine, fast, event);
         same(meaning(ours.snapshot), meaning(publicNext));
         same(plain(ours.actions), plain(publicActions));
-        // An event that changes nothing must return the same snapshot object, which costs no memory.
+        // An event that changes nothing must return the same snapshot object, which costs no
+        // memory.
         same(ours.snapshot === fast, publicNext === slow);
         slow = publicNext;
         fast = frozen(ours.snapshot);
@@ -185,10 +204,8 @@ describe.for(subjects)("$machine.id", { timeout: 90_000 }, ({ machine, samples =
         unexpected: (_, type) => performed.push(`unexpected ${type}`),
       });
       runner.start();
-      let [snapshot, actions]: readonly [AnyMachineSnapshot, readonly ChartAction[]] = initialTransition(
-        machine,
-        input,
-      );
+      let [snapshot, actions]: readonly [AnyMachineSnapshot, readonly ChartAction[]] =
+        initialTransition(machine, input);
       for (let i = 0; ; i++) {
         timers.follow(actions);
         same(meaning(runner.snapshot), meaning(snapshot));
@@ -204,7 +221,9 @@ describe.for(subjects)("$machine.id", { timeout: 90_000 }, ({ machine, samples =
           armed.delete(timerId);
           runner.fire(timerId);
           // Only a running timer can fire.
-          if (timers.armed.delete(event.type)) [snapshot, actions] = transition(machine, snapshot, event);
+          if (timers.armed.delete(event.type)) {
+            [snapshot, actions] = transition(machine, snapshot, event);
+          }
         } else {
           const { lists } = compileHotTable(machine).of(snapshot);
           runner.send(event);
@@ -238,9 +257,13 @@ test("charts compiled to integers are equivalent to the original", () => {
         const before = table.timers[state];
         if (reached !== UNEXPECTED) state = reached;
         const timer = table.timers[state];
-        const started = actions.filter(({ type }) => type === "xstate.raise").map(({ params }) => params);
+        const started = actions
+          .filter(({ type }) => type === "xstate.raise")
+          .map(({ params }) => params);
         const isStarted = timer !== undefined && timer !== before;
-        expect(started).toMatchObject(isStarted ? [{ id: timer.eventType, delay: table.delayMs(timer, event) }] : []);
+        expect(started).toMatchObject(
+          isStarted ? [{ id: timer.eventType, delay: table.delayMs(timer, event) }] : [],
+        );
         const isCleared = before !== undefined && timer !== before;
         expect(actions.some(({ type }) => type === "xstate.cancel")).toBe(isCleared);
         expect(table.states[state]).toBe(configurations.of(snapshot).path);

@@ -1,6 +1,6 @@
 /**
- * Event data for random walks through the charts. The pools of values are small, so that numbers, votes and epochs
- * often match. An event without data needs no entry.
+ * Event data for random walks through the charts. The pools of values are small, so that numbers,
+ * votes and epochs often match. An event without data needs no entry.
  */
 import fc from "fast-check";
 import type { AnyStateMachine, EventFromLogic, EventObject, InputFrom } from "xstate";
@@ -23,7 +23,14 @@ import { recoveryMachine } from "../../../spec/storage/recovery.machine.ts";
 import type { Cut } from "../../../spec/storage/recovery-setup.ts";
 import { storageMachine } from "../../../spec/storage/storage.machine.ts";
 import { suspicionMachine } from "../../../spec/suspicion/suspicion.machine.ts";
-import { type Epoch, makeZxid, type PeerState, type ServerId, type Vote, type Zxid } from "../../../spec/vocabulary.ts";
+import {
+  type Epoch,
+  makeZxid,
+  type PeerState,
+  type ServerId,
+  type Vote,
+  type Zxid,
+} from "../../../spec/vocabulary.ts";
 
 export interface ChartSamples {
   readonly input: fc.Arbitrary<unknown>;
@@ -38,7 +45,9 @@ type PayloadOf<E extends EventObject, T> = E extends { type: infer U }
 type WithPayload<E extends EventObject> = {
   [T in E["type"]]: Record<never, never> extends PayloadOf<E, T> ? never : T;
 }[E["type"]];
-type Payloads<E extends EventObject> = { readonly [T in WithPayload<E>]: fc.Arbitrary<PayloadOf<E, T>> };
+type Payloads<E extends EventObject> = {
+  readonly [T in WithPayload<E>]: fc.Arbitrary<PayloadOf<E, T>>;
+};
 
 function samples<M extends AnyStateMachine>(
   machine: M,
@@ -56,10 +65,25 @@ const rarely = <T, U>(rare: fc.Arbitrary<T>, usual: fc.Arbitrary<U>): fc.Arbitra
 const ids = (...numbers: number[]) => numbers as ServerId[];
 const server = pick(...ids(1, 2, 3));
 const epoch = pick(0, 1, 2) as fc.Arbitrary<Epoch>;
-const zxid: fc.Arbitrary<Zxid> = pick(makeZxid(0, 0), makeZxid(0, 7), makeZxid(1, 0), makeZxid(1, 3), makeZxid(2, 0));
+const zxid: fc.Arbitrary<Zxid> = pick(
+  makeZxid(0, 0),
+  makeZxid(0, 7),
+  makeZxid(1, 0),
+  makeZxid(1, 3),
+  makeZxid(2, 0),
+);
 const reason = pick("closed", "reset");
-const quorum: fc.Arbitrary<QuorumConfig> = pick({ voters: ids(1, 2, 3) }, { voters: ids(1) }, { voters: ids(2, 3) });
-const vote: fc.Arbitrary<Vote> = record({ leader: server, zxid, electionEpoch: pick(0, 1, 2, 3), peerEpoch: epoch });
+const quorum: fc.Arbitrary<QuorumConfig> = pick(
+  { voters: ids(1, 2, 3) },
+  { voters: ids(1) },
+  { voters: ids(2, 3) },
+);
+const vote: fc.Arbitrary<Vote> = record({
+  leader: server,
+  zxid,
+  electionEpoch: pick(0, 1, 2, 3),
+  peerEpoch: epoch,
+});
 const none = fc.constant({});
 
 const peer = samples(
@@ -73,7 +97,12 @@ const peer = samples(
   }),
   {
     RECOVERED: rarely(
-      record({ lastZxid: zxid, acceptedEpoch: epoch, currentEpoch: epoch, damaged: fc.constant(true as const) }),
+      record({
+        lastZxid: zxid,
+        acceptedEpoch: epoch,
+        currentEpoch: epoch,
+        damaged: fc.constant(true as const),
+      }),
       record({ lastZxid: zxid, acceptedEpoch: epoch, currentEpoch: epoch }),
     ),
     EPOCH_OVERTAKEN: record({ epoch }),
@@ -95,7 +124,12 @@ const peer = samples(
     SNAP: record({ zxid }),
     NEWLEADER: record({ epoch }),
     LEARNER_JOINED: record({ from: server, voter: fc.boolean(), acceptedEpoch: epoch }),
-    EPOCH_ACKED: record({ from: server, voter: fc.boolean(), currentEpoch: pick(-1, 0, 1), lastZxid: zxid }),
+    EPOCH_ACKED: record({
+      from: server,
+      voter: fc.boolean(),
+      currentEpoch: pick(-1, 0, 1),
+      lastZxid: zxid,
+    }),
     NEWLEADER_ACKED: record({ from: server, voter: fc.boolean() }),
     LEARNER_LEFT: record({ from: server }),
     LISTEN_FAILED: record({ message: fc.constant("EADDRINUSE") }),
@@ -146,7 +180,9 @@ const observedServer = samples(
   },
 );
 
-const next = record({ voters: pick<readonly ServerId[]>([1 as ServerId], [1, 2, 3] as ServerId[]) });
+const next = record({
+  voters: pick<readonly ServerId[]>([1 as ServerId], [1, 2, 3] as ServerId[]),
+});
 const place = record({
   role: fc.constantFrom("leader", "follower", "observer"),
   listed: fc.constantFrom("participant", "observer", null),
@@ -162,7 +198,11 @@ const reconfig = samples(reconfigMachine, record({ self: server }), {
 
 const login = samples(
   loginMachine,
-  record({ electionPort: fc.boolean(), learnerRequireSasl: fc.boolean(), serverRequireSasl: fc.boolean() }),
+  record({
+    electionPort: fc.boolean(),
+    learnerRequireSasl: fc.boolean(),
+    serverRequireSasl: fc.boolean(),
+  }),
   {
     WRONG_RESPONSE: record({ reason }),
     CHALLENGE: record({ wellFormed: fc.boolean() }),
@@ -188,11 +228,18 @@ const contender = samples(contenderMachine, none, {
   CONFIRMED: record({ timeoutMs: fc.constant(30_000), ageMs: pick(0, 5000, 13_000, 20_000) }),
 });
 
-const transfer = samples(leadershipTransferMachine, record({ self: server, answerLimitMs: fc.constant(500) }), {
-  TRANSFER_ORDERED: record({ successor: server, objection: pick(null, null, null, "this server does not lead") }),
-  SUCCESSOR_ACKED: record({ dispensable: fc.boolean(), connected: fc.boolean() }),
-  LEADER_FOUND: record({ leader: server }),
-});
+const transfer = samples(
+  leadershipTransferMachine,
+  record({ self: server, answerLimitMs: fc.constant(500) }),
+  {
+    TRANSFER_ORDERED: record({
+      successor: server,
+      objection: pick(null, null, null, "this server does not lead"),
+    }),
+    SUCCESSOR_ACKED: record({ dispensable: fc.boolean(), connected: fc.boolean() }),
+    LEADER_FOUND: record({ leader: server }),
+  },
+);
 
 const failure = fc.constant({ code: "EIO", message: "read failed", file: "log/log.1", offset: 16 });
 const maybeEpoch = pick(null, 0, 1, 2) as fc.Arbitrary<Epoch | null>;
@@ -264,7 +311,12 @@ const all = [
   samples(serverConnectionMachine, none, {}),
   samples(
     suspicionMachine,
-    record({ self: server, beatMs: pick(100), syncLimitMs: pick(10_000), initLimitMs: pick(20_000) }),
+    record({
+      self: server,
+      beatMs: pick(100),
+      syncLimitMs: pick(10_000),
+      initLimitMs: pick(20_000),
+    }),
     {
       LEADER_SUSPECTED: record({
         leader: server,

@@ -13,7 +13,9 @@ import { STEPS, walks } from "./walk.ts";
 const SPEC = inCheckout("spec");
 
 test("spec/charts.ts lists every *.machine.ts once", async () => {
-  const files = readdirSync(SPEC, { recursive: true, encoding: "utf8" }).filter((file) => file.endsWith(".machine.ts"));
+  const files = readdirSync(SPEC, { recursive: true, encoding: "utf8" }).filter((file) =>
+    file.endsWith(".machine.ts"),
+  );
   const machines: AnyStateMachine[] = [];
   for (const file of files) {
     const exported: object = await import(join(SPEC, file));
@@ -77,7 +79,12 @@ describe("the rules for charts", () => {
 
   test("reject unnamed guards and delays, other spellings of events and states, and invoked actors", () => {
     const guard = () => true;
-    const a = { description: "A.", on: { go: { guard } }, after: { 10: { target: "A_b" } }, invoke: { src: "x" } };
+    const a = {
+      description: "A.",
+      on: { go: { guard } },
+      after: { 10: { target: "A_b" } },
+      invoke: { src: "x" },
+    };
     expect(broken({ initial: "a", states: { a, A_b: { description: "B." } } })).toEqual([
       "m a: charts do not invoke: N of something are N snapshots in a table",
       "m a, go: events are UPPER_SNAKE",

@@ -1,6 +1,7 @@
 /**
- * Rules for the form of charts, which keep them drawable, checkable and free of hidden work. (The rules for hot
- * transitions are checked by src/common/charts/hot-table.ts whenever a chart is loaded.)
+ * Rules for the form of charts, which keep them drawable, checkable and free of hidden work. (The
+ * rules for hot transitions are checked by src/common/charts/hot-table.ts whenever a chart is
+ * loaded.)
  */
 import type { AnyStateMachine, AnyStateNode } from "xstate";
 import { isEffect } from "../../../spec/chart-actions.ts";
@@ -17,16 +18,28 @@ export function shapeViolations(machine: AnyStateMachine): string[] {
     if (!holds) violations.push(`${where}: ${sentence}`);
   };
 
-  rule(/^[a-z]+(-[a-z]+)*$/.test(machine.id), machine.id, "a chart's id is kebab-case, it names a diagram");
+  rule(
+    /^[a-z]+(-[a-z]+)*$/.test(machine.id),
+    machine.id,
+    "a chart's id is kebab-case, it names a diagram",
+  );
   visit(machine.root, (node) => {
     const where = node.parent === undefined ? machine.id : `${machine.id} ${pathOf(node)}`;
     if (node.parent !== undefined) {
       const { description = "" } = node;
       rule(/^[a-z][A-Za-z0-9]*$/.test(node.key), where, "states are lowerCamel");
       rule(description.trim() !== "", where, "a state has a description");
-      rule(description.length <= MAX_DESCRIPTION, where, `a description has at most ${MAX_DESCRIPTION} characters`);
+      rule(
+        description.length <= MAX_DESCRIPTION,
+        where,
+        `a description has at most ${MAX_DESCRIPTION} characters`,
+      );
     }
-    rule(node.invoke.length === 0, where, "charts do not invoke: N of something are N snapshots in a table");
+    rule(
+      node.invoke.length === 0,
+      where,
+      "charts do not invoke: N of something are N snapshots in a table",
+    );
     checkActions(node, where, rule);
     checkTransitions(node, where, rule);
   });
@@ -47,7 +60,9 @@ function checkActions(node: AnyStateNode, where: string, rule: Rule): void {
   const own = [...node.entry, ...node.exit].filter((action) => !isTimer(action));
   for (const action of [...own, ...transitions.flatMap((transition) => transition.actions)]) {
     const type = actionType(action);
-    const isAllowed = isEffect(type) ? NOUN_VERB.test(type) : type === "hot" || type === "xstate.assign";
+    const isAllowed = isEffect(type)
+      ? NOUN_VERB.test(type)
+      : type === "hot" || type === "xstate.assign";
     rule(isAllowed, where, `actions are noun.verb, hot or assign, not ${type}`);
   }
 }
@@ -60,11 +75,19 @@ function isTimer(action: unknown): boolean {
 function checkTransitions(node: AnyStateNode, where: string, rule: Rule): void {
   for (const [type, transitions] of node.transitions) {
     if (!type.startsWith("xstate.")) {
-      rule(/^[A-Z][A-Z0-9]*(_[A-Z0-9]+)*$/.test(type), `${where}, ${type}`, "events are UPPER_SNAKE");
+      rule(
+        /^[A-Z][A-Z0-9]*(_[A-Z0-9]+)*$/.test(type),
+        `${where}, ${type}`,
+        "events are UPPER_SNAKE",
+      );
     }
-    for (const { guard } of transitions) rule(isNamed(guard), `${where}, ${type}`, "guards have a name");
+    for (const { guard } of transitions) {
+      rule(isNamed(guard), `${where}, ${type}`, "guards have a name");
+    }
   }
-  for (const { guard } of node.always ?? []) rule(isNamed(guard), `${where}, always`, "guards have a name");
+  for (const { guard } of node.always ?? []) {
+    rule(isNamed(guard), `${where}, always`, "guards have a name");
+  }
   for (const { delay } of node.after) {
     rule(typeof delay === "string", `${where}, after ${delay}`, "delays have a name");
   }

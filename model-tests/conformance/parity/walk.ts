@@ -1,13 +1,17 @@
 /**
- * Random walks through a chart. Most events are ones that an active leaf handles, so that the walk makes progress; some
- * are handled only by a parent, which often ends a phase; and a few are arbitrary events of the chart.
+ * Random walks through a chart. Most events are ones that an active leaf handles, so that the walk
+ * makes progress; some are handled only by a parent, which often ends a phase; and a few are
+ * arbitrary events of the chart.
  */
 import fc from "fast-check";
 import type { AnyMachineSnapshot, AnyStateMachine, AnyStateNode, EventObject } from "xstate";
 import { type Configuration, compileHotTable } from "../../../src/common/charts/hot-table.ts";
 import type { ChartSamples } from "./samples.ts";
 
-/** A failing run prints its seed and can be repeated: `TEST_SEED=… npx vitest run model-tests/conformance/parity`. */
+/**
+ * A failing run prints its seed and can be repeated: `TEST_SEED=… npx vitest run
+ * model-tests/conformance/parity`.
+ */
 const SEED = Number(process.env["TEST_SEED"] ?? 8421);
 /** Walks per chart and round; rounds are repeated until every state was reached. */
 export const RUNS = Number(process.env["PARITY_RUNS"] ?? 100);
@@ -35,7 +39,10 @@ export function visit(node: AnyStateNode, look: (node: AnyStateNode) => void): v
   for (const child of Object.values(node.states)) visit(child, look);
 }
 
-/** Runs `walk` many times with seeded random numbers; a failure is shrunk and reported with its seed. */
+/**
+ * Runs `walk` many times with seeded random numbers; a failure is shrunk and reported with its
+ * seed.
+ */
 export function walks(
   machine: AnyStateMachine,
   samples: ChartSamples,
@@ -44,7 +51,9 @@ export function walks(
 ): void {
   const all = eventTypesOf(machine);
   const table = compileHotTable(machine);
-  const choices = new Map(table.configurations.map((it) => [it, choicesIn(machine, it, all)] as const));
+  const choices = new Map(
+    table.configurations.map((it) => [it, choicesIn(machine, it, all)] as const),
+  );
   const index = (length: number) => fc.nat({ max: length - 1 });
   const input = () => samples.input;
   const payload = (type: string) => samples.payloads[type] ?? fc.constant({});
@@ -70,7 +79,11 @@ interface Choices {
   readonly listed: readonly string[];
 }
 
-function choicesIn(machine: AnyStateMachine, configuration: Configuration, all: readonly string[]): Choices {
+function choicesIn(
+  machine: AnyStateMachine,
+  configuration: Configuration,
+  all: readonly string[],
+): Choices {
   const leaf = new Set<string>();
   visit(machine.root, (node) => {
     if (!configuration.path.split(",").includes(node.path.join("."))) return;

@@ -19,8 +19,17 @@ import { suspicionMachine } from "../../../spec/suspicion/suspicion.machine.ts";
 import type { Epoch } from "../../../spec/vocabulary.ts";
 import type { Alphabet } from "./pair-graph.ts";
 import type { Rig } from "./replay.ts";
-import { CLIENT_TIMEOUT_MS, ClientRig, type ClientVariant, clientAlphabet } from "./rigs/client-rig.ts";
-import { ConnectionRig, type ConnectionVariant, connectionAlphabet } from "./rigs/connection-rig.ts";
+import {
+  CLIENT_TIMEOUT_MS,
+  ClientRig,
+  type ClientVariant,
+  clientAlphabet,
+} from "./rigs/client-rig.ts";
+import {
+  ConnectionRig,
+  type ConnectionVariant,
+  connectionAlphabet,
+} from "./rigs/connection-rig.ts";
 import { ElectionRig, type ElectionVariant, electionAlphabet } from "./rigs/election-rig.ts";
 import {
   HANDLER_INIT_LIMIT_MS,
@@ -30,7 +39,11 @@ import {
 } from "./rigs/learner-handler-rig.ts";
 import { LeaseRig, leaseAlphabet } from "./rigs/lease-rig.ts";
 import { LoginRig, loginAlphabet } from "./rigs/login-rig.ts";
-import { OBSERVED_SYNC_LIMIT_MS, ObservedServerRig, observedAlphabet } from "./rigs/observed-server-rig.ts";
+import {
+  OBSERVED_SYNC_LIMIT_MS,
+  ObservedServerRig,
+  observedAlphabet,
+} from "./rigs/observed-server-rig.ts";
 import { type PeerVariant, peerAlphabet } from "./rigs/peer-alphabet.ts";
 import { DAMAGED, EMPTY, recoveredFrom, USED } from "./rigs/peer-disks.ts";
 import { INIT_LIMIT_MS, PeerRig } from "./rigs/peer-rig.ts";
@@ -38,20 +51,31 @@ import { RECONFIG_INPUT, ReconfigRig, reconfigAlphabet } from "./rigs/reconfig-r
 import { ServingRig, servingAlphabet } from "./rigs/serving-rig.ts";
 import { SessionRig, sessionAlphabet } from "./rigs/session-rig.ts";
 import { SUSPICION_INPUT, SuspicionRig, suspicionAlphabet } from "./rigs/suspicion-rig.ts";
-import { TRANSFER_INPUT, TransferRig, type TransferVariant, transferAlphabet } from "./rigs/transfer-rig.ts";
+import {
+  TRANSFER_INPUT,
+  TransferRig,
+  type TransferVariant,
+  transferAlphabet,
+} from "./rigs/transfer-rig.ts";
 import { WriteRig, type WriteVariant, writeAlphabet } from "./rigs/write-rig.ts";
 
 const EPOCH = 3 as Epoch;
 
 export interface Setting {
   readonly name: string;
-  /** Expected minimum of pairs of transitions if all are tried; fewer mean that some paths have become impossible. */
+  /**
+   * Expected minimum of pairs of transitions if all are tried; fewer mean that some paths have
+   * become impossible.
+   */
   readonly leastPairs: number;
   readonly input: unknown;
   readonly alphabet: Alphabet;
   /** Paths that random choices do not find. */
   readonly seeds?: readonly (readonly EventObject[])[];
-  /** The part of the chart's context that decides about guards, if state and last transition are not sufficient. */
+  /**
+   * The part of the chart's context that decides about guards, if state and last transition are not
+   * sufficient.
+   */
   readonly memory?: (snapshot: AnyMachineSnapshot) => string;
   rig(): Rig;
 }
@@ -68,7 +92,10 @@ function peerSetting(name: string, leastPairs: number, variant: PeerVariant): Se
     leastPairs,
     input: { self, kind, standalone, quorum: { voters }, initLimitMs: INIT_LIMIT_MS },
     alphabet: peerAlphabet(variant),
-    seeds: standalone || voters.length === 1 || variant.disk.damaged ? [] : [leaderNeverListens(variant)],
+    seeds:
+      standalone || voters.length === 1 || variant.disk.damaged
+        ? []
+        : [leaderNeverListens(variant)],
     rig: () => new PeerRig(variant),
   };
 }
@@ -95,8 +122,8 @@ function electionSetting(name: string, leastPairs: number, variant: ElectionVari
       const { ballots, unreachable } = snapshot.context as ElectionContext;
       return `${Object.keys(ballots)} ${unreachable.length}`;
     },
-    // Votes arrive through channels; those of servers with smaller ids arrive only after LOOK has opened the
-    // connection.
+    // Votes arrive through channels; those of servers with smaller ids arrive only after LOOK has
+    // opened the connection.
     seeds: talking(variant),
     rig: () => new ElectionRig(variant),
   };
@@ -104,7 +131,9 @@ function electionSetting(name: string, leastPairs: number, variant: ElectionVari
 
 function talking({ self, voters, observers, zxid }: ElectionVariant): EventObject[][] {
   const look = { type: "LOOK", zxid, currentEpoch: 1 };
-  const up = [...voters, ...observers].filter((id) => id !== self).map((peer) => ({ type: "CHANNEL_UP", peer }));
+  const up = [...voters, ...observers]
+    .filter((id) => id !== self)
+    .map((peer) => ({ type: "CHANNEL_UP", peer }));
   const early = up.filter(({ peer }) => peer > self);
   return [[look, ...up], [...early, look], [...early]];
 }
@@ -177,9 +206,24 @@ export const CHARTS_UNDER_TEST: readonly ChartUnderTest[] = [
   {
     machine: electionMachine,
     settings: [
-      electionSetting("a voter of three", 100, { self: 2, voters: [1, 2, 3], observers: [4], zxid: 5 }),
-      electionSetting("the largest voter", 100, { self: 3, voters: [1, 2, 3], observers: [], zxid: 5 }),
-      electionSetting("a voter without history", 50, { self: 2, voters: [1, 2, 3], observers: [], zxid: -1 }),
+      electionSetting("a voter of three", 100, {
+        self: 2,
+        voters: [1, 2, 3],
+        observers: [4],
+        zxid: 5,
+      }),
+      electionSetting("the largest voter", 100, {
+        self: 3,
+        voters: [1, 2, 3],
+        observers: [],
+        zxid: 5,
+      }),
+      electionSetting("a voter without history", 50, {
+        self: 2,
+        voters: [1, 2, 3],
+        observers: [],
+        zxid: -1,
+      }),
       electionSetting("an observer", 50, { self: 1, voters: [2, 3, 4], observers: [1], zxid: 5 }),
       electionSetting("the only voter", 3, { self: 1, voters: [1], observers: [4], zxid: 5 }),
     ],
@@ -187,7 +231,11 @@ export const CHARTS_UNDER_TEST: readonly ChartUnderTest[] = [
   {
     machine: learnerHandlerMachine,
     settings: [
-      handlerSetting("from the beginning", 100, { epochAnnounced: null, synchronizing: false, serving: false }),
+      handlerSetting("from the beginning", 100, {
+        epochAnnounced: null,
+        synchronizing: false,
+        serving: false,
+      }),
       {
         ...handlerSetting("of an epoch that is announced", 80, {
           epochAnnounced: EPOCH,
@@ -247,7 +295,10 @@ export const CHARTS_UNDER_TEST: readonly ChartUnderTest[] = [
     machine: leadershipTransferMachine,
     settings: [
       transferSetting("with two followers", 75, { dispensable: true, connected: true }),
-      transferSetting("whose successor has no election connection", 70, { dispensable: true, connected: false }),
+      transferSetting("whose successor has no election connection", 70, {
+        dispensable: true,
+        connected: false,
+      }),
       transferSetting("with the successor alone", 70, { dispensable: false, connected: true }),
     ],
   },
@@ -263,12 +314,22 @@ export const CHARTS_UNDER_TEST: readonly ChartUnderTest[] = [
   },
   {
     machine: forwardedWriteMachine,
-    settings: [writeSetting("a leader", 27), writeSetting("no leader", 31), writeSetting("a read-only role", 6)],
+    settings: [
+      writeSetting("a leader", 27),
+      writeSetting("no leader", 31),
+      writeSetting("a read-only role", 6),
+    ],
   },
   {
     machine: leaseRenewalMachine,
     settings: [
-      { name: "of a server", leastPairs: 139, input: undefined, alphabet: leaseAlphabet, rig: () => new LeaseRig() },
+      {
+        name: "of a server",
+        leastPairs: 139,
+        input: undefined,
+        alphabet: leaseAlphabet,
+        rig: () => new LeaseRig(),
+      },
     ],
   },
   {
@@ -300,8 +361,16 @@ export const CHARTS_UNDER_TEST: readonly ChartUnderTest[] = [
     settings: [
       clientSetting("of two servers", 200, { servers: 2, credentials: false }),
       clientSetting("of one server, with credentials", 200, { servers: 1, credentials: true }),
-      clientSetting("that outlives its sessions", 200, { servers: 1, credentials: false, outlivesSessions: true }),
-      clientSetting("of one server, with a login", 190, { servers: 1, credentials: false, login: true }),
+      clientSetting("that outlives its sessions", 200, {
+        servers: 1,
+        credentials: false,
+        outlivesSessions: true,
+      }),
+      clientSetting("of one server, with a login", 190, {
+        servers: 1,
+        credentials: false,
+        login: true,
+      }),
       {
         ...clientSetting("that logs in to write", 190, {
           servers: 1,
@@ -324,11 +393,32 @@ export const CHARTS_UNDER_TEST: readonly ChartUnderTest[] = [
     machine: peerMachine,
     settings: [
       peerSetting("a voter of three", 450, { ...three, self: 2, kind: "participant" }),
-      peerSetting("a voter with an empty disk", 300, { ...three, self: 2, kind: "participant", disk: EMPTY }),
-      peerSetting("a voter of five", 400, { ...three, self: 2, kind: "participant", voters: [1, 2, 3, 5, 6] }),
-      peerSetting("a voter with a damaged log", 100, { ...three, self: 2, kind: "participant", disk: DAMAGED }),
+      peerSetting("a voter with an empty disk", 300, {
+        ...three,
+        self: 2,
+        kind: "participant",
+        disk: EMPTY,
+      }),
+      peerSetting("a voter of five", 400, {
+        ...three,
+        self: 2,
+        kind: "participant",
+        voters: [1, 2, 3, 5, 6],
+      }),
+      peerSetting("a voter with a damaged log", 100, {
+        ...three,
+        self: 2,
+        kind: "participant",
+        disk: DAMAGED,
+      }),
       peerSetting("an observer", 200, { ...three, self: 4, kind: "observer" }),
-      peerSetting("the only voter", 40, { ...three, self: 1, kind: "participant", voters: [1], observers: [4] }),
+      peerSetting("the only voter", 40, {
+        ...three,
+        self: 1,
+        kind: "participant",
+        voters: [1],
+        observers: [4],
+      }),
       peerSetting("a server alone", 4, {
         ...three,
         self: 0,

@@ -1,9 +1,10 @@
 /**
- * Generates tests for one chart: paths that are replayed on real objects until every pair of consecutive transitions
- * was taken, or was tried in every situation ("mood") that the object's environment was in.
+ * Generates tests for one chart: paths that are replayed on real objects until every pair of
+ * consecutive transitions was taken, or was tried in every situation ("mood") that the object's
+ * environment was in.
  *
- * The first paths are the shortest ones to each state. Further paths branch off from every position that was reached,
- * to pairs that were not taken yet.
+ * The first paths are the shortest ones to each state. Further paths branch off from every position
+ * that was reached, to pairs that were not taken yet.
  */
 import type { AnyMachineSnapshot, AnyStateMachine, EventObject } from "xstate";
 import { ChartCoverage } from "../../checker/chart-coverage.ts";
@@ -31,7 +32,10 @@ export interface Covered {
 }
 
 export interface CoverOptions {
-  /** A faulty variant that is used instead of the production chart, for generating paths and for comparison. */
+  /**
+   * A faulty variant that is used instead of the production chart, for generating paths and for
+   * comparison.
+   */
   readonly machine?: AnyStateMachine;
   /** Whether to stop at the first difference. */
   readonly first?: boolean;
@@ -45,7 +49,14 @@ export function cover(
   { machine = chart.machine, first = false, single = false }: CoverOptions = {},
 ): Covered {
   const coverage = new ChartCoverage(machine);
-  const covered: Covered = { paths: 0, steps: 0, mismatches: [], missed: new Map(), pairs: new Set(), coverage };
+  const covered: Covered = {
+    paths: 0,
+    steps: 0,
+    mismatches: [],
+    missed: new Map(),
+    pairs: new Set(),
+    coverage,
+  };
   for (const setting of settings) {
     new Coverer(machine, setting, covered, first, single).run();
     if (first && covered.mismatches.length > 0) break;
@@ -77,7 +88,13 @@ class Coverer {
   /** Number of attempts for each pair, in total and per situation. */
   readonly #tried = new Map<string, number>();
 
-  constructor(machine: AnyStateMachine, setting: Setting, covered: Covered, stopAtFirst: boolean, single: boolean) {
+  constructor(
+    machine: AnyStateMachine,
+    setting: Setting,
+    covered: Covered,
+    stopAtFirst: boolean,
+    single: boolean,
+  ) {
     this.#machine = machine;
     this.#setting = setting;
     this.#covered = covered;
@@ -90,15 +107,23 @@ class Coverer {
   run(): void {
     const { input, alphabet } = this.#setting;
     const possible = (snapshot: AnyMachineSnapshot) =>
-      alphabet(snapshot).filter((event) => !this.#isImpossible(this.#steps.after(snapshot, event).label));
-    for (const events of [...shortestWays(this.#machine, input, possible), ...(this.#setting.seeds ?? [])]) {
+      alphabet(snapshot).filter(
+        (event) => !this.#isImpossible(this.#steps.after(snapshot, event).label),
+      );
+    for (const events of [
+      ...shortestWays(this.#machine, input, possible),
+      ...(this.#setting.seeds ?? []),
+    ]) {
       this.#walk(events, 0);
       if (this.#over) return;
     }
     for (let place = this.#queue[0]; place !== undefined; place = this.#queue[0]) {
       const next = this.#nextOpen(place);
-      if (next === undefined) this.#queue.shift();
-      else this.#walk([...place.events, next], MOST_BEYOND);
+      if (next === undefined) {
+        this.#queue.shift();
+      } else {
+        this.#walk([...place.events, next], MOST_BEYOND);
+      }
       if (this.#over) return;
     }
   }
@@ -116,12 +141,17 @@ class Coverer {
       const pair = pairOf(place.label, label);
       const taken = this.#covered.pairs.has(pair);
       const goal = this.#single ? label : pair;
-      // Each event is tried once after each transition. Pairs are also repeated in other situations, which influence
-      // what can follow.
+      // Each event is tried once after each transition. Pairs are also repeated in other
+      // situations, which influence what can follow.
       const isNew = this.#mayTry(`${goal}|${JSON.stringify(event)}`, 1);
       if (!isNew && !this.#mayTry(goal, taken ? afterTaken : beforeTaken)) continue;
       if (!this.#mayTry(`${place.mood}|${goal}|${isNew ? JSON.stringify(event) : ""}`, 1)) continue;
-      if (!taken) this.#covered.missed.set(pair, "what causes the second brings another transition before it");
+      if (!taken) {
+        this.#covered.missed.set(
+          pair,
+          "what causes the second brings another transition before it",
+        );
+      }
       return event;
     }
     return undefined;
@@ -156,7 +186,9 @@ class Coverer {
 
   #take(run: Run, event: EventObject, gone: EventObject[]): boolean {
     const { label: before } = run;
-    const planned = run.chart.lists(event.type) ? this.#steps.after(run.chart.snapshot, event).label : null;
+    const planned = run.chart.lists(event.type)
+      ? this.#steps.after(run.chart.snapshot, event).label
+      : null;
     gone.push(event);
     this.#covered.steps++;
     const { left, mismatch } = run.take(event);
@@ -180,7 +212,13 @@ class Coverer {
     let place = this.#places.get(key);
     if (place === undefined) {
       const { snapshot } = chart;
-      place = { events: [...gone], snapshot, label, mood, open: [...this.#setting.alphabet(snapshot)] };
+      place = {
+        events: [...gone],
+        snapshot,
+        label,
+        mood,
+        open: [...this.#setting.alphabet(snapshot)],
+      };
       this.#places.set(key, place);
       this.#queue.push(place);
     }
@@ -189,6 +227,8 @@ class Coverer {
 
   #mismatched(mismatch: string, gone: readonly EventObject[]): void {
     const { mismatches } = this.#covered;
-    mismatches.push(`${this.#machine.id}, ${this.#setting.name}: ${mismatch}\n  ${gone.map(brief).join("\n  ")}`);
+    mismatches.push(
+      `${this.#machine.id}, ${this.#setting.name}: ${mismatch}\n  ${gone.map(brief).join("\n  ")}`,
+    );
   }
 }

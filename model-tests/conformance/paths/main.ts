@@ -1,6 +1,6 @@
 /**
- * `npm run tool -- paths`: replays the generated paths on real objects, and reports the pairs of transitions that they
- * take.
+ * `npm run tool -- paths`: replays the generated paths on real objects, and reports the pairs of
+ * transitions that they take.
  */
 import { writeFileSync } from "node:fs";
 import { Argument } from "@commander-js/extra-typings";
@@ -18,10 +18,15 @@ const command = commandLine(
   Exit code: 0 no difference, 1 a real object behaved differently from its chart.`,
 )
   .addArgument(
-    new Argument("[charts...]", "only these charts").choices(CHARTS_UNDER_TEST.map(({ machine }) => machine.id)),
+    new Argument("[charts...]", "only these charts").choices(
+      CHARTS_UNDER_TEST.map(({ machine }) => machine.id),
+    ),
   )
   .option("--missed", "list every pair that was not covered, by reason")
-  .option("--json <file>", "write how often each transition was taken: {chart: {transition: count}}");
+  .option(
+    "--json <file>",
+    "write how often each transition was taken: {chart: {transition: count}}",
+  );
 
 const say = (line: string): void => void process.stdout.write(`${line}\n`);
 
@@ -39,11 +44,14 @@ function main(charts: readonly string[], { missed, json }: OptionsOf<typeof comm
       mismatches += covered.mismatches.length;
       const counts =
         `${covered.paths} paths, ${covered.steps} steps, ` +
-        `${covered.pairs.size} pairs, ${covered.missed.size} not taken, ${covered.mismatches.length} mismatches`;
+        `${covered.pairs.size} pairs, ${covered.missed.size} not taken, ` +
+        `${covered.mismatches.length} mismatches`;
       say(formatRow([id, setting.name, counts], [17, 33]));
       for (const mismatch of covered.mismatches) say(mismatch);
       if (missed) tell(covered.missed);
-      for (const [key, count] of covered.coverage.taken) taken.set(key, (taken.get(key) ?? 0) + count);
+      for (const [key, count] of covered.coverage.taken) {
+        taken.set(key, (taken.get(key) ?? 0) + count);
+      }
     }
     fired[id] = Object.fromEntries(taken);
     for (const [key, count] of taken) {
@@ -57,7 +65,9 @@ function main(charts: readonly string[], { missed, json }: OptionsOf<typeof comm
 
 function tell(missed: ReadonlyMap<string, string>): void {
   const byReason = new Map<string, string[]>();
-  for (const [pair, reason] of missed) byReason.set(reason, [...(byReason.get(reason) ?? []), pair]);
+  for (const [pair, reason] of missed) {
+    byReason.set(reason, [...(byReason.get(reason) ?? []), pair]);
+  }
   for (const [reason, pairs] of byReason) {
     say(`  ${reason}:`);
     for (const pair of pairs) say(`    ${pair}`);

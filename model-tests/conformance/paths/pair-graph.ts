@@ -1,10 +1,20 @@
 /**
- * The transitions that a step takes, by name, and the shortest paths to each state of a chart (`xstate/graph`), with
- * which the generated tests begin.
+ * The transitions that a step takes, by name, and the shortest paths to each state of a chart
+ * (`xstate/graph`), with which the generated tests begin.
  */
-import type { AnyMachineSnapshot, AnyStateMachine, AnyTransitionDefinition, EventObject } from "xstate";
+import type {
+  AnyMachineSnapshot,
+  AnyStateMachine,
+  AnyTransitionDefinition,
+  EventObject,
+} from "xstate";
 import { getShortestPaths } from "xstate/graph";
-import { initialStep, type Step, step, watchTransitions } from "../../../src/common/charts/chart-step.ts";
+import {
+  initialStep,
+  type Step,
+  step,
+  watchTransitions,
+} from "../../../src/common/charts/chart-step.ts";
 import { compileHotTable } from "../../../src/common/charts/hot-table.ts";
 import type { ChartCoverage } from "../../checker/chart-coverage.ts";
 
@@ -14,18 +24,25 @@ export type Alphabet = (snapshot: AnyMachineSnapshot) => readonly EventObject[];
 export const START = "start";
 
 /**
- * The shortest path into each state for each event type that leads there. States that differ only in their context
- * count as one; otherwise there would be thousands of paths.
+ * The shortest path into each state for each event type that leads there. States that differ only
+ * in their context count as one; otherwise there would be thousands of paths.
  */
-export function shortestWays(machine: AnyStateMachine, input: unknown, alphabet: Alphabet): EventObject[][] {
+export function shortestWays(
+  machine: AnyStateMachine,
+  input: unknown,
+  alphabet: Alphabet,
+): EventObject[][] {
   const paths = getShortestPaths(machine, {
     fromState: initialStep(machine, input as never).snapshot as never,
-    events: ((snapshot: AnyMachineSnapshot) => (snapshot.status === "active" ? alphabet(snapshot) : [])) as never,
+    events: ((snapshot: AnyMachineSnapshot) =>
+      snapshot.status === "active" ? alphabet(snapshot) : []) as never,
     serializeState: ((snapshot: AnyMachineSnapshot, event: EventObject | undefined) =>
       `${JSON.stringify(snapshot.value)} ${snapshot.status} ${event?.type}`) as never,
   }) as { readonly steps: readonly { readonly event: EventObject }[] }[];
   // Excludes xstate's own first event.
-  return paths.map(({ steps }) => steps.map(({ event }) => event).filter(({ type }) => type !== "xstate.init"));
+  return paths.map(({ steps }) =>
+    steps.map(({ event }) => event).filter(({ type }) => type !== "xstate.init"),
+  );
 }
 
 /** Event types that the active states handle, including their timers. */
@@ -39,11 +56,17 @@ export function listedIn(snapshot: AnyMachineSnapshot): readonly string[] {
 export interface ChartStep extends Step<AnyStateMachine> {
   readonly snapshot: AnyMachineSnapshot;
   readonly transitions: readonly AnyTransitionDefinition[];
-  /** The names of the transitions: "path EVENT#index" joined by " + "; `… refused` if no guard is true. */
+  /**
+   * The names of the transitions: "path EVENT#index" joined by " + "; `… refused` if no guard is
+   * true.
+   */
   readonly label: string;
 }
 
-/** The steps of a chart from its initial state. Each is computed once, because most paths begin like others. */
+/**
+ * The steps of a chart from its initial state. Each is computed once, because most paths begin like
+ * others.
+ */
 export class PairGraph {
   readonly machine: AnyStateMachine;
   readonly coverage: ChartCoverage;
@@ -76,7 +99,9 @@ export class PairGraph {
     const watch = watchTransitions((taken) => void transitions.push(...taken));
     try {
       const next = step(this.machine, snapshot as never, event as never);
-      const keys = transitions.map((transition) => this.coverage.keyOf(transition)).filter((key) => key !== undefined);
+      const keys = transitions
+        .map((transition) => this.coverage.keyOf(transition))
+        .filter((key) => key !== undefined);
       const refused = `${compileHotTable(this.machine).of(snapshot).path} ${event.type} refused`;
       return { ...next, transitions, label: keys.length === 0 ? refused : keys.join(" + ") };
     } finally {

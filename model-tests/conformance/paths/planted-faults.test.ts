@@ -1,6 +1,6 @@
 /**
- * Verifies the generated tests: chart, guard or core is changed on one side only, and the difference must be found.
- * (For errors in a chart itself, see `npm run check:model -- --mutants`.)
+ * Verifies the generated tests: chart, guard or core is changed on one side only, and the
+ * difference must be found. (For errors in a chart itself, see `npm run check:model -- --mutants`.)
  */
 import { afterEach, describe, expect, test, vi } from "vitest";
 import type { AnyStateMachine } from "xstate";
@@ -34,7 +34,8 @@ describe("a changed guard is detected:", () => {
   test("a leader counts the promise of a server with an empty disk", () => {
     const machine = peerMachine.provide({
       guards: {
-        countsForEpoch: ({ event }) => event.type === "EPOCH_ACKED" && event.voter && event.currentEpoch !== -1,
+        countsForEpoch: ({ event }) =>
+          event.type === "EPOCH_ACKED" && event.voter && event.currentEpoch !== -1,
       },
     });
     expect(firstMismatch("peer", "a voter of three", machine)).toContain("EPOCH_ACKED");
@@ -44,7 +45,11 @@ describe("a changed guard is detected:", () => {
 describe("a changed core is detected:", () => {
   test("ACKEPOCH contains another history than the disk", () => {
     const send = LeaderConnection.prototype.ackEpoch;
-    vi.spyOn(LeaderConnection.prototype, "ackEpoch").mockImplementation(function (this: LeaderConnection, epoch, zxid) {
+    vi.spyOn(LeaderConnection.prototype, "ackEpoch").mockImplementation(function (
+      this: LeaderConnection,
+      epoch,
+      zxid,
+    ) {
       send.call(this, epoch, (zxid - 1) as Zxid);
     });
     expect(firstMismatch("peer", "a voter of three")).toContain("ACKEPOCH");
@@ -52,7 +57,10 @@ describe("a changed core is detected:", () => {
 
   test("an ack has another zxid than the logged txn", () => {
     const ack = LeaderConnection.prototype.ack;
-    vi.spyOn(LeaderConnection.prototype, "ack").mockImplementation(function (this: LeaderConnection, zxid) {
+    vi.spyOn(LeaderConnection.prototype, "ack").mockImplementation(function (
+      this: LeaderConnection,
+      zxid,
+    ) {
       ack.call(this, zxid === makeZxid(3, 0) ? zxid : ((zxid + 1) as Zxid));
     });
     expect(firstMismatch("peer", "a voter of three")).toContain("ACK");
@@ -67,11 +75,15 @@ describe("a changed core is detected:", () => {
     ) {
       if (except === undefined) propose.call(this, proposal);
     });
-    expect(firstMismatch("leadership-transfer", "with two followers")).toContain('proposal: "", expected "s2"');
+    expect(firstMismatch("leadership-transfer", "with two followers")).toContain(
+      'proposal: "", expected "s2"',
+    );
   });
 
   test("an epoch is announced before it is on disk", () => {
-    vi.spyOn(EpochFiles.prototype, "write").mockImplementation((_kind, _epoch, _note, done) => done());
+    vi.spyOn(EpochFiles.prototype, "write").mockImplementation((_kind, _epoch, _note, done) =>
+      done(),
+    );
     expect(firstMismatch("peer", "a voter of three")).toBeDefined();
   });
 });

@@ -1,7 +1,7 @@
 /**
- * The paths of the recovery chart depend on the disk: the test tries every combination of valid and invalid snapshots,
- * logs, epoch files and settings, each also with a failing operation at every position. The expected events are
- * computed from the disk's content.
+ * The paths of the recovery chart depend on the disk: the test tries every combination of valid and
+ * invalid snapshots, logs, epoch files and settings, each also with a failing operation at every
+ * position. The expected events are computed from the disk's content.
  */
 import { afterAll, expect, test } from "vitest";
 import { recoveryMachine } from "../../../spec/storage/recovery.machine.ts";
@@ -53,7 +53,10 @@ function next(story: DiskStory, chart: Reference<typeof recoveryMachine>): strin
 }
 
 /** @param failsAt the step at which the disk fails instead */
-function walk(story: DiskStory, failsAt: number | null): { wanted: string[]; mismatch: string | null } {
+function walk(
+  story: DiskStory,
+  failsAt: number | null,
+): { wanted: string[]; mismatch: string | null } {
   const all: string[] = [];
   paths++;
   const { truncateTo, epochFiles, autoCreate, trustEmptySnapshot } = story;
@@ -61,7 +64,11 @@ function walk(story: DiskStory, failsAt: number | null): { wanted: string[]; mis
   const damage = setsAside ? treeDiffers(DISTRUSTED) : null;
   const task = { truncateTo, mayRepair: story.repair !== "impossible", setsAside, damage };
   const input = { ...task, epochFiles, autoCreate, trustEmptySnapshot };
-  const run = new Run(new PairGraph(recoveryMachine, input, coverage), new RecoveryRig(story), pairs);
+  const run = new Run(
+    new PairGraph(recoveryMachine, input, coverage),
+    new RecoveryRig(story),
+    pairs,
+  );
   let { mismatch } = run.start();
   for (let steps = 0; ; steps++) {
     const wanted = next(story, run.chart);
@@ -75,32 +82,65 @@ function walk(story: DiskStory, failsAt: number | null): { wanted: string[]; mis
 }
 
 function* stories(): Generator<DiskStory> {
-  for (const newest of ["good", "short", "changed", "none"] as const)
-    for (const oldest of ["good", "none"] as const)
-      for (const logs of ["whole", "torn", "changed", "empty", "none", "short"] as const)
-        for (const epochs of ["good", "none", "nonsense", "leftover", "ahead", "repair", "forgotten"] as const)
-          for (const truncateTo of [null, 2 as Zxid, 4 as Zxid])
-            for (const epochFiles of [true, false])
+  for (const newest of ["good", "short", "changed", "none"] as const) {
+    for (const oldest of ["good", "none"] as const) {
+      for (const logs of ["whole", "torn", "changed", "empty", "none", "short"] as const) {
+        for (const epochs of [
+          "good",
+          "none",
+          "nonsense",
+          "leftover",
+          "ahead",
+          "repair",
+          "forgotten",
+        ] as const) {
+          for (const truncateTo of [null, 2 as Zxid, 4 as Zxid]) {
+            for (const epochFiles of [true, false]) {
               for (const flags of [0, 1, 2, 3]) {
                 const autoCreate = (flags & 1) === 0;
                 const trustEmptySnapshot = (flags & 2) !== 0;
-                const story = { newest, oldest, logs, epochs, truncateTo, epochFiles, autoCreate, trustEmptySnapshot };
-                for (const repair of ["impossible", "possible", "now"] as const)
+                const story = {
+                  newest,
+                  oldest,
+                  logs,
+                  epochs,
+                  truncateTo,
+                  epochFiles,
+                  autoCreate,
+                  trustEmptySnapshot,
+                };
+                for (const repair of ["impossible", "possible", "now"] as const) {
                   if (isTold({ ...story, repair })) yield { ...story, repair };
+                }
               }
+            }
+          }
+        }
+      }
+    }
+  }
 }
 
-/** Skips combinations that make no difference: irrelevant settings, and files that TRUNC ignores. */
+/**
+ * Skips combinations that make no difference: irrelevant settings, and files that TRUNC ignores.
+ */
 function isTold(story: DiskStory): boolean {
-  const { newest, oldest, logs, epochs, truncateTo, epochFiles, autoCreate, trustEmptySnapshot } = story;
+  const { newest, oldest, logs, epochs, truncateTo, epochFiles, autoCreate, trustEmptySnapshot } =
+    story;
   const bare = newest === "none" && oldest === "none";
   if (!bare && (!autoCreate || trustEmptySnapshot)) return false;
   if (!epochFiles && (epochs !== "good" || story.repair !== "impossible")) return false;
   // What only a repair adds is tried with the default settings.
   const isOfRepair =
-    story.repair !== "impossible" || logs === "short" || ["ahead", "repair", "forgotten"].includes(epochs);
-  if (isOfRepair && (!autoCreate || trustEmptySnapshot || truncateTo !== null || (oldest === "none" && !bare)))
+    story.repair !== "impossible" ||
+    logs === "short" ||
+    ["ahead", "repair", "forgotten"].includes(epochs);
+  if (
+    isOfRepair &&
+    (!autoCreate || trustEmptySnapshot || truncateTo !== null || (oldest === "none" && !bare))
+  ) {
     return false;
+  }
   if (story.repair === "now" && (newest !== "good" || logs !== "short")) return false;
   // The txns before the newest snapshot are nowhere else.
   if (truncateTo === 2) return logs === "none" && newest === "good" && oldest === "good";
@@ -123,7 +163,9 @@ test("recovery follows its chart for every content of the disk and every failing
     // The first step needs no disk operation.
     for (let at = 1; at < wanted.length; at++) {
       const failed = walk(story, at).mismatch;
-      if (failed !== null) mismatches.push(`${JSON.stringify(story)}, failing at ${at + 1}: ${failed}`);
+      if (failed !== null) {
+        mismatches.push(`${JSON.stringify(story)}, failing at ${at + 1}: ${failed}`);
+      }
     }
   }
   expect(mismatches.slice(0, 3)).toEqual([]);

@@ -1,7 +1,7 @@
 /**
- * Replays a path on a real object. Each event of the path is caused by real inputs, and the object must behave exactly
- * like the chart, which is executed beside it: the same events and states, and the effects and timers that are
- * specified by hand in `Rig.expected`.
+ * Replays a path on a real object. Each event of the path is caused by real inputs, and the object
+ * must behave exactly like the chart, which is executed beside it: the same events and states, and
+ * the effects and timers that are specified by hand in `Rig.expected`.
  */
 import type { AnyMachineSnapshot, AnyStateMachine, EventObject } from "xstate";
 import type { LeavesOf, StateOf } from "../../../spec/chart-states.ts";
@@ -35,7 +35,9 @@ export interface Rig {
   mayFollow(event: EventObject): boolean;
   /** Whether the environment determines the event's data, such as which file failed. */
   payloadIsOpen(type: string): boolean;
-  /** A short name for the state of the environment, if it decides which events can be caused next. */
+  /**
+   * A short name for the state of the environment, if it decides which events can be caused next.
+   */
   mood?(): string;
 }
 
@@ -176,12 +178,16 @@ export class Run {
       chart.effects.flatMap((effect) => rig.expected(effect, chart)),
       chart.timers,
     );
-    return difference === null ? WENT_WELL : { left: null, mismatch: `at the start, ${difference}` };
+    return difference === null
+      ? WENT_WELL
+      : { left: null, mismatch: `at the start, ${difference}` };
   }
 
   take(event: EventObject): Outcome {
     const { chart, rig } = this;
-    if (!chart.lists(event.type)) return { left: `${chart.state} does not list ${event.type}`, mismatch: null };
+    if (!chart.lists(event.type)) {
+      return { left: `${chart.state} does not list ${event.type}`, mismatch: null };
+    }
     const handler = chart.hot(event.type);
     const expected: string[] = [];
     const timers: string[] = [];
@@ -197,16 +203,27 @@ export class Run {
       this.#step(event);
     }
     for (const { event: seen, to } of steps) {
-      if (!happened && isSame(event, seen, rig)) happened = true;
-      else if (!rig.mayFollow(seen)) return failed(`${brief(seen)} reached the chart`);
-      if (!chart.lists(seen.type)) return failed(`the object took ${brief(seen)}, which ${chart.state} does not list`);
+      if (!happened && isSame(event, seen, rig)) {
+        happened = true;
+      } else if (!rig.mayFollow(seen)) {
+        return failed(`${brief(seen)} reached the chart`);
+      }
+      if (!chart.lists(seen.type)) {
+        return failed(`the object took ${brief(seen)}, which ${chart.state} does not list`);
+      }
       this.#step(seen);
-      if (to !== "" && chart.state !== to) return failed(`the object went to ${to}, the chart to ${chart.state}`);
+      if (to !== "" && chart.state !== to) {
+        return failed(`the object went to ${to}, the chart to ${chart.state}`);
+      }
       timers.push(...chart.timers);
       expected.push(...(rig.expectedOf?.(seen, chart) ?? []));
       for (const effect of chart.effects) expected.push(...rig.expected(effect, chart));
     }
-    if (!happened) return failed(`${brief(event)} did not reach the chart; ${steps.map((it) => brief(it.event))} did`);
+    if (!happened) {
+      return failed(
+        `${brief(event)} did not reach the chart; ${steps.map((it) => brief(it.event))} did`,
+      );
+    }
     const difference = compare(rig, expected, timers);
     return difference === null ? { left: reason, mismatch: null } : failed(difference);
   }
@@ -222,7 +239,10 @@ const failed = (mismatch: string): Outcome => ({ left: null, mismatch });
 
 function compare(rig: Rig, effects: readonly string[], timers: readonly string[]): string | null {
   const outputs = rig.takeOutputs();
-  const expected = [...effects, ...(rig.timers === null ? [] : timers.map((timer) => `timer ${rig.timers}:${timer}`))];
+  const expected = [
+    ...effects,
+    ...(rig.timers === null ? [] : timers.map((timer) => `timer ${rig.timers}:${timer}`)),
+  ];
   const ours = byLane(outputs);
   const theirs = byLane(expected);
   for (const lane of new Set([...ours.keys(), ...theirs.keys()])) {
@@ -239,15 +259,21 @@ function byLane(outputs: readonly string[]): Map<string, string[]> {
     const space = output.indexOf(" ");
     const lane = output.slice(0, space);
     const known = lanes.get(lane);
-    if (known === undefined) lanes.set(lane, [output.slice(space + 1)]);
-    else known.push(output.slice(space + 1));
+    if (known === undefined) {
+      lanes.set(lane, [output.slice(space + 1)]);
+    } else {
+      known.push(output.slice(space + 1));
+    }
   }
   return lanes;
 }
 
 function isSame(wanted: EventObject, seen: EventObject, rig: Rig): boolean {
   if (wanted.type !== seen.type) return false;
-  return rig.payloadIsOpen(wanted.type) || JSON.stringify(sorted(wanted)) === JSON.stringify(sorted(seen));
+  return (
+    rig.payloadIsOpen(wanted.type) ||
+    JSON.stringify(sorted(wanted)) === JSON.stringify(sorted(seen))
+  );
 }
 
 function sorted(value: unknown): unknown {

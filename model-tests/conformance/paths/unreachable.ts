@@ -1,14 +1,23 @@
 /**
- * Transitions that no real object can take, with the reason: chart → transition → reason. The charts contain them
- * because they must not rely on how the surrounding code closes its links.
+ * Transitions that no real object can take, with the reason: chart → transition → reason. The
+ * charts contain them because they must not rely on how the surrounding code closes its links.
  */
-const DETACHED = "the role closes its link to the leader when it ends, and hears nothing of it afterwards";
-const GONE = "the role sends its learners away when it ends; what they say then reaches the chart before it settles";
-const TABLE = "a leader asks the table whether the event is admitted; the chart itself is never told";
-const OVERFLOW = "after 16 MiB of events that nobody reads; src/server/requests/scheduler/limits.test.ts writes them";
-const QUIET = "a role begins after the disk has settled, and this phase has asked it for nothing of the kind";
+const DETACHED =
+  "the role closes its link to the leader when it ends, and hears nothing of it afterwards";
+const GONE =
+  "the role sends its learners away when it ends; " +
+  "what they say then reaches the chart before it settles";
+const TABLE =
+  "a leader asks the table whether the event is admitted; the chart itself is never told";
+const OVERFLOW =
+  "after 16 MiB of events that nobody reads; " +
+  "src/server/requests/scheduler/limits.test.ts writes them";
+const QUIET =
+  "a role begins after the disk has settled, and this phase has asked it for nothing of the kind";
 
-const LISTS = "all servers have one list here; model-tests/simulator/growth.test.ts has servers whose lists differ";
+const LISTS =
+  "all servers have one list here; " +
+  "model-tests/simulator/growth.test.ts has servers whose lists differ";
 
 export const UNREACHABLE: Readonly<Record<string, Readonly<Record<string, string>>>> = {
   election: { " MEMBERSHIP_CHANGED#0": LISTS },
@@ -19,7 +28,8 @@ export const UNREACHABLE: Readonly<Record<string, Readonly<Record<string, string
     "settling LEADER_LOST#0": DETACHED,
     "settling SNAPSHOT_RECEIVED#0": DETACHED,
     "settling SNAPSHOT_TAKEN#0":
-      "a role that is cut off while a received tree is written does not wait for it: it recovers at once",
+      "a role that is cut off while a received tree is written does not wait for it: " +
+      "it recovers at once",
     "recovering LEARNER_LEFT#0": GONE,
     "looking LEARNER_LEFT#0": GONE,
     "settling QUORUM_LOST#0": "a leader counts its quorum on ticks, which end with its broadcast",
@@ -37,12 +47,14 @@ export const UNREACHABLE: Readonly<Record<string, Readonly<Record<string, string
   },
   "learner-handler": {
     "awaitingNewLeaderAck ACK#2":
-      "every zxid satisfies one of the two guards before it, as long as they are right: there so that a wrong one is noticed",
+      "every zxid satisfies one of the two guards before it, as long as they are right: " +
+      "there so that a wrong one is noticed",
   },
   "server-connection": {
     "established OVERFLOWED#0": OVERFLOW,
     "finishing OVERFLOWED#0": OVERFLOW,
     "draining OVERFLOWED#0": OVERFLOW,
-    "draining ENDED#0": "its session has forgotten a connection that drains: no second reason to end finds it",
+    "draining ENDED#0":
+      "its session has forgotten a connection that drains: no second reason to end finds it",
   },
 };

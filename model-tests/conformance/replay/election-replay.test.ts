@@ -20,9 +20,10 @@ describe("random runs of the model", () => {
     for (let seed = SEED; seed < SEED + WALKS; seed++) {
       const { steps, departedAt } = new ElectionReplay(model).run(randomTrace(model, seed, STEPS));
       const last = departedAt === null ? [] : steps.slice(-3);
-      expect(last, `TEST_SEED=${seed} REPLAY_WALKS=1 npx vitest run model-tests/conformance/replay/election`).toEqual(
-        [],
-      );
+      expect(
+        last,
+        `TEST_SEED=${seed} REPLAY_WALKS=1 npx vitest run model-tests/conformance/replay/election`,
+      ).toEqual([]);
     }
   });
 });

@@ -1,12 +1,16 @@
 /**
- * Replays a run of MC4 with real election roles (ElectionRole with its ElectionChannels). After each step, phase, round
- * and vote of every server and the messages in transit must be the same.
+ * Replays a run of MC4 with real election roles (ElectionRole with its ElectionChannels). After
+ * each step, phase, round and vote of every server and the messages in transit must be the same.
  */
 import type { Vote } from "../../../spec/vocabulary.ts";
 import { ElectionDecoder } from "../../../src/common/protocol/quorum/notification.ts";
 import type { TraceStep } from "../../checker/trace.ts";
 import { changesOf } from "../../checker/trace-changes.ts";
-import { type ElectionModel, type ElectionState, voteText } from "../../models/election/election-model.ts";
+import {
+  type ElectionModel,
+  type ElectionState,
+  voteText,
+} from "../../models/election/election-model.ts";
 import { actionOf } from "../../models/election/election-world.ts";
 import { ballotText } from "./real-ballots.ts";
 import { RealVoter } from "./real-voter.ts";
@@ -34,7 +38,10 @@ export class ElectionReplay {
       const state = this.#model.decode(step.words, undefined);
       if (step.action === null) this.#begin(state);
       const impossible = step.action === null ? null : this.#perform(step.action, state);
-      const differences = [...(impossible === null ? [] : [impossible]), ...this.#differences(state)];
+      const differences = [
+        ...(impossible === null ? [] : [impossible]),
+        ...this.#differences(state),
+      ];
       if (step.action === null && differences.length === 0) continue;
       const { text, facts } = changes[at - 1] ?? { text: "at the start", facts: [] };
       steps.push({
@@ -49,7 +56,9 @@ export class ElectionReplay {
 
   /** All running servers have started their election; then all channels opened. */
   #begin(state: ElectionState): void {
-    const awake = state.servers.filter(({ phase }) => phase !== "idle").map(({ self }) => self as number);
+    const awake = state.servers
+      .filter(({ phase }) => phase !== "idle")
+      .map(({ self }) => self as number);
     for (const id of awake) this.#start(id, state);
     for (const id of awake) for (const other of awake) if (other < id) this.#connect(id, other);
   }
@@ -90,7 +99,9 @@ export class ElectionReplay {
         if (bytes === undefined) return "nothing was said to it";
         this.#underWay.delete(`${peer} ${id}`);
         voter.hear(peer, bytes);
-        if (voter.outvoted && state.servers[server]?.phase === "looking") voter.look(lastZxid, currentEpoch);
+        if (voter.outvoted && state.servers[server]?.phase === "looking") {
+          voter.look(lastZxid, currentEpoch);
+        }
         return null;
       }
       case "Repeat":
@@ -150,14 +161,17 @@ export class ElectionReplay {
       );
     }
     const said = new Map(
-      this.#model.storyboard.channels(state).map(({ from, to, packets }) => [`${from + 1} ${to + 1}`, packets[0]]),
+      this.#model.storyboard
+        .channels(state)
+        .map(({ from, to, packets }) => [`${from + 1} ${to + 1}`, packets[0]]),
     );
-    for (const way of new Set([...said.keys(), ...this.#underWay.keys()]))
+    for (const way of new Set([...said.keys(), ...this.#underWay.keys()])) {
       compare(
         `what is said from ${way.replace(" ", " to ")}`,
         spoken(this.#underWay.get(way)),
         said.get(way) ?? "nothing",
       );
+    }
     return found;
   }
 }
@@ -172,5 +186,7 @@ function spoken(bytes: Buffer | undefined): string {
   const decoder = new ElectionDecoder("initiator");
   decoder.push(bytes);
   const message = decoder.next();
-  return message?.type === "NOTIFICATION" ? ballotText(message.notification) : "something that is no vote";
+  return message?.type === "NOTIFICATION"
+    ? ballotText(message.notification)
+    : "something that is no vote";
 }

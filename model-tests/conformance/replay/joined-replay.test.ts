@@ -2,7 +2,14 @@
 import { describe, expect, test, vi } from "vitest";
 import { randomTrace } from "../../checker/random-walk.ts";
 import { runMutant } from "../../checker/run-mutants.ts";
-import { BOTH, BREAK, CRASH, CRASH_AGAIN, LATE_WINNER, START } from "../../models/joined/joined-checks.ts";
+import {
+  BOTH,
+  BREAK,
+  CRASH,
+  CRASH_AGAIN,
+  LATE_WINNER,
+  START,
+} from "../../models/joined/joined-checks.ts";
 import { type JoinedModel, joinedModel } from "../../models/joined/joined-model.ts";
 import { JOINED_MUTANTS } from "../../mutants/joined-mutants.ts";
 import { replayJoined } from "./replay-file.ts";
@@ -14,23 +21,32 @@ const STEPS = 80;
 vi.setConfig({ testTimeout: 120_000 });
 
 describe("random runs of the model, from the first vote on", () => {
-  test.each(Object.entries({ START, LATE_WINNER, CRASH, CRASH_AGAIN, BREAK, BOTH }))("%s", (_name, bounds) => {
-    for (let seed = SEED; seed < SEED + WALKS; seed++) {
-      const model = joinedModel({ bounds, liveness: false });
-      const { steps, departedAt } = replayJoined(model, randomTrace(model, seed, STEPS));
-      const last = departedAt === null ? [] : steps.slice(-3);
-      expect(last, `TEST_SEED=${seed} REPLAY_WALKS=1 npx vitest run model-tests/conformance/replay/joined`).toEqual([]);
-    }
-  });
+  test.each(Object.entries({ START, LATE_WINNER, CRASH, CRASH_AGAIN, BREAK, BOTH }))(
+    "%s",
+    (_name, bounds) => {
+      for (let seed = SEED; seed < SEED + WALKS; seed++) {
+        const model = joinedModel({ bounds, liveness: false });
+        const { steps, departedAt } = replayJoined(model, randomTrace(model, seed, STEPS));
+        const last = departedAt === null ? [] : steps.slice(-3);
+        expect(
+          last,
+          `TEST_SEED=${seed} REPLAY_WALKS=1 npx vitest run model-tests/conformance/replay/joined`,
+        ).toEqual([]);
+      }
+    },
+  );
 });
 
 /** The model needs seconds to find it. */
 const SLOW = "M40 a server votes with its accepted epoch";
 
-test.each(JOINED_MUTANTS.filter(({ name }) => name !== SLOW))("$name: real servers leave its trace", async (mutant) => {
-  const { model, counterexample } = await runMutant(mutant);
-  const { steps, departedAt } = replayJoined(model as JoinedModel, counterexample?.trace ?? []);
-  expect(departedAt).not.toBeNull();
-  // The mutant changes or omits a notification, which shows in a vote.
-  expect(steps.at(-1)?.differences.some((text) => /vote: /.test(text))).toBe(true);
-});
+test.each(JOINED_MUTANTS.filter(({ name }) => name !== SLOW))(
+  "$name: real servers leave its trace",
+  async (mutant) => {
+    const { model, counterexample } = await runMutant(mutant);
+    const { steps, departedAt } = replayJoined(model as JoinedModel, counterexample?.trace ?? []);
+    expect(departedAt).not.toBeNull();
+    // The mutant changes or omits a notification, which shows in a vote.
+    expect(steps.at(-1)?.differences.some((text) => /vote: /.test(text))).toBe(true);
+  },
+);

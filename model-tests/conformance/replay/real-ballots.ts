@@ -1,9 +1,13 @@
 /**
- * Election messages between real servers in the form of the models: the last message from one server to another that
- * has not been delivered. After a crash, a server sends nothing until it restarts, and its channels are new then.
+ * Election messages between real servers in the form of the models: the last message from one
+ * server to another that has not been delivered. After a crash, a server sends nothing until it
+ * restarts, and its channels are new then.
  */
 import type { PeerState, Vote } from "../../../spec/vocabulary.ts";
-import { ElectionDecoder, type Notification } from "../../../src/common/protocol/quorum/notification.ts";
+import {
+  ElectionDecoder,
+  type Notification,
+} from "../../../src/common/protocol/quorum/notification.ts";
 import { voteText } from "../../models/election/election-model.ts";
 import type { RealMember } from "./real-member.ts";
 
@@ -27,8 +31,11 @@ export class RealBallots {
     const message = decoder.next();
     if (message?.type !== "NOTIFICATION") return;
     const silent = this.#silent.get(from);
-    if (silent !== undefined) silent.set(to, message.notification);
-    else this.#underWay.set(`${from} ${to}`, message.notification);
+    if (silent !== undefined) {
+      silent.set(to, message.notification);
+    } else {
+      this.#underWay.set(`${from} ${to}`, message.notification);
+    }
   }
 
   /** To be called before the server is restarted: its messages are held back from now on. */
@@ -86,5 +93,10 @@ export class RealBallots {
   }
 }
 
-export const ballotText = ({ state, vote }: { readonly state: PeerState; readonly vote: Vote }): string =>
-  `${state} ${voteText(vote)}`;
+export const ballotText = ({
+  state,
+  vote,
+}: {
+  readonly state: PeerState;
+  readonly vote: Vote;
+}): string => `${state} ${voteText(vote)}`;

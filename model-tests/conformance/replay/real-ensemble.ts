@@ -32,7 +32,9 @@ export class RealEnsemble {
     for (let id = 1; id <= servers; id++) {
       const lines = ["tickTime=2000", "dataDir=/data", "clientPort=2181", "preAllocSize=64"];
       lines.push("standaloneEnabled=false", "db.autocreate=false", ...config);
-      for (let other = 1; other <= servers; other++) lines.push(`server.${other}=s${other}:${QUORUM_PORT}:3888`);
+      for (let other = 1; other <= servers; other++) {
+        lines.push(`server.${other}=s${other}:${QUORUM_PORT}:3888`);
+      }
       this.members.push(new RealMember(id, servers, lines, disk()));
     }
   }
@@ -51,11 +53,16 @@ export class RealEnsemble {
 
   /** Whether this side has not noticed the end of the link yet. */
   hasEnded(link: RealLink, end: "learner" | "leader"): boolean {
-    const [own, other] = end === "leader" ? [link.leaderOpen, link.learnerOpen] : [link.learnerOpen, link.leaderOpen];
+    const [own, other] =
+      end === "leader" ? [link.leaderOpen, link.learnerOpen] : [link.learnerOpen, link.leaderOpen];
     return own && (this.#broken.has(link) || !other);
   }
 
-  deliver(link: RealLink, way: Direction, which: (parcel: Parcel) => boolean = () => true): boolean {
+  deliver(
+    link: RealLink,
+    way: Direction,
+    which: (parcel: Parcel) => boolean = () => true,
+  ): boolean {
     const { underWay } = link[way];
     const at = underWay.findIndex(which);
     const parcel = underWay[at];
@@ -73,11 +80,19 @@ export class RealEnsemble {
     if (end === "leader") {
       link.leaderOpen = false;
       link.up.underWay.length = 0;
-      this.member(link.leader).input({ type: "SOCKET_CLOSED", socket: link.leaderSocket, error: "reset" });
+      this.member(link.leader).input({
+        type: "SOCKET_CLOSED",
+        socket: link.leaderSocket,
+        error: "reset",
+      });
     } else {
       link.learnerOpen = false;
       link.down.underWay.length = 0;
-      this.member(link.learner).input({ type: "SOCKET_CLOSED", socket: link.learnerSocket, error: "reset" });
+      this.member(link.learner).input({
+        type: "SOCKET_CLOSED",
+        socket: link.learnerSocket,
+        error: "reset",
+      });
     }
   }
 
@@ -113,11 +128,17 @@ export class RealEnsemble {
     for (const [index, member] of this.members.entries()) {
       for (const effect of member.effects.splice(0)) {
         if (effect.type === "socket.write") {
-          if (!this.#isLink(index, effect.socket)) this.elsewhere(index, effect.socket, Buffer.from(effect.bytes));
-          else this.#wayOf(index, effect.socket)?.write(effect.bytes);
+          if (!this.#isLink(index, effect.socket)) {
+            this.elsewhere(index, effect.socket, Buffer.from(effect.bytes));
+          } else {
+            this.#wayOf(index, effect.socket)?.write(effect.bytes);
+          }
         } else if (effect.type === "socket.destroy" || effect.type === "socket.close") {
-          if (!this.#isLink(index, effect.socket)) this.elsewhere(index, effect.socket, null);
-          else this.#closedBy(index, effect.socket);
+          if (!this.#isLink(index, effect.socket)) {
+            this.elsewhere(index, effect.socket, null);
+          } else {
+            this.#closedBy(index, effect.socket);
+          }
         }
       }
     }
@@ -126,7 +147,11 @@ export class RealEnsemble {
   }
 
   /** Notifies the servers one by one that `leader` leads, until all serve. */
-  bringUp(leader: number, followers: readonly number[], isHeld?: (link: RealLink, parcel: Parcel) => boolean): void {
+  bringUp(
+    leader: number,
+    followers: readonly number[],
+    isHeld?: (link: RealLink, parcel: Parcel) => boolean,
+  ): void {
     const quorum = Math.floor(this.members.length / 2) + 1;
     for (const [at, index] of [leader, ...followers].entries()) {
       this.member(index).elect(leader + 1);
@@ -164,7 +189,8 @@ export class RealEnsemble {
   #isLink(server: number, socket: number): boolean {
     return this.links.some(
       ({ learner, leader, learnerSocket, leaderSocket }) =>
-        (learner === server && learnerSocket === socket) || (leader === server && leaderSocket === socket),
+        (learner === server && learnerSocket === socket) ||
+        (leader === server && leaderSocket === socket),
     );
   }
 

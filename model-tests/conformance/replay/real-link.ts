@@ -1,5 +1,6 @@
 /**
- * A learner's connection to its leader between two real servers. It delivers whole packets, one at a time on request.
+ * A learner's connection to its leader between two real servers. It delivers whole packets, one at
+ * a time on request.
  */
 import {
   PacketType,
@@ -25,7 +26,9 @@ export class LinkDirection {
   readonly #pings: boolean;
   #tree: { readonly loader: TreeLoader; readonly bytes: Buffer[] } | null = null;
 
-  /** `pings`: whether to keep pings. The Zab models have no pings, since time stands still there. */
+  /**
+   * `pings`: whether to keep pings. The Zab models have no pings, since time stands still there.
+   */
   constructor(pings: boolean) {
     this.#pings = pings;
   }
@@ -81,7 +84,13 @@ export class RealLink {
   learnerOpen = true;
   leaderOpen = true;
 
-  constructor(learner: number, leader: number, learnerSocket: number, leaderSocket: number, pings: boolean) {
+  constructor(
+    learner: number,
+    leader: number,
+    learnerSocket: number,
+    leaderSocket: number,
+    pings: boolean,
+  ) {
     this.up = new LinkDirection(pings);
     this.down = new LinkDirection(pings);
     this.learner = learner;

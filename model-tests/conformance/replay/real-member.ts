@@ -1,4 +1,7 @@
-/** One real server of an ensemble that follows a trace: converts the model's steps to inputs of the server. */
+/**
+ * One real server of an ensemble that follows a trace: converts the model's steps to inputs of the
+ * server.
+ */
 import type { ServerId, Vote, Zxid } from "../../../spec/vocabulary.ts";
 import type { DiskEffect } from "../../../src/common/io/disk-io.ts";
 import type { Effect } from "../../../src/common/io/inputs-and-effects.ts";
@@ -10,7 +13,10 @@ import {
   writeNotification,
 } from "../../../src/common/protocol/quorum/notification.ts";
 import { IDENTITY_FILE } from "../../../src/server/persistence/identity-file.ts";
-import { LOG_HEADER_BYTES, RECORD_HEAD_BYTES } from "../../../src/server/persistence/log/log-format.ts";
+import {
+  LOG_HEADER_BYTES,
+  RECORD_HEAD_BYTES,
+} from "../../../src/server/persistence/log/log-format.ts";
 import type { PeerChart } from "../../../src/server/replication/peer-chart.ts";
 import { Database } from "../../../src/server/tree/database.ts";
 import { type FakeDisk, LOSES_UNSYNCED } from "../../../src/testing/host/fake-disk.ts";
@@ -69,7 +75,10 @@ export class RealMember {
     return extentOf(this.#lone.server.database);
   }
 
-  #durable: { readonly answered: number; readonly extent: Extent | null } = { answered: -1, extent: null };
+  #durable: { readonly answered: number; readonly extent: Extent | null } = {
+    answered: -1,
+    extent: null,
+  };
 
   /** The state that it would load if its machine failed now; null if it could not start. */
   get durable(): Extent | null {
@@ -78,14 +87,17 @@ export class RealMember {
       const copy = disk.clone(LOSES_UNSYNCED);
       copy.crash();
       const recovered = StorageHarness.started(copy, { autoCreate: false, preAllocSizeBytes: 64 });
-      const extent = recovered.last("RECOVERED") === undefined ? null : extentOf(recovered.database);
+      const extent =
+        recovered.last("RECOVERED") === undefined ? null : extentOf(recovered.database);
       this.#durable = { answered, extent };
     }
     return this.#durable.extent;
   }
 
   /**
-   * Simulates a power failure: of the txns that were being written, the first `kept` are on the disk. @returns how many
+   * Simulates a power failure: of the txns that were being written, the first `kept` are on the
+   * disk.
+   * @returns how many
    * could be
    */
   crash(kept: number): number {
@@ -93,7 +105,11 @@ export class RealMember {
     const writing = underWay.find(isLogWrite);
     let written = 0;
     if (kept > 0 && writing !== undefined && writing.type === "disk.write") {
-      const { bytes, count } = firstRecords(Buffer.concat(writing.bytes), writing.offset === 0, kept);
+      const { bytes, count } = firstRecords(
+        Buffer.concat(writing.bytes),
+        writing.offset === 0,
+        kept,
+      );
       written = count;
       const { size: _, ...rest } = writing;
       disk.perform({ ...rest, bytes: [bytes], sync: true });
@@ -136,17 +152,21 @@ export class RealMember {
       const effects = lone.takeEffects();
       if (effects.length === 0) return;
       for (const effect of effects) {
-        if (effect.type === "process.exit") this.exited = true;
-        else if (effect.type === "socket.connect") {
+        if (effect.type === "process.exit") {
+          this.exited = true;
+        } else if (effect.type === "socket.connect") {
           const other = Number(effect.host.slice(1));
-          if (effect.port === QUORUM_PORT) this.dialled = { socket: effect.socket, leader: other };
-          else if (other < this.id) {
+          if (effect.port === QUORUM_PORT) {
+            this.dialled = { socket: effect.socket, leader: other };
+          } else if (other < this.id) {
             this.#channels.set(other, effect.socket);
             lone.input({ type: "SOCKET_CONNECTED", socket: effect.socket });
           }
         } else if (effect.type === "timer.set" && effect.id.endsWith(":history")) {
           lone.fire(effect.id);
-        } else this.effects.push(effect);
+        } else {
+          this.effects.push(effect);
+        }
       }
     }
   }
@@ -159,7 +179,10 @@ export class RealMember {
   #callFrom(other: number): void {
     const socket = this.#lone.accept("election");
     const hello = new JuteWriter(64);
-    writeInitialMessage(hello, { sid: other as ServerId, addresses: [`s${other}:${ELECTION_PORT}`] });
+    writeInitialMessage(hello, {
+      sid: other as ServerId,
+      addresses: [`s${other}:${ELECTION_PORT}`],
+    });
     this.#lone.data(socket, hello.take());
     this.#channels.set(other, socket);
     this.look();
@@ -198,7 +221,12 @@ export class RealMember {
     const chart = this.#lone.server.member.election?.chart;
     if (chart === undefined) return;
     const { initialVote, round } = chart.context;
-    const settled = { leader, zxid: Math.max(initialVote.zxid, 1), electionEpoch: round, peerEpoch: 1 } as Vote;
+    const settled = {
+      leader,
+      zxid: Math.max(initialVote.zxid, 1),
+      electionEpoch: round,
+      peerEpoch: 1,
+    } as Vote;
     for (let from = 1; from <= this.#servers; from++) {
       if (from === this.id) continue;
       const socket = this.#channels.get(from);
@@ -217,7 +245,9 @@ export class RealMember {
     const socket = this.#lone.accept("client");
     this.#lone.data(socket, connectFrame({ timeOut: 30_000 }));
     this.look();
-    const own = [...this.#lone.server.service.connections()].find((connection) => connection.socket === socket);
+    const own = [...this.#lone.server.service.connections()].find(
+      (connection) => connection.socket === socket,
+    );
     return own?.sessionId ?? 0n;
   }
 
@@ -229,7 +259,10 @@ export class RealMember {
   }
 
   /** Answers the disk operations that `which` selects until `done` returns true or none is left. */
-  answer(which: (effect: DiskEffect) => boolean, done: (lines: readonly Line[]) => boolean = () => false): void {
+  answer(
+    which: (effect: DiskEffect) => boolean,
+    done: (lines: readonly Line[]) => boolean = () => false,
+  ): void {
     this.#lone.takeLines();
     for (let i = 0; i < MOST_ANSWERS && !done(this.#lone.lines); i++) {
       if (!this.#lone.answer(which)) break;
@@ -244,13 +277,20 @@ export class RealMember {
 }
 
 const isAboutIdentity = (effect: DiskEffect): boolean =>
-  Object.values(effect).some((value) => typeof value === "string" && value.startsWith(IDENTITY_FILE));
-export const isLogWrite = (effect: DiskEffect): boolean => effect.type === "disk.write" && effect.area === "log";
+  Object.values(effect).some(
+    (value) => typeof value === "string" && value.startsWith(IDENTITY_FILE),
+  );
+export const isLogWrite = (effect: DiskEffect): boolean =>
+  effect.type === "disk.write" && effect.area === "log";
 export const isLogCut = (effect: DiskEffect): boolean =>
   effect.area === "log" && (effect.type === "disk.truncate" || effect.type === "disk.remove");
 
 /** The bytes of a group up to the end of its first `most` records. */
-function firstRecords(bytes: Buffer, withHeader: boolean, most: number): { bytes: Buffer; count: number } {
+function firstRecords(
+  bytes: Buffer,
+  withHeader: boolean,
+  most: number,
+): { bytes: Buffer; count: number } {
   let at = withHeader ? LOG_HEADER_BYTES : 0;
   let count = 0;
   while (count < most && at + RECORD_HEAD_BYTES <= bytes.length) {
@@ -263,8 +303,8 @@ function firstRecords(bytes: Buffer, withHeader: boolean, most: number): { bytes
 }
 
 /**
- * The size of a tree and its last zxid. Each txn of a replayed trace creates a session, or a znode before the trace
- * began.
+ * The size of a tree and its last zxid. Each txn of a replayed trace creates a session, or a znode
+ * before the trace began.
  */
 export interface Extent {
   readonly last: Zxid;

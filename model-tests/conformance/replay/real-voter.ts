@@ -5,9 +5,16 @@ import { Timers } from "../../../src/common/io/timers.ts";
 import { JuteWriter } from "../../../src/common/protocol/jute/jute-writer.ts";
 import { writeInitialMessage } from "../../../src/common/protocol/quorum/notification.ts";
 import type { ElectionRole } from "../../../src/server/replication/election/election-role.ts";
-import { type Electorate, IsolatedElectionRole, peerAt } from "../paths/rigs/isolated-election-role.ts";
+import {
+  type Electorate,
+  IsolatedElectionRole,
+  peerAt,
+} from "../paths/rigs/isolated-election-role.ts";
 
-/** Whether a message is a server's introduction, which begins with a negative number, or a notification. */
+/**
+ * Whether a message is a server's introduction, which begins with a negative number, or a
+ * notification.
+ */
 const isIntroduction = (bytes: Buffer): boolean => bytes.readInt32BE(0) < 0;
 
 export class RealVoter {
@@ -29,7 +36,9 @@ export class RealVoter {
     this.#said = said;
     this.#voice = new IsolatedElectionRole(electorate, {
       effects: () => this.#effects,
-      timers: new Timers((id, delayMs) => void (delayMs === null ? this.#timers.delete(id) : this.#timers.add(id))),
+      timers: new Timers(
+        (id, delayMs) => void (delayMs === null ? this.#timers.delete(id) : this.#timers.add(id)),
+      ),
       unexpected: () => {},
       elected: () => {},
       outvoted: () => {
@@ -43,7 +52,11 @@ export class RealVoter {
 
   get ballot(): { readonly phase: string; readonly round: number; readonly vote: Vote } {
     const { context } = this.#voice.role.chart;
-    return { phase: electionPhase(this.#voice.role.chart), round: context.round, vote: context.proposal };
+    return {
+      phase: electionPhase(this.#voice.role.chart),
+      round: context.round,
+      vote: context.proposal,
+    };
   }
 
   look(zxid: Zxid, epoch: Epoch): void {
@@ -74,8 +87,8 @@ export class RealVoter {
   }
 
   /**
-   * Its connection to a server with a smaller id succeeds. If it still considers an old channel open, the peer must
-   * connect first.
+   * Its connection to a server with a smaller id succeeds. If it still considers an old channel
+   * open, the peer must connect first.
    */
   reach(peer: number): void {
     if (this.#channels.has(peer)) this.#introduce(peer);
@@ -125,7 +138,9 @@ export class RealVoter {
     for (const effect of this.#effects.splice(0)) {
       if (effect.type === "socket.connect") this.#dialled.set(peerAt(effect.host), effect.socket);
       if (effect.type !== "socket.write" || isIntroduction(effect.bytes)) continue;
-      for (const [peer, socket] of this.#channels) if (socket === effect.socket) this.#said(peer, effect.bytes);
+      for (const [peer, socket] of this.#channels) {
+        if (socket === effect.socket) this.#said(peer, effect.bytes);
+      }
     }
   }
 }

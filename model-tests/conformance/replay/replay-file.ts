@@ -1,4 +1,7 @@
-/** Reads a replay file (written by `npm run check:model -- … --diagrams DIR`) and replays it on real servers. */
+/**
+ * Reads a replay file (written by `npm run check:model -- … --diagrams DIR`) and replays it on real
+ * servers.
+ */
 
 import { formatRow } from "../../../src/cli/table.ts";
 import type { Model } from "../../checker/model.ts";
@@ -17,22 +20,36 @@ export interface Replayed extends ReplayResult {
   readonly isMutant: boolean;
 }
 
-export async function replayFile({ check: title, property, kind, ordinals }: ReplayFile): Promise<Replayed> {
+export async function replayFile({
+  check: title,
+  property,
+  kind,
+  ordinals,
+}: ReplayFile): Promise<Replayed> {
   const named = (name: string): boolean => title === name || title.startsWith(`${name} `);
-  const mutant = MUTANTS.filter(({ name }) => named(name)).sort((a, b) => b.name.length - a.name.length)[0];
-  const check = mutant ?? CHECKS.filter(({ name }) => named(name)).sort((a, b) => b.name.length - a.name.length)[0];
-  if (check === undefined) throw new ReplayError(`There is neither a check nor a mutant for "${title}".`);
+  const mutant = MUTANTS.filter(({ name }) => named(name)).sort(
+    (a, b) => b.name.length - a.name.length,
+  )[0];
+  const check =
+    mutant ??
+    CHECKS.filter(({ name }) => named(name)).sort((a, b) => b.name.length - a.name.length)[0];
+  if (check === undefined) {
+    throw new ReplayError(`There is neither a check nor a mutant for "${title}".`);
+  }
   const model = await check.load();
   const result = runReal(model, check.bounds, ordinals);
   return { ...result, name: check.name, property, kind, isMutant: mutant !== undefined };
 }
 
 function runReal(model: Model<unknown>, bounds: string, ordinals: readonly number[]): ReplayResult {
-  if ("elects" in model) return new ElectionReplay(model as ElectionModel).run(traceOf(model, ordinals));
+  if ("elects" in model) {
+    return new ElectionReplay(model as ElectionModel).run(traceOf(model, ordinals));
+  }
   if ("joined" in model) return replayJoined(model as JoinedModel, traceOf(model, ordinals));
   if (model.name !== "zab") {
     throw new ReplayError(
-      `The steps of model ${model.name} are not those of real servers: only those of Zab and its election are.`,
+      `The steps of model ${model.name} are not those of real servers: ` +
+        "only those of Zab and its election are.",
     );
   }
   return new ZabReplay(realBounds(bounds)).run(model, traceOf(model, ordinals));
@@ -56,11 +73,15 @@ export function replayLines(replayed: Replayed): string[] {
 function verdictOf({ property, kind, isMutant, steps, departedAt }: Replayed): string {
   const whose = isMutant ? "the mutant" : "the model";
   if (departedAt !== null) {
-    return `the real servers depart from ${whose} at step ${departedAt + 1}: "${property}" does not fail on them by this trace.`;
+    return (
+      `the real servers depart from ${whose} at step ${departedAt + 1}: ` +
+      `"${property}" does not fail on them by this trace.`
+    );
   }
   const did = `the real servers did all ${steps.length} steps as ${whose} does`;
   return kind === "reachable"
-    ? `${did}. That "${property}" cannot be reached from there is what comes after them, and is not replayed.`
+    ? `${did}. That "${property}" cannot be reached from there is what comes after them, ` +
+        "and is not replayed."
     : `${did}: "${property}" fails on them too.`;
 }
 

@@ -1,6 +1,6 @@
 /**
- * Compares the model checker's ensemble with real servers step by step. Both use the same roles; the comparison
- * verifies the model's disk, links and elections.
+ * Compares the model checker's ensemble with real servers step by step. Both use the same roles;
+ * the comparison verifies the model's disk, links and elections.
  */
 import { afterEach, describe, expect, test, vi } from "vitest";
 import { PacketType } from "../../../src/common/protocol/quorum/quorum-packet.ts";
@@ -36,14 +36,22 @@ describe("random runs of the model with crashes, broken links and new leaders", 
     for (let seed = SEED; seed < SEED + WALKS; seed++) {
       const { steps, departedAt } = walked(bounds, seed);
       const last = departedAt === null ? [] : steps.slice(-3);
-      expect(last, `TEST_SEED=${seed} REPLAY_WALKS=1 npx vitest run model-tests/conformance/replay`).toEqual([]);
+      expect(
+        last,
+        `TEST_SEED=${seed} REPLAY_WALKS=1 npx vitest run model-tests/conformance/replay`,
+      ).toEqual([]);
     }
   });
 
   test("a server that reports another history than it has is detected", () => {
     // Changed in the real link, because the model uses the same roles.
     const { send } = PacketLink.prototype;
-    vi.spyOn(PacketLink.prototype, "send").mockImplementation(function (this: PacketLink, type, zxid, ...more) {
+    vi.spyOn(PacketLink.prototype, "send").mockImplementation(function (
+      this: PacketLink,
+      type,
+      zxid,
+      ...more
+    ) {
       send.call(this, type, type === PacketType.ACKEPOCH ? zxid + 1 : zxid, ...more);
     });
     const departed = Array.from({ length: 4 }, (_, i) => walked(MC1_SLICE, 1 + i).departedAt);
@@ -70,8 +78,8 @@ describe("a mutant's counterexample", () => {
   });
 
   test("an unknown name, or a model without servers, is reported", async () => {
-    await expect(replayFile({ check: "no such thing", property: "x", kind: "always", ordinals: [0] })).rejects.toThrow(
-      ReplayError,
-    );
+    await expect(
+      replayFile({ check: "no such thing", property: "x", kind: "always", ordinals: [0] }),
+    ).rejects.toThrow(ReplayError);
   });
 });

@@ -46,8 +46,9 @@ export function differences<State>(
       const numbers = [...values.values()];
       const applied = [...member.sessions].map((session) => values.get(session) ?? 0).sort();
       const modelled = tree.map(([, value]) => value).filter((value) => numbers.includes(value));
-      if (`${applied}` !== `${modelled.sort()}`)
+      if (`${applied}` !== `${modelled.sort()}`) {
         found.push(`${name} has applied writes [${applied}], not [${modelled}]`);
+      }
     }
     const sent = member.window.map(formatZxid).join(" ");
     const sendable = window.map(([zxid]) => formatZxid(zxid)).join(" ");
@@ -66,7 +67,9 @@ export function differences<State>(
     const modelled = packets
       .map((text) => (text.startsWith("tree") ? "SNAPSHOT" : text.replace(/\(.*$/, "")))
       .join(" ");
-    if (real !== modelled) found.push(`s${from + 1}→s${to + 1} carries [${real}], not [${modelled}]`);
+    if (real !== modelled) {
+      found.push(`s${from + 1}→s${to + 1} carries [${real}], not [${modelled}]`);
+    }
   }
   return ballots === null ? found : [...found, ...otherVotes(model, state, members, ballots)];
 }
@@ -87,15 +90,19 @@ function otherVotes<State>(
     const modelled = facts.get(`s${to + 1}.vote`);
     if (real !== modelled) found.push(`s${to + 1}'s vote: ${real}, not ${modelled}`);
     for (const from of ballots.isRunning(to) ? members.keys() : []) {
-      const [ballot = null] = said.find((channel) => channel.from === from && channel.to === to)?.packets ?? [];
+      const [ballot = null] =
+        said.find((channel) => channel.from === from && channel.to === to)?.packets ?? [];
       const own = ballots.underWay(from, to);
-      if (own !== ballot) found.push(`s${from + 1}→s${to + 1} says ${own ?? "nothing"}, not ${ballot ?? "nothing"}`);
+      if (own !== ballot) {
+        found.push(`s${from + 1}→s${to + 1} says ${own ?? "nothing"}, not ${ballot ?? "nothing"}`);
+      }
     }
   }
   return found;
 }
 
-const isBallot = (packet: string): boolean => /^(LOOKING|FOLLOWING|LEADING|OBSERVING) /.test(packet);
+const isBallot = (packet: string): boolean =>
+  /^(LOOKING|FOLLOWING|LEADING|OBSERVING) /.test(packet);
 
 /** An empty history ends at zero, or at NO_ZXID if the disk was emptied. */
 const lastOf = (history: History, real: Extent | null): Zxid =>
@@ -105,14 +112,18 @@ const textOf = (extent: Extent | null): string =>
   extent === null ? "of no use" : `${extent.txns} txns up to ${formatZxid(extent.last)}`;
 
 /**
- * Each of two servers may follow the other in turn, so packets between them are listed whatever their roles. Without
- * votes.
+ * Each of two servers may follow the other in turn, so packets between them are listed whatever
+ * their roles. Without votes.
  */
 export function channelsOf<State>(model: Model<State>, state: State): ChannelPicture[] {
   const pairs = new Map<string, ChannelPicture>();
   for (const { from, to, packets } of model.storyboard.channels(state)) {
     const known = pairs.get(`${from} ${to}`)?.packets ?? [];
-    pairs.set(`${from} ${to}`, { from, to, packets: [...known, ...packets.filter((packet) => !isBallot(packet))] });
+    pairs.set(`${from} ${to}`, {
+      from,
+      to,
+      packets: [...known, ...packets.filter((packet) => !isBallot(packet))],
+    });
   }
   return [...pairs.values()];
 }

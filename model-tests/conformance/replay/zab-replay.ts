@@ -1,6 +1,7 @@
 /**
- * Replays a run of the Zab model on real servers: each of the model's steps is an input to one of them. After each
- * step, both must agree about states, epochs on disk, the tree, and packets in transit.
+ * Replays a run of the Zab model on real servers: each of the model's steps is an input to one of
+ * them. After each step, both must agree about states, epochs on disk, the tree, and packets in
+ * transit.
  */
 
 import { peerStates } from "../../../spec/peer/peer.machine.ts";
@@ -53,9 +54,12 @@ export interface RealBounds {
   readonly serving: number;
 }
 
-/** Parses the text "N=3, 1 txns, …, 2 txns before, 3 serve, commitLog 1" (models/zab/zab-model.ts). */
+/**
+ * Parses the text "N=3, 1 txns, …, 2 txns before, 3 serve, commitLog 1" (models/zab/zab-model.ts).
+ */
 export function realBounds(text: string): RealBounds {
-  const number = (pattern: RegExp, otherwise: number): number => Number(pattern.exec(text)?.[1] ?? otherwise);
+  const number = (pattern: RegExp, otherwise: number): number =>
+    Number(pattern.exec(text)?.[1] ?? otherwise);
   return {
     servers: number(/N=(\d+)/, 3),
     history: number(/(\d+) txns before/, 0),
@@ -74,12 +78,16 @@ export class ZabReplay {
   #prompt = false;
 
   /** `votes`: set if the servers elect by themselves. */
-  constructor({ servers, history, committedLog, serving }: RealBounds, votes: VoteBounds | null = null) {
+  constructor(
+    { servers, history, committedLog, serving }: RealBounds,
+    votes: VoteBounds | null = null,
+  ) {
     const config = ["initLimit=5", "syncLimit=2", `commitLogCount=${committedLog}`];
     const ballots = votes === null ? null : new RealBallots(() => this.#ensemble.members);
     this.#ballots = ballots;
-    this.#ensemble = new RealEnsemble({ servers, config, disk: () => initialDisk(history) }, (...said) =>
-      ballots?.said(...said),
+    this.#ensemble = new RealEnsemble(
+      { servers, config, disk: () => initialDisk(history) },
+      (...said) => ballots?.said(...said),
     );
     if (ballots === null) {
       if (serving > 0) this.#ensemble.bringUp(0, [...this.#members.keys()].slice(1, serving));
@@ -115,7 +123,10 @@ export class ZabReplay {
       const impossible = this.#perform(step.action as number);
       this.#align(model, step);
       if (this.#prompt) this.#hearAtOnce();
-      const differences = [...(impossible === null ? [] : [impossible]), ...this.#differences(model, step)];
+      const differences = [
+        ...(impossible === null ? [] : [impossible]),
+        ...this.#differences(model, step),
+      ];
       steps.push({ text, changed: told.join("; "), differences });
       if (differences.length > 0) {
         departedAt = at;
@@ -164,10 +175,17 @@ export class ZabReplay {
         return this.#connect(server);
       case "give up connecting":
         while (peerStates.hasTag(member.path, "unconnected")) {
-          if (!peerStates.hasTag(member.path, "dialing")) member.fire("peer:xstate.after.connectRetry");
-          else if (member.dialled !== null) {
-            member.input({ type: "SOCKET_CLOSED", socket: member.dialled.socket, error: "refused" });
-          } else break;
+          if (!peerStates.hasTag(member.path, "dialing")) {
+            member.fire("peer:xstate.after.connectRetry");
+          } else if (member.dialled !== null) {
+            member.input({
+              type: "SOCKET_CLOSED",
+              socket: member.dialled.socket,
+              error: "refused",
+            });
+          } else {
+            break;
+          }
         }
         return this.#gather();
       case "log synced":
@@ -177,7 +195,10 @@ export class ZabReplay {
         return this.#gather();
       case "epoch written":
         member.answer(
-          (effect) => ("file" in effect ? effect.file : "from" in effect ? effect.from : "").includes("Epoch"),
+          (effect) =>
+            ("file" in effect ? effect.file : "from" in effect ? effect.from : "").includes(
+              "Epoch",
+            ),
           (lines) => lines.some(([, what, fact]) => what === "disk" && fact === "EPOCH_WRITTEN"),
         );
         return this.#gather();
@@ -199,7 +220,9 @@ export class ZabReplay {
       case "reconfig timer":
         return "the configuration of these servers does not change";
       case "leader loses patience":
-        return member.fire("peer:xstate.after.initLimit") ? this.#gather() : "its timer does not run";
+        return member.fire("peer:xstate.after.initLimit")
+          ? this.#gather()
+          : "its timer does not run";
       case "leader takes":
         return this.#takes(peer, server, "up");
       case "learner takes":
@@ -222,9 +245,13 @@ export class ZabReplay {
       case "hear":
         return this.#ballots?.hears(server, peer) ?? this.#gather();
       case "repeat":
-        return member.fire("election:xstate.after.interval") ? this.#gather() : "it has nothing to repeat";
+        return member.fire("election:xstate.after.interval")
+          ? this.#gather()
+          : "it has nothing to repeat";
       case "wait's end":
-        return member.fire("election:xstate.after.finalizeWait") ? this.#gather() : "it does not wait";
+        return member.fire("election:xstate.after.finalizeWait")
+          ? this.#gather()
+          : "it does not wait";
     }
   }
 
@@ -232,17 +259,26 @@ export class ZabReplay {
     const { underWay } = member.world;
     const taken = (lines: readonly (readonly unknown[])[]) =>
       lines.some(([, what, fact]) => what === "disk" && fact === "SNAPSHOT_TAKEN");
-    if (underWay.some(isLogCut)) member.answer(isLogCut);
-    else member.answer(() => true, taken);
+    if (underWay.some(isLogCut)) {
+      member.answer(isLogCut);
+    } else {
+      member.answer(() => true, taken);
+    }
   }
 
   #takes(learner: number, leader: number, way: Direction): string | null {
-    const delivered = this.#ensemble.between(learner, leader).some((link) => this.#ensemble.deliver(link, way));
-    return delivered ? this.#gather() : `nothing is under way from ${way === "up" ? "the learner" : "the leader"}`;
+    const delivered = this.#ensemble
+      .between(learner, leader)
+      .some((link) => this.#ensemble.deliver(link, way));
+    return delivered
+      ? this.#gather()
+      : `nothing is under way from ${way === "up" ? "the learner" : "the leader"}`;
   }
 
   #notices(learner: number, leader: number, end: "learner" | "leader"): string | null {
-    const ended = this.#ensemble.between(learner, leader).find((link) => this.#ensemble.hasEnded(link, end));
+    const ended = this.#ensemble
+      .between(learner, leader)
+      .find((link) => this.#ensemble.hasEnded(link, end));
     if (ended === undefined) return "no link between the two has ended";
     this.#ensemble.close(ended, end);
     return this.#gather();
@@ -258,7 +294,9 @@ export class ZabReplay {
     }
     const written = member.crash(kept);
     this.#gather();
-    return written < kept ? `${kept} txns were kept, but only ${written} had been handed to the disk` : null;
+    return written < kept
+      ? `${kept} txns were kept, but only ${written} had been handed to the disk`
+      : null;
   }
 
   #connect(learner: number): string | null {
@@ -287,8 +325,8 @@ export class ZabReplay {
   }
 
   /**
-   * Executes what the model includes in a step: connections that open at once, packets that are received at once, and
-   * pending disk operations.
+   * Executes what the model includes in a step: connections that open at once, packets that are
+   * received at once, and pending disk operations.
    */
   #align<State>(model: Model<State>, step: TraceStep): void {
     const state = model.decode(step.words, undefined);
@@ -300,15 +338,24 @@ export class ZabReplay {
         const wanted = facts.get(`s${index + 1}`) ?? "";
         const { path } = member;
         if (path === wanted) continue;
-        if (peerStates.hasTag(path, "dialing") && member.dialled !== null) this.#connect(index);
-        else if (path === "settling" || path === "recovering") member.answerAll();
-        else continue;
+        if (peerStates.hasTag(path, "dialing") && member.dialled !== null) {
+          this.#connect(index);
+        } else if (path === "settling" || path === "recovering") {
+          member.answerAll();
+        } else {
+          continue;
+        }
         this.#gather();
         moved = true;
       }
       for (const { from, to, packets } of channelsOf(model, state)) {
         moved =
-          this.#alignWay(from, to, packets.length, kind === "cut" || kind === "crash" || kind === "wipe") || moved;
+          this.#alignWay(
+            from,
+            to,
+            packets.length,
+            kind === "cut" || kind === "crash" || kind === "wipe",
+          ) || moved;
       }
       if (!moved && !this.#alignEnds(facts)) return;
     }
@@ -322,7 +369,9 @@ export class ZabReplay {
       const known = facts.get(`s${link.leader + 1}.learners`)?.split(" ") ?? [];
       const isSame = ({ learner, leader, leaderOpen }: RealLink) =>
         leaderOpen && learner === link.learner && leader === link.leader;
-      return links.filter(isSame).length > known.filter((name) => name === `s${link.learner + 1}`).length;
+      return (
+        links.filter(isSame).length > known.filter((name) => name === `s${link.learner + 1}`).length
+      );
     });
     if (ended === undefined) return false;
     this.#ensemble.close(ended, "leader");
@@ -341,7 +390,9 @@ export class ZabReplay {
     const total = () => ways.reduce((sum, [link, way]) => sum + link[way].underWay.length, 0);
     if (total() <= count) return false;
     if (drops) {
-      for (const [link, way] of [...ways].reverse()) while (total() > count && link[way].underWay.pop() !== undefined);
+      for (const [link, way] of [...ways].reverse()) {
+        while (total() > count && link[way].underWay.pop() !== undefined);
+      }
       return false;
     }
     const next = ways.find(([link, way]) => link[way].underWay.length > 0);
@@ -353,7 +404,9 @@ export class ZabReplay {
 }
 
 function initialDisk(history: number): FakeDisk {
-  if (history > 0) return diskWith({ txns: history, acceptedEpoch: 1 as Epoch, currentEpoch: 1 as Epoch });
+  if (history > 0) {
+    return diskWith({ txns: history, acceptedEpoch: 1 as Epoch, currentEpoch: 1 as Epoch });
+  }
   const disk = diskWith(EMPTY);
   disk.put("data", "initialize", Buffer.alloc(0));
   return disk;

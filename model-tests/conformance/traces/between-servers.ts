@@ -1,6 +1,6 @@
 /**
- * Compares the traces of different servers: every packet and vote that one received must have been sent by the other,
- * and an epoch has only one leader. Servers without a trace are ignored.
+ * Compares the traces of different servers: every packet and vote that one received must have been
+ * sent by the other, and an epoch has only one leader. Servers without a trace are ignored.
  */
 import { formatZxid, type Zxid } from "../../../spec/vocabulary.ts";
 import { TraceRefused } from "./violation.ts";
@@ -22,7 +22,10 @@ export class CrossServerCheck {
   readonly #received = new Map<string, Received>();
   readonly #votesSent = new Set<string>();
   readonly #votesReceived = new Map<string, { from: number; file: string; line: number }>();
-  readonly #leaders = new Map<number, { readonly self: number; readonly file: string; readonly line: number }>();
+  readonly #leaders = new Map<
+    number,
+    { readonly self: number; readonly file: string; readonly line: number }
+  >();
 
   traced(self: number): void {
     this.#traced.add(self);
@@ -32,11 +35,21 @@ export class CrossServerCheck {
     if (ANONYMOUS.has(packet)) return;
     const key = `${from}>${to} ${packet}`;
     const zxids = this.#sent.get(key);
-    if (zxids === undefined) this.#sent.set(key, new Set([zxid]));
-    else zxids.add(zxid);
+    if (zxids === undefined) {
+      this.#sent.set(key, new Set([zxid]));
+    } else {
+      zxids.add(zxid);
+    }
   }
 
-  received(from: number, to: number, packet: string, zxid: number, file: string, line: number): void {
+  received(
+    from: number,
+    to: number,
+    packet: string,
+    zxid: number,
+    file: string,
+    line: number,
+  ): void {
     if (ANONYMOUS.has(packet)) return;
     const key = `${from}>${to} ${packet}`;
     let received = this.#received.get(key);
@@ -57,7 +70,10 @@ export class CrossServerCheck {
     if (!this.#votesReceived.has(key)) this.#votesReceived.set(key, { from, file, line });
   }
 
-  /** The server is the established leader of an epoch (Leadership 2: there is at most one per epoch). */
+  /**
+   * The server is the established leader of an epoch (Leadership 2: there is at most one per
+   * epoch).
+   */
   leads(self: number, epoch: number, file: string, line: number): void {
     const known = this.#leaders.get(epoch);
     if (known !== undefined) {
@@ -72,7 +88,10 @@ export class CrossServerCheck {
     this.#leaders.set(epoch, { self, file, line });
   }
 
-  /** Called after all traces were read: compares received with sent messages. @throws TraceRefused */
+  /**
+   * Called after all traces were read: compares received with sent messages.
+   * @throws TraceRefused
+   */
   finish(): void {
     for (const [key, { from, what, file, zxids, lines }] of this.#received) {
       if (!this.#traced.has(from)) continue;
@@ -88,8 +107,13 @@ export class CrossServerCheck {
       });
     }
     for (const [vote, { from, file, line }] of this.#votesReceived) {
-      if (!this.#traced.has(from) || this.#votesSent.has(vote) || this.#votesSent.has(vote.replace(/>\d+/, ">any")))
+      if (
+        !this.#traced.has(from) ||
+        this.#votesSent.has(vote) ||
+        this.#votesSent.has(vote.replace(/>\d+/, ">any"))
+      ) {
         continue;
+      }
       throw new TraceRefused({
         rule: "sent",
         file,

@@ -1,13 +1,14 @@
 /**
- * Checks that facts have causes: an event of a chart (an epoch is written, a learner has joined) requires a preceding
- * event with exactly the same data. Each cause can be used once.
+ * Checks that facts have causes: an event of a chart (an epoch is written, a learner has joined)
+ * requires a preceding event with exactly the same data. Each cause can be used once.
  */
 
 import type { TracedEvent } from "../../../src/common/telemetry/trace.schema.ts";
 import type { AskedEffect } from "./chart-replay.ts";
 
 /** A fact as a string: its type and identifying data. */
-export const factOf = (type: string, ...details: readonly unknown[]): string => `${type} ${details.join(" ")}`.trim();
+export const factOf = (type: string, ...details: readonly unknown[]): string =>
+  `${type} ${details.join(" ")}`.trim();
 
 export class Causes {
   readonly #waiting = new Map<string, number>();
@@ -20,8 +21,11 @@ export class Causes {
   take(fact: string): boolean {
     const count = this.#waiting.get(fact) ?? 0;
     if (count === 0) return false;
-    if (count === 1) this.#waiting.delete(fact);
-    else this.#waiting.set(fact, count - 1);
+    if (count === 1) {
+      this.#waiting.delete(fact);
+    } else {
+      this.#waiting.set(fact, count - 1);
+    }
     return true;
   }
 }
@@ -34,7 +38,12 @@ export function effected(effect: AskedEffect, sid: unknown): string | null {
     case "currentEpoch.write":
       return factOf("disk EPOCH_WRITTEN", "currentEpoch", effect["epoch"]);
     case "recovery.recovered":
-      return factOf("disk RECOVERED", effect["lastZxid"], effect["currentEpoch"], effect["acceptedEpoch"]);
+      return factOf(
+        "disk RECOVERED",
+        effect["lastZxid"],
+        effect["currentEpoch"],
+        effect["acceptedEpoch"],
+      );
     case "snapshot.receive":
       return factOf("SNAPSHOT_RECEIVED", effect["zxid"]);
     case "election.start":

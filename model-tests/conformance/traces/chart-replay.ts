@@ -1,8 +1,17 @@
-/** A production chart that is driven by recorded events. Provides the effects of each step and counts transitions. */
+/**
+ * A production chart that is driven by recorded events. Provides the effects of each step and
+ * counts transitions.
+ */
 import type { AnyMachineSnapshot, AnyStateMachine, EventObject } from "xstate";
 import type { StateOf, TagOf } from "../../../spec/chart-states.ts";
 import { charts } from "../../../spec/charts.ts";
-import { effectsIn, initialStep, type Step, step, watchTransitions } from "../../../src/common/charts/chart-step.ts";
+import {
+  effectsIn,
+  initialStep,
+  type Step,
+  step,
+  watchTransitions,
+} from "../../../src/common/charts/chart-step.ts";
 import { type Configuration, compileHotTable } from "../../../src/common/charts/hot-table.ts";
 import { ChartCoverage } from "../../checker/chart-coverage.ts";
 
@@ -11,7 +20,9 @@ export interface AskedEffect {
   readonly [key: string]: unknown;
 }
 
-const machines: ReadonlyMap<string, AnyStateMachine> = new Map(charts.map(({ machine }) => [machine.id, machine]));
+const machines: ReadonlyMap<string, AnyStateMachine> = new Map(
+  charts.map(({ machine }) => [machine.id, machine]),
+);
 
 /** How often each transition of each chart was taken. */
 export class ReplayCoverage {
@@ -19,7 +30,10 @@ export class ReplayCoverage {
     [...machines.values()].map((machine) => [machine.id, new ChartCoverage(machine)]),
   );
   /** Hot events by configuration and type: counted here and added to the coverage at the end. */
-  readonly #hot = new Map<Configuration, Map<string, { snapshot: AnyMachineSnapshot; count: number }>>();
+  readonly #hot = new Map<
+    Configuration,
+    Map<string, { snapshot: AnyMachineSnapshot; count: number }>
+  >();
 
   /** Counts while `run` is executing. */
   during<T>(run: () => T): T {
@@ -41,8 +55,11 @@ export class ReplayCoverage {
       this.#hot.set(configuration, byType);
     }
     const known = byType.get(type);
-    if (known === undefined) byType.set(type, { snapshot, count: 1 });
-    else known.count++;
+    if (known === undefined) {
+      byType.set(type, { snapshot, count: 1 });
+    } else {
+      known.count++;
+    }
   }
 
   /** Chart → transition ("path EVENT#index", as in the diagrams) → count. */
@@ -126,7 +143,11 @@ export class ChartReplay<M extends AnyStateMachine = AnyStateMachine> {
   #perform({ actions }: Step<AnyStateMachine>): void {
     for (const { type, params } of actions) {
       if (type === "xstate.raise") {
-        const { event, id, delay } = params as unknown as { event: EventObject; id: string; delay: number | undefined };
+        const { event, id, delay } = params as unknown as {
+          event: EventObject;
+          id: string;
+          delay: number | undefined;
+        };
         if (delay !== undefined) this.#armed.set(id, event.type);
       } else if (type === "xstate.cancel") {
         this.#armed.delete((params as unknown as { sendId: string }).sendId);

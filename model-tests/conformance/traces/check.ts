@@ -1,4 +1,7 @@
-/** Checks the traces of one ensemble: each server's lives in sequence, then the messages between servers. */
+/**
+ * Checks the traces of one ensemble: each server's lives in sequence, then the messages between
+ * servers.
+ */
 
 import { decodeJson } from "../../../src/cli/json-files.ts";
 import { FileFormatError } from "../../../src/common/errors.ts";
@@ -24,7 +27,10 @@ export interface TraceVerdict {
   readonly violation: Violation | null;
 }
 
-export function checkTraces(sources: Iterable<TraceSource>, coverage = new ReplayCoverage()): TraceVerdict {
+export function checkTraces(
+  sources: Iterable<TraceSource>,
+  coverage = new ReplayCoverage(),
+): TraceVerdict {
   const crossing = new CrossServerCheck();
   const counts = { lines: 0, servers: 0, lives: 0 };
   try {
@@ -87,10 +93,22 @@ function parsed(text: string, file: string, at: number): TraceLine {
     return [line[0], line[1], line[2], COMMITS_OF_RECONFIG[line[3]] ?? line[3], line[4]];
   } catch (error) {
     if (!(error instanceof FileFormatError)) throw error;
-    return refuse("readable", file, at, `${text.slice(0, 200)} (${error.detail})`, "values that its kind can have");
+    return refuse(
+      "readable",
+      file,
+      at,
+      `${text.slice(0, 200)} (${error.detail})`,
+      "values that its kind can have",
+    );
   }
 }
 
-function refuse(rule: "readable" | "numbered", file: string, line: number, found: string, expected: string): never {
+function refuse(
+  rule: "readable" | "numbered",
+  file: string,
+  line: number,
+  found: string,
+  expected: string,
+): never {
   throw new TraceRefused({ rule, file, line, found, expected });
 }

@@ -1,6 +1,7 @@
 /**
- * The disk's results in a trace. The facts that the storage reports must be based on them: a log group is durable after
- * its fsync, and an epoch or a snapshot when its synced file has its final name, or when a changed digit was synced.
+ * The disk's results in a trace. The facts that the storage reports must be based on them: a log
+ * group is durable after its fsync, and an epoch or a snapshot when its synced file has its final
+ * name, or when a changed digit was synced.
  */
 import { formatZxid, NO_ZXID, type Zxid } from "../../../spec/vocabulary.ts";
 import type { TraceHeader } from "../../../src/common/telemetry/trace.schema.ts";
@@ -24,7 +25,10 @@ export class DiskAnswers {
   readonly #synced = new Set<string>();
   #logged: Zxid = NO_ZXID;
 
-  constructor({ forceSync, logsTxns = true }: Pick<TraceHeader, "forceSync" | "logsTxns">, refuse: Refuse) {
+  constructor(
+    { forceSync, logsTxns = true }: Pick<TraceHeader, "forceSync" | "logsTxns">,
+    refuse: Refuse,
+  ) {
     this.#forceSync = forceSync;
     this.#logsTxns = logsTxns;
     this.#refuse = refuse;
@@ -43,8 +47,9 @@ export class DiskAnswers {
     if (asked === undefined) return; // The result of a read or a removal, on which no fact depends.
     this.#asked.delete(id);
     const { operation, file, sync, upTo } = asked;
-    if (operation === "disk.rename") this.#names.add(file.replace(COMPRESSED, ""));
-    else if (file.startsWith("log/")) {
+    if (operation === "disk.rename") {
+      this.#names.add(file.replace(COMPRESSED, ""));
+    } else if (file.startsWith("log/")) {
       if ((sync || !this.#forceSync) && upTo > this.#logged) this.#logged = upTo;
     } else if (sync) {
       this.#synced.add(isSnapshot(file) ? SNAPSHOT_IN_MAKING : file);
@@ -62,8 +67,9 @@ export class DiskAnswers {
   /** Checks that a file is complete and has its final name. */
   named(file: string): void {
     if (!this.#logsTxns && file !== ACCEPTED_EPOCH) return;
-    if (!this.#names.delete(file))
+    if (!this.#names.delete(file)) {
       this.#refuse("disk-answered", `${file} is said to be written`, "its rename, answered");
+    }
   }
 
   /** The file will be written again. */

@@ -1,5 +1,6 @@
 /**
- * Tracks the txns that one server has logged, applied and made durable according to its trace, and checks their order.
+ * Tracks the txns that one server has logged, applied and made durable according to its trace, and
+ * checks their order.
  */
 import { counterOf, epochOf, formatZxid, NO_ZXID, type Zxid } from "../../../spec/vocabulary.ts";
 import type { TraceHeader } from "../../../src/common/telemetry/trace.schema.ts";
@@ -11,7 +12,10 @@ export class Durable {
   lastLogged: Zxid = NO_ZXID;
   durable: Zxid = NO_ZXID;
   lastApplied: Zxid = NO_ZXID;
-  /** The last zxid that the next role applies from the log of the previous one, whether committed or not. */
+  /**
+   * The last zxid that the next role applies from the log of the previous one, whether committed or
+   * not.
+   */
   adopted: Zxid = NO_ZXID;
   acceptedEpoch = -1;
   currentEpoch = -1;
@@ -43,7 +47,9 @@ export class Durable {
     const isPaused = this.#recovered && zxid <= this.lastApplied && zxid <= this.adopted;
     this.#recovered = false;
     if (!isPaused) this.#follows("applied", this.lastApplied, zxid);
-    if (zxid > this.lastLogged) this.#refuse("zxid-order", `${formatZxid(zxid)} applied`, "a txn that was logged");
+    if (zxid > this.lastLogged) {
+      this.#refuse("zxid-order", `${formatZxid(zxid)} applied`, "a txn that was logged");
+    }
     this.lastApplied = zxid;
   }
 

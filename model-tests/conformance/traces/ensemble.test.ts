@@ -21,7 +21,9 @@ test("traces of three processes, one of which is killed and restarted, are accep
   const zk = connect(ensemble.addresses, { sessionTimeoutMs: 10_000 });
   await zk.connected();
   const write = (name: string) =>
-    Promise.all(Array.from({ length: 100 }, (_, i) => zk.create(`/${name}-${i}`, name).catch(() => {})));
+    Promise.all(
+      Array.from({ length: 100 }, (_, i) => zk.create(`/${name}-${i}`, name).catch(() => {})),
+    );
   await write("before");
   const leader = await ensemble.leader();
   await leader.kill();
@@ -47,9 +49,12 @@ test("logins between processes are traced without the password, and a false proo
   const module = "org.apache.zookeeper.server.auth.DigestLoginModule required";
   writeFileSync(
     jaas,
-    `QuorumServer { ${module} user_zk="secret"; }; QuorumLearner { ${module} username="zk" password="secret"; };`,
+    `QuorumServer { ${module} user_zk="secret"; }; ` +
+      `QuorumLearner { ${module} username="zk" password="secret"; };`,
   );
-  const logins = ["enableSasl", "learnerRequireSasl", "serverRequireSasl"].map((key) => `quorum.auth.${key}=true`);
+  const logins = ["enableSasl", "learnerRequireSasl", "serverRequireSasl"].map(
+    (key) => `quorum.auth.${key}=true`,
+  );
   await using ensemble = await startEnsemble({
     servers: 2,
     settings: [...logins, `java.security.auth.login.config=${jaas}`],
@@ -60,9 +65,11 @@ test("logins between processes are traced without the password, and a false proo
   const traces = files.map((file) => ({ file, lines: [...readLines(file)] }));
   expect(checkTraces(traces).violation).toBeNull();
   const text = traces.flatMap(({ lines }) => lines).join("\n");
-  for (const port of ["election", "quorum"])
-    for (const state of ["connecting.awaitingProof", "accepting.awaitingResponse"])
+  for (const port of ["election", "quorum"]) {
+    for (const state of ["connecting.awaitingProof", "accepting.awaitingResponse"]) {
       expect(text).toMatch(new RegExp(`"login.${port}.\\d+","${state}",.*"open"`));
+    }
+  }
   expect(text).not.toMatch(/secret|rspauth|nonce/);
   const forged = traces.map(({ file, lines }) => ({
     file,

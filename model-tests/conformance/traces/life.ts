@@ -1,12 +1,23 @@
 /**
- * Replays one life of one server: the charts are driven by the recorded events and must enter the recorded states, and
- * everything between their steps must be allowed in the present states. links.ts checks the packets.
+ * Replays one life of one server: the charts are driven by the recorded events and must enter the
+ * recorded states, and everything between their steps must be allowed in the present states.
+ * links.ts checks the packets.
  */
 
 import type { peerMachine } from "../../../spec/peer/peer.machine.ts";
 import { commitPoint, isVoter, type QuorumConfig, votersOf } from "../../../spec/quorum.ts";
-import { epochOf, formatZxid, type ServerId, type Vote, type Zxid } from "../../../spec/vocabulary.ts";
-import type { TracedEvent, TraceHeader, TraceLine } from "../../../src/common/telemetry/trace.schema.ts";
+import {
+  epochOf,
+  formatZxid,
+  type ServerId,
+  type Vote,
+  type Zxid,
+} from "../../../spec/vocabulary.ts";
+import type {
+  TracedEvent,
+  TraceHeader,
+  TraceLine,
+} from "../../../src/common/telemetry/trace.schema.ts";
 import type { CrossServerCheck } from "./between-servers.ts";
 import { Causes, effected, factOf, neededBy } from "./causes.ts";
 import { type AskedEffect, ChartReplay, type ReplayCoverage } from "./chart-replay.ts";
@@ -41,7 +52,9 @@ export class Life implements Surroundings {
   readonly #learners = new Map<string, LearnerLink>();
   #leader: LeaderLink | null = null;
   #due: Due | null = null;
-  /** By chart, the epoch in the learner's introduction: a leader may delay or refuse a new learner. */
+  /**
+   * By chart, the epoch in the learner's introduction: a leader may delay or refuse a new learner.
+   */
   readonly #introduced = new Map<string, number>();
   /** Notifications that the election chart has requested and that were not sent yet. */
   #votes: { readonly to: number; readonly vote: Vote; readonly settled: boolean }[] = [];
@@ -54,7 +67,13 @@ export class Life implements Surroundings {
   /** The vote with which new election connections begin. */
   #greeting: Vote | null = null;
 
-  constructor(header: TraceHeader, file: string, line: number, coverage: ReplayCoverage, crossing: CrossServerCheck) {
+  constructor(
+    header: TraceHeader,
+    file: string,
+    line: number,
+    coverage: ReplayCoverage,
+    crossing: CrossServerCheck,
+  ) {
     this.#header = header;
     this.self = header.self as ServerId;
     this.quorum = header.quorum as unknown as QuorumConfig;
@@ -72,7 +91,10 @@ export class Life implements Surroundings {
   };
 
   get peer(): ChartReplay<typeof peerMachine> {
-    return this.#charts.get("peer") ?? this.refuse("chart-from", "no peer chart has started", "its start");
+    return (
+      this.#charts.get("peer") ??
+      this.refuse("chart-from", "no peer chart has started", "its start")
+    );
   }
 
   /** @throws TraceRefused */
@@ -103,21 +125,30 @@ export class Life implements Surroundings {
       case "vote":
         return this.#voted(line);
       case "unexpected":
-        return this.refuse("expected", `${line[4]} in ${line[2]}: ${line[3]}`, "an event that the state lists");
+        return this.refuse(
+          "expected",
+          `${line[4]} in ${line[2]}: ${line[3]}`,
+          "an event that the state lists",
+        );
       case "server":
       case "end":
         return;
     }
   }
 
-  /** The last zxid that a quorum has logged, according to the acks of streaming learners and the server's own disk. */
+  /**
+   * The last zxid that a quorum has logged, according to the acks of streaming learners and the
+   * server's own disk.
+   */
   committable(): Zxid {
     if (this.peer.matches("standalone")) return this.disk.durable;
     return commitPoint(this.quorum, (id) => {
       if (id === this.self) return this.disk.durable;
       let acked: Zxid | undefined;
       for (const link of this.#learners.values()) {
-        if (link.sid === id && link.counts && (acked === undefined || link.acked > acked)) acked = link.acked;
+        if (link.sid === id && link.counts && (acked === undefined || link.acked > acked)) {
+          acked = link.acked;
+        }
       }
       return acked;
     });
@@ -133,14 +164,21 @@ export class Life implements Surroundings {
     if (!isIt) this.refuse("acted-on", describe(line), `${chart} takes ${event}`);
     if (line[1] !== "step" || line[4].type !== event) return;
     const [name, value] = carried(event, zxid);
-    if (line[4][name] !== value) this.refuse("acted-on", JSON.stringify(line[4]), `${name} ${value}, as it came in`);
+    if (line[4][name] !== value) {
+      this.refuse("acted-on", JSON.stringify(line[4]), `${name} ${value}, as it came in`);
+    }
   }
 
   #step(name: string, from: string, event: TracedEvent, to: string): void {
-    const chart = event.type === "xstate.init" ? this.#start(name, event) : this.#go(name, from, event);
+    const chart =
+      event.type === "xstate.init" ? this.#start(name, event) : this.#go(name, from, event);
     if (chart.state !== to) {
       const what = event.type === "xstate.init" ? "starts" : `on ${event.type} from ${from}`;
-      this.refuse("chart-step", `${name} goes to ${to} ${what}`, `${chart.state}, as the chart does`);
+      this.refuse(
+        "chart-step",
+        `${name} goes to ${to} ${what}`,
+        `${chart.state}, as the chart does`,
+      );
     }
     this.#effects(name, chart);
     if (name === "peer" && to === "leading.broadcast" && from !== to) {
@@ -150,20 +188,29 @@ export class Life implements Surroundings {
 
   #start(name: string, event: TracedEvent): ChartReplay {
     const id = machineOf(name);
-    if (id === null)
+    if (id === null) {
       this.refuse(
         "readable",
         `a chart named ${name}`,
-        "peer, election, recovery, observed, reconfig, serving, transfer, learner.N or login.PORT.N",
+        "peer, election, recovery, observed, reconfig, serving, transfer, " +
+          "learner.N or login.PORT.N",
       );
+    }
     const before = this.#charts.get(name);
     if (before !== undefined && name !== "recovery") {
       this.refuse("chart-from", `${name} starts again`, `a step from ${before.state}`);
     }
     const input = event["input"] as Readonly<Record<string, unknown>>;
     if (name === "peer" || name === "election") {
-      if (input["self"] !== this.self || JSON.stringify(input["quorum"]) !== JSON.stringify(this.#header.quorum)) {
-        this.refuse("caused", `${name} starts with another server's input`, `that of server ${this.self}`);
+      if (
+        input["self"] !== this.self ||
+        JSON.stringify(input["quorum"]) !== JSON.stringify(this.#header.quorum)
+      ) {
+        this.refuse(
+          "caused",
+          `${name} starts with another server's input`,
+          `that of server ${this.self}`,
+        );
       }
     }
     if (id === "learner-handler") this.#knows(name, input);
@@ -173,7 +220,10 @@ export class Life implements Surroundings {
     return chart;
   }
 
-  /** The handler of a late learner is started with exactly the leader's present state, an observer's by a follower. */
+  /**
+   * The handler of a late learner is started with exactly the leader's present state, an observer's
+   * by a follower.
+   */
   #knows(name: string, input: Readonly<Record<string, unknown>>): void {
     const found = [input["epochAnnounced"], input["synchronizing"], input["serving"]].join(", ");
     const expected = this.#servesObservers
@@ -185,15 +235,18 @@ export class Life implements Surroundings {
   #go(name: string, from: string, event: TracedEvent): ChartReplay {
     const chart = this.#charts.get(name);
     if (chart === undefined) this.refuse("chart-from", `${name} at ${from}`, "its start");
-    if (chart.state !== from)
+    if (chart.state !== from) {
       this.refuse("chart-from", `${name} at ${from} (${event.type})`, `${name} at ${chart.state}`);
+    }
     if (event.type.startsWith("xstate.after.") && !chart.timerRuns(event.type)) {
       this.refuse("caused", `the timer ${event.type} fired`, "a timer that runs");
     }
-    if (!chart.lists(event.type))
+    if (!chart.lists(event.type)) {
       this.refuse("chart-step", `${name} takes ${event.type} in ${from}`, "an event it lists");
-    if (chart.hot(event.type))
+    }
+    if (chart.hot(event.type)) {
       this.refuse("chart-step", `${name} steps on ${event.type}`, "a hot event, which is no step");
+    }
     this.#caused(name, chart, event);
     this.#allSent(name);
     chart.step(event);
@@ -202,26 +255,36 @@ export class Life implements Surroundings {
 
   #caused(name: string, chart: ChartReplay, event: TracedEvent): void {
     const fact = neededBy(event);
-    if (fact !== null && !this.#causes.take(fact))
+    if (fact !== null && !this.#causes.take(fact)) {
       this.refuse("caused", `${name} hears ${fact}`, "its cause before it");
-    const missing = (expected: string): never => this.refuse("caused", `${name} hears ${event.type}`, expected);
+    }
+    const missing = (expected: string): never =>
+      this.refuse("caused", `${name} hears ${event.type}`, expected);
     switch (event.type) {
       case "HISTORY_LOGGED":
       case "SETTLED":
-        if (!this.disk.quiet) missing(`LOG_APPENDED up to ${formatZxid(this.disk.lastLogged)} first`);
+        if (!this.disk.quiet) {
+          missing(`LOG_APPENDED up to ${formatZxid(this.disk.lastLogged)} first`);
+        }
         if (event.type === "SETTLED" && chart.context["treeInDoubt"] === false) {
-          if (event["lastZxid"] !== this.disk.lastLogged) missing(`lastZxid ${formatZxid(this.disk.lastLogged)}`);
+          if (event["lastZxid"] !== this.disk.lastLogged) {
+            missing(`lastZxid ${formatZxid(this.disk.lastLogged)}`);
+          }
         }
         return;
       case "SUCCESSOR_ACKED": {
-        const successor = [...this.#learners.values()].findLast(({ sid }) => sid === chart.context["successor"]);
-        if (successor === undefined || successor.acked <= this.disk.lastLogged)
+        const successor = [...this.#learners.values()].findLast(
+          ({ sid }) => sid === chart.context["successor"],
+        );
+        if (successor === undefined || successor.acked <= this.disk.lastLogged) {
           missing("the successor's ACK of a txn that this server has not logged");
+        }
         return;
       }
       case "LEADER_FOUND":
-        if (!this.peer.hasTag("established") || this.peer.context["leader"] !== event["leader"])
+        if (!this.peer.hasTag("established") || this.peer.context["leader"] !== event["leader"]) {
           missing(`the broadcast phase of leader ${event["leader"]}`);
+        }
         return;
       case "MEMBERSHIP_CHANGED":
         this.quorum = event["quorum"] as QuorumConfig;
@@ -242,7 +305,9 @@ export class Life implements Surroundings {
         if (!this.#serving) missing("the leader in broadcast");
         return;
       case "MASTER_CONNECTED":
-        if (!this.peer.matches("observing.discovery.awaitingLeaderInfo")) missing("LEADER_CONNECTED first");
+        if (!this.peer.matches("observing.discovery.awaitingLeaderInfo")) {
+          missing("LEADER_CONNECTED first");
+        }
         return;
       case "OBSERVING":
         if (!this.peer.matches("observing.broadcast")) missing("the observer in broadcast");
@@ -254,7 +319,9 @@ export class Life implements Surroundings {
         if (!this.peer.hasTag("established")) missing("the broadcast phase");
         return;
       case "HISTORY_SENT":
-        if (this.#learners.get(name)?.historySent !== true) missing("DIFF, TRUNC or SNAP sent first");
+        if (this.#learners.get(name)?.historySent !== true) {
+          missing("DIFF, TRUNC or SNAP sent first");
+        }
         return;
       case "NOTIFICATION": {
         const { leader, zxid, electionEpoch, peerEpoch } = event["vote"] as Vote;
@@ -272,16 +339,23 @@ export class Life implements Surroundings {
         : name === "election"
           ? this.#votes.map(({ to }) => `a notification to ${to}`)[0]
           : this.#learners.get(name)?.missing;
-    if (missing !== undefined)
+    if (missing !== undefined) {
       this.refuse("asked-for", `the next step of ${name}`, `first ${missing}, which it asked for`);
+    }
   }
 
   #effects(name: string, chart: ChartReplay): void {
-    if (name === "election")
-      this.#greeting = chart.state === "settled.established" ? (chart.context["proposal"] as Vote) : null;
+    if (name === "election") {
+      this.#greeting =
+        chart.state === "settled.established" ? (chart.context["proposal"] as Vote) : null;
+    }
     if ((name === "election" || name === "peer") && this.#greeting !== null) {
       const { leader, zxid, electionEpoch, peerEpoch } = this.#greeting;
-      this.crossing.voteSent(this.self, "any", [this.#role(leader), leader, zxid, electionEpoch, peerEpoch].join(" "));
+      this.crossing.voteSent(
+        this.self,
+        "any",
+        [this.#role(leader), leader, zxid, electionEpoch, peerEpoch].join(" "),
+      );
     }
     const sid = chart.context["sid"] ?? -1;
     for (const effect of chart.asked) {
@@ -305,11 +379,17 @@ export class Life implements Surroundings {
         return this.disk.replaced(effect["zxid"] as Zxid);
       case "notification.broadcast":
         for (const to of (effect["to"] as ServerId[] | undefined) ?? votersOf(this.quorum)) {
-          if (to !== this.self) this.#votes.push({ to, vote: effect["vote"] as Vote, settled: false });
+          if (to !== this.self) {
+            this.#votes.push({ to, vote: effect["vote"] as Vote, settled: false });
+          }
         }
         return;
       case "notification.answer": {
-        const { to, vote, settled } = effect as unknown as { to: number; vote: Vote; settled: boolean };
+        const { to, vote, settled } = effect as unknown as {
+          to: number;
+          vote: Vote;
+          settled: boolean;
+        };
         this.#votes.push({ to, vote, settled });
         return;
       }
@@ -333,8 +413,9 @@ export class Life implements Surroundings {
         this.#serving = false;
         return;
       case "caughtUp.tell":
-        if (!this.peer.hot("LEARNER_CAUGHT_UP") && !this.#servesObservers)
+        if (!this.peer.hot("LEARNER_CAUGHT_UP") && !this.#servesObservers) {
           this.refuse("admitted", "LEARNER_CAUGHT_UP", "the leader in broadcast");
+        }
         return;
       case "link.close":
         // Its acks are forgotten too.
@@ -342,7 +423,9 @@ export class Life implements Surroundings {
         return;
       case "left.tell":
         this.#learners.delete(name);
-        if (!chart.matches("closed")) this.refuse("chart-step", `${name} has left`, "a closed chart");
+        if (!chart.matches("closed")) {
+          this.refuse("chart-step", `${name} has left`, "a closed chart");
+        }
         return;
     }
   }
@@ -356,8 +439,9 @@ export class Life implements Surroundings {
 
   #linkOf(name: string): LeaderLink | LearnerLink {
     const link = name.startsWith("learner.") ? this.#learners.get(name) : this.#leader;
-    if (link instanceof LeaderLink && name.startsWith("master."))
+    if (link instanceof LeaderLink && name.startsWith("master.")) {
       link.leader = Number(name.slice("master.".length)) as ServerId;
+    }
     return link ?? this.refuse("admitted", `a packet of ${name}`, "a link that is open");
   }
 
@@ -374,13 +458,17 @@ export class Life implements Surroundings {
     link.received(packet, zxid as Zxid);
     const chart = this.#charts.get(name);
     if (chart?.hot(packet) !== true) {
-      if (packet === "FOLLOWERINFO" || packet === "OBSERVERINFO") this.#introduced.set(name, zxid);
-      else this.#due = { chart: name, event: packet, zxid, otherwise: "BAD_PACKET" };
+      if (packet === "FOLLOWERINFO" || packet === "OBSERVERINFO") {
+        this.#introduced.set(name, zxid);
+      } else {
+        this.#due = { chart: name, event: packet, zxid, otherwise: "BAD_PACKET" };
+      }
       return;
     }
     const event = packet === "PING" || packet === "REVALIDATE" ? `LEARNER_${packet}` : packet;
-    if (!this.peer.hot(event) && !this.#servesObservers)
+    if (!this.peer.hot(event) && !this.#servesObservers) {
       this.refuse("admitted", `${event} while ${this.peer.state}`, "a state that admits it");
+    }
   }
 
   #log(zxid: Zxid): void {
@@ -388,10 +476,18 @@ export class Life implements Surroundings {
     if (peer.matches("following") || peer.matches("observing")) {
       const proposed = this.#leader?.proposed ?? (-1 as Zxid);
       if (zxid > proposed) {
-        this.refuse("caused", `${formatZxid(zxid)} logged`, `a proposal; the last was ${formatZxid(proposed)}`);
+        this.refuse(
+          "caused",
+          `${formatZxid(zxid)} logged`,
+          `a proposal; the last was ${formatZxid(proposed)}`,
+        );
       }
     } else if (!peer.matches("leading.broadcast") && !peer.matches("standalone")) {
-      this.refuse("admitted", `${formatZxid(zxid)} logged while ${peer.state}`, "a state that logs");
+      this.refuse(
+        "admitted",
+        `${formatZxid(zxid)} logged while ${peer.state}`,
+        "a state that logs",
+      );
     }
     this.disk.log(zxid);
   }
@@ -403,10 +499,14 @@ export class Life implements Surroundings {
     if (zxid <= this.disk.adopted) return;
     if (peer.matches("following") || peer.matches("observing")) {
       const committed = this.#leader?.committed ?? (-1 as Zxid);
-      if (zxid > committed) this.refuse("commit-known", what, `a commit; the last was ${formatZxid(committed)}`);
+      if (zxid > committed) {
+        this.refuse("commit-known", what, `a commit; the last was ${formatZxid(committed)}`);
+      }
     } else if (peer.matches("leading.broadcast") || peer.matches("standalone")) {
       const upTo = this.committable();
-      if (zxid > upTo) this.refuse("quorum", what, `acks of a quorum, which reach ${formatZxid(upTo)}`);
+      if (zxid > upTo) {
+        this.refuse("quorum", what, `acks of a quorum, which reach ${formatZxid(upTo)}`);
+      }
     } else {
       this.refuse("admitted", `${what} while ${peer.state}`, "a state that applies");
     }
@@ -428,7 +528,10 @@ export class Life implements Surroundings {
         this.#answers.named(`snap/${line[3]}`);
         this.disk[line[3]] = line[4];
         return this.#causes.happened(
-          factOf(line[3] === "acceptedEpoch" ? "ACCEPTED_EPOCH_WRITTEN" : "CURRENT_EPOCH_WRITTEN", line[4]),
+          factOf(
+            line[3] === "acceptedEpoch" ? "ACCEPTED_EPOCH_WRITTEN" : "CURRENT_EPOCH_WRITTEN",
+            line[4],
+          ),
         );
       case "RECOVERED": {
         const [, , , lastZxid, currentEpoch, acceptedEpoch] = line;
@@ -452,7 +555,9 @@ export class Life implements Surroundings {
     const asked = this.#votes.shift();
     const said = [leader, zxid, electionEpoch, peerEpoch].join(" ");
     const found = `the notification ${said} to ${to}, ${state}`;
-    if (asked === undefined) this.refuse("asked-for", found, "none: the election chart asks for none");
+    if (asked === undefined) {
+      this.refuse("asked-for", found, "none: the election chart asks for none");
+    }
     const { vote } = asked;
     const wanted = [vote.leader, vote.zxid, vote.electionEpoch, vote.peerEpoch].join(" ");
     const role = asked.settled ? this.#role(vote.leader) : "LOOKING";
@@ -463,7 +568,9 @@ export class Life implements Surroundings {
   }
 
   #role(leader: number): string {
-    if (leader === this.self && (this.peer.matches("leading") || this.peer.matches("looking"))) return "LEADING";
+    if (leader === this.self && (this.peer.matches("leading") || this.peer.matches("looking"))) {
+      return "LEADING";
+    }
     return isVoter(this.quorum, this.self) ? "FOLLOWING" : "OBSERVING";
   }
 }
@@ -475,7 +582,11 @@ function describe(line: TraceLine): string {
 /** The chart for a name. */
 export function machineOf(chart: string): string | null {
   if (chart === "transfer") return "leadership-transfer";
-  if (["peer", "election", "recovery", "storage", "serving", "reconfig", "suspicion"].includes(chart)) return chart;
+  if (
+    ["peer", "election", "recovery", "storage", "serving", "reconfig", "suspicion"].includes(chart)
+  ) {
+    return chart;
+  }
   if (chart === "observed") return "observed-server";
   if (chart.startsWith("login.")) return "login";
   return /^learner\.\d+$/.test(chart) ? "learner-handler" : null;

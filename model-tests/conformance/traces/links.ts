@@ -1,11 +1,19 @@
 /**
- * Checks the packets of one quorum link on either side: which may be sent, and what must be on the disk at that time.
+ * Checks the packets of one quorum link on either side: which may be sent, and what must be on the
+ * disk at that time.
  */
 
 import type { learnerHandlerMachine } from "../../../spec/ensemble/learner-handler.machine.ts";
 import type { peerMachine } from "../../../spec/peer/peer.machine.ts";
 import type { QuorumConfig } from "../../../spec/quorum.ts";
-import { counterOf, formatZxid, makeZxid, NO_ZXID, type ServerId, type Zxid } from "../../../spec/vocabulary.ts";
+import {
+  counterOf,
+  formatZxid,
+  makeZxid,
+  NO_ZXID,
+  type ServerId,
+  type Zxid,
+} from "../../../spec/vocabulary.ts";
 import type { CrossServerCheck } from "./between-servers.ts";
 import type { AskedEffect, ChartReplay } from "./chart-replay.ts";
 import type { Durable, Refuse } from "./durable.ts";
@@ -40,7 +48,11 @@ abstract class Link {
   }
 
   ask(effect: AskedEffect): void {
-    const { packet, epoch, zxid } = effect as unknown as { packet: string; epoch?: number; zxid?: number };
+    const { packet, epoch, zxid } = effect as unknown as {
+      packet: string;
+      epoch?: number;
+      zxid?: number;
+    };
     this.#asked.push({ packet, zxid: zxid ?? (epoch === undefined ? -1 : makeZxid(epoch, 0)) });
   }
 
@@ -82,7 +94,9 @@ export class LeaderLink extends Link {
     const { crossing, self, file, line } = this.server;
     crossing.received(this.leader, self, packet, zxid, file, line);
     if (packet === "PROPOSAL" || packet === "INFORM") this.proposed = zxid;
-    if ((packet === "COMMIT" || packet === "INFORM") && zxid > this.committed) this.committed = zxid;
+    if ((packet === "COMMIT" || packet === "INFORM") && zxid > this.committed) {
+      this.committed = zxid;
+    }
   }
 
   sent(packet: string, zxid: Zxid): void {
@@ -121,17 +135,28 @@ export class LeaderLink extends Link {
     const { disk, refuse } = this.server;
     if (disk[kind] >= epoch) return;
     const packet = kind === "acceptedEpoch" ? "ACKEPOCH" : "the ack of NEWLEADER";
-    refuse("epoch-before-ack", `${packet} leaves with ${kind} ${disk[kind]} on disk`, `${kind} ${epoch} on disk`);
+    refuse(
+      "epoch-before-ack",
+      `${packet} leaves with ${kind} ${disk[kind]} on disk`,
+      `${kind} ${epoch} on disk`,
+    );
   }
 
   #ack(zxid: Zxid): void {
     const { disk, peer, refuse } = this.server;
     const what = `ACK ${formatZxid(zxid)} leaves`;
-    if (!peer.matches("following.broadcast")) refuse("admitted", `${what} while ${peer.state}`, "following.broadcast");
-    if (zxid > disk.durable)
+    if (!peer.matches("following.broadcast")) {
+      refuse("admitted", `${what} while ${peer.state}`, "following.broadcast");
+    }
+    if (zxid > disk.durable) {
       refuse("durable-before-ack", what, `LOG_APPENDED, which reached ${formatZxid(disk.durable)}`);
-    if (zxid <= this.#acked) refuse("zxid-order", `${what} after ${formatZxid(this.#acked)}`, "a later one");
-    if (zxid > this.proposed) refuse("caused", what, `a proposal; the last was ${formatZxid(this.proposed)}`);
+    }
+    if (zxid <= this.#acked) {
+      refuse("zxid-order", `${what} after ${formatZxid(this.#acked)}`, "a later one");
+    }
+    if (zxid > this.proposed) {
+      refuse("caused", what, `a proposal; the last was ${formatZxid(this.proposed)}`);
+    }
     this.#acked = zxid;
   }
 }
@@ -161,7 +186,11 @@ export class LearnerLink extends Link {
 
   /** Whether its acks count. */
   get counts(): boolean {
-    return !this.#closed && this.#chart.matches("streaming") && this.#chart.context["kind"] === "participant";
+    return (
+      !this.#closed &&
+      this.#chart.matches("streaming") &&
+      this.#chart.context["kind"] === "participant"
+    );
   }
 
   close(): void {
@@ -186,17 +215,27 @@ export class LearnerLink extends Link {
       case "NEWLEADER":
         this.mustBeAsked(packet, zxid);
         if (disk.acceptedEpoch < (epochAnnounced ?? 0)) {
-          refuse("epoch-before-ack", `${what} with acceptedEpoch ${disk.acceptedEpoch} on disk`, `${epochAnnounced}`);
+          refuse(
+            "epoch-before-ack",
+            `${what} with acceptedEpoch ${disk.acceptedEpoch} on disk`,
+            `${epochAnnounced}`,
+          );
         }
         return;
       case "UPTODATE":
         this.mustBeAsked(packet, zxid);
         if (disk.currentEpoch < (epochAnnounced ?? 0)) {
-          refuse("epoch-before-ack", `${what} with currentEpoch ${disk.currentEpoch} on disk`, `${epochAnnounced}`);
+          refuse(
+            "epoch-before-ack",
+            `${what} with currentEpoch ${disk.currentEpoch} on disk`,
+            `${epochAnnounced}`,
+          );
         }
         return;
       case "PROPOSAL":
-        if (zxid <= this.#proposed) refuse("zxid-order", `${what} after ${formatZxid(this.#proposed)}`, "a later one");
+        if (zxid <= this.#proposed) {
+          refuse("zxid-order", `${what} after ${formatZxid(this.#proposed)}`, "a later one");
+        }
         this.#proposed = zxid;
         return;
       case "COMMIT":
@@ -214,9 +253,15 @@ export class LearnerLink extends Link {
   #commit(packet: string, zxid: Zxid): void {
     const { disk, refuse } = this.server;
     const what = `${packet} ${formatZxid(zxid)} leaves`;
-    if (zxid <= this.#committed) refuse("zxid-order", `${what} after ${formatZxid(this.#committed)}`, "a later one");
+    if (zxid <= this.#committed) {
+      refuse("zxid-order", `${what} after ${formatZxid(this.#committed)}`, "a later one");
+    }
     if (packet === "COMMIT" && zxid > this.#proposed) {
-      refuse("zxid-order", what, `a proposal on this link first; the last was ${formatZxid(this.#proposed)}`);
+      refuse(
+        "zxid-order",
+        what,
+        `a proposal on this link first; the last was ${formatZxid(this.#proposed)}`,
+      );
     }
     // Either the txn was committed earlier, or a quorum has just acknowledged it.
     if (zxid > disk.lastApplied) {

@@ -1,4 +1,7 @@
-/** `npm run tool -- traces FILE…`: replays the traces of one ensemble, one file per server, through the charts. */
+/**
+ * `npm run tool -- traces FILE…`: replays the traces of one ensemble, one file per server, through
+ * the charts.
+ */
 import { existsSync } from "node:fs";
 import { performance } from "node:perf_hooks";
 import { commandLine, type OptionsOf, runTool, UsageError } from "../../../src/cli/command-line.ts";
@@ -26,7 +29,9 @@ function main(files: readonly string[], { rules }: OptionsOf<typeof command>): n
   const missing = files.find((file) => !existsSync(file));
   if (missing !== undefined) throw new UsageError(`There is no file ${missing}.`);
   const startMs = performance.now();
-  const { lines, servers, lives, violation } = checkTraces(files.map((file) => ({ file, lines: readLines(file) })));
+  const { lines, servers, lives, violation } = checkTraces(
+    files.map((file) => ({ file, lines: readLines(file) })),
+  );
   const tookMs = performance.now() - startMs;
   if (violation !== null) {
     process.stdout.write(`${formatViolation(violation)}\nrefused after ${lines} lines\n`);
@@ -34,7 +39,8 @@ function main(files: readonly string[], { rules }: OptionsOf<typeof command>): n
   }
   const perSecond = Math.round((lines / tookMs) * 1000);
   process.stdout.write(
-    `accepted: ${lines} lines of ${servers} servers (${lives} lives) in ${(tookMs / 1000).toFixed(1)} s, ${perSecond} lines/s\n`,
+    `accepted: ${lines} lines of ${servers} servers (${lives} lives) in ` +
+      `${(tookMs / 1000).toFixed(1)} s, ${perSecond} lines/s\n`,
   );
   return 0;
 }

@@ -14,10 +14,14 @@ test("the traces of reconfigs are accepted, and a leader that hides its removal 
     traced: recorder.traced,
   });
   world.start();
-  const allServe = async () => expect(await world.until(() => world.serving().length === 4, 10_000)).toBe(true);
+  const allServe = async () =>
+    expect(await world.until(() => world.serving().length === 4, 10_000)).toBe(true);
   await allServe();
   const zk = world.client({ servers: "s2:2181" });
-  for (const change of [{ joining: ["server.1=s1:2888:3888:observer;2181"] }, { leaving: [`${world.leader()?.id}`] }]) {
+  for (const change of [
+    { joining: ["server.1=s1:2888:3888:observer;2181"] },
+    { leaving: [`${world.leader()?.id}`] },
+  ]) {
     await world.get(zk.reconfig(change));
     await world.run(100);
     await allServe();
@@ -26,8 +30,9 @@ test("the traces of reconfigs are accepted, and a leader that hides its removal 
   const traces = recorder.sources();
   expect(checkTraces(traces).violation).toBeNull();
   const text = traces.flatMap(({ lines }) => [...lines]).join("\n");
-  for (const state of ["joint.proposed", "joint.removing", "removed", "stable.changingRole"])
+  for (const state of ["joint.proposed", "joint.removing", "removed", "stable.changingRole"]) {
     expect(text).toContain(`"reconfig","${state}"`);
+  }
   const forged = traces.map(({ file, lines }) => ({
     file,
     lines: [...lines].map((line) => line.replace('"joint.removing"', '"joint.proposed"')),

@@ -6,8 +6,11 @@ export class TraceRecorder {
 
   readonly traced = (server: number, line: string): void => {
     const lines = this.#lines.get(server);
-    if (lines === undefined) this.#lines.set(server, [line]);
-    else lines.push(line);
+    if (lines === undefined) {
+      this.#lines.set(server, [line]);
+    } else {
+      lines.push(line);
+    }
   };
 
   /** Leaves out a server whose trace is incomplete. */
@@ -19,6 +22,9 @@ export class TraceRecorder {
   sources(): TraceSource[] {
     return [...this.#lines]
       .sort(([a], [b]) => a - b)
-      .map(([server, lines]) => ({ file: `s${server}.trace`, lines: lines.map((line) => line.slice(0, -1)) }));
+      .map(([server, lines]) => ({
+        file: `s${server}.trace`,
+        lines: lines.map((line) => line.slice(0, -1)),
+      }));
   }
 }

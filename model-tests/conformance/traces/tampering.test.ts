@@ -30,13 +30,17 @@ interface Scene {
 
 function scene(): Scene {
   const traces = recorded.map((source) => new Tampered(source));
-  const leads = (trace: Tampered) => trace.lines.some((line) => line[1] === "step" && line[5] === "leading.broadcast");
+  const leads = (trace: Tampered) =>
+    trace.lines.some((line) => line[1] === "step" && line[5] === "leading.broadcast");
   const leader = traces.find(leads) as Tampered;
   const [follower, other] = traces.filter((trace) => trace !== leader) as [Tampered, Tampered];
   return { leader, follower, other, zxid: 2 ** 32 + 11 };
 }
 
-function verdict({ leader, follower, other }: Scene, ...more: readonly TraceSource[]): Violation | null {
+function verdict(
+  { leader, follower, other }: Scene,
+  ...more: readonly TraceSource[]
+): Violation | null {
   return checkTraces([leader.source(), follower.source(), other.source(), ...more]).violation;
 }
 
@@ -46,14 +50,21 @@ test("unchanged traces are accepted, and reading and writing them changes nothin
 });
 
 /** Description of the change, the rule that must detect it, and the change itself. */
-type Tampering = readonly [story: string, rule: Rule, tamper: (scene: Scene) => readonly TraceSource[] | undefined];
+type Tampering = readonly [
+  story: string,
+  rule: Rule,
+  tamper: (scene: Scene) => readonly TraceSource[] | undefined,
+];
 
 const TAMPERINGS: readonly Tampering[] = [
   [
     "an ack leaves before the fsync that covers it",
     "durable-before-ack",
     ({ follower, zxid }) => {
-      follower.move(follower.find(packet("out", "ACK", zxid)), follower.find(disk("LOG_APPENDED", zxid)));
+      follower.move(
+        follower.find(packet("out", "ACK", zxid)),
+        follower.find(disk("LOG_APPENDED", zxid)),
+      );
     },
   ],
   [
@@ -97,7 +108,8 @@ const TAMPERINGS: readonly Tampering[] = [
     "zxid-order",
     ({ leader, zxid }) => {
       const link = leader.lines[leader.find(packet("out", "COMMIT", zxid))]?.[2];
-      const on = (at: number) => (line: readonly unknown[]) => line[1] === "out" && line[2] === link && line[4] === at;
+      const on = (at: number) => (line: readonly unknown[]) =>
+        line[1] === "out" && line[2] === link && line[4] === at;
       const next = leader.lines.findIndex((line) => line[3] === "COMMIT" && on(zxid + 1)(line));
       leader.move(
         leader.lines.findIndex((line) => line[3] === "COMMIT" && on(zxid)(line)),
@@ -130,14 +142,20 @@ const TAMPERINGS: readonly Tampering[] = [
     "ACKEPOCH leaves before acceptedEpoch is written",
     "epoch-before-ack",
     ({ follower }) => {
-      follower.move(follower.find(packet("out", "ACKEPOCH")), follower.find(disk("EPOCH_WRITTEN", "acceptedEpoch")));
+      follower.move(
+        follower.find(packet("out", "ACKEPOCH")),
+        follower.find(disk("EPOCH_WRITTEN", "acceptedEpoch")),
+      );
     },
   ],
   [
     "NEWLEADER is acknowledged before currentEpoch is written",
     "epoch-before-ack",
     ({ follower }) => {
-      follower.move(follower.find(packet("out", "ACK", 2 ** 32)), follower.find(disk("EPOCH_WRITTEN", "currentEpoch")));
+      follower.move(
+        follower.find(packet("out", "ACK", 2 ** 32)),
+        follower.find(disk("EPOCH_WRITTEN", "currentEpoch")),
+      );
     },
   ],
   [
@@ -193,7 +211,10 @@ const TAMPERINGS: readonly Tampering[] = [
     "an epoch is accepted that the leader has not named",
     "acted-on",
     ({ follower }) => {
-      follower.change(follower.find(step("peer", "LEADERINFO")), 4, { type: "LEADERINFO", epoch: 2 });
+      follower.change(follower.find(step("peer", "LEADERINFO")), 4, {
+        type: "LEADERINFO",
+        epoch: 2,
+      });
     },
   ],
   [
@@ -207,7 +228,10 @@ const TAMPERINGS: readonly Tampering[] = [
     "proposals arrive before the plan",
     "acted-on",
     ({ follower, zxid }) => {
-      follower.move(follower.find(packet("in", "PROPOSAL", zxid)), follower.find(packet("in", "DIFF")));
+      follower.move(
+        follower.find(packet("in", "PROPOSAL", zxid)),
+        follower.find(packet("in", "DIFF")),
+      );
     },
   ],
   [
@@ -262,7 +286,13 @@ const TAMPERINGS: readonly Tampering[] = [
     "an event that no state lists",
     "expected",
     ({ follower }) => {
-      follower.insert(follower.find(packet("in", "NEWLEADER")), "unexpected", "peer", "looking", "NEWLEADER");
+      follower.insert(
+        follower.find(packet("in", "NEWLEADER")),
+        "unexpected",
+        "peer",
+        "looking",
+        "NEWLEADER",
+      );
     },
   ],
   [
@@ -270,7 +300,9 @@ const TAMPERINGS: readonly Tampering[] = [
     "disk-answered",
     ({ follower, zxid }) => {
       const told = follower.find(disk("LOG_APPENDED", zxid));
-      const answer = follower.lines.findLastIndex((line, index) => index < told && line[1] === "done");
+      const answer = follower.lines.findLastIndex(
+        (line, index) => index < told && line[1] === "done",
+      );
       follower.move(answer, told + 1);
     },
   ],

@@ -1,4 +1,6 @@
-/** Changes recorded traces as a bug would have done: lines are moved, removed, added and modified. */
+/**
+ * Changes recorded traces as a bug would have done: lines are moved, removed, added and modified.
+ */
 
 import type { TraceLine } from "../../../src/common/telemetry/trace.schema.ts";
 import type { TraceSource } from "./check.ts";
@@ -6,7 +8,8 @@ import type { TraceSource } from "./check.ts";
 type Is = (line: TraceLine) => boolean;
 
 /**
- * A server's trace to be changed. Lines are numbered again afterwards, so that only their content reveals the change.
+ * A server's trace to be changed. Lines are numbered again afterwards, so that only their content
+ * reveals the change.
  */
 export class Tampered {
   readonly file: string;

@@ -14,7 +14,9 @@ const ANY: Choice = [
   [1, 0],
   [1, 1],
 ];
-/** Different logs: the largest vote does not have the largest zxid, since the epoch counts first. */
+/**
+ * Different logs: the largest vote does not have the largest zxid, since the epoch counts first.
+ */
 export const MIXED: ElectionBounds["histories"] = [[[0, 0]], [[0, 1]], [[1, 0]]];
 
 export const CALM: ElectionBounds = {
@@ -30,13 +32,20 @@ export const CALM: ElectionBounds = {
   spareRounds: 1,
   patient: false,
 };
-/** The other five orders of three histories differ only by the servers' names. `APART` has them all. */
+/**
+ * The other five orders of three histories differ only by the servers' names. `APART` has them all.
+ */
 const ONE_ORDER: ElectionBounds = { ...CALM, histories: MIXED };
 const CRASH: ElectionBounds = { ...ONE_ORDER, crashes: 1, patient: true };
 const BREAK: ElectionBounds = { ...ONE_ORDER, breaks: 1, patient: true };
 const APART: ElectionBounds = { ...CALM, start: "apart", patient: true };
 const NEW_EPOCH: ElectionBounds = { ...CRASH, epochs: 1 };
-const OBSERVER: ElectionBounds = { ...CRASH, voters: 2, observers: 1, histories: [ANY, ANY, [[1, 1]]] };
+const OBSERVER: ElectionBounds = {
+  ...CRASH,
+  voters: 2,
+  observers: 1,
+  histories: [ANY, ANY, [[1, 1]]],
+};
 /** Only three of five servers are up, so all three must agree. */
 const THREE_OF_FIVE: ElectionBounds = {
   ...CALM,
@@ -55,7 +64,12 @@ const FIVE: ElectionBounds = {
 
 const { quorum, withoutOne, again, late, laterEpoch } = ELECTION_GOALS;
 
-function check(name: string, bounds: ElectionBounds, goals: readonly ElectionGoal[], more: Partial<Check> = {}): Check {
+function check(
+  name: string,
+  bounds: ElectionBounds,
+  goals: readonly ElectionGoal[],
+  more: Partial<Check> = {},
+): Check {
   const title = `election/MC4 ${name}`;
   const liveness = more.maxDepth === undefined;
   const load = async () => electionModel({ name: title, bounds, goals, liveness });

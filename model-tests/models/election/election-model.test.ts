@@ -10,14 +10,17 @@ vi.setConfig({ testTimeout: 120_000 });
 const ONE_ROUND: ElectionBounds = { ...CALM, rounds: 1, spareRounds: 0, patient: true };
 
 test("three servers elect a leader, whatever the order of messages", () => {
-  const model = electionModel({ name: "calm", bounds: { ...CALM, histories: MIXED, patient: true } });
+  const model = electionModel({
+    name: "calm",
+    bounds: { ...CALM, histories: MIXED, patient: true },
+  });
   const report = explore(model);
   expect(verdictOf(report)).toBe("holds");
   expect(report).toMatchObject({ distinct: 10_409, generated: 35_946, depth: 23 });
 });
 
-// The model tries only one representative of each order of histories. This test justifies it: other histories in the
-// same order differ only in the servers' names.
+// The model tries only one representative of each order of histories. This test justifies it: other
+// histories in the same order differ only in the servers' names.
 test("histories in the same order give the same graph, and other orders give graphs of the same size", () => {
   const values = [0, 1].flatMap((epoch) => [0, 1].map((zxid) => [epoch, zxid] as const));
   const orders = new Set<string>();
@@ -26,7 +29,9 @@ test("histories in the same order give the same graph, and other orders give gra
     for (const two of values) {
       for (const three of values) {
         const bounds = { ...ONE_ROUND, histories: [[one], [two], [three]] };
-        const { distinct, generated, depth } = explore(electionModel({ name: "one", bounds, liveness: false }));
+        const { distinct, generated, depth } = explore(
+          electionModel({ name: "one", bounds, liveness: false }),
+        );
         orders.add(orderOf([one, two, three]));
         sizes.add(`${distinct} ${generated} ${depth}`);
       }

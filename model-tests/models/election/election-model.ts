@@ -47,7 +47,10 @@ export interface ElectionModelOptions {
   readonly bounds: ElectionBounds;
   readonly chart?: ElectionChart;
   readonly goals?: readonly ElectionGoal[];
-  /** Whether to check E6, which needs memory for every step; disabled for the largest runs. Default true. */
+  /**
+   * Whether to check E6, which needs memory for every step; disabled for the largest runs. Default
+   * true.
+   */
   readonly liveness?: boolean;
   /** Checks only this property. */
   readonly only?: string | undefined;
@@ -80,7 +83,8 @@ export function electionModel(options: ElectionModelOptions): ElectionModel {
   const { name, bounds, chart = electionMachine, goals = [], liveness = true, only } = options;
   const world = new ElectionWorld(bounds, chart);
   const { size, voters } = world;
-  const decisionOf = (action: number): Decision | null => voters.decision(actionOf(action).decision);
+  const decisionOf = (action: number): Decision | null =>
+    voters.decision(actionOf(action).decision);
 
   const decode = (words: Words, reuse: ElectionState | undefined): ElectionState => {
     const state = reuse ?? new ElectionState(world.quorum, world.width);
@@ -100,7 +104,9 @@ export function electionModel(options: ElectionModelOptions): ElectionModel {
     decode,
     properties: {
       ...electionProperties<ElectionState>({ goals, only, decisionOf }),
-      reachable: liveness ? [settles(title(EVERYONE_SETTLES), bounds)].filter(({ name }) => isWanted(name, only)) : [],
+      reachable: liveness
+        ? [settles(title(EVERYONE_SETTLES), bounds)].filter(({ name }) => isWanted(name, only))
+        : [],
     },
     actionKinds: ACTIONS,
     kindOf: (action) => action & 15,
@@ -119,8 +125,10 @@ export function electionModel(options: ElectionModelOptions): ElectionModel {
   };
 }
 
-const title = ({ id, name }: { readonly id: string; readonly name: string }): string => `${id} ${name}`;
-const isWanted = (name: string, only: string | undefined): boolean => only === undefined || name === only;
+const title = ({ id, name }: { readonly id: string; readonly name: string }): string =>
+  `${id} ${name}`;
+const isWanted = (name: string, only: string | undefined): boolean =>
+  only === undefined || name === only;
 
 export interface ElectionPropertyOptions {
   readonly goals: readonly ElectionGoal[];
@@ -130,26 +138,38 @@ export interface ElectionPropertyOptions {
 }
 
 /** Properties of elections, used by all models that contain them. */
-export function electionProperties<State extends ElectionView>({ goals, only, decisionOf }: ElectionPropertyOptions) {
+export function electionProperties<State extends ElectionView>({
+  goals,
+  only,
+  decisionOf,
+}: ElectionPropertyOptions) {
   const wanted = ({ name }: { readonly name: string }) => isWanted(name, only);
   return {
-    always: ELECTION_INVARIANTS.map((one) => always<State>(title(one), (state) => one.holds(state))).filter(wanted),
+    always: ELECTION_INVARIANTS.map((one) =>
+      always<State>(title(one), (state) => one.holds(state)),
+    ).filter(wanted),
     neverStep: ELECTION_STEP_INVARIANTS.map((one) =>
       neverStep<State>(title(one), (before, after, action) =>
         one.happens({ before, after, decision: decisionOf(action) }),
       ),
     ).filter(wanted),
-    sometimes: goals.map((one) => sometimes<State>(title(one), (state) => one.holds(state))).filter(wanted),
+    sometimes: goals
+      .map((one) => sometimes<State>(title(one), (state) => one.holds(state)))
+      .filter(wanted),
   };
 }
 
 /** Only required while rounds are left: otherwise servers cannot start another election. */
-function settles(name: string, { rounds, spareRounds }: ElectionBounds): StateProperty<ElectionState> {
+function settles(
+  name: string,
+  { rounds, spareRounds }: ElectionBounds,
+): StateProperty<ElectionState> {
   return {
     name,
     holds: (state) => EVERYONE_SETTLES.holds(state),
     applies: (state) =>
-      state.servers.every(({ round }) => round <= rounds - spareRounds) && EVERYONE_SETTLES.applies(state),
+      state.servers.every(({ round }) => round <= rounds - spareRounds) &&
+      EVERYONE_SETTLES.applies(state),
   };
 }
 
@@ -183,7 +203,11 @@ export function voteText({ leader, peerEpoch, zxid, electionEpoch }: Vote): stri
   return `${leader} (epoch ${peerEpoch}, zxid ${zxid}) in round ${electionEpoch}`;
 }
 
-export function chartsOf(net: ElectionNet, words: Words, nameOf: (server: number) => string): ChartPicture[] {
+export function chartsOf(
+  net: ElectionNet,
+  words: Words,
+  nameOf: (server: number) => string,
+): ChartPicture[] {
   return Array.from({ length: net.size }, (_, lane) => {
     const { value } = net.voters.machine.snapshots.get(net.state(words, lane));
     return { name: nameOf(lane), lane, chart: "election", value };
@@ -193,7 +217,10 @@ export function chartsOf(net: ElectionNet, words: Words, nameOf: (server: number
 function factsOf(state: ElectionState): Map<string, string> {
   const facts = new Map<string, string>();
   for (const { self, phase, round, vote } of state.servers) {
-    facts.set(`server ${self}`, phase === "idle" ? "down" : `${phase}, round ${round}, votes ${voteText(vote)}`);
+    facts.set(
+      `server ${self}`,
+      phase === "idle" ? "down" : `${phase}, round ${round}, votes ${voteText(vote)}`,
+    );
     const { currentEpoch, lastZxid } = state.historyOf(self);
     facts.set(`disk ${self}`, `epoch ${currentEpoch}, zxid ${lastZxid}`);
   }
@@ -214,7 +241,8 @@ export function channelsOf(net: ElectionNet, words: Words): ChannelPicture[] {
 }
 
 export function electionBoundsText(bounds: ElectionBounds): string {
-  const { voters, observers, asleep, histories, start, crashes, breaks, epochs, rounds, patient } = bounds;
+  const { voters, observers, asleep, histories, start, crashes, breaks, epochs, rounds, patient } =
+    bounds;
   const worlds = histories.reduce((product, { length }) => product * length, 1);
   const text = [
     `${voters} voters`,

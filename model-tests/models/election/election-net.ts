@@ -1,8 +1,8 @@
 /**
- * The election part of a model's state: the production election chart of each server, and a channel for each ordered
- * pair of servers. As in src/server/replication/election/election-channels.ts, a channel keeps only the last unread message and sends
- * the last message again after a reconnection. The model that uses this class decides when servers start, look for a
- * leader, or crash.
+ * The election part of a model's state: the production election chart of each server, and a channel
+ * for each ordered pair of servers. As in src/server/replication/election/election-channels.ts, a
+ * channel keeps only the last unread message and sends the last message again after a reconnection.
+ * The model that uses this class decides when servers start, look for a leader, or crash.
  */
 
 import type { ElectionServer } from "../../../spec/invariants/election.invariants.ts";
@@ -26,7 +26,10 @@ export class ElectionNet {
   readonly width: number;
   /** Number of the decision in the last step; 0 if there was none. */
   decision = 0;
-  /** Index of the server that learned in the last step that its leader will not be established; -1 if there is none. */
+  /**
+   * Index of the server that learned in the last step that its leader will not be established; -1
+   * if there is none.
+   */
   outvoted = -1;
   readonly #at: number;
   readonly #latest: number;
@@ -66,12 +69,16 @@ export class ElectionNet {
   /** Number of the message in transit between two servers; 0 if there is none. */
   underWay(words: Words, from: number, to: number): number {
     const channel = from * this.size + to;
-    return ((words[this.#pending] as number) >> channel) & 1 ? (words[this.#latest + channel] as number) : 0;
+    return ((words[this.#pending] as number) >> channel) & 1
+      ? (words[this.#latest + channel] as number)
+      : 0;
   }
 
   /** Whether any message to this server is in transit. */
   isAddressed(words: Words, to: number): boolean {
-    for (let from = 0; from < this.size; from++) if (from !== to && this.underWay(words, from, to) !== 0) return true;
+    for (let from = 0; from < this.size; from++) {
+      if (from !== to && this.underWay(words, from, to) !== 0) return true;
+    }
     return false;
   }
 
@@ -109,7 +116,9 @@ export class ElectionNet {
       const channel = i * this.size + to;
       words[this.#latest + channel] = output.message;
       // An unread message is replaced by the next one, because only the last one matters.
-      if (this.isUp(words, i, to)) words[this.#pending] = (words[this.#pending] as number) | (1 << channel);
+      if (this.isUp(words, i, to)) {
+        words[this.#pending] = (words[this.#pending] as number) | (1 << channel);
+      }
     }
   }
 
@@ -123,8 +132,8 @@ export class ElectionNet {
   }
 
   /**
-   * The server's process was restarted, so its earlier messages are forgotten. Other servers replace their channels to
-   * the old process when the new one connects.
+   * The server's process was restarted, so its earlier messages are forgotten. Other servers
+   * replace their channels to the old process when the new one connects.
    */
   disconnect(words: Words, i: number): void {
     for (let j = 0; j < this.size; j++) {
@@ -139,7 +148,8 @@ export class ElectionNet {
     for (let j = 0; j < this.size; j++) {
       if (j === i) continue;
       this.#drop(words, j, i);
-      // Messages of a crashed server may still arrive until the other side notices the end of the connection.
+      // Messages of a crashed server may still arrive until the other side notices the end of the
+      // connection.
       if (this.underWay(words, i, j) === 0) words[this.#latest + i * this.size + j] = 0;
       if (!this.isRunning(words, j)) this.hangUp(words, i, j);
     }
@@ -184,15 +194,17 @@ export class ElectionNet {
   }
 
   /**
-   * A delivered message is sent again only over a new channel. If no new channel can be needed, the message is removed,
-   * so that equal states compare as equal.
+   * A delivered message is sent again only over a new channel. If no new channel can be needed, the
+   * message is removed, so that equal states compare as equal.
    */
   forget(words: Words): void {
     const { size } = this;
     for (let i = 0; i < size; i++) {
       for (let j = 0; j < size; j++) {
         if (i === j || !this.isUp(words, i, j) || this.underWay(words, i, j) !== 0) continue;
-        if (this.isRunning(words, i) && this.isRunning(words, j)) words[this.#latest + i * size + j] = 0;
+        if (this.isRunning(words, i) && this.isRunning(words, j)) {
+          words[this.#latest + i * size + j] = 0;
+        }
       }
     }
   }

@@ -1,6 +1,6 @@
 /**
- * Servers that only elect (election-net.ts). The rest of Zab is reduced to two facts: an ensemble gets a new epoch, and
- * a server starts a new election when its leader is lost.
+ * Servers that only elect (election-net.ts). The rest of Zab is reduced to two facts: an ensemble
+ * gets a new epoch, and a server starts a new election when its leader is lost.
  */
 
 import type { ElectionServer } from "../../../spec/invariants/election.invariants.ts";
@@ -14,13 +14,16 @@ export interface ElectionBounds {
   readonly voters: number;
   readonly observers: number;
   /**
-   * For each server, the possible contents of its disk at the start, as [currentEpoch, lastZxid]; all combinations are
-   * tried.
+   * For each server, the possible contents of its disk at the start, as [currentEpoch, lastZxid];
+   * all combinations are tried.
    */
   readonly histories: readonly (readonly (readonly [number, number])[])[];
   /** Number of voters that never start; these are the last ones. */
   readonly asleep: number;
-  /** Whether all servers start at once with open channels, or one by one with channels that open in any order. */
+  /**
+   * Whether all servers start at once with open channels, or one by one with channels that open in
+   * any order.
+   */
   readonly start: "together" | "apart";
   readonly crashes: number;
   /** Total number of channels that break. */
@@ -31,7 +34,10 @@ export interface ElectionBounds {
   readonly rounds: number;
   /** Number of rounds that must be left for a state to be subject to E6. */
   readonly spareRounds: number;
-  /** Whether timers are slower than messages: a timer fires only if no message to its server is in transit. */
+  /**
+   * Whether timers are slower than messages: a timer fires only if no message to its server is in
+   * transit.
+   */
   readonly patient: boolean;
 }
 
@@ -48,7 +54,10 @@ export const ACTIONS = [
   "Establish",
 ] as const;
 export type ActionKind = (typeof ACTIONS)[number];
-const kinds = Object.fromEntries(ACTIONS.map((name, kind) => [name, kind])) as Record<ActionKind, number>;
+const kinds = Object.fromEntries(ACTIONS.map((name, kind) => [name, kind])) as Record<
+  ActionKind,
+  number
+>;
 /** E6 must hold without starting further servers, so a start counts as a fault. */
 export const FAULTS: readonly ActionKind[] = ["Start", "Crash", "Break"];
 
@@ -130,7 +139,9 @@ export class ElectionWorld {
         words[this.#disks + i] = historyWord(epoch, zxid);
       });
       if (this.bounds.start === "together") {
-        const awake = Array.from({ length: this.size }, (_, i) => i).filter((i) => !this.#isAsleep(i));
+        const awake = Array.from({ length: this.size }, (_, i) => i).filter(
+          (i) => !this.#isAsleep(i),
+        );
         for (const i of awake) this.#look(words, i);
         for (const i of awake) {
           for (const j of awake) {
@@ -162,10 +173,13 @@ export class ElectionWorld {
         }
         const up = net.isUp(before, i, j);
         const otherRuns = net.isRunning(before, j);
-        if (up ? !otherRuns : net.mayNotice(before, i, j)) this.#emit(before, emit, "NoticeDown", i, j, this.#notice);
+        if (up ? !otherRuns : net.mayNotice(before, i, j)) {
+          this.#emit(before, emit, "NoticeDown", i, j, this.#notice);
+        }
         if (i < j && otherRuns && !up) this.#emit(before, emit, "Connect", i, j, this.#connect);
-        if (i < j && otherRuns && up && ((spent >> 4) & 15) < bounds.breaks)
+        if (i < j && otherRuns && up && ((spent >> 4) & 15) < bounds.breaks) {
           this.#emit(before, emit, "Break", i, j, this.#break);
+        }
       }
       if (!awaited || !bounds.patient) {
         for (const { id, event } of this.voters.timers(net.state(before, i))) {
@@ -174,9 +188,12 @@ export class ElectionWorld {
         }
       }
       if (view.phase === "settled") {
-        if (view.round < bounds.rounds && !this.#hasEnsemble(before, i))
+        if (view.round < bounds.rounds && !this.#hasEnsemble(before, i)) {
           this.#emit(before, emit, "LookAnew", i, 0, this.#look);
-        if (this.#mayEstablish(before, i)) this.#emit(before, emit, "Establish", i, 0, this.#establish);
+        }
+        if (this.#mayEstablish(before, i)) {
+          this.#emit(before, emit, "Establish", i, 0, this.#establish);
+        }
       }
       if ((spent & 15) < bounds.crashes) this.#emit(before, emit, "Crash", i, 0, this.#crash);
     }
@@ -195,7 +212,9 @@ export class ElectionWorld {
     this.net.decision = 0;
     this.net.outvoted = -1;
     change(words, i, j);
-    if (this.net.outvoted !== -1 && this.server(words, i).round < this.bounds.rounds) this.#look(words, i);
+    if (this.net.outvoted !== -1 && this.server(words, i).round < this.bounds.rounds) {
+      this.#look(words, i);
+    }
     this.#forget(words);
     emit(words, kinds[kind] | (i << 4) | (j << 7) | (this.net.decision << 10));
   }
@@ -234,14 +253,19 @@ export class ElectionWorld {
 
   readonly #deliver = (words: Words, i: number, j: number): void => this.net.deliver(words, i, j);
 
-  /** Discovery and synchronization, as far as votes depend on them: a new epoch, and the leader's history. */
+  /**
+   * Discovery and synchronization, as far as votes depend on them: a new epoch, and the leader's
+   * history.
+   */
   readonly #establish = (words: Words, i: number): void => {
     const leader = this.server(words, i).vote.leader - 1;
     let word = this.history(words, leader);
     if (leader === i) {
       let epoch = 0;
       for (let j = 0; j < this.size; j++) {
-        if (this.#follows(words, j, i)) epoch = Math.max(epoch, epochOfWord(this.history(words, j)));
+        if (this.#follows(words, j, i)) {
+          epoch = Math.max(epoch, epochOfWord(this.history(words, j)));
+        }
       }
       word = historyWord(epoch + 1, zxidOfWord(word));
       words[this.#spent] = (words[this.#spent] as number) + EPOCHS;
@@ -264,8 +288,8 @@ export class ElectionWorld {
   }
 
   /**
-   * Whether the server can continue: otherwise it is a leader without a quorum, or a follower of a server that does not
-   * lead, and gives up.
+   * Whether the server can continue: otherwise it is a leader without a quorum, or a follower of a
+   * server that does not lead, and gives up.
    */
   #hasEnsemble(words: Words, i: number): boolean {
     const leader = this.server(words, i).vote.leader - 1;
@@ -277,7 +301,9 @@ export class ElectionWorld {
     if (this.#isEstablished(words, i)) return false;
     const leader = this.server(words, i).vote.leader - 1;
     // A follower adopts its leader's state once that is established.
-    if (leader !== i) return this.#follows(words, leader, leader) && this.#isEstablished(words, leader);
+    if (leader !== i) {
+      return this.#follows(words, leader, leader) && this.#isEstablished(words, leader);
+    }
     const left = (((words[this.#spent] as number) >> 8) & 15) < this.bounds.epochs;
     return left && isQuorum(this.quorum, (id) => this.#follows(words, id - 1, i));
   }
@@ -294,13 +320,15 @@ export class ElectionWorld {
 }
 
 /**
- * The order of the servers' histories, with ties decided by server id. As long as there is no new epoch, the other
- * fields of a vote follow from the server it names, so histories in the same order give the same graph (tested in
- * election-model.test.ts).
+ * The order of the servers' histories, with ties decided by server id. As long as there is no new
+ * epoch, the other fields of a vote follow from the server it names, so histories in the same order
+ * give the same graph (tested in election-model.test.ts).
  */
 export function orderOf(histories: readonly (readonly [number, number])[]): string {
   const words = histories.map(([epoch, zxid]) => historyWord(epoch, zxid));
-  return [...words.keys()].sort((a, b) => (words[a] as number) - (words[b] as number) || a - b).join();
+  return [...words.keys()]
+    .sort((a, b) => (words[a] as number) - (words[b] as number) || a - b)
+    .join();
 }
 
 function* combinations<T>(choices: readonly (readonly T[])[]): Generator<T[]> {

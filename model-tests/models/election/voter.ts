@@ -1,13 +1,20 @@
 /**
- * Production's election role (src/server/replication/election/election-role.ts) as a memoised part of a model: its next state and its
- * messages for each event.
+ * Production's election role (src/server/replication/election/election-role.ts) as a memoised part
+ * of a model: its next state and its messages for each event.
  */
 
 import type { AnyStateMachine, StateValueFrom } from "xstate";
 import type { ElectionContext, ElectionEvent } from "../../../spec/election/counting.ts";
-import { type electionMachine, MIN_NOTIFICATION_INTERVAL_MS } from "../../../spec/election/election.machine.ts";
+import {
+  type electionMachine,
+  MIN_NOTIFICATION_INTERVAL_MS,
+} from "../../../spec/election/election.machine.ts";
 import type { Ballot } from "../../../spec/election/vote-order.ts";
-import type { Decision, ElectionServer, Heard } from "../../../spec/invariants/election.invariants.ts";
+import type {
+  Decision,
+  ElectionServer,
+  Heard,
+} from "../../../spec/invariants/election.invariants.ts";
 import type { QuorumConfig } from "../../../spec/quorum.ts";
 import type { PeerState, ServerId, Vote } from "../../../spec/vocabulary.ts";
 import { assert } from "../../../src/common/assert.ts";
@@ -78,13 +85,17 @@ export class Voters {
     return made;
   }
 
-  /** Id of the message with which a new channel begins instead of the latest one; 0 if there is none. */
+  /**
+   * Id of the message with which a new channel begins instead of the latest one; 0 if there is
+   * none.
+   */
   greeting(state: number): number {
     const chart = this.machine.snapshots.get(state);
-    if (this.#greetings[state] === undefined)
+    if (this.#greetings[state] === undefined) {
       this.#run(contextOf(chart).self, chart, (role) => {
         this.#greetings[state] = this.messages.intern(role.greeting);
       });
+    }
     return this.#greetings[state] as number;
   }
 
@@ -127,7 +138,9 @@ export class Voters {
   #run(self: ServerId, state: ChartState | null, step: (role: ElectionRole) => void) {
     const outputs: VoterOutput[] = [];
     const stored = new Map(state === null ? [] : [["election", state]]);
-    const charts = new StoredCharts({ election: this.chart }, stored, (text) => assert(false, text));
+    const charts = new StoredCharts({ election: this.chart }, stored, (text) =>
+      assert(false, text),
+    );
     const role: ElectionRole = new ElectionRole({
       self,
       quorum: this.#quorum,
@@ -139,7 +152,13 @@ export class Voters {
       },
       elected: () => {
         const { round, proposal: vote, ballots, outOfElection } = role.chart.context;
-        const decision = { self, round, vote, ballots: heardOf(ballots), words: heardOf(outOfElection) };
+        const decision = {
+          self,
+          round,
+          vote,
+          ballots: heardOf(ballots),
+          words: heardOf(outOfElection),
+        };
         outputs.push({ type: "decides", decision: this.#decisions.intern(decision) });
       },
       outvoted: () => void outputs.push({ type: "outvoted" }),
@@ -160,12 +179,16 @@ function phaseOf(state: ChartState): ElectionServer["phase"] {
 }
 
 function heardOf(ballots: Readonly<Record<number, Ballot>>): Heard[] {
-  return Object.entries(ballots).map(([from, { state, vote }]) => ({ from: Number(from) as ServerId, state, vote }));
+  return Object.entries(ballots).map(([from, { state, vote }]) => ({
+    from: Number(from) as ServerId,
+    state,
+    vote,
+  }));
 }
 
 /**
- * Removes data that no later step reads: waiting times, the order in which channels ended, and, if the election has
- * finished, all received votes.
+ * Removes data that no later step reads: waiting times, the order in which channels ended, and, if
+ * the election has finished, all received votes.
  */
 function withoutDeadMemory(state: ChartState): ChartState {
   const context = contextOf(state);

@@ -1,6 +1,6 @@
 /**
- * MC5: properties that need both elections and Zab: the elected leader starts to serve, old votes do no harm, and a
- * server that joins late or loses its leader finds the ensemble.
+ * MC5: properties that need both elections and Zab: the elected leader starts to serve, old votes
+ * do no harm, and a server that joins late or loses its leader finds the ensemble.
  */
 
 import type { Check } from "../../checker/check.ts";
@@ -43,7 +43,12 @@ const SERVED = ["all servers serve", "QuorumFollows"];
 const ELECTED = [...SERVED, "ElectedAgain", "JoinsLate"];
 const RECOVERED = [...ELECTED, "a txn commits", "QuorumWithoutOne", "ElectedInLaterEpoch"];
 
-function check(name: string, bounds: JoinedBounds, goals: readonly string[], length: Check["length"] = "quick"): Check {
+function check(
+  name: string,
+  bounds: JoinedBounds,
+  goals: readonly string[],
+  length: Check["length"] = "quick",
+): Check {
   const liveness = length === "quick";
   const load = async () => joinedModel({ bounds, goals, liveness });
   return { name: `mc5/${name}`, bounds: joinedBoundsText(bounds), length, load };

@@ -9,7 +9,8 @@ vi.setConfig({ testTimeout: 120_000 });
 
 test("with an oracle instead of elections, wrong notifications to an election are not detected", () => {
   const parts = { ...PRODUCTION, ...JOINED_PARTS.leaderSilent };
-  expect(explore(zabModel({ bounds: LIVE_CRASH, parts, properties: LIVENESS }), { symmetry: true }).violations).toEqual(
-    [],
-  );
+  expect(
+    explore(zabModel({ bounds: LIVE_CRASH, parts, properties: LIVENESS }), { symmetry: true })
+      .violations,
+  ).toEqual([]);
 });

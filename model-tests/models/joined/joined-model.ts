@@ -1,6 +1,6 @@
 /**
- * MC5: elections and Zab together: the ensemble of models/zab with the elections of models/election instead of its
- * oracle.
+ * MC5: elections and Zab together: the ensemble of models/zab with the elections of models/election
+ * instead of its oracle.
  */
 
 import { electionMachine } from "../../../spec/election/election.machine.ts";
@@ -22,12 +22,25 @@ import type { Epoch, ServerId, Zxid } from "../../../spec/vocabulary.ts";
 import { coverageOf } from "../../checker/chart-coverage.ts";
 import type { Model, StateProperty, Words } from "../../checker/model.ts";
 import type { TraceStep } from "../../checker/trace.ts";
-import { channelsOf, chartsOf, type ElectionGoal, electionProperties, voteText } from "../election/election-model.ts";
+import {
+  channelsOf,
+  chartsOf,
+  type ElectionGoal,
+  electionProperties,
+  voteText,
+} from "../election/election-model.ts";
 import { ElectionNet } from "../election/election-net.ts";
 import type { ElectionChart } from "../election/voter.ts";
 import { ZabState } from "../zab/abstract.ts";
 import { Ensemble } from "../zab/ensemble.ts";
-import { ACTION_KINDS, isFault, kindOfAction, parameterOfAction, type ZabBounds, ZabLayout } from "../zab/layout.ts";
+import {
+  ACTION_KINDS,
+  isFault,
+  kindOfAction,
+  parameterOfAction,
+  type ZabBounds,
+  ZabLayout,
+} from "../zab/layout.ts";
 import { PRODUCTION, type ZabParts } from "../zab/server/member.ts";
 import { zabStoryboard } from "../zab/trace-display.ts";
 import { boundsText } from "../zab/zab-model.ts";
@@ -44,7 +57,10 @@ export interface JoinedModelOptions {
   readonly chart?: ElectionChart;
   /** Names of the goals, both of Zab and of elections. */
   readonly goals?: readonly string[];
-  /** Whether to check L1, which needs memory for every step; disabled for the largest runs. Default true. */
+  /**
+   * Whether to check L1, which needs memory for every step; disabled for the largest runs. Default
+   * true.
+   */
   readonly liveness?: boolean;
   /** Checks only this property. */
   readonly only?: string | undefined;
@@ -69,9 +85,18 @@ export interface JoinedModel extends Model<JoinedState> {
 }
 
 export function joinedModel(options: JoinedModelOptions): JoinedModel {
-  const { bounds, parts = PRODUCTION, chart = electionMachine, goals = [], liveness = true, only } = options;
+  const {
+    bounds,
+    parts = PRODUCTION,
+    chart = electionMachine,
+    goals = [],
+    liveness = true,
+    only,
+  } = options;
   const at = new ZabLayout(bounds.servers);
-  const quorum: QuorumConfig = { voters: Array.from({ length: bounds.servers }, (_, i) => (i + 1) as ServerId) };
+  const quorum: QuorumConfig = {
+    voters: Array.from({ length: bounds.servers }, (_, i) => (i + 1) as ServerId),
+  };
   const net = new ElectionNet({ chart, quorum, size: bounds.servers, at: at.width });
   const elections = new VotedElections(net, bounds, at);
   const width = at.width + net.width;
@@ -127,21 +152,35 @@ export function joinedModel(options: JoinedModelOptions): JoinedModel {
       always: [...zab.always, ...votes.always],
       neverStep: [...zab.neverStep, ...votes.neverStep],
       sometimes: [...zab.sometimes, ...votes.sometimes],
-      reachable: liveness ? ZAB_LIVENESS.filter(isWanted).map((goal) => caughtUp(goal, bounds)) : [],
+      reachable: liveness
+        ? ZAB_LIVENESS.filter(isWanted).map((goal) => caughtUp(goal, bounds))
+        : [],
     },
     actionKinds: ACTION_KINDS,
     kindOf: kindOfAction,
     isFault,
-    coverage: () => coverageOf([world.charts.peer.coverage, world.charts.handler.coverage, net.voters.chart.coverage]),
+    coverage: () =>
+      coverageOf([
+        world.charts.peer.coverage,
+        world.charts.handler.coverage,
+        net.voters.chart.coverage,
+      ]),
     storyboard: {
       ...board,
       facts: (state) => {
         const facts = new Map(board.facts(state));
-        for (const { self, phase, round, vote } of state.servers)
-          facts.set(`s${self}.vote`, phase === "idle" ? "down" : `${phase}, round ${round}, for ${voteText(vote)}`);
+        for (const { self, phase, round, vote } of state.servers) {
+          facts.set(
+            `s${self}.vote`,
+            phase === "idle" ? "down" : `${phase}, round ${round}, for ${voteText(vote)}`,
+          );
+        }
         return facts;
       },
-      charts: (state) => [...(board.charts?.(state) ?? []), ...chartsOf(net, state.words, (i) => `s${i + 1} election`)],
+      charts: (state) => [
+        ...(board.charts?.(state) ?? []),
+        ...chartsOf(net, state.words, (i) => `s${i + 1} election`),
+      ],
       channels: (state) => [...board.channels(state), ...channelsOf(net, state.words)],
     },
   };

@@ -1,7 +1,8 @@
 /**
- * Elections for the Zab models, in place of the oracle: each server's production election chart and their channels
- * (election-net.ts). The peer chart starts an election, and the election chart's decision is the peer chart's next
- * event in the same step, as in EnsembleMember (src/server/replication/ensemble-member.ts).
+ * Elections for the Zab models, in place of the oracle: each server's production election chart and
+ * their channels (election-net.ts). The peer chart starts an election, and the election chart's
+ * decision is the peer chart's next event in the same step, as in EnsembleMember
+ * (src/server/replication/ensemble-member.ts).
  */
 
 import type { Epoch, Zxid } from "../../../spec/vocabulary.ts";
@@ -31,13 +32,18 @@ export class VotedElections implements Elections {
   }
 
   /**
-   * All other servers start their election at the same time with open channels. `voteOf`: the history for a server's
-   * vote.
+   * All other servers start their election at the same time with open channels. `voteOf`: the
+   * history for a server's vote.
    */
-  start(words: Words, voteOf: (server: number) => { readonly zxid: number; readonly epoch: number }): void {
+  start(
+    words: Words,
+    voteOf: (server: number) => { readonly zxid: number; readonly epoch: number },
+  ): void {
     const net = this.#net;
     net.clear(words);
-    const awake = Array.from({ length: net.size }, (_, i) => i).filter((i) => !this.#bounds.late.includes(i + 1));
+    const awake = Array.from({ length: net.size }, (_, i) => i).filter(
+      (i) => !this.#bounds.late.includes(i + 1),
+    );
     for (const i of awake) for (const j of awake) if (j < i) net.raise(words, i, j);
     for (const i of awake) {
       const { zxid, epoch } = voteOf(i);
@@ -53,15 +59,19 @@ export class VotedElections implements Elections {
         this.#step(steps, "start", i, 0, (next) => this.#start(next, i, steps.info(i).vote));
         continue;
       }
-      for (let j = 0; j < net.size; j++)
-        if (i !== j && net.underWay(words, j, i) !== 0)
+      for (let j = 0; j < net.size; j++) {
+        if (i !== j && net.underWay(words, j, i) !== 0) {
           this.#step(steps, "hear", i, j, (next) => net.deliver(next, i, j));
-      // If timers are slower than messages, a server's timer runs only while no message to it is in transit.
+        }
+      }
+      // If timers are slower than messages, a server's timer runs only while no message to it is in
+      // transit.
       if (net.isAddressed(words, i)) continue;
-      for (const { id, event } of net.voters.timers(net.state(words, i)))
+      for (const { id, event } of net.voters.timers(net.state(words, i))) {
         this.#step(steps, id.includes("finalizeWait") ? "wait's end" : "repeat", i, 0, (next) =>
           net.step(next, i, event),
         );
+      }
     }
   }
 
@@ -70,13 +80,22 @@ export class VotedElections implements Elections {
     this.#forget(words);
   }
 
-  /** Delivers messages to servers that have finished their election. @returns whether there were any */
+  /**
+   * Delivers messages to servers that have finished their election.
+   * @returns whether there were any
+   */
   #hearAtOnce(words: Words, steps: ElectionSteps): boolean {
     const net = this.#net;
     let heard = false;
     for (let i = 0; i < net.size; i++) {
       for (let j = 0; j < net.size; j++) {
-        if (i === j || net.server(words, i).phase !== "settled" || net.underWay(words, j, i) === 0) continue;
+        if (
+          i === j ||
+          net.server(words, i).phase !== "settled" ||
+          net.underWay(words, j, i) === 0
+        ) {
+          continue;
+        }
         net.outvoted = -1;
         net.deliver(words, i, j);
         if (net.outvoted !== -1) steps.outvoted(words, i);
@@ -94,13 +113,17 @@ export class VotedElections implements Elections {
     const net = this.#net;
     for (let i = 0; i < net.size; i++) {
       if (net.isAddressed(words, i) && net.isRunning(words, i)) return false;
-      if (net.voters.timers(net.state(words, i)).some(({ id }) => id.includes("finalizeWait"))) return false;
+      if (net.voters.timers(net.state(words, i)).some(({ id }) => id.includes("finalizeWait"))) {
+        return false;
+      }
     }
     return true;
   }
 
   isWithin(words: Words): boolean {
-    for (let i = 0; i < this.#net.size; i++) if (this.#net.server(words, i).round > this.#bounds.rounds) return false;
+    for (let i = 0; i < this.#net.size; i++) {
+      if (this.#net.server(words, i).round > this.#bounds.rounds) return false;
+    }
     return true;
   }
 
@@ -119,14 +142,26 @@ export class VotedElections implements Elections {
   }
 
   /** Its channels open at the same time. */
-  #start(words: Words, i: number, { zxid, epoch }: { readonly zxid: number; readonly epoch: number }): void {
+  #start(
+    words: Words,
+    i: number,
+    { zxid, epoch }: { readonly zxid: number; readonly epoch: number },
+  ): void {
     const net = this.#net;
     net.disconnect(words, i);
     net.look(words, i, zxid as Zxid, epoch as Epoch);
-    for (let j = 0; j < net.size; j++) if (j !== i && net.isRunning(words, j)) net.connect(words, i, j);
+    for (let j = 0; j < net.size; j++) {
+      if (j !== i && net.isRunning(words, j)) net.connect(words, i, j);
+    }
   }
 
-  #step(steps: ElectionSteps, kind: ActionKind, i: number, j: number, change: (next: Words) => void): void {
+  #step(
+    steps: ElectionSteps,
+    kind: ActionKind,
+    i: number,
+    j: number,
+    change: (next: Words) => void,
+  ): void {
     const net = this.#net;
     const next = steps.fresh();
     net.decision = 0;

@@ -1,6 +1,6 @@
 /**
- * What a peer without the password can send: anything that it has made up, recorded from an earlier login, or received
- * on this connection.
+ * What a peer without the password can send: anything that it has made up, recorded from an earlier
+ * login, or received on this connection.
  */
 
 import {
@@ -31,21 +31,34 @@ export function tokenOf(text: string): Buffer | null {
   return read === null || read === "other" ? null : read.token;
 }
 
-export function answerOf(challenge: Buffer, username: string, password: string, cnonce = "c"): DigestAnswer | null {
+export function answerOf(
+  challenge: Buffer,
+  username: string,
+  password: string,
+  cnonce = "c",
+): DigestAnswer | null {
   const md5 = (bytes: Uint8Array) => simCryptography.hash("md5", bytes);
   return answerChallenge(challenge, { username, password }, QUORUM_LOGIN, cnonce, md5);
 }
 
 /** The packets of a successful login between two members on another connection. */
 export function recordedLogin(rules: LoginRules): Forgeries {
-  const auth = { login: MEMBER, users: new Map([[MEMBER.username, MEMBER.password]]), required: true };
+  const auth = {
+    login: MEMBER,
+    users: new Map([[MEMBER.username, MEMBER.password]]),
+    required: true,
+  };
   const caller = new ModelEnd({ side: "connecting", port: "quorum", auth, rules, connection: 0 });
   const acceptor = new ModelEnd({ side: "accepting", port: "quorum", auth, rules, connection: 0 });
   const asking = caller.start();
   const challenging = acceptor.receive(acceptor.start(), asking.sent.join(""));
   const [, response = ""] = caller.receive(asking, challenging.sent.join("")).sent;
   const [challenge = "", proof = ""] = acceptor.receive(challenging, response).sent;
-  return { "a recorded challenge": challenge, "a recorded response": response, "a recorded proof": proof };
+  return {
+    "a recorded challenge": challenge,
+    "a recorded response": response,
+    "a recorded proof": proof,
+  };
 }
 
 /** `heard`: what the server has sent on this connection. */
@@ -77,8 +90,12 @@ export function forgeries(heard: readonly string[]): Forgeries {
     made["a response with a wrong password"] = packet(inProgress, guess);
     made["a response without a hash"] = packet(inProgress, guess.replace(/response=\w+,/, ""));
     // The passwords that a missing entry in the list of users could turn into.
-    for (const password of ["", "undefined"])
-      made[`an unknown user's response with "${password}"`] = packet(inProgress, answerOf(last, "x", password)?.token);
+    for (const password of ["", "undefined"]) {
+      made[`an unknown user's response with "${password}"`] = packet(
+        inProgress,
+        answerOf(last, "x", password)?.token,
+      );
+    }
   }
   return made;
 }

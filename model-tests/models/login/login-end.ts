@@ -1,9 +1,16 @@
-/** One end of a connection as plain data: production's `QuorumLogin`, with a model of the host and server around it. */
+/**
+ * One end of a connection as plain data: production's `QuorumLogin`, with a model of the host and
+ * server around it.
+ */
 
 import { loginMachine } from "../../../spec/ensemble/login.machine.ts";
 import type { LoginEnd } from "../../../spec/invariants/login.invariants.ts";
 import type { Cryptography } from "../../../src/common/io/cryptography.ts";
-import { type LoginInput, type LoginOutput, QuorumLogin } from "../../../src/server/auth/quorum-login.ts";
+import {
+  type LoginInput,
+  type LoginOutput,
+  QuorumLogin,
+} from "../../../src/server/auth/quorum-login.ts";
 import type { QuorumAuth } from "../../../src/server/config/security/sasl-logins.ts";
 import { simCryptography } from "../../../src/testing/host/sim-cryptography.ts";
 
@@ -43,7 +50,9 @@ export interface EndState {
   /** Whether output and input pass through the login. */
   readonly holdsOutput: boolean;
   readonly holdsInput: boolean;
-  /** What the server has written, whether it has closed the connection, and what it has received. */
+  /**
+   * What the server has written, whether it has closed the connection, and what it has received.
+   */
   readonly written: readonly string[];
   readonly finished: boolean;
   readonly received: string;
@@ -96,15 +105,22 @@ export class ModelEnd {
   }
 
   start(): EndState {
-    return this.step(NOT_CONNECTED, { type: this.options.side === "accepting" ? "ACCEPTED" : "CONNECTED" });
+    return this.step(NOT_CONNECTED, {
+      type: this.options.side === "accepting" ? "ACCEPTED" : "CONNECTED",
+    });
   }
 
   /** The server writes its next message. */
   write(state: EndState): EndState {
     const { side, port } = this.options;
-    const text = side === "connecting" && port === "election" && state.written.length === 0 ? INTRODUCTION : MESSAGE;
+    const text =
+      side === "connecting" && port === "election" && state.written.length === 0
+        ? INTRODUCTION
+        : MESSAGE;
     const next = { ...state, written: [...state.written, text] };
-    return state.holdsOutput ? this.step(next, { type: "WRITE", text }) : { ...next, sent: [...state.sent, text] };
+    return state.holdsOutput
+      ? this.step(next, { type: "WRITE", text })
+      : { ...next, sent: [...state.sent, text] };
   }
 
   finish(state: EndState): EndState {
@@ -124,17 +140,27 @@ export class ModelEnd {
     const key = JSON.stringify(inputs);
     const step = this.#steps.get(key) ?? this.#run(inputs);
     this.#steps.set(key, step);
-    return step.outputs.reduce(performed, { ...state, inputs: step.done ? null : inputs, chart: step.chart });
+    return step.outputs.reduce(performed, {
+      ...state,
+      inputs: step.done ? null : inputs,
+      chart: step.chart,
+    });
   }
 
   #run(inputs: readonly EndInput[]): LoginStep {
     const { side, port, auth, rules, connection } = this.options;
     if (auth === null) return WITHOUT_LOGIN;
-    const login = new QuorumLogin({ auth, port, cryptography: rules.cryptography(side, connection) }, rules.machine);
+    const login = new QuorumLogin(
+      { auth, port, cryptography: rules.cryptography(side, connection) },
+      rules.machine,
+    );
     login.chart.start();
     let outputs: readonly LoginOutput[] = [];
-    for (const input of inputs)
-      outputs = login.step("text" in input ? { type: input.type, bytes: bytesOf(input.text) } : input);
+    for (const input of inputs) {
+      outputs = login.step(
+        "text" in input ? { type: input.type, bytes: bytesOf(input.text) } : input,
+      );
+    }
     return { outputs, chart: login.chart.state, done: login.chart.done };
   }
 }

@@ -1,6 +1,7 @@
 /**
- * One connection between servers, from its first byte until both have sent a message. Each end is production's
- * `QuorumLogin` or an impostor. All ports and all settings with which a server starts are initial states.
+ * One connection between servers, from its first byte until both have sent a message. Each end is
+ * production's `QuorumLogin` or an impostor. All ports and all settings with which a server starts
+ * are initial states.
  */
 
 import { LOGIN_INVARIANTS, type LoginEnd } from "../../../spec/invariants/login.invariants.ts";
@@ -8,13 +9,22 @@ import type { Check } from "../../checker/check.ts";
 import { always, type Model, reachable, sometimes } from "../../checker/model.ts";
 import { type PlainStep, plainModel } from "../../checker/plain-model.ts";
 import { type Forgeries, forgeries, recordedLogin, tokenOf } from "./impostor.ts";
-import { type EndState, type LoginRules, MESSAGE, ModelEnd, NOT_CONNECTED, PRODUCTION_LOGIN } from "./login-end.ts";
+import {
+  type EndState,
+  type LoginRules,
+  MESSAGE,
+  ModelEnd,
+  NOT_CONNECTED,
+  PRODUCTION_LOGIN,
+} from "./login-end.ts";
 import { allSettings, MEMBER, type ServerSettings } from "./login-settings.ts";
 
 const MOST_FORGERIES = 5;
 
 export const LOGIN_BOUNDS = {
-  servers: "2 servers, all settings and ports, right and wrong passwords, 1 split packet, 1 timeout or break",
+  servers:
+    "2 servers, all settings and ports, right and wrong passwords, 1 split packet, " +
+    "1 timeout or break",
   impostor: `a server at either end, all settings and ports, ${MOST_FORGERIES} packets of an impostor`,
 } as const;
 export type LoginPeers = keyof typeof LOGIN_BOUNDS;
@@ -45,7 +55,10 @@ interface LoginState {
   /** null before the first step, which chooses it, so that a counterexample names it. */
   readonly setup: Setup | null;
   readonly ends: Pair<EndState>;
-  /** Number of bytes that each end has read, or of packets if they are an impostor's; -1 after the end of the stream. */
+  /**
+   * Number of bytes that each end has read, or of packets if they are an impostor's; -1 after the
+   * end of the stream.
+   */
   readonly read: Pair<number>;
   readonly proved: Pair<boolean>;
   readonly split: boolean;
@@ -82,7 +95,9 @@ export function loginModel(peers: LoginPeers, rules = PRODUCTION_LOGIN): Model<L
   );
   return plainModel<LoginState>({
     name: `login/${peers}`,
-    initial: [{ setup: null, ends, read: [0, 0], proved: [false, false], split: false, faulted: false }],
+    initial: [
+      { setup: null, ends, read: [0, 0], proved: [false, false], split: false, faulted: false },
+    ],
     actions: ["Connect", "Write", "Finish", "Read", "Impostor", "End", "Timeout", "Break"],
     faults: ["Timeout", "Break"],
     steps: (state) =>
@@ -96,11 +111,17 @@ export function loginModel(peers: LoginPeers, rules = PRODUCTION_LOGIN): Model<L
         : {
             always: [...invariants, always(LOGIN_IS_INVISIBLE, isInvisible)],
             sometimes: [...goals, ...proved],
-            reachable: [{ ...reachable(MEMBERS_GET_THROUGH, isThrough), applies: (it) => fits(it) && !it.faulted }],
+            reachable: [
+              {
+                ...reachable(MEMBERS_GET_THROUGH, isThrough),
+                applies: (it) => fits(it) && !it.faulted,
+              },
+            ],
           },
     lanes: SIDES,
     facts: factsOf,
-    charts: ({ ends }) => LANES.map((lane) => ({ name: SIDES[lane], lane, chart: "login", value: ends[lane].chart })),
+    charts: ({ ends }) =>
+      LANES.map((lane) => ({ name: SIDES[lane], lane, chart: "login", value: ends[lane].chart })),
   });
 }
 
@@ -115,14 +136,22 @@ function* setupsOf(peers: LoginPeers, rules: LoginRules): Generator<Setup> {
   const pairs: Pair<ServerSettings | null>[] =
     peers === "impostor"
       ? members.flatMap((member) => [[member, null] as const, [null, member] as const])
-      : [...members, ...strangers].flatMap((caller) => members.map((acceptor) => [caller, acceptor] as const));
+      : [...members, ...strangers].flatMap((caller) =>
+          members.map((acceptor) => [caller, acceptor] as const),
+        );
   for (const port of ["election", "quorum"] as const) {
     for (const pair of pairs) {
       const [caller, acceptor] = pair;
       const party = (lane: Lane): Party | null => {
         const settings = pair[lane];
         if (settings === null) return null;
-        const end = new ModelEnd({ side: SIDES[lane], port, auth: settings.auth, rules, connection: 1 });
+        const end = new ModelEnd({
+          side: SIDES[lane],
+          port,
+          auth: settings.auth,
+          rules,
+          connection: 1,
+        });
         return { end, switches: settings.switches };
       };
       const login = caller !== null && strangers.includes(caller) ? caller.auth?.login : null;
@@ -135,15 +164,28 @@ function* setupsOf(peers: LoginPeers, rules: LoginRules): Generator<Setup> {
 
 function connected(state: LoginState, setup: Setup): PlainStep<LoginState> {
   const start = (lane: Lane) => setup.parties[lane]?.end.start() ?? NOT_CONNECTED;
-  return { action: "Connect", detail: setup.name, next: { ...state, setup, ends: [start(0), start(1)] } };
+  return {
+    action: "Connect",
+    detail: setup.name,
+    next: { ...state, setup, ends: [start(0), start(1)] },
+  };
 }
 
-function* stepsOf(state: LoginState, lane: Lane, recorded: Forgeries): Generator<PlainStep<LoginState>> {
+function* stepsOf(
+  state: LoginState,
+  lane: Lane,
+  recorded: Forgeries,
+): Generator<PlainStep<LoginState>> {
   const { parties, shared } = state.setup as Setup;
   const end = parties[lane]?.end;
   const own = state.ends[lane];
   if (end === undefined || own.socket === "destroyed") return;
-  const step = (action: string, detail: string, next: EndState, rest: Partial<LoginState> = {}) => ({
+  const step = (
+    action: string,
+    detail: string,
+    next: EndState,
+    rest: Partial<LoginState> = {},
+  ) => ({
     action,
     detail: `${detail} at the ${SIDES[lane]} end`.trim(),
     lane,
@@ -152,14 +194,23 @@ function* stepsOf(state: LoginState, lane: Lane, recorded: Forgeries): Generator
 
   if (own.announced && !own.finished) {
     if (!own.written.includes(MESSAGE)) yield step("Write", "", end.write(own));
-    // On the election port, a server with a smaller id closes the connection right after its introduction.
+    // On the election port, a server with a smaller id closes the connection right after its
+    // introduction.
     if (lane === 0 && own.written.length > 0) yield step("Finish", "", end.finish(own));
   }
   if (own.inputs !== null && !state.faulted) {
     const faulted = true;
-    if (own.timer !== null)
-      yield step("Timeout", "", end.step({ ...own, timer: null }, { type: "TIMER_FIRED", id: own.timer }), { faulted });
-    yield step("Break", "", end.step({ ...own, socket: "destroyed" }, { type: "CLOSED" }), { faulted });
+    if (own.timer !== null) {
+      yield step(
+        "Timeout",
+        "",
+        end.step({ ...own, timer: null }, { type: "TIMER_FIRED", id: own.timer }),
+        { faulted },
+      );
+    }
+    yield step("Break", "", end.step({ ...own, socket: "destroyed" }, { type: "CLOSED" }), {
+      faulted,
+    });
   }
 
   const read = state.read[lane];
@@ -169,11 +220,18 @@ function* stepsOf(state: LoginState, lane: Lane, recorded: Forgeries): Generator
   if (parties[1 - lane] === null) {
     yield ended();
     if (read === MOST_FORGERIES) return;
-    const possible = own.holdsInput ? { ...forgeries(own.sent), ...recorded } : { "a message": MESSAGE };
+    const possible = own.holdsInput
+      ? { ...forgeries(own.sent), ...recorded }
+      : { "a message": MESSAGE };
     // Once the server has heard the impostor, more messages show nothing new.
     for (const [name, text] of own.received === "" ? Object.entries(possible) : []) {
       yield step("Impostor", `sends ${name}`, end.receive(own, text), upTo(read + 1));
-      yield step("Impostor", `sends ${name} with a message`, end.receive(own, text + MESSAGE), upTo(read + 1));
+      yield step(
+        "Impostor",
+        `sends ${name} with a message`,
+        end.receive(own, text + MESSAGE),
+        upTo(read + 1),
+      );
     }
     return;
   }
@@ -186,15 +244,23 @@ function* stepsOf(state: LoginState, lane: Lane, recorded: Forgeries): Generator
   }
   const packetEnds = sent.map((_, at) => sent.slice(0, at + 1).join("").length);
   // The second login packet of each end is the one that depends on the password.
-  const proofEnd = packetEnds.filter((_, at) => tokenOf(sent[at] as string) !== null)[1] ?? Number.POSITIVE_INFINITY;
+  const proofEnd =
+    packetEnds.filter((_, at) => tokenOf(sent[at] as string) !== null)[1] ??
+    Number.POSITIVE_INFINITY;
   const reading = (what: string, to: number, split = state.split) => {
     const proved = withLane(state.proved, lane, shared && to >= proofEnd);
-    return step("Read", what, end.receive(own, stream.slice(read, to)), { ...upTo(to), proved, split });
+    return step("Read", what, end.receive(own, stream.slice(read, to)), {
+      ...upTo(to),
+      proved,
+      split,
+    });
   };
   const next = packetEnds.find((at) => at > read) as number;
   yield reading("a packet", next);
   if (next < stream.length) yield reading("all packets", stream.length);
-  if (!state.split && own.holdsInput) yield reading("half a packet", Math.ceil((read + next) / 2), true);
+  if (!state.split && own.holdsInput) {
+    yield reading("half a packet", Math.ceil((read + next) / 2), true);
+  }
 }
 
 function withLane<T>([first, second]: Pair<T>, lane: Lane, value: T): Pair<T> {
@@ -202,7 +268,11 @@ function withLane<T>([first, second]: Pair<T>, lane: Lane, value: T): Pair<T> {
 }
 
 function demandsProof(setup: Setup, lane: Lane): boolean {
-  return setup.parties[lane]?.switches.includes(lane === 0 ? "learnerRequireSasl" : "serverRequireSasl") === true;
+  return (
+    setup.parties[lane]?.switches.includes(
+      lane === 0 ? "learnerRequireSasl" : "serverRequireSasl",
+    ) === true
+  );
 }
 
 function viewsOf({ setup, ends, proved }: LoginState): LoginEnd[] {
@@ -224,17 +294,28 @@ function viewsOf({ setup, ends, proved }: LoginState): LoginEnd[] {
   });
 }
 
-/** Whether two servers have settings that are meant to work together, as in the steps of a rolling restart. */
+/**
+ * Whether two servers have settings that are meant to work together, as in the steps of a rolling
+ * restart.
+ */
 function fits({ setup }: LoginState): boolean {
   if (setup === null || !setup.shared) return false;
-  return demandsProof(setup, 0) ? setup.parties[1]?.switches.includes("enableSasl") === true : !demandsProof(setup, 1);
+  return demandsProof(setup, 0)
+    ? setup.parties[1]?.switches.includes("enableSasl") === true
+    : !demandsProof(setup, 1);
 }
 
-/** Each server receives exactly the beginning of what the other has written. After a timeout, it may get a late login. */
+/**
+ * Each server receives exactly the beginning of what the other has written. After a timeout, it may
+ * get a late login.
+ */
 function isInvisible(state: LoginState): boolean {
   const [caller, acceptor] = state.ends;
   if (!fits(state) || state.faulted) return true;
-  return caller.written.join("").startsWith(acceptor.received) && acceptor.written.join("").startsWith(caller.received);
+  return (
+    caller.written.join("").startsWith(acceptor.received) &&
+    acceptor.written.join("").startsWith(caller.received)
+  );
 }
 
 function isThrough({ ends: [caller, acceptor] }: LoginState): boolean {

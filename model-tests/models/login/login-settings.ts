@@ -1,4 +1,7 @@
-/** The combinations of the `quorum.auth.*` switches with which a server starts, read by production's parser. */
+/**
+ * The combinations of the `quorum.auth.*` switches with which a server starts, read by production's
+ * parser.
+ */
 
 import { parseConfig } from "../../../src/server/config/config.ts";
 import { ConfigError } from "../../../src/server/config/config-error.ts";
@@ -15,7 +18,10 @@ export interface ServerSettings {
 }
 
 /** Every server accepts `MEMBER`; it logs in with the given name and password. */
-export function allSettings({ username, password }: NonNullable<QuorumAuth["login"]>): ServerSettings[] {
+export function allSettings({
+  username,
+  password,
+}: NonNullable<QuorumAuth["login"]>): ServerSettings[] {
   const module = "org.apache.zookeeper.server.auth.DigestLoginModule required";
   const jaas = `QuorumServer { ${module} user_${MEMBER.username}="${MEMBER.password}"; };
     QuorumLearner { ${module} username="${username}" password="${password}"; };`;
@@ -23,9 +29,16 @@ export function allSettings({ username, password }: NonNullable<QuorumAuth["logi
   const settings: ServerSettings[] = [];
   for (let bits = 0; bits < 2 ** SWITCHES.length; bits++) {
     const switches = SWITCHES.filter((_, at) => (bits >> at) & 1);
-    const lines = [ensemble, "java.security.auth.login.config=jaas", ...switches.map((it) => `quorum.auth.${it}=true`)];
+    const lines = [
+      ensemble,
+      "java.security.auth.login.config=jaas",
+      ...switches.map((it) => `quorum.auth.${it}=true`),
+    ];
     try {
-      settings.push({ switches, auth: parseConfig(lines.join("\n"), "zoo.cfg", () => jaas).config.quorumAuth });
+      settings.push({
+        switches,
+        auth: parseConfig(lines.join("\n"), "zoo.cfg", () => jaas).config.quorumAuth,
+      });
     } catch (error) {
       if (!(error instanceof ConfigError)) throw error;
     }

@@ -73,17 +73,25 @@ export const REPLACED: ReconfigBounds = {
 };
 
 /**
- * The log of a former leader contains a change that nobody else has, while the others change the configuration without
- * it (Raft's bug of 2015).
+ * The log of a former leader contains a change that nobody else has, while the others change the
+ * configuration without it (Raft's bug of 2015).
  */
 export const TWO_CHANGES: ReconfigBounds = {
   ...ONE_CRASH,
   servers: 3,
   serving: 0,
-  membership: { voters: [1, 2, 3], fresh: [], ahead: { server: 1, change: [1] }, requests: [[2, 3]] },
+  membership: {
+    voters: [1, 2, 3],
+    fresh: [],
+    ahead: { server: 1, change: [1] },
+    requests: [[2, 3]],
+  },
 };
 
-/** Three servers are replaced by one, and only the log of a leader that has died contains the change. */
+/**
+ * Three servers are replaced by one, and only the log of a leader that has died contains the
+ * change.
+ */
 export const ALL_REPLACED: ReconfigBounds = {
   ...ONE_CRASH,
   servers: 4,
@@ -92,7 +100,11 @@ export const ALL_REPLACED: ReconfigBounds = {
   membership: { voters: [1, 2, 3], fresh: [], ahead: { server: 1, change: [4] }, requests: [] },
 };
 
-const CHANGED = ["the configuration changes", "the new configuration elects", "an uncommitted configuration decides"];
+const CHANGED = [
+  "the configuration changes",
+  "the new configuration elects",
+  "an uncommitted configuration decides",
+];
 
 interface Options {
   readonly length?: Check["length"];
@@ -102,28 +114,46 @@ interface Options {
   readonly symmetry?: boolean;
 }
 
-function check(name: string, bounds: ReconfigBounds, goals: readonly string[], options: Options = {}): Check {
+function check(
+  name: string,
+  bounds: ReconfigBounds,
+  goals: readonly string[],
+  options: Options = {},
+): Check {
   const { length = "quick", liveness = true, symmetry = false } = options;
   const load = async () => reconfigModel({ bounds, goals, liveness });
   return { name: `mc11/${name}`, bounds: reconfigBoundsText(bounds), length, symmetry, load };
 }
 
 /**
- * L2 does not hold, because a server can be left out until the next election: it has promised a later epoch to a
- * candidate that was not established.
+ * L2 does not hold, because a server can be left out until the next election: it has promised a
+ * later epoch to a candidate that was not established.
  */
 const SAFETY: Options = { liveness: false };
 
 export const RECONFIG_CHECKS: readonly Check[] = [
   check("one to two", ONE_TO_TWO, [...CHANGED, "the configuration changes twice"]),
-  check("there and back", THERE_AND_BACK, [...CHANGED, "the configuration changes twice", "the leader is removed"]),
+  check("there and back", THERE_AND_BACK, [
+    ...CHANGED,
+    "the configuration changes twice",
+    "the leader is removed",
+  ]),
   check("two to three", TWO_TO_THREE, [...CHANGED, "the configuration changes twice"]),
   check("without leader", WITHOUT_LEADER, [...CHANGED, "the leader is removed"]),
-  check("replaced", REPLACED, [...CHANGED, "the configuration changes twice", "the leader is removed"]),
+  check("replaced", REPLACED, [
+    ...CHANGED,
+    "the configuration changes twice",
+    "the leader is removed",
+  ]),
   check("two changes", TWO_CHANGES, [...CHANGED, "an uncommitted txn is truncated"], SAFETY),
-  check("all replaced", ALL_REPLACED, ["the configuration changes", "an uncommitted configuration decides"], {
-    length: "long",
-    liveness: false,
-    symmetry: true,
-  }),
+  check(
+    "all replaced",
+    ALL_REPLACED,
+    ["the configuration changes", "an uncommitted configuration decides"],
+    {
+      length: "long",
+      liveness: false,
+      symmetry: true,
+    },
+  ),
 ];

@@ -1,6 +1,6 @@
 /**
- * MC11: the configuration changes while leaders die and learners are behind. It is the ensemble of models/zab with
- * production's configurations (src/server/replication/membership) and their changes
+ * MC11: the configuration changes while leaders die and learners are behind. It is the ensemble of
+ * models/zab with production's configurations (src/server/replication/membership) and their changes
  * (src/server/replication/membership/live-reconfiguration.ts).
  */
 
@@ -10,7 +10,11 @@ import {
   MEMBERSHIP_LIVENESS,
   MEMBERSHIP_STEP_INVARIANTS,
 } from "../../../spec/invariants/membership.invariants.ts";
-import { ZAB_GOALS, ZAB_INVARIANTS, ZAB_STEP_INVARIANTS } from "../../../spec/invariants/zab.invariants.ts";
+import {
+  ZAB_GOALS,
+  ZAB_INVARIANTS,
+  ZAB_STEP_INVARIANTS,
+} from "../../../spec/invariants/zab.invariants.ts";
 import type { Model } from "../../checker/model.ts";
 import type { ZabState } from "../zab/abstract.ts";
 import type { MembershipBounds, ZabBounds } from "../zab/layout.ts";
@@ -18,7 +22,8 @@ import { PRODUCTION, type ZabParts } from "../zab/server/member.ts";
 import { ChangingMembers } from "../zab/server/members.ts";
 import { boundsText, zabModel } from "../zab/zab-model.ts";
 
-export interface ReconfigBounds extends Omit<ZabBounds, "txns" | "history" | "membership" | "wipes" | "committedLog"> {
+export interface ReconfigBounds
+  extends Omit<ZabBounds, "txns" | "history" | "membership" | "wipes" | "committedLog"> {
   readonly membership: MembershipBounds;
   /** Number of epochs that must be left for a state to be subject to L2. */
   readonly spareEpochs: number;
@@ -50,13 +55,21 @@ export function reconfigModel(options: ReconfigModelOptions): Model<ZabState> {
     },
   });
   const latest = bounds.epochs - bounds.spareEpochs;
-  const applies = ({ view }: ZabState): boolean => view.servers.every(({ acceptedEpoch }) => acceptedEpoch <= latest);
+  const applies = ({ view }: ZabState): boolean =>
+    view.servers.every(({ acceptedEpoch }) => acceptedEpoch <= latest);
   const reachable = model.properties.reachable.map((goal) => ({ ...goal, applies }));
   return { ...model, name: "reconfig", properties: { ...model.properties, reachable } };
 }
 
 function zabBoundsOf({ membership, spareEpochs: _, ...bounds }: ReconfigBounds): ZabBounds {
-  return { ...bounds, membership, txns: membership.requests.length, history: 0, wipes: 0, committedLog: 500 };
+  return {
+    ...bounds,
+    membership,
+    txns: membership.requests.length,
+    history: 0,
+    wipes: 0,
+    committedLog: 500,
+  };
 }
 
 export function reconfigBoundsText(bounds: ReconfigBounds): string {

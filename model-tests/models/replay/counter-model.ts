@@ -1,9 +1,13 @@
 /**
- * The end of an epoch's zxids: production's LeaderBroadcast a few proposals before its 32-bit counter overflows. The
- * leader then gives up its epoch, and the next one starts with a new counter.
+ * The end of an epoch's zxids: production's LeaderBroadcast a few proposals before its 32-bit
+ * counter overflows. The leader then gives up its epoch, and the next one starts with a new
+ * counter.
  */
 
-import { COUNTER_INVARIANTS, type ProposedView } from "../../../spec/invariants/replay.invariants.ts";
+import {
+  COUNTER_INVARIANTS,
+  type ProposedView,
+} from "../../../spec/invariants/replay.invariants.ts";
 import type { QuorumConfig } from "../../../spec/quorum.ts";
 import {
   counterOf,
@@ -30,10 +34,16 @@ export interface CounterBounds {
 export const COUNTER_BOUNDS: CounterBounds = { left: 2, proposals: 5, epochs: 3 };
 
 export function counterBoundsText({ left, proposals, epochs }: CounterBounds): string {
-  return `${left} zxids left in the first of ${epochs} epochs, <= ${proposals} proposals an epoch, acks by 2 of 3`;
+  return (
+    `${left} zxids left in the first of ${epochs} epochs, <= ${proposals} proposals an epoch, ` +
+    "acks by 2 of 3"
+  );
 }
 
-/** Returns the leader's next zxid; null if its epoch has none left. Production's version is in Primary.submit. */
+/**
+ * Returns the leader's next zxid; null if its epoch has none left. Production's version is in
+ * Primary.submit.
+ */
 export type NextZxid = (broadcast: LeaderBroadcast) => Zxid | null;
 const productionZxid: NextZxid = (broadcast) => (broadcast.exhausted ? null : broadcast.nextZxid());
 
@@ -47,7 +57,10 @@ export interface CounterState extends ProposedView {
 const QUORUM: QuorumConfig = { voters: [1, 2, 3].map((id) => id as ServerId) };
 const BODY = { type: OpCode.delete, path: "/a" } as const;
 
-export function counterModel(bounds: CounterBounds, nextZxid: NextZxid = productionZxid): Model<CounterState> {
+export function counterModel(
+  bounds: CounterBounds,
+  nextZxid: NextZxid = productionZxid,
+): Model<CounterState> {
   const start = MAX_COUNTER - 1 - bounds.left;
   return plainModel<CounterState>({
     name: "counter",
@@ -67,11 +80,21 @@ export function counterModel(bounds: CounterBounds, nextZxid: NextZxid = product
   });
 }
 
-function* stepsOf(bounds: CounterBounds, nextZxid: NextZxid, state: CounterState): Generator<PlainStep<CounterState>> {
+function* stepsOf(
+  bounds: CounterBounds,
+  nextZxid: NextZxid,
+  state: CounterState,
+): Generator<PlainStep<CounterState>> {
   const { epoch, moves } = state;
   const broadcast = play(state, nextZxid).broadcast;
   if (nextZxid(broadcast) === null) {
-    const next = { epoch: epoch + 1, start: 0, moves: "", proposed: [], lastCommitted: makeZxid(epoch + 1, 0) };
+    const next = {
+      epoch: epoch + 1,
+      start: 0,
+      moves: "",
+      proposed: [],
+      lastCommitted: makeZxid(epoch + 1, 0),
+    };
     if (epoch < bounds.epochs) yield { action: "NextEpoch", lane: 0, next };
   } else if (moves.split("p").length <= bounds.proposals) {
     yield { action: "Propose", lane: 0, next: after({ ...state, moves: `${moves}p` }, nextZxid) };

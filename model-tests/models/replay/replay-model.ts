@@ -1,12 +1,17 @@
 /**
- * MC9, snapshot and replay: production's Database, TreeSnapshotter, TreeLoader and Prepare. It tries every script of a
- * few requests, every start of the snapshot, and every distribution of txns between its slices; then a crash and
- * recovery from this snapshot at every zxid from its end on; then TRUNC of uncommitted txns.
+ * MC9, snapshot and replay: production's Database, TreeSnapshotter, TreeLoader and Prepare. It
+ * tries every script of a few requests, every start of the snapshot, and every distribution of txns
+ * between its slices; then a crash and recovery from this snapshot at every zxid from its end on;
+ * then TRUNC of uncommitted txns.
  *
- * Production's objects cannot be copied, so a state consists of the script and the moves, which are executed again.
+ * Production's objects cannot be copied, so a state consists of the script and the moves, which are
+ * executed again.
  */
 
-import { REPLAY_INVARIANTS, type RecoveredView } from "../../../spec/invariants/replay.invariants.ts";
+import {
+  REPLAY_INVARIANTS,
+  type RecoveredView,
+} from "../../../spec/invariants/replay.invariants.ts";
 import { always, type Model, sometimes } from "../../checker/model.ts";
 import { type PlainStep, plainModel } from "../../checker/plain-model.ts";
 import { PRODUCTION_REPLAY, type ReplayRules } from "./replay-rules.ts";
@@ -18,7 +23,9 @@ export interface ReplayBounds {
   readonly scripts: readonly { readonly letters: string; readonly longest: number }[];
 }
 
-/** All requests in pairs; in groups of three and four only those whose txns affect the same nodes. */
+/**
+ * All requests in pairs; in groups of three and four only those whose txns affect the same nodes.
+ */
 export const REPLAY_BOUNDS: ReplayBounds = {
   scripts: [
     { letters: "EQDRWLMXO", longest: 2 },
@@ -27,11 +34,17 @@ export const REPLAY_BOUNDS: ReplayBounds = {
   ],
 };
 
-export const QUICK_REPLAY_BOUNDS: ReplayBounds = { scripts: [{ letters: "EQDRWLMXO", longest: 2 }] };
+export const QUICK_REPLAY_BOUNDS: ReplayBounds = {
+  scripts: [{ letters: "EQDRWLMXO", longest: 2 }],
+};
 
 export function replayBoundsText({ scripts }: ReplayBounds): string {
   const longest = Math.max(...scripts.map((set) => set.longest));
-  return `scripts of ${scripts.map((set) => `<= ${set.longest} of ${set.letters.length} requests`).join(", ")}; every cut of a snapshot by <= ${longest} txns; every crash after it; every TRUNC`;
+  return (
+    "scripts of " +
+    `${scripts.map((set) => `<= ${set.longest} of ${set.letters.length} requests`).join(", ")}; ` +
+    `every cut of a snapshot by <= ${longest} txns; every crash after it; every TRUNC`
+  );
 }
 
 export interface ReplayState {
@@ -49,7 +62,11 @@ export interface ReplayModelOptions {
   readonly only?: string | undefined;
 }
 
-export function replayModel({ bounds, rules = PRODUCTION_REPLAY, only }: ReplayModelOptions): Model<ReplayState> {
+export function replayModel({
+  bounds,
+  rules = PRODUCTION_REPLAY,
+  only,
+}: ReplayModelOptions): Model<ReplayState> {
   const scripts = new Map<string, Script>();
   const scriptNamed = (letters: string): Script => {
     const known = scripts.get(letters);
@@ -67,10 +84,11 @@ export function replayModel({ bounds, rules = PRODUCTION_REPLAY, only }: ReplayM
     faults: ["CrashAndRecover", "Truncate"],
     steps: (state) => stepsOf(rules, scriptNamed(state.script), state),
     properties: {
-      always: REPLAY_INVARIANTS.filter(({ name }) => only === undefined || name === only).map(({ name, holds }) =>
-        always<ReplayState>(name, ({ recovered, truncated }) => {
-          return recovered.every(holds) && (truncated === null || holds(truncated));
-        }),
+      always: REPLAY_INVARIANTS.filter(({ name }) => only === undefined || name === only).map(
+        ({ name, holds }) =>
+          always<ReplayState>(name, ({ recovered, truncated }) => {
+            return recovered.every(holds) && (truncated === null || holds(truncated));
+          }),
       ),
       sometimes: [
         sometimes("a txn falls between two slices", ({ moves }) => /[bs]a+s/.test(moves)),
@@ -78,7 +96,9 @@ export function replayModel({ bounds, rules = PRODUCTION_REPLAY, only }: ReplayM
           "a server recovers with a session closed while the snapshot was taken",
           ({ script, moves, recovered }) => {
             const cut = moves.indexOf("b");
-            return recovered.length > 0 && cut >= 0 && script.indexOf("X") >= moves.slice(0, cut).length;
+            return (
+              recovered.length > 0 && cut >= 0 && script.indexOf("X") >= moves.slice(0, cut).length
+            );
           },
         ),
         sometimes("what nobody committed is cut off", ({ truncated }) => truncated !== null),
@@ -89,16 +109,26 @@ export function replayModel({ bounds, rules = PRODUCTION_REPLAY, only }: ReplayM
   });
 }
 
-function* stepsOf(rules: ReplayRules, script: Script, state: ReplayState): Generator<PlainStep<ReplayState>> {
+function* stepsOf(
+  rules: ReplayRules,
+  script: Script,
+  state: ReplayState,
+): Generator<PlainStep<ReplayState>> {
   const { moves } = state;
   if (state.truncated !== null) return;
   const run = play(rules, script, moves);
   const { length } = script.txns;
   if (state.recovered.length > 0) {
-    // Txns replayed at the start were logged but not necessarily committed; a snapshot of them is taken at once.
+    // Txns replayed at the start were logged but not necessarily committed; a snapshot of them is
+    // taken at once.
     for (let keep = atEnd(script, run); keep < length; keep++) {
       const truncated = judge(rules, script, afterTrunc(rules, script, run, keep), keep);
-      yield { action: "Truncate", detail: `to txn ${keep}`, lane: 0, next: { ...state, truncated } };
+      yield {
+        action: "Truncate",
+        detail: `to txn ${keep}`,
+        lane: 0,
+        next: { ...state, truncated },
+      };
     }
     return;
   }
@@ -109,9 +139,11 @@ function* stepsOf(rules: ReplayRules, script: Script, state: ReplayState): Gener
     const { text } = REQUESTS[state.script[txn] as string] as (typeof REQUESTS)[string];
     yield { action: "Apply", detail: `txn ${txn + 1}: ${text}`, lane: 0, next: next("a") };
   }
-  if (!run.begun) yield { action: "BeginSnapshot", lane: 0, next: next("b") };
-  else if (run.snapshot === null) yield { action: "Slice", lane: 0, next: next("s") };
-  else {
+  if (!run.begun) {
+    yield { action: "BeginSnapshot", lane: 0, next: next("b") };
+  } else if (run.snapshot === null) {
+    yield { action: "Slice", lane: 0, next: next("s") };
+  } else {
     const recovered: RecoveredView[] = [];
     for (let count = atEnd(script, run); count <= length; count++) {
       recovered.push(judge(rules, script, recover(rules, script, run, count), count));
@@ -120,14 +152,20 @@ function* stepsOf(rules: ReplayRules, script: Script, state: ReplayState): Gener
   }
 }
 
-/** Number of txns that the snapshot may contain parts of; all of them must be in the log before it is valid. */
+/**
+ * Number of txns that the snapshot may contain parts of; all of them must be in the log before it
+ * is valid.
+ */
 function atEnd({ completeAfter }: Script, { applied }: Run): number {
   const complete = completeAfter[applied] as number;
   const begunOnly = applied > 0 && completeAfter[applied - 1] === complete;
   return begunOnly ? complete + 1 : complete;
 }
 
-/** The server replayed its whole log, took a snapshot, and then had to truncate everything after txn `keep`. */
+/**
+ * The server replayed its whole log, took a snapshot, and then had to truncate everything after txn
+ * `keep`.
+ */
 function afterTrunc(rules: ReplayRules, script: Script, run: Run, keep: number) {
   const recovered = recover(rules, script, run, script.txns.length);
   const slicer = rules.snapshot(recovered);
@@ -135,7 +173,9 @@ function afterTrunc(rules: ReplayRules, script: Script, run: Run, keep: number) 
   for (let part = slicer(100); part !== null; part = slicer(100)) parts.push(part);
   const trunc = BASE_ZXID + keep;
   const survives = rules.survivesTrunc(recovered.lastProcessedZxid, trunc);
-  const from = survives ? { ...run, snapshot: Buffer.concat(parts), snapshotZxid: recovered.lastProcessedZxid } : run;
+  const from = survives
+    ? { ...run, snapshot: Buffer.concat(parts), snapshotZxid: recovered.lastProcessedZxid }
+    : run;
   return recover(rules, script, from, keep);
 }
 
@@ -151,15 +191,23 @@ function words({ scripts }: ReplayBounds): string[] {
   return [...all];
 }
 
-function factsOf(script: string, recovered: readonly RecoveredView[], truncated: RecoveredView | null) {
-  const facts = new Map([["script", [...script].map((letter) => REQUESTS[letter]?.text).join("; ")]]);
+function factsOf(
+  script: string,
+  recovered: readonly RecoveredView[],
+  truncated: RecoveredView | null,
+) {
+  const facts = new Map([
+    ["script", [...script].map((letter) => REQUESTS[letter]?.text).join("; ")],
+  ]);
   const all = truncated === null ? recovered : [truncated];
   for (const view of all) {
     if (view.differences.length > 0) facts.set("differs", view.differences.join(" "));
     if (!view.digestsAgree) facts.set("digest", "differs");
     if (view.ownerless.length > 0) facts.set("without session", view.ownerless.join(" "));
     if (view.halfMultis.length > 0) facts.set("half a multi", view.halfMultis.join(", "));
-    if (view.nextName !== view.expectedName) facts.set("next name", `${view.nextName}, not ${view.expectedName}`);
+    if (view.nextName !== view.expectedName) {
+      facts.set("next name", `${view.nextName}, not ${view.expectedName}`);
+    }
   }
   return facts;
 }

@@ -1,5 +1,6 @@
 /**
- * The decisions of recovery that mutants change. The default is production's behaviour; each mutant replaces one entry.
+ * The decisions of recovery that mutants change. The default is production's behaviour; each mutant
+ * replaces one entry.
  */
 
 import type { SessionId } from "../../../spec/vocabulary.ts";
@@ -22,8 +23,8 @@ export interface ReplayRules {
 }
 
 /**
- * Maximum number of databases in use at once. They are reused, because creating one allocates a page of records, while
- * emptying one is fast.
+ * Maximum number of databases in use at once. They are reused, because creating one allocates a
+ * page of records, while emptying one is fast.
  */
 const LIVE_DATABASES = 6;
 

@@ -1,4 +1,7 @@
-/** One run of production's tree: txns and slices of a snapshot in some order, then a crash, then recovery. */
+/**
+ * One run of production's tree: txns and slices of a snapshot in some order, then a crash, then
+ * recovery.
+ */
 
 import type { RecoveredView } from "../../../spec/invariants/replay.invariants.ts";
 import type { Zxid } from "../../../spec/vocabulary.ts";
@@ -77,21 +80,28 @@ export function play(rules: ReplayRules, script: Script, moves: string): Run {
     }
     if (slicer !== null && move !== "a") whole = slice(slicer, parts);
   }
-  return { database, applied, snapshotZxid, begun: slicer !== null, snapshot: whole ? Buffer.concat(parts) : null };
+  return {
+    database,
+    applied,
+    snapshotZxid,
+    begun: slicer !== null,
+    snapshot: whole ? Buffer.concat(parts) : null,
+  };
 }
 
 const SYSTEM = Buffer.from("/zookeeper");
 
 /**
- * Takes a slice up to the next node that a txn may change; system nodes never change. Returns true when the snapshot is
- * complete.
+ * Takes a slice up to the next node that a txn may change; system nodes never change. Returns true
+ * when the snapshot is complete.
  */
 function slice(slicer: Slicer, parts: Buffer[]): boolean {
   for (;;) {
     const part = slicer(1);
     if (part === null) return true;
     parts.push(part);
-    const ended = part.length >= 5 && part.readInt32BE(part.length - 5) === 1 && part.at(-1) === 0x2f;
+    const ended =
+      part.length >= 5 && part.readInt32BE(part.length - 5) === 1 && part.at(-1) === 0x2f;
     if (ended) return true;
     if (parts.length > 1 && !part.includes(SYSTEM)) return false;
   }
@@ -100,24 +110,34 @@ function slice(slicer: Slicer, parts: Buffer[]): boolean {
 /** Loads the snapshot and replays those of the first `count` txns that are after its zxid. */
 export function recover(rules: ReplayRules, script: Script, run: Run, count: number): Database {
   const database = rules.database();
-  if (run.snapshot === null) for (const txn of script.base) database.apply(txn);
-  else {
+  if (run.snapshot === null) {
+    for (const txn of script.base) database.apply(txn);
+  } else {
     const loader = new TreeLoader(database);
     loader.push(run.snapshot);
     assert(loader.done, "A whole snapshot ends with its marker.");
     database.lastProcessedZxid = run.snapshotZxid;
   }
-  for (const txn of script.txns.slice(0, count)) if (txn.zxid > database.lastProcessedZxid) database.apply(txn);
+  for (const txn of script.txns.slice(0, count)) {
+    if (txn.zxid > database.lastProcessedZxid) database.apply(txn);
+  }
   return database;
 }
 
 /** Compares a recovered database with one that applied everything up to the same zxid. */
-export function judge(rules: ReplayRules, script: Script, database: Database, count: number): RecoveredView {
+export function judge(
+  rules: ReplayRules,
+  script: Script,
+  database: Database,
+  count: number,
+): RecoveredView {
   const expected = expectedAt(rules, script, count);
   const dump = dumpDatabase(database) as Dump;
   const { nodes, sessions } = flat(dump);
   const paths = new Set([...nodes.keys(), ...expected.nodes.keys()]);
-  const differences = [...paths].filter((path) => nodes.get(path) !== expected.nodes.get(path)).sort();
+  const differences = [...paths]
+    .filter((path) => nodes.get(path) !== expected.nodes.get(path))
+    .sort();
   if (sessions !== expected.sessions) differences.push("sessions");
   const known = new Set(dump.sessions.map(([id]) => id));
   return {
@@ -136,15 +156,23 @@ function expectedAt(rules: ReplayRules, script: Script, count: number): Expected
   const database = rules.database();
   for (const txn of [...script.base, ...script.txns.slice(0, count)]) database.apply(txn);
   const dump = dumpDatabase(database) as Dump;
-  const made = { dump, ...flat(dump), digest: digestOf(database), nextName: nextSequential(rules, database) };
+  const made = {
+    dump,
+    ...flat(dump),
+    digest: digestOf(database),
+    nextName: nextSequential(rules, database),
+  };
   script.expected[count] = made;
   return made;
 }
 
 function flat({ nodes, sessions }: Dump): { nodes: Map<string, string>; sessions: string } {
-  const plain = (_: string, value: unknown) => (typeof value === "bigint" ? value.toString(16) : value);
+  const plain = (_: string, value: unknown) =>
+    typeof value === "bigint" ? value.toString(16) : value;
   return {
-    nodes: new Map(Object.entries(nodes).map(([path, node]) => [path, JSON.stringify(node, plain)])),
+    nodes: new Map(
+      Object.entries(nodes).map(([path, node]) => [path, JSON.stringify(node, plain)]),
+    ),
     sessions: JSON.stringify(sessions, plain),
   };
 }

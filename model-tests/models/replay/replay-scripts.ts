@@ -1,4 +1,7 @@
-/** Requests represented by one letter each, and the txns that production's Prepare creates for a sequence of them. */
+/**
+ * Requests represented by one letter each, and the txns that production's Prepare creates for a
+ * sequence of them.
+ */
 
 import type { ServerId, SessionId, Zxid } from "../../../spec/vocabulary.ts";
 import { JuteWriter } from "../../../src/common/protocol/jute/jute-writer.ts";
@@ -17,10 +20,16 @@ interface ScriptedRequest {
 }
 
 const openSession: op.RawRequest = [OpCode.createSession, (w) => w.int(10_000)];
-const ofFirst = (text: string, request: op.RawRequest): ScriptedRequest => ({ text, session: FIRST_SESSION, request });
+const ofFirst = (text: string, request: op.RawRequest): ScriptedRequest => ({
+  text,
+  session: FIRST_SESSION,
+  request,
+});
 
 const SEQUENTIAL_PARENT = "/a";
-const NEXT_SEQUENTIAL = op.create(`${SEQUENTIAL_PARENT}/n-`, { flags: CreateFlags.persistentSequential });
+const NEXT_SEQUENTIAL = op.create(`${SEQUENTIAL_PARENT}/n-`, {
+  flags: CreateFlags.persistentSequential,
+});
 
 export const REQUESTS: Readonly<Record<string, ScriptedRequest>> = {
   E: ofFirst("create -e /a/e", op.create("/a/e", { flags: CreateFlags.ephemeral })),
@@ -57,13 +66,25 @@ class Primary {
     this.#zxid = zxid;
   }
 
-  /** The txn is prepared but not applied, since all txns of a script are in progress at the same time. */
+  /**
+   * The txn is prepared but not applied, since all txns of a script are in progress at the same
+   * time.
+   */
   prepare({ session, request: [type, write] }: ScriptedRequest): Txn {
     const writer = new JuteWriter();
     write(writer);
-    const request = { sessionId: session, cxid: 1, op: type, body: writer.take(), authInfo: [], owner: 1 as ServerId };
+    const request = {
+      sessionId: session,
+      cxid: 1,
+      op: type,
+      body: writer.take(),
+      authInfo: [],
+      owner: 1 as ServerId,
+    };
     this.#zxid++;
-    return decodeTxn(this.#prepare.prepare(request, this.#zxid as Zxid, 1000 + (this.#zxid % 100)).entry);
+    return decodeTxn(
+      this.#prepare.prepare(request, this.#zxid as Zxid, 1000 + (this.#zxid % 100)).entry,
+    );
   }
 
   apply(txn: Txn): void {
@@ -74,9 +95,13 @@ class Primary {
 }
 
 /**
- * The txns of the base, each applied before the next is prepared, and those of the script, which are all outstanding.
+ * The txns of the base, each applied before the next is prepared, and those of the script, which
+ * are all outstanding.
  */
-export function txnsOf(rules: ReplayRules, script: string): { base: readonly Txn[]; txns: readonly Txn[] } {
+export function txnsOf(
+  rules: ReplayRules,
+  script: string,
+): { base: readonly Txn[]; txns: readonly Txn[] } {
   const primary = new Primary(rules, rules.database(), 2 ** 32);
   const base = BASE.map((request) => {
     const txn = primary.prepare(request);
@@ -93,5 +118,7 @@ export function nextSequential(rules: ReplayRules, database: Database): string {
   primary.prepare({ text: "", session: SECOND_SESSION, request: openSession });
   const { body } = primary.prepare({ text: "", session: SECOND_SESSION, request: NEXT_SEQUENTIAL });
   if (body.type === OpCode.error) return `error ${body.err}`;
-  return body.type === OpCode.create || body.type === OpCode.create2 ? body.path : `txn of type ${body.type}`;
+  return body.type === OpCode.create || body.type === OpCode.create2
+    ? body.path
+    : `txn of type ${body.type}`;
 }

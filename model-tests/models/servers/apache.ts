@@ -1,4 +1,7 @@
-/** Makes a production server treat sessions as Apache ZooKeeper does. Each function is called after each of its steps. */
+/**
+ * Makes a production server treat sessions as Apache ZooKeeper does. Each function is called after
+ * each of its steps.
+ */
 import { OpCode } from "../../../src/common/protocol/opcodes.ts";
 import type { Server } from "../../../src/server/server.ts";
 
@@ -14,7 +17,10 @@ export function leadAsApache({ member }: Server, nowMs: () => number): void {
   primary.submitAt = (request) => primary.submit(request);
 }
 
-/** The follower passes on every write of its observers, wherever the session is (ObserverMaster.submitLearnerRequest). */
+/**
+ * The follower passes on every write of its observers, wherever the session is
+ * (ObserverMaster.submitLearnerRequest).
+ */
 export function serveObserversAsApache({ member }: Server): void {
   const { learner } = member.roles;
   const hot = learner?.observers?.hot;
@@ -22,8 +28,11 @@ export function serveObserversAsApache({ member }: Server): void {
   changed.add(hot);
   const request = hot.REQUEST!;
   const REQUEST: typeof request = (handler, packet) => {
-    if (packet.data?.readInt32BE(OP_OFFSET) === OpCode.sync) request(handler, packet);
-    else learner.connection.link.send(packet.type, packet.zxid, packet.data, packet.authinfo);
+    if (packet.data?.readInt32BE(OP_OFFSET) === OpCode.sync) {
+      request(handler, packet);
+    } else {
+      learner.connection.link.send(packet.type, packet.zxid, packet.data, packet.authinfo);
+    }
   };
   Object.assign(hot, { REQUEST });
 }

@@ -1,4 +1,7 @@
-/** What lies between a client's core and the network: the habits of other client libraries, and a late connection. */
+/**
+ * What lies between a client's core and the network: the habits of other client libraries, and a
+ * late connection.
+ */
 import type { ConnectionCore } from "../../../src/client/connection/connection-core.ts";
 import type { ClientIoEffect, ClientWorld } from "../../../src/client/io.ts";
 import { ErrorCode } from "../../../src/common/protocol/error-codes.ts";
@@ -7,7 +10,8 @@ import type { VirtualClock } from "../../../src/testing/host/clock.ts";
 /**
  * - renumbers: begins its xids anew on each connection, as kazoo does.
  * - eager: sends its requests right behind the ConnectRequest, as Java's client does.
- * - patient: keeps a silent connection open. It doubts its session meanwhile, and believes in it again after any answer.
+ * - patient: keeps a silent connection open. It doubts its session meanwhile, and believes in it
+ *   again after any answer.
  */
 export type Habit = "renumbers" | "eager" | "patient";
 
@@ -21,10 +25,18 @@ export class ClientWire {
   /** By socket. */
   readonly #delaysMs = new Map<number, number>();
   #socket = 0;
-  /** The last socket whose ConnectRequest had requests behind it, and the number of served connections before it. */
+  /**
+   * The last socket whose ConnectRequest had requests behind it, and the number of served
+   * connections before it.
+   */
   #early = { socket: 0, generation: -1 };
 
-  constructor(core: ConnectionCore, world: ClientWorld, clock: VirtualClock, habit: Habit | undefined) {
+  constructor(
+    core: ConnectionCore,
+    world: ClientWorld,
+    clock: VirtualClock,
+    habit: Habit | undefined,
+  ) {
     this.#core = core;
     this.#clock = clock;
     this.#habit = habit;
@@ -53,20 +65,32 @@ export class ClientWire {
   }
 
   perform(effect: ClientIoEffect): void {
-    if (effect.type === "timer.set" && this.#habit === "patient" && effect.id.includes(".silence.")) return;
+    if (
+      effect.type === "timer.set" &&
+      this.#habit === "patient" &&
+      effect.id.includes(".silence.")
+    ) {
+      return;
+    }
     if (effect.type === "socket.destroy" && this.#delaysMs.has(effect.socket)) return;
     if (effect.type === "socket.connect") this.#connecting(effect.socket);
     if (effect.type !== "socket.write") return this.#perform(effect);
     const write = { ...effect, bytes: this.#withRequests(effect.socket, effect.bytes) };
     const delayMs = this.#delaysMs.get(effect.socket);
-    if (delayMs === undefined) this.#perform(write);
-    else this.#clock.after(delayMs, () => this.#perform(write));
+    if (delayMs === undefined) {
+      this.#perform(write);
+    } else {
+      this.#clock.after(delayMs, () => this.#perform(write));
+    }
   }
 
   #connecting(socket: number): void {
     this.#socket = socket;
-    // The core would keep requests for the next attempt, because it does not know that they were sent.
-    if (this.#early.generation === this.#core.connection.generation) this.#core.stream.fail(ErrorCode.CONNECTIONLOSS);
+    // The core would keep requests for the next attempt, because it does not know that they were
+    // sent.
+    if (this.#early.generation === this.#core.connection.generation) {
+      this.#core.stream.fail(ErrorCode.CONNECTIONLOSS);
+    }
     this.#early.generation = -1;
   }
 

@@ -1,4 +1,6 @@
-/** What is committed in a run, which no single server knows. It watches the servers' logs and trees. */
+/**
+ * What is committed in a run, which no single server knows. It watches the servers' logs and trees.
+ */
 import type { CommittedTxn, ServiceWorld } from "../../../spec/invariants/service.invariants.ts";
 import { epochOf, formatSessionId, type Zxid } from "../../../spec/vocabulary.ts";
 import { OpCode } from "../../../src/common/protocol/opcodes.ts";
@@ -97,4 +99,6 @@ export const leads = (server: Server): boolean => server.member.peer.matches("le
 /** Whether the server observes if and only if its configuration lists it as an observer. */
 export const hasListedRole = ({ member, config }: Server): boolean =>
   member.peer.matches("observing") ===
-  member.membership.current.servers.some(({ id, kind }) => id === config.serverId && kind === "observer");
+  member.membership.current.servers.some(
+    ({ id, kind }) => id === config.serverId && kind === "observer",
+  );

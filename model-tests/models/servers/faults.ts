@@ -1,8 +1,13 @@
-/** The steps of the search: what can go wrong with whole servers, and what an operator can order. */
+/**
+ * The steps of the search: what can go wrong with whole servers, and what an operator can order.
+ */
 import type { ServerId } from "../../../spec/vocabulary.ts";
 import type { SimEnsemble } from "../../../src/testing/host/sim-ensemble.ts";
 
-/** The part of a run on which a fault acts. Hosts are the servers `s1` to `s4` and the clients `A` to `C`. */
+/**
+ * The part of a run on which a fault acts. Hosts are the servers `s1` to `s4` and the clients `A`
+ * to `C`.
+ */
 export interface FaultTarget {
   readonly ensemble: SimEnsemble;
   readonly hosts: readonly string[];
@@ -14,7 +19,16 @@ export interface FaultTarget {
   delayConnection(client: string, which: "present" | "next", byMs: number): void;
 }
 
-export const FAULT_KINDS = ["Crash", "Freeze", "Reset", "Stall", "Partition", "GiveUp", "Transfer", "Stop"] as const;
+export const FAULT_KINDS = [
+  "Crash",
+  "Freeze",
+  "Reset",
+  "Stall",
+  "Partition",
+  "GiveUp",
+  "Transfer",
+  "Stop",
+] as const;
 
 export interface Fault {
   readonly kind: (typeof FAULT_KINDS)[number];
@@ -70,7 +84,10 @@ export const stallLink = (from: string, to: string, forMs: number): Fault => ({
   inject: ({ ensemble }) => ensemble.network.stall(from, to, forMs),
 });
 
-/** The client may have given that connection up by the time it arrives, and its server never learns so. */
+/**
+ * The client may have given that connection up by the time it arrives, and its server never learns
+ * so.
+ */
 export const lateConnection = (client: string, which: "present" | "next", byMs: number): Fault => ({
   kind: "Stall",
   detail: `what ${client} sends on its ${which} connection, by ${byMs} ms; its end is lost`,
@@ -90,18 +107,30 @@ export const stallDisk = (id: number, forMs: number): Fault => ({
 });
 
 /**
- * Packets between these hosts and all others vanish: in both directions, or only those that they send. With "noticed",
- * the others see their connections end, and only these hosts are unaware.
+ * Packets between these hosts and all others vanish: in both directions, or only those that they
+ * send. With "noticed", the others see their connections end, and only these hosts are unaware.
  */
-export const partition = (hosts: readonly string[], forMs: number, how?: "outgoing" | "noticed"): Fault => {
+export const partition = (
+  hosts: readonly string[],
+  forMs: number,
+  how?: "outgoing" | "noticed",
+): Fault => {
   const pairs = (target: FaultTarget) =>
-    hosts.flatMap((a) => target.hosts.filter((b) => !hosts.includes(b)).map((b) => [a, b] as const));
-  const remark = { outgoing: ", only for what it sends", noticed: ", which only the others notice" };
+    hosts.flatMap((a) =>
+      target.hosts.filter((b) => !hosts.includes(b)).map((b) => [a, b] as const),
+    );
+  const remark = {
+    outgoing: ", only for what it sends",
+    noticed: ", which only the others notice",
+  };
   return {
     kind: "Partition",
-    detail: `${hosts.join(" and ")} from the others for ${forMs} ms${how === undefined ? "" : remark[how]}`,
+    detail:
+      `${hosts.join(" and ")} from the others for ${forMs} ` +
+      `ms${how === undefined ? "" : remark[how]}`,
     forMs,
-    // A server that is cut off in the middle of a write may be too late to send the writer away (SentAwayInTime).
+    // A server that is cut off in the middle of a write may be too late to send the writer away
+    // (SentAwayInTime).
     silences: (client, server) =>
       hosts.includes(client) !== hosts.includes(server) ||
       (how !== "noticed" && hosts.some((it) => it.startsWith("s"))),
@@ -131,7 +160,8 @@ export const transfer = (successor: number): Fault => ({
   kind: "Transfer",
   detail: `the leadership to s${successor}`,
   forMs: 0,
-  inject: ({ ensemble }) => ensemble.leader()?.input({ type: "TRANSFER_ORDERED", successor: successor as ServerId }),
+  inject: ({ ensemble }) =>
+    ensemble.leader()?.input({ type: "TRANSFER_ORDERED", successor: successor as ServerId }),
 });
 
 /** A graceful shutdown takes up to a second. */

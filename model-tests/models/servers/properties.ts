@@ -12,9 +12,15 @@ export const INVARIANTS = [
   ...SYNC_INVARIANTS,
 ];
 
-/** No assertion fails, no server reports an error, and no chart gets an event that it does not expect. */
+/**
+ * No assertion fails, no server reports an error, and no chart gets an event that it does not
+ * expect.
+ */
 export const NO_COMPLAINT = "NoComplaint";
-/** Within half a minute after the last fault, all servers serve in their roles and all clients are answered or have expired. */
+/**
+ * Within half a minute after the last fault, all servers serve in their roles and all clients are
+ * answered or have expired.
+ */
 export const RECOVERS = "Recovers";
 /** The first leader stays, or is replaced in time, as the setting says. */
 export const CALM = "Calm";

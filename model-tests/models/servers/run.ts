@@ -1,6 +1,7 @@
 /**
- * One run of three production voters, perhaps an observer, and production clients on the simulated host, with faults at given points.
- * Every message and disk operation takes a millisecond, so the schedule of faults determines everything.
+ * One run of three production voters, perhaps an observer, and production clients on the simulated
+ * host, with faults at given points. Every message and disk operation takes a millisecond, so the
+ * schedule of faults determines everything.
  */
 
 import { peerStates } from "../../../spec/peer/peer.machine.ts";
@@ -24,16 +25,25 @@ import { type Call, FIRST_XID, numberOf, ScriptedClient } from "./scripted-clien
 export interface Setting {
   /** Lines of zoo.cfg. */
   readonly config?: string;
-  /** Whether a follower that is behind gets a snapshot, as it would if the missing txns were many. */
+  /**
+   * Whether a follower that is behind gets a snapshot, as it would if the missing txns were many.
+   */
   readonly snapshots?: boolean;
   /**
-   * s3 leads. A holds /lock and B waits for it; both watch /a. `at` is a client's first server, `calls` are its batches.
+   * s3 leads. A holds /lock and B waits for it; both watch /a. `at` is a client's first server,
+   * `calls` are its batches.
    */
   readonly A: ClientScript;
   readonly B: ClientScript;
-  /** A third client, which starts after this time. Without a leader, only a new client can get a read-only session. */
+  /**
+   * A third client, which starts after this time. Without a leader, only a new client can get a
+   * read-only session.
+   */
   readonly C?: ClientScript & { readonly afterMs: number };
-  /** Adds the observer s4. If it is "leaving the leader", the scripts begin while it asks a follower to be its master. */
+  /**
+   * Adds the observer s4. If it is "leaving the leader", the scripts begin while it asks a follower
+   * to be its master.
+   */
   readonly observer?: "at s1" | "leaving the leader";
   /** The epoch whose leader is like Apache's. */
   readonly apacheEpoch?: number;
@@ -43,7 +53,10 @@ export interface Setting {
   readonly skipsRefinement?: boolean;
   /** A run lasts at least so long, even if the clients have nothing to do. */
   readonly lastsMs?: number;
-  /** Whether the first leader must stay, or within how many ms after the first fault another one must be established. */
+  /**
+   * Whether the first leader must stay, or within how many ms after the first fault another one
+   * must be established.
+   */
   readonly leader?: "stays" | { readonly replacedWithinMs: number };
 }
 
@@ -57,13 +70,19 @@ interface ClientScript {
   readonly repeats?: readonly [call: Call, everyMs: number];
 }
 
-/** A fault, and the number of points since the previous one. A point is the end of a turn in which a server did I/O. */
+/**
+ * A fault, and the number of points since the previous one. A point is the end of a turn in which a
+ * server did I/O.
+ */
 export type Placed = readonly [fault: Fault, points: number];
 
 export interface Outcome {
   readonly violated: readonly string[];
   readonly reached: ReadonlySet<Goal>;
-  /** For each point after the last fault, the time since that fault. The first is the point of the fault itself. */
+  /**
+   * For each point after the last fault, the time since that fault. The first is the point of the
+   * fault itself.
+   */
   readonly pointsMs: readonly number[];
 }
 
@@ -76,7 +95,11 @@ const RECOVERY_MS = 30_000;
 const configs = new Map<string, readonly ServerConfig[]>();
 
 /** `tell` receives the history of the run, line by line. */
-export function runSchedule(setting: Setting, schedule: readonly Placed[], tell?: (line: string) => void): Outcome {
+export function runSchedule(
+  setting: Setting,
+  schedule: readonly Placed[],
+  tell?: (line: string) => void,
+): Outcome {
   return new Run(setting, tell).play(schedule);
 }
 
@@ -90,7 +113,11 @@ class Run implements FaultTarget {
     this.#happened(() => {
       const client = this.#clients.find((it) => it.session === session)?.name ?? "nobody";
       const what =
-        kind === "write" ? `#${cxid} of ${client} on ${path}` : kind === "close" ? `${client} expires` : "no change";
+        kind === "write"
+          ? `#${cxid} of ${client} on ${path}`
+          : kind === "close"
+            ? `${client} expires`
+            : "no change";
       return `${formatZxid(zxid as Zxid)} is committed (${what})`;
     }),
   );
@@ -126,7 +153,9 @@ class Run implements FaultTarget {
     const ids = setting.observer ? [...VOTERS, OBSERVER] : VOTERS;
     this.#ids = ids;
     this.hosts = [...ids.map((id) => `s${id}`), "A", "B", "C"];
-    const config = `preAllocSize=1\n${setting.observer ? `observerMasterPort=${OBSERVER_MASTER_PORT}` : ""}\n${setting.config ?? ""}`;
+    const config =
+      `preAllocSize=1\n${setting.observer ? `observerMasterPort=${OBSERVER_MASTER_PORT}` : ""}\n` +
+      `${setting.config ?? ""}`;
     const parsed = configs.get(config) ?? ids.map((id) => configOf(id, ids, { ...LIMITS, config }));
     configs.set(config, parsed);
     for (const [at, config] of parsed.entries()) {
@@ -152,7 +181,11 @@ class Run implements FaultTarget {
       this.#fail(NO_COMPLAINT, String(error));
     }
     const [faultMs = 0] = this.#pointsMs;
-    return { violated: this.#violated, reached: this.#reached, pointsMs: this.#pointsMs.map((ms) => ms - faultMs) };
+    return {
+      violated: this.#violated,
+      reached: this.#reached,
+      pointsMs: this.#pointsMs.map((ms) => ms - faultMs),
+    };
   }
 
   start(id: number): void {
@@ -161,7 +194,9 @@ class Run implements FaultTarget {
     this.#ghost.watch(machine.server!);
     this.#refinement.watch(machine.server!, machine.disk);
     this.#servers[id - 1]!.servedMs = Number.POSITIVE_INFINITY;
-    if (this.#setting.snapshots) Object.defineProperty(machine.server!.replica, "mostLogBytes", { value: 1 });
+    if (this.#setting.snapshots) {
+      Object.defineProperty(machine.server!.replica, "mostLogBytes", { value: 1 });
+    }
   }
 
   stallDisk(id: number, forMs: number): void {
@@ -185,9 +220,12 @@ class Run implements FaultTarget {
     const { A, B, C, observer } = this.#setting;
     const leavesLeader = observer === "leaving the leader";
     // The observer's first master is the one that does not refuse it.
-    const refusing = new Set((leavesLeader ? [1, 2] : [2]).map((id) => `s${id}:${OBSERVER_MASTER_PORT}`));
+    const refusing = new Set(
+      (leavesLeader ? [1, 2] : [2]).map((id) => `s${id}:${OBSERVER_MASTER_PORT}`),
+    );
     const connect = ensemble.network.connect.bind(ensemble.network);
-    ensemble.network.connect = (address, end) => connect(refusing.has(address) ? "nowhere:0" : address, end);
+    ensemble.network.connect = (address, end) =>
+      connect(refusing.has(address) ? "nowhere:0" : address, end);
     for (const id of this.#ids) this.start(id);
     this.#await(() => ensemble.serving().length === this.#ids.length);
     refusing.clear();
@@ -203,7 +241,8 @@ class Run implements FaultTarget {
     this.#happened(
       () =>
         `s${ensemble.leader()?.id} leads${this.#setting.apacheEpoch === 1 ? " as Apache" : ""}; ` +
-        `A at ${a.server} ${a.hasLock ? "holds" : "is refused"} /lock; B at ${b.server} waits for it`,
+        `A at ${a.server} ${a.hasLock ? "holds" : "is refused"} /lock; ` +
+        `B at ${b.server} waits for it`,
     );
     if (observer) this.#happened(() => `s4 observes s${this.#firstMaster}`);
     this.#begin(a, A);
@@ -231,7 +270,11 @@ class Run implements FaultTarget {
     this.ensemble.clock.after(everyMs, repeat);
   }
 
-  #connect(name: string, { at, next, habit }: ClientScript, calls: readonly Call[]): ScriptedClient {
+  #connect(
+    name: string,
+    { at, next, habit }: ClientScript,
+    calls: readonly Call[],
+  ): ScriptedClient {
     const client = new ScriptedClient({
       name,
       servers: [at, ...(next ?? [...this.#ids.slice(at), ...this.#ids.slice(0, at - 1)])],
@@ -239,7 +282,10 @@ class Run implements FaultTarget {
       ensemble: this.ensemble,
       ghost: this.#ghost,
       acknowledgedZxid: () =>
-        Math.max(0, ...this.#clients.flatMap(({ answers }) => answers.map((it) => (it.wrote ? it.zxid : 0)))),
+        Math.max(
+          0,
+          ...this.#clients.flatMap(({ answers }) => answers.map((it) => (it.wrote ? it.zxid : 0))),
+        ),
       happened: (text) => this.#happened(text),
     });
     this.#clients.push(client);
@@ -250,10 +296,11 @@ class Run implements FaultTarget {
   #inject(fault: Fault): void {
     this.#happened(() => `>>> ${fault.kind} ${fault.detail}`);
     const { leader } = this.#setting;
-    if (typeof leader === "object" && this.#faults.length === 0)
+    if (typeof leader === "object" && this.#faults.length === 0) {
       this.ensemble.clock.after(leader.replacedWithinMs, () => {
         if (this.#ghost.epochs.length === 1) this.#fail(CALM, "the leader has not been replaced");
       });
+    }
     this.#faults.push(fault);
     fault.inject(this);
     this.#pointsMs = [this.#nowMs];
@@ -264,7 +311,10 @@ class Run implements FaultTarget {
     });
   }
 
-  /** After the faults, all servers must serve again. Then each client that has its session must get all its events. */
+  /**
+   * After the faults, all servers must serve again. Then each client that has its session must get
+   * all its events.
+   */
   #recover(): void {
     const { ensemble } = this;
     const isCalm = (): boolean =>
@@ -280,12 +330,16 @@ class Run implements FaultTarget {
     const isSynced = ({ phase, syncs }: ScriptedClient): boolean =>
       phase === "expired" || (syncs.at(-1)?.known ?? 0) >= (this.#ghost.log.at(-1)?.zxid ?? 0);
     do {
-      if (!this.#until(isCalm)) return this.#fail(RECOVERS, "the servers or clients have not recovered");
+      if (!this.#until(isCalm)) {
+        return this.#fail(RECOVERS, "the servers or clients have not recovered");
+      }
       for (const client of this.#clients) client.run(["sync"]);
     } while (!this.#until(isCalm) || !this.#clients.every(isSynced));
     for (const client of this.#clients) client.settled = client.phase === "connected";
     this.#check();
-    if (this.#setting.leader === "stays" && this.#ghost.epochs.length > 1) this.#fail(CALM, "the leader was replaced");
+    if (this.#setting.leader === "stays" && this.#ghost.epochs.length > 1) {
+      this.#fail(CALM, "the leader was replaced");
+    }
     this.#noteGoals();
   }
 
@@ -304,8 +358,11 @@ class Run implements FaultTarget {
     const seen = this.#servers[id - 1]!;
     this.#ghost.stepped(server);
     for (const effect of effects) {
-      if (effect.type === "report") this.#reported(id, effect.report);
-      else if (!effect.type.startsWith("timer.")) seen.hasWorked = true;
+      if (effect.type === "report") {
+        this.#reported(id, effect.report);
+      } else if (!effect.type.startsWith("timer.")) {
+        seen.hasWorked = true;
+      }
     }
     const { peer } = server.member;
     const { state, context } = peer;
@@ -313,18 +370,36 @@ class Run implements FaultTarget {
     if (isApache) leadAsApache(server, () => this.#nowMs);
     if (this.#setting.apacheMasters) serveObserversAsApache(server);
     if (state !== seen.state) {
-      const roles = ["recovering", "looking", "repairing", "leading", "following", "observing"] as const;
+      const roles = [
+        "recovering",
+        "looking",
+        "repairing",
+        "leading",
+        "following",
+        "observing",
+      ] as const;
       const role = roles.find((it) => peer.matches(it) && !peerStates.matches(seen.state, it));
-      if (leads(server)) this.#happened(() => `s${id} leads epoch ${context.newEpoch}${isApache ? " as Apache" : ""}`);
-      else if (state === "observing.broadcast") this.#happened(() => `s${id} observes s${server.member.learnsFrom}`);
-      else if (peer.hasTag("established")) this.#happened(() => `s${id} follows s${context.leader}`);
-      else if (role !== undefined)
+      if (leads(server)) {
         this.#happened(
-          () => `s${id} ${role === "looking" || role === "recovering" ? `is ${role}` : `elects s${context.leader}`}`,
+          () => `s${id} leads epoch ${context.newEpoch}${isApache ? " as Apache" : ""}`,
         );
+      } else if (state === "observing.broadcast") {
+        this.#happened(() => `s${id} observes s${server.member.learnsFrom}`);
+      } else if (peer.hasTag("established")) {
+        this.#happened(() => `s${id} follows s${context.leader}`);
+      } else if (role !== undefined) {
+        this.#happened(
+          () =>
+            `s${id} ` +
+            `${role === "looking" || role === "recovering" ? `is ${role}` : `elects s${context.leader}`}`,
+        );
+      }
       // The limit is for voters.
-      if (peer.hasTag("established") || context.kind === "observer") seen.servedMs = Number.POSITIVE_INFINITY;
-      else seen.servedMs = Math.min(seen.servedMs, this.#nowMs);
+      if (peer.hasTag("established") || context.kind === "observer") {
+        seen.servedMs = Number.POSITIVE_INFINITY;
+      } else {
+        seen.servedMs = Math.min(seen.servedMs, this.#nowMs);
+      }
       seen.state = state;
     }
     if (input.type !== "TURN_ENDED") return;
@@ -337,9 +412,15 @@ class Run implements FaultTarget {
   }
 
   #reported(id: number, { level, message, data }: Report): void {
-    if (data?.["code"] === "DISK_STALLED" && this.#nowMs < this.#servers[id - 1]!.diskStalledUntilMs) return;
-    if (level === "error" || message.startsWith("an event that its chart"))
+    if (
+      data?.["code"] === "DISK_STALLED" &&
+      this.#nowMs < this.#servers[id - 1]!.diskStalledUntilMs
+    ) {
+      return;
+    }
+    if (level === "error" || message.startsWith("an event that its chart")) {
       return this.#fail(NO_COMPLAINT, `s${id} reports: ${message} ${JSON.stringify(data)}`);
+    }
     if (message !== "synchronizing a learner" || this.#nowMs < this.#beganMs) return;
     const how = data?.["plan"] as "DIFF" | "TRUNC" | "SNAP";
     this.#reached.add(how);
@@ -348,8 +429,9 @@ class Run implements FaultTarget {
 
   #happened(text: () => string): void {
     this.#changed = true;
-    if (this.#tell !== undefined && this.#nowMs >= this.#beganMs)
+    if (this.#tell !== undefined && this.#nowMs >= this.#beganMs) {
       this.#tell(`${String(Math.round(this.#nowMs - this.#beganMs)).padStart(8)} ms  ${text()}`);
+    }
   }
 
   #check(): void {
@@ -357,16 +439,31 @@ class Run implements FaultTarget {
     const { log, epochs, committedZxid } = this.#ghost;
     const clients = this.#clients;
     const answered = clients.flatMap(({ syncs }) => syncs);
-    if (this.#hasLocalSessions) for (const client of clients) client.local = !this.#isGlobal(client);
+    if (this.#hasLocalSessions) {
+      for (const client of clients) client.local = !this.#isGlobal(client);
+    }
     const servers = this.#servers.slice(0, VOTERS.length);
     const failures = {
       hasFailed: this.#faults.some(({ isHarmless }) => !isHarmless),
       timedOut: clients.some(({ name, silentServers }) =>
-        silentServers.some((server) => !this.#faults.some((fault) => fault.silences?.(name, server))),
+        silentServers.some(
+          (server) => !this.#faults.some((fault) => fault.silences?.(name, server)),
+        ),
       ),
     };
-    const world = { log, changes: log, epochs, committedZxid, clients, answered, servers, ...failures };
-    for (const { name, sentence, holds } of INVARIANTS) if (!holds(world)) this.#fail(name, `expected: ${sentence}`);
+    const world = {
+      log,
+      changes: log,
+      epochs,
+      committedZxid,
+      clients,
+      answered,
+      servers,
+      ...failures,
+    };
+    for (const { name, sentence, holds } of INVARIANTS) {
+      if (!holds(world)) this.#fail(name, `expected: ${sentence}`);
+    }
   }
 
   get #hasLocalSessions(): boolean {
@@ -387,10 +484,14 @@ class Run implements FaultTarget {
   #noteGoals(): void {
     const { log, epochs } = this.#ghost;
     const [a, b] = this.#clients as [ScriptedClient, ScriptedClient];
-    const reach = (goal: Goal, isReached: boolean): void => void (isReached && this.#reached.add(goal));
-    const kept = epochs.length > 1 && a.connections === 1 ? a.answers.filter(({ wrote }) => wrote) : [];
+    const reach = (goal: Goal, isReached: boolean): void =>
+      void (isReached && this.#reached.add(goal));
+    const kept =
+      epochs.length > 1 && a.connections === 1 ? a.answers.filter(({ wrote }) => wrote) : [];
     const isWritten = ({ xid }: { xid: number }) =>
-      log.some(({ kind, session, cxid }) => kind === "write" && session === a.session && cxid === xid);
+      log.some(
+        ({ kind, session, cxid }) => kind === "write" && session === a.session && cxid === xid,
+      );
     reach(
       "a kept connection's write is submitted again",
       kept.some(({ xid, zxid }) => xid === FIRST_XID && epochOf(zxid as Zxid) > 1),
@@ -403,7 +504,10 @@ class Run implements FaultTarget {
     reach("an unanswered write takes effect", a.unanswered.some(isWritten));
     reach("the lock passes to the other client", b.hasLock);
     reach("the observer learns from a follower", this.#firstMaster === 1);
-    reach("the observer changes its master", (this.#observer?.learnsFrom ?? null) !== this.#firstMaster);
+    reach(
+      "the observer changes its master",
+      (this.#observer?.learnsFrom ?? null) !== this.#firstMaster,
+    );
     reach("a local session is resumed", b.local && b.connections > 1);
     reach("a local session is upgraded", this.#hasLocalSessions && !b.local);
     reach(

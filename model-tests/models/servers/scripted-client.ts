@@ -1,6 +1,11 @@
 /** Production's client core with a script. It remembers what it was told, for the invariants. */
 import type { Answer } from "../../../spec/invariants/service.invariants.ts";
-import { formatSessionId, formatZxid, type LearnerKind, type Zxid } from "../../../spec/vocabulary.ts";
+import {
+  formatSessionId,
+  formatZxid,
+  type LearnerKind,
+  type Zxid,
+} from "../../../spec/vocabulary.ts";
 import { ConnectionCore } from "../../../src/client/connection/connection-core.ts";
 import { Request } from "../../../src/client/connection/request.ts";
 import type { ReplyInfo } from "../../../src/client/observer.ts";
@@ -30,7 +35,13 @@ export const FIRST_XID = 4;
 
 const reconfig = (joiningServers: string | null, leavingServers: string | null): RawRequest => [
   OpCode.reconfig,
-  (writer) => ReconfigRequest.write(writer, { joiningServers, leavingServers, newMembers: null, curConfigId: -1 }),
+  (writer) =>
+    ReconfigRequest.write(writer, {
+      joiningServers,
+      leavingServers,
+      newMembers: null,
+      curConfigId: -1,
+    }),
 ];
 const leave = (id: number): RawRequest => reconfig(null, `${id}`);
 const listAs = (kind: LearnerKind, ...ids: number[]): RawRequest =>
@@ -57,7 +68,8 @@ const CALLS = {
 } as const satisfies Record<string, RawRequest>;
 
 /** The data of a write is its number, which is unique even if xids repeat. */
-export const numberOf = ({ body, cxid }: Txn): number => (body.type === OpCode.setData ? Number(body.data) : cxid);
+export const numberOf = ({ body, cxid }: Txn): number =>
+  body.type === OpCode.setData ? Number(body.data) : cxid;
 
 export type Call = keyof typeof CALLS;
 
@@ -96,7 +108,9 @@ export class ScriptedClient {
   readonly wire: ClientWire;
   readonly #options: ScriptedClientOptions;
   readonly #core: ConnectionCore;
-  /** By the xid on the wire. Everything else names a request by its `number`, which never repeats. */
+  /**
+   * By the xid on the wire. Everything else names a request by its `number`, which never repeats.
+   */
   readonly #pending = new Map<
     number,
     { readonly number: number; readonly call: Call; readonly acknowledgedBefore: number }
@@ -124,7 +138,9 @@ export class ScriptedClient {
       deliver: () => {},
       stateChanged: () => {},
       report: ({ level, message, data }) => {
-        if (level === "error") throw new Error(`${name} reports: ${message} ${JSON.stringify(data)}`);
+        if (level === "error") {
+          throw new Error(`${name} reports: ${message} ${JSON.stringify(data)}`);
+        }
         if (!message.includes("is silent")) return;
         this.silentServers.push(this.server);
         happened(() => `${name} finds that ${this.server} is silent`);
@@ -133,9 +149,11 @@ export class ScriptedClient {
         replied: (reply) => this.#replied(reply),
         notified: ({ type, path }, zxid) => this.#notified(type, path ?? "", zxid),
         stateChanged: (phase, { server }) => {
-          const isAttempt = phase === "connecting" || (phase === "disconnected" && lastPhase === "connecting");
+          const isAttempt =
+            phase === "connecting" || (phase === "disconnected" && lastPhase === "connecting");
           lastPhase = phase;
-          // An eager client's attempts carry requests. Those of the others would only fill the history.
+          // An eager client's attempts carry requests. Those of the others would only fill the
+          // history.
           if (isAttempt && options.habit !== "eager") return;
           happened(() => `${name} is ${phase}${server && ` (${hostOf(server)})`}`);
         },
@@ -148,7 +166,9 @@ export class ScriptedClient {
   get phase(): string {
     const { habit, ensemble } = this.#options;
     const { phase } = this.#core;
-    const doubts = habit === "patient" && ensemble.clock.nowMs - this.wire.heardMs >= (SESSION_TIMEOUT_MS * 2) / 3;
+    const doubts =
+      habit === "patient" &&
+      ensemble.clock.nowMs - this.wire.heardMs >= (SESSION_TIMEOUT_MS * 2) / 3;
     return doubts && phase === "connected" ? "suspended" : phase;
   }
 
@@ -169,7 +189,9 @@ export class ScriptedClient {
   /** Whether it has nothing left to do. */
   get idle(): boolean {
     const isServed = this.phase === "connected" || this.phase === "readOnly";
-    return this.phase === "expired" || (isServed && this.#pending.size + this.#batches.length === 0);
+    return (
+      this.phase === "expired" || (isServed && this.#pending.size + this.#batches.length === 0)
+    );
   }
 
   /** The calls of a batch are sent together, when all earlier ones have been answered or lost. */
@@ -188,8 +210,14 @@ export class ScriptedClient {
     const number = this.#calls + 1;
     const [op, write] = call === "set /a" ? setData("/a", `${number}`) : CALLS[call];
     // So the first request of each connection has the same xid as the first of the script.
-    if (this.#options.habit === "renumbers" && number > FIRST_XID && this.phase !== "connected" && !this.#pending.size)
+    if (
+      this.#options.habit === "renumbers" &&
+      number > FIRST_XID &&
+      this.phase !== "connected" &&
+      !this.#pending.size
+    ) {
       this.#core.stream.lastXid = FIRST_XID - 1;
+    }
     const [verb, path = null] = call.split(" ");
     const kind = verb === "watch" ? "data" : verb === "follow" ? "persistent" : null;
     const request = new Request(op, path, kind && (() => {}), kind);
@@ -198,7 +226,11 @@ export class ScriptedClient {
     write(writer);
     this.#core.seal(request);
     this.#calls = number;
-    this.#pending.set(request.xid, { number, call, acknowledgedBefore: this.#options.acknowledgedZxid() });
+    this.#pending.set(request.xid, {
+      number,
+      call,
+      acknowledgedBefore: this.#options.acknowledgedZxid(),
+    });
     const remark = request.xid === number ? "" : ` with xid ${request.xid}`;
     this.#options.happened(() => `${this.name} asks #${number} ${call}${remark}`);
   }
@@ -211,27 +243,40 @@ export class ScriptedClient {
     this.#pending.delete(sent);
     // The core is in the middle of its own step.
     ensemble.clock.after(0, () => this.#continue());
-    happened(() => `${this.name} gets #${xid} ${errorName(err)}${zxid < 0 ? "" : ` at ${formatZxid(zxid as Zxid)}`}`);
+    happened(
+      () =>
+        `${this.name} gets #${xid} ` +
+        `${errorName(err)}${zxid < 0 ? "" : ` at ${formatZxid(zxid as Zxid)}`}`,
+    );
     if (zxid < 0) return void this.unanswered.push({ xid, connection });
     const succeeded = err === ErrorCode.OK;
     this.wentBack ||= zxid < (this.answers.at(-1)?.zxid ?? 0);
     this.toldMoved ||= err === ErrorCode.SESSIONMOVED;
     this.seenZxid = Math.max(this.seenZxid, zxid);
-    this.answers.push({ xid, connection, zxid, wrote: succeeded && kindOf(op) === RequestKind.write });
+    this.answers.push({
+      xid,
+      connection,
+      zxid,
+      wrote: succeeded && kindOf(op) === RequestKind.write,
+    });
     this.late ||= this.watches.some(({ path, since }) =>
       ghost.log.some((txn) => txn.path === path && txn.zxid > since && txn.zxid <= zxid),
     );
     if (!succeeded) return;
     this.readWithoutLeader ||= this.phase === "readOnly";
     if (call === "sync") this.syncs.push({ acknowledgedBefore, known: zxid });
-    if (call === "watch /a" && this.watches.length === 0) this.watches = [{ path: "/a", since: zxid }];
+    if (call === "watch /a" && this.watches.length === 0) {
+      this.watches = [{ path: "/a", since: zxid }];
+    }
     if (call === "take /lock") this.hasLock = true;
   }
 
   /** It watches /a again, and takes the lock when that is free. */
   #notified(type: string, path: string, zxid: number): void {
     const { ensemble, happened } = this.#options;
-    happened(() => `${this.name} sees ${type} ${path}${zxid < 0 ? "" : ` at ${formatZxid(zxid as Zxid)}`}`);
+    happened(
+      () => `${this.name} sees ${type} ${path}${zxid < 0 ? "" : ` at ${formatZxid(zxid as Zxid)}`}`,
+    );
     this.seenZxid = Math.max(this.seenZxid, zxid);
     this.watches = this.watches.filter((watch) => watch.path !== path);
     ensemble.clock.after(0, () => this.#call(path === "/a" ? "watch /a" : "take /lock"));

@@ -1,4 +1,7 @@
-/** MC12: scenes for the races that the simulator finds late or cannot make. s3 leads at first; A is at s1 unless stated. */
+/**
+ * MC12: scenes for the races that the simulator finds late or cannot make. s3 leads at first; A is
+ * at s1 unless stated.
+ */
 import type { Check } from "../../checker/check.ts";
 import {
   crash,
@@ -20,7 +23,10 @@ const IDS = [1, 2, 3];
 const SHORT_MS = 400;
 /** Longer than a session timeout and than syncLimit. */
 const LONG_MS = 12_000;
-/** The clients' scripts end within this time if nothing fails, and so does an election with its synchronization. */
+/**
+ * The clients' scripts end within this time if nothing fails, and so does an election with its
+ * synchronization.
+ */
 const BUSY_MS = 40;
 
 const WRITES = {
@@ -35,7 +41,10 @@ const READS = { at: 2, calls: [["get /a"]] } as const;
 const atOnce = (...faults: ServersBounds["stages"][number]["faults"]) =>
   faults.map((fault) => ({ faults: [fault], withinMs: 0 }));
 
-/** As beside Apache's servers. Heartbeats hide some faults, because they replace a leader early and decide elections. */
+/**
+ * As beside Apache's servers. Heartbeats hide some faults, because they replace a leader early and
+ * decide elections.
+ */
 const withoutHeartbeats = (bounds: ServersBounds): ServersBounds => ({
   ...bounds,
   name: `${bounds.name}, no heartbeats`,
@@ -50,7 +59,12 @@ export const ANY_FAULT: ServersBounds = {
     {
       withinMs: BUSY_MS,
       faults: [
-        ...IDS.flatMap((id) => [crash(id, 10), crash(id, SHORT_MS), freeze(id, SHORT_MS), freeze(id, LONG_MS)]),
+        ...IDS.flatMap((id) => [
+          crash(id, 10),
+          crash(id, SHORT_MS),
+          freeze(id, SHORT_MS),
+          freeze(id, LONG_MS),
+        ]),
         ...IDS.flatMap((id) => [stallDisk(id, LONG_MS), partition([`s${id}`], LONG_MS), stop(id)]),
         reset("s1", "s3"),
         reset("s2", "s3"),
@@ -131,7 +145,10 @@ const LATE_WRITE: ServersBounds = {
   goals: ["a client moves", "an unanswered write takes effect"],
 };
 
-/** A's write reaches its first server after that has applied the move, and found the connection idle. */
+/**
+ * A's write reaches its first server after that has applied the move, and found the connection
+ * idle.
+ */
 const IDLE_CONNECTION: ServersBounds = {
   name: "idle connection",
   A: ONE_WRITE,
@@ -140,7 +157,10 @@ const IDLE_CONNECTION: ServersBounds = {
   goals: ["a client moves"],
 };
 
-/** The suspicion chart with the election: the leader freezes, and a follower is slow at any point of what follows. */
+/**
+ * The suspicion chart with the election: the leader freezes, and a follower is slow at any point of
+ * what follows.
+ */
 const FROZEN_LEADER: ServersBounds = {
   name: "frozen leader",
   A: ONE_WRITE,
@@ -223,7 +243,10 @@ const reconfig = (name: string, calls: ServersBounds["B"]["calls"]): ServersBoun
   stages: [
     {
       withinMs: BUSY_MS,
-      faults: [...IDS.flatMap((id) => [crash(id, 10), crash(id, SHORT_MS), stallDisk(id, SHORT_MS)]), giveUp("A")],
+      faults: [
+        ...IDS.flatMap((id) => [crash(id, 10), crash(id, SHORT_MS), stallDisk(id, SHORT_MS)]),
+        giveUp("A"),
+      ],
     },
   ],
   goals: ["a reconfig is committed", "the next epoch completes a reconfig"],
@@ -258,8 +281,15 @@ const MOVE_AT_REMOVED_LEADER: ServersBounds = {
 
 const IDLE = { at: 2, calls: [] } as const;
 const TWO_WRITES = [["set /a"], ["set /a"]] as const;
-/** The first read is lost with its connection, so the write is sent right behind the next ConnectRequest. */
-const EAGER = { at: 1, habit: "eager", calls: [["get /a"], ["set /a"], ["get /a", "set /a"]] } as const;
+/**
+ * The first read is lost with its connection, so the write is sent right behind the next
+ * ConnectRequest.
+ */
+const EAGER = {
+  at: 1,
+  habit: "eager",
+  calls: [["get /a"], ["set /a"], ["get /a", "set /a"]],
+} as const;
 const NO_COMMITS = atOnce(stallDisk(2, SHORT_MS), stallDisk(3, SHORT_MS));
 /** A's first request has arrived at its server. */
 const A_LEAVES = { fromMs: 1, withinMs: 1, faults: [giveUp("A")] };
@@ -269,7 +299,12 @@ const MOVE_IN_TRANSFER: ServersBounds = {
   name: "move during a transfer",
   A: ONE_WRITE,
   B: READS,
-  stages: [...atOnce(freeze(1, 900)), A_LEAVES, ...atOnce(stallDisk(2, 100)), { withinMs: 30, faults: [transfer(2)] }],
+  stages: [
+    ...atOnce(freeze(1, 900)),
+    A_LEAVES,
+    ...atOnce(stallDisk(2, 100)),
+    { withinMs: 30, faults: [transfer(2)] },
+  ],
   goals: ["a client moves"],
 };
 
@@ -296,7 +331,10 @@ const LATE_CONNECTION: ServersBounds = {
   goals: ["a client moves"],
 };
 
-/** A's session expires while s1 is frozen, and s1 hears A again before the end of the session is committed. */
+/**
+ * A's session expires while s1 is frozen, and s1 hears A again before the end of the session is
+ * committed.
+ */
 const LATE_CONFIRMATION: ServersBounds = {
   name: "late confirmation",
   A: { at: 1, habit: "patient", calls: [] },
@@ -334,7 +372,10 @@ const OBSERVERS_SYNC: ServersBounds = {
   goals: ["the observer learns from a follower"],
 };
 
-/** A's write is held up while A moves between the observer and its master, which are one server to the leader. */
+/**
+ * A's write is held up while A moves between the observer and its master, which are one server to
+ * the leader.
+ */
 const LATE_AT_OBSERVER: ServersBounds = {
   name: "late write of an observer",
   observer: "at s1",
@@ -370,7 +411,10 @@ const LOCAL: ServersBounds = {
   config: LOCAL_SESSIONS,
   A: IDLE,
   B: { ...ONE_WRITE, next: [1, 1], habit: "renumbers" },
-  stages: [...NO_COMMITS, { withinMs: 6, faults: [reset("B", "s1"), giveUp("B"), reset("s1", "s3"), crash(3, 10)] }],
+  stages: [
+    ...NO_COMMITS,
+    { withinMs: 6, faults: [reset("B", "s1"), giveUp("B"), reset("s1", "s3"), crash(3, 10)] },
+  ],
   goals: ["a local session is resumed"],
 };
 
@@ -419,7 +463,10 @@ const UPGRADE: ServersBounds = {
 const READ_ONLY_MODE = "readonlymode.enabled=true";
 const READER = { at: 1, next: [], calls: [["get /a", "delete /none", "sync"]] } as const;
 
-/** Only s1 logs A's write, and is then left alone, perhaps after it has begun to lead with that write. */
+/**
+ * Only s1 logs A's write, and is then left alone, perhaps after it has begun to lead with that
+ * write.
+ */
 const READ_ONLY: ServersBounds = {
   name: "read-only",
   config: READ_ONLY_MODE,
@@ -455,7 +502,10 @@ const SAME_XID: ServersBounds = {
   apacheEpoch: 1,
   A: { at: 1, next: [1, 1], habit: "renumbers", calls: TWO_WRITES },
   B: IDLE,
-  stages: [...NO_COMMITS, { withinMs: 6, faults: [reset("A", "s1"), giveUp("A"), reset("s1", "s3")] }],
+  stages: [
+    ...NO_COMMITS,
+    { withinMs: 6, faults: [reset("A", "s1"), giveUp("A"), reset("s1", "s3")] },
+  ],
   goals: ["an unanswered write takes effect"],
 };
 
@@ -507,7 +557,11 @@ const MISSED_EPOCH: ServersBounds = {
   goals: ["a client moves"],
 };
 
-const APACHES_OBSERVER: ServersBounds = { ...LATE_AT_OBSERVER, name: "Apache, observer", apacheEpoch: 1 };
+const APACHES_OBSERVER: ServersBounds = {
+  ...LATE_AT_OBSERVER,
+  name: "Apache, observer",
+  apacheEpoch: 1,
+};
 
 /** A moves from the master to its observer, and its write reaches the master afterwards. */
 const APACHES_FOLLOWER: ServersBounds = {
@@ -531,7 +585,9 @@ const APACHE_MASTER: ServersBounds = {
 };
 
 function serversBoundsText({ stages }: ServersBounds): string {
-  return stages.map(({ faults }) => [...new Set(faults.map(({ kind }) => kind))].join("|")).join(", then ");
+  return stages
+    .map(({ faults }) => [...new Set(faults.map(({ kind }) => kind))].join("|"))
+    .join(", then ");
 }
 
 export const SERVERS_CHECKS: readonly Check[] = [

@@ -1,7 +1,8 @@
 /**
- * MC12: clients and Zab together, on whole production servers. Their state is private and cannot be stored, so a state of
- * this model is a schedule of faults, which is run from the start (stateless search with a bound on deviations, as in
- * CHESS, Musuvathi and Qadeer, PLDI 2007). A step adds the next fault at one of the points that follow the last one.
+ * MC12: clients and Zab together, on whole production servers. Their state is private and cannot be
+ * stored, so a state of this model is a schedule of faults, which is run from the start (stateless
+ * search with a bound on deviations, as in CHESS, Musuvathi and Qadeer, PLDI 2007). A step adds the
+ * next fault at one of the points that follow the last one.
  */
 import { always, type Model, sometimes } from "../../checker/model.ts";
 import { type PlainStep, plainModel } from "../../checker/plain-model.ts";
@@ -12,7 +13,10 @@ import { type Outcome, type Placed, runSchedule, type Setting } from "./run.ts";
 
 export interface ServersBounds extends Setting {
   readonly name: string;
-  /** The first fault, the second, and so on: each of `faults` is tried at every point in that time after the last. */
+  /**
+   * The first fault, the second, and so on: each of `faults` is tried at every point in that time
+   * after the last.
+   */
   readonly stages: readonly {
     readonly faults: readonly Fault[];
     readonly fromMs?: number;
@@ -24,7 +28,13 @@ export interface ServersBounds extends Setting {
 /** For each stage so far: the index of its fault, and its point. */
 type Schedule = readonly (readonly [fault: number, point: number])[];
 
-const SERVERS_PROPERTIES = [...INVARIANTS.map(({ name }) => name), REFINEMENT, NO_COMPLAINT, RECOVERS, CALM];
+const SERVERS_PROPERTIES = [
+  ...INVARIANTS.map(({ name }) => name),
+  REFINEMENT,
+  NO_COMPLAINT,
+  RECOVERS,
+  CALM,
+];
 
 /** `run`: a mutant passes the function from its own copy of the code. */
 export function serversModel(bounds: ServersBounds, run = runSchedule): Model<Schedule> {
@@ -35,7 +45,10 @@ export function serversModel(bounds: ServersBounds, run = runSchedule): Model<Sc
   const outcomeOf = (schedule: Schedule): Outcome => {
     const outcome = outcomes.get(schedule) ?? run(bounds, placed(schedule));
     // The points are needed only if a fault can follow.
-    outcomes.set(schedule, schedule.length < stages.length ? outcome : { ...outcome, pointsMs: [] });
+    outcomes.set(
+      schedule,
+      schedule.length < stages.length ? outcome : { ...outcome, pointsMs: [] },
+    );
     return outcome;
   };
 
@@ -45,19 +58,30 @@ export function serversModel(bounds: ServersBounds, run = runSchedule): Model<Sc
     for (const [point, afterMs] of outcomeOf(schedule).pointsMs.entries()) {
       if (afterMs > stage.withinMs || (point > 0 && stage.withinMs === 0)) return;
       if (afterMs < (stage.fromMs ?? 0)) continue;
-      for (const [at, { kind, detail }] of stage.faults.entries())
-        yield { action: kind, detail: `${detail}, at point ${point}`, next: [...schedule, [at, point]] };
+      for (const [at, { kind, detail }] of stage.faults.entries()) {
+        yield {
+          action: kind,
+          detail: `${detail}, at point ${point}`,
+          next: [...schedule, [at, point]],
+        };
+      }
     }
   }
 
   return plainModel<Schedule>({
     name: `servers/${bounds.name}`,
     initial: [[]],
-    actions: FAULT_KINDS.filter((kind) => stages.some(({ faults }) => faults.some((fault) => fault.kind === kind))),
+    actions: FAULT_KINDS.filter((kind) =>
+      stages.some(({ faults }) => faults.some((fault) => fault.kind === kind)),
+    ),
     steps,
     properties: {
-      always: SERVERS_PROPERTIES.map((name) => always(name, (state) => !outcomeOf(state).violated.includes(name))),
-      sometimes: bounds.goals.map((goal) => sometimes(goal, (state) => outcomeOf(state).reached.has(goal))),
+      always: SERVERS_PROPERTIES.map((name) =>
+        always(name, (state) => !outcomeOf(state).violated.includes(name)),
+      ),
+      sometimes: bounds.goals.map((goal) =>
+        sometimes(goal, (state) => outcomeOf(state).reached.has(goal)),
+      ),
     },
     facts: () => new Map(),
     history(schedule) {

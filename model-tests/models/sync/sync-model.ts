@@ -1,13 +1,16 @@
 /**
- * sync at a leader that may have been deposed without knowing it: production's LeadershipProof on server 1 of three. A
- * follower that has joined a newer leader does not answer the old one's pings any more, but an earlier answer may be in
- * transit.
+ * sync at a leader that may have been deposed without knowing it: production's LeadershipProof on
+ * server 1 of three. A follower that has joined a newer leader does not answer the old one's pings
+ * any more, but an earlier answer may be in transit.
  */
 
 import { SYNC_INVARIANTS, type SyncWorld } from "../../../spec/invariants/sync.invariants.ts";
 import type { QuorumConfig } from "../../../spec/quorum.ts";
 import type { ServerId, Zxid } from "../../../spec/vocabulary.ts";
-import { LeadershipProof, type PingedLink } from "../../../src/server/replication/leader/leadership-proof.ts";
+import {
+  LeadershipProof,
+  type PingedLink,
+} from "../../../src/server/replication/leader/leadership-proof.ts";
 import { always, type Model, sometimes } from "../../checker/model.ts";
 import { type PlainStep, plainModel } from "../../checker/plain-model.ts";
 
@@ -30,7 +33,10 @@ export interface SyncState extends SyncWorld {
   readonly pings: readonly number[];
   readonly answers: readonly number[];
   readonly left: readonly boolean[];
-  /** Number of acknowledged writes, how many of them by the old leader, and the number at the time of each sync. */
+  /**
+   * Number of acknowledged writes, how many of them by the old leader, and the number at the time
+   * of each sync.
+   */
   readonly acknowledged: number;
   readonly own: number;
   readonly asked: readonly number[];
@@ -54,16 +60,23 @@ export function syncModel(bounds: SyncBounds, needsProof: NeedsProof = true): Mo
       always: SYNC_INVARIANTS.map(({ name, holds }) => always<SyncState>(name, holds)),
       sometimes: [
         sometimes("every sync is answered", ({ answered }) => answered.length === bounds.syncs),
-        sometimes("a deposed leader keeps a sync waiting", ({ asked, answered, own, acknowledged }) => {
-          return asked.length > answered.length && acknowledged > own;
-        }),
+        sometimes(
+          "a deposed leader keeps a sync waiting",
+          ({ asked, answered, own, acknowledged }) => {
+            return asked.length > answered.length && acknowledged > own;
+          },
+        ),
       ],
     },
     lanes: ["leader", "server 2", "server 3"],
   });
 }
 
-function* stepsOf(bounds: SyncBounds, needsProof: NeedsProof, state: SyncState): Generator<PlainStep<SyncState>> {
+function* stepsOf(
+  bounds: SyncBounds,
+  needsProof: NeedsProof,
+  state: SyncState,
+): Generator<PlainStep<SyncState>> {
   const { pings, answers, left, acknowledged, asked, moves } = state;
   const deposed = left.every((gone) => gone);
   if (asked.length < bounds.syncs) {
@@ -78,23 +91,43 @@ function* stepsOf(bounds: SyncBounds, needsProof: NeedsProof, state: SyncState):
     }
     if ((answers[f] as number) > 0) {
       const next = { ...state, answers: add(answers, f, -1) };
-      yield { action: "Pong", detail: `of server ${f + 2}`, lane: 0, next: proved(next, moves + "ab"[f], needsProof) };
+      yield {
+        action: "Pong",
+        detail: `of server ${f + 2}`,
+        lane: 0,
+        next: proved(next, moves + "ab"[f], needsProof),
+      };
     }
-    if (left[f] !== true)
-      yield { action: "Leave", lane, next: { ...state, left: left.map((gone, i) => gone || i === f) } };
+    if (left[f] !== true) {
+      yield {
+        action: "Leave",
+        lane,
+        next: { ...state, left: left.map((gone, i) => gone || i === f) },
+      };
+    }
   }
   if (acknowledged < bounds.writes) {
     const next = { ...state, acknowledged: acknowledged + 1 };
-    if (deposed) yield { action: "NewLeaderWrites", lane: 1, next };
-    else yield { action: "Write", lane: 0, next: proved({ ...next, own: state.own + 1 }, `${moves}w`, needsProof) };
+    if (deposed) {
+      yield { action: "NewLeaderWrites", lane: 1, next };
+    } else {
+      yield {
+        action: "Write",
+        lane: 0,
+        next: proved({ ...next, own: state.own + 1 }, `${moves}w`, needsProof),
+      };
+    }
   }
 }
 
 /**
- * Runs the proof with these inputs; returns the pings sent in response to the last one, and the syncs that it answers.
+ * Runs the proof with these inputs; returns the pings sent in response to the last one, and the
+ * syncs that it answers.
  */
 function proved(state: SyncState, moves: string, needsProof: NeedsProof): SyncState {
-  const links = FOLLOWERS.map((f): PingedLink => ({ sid: (f + 2) as ServerId, pingsSent: 0, pingsAnswered: 0 }));
+  const links = FOLLOWERS.map(
+    (f): PingedLink => ({ sid: (f + 2) as ServerId, pingsSent: 0, pingsAnswered: 0 }),
+  );
   let sent = [0, 0];
   let completed = 0;
   let committed = 0;
@@ -111,8 +144,11 @@ function proved(state: SyncState, moves: string, needsProof: NeedsProof): SyncSt
     sent = [0, 0];
     if (move === "w") committed++;
     if (move === "s") {
-      if (needsProof) proof.await(committed as Zxid, committed as Zxid, () => completed++);
-      else completed++;
+      if (needsProof) {
+        proof.await(committed as Zxid, committed as Zxid, () => completed++);
+      } else {
+        completed++;
+      }
       continue;
     }
     const link = links["ab".indexOf(move)];
@@ -123,7 +159,12 @@ function proved(state: SyncState, moves: string, needsProof: NeedsProof): SyncSt
   while (answered.length < completed) {
     answered.push({ acknowledgedBefore: state.asked[answered.length] as number, known: state.own });
   }
-  return { ...state, moves, answered, pings: state.pings.map((count, f) => count + (sent[f] as number)) };
+  return {
+    ...state,
+    moves,
+    answered,
+    pings: state.pings.map((count, f) => count + (sent[f] as number)),
+  };
 }
 
 function add(list: readonly number[], at: number, by: number): number[] {

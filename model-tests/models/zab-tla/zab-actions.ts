@@ -1,9 +1,11 @@
 /**
- * ZooKeeper's protocol specification (Zab.tla in apache/zookeeper) as a function from a state to its successors. The
- * actions have the specification's names; they are in zab-election.ts, zab-recovery.ts and zab-broadcast.ts.
+ * ZooKeeper's protocol specification (Zab.tla in apache/zookeeper) as a function from a state to
+ * its successors. The actions have the specification's names; they are in zab-election.ts,
+ * zab-recovery.ts and zab-broadcast.ts.
  *
- * If several branches of a disjunction in the specification are true, TLC generates the successor once for each. The
- * actions here emit it equally often, so that the numbers of generated states are equal too.
+ * If several branches of a disjunction in the specification are true, TLC generates the successor
+ * once for each. The actions here emit it equally often, so that the numbers of generated states
+ * are equal too.
  */
 
 import type { EmitSuccessor, Words } from "../../checker/model.ts";

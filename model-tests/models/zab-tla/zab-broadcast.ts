@@ -3,7 +3,15 @@
 import { BROADCAST, Violated } from "./zab-layout.ts";
 import { ackEpochConnected } from "./zab-recovery.ts";
 import type { ZabStep } from "./zab-step.ts";
-import { counterOfZxid, epochOfZxid, lastZxidOf, MessageType, type Txn, zxid, zxidToIndex } from "./zab-values.ts";
+import {
+  counterOfZxid,
+  epochOfZxid,
+  lastZxidOf,
+  MessageType,
+  type Txn,
+  zxid,
+  zxidToIndex,
+} from "./zab-values.ts";
 
 export function leaderProcessRequest(z: ZabStep, i: number): void {
   const at = z.at;
@@ -17,8 +25,9 @@ export function leaderProcessRequest(z: ZabStep, i: number): void {
   const txn = { zxid: newZxid, value: now[at.nClientRequest] as number, ackSid: 1 << i, epoch };
   next[at.history + i] = logged(z, i, txn);
   let longest = 0;
-  for (let s = 0; s < at.servers; s++)
+  for (let s = 0; s < at.servers; s++) {
     longest = Math.max(longest, z.values.histories.get(next[at.history + s] as number).length);
+  }
   next[at.nTransaction] = longest;
   next[at.nClientRequest] = now[at.nClientRequest]! + 1;
   z.step("LeaderProcessRequest", i);
@@ -65,14 +74,26 @@ export function leaderBroadcastPROPOSE(z: ZabStep, i: number): void {
   z.step("LeaderBroadcastPROPOSE", i);
 }
 
-export function followerProcessPROPOSE(z: ZabStep, i: number, j: number, proposed: number, data: number): void {
+export function followerProcessPROPOSE(
+  z: ZabStep,
+  i: number,
+  j: number,
+  proposed: number,
+  data: number,
+): void {
   const at = z.at;
   const now = z.now;
   const next = z.begin();
   const history = z.history(i);
-  const isNew = z.rules.followerLogs === "everyNew" && zxidToIndex(history, proposed) > history.length;
+  const isNew =
+    z.rules.followerLogs === "everyNew" && zxidToIndex(history, proposed) > history.length;
   if (isNew || isNextZxid(lastZxidOf(history), proposed)) {
-    const txn = { zxid: proposed, value: data, ackSid: 0, epoch: now[at.currentEpoch + i] as number };
+    const txn = {
+      zxid: proposed,
+      value: data,
+      ackSid: 0,
+      epoch: now[at.currentEpoch + i] as number,
+    };
     next[at.history + i] = z.values.appendTxn(now[at.history + i] as number, txn);
     z.reply(i, j, z.values.message(MessageType.ACK, proposed));
   } else {
@@ -103,7 +124,8 @@ export function leaderProcessACK(z: ZabStep, i: number, j: number, acked: number
   const alreadyCommitted = acked <= now[at.committedZxid + i]!;
   if (nothingOutstanding || alreadyCommitted) {
     z.step("LeaderProcessACK", i, j);
-    if (nothingOutstanding && alreadyCommitted) z.step("LeaderProcessACK", i, j); // two branches of the action are true
+    // two branches of the action are true
+    if (nothingOutstanding && alreadyCommitted) z.step("LeaderProcessACK", i, j);
     return;
   }
   const isFirst = committed >= index - 1;
@@ -111,7 +133,8 @@ export function leaderProcessACK(z: ZabStep, i: number, j: number, acked: number
   const hasQuorum = z.rules.commitNeeds === "leaderAlone" || z.isQuorum(acks);
   if (!isFirst || !hasQuorum) {
     z.step("LeaderProcessACK", i, j);
-    if (!isFirst && !hasQuorum) z.step("LeaderProcessACK", i, j); // two branches of LeaderTryToCommit are true
+    // two branches of LeaderTryToCommit are true
+    if (!isFirst && !hasQuorum) z.step("LeaderProcessACK", i, j);
     return;
   }
   if (committed + 1 !== index) z.flag(Violated.commitInconsistent);
@@ -121,7 +144,12 @@ export function leaderProcessACK(z: ZabStep, i: number, j: number, acked: number
   z.step("LeaderProcessACK", i, j);
 }
 
-export function followerProcessCOMMIT(z: ZabStep, i: number, j: number, zxidToCommit: number): void {
+export function followerProcessCOMMIT(
+  z: ZabStep,
+  i: number,
+  j: number,
+  zxidToCommit: number,
+): void {
   const at = z.at;
   const now = z.now;
   const next = z.begin();

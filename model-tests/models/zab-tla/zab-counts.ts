@@ -1,13 +1,14 @@
 /**
  * Sizes of the state graph of Zab.tla as found by TLC; the explorer must find the same.
  *
- * There are two versions of the specification. In Apache's, `CheckRestart` also depends on the remaining
- * MaxTimeoutFailures, so with 0 timeouts nothing ever restarts. In the authors' version, with which their published
- * numbers were computed (those with symmetry), it depends only on MaxRestarts. With 0 restarts, the two are the same.
+ * There are two versions of the specification. In Apache's, `CheckRestart` also depends on the
+ * remaining MaxTimeoutFailures, so with 0 timeouts nothing ever restarts. In the authors' version,
+ * with which their published numbers were computed (those with symmetry), it depends only on
+ * MaxRestarts. With 0 restarts, the two are the same.
  *
- * MaxEpoch is 3, except where the authors must have used a larger value, since their numbers of generated states and
- * depths can only be reproduced that way. For those rows and the one with four servers, the number of distinct states
- * comes from the explorer itself.
+ * MaxEpoch is 3, except where the authors must have used a larger value, since their numbers of
+ * generated states and depths can only be reproduced that way. For those rows and the one with four
+ * servers, the number of distinct states comes from the explorer itself.
  */
 
 import type { Counts } from "../../checker/check.ts";
@@ -28,7 +29,16 @@ const row = (
   [distinct, generated, depth]: readonly [number, number, number],
   epochs = MAX_EPOCH,
 ): ZabCounts => {
-  return { bounds, epochs, text, symmetry, distinct, generated, depth, length: generated > 1e6 ? "long" : "quick" };
+  return {
+    bounds,
+    epochs,
+    text,
+    symmetry,
+    distinct,
+    generated,
+    depth,
+    length: generated > 1e6 ? "long" : "quick",
+  };
 };
 
 export const ZAB_COUNTS: readonly ZabCounts[] = [

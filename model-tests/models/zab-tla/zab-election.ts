@@ -51,7 +51,9 @@ export function restart(z: ZabStep, i: number): void {
       z.leaderLoses(leader, i);
     } else {
       z.followerShutdown(i);
-      for (let from = 0; from < at.servers; from++) next[at.msgs + from * at.servers + i] = z.values.emptyChannel;
+      for (let from = 0; from < at.servers; from++) {
+        next[at.msgs + from * at.servers + i] = z.values.emptyChannel;
+      }
     }
   }
   next[at.committedIndex + i] = 0;

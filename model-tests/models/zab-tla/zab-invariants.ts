@@ -1,13 +1,22 @@
 /**
- * The ten invariants of Zab.tla with their original names, and goals that show that the search reached relevant states.
- * Histories are compared by (zxid, value). A committed index beyond the end of a history is an error.
+ * The ten invariants of Zab.tla with their original names, and goals that show that the search
+ * reached relevant states. Histories are compared by (zxid, value). A committed index beyond the
+ * end of a history is an error.
  *
- * LocalPrimaryOrder is stricter than in the specification: that one requires only that *some* two txns of a primary are
- * ordered, which is always true for two equal txns; this one requires it for all.
+ * LocalPrimaryOrder is stricter than in the specification: that one requires only that *some* two
+ * txns of a primary are ordered, which is always true for two equal txns; this one requires it for
+ * all.
  */
 
 import { always, type StateProperty, sometimes } from "../../checker/model.ts";
-import { BROADCAST, epochLeaderShift, FOLLOWING, LEADING, SYNCHRONIZATION, type ZabState } from "./zab-layout.ts";
+import {
+  BROADCAST,
+  epochLeaderShift,
+  FOLLOWING,
+  LEADING,
+  SYNCHRONIZATION,
+  type ZabState,
+} from "./zab-layout.ts";
 import { epochOfZxid, type History } from "./zab-values.ts";
 
 interface Delivered {
@@ -15,14 +24,21 @@ interface Delivered {
   readonly value: number;
 }
 
-/** "Should not be triggered": no action reached a condition that the specification declares impossible. */
+/**
+ * "Should not be triggered": no action reached a condition that the specification declares
+ * impossible.
+ */
 const shouldNotBeTriggered = always<ZabState>("ShouldNotBeTriggered", (z) => z.violated === 0);
 
 /** At most one established leader per epoch at any time. */
 const leadership1 = always<ZabState>("Leadership1", (z) => {
-  for (let i = 0; i < z.servers; i++)
-    for (let j = i + 1; j < z.servers; j++)
-      if (isEstablished(z, i) && isEstablished(z, j) && z.currentEpoch[i] === z.currentEpoch[j]) return false;
+  for (let i = 0; i < z.servers; i++) {
+    for (let j = i + 1; j < z.servers; j++) {
+      if (isEstablished(z, i) && isEstablished(z, j) && z.currentEpoch[i] === z.currentEpoch[j]) {
+        return false;
+      }
+    }
+  }
   return true;
 });
 
@@ -53,7 +69,11 @@ const integrity = always<ZabState>("Integrity", (z) => {
     if (z.state[i] !== FOLLOWING) continue;
     for (let at = 0; at < (z.committed[i] as number); at++) {
       const delivered = txn(z, i, at);
-      if (!z.proposalMsgsLog.some((p) => p.zxid === delivered?.zxid && p.data === delivered.value)) return false;
+      if (
+        !z.proposalMsgsLog.some((p) => p.zxid === delivered?.zxid && p.data === delivered.value)
+      ) {
+        return false;
+      }
     }
   }
   return true;
@@ -84,14 +104,21 @@ const totalOrder = always<ZabState>("TotalOrder", (z) => {
 });
 
 /**
- * A server that delivers a txn of a primary has delivered, in order, all txns that this primary broadcast before it.
+ * A server that delivers a txn of a primary has delivered, in order, all txns that this primary
+ * broadcast before it.
  */
 const localPrimaryOrder = always<ZabState>("LocalPrimaryOrder", (z) => {
   const log = z.proposalMsgsLog;
   for (const next of log) {
     if (next.epoch > (z.currentEpoch[next.source] as number)) continue;
     for (const previous of log) {
-      if (previous.source !== next.source || previous.epoch !== next.epoch || previous.zxid >= next.zxid) continue;
+      if (
+        previous.source !== next.source ||
+        previous.epoch !== next.epoch ||
+        previous.zxid >= next.zxid
+      ) {
+        continue;
+      }
       for (let j = 0; j < z.servers; j++) {
         const count = z.committed[j] as number;
         if (count < 2) continue;
@@ -110,26 +137,38 @@ const globalPrimaryOrder = always<ZabState>("GlobalPrimaryOrder", (z) => {
     for (let at = 1; at < (z.committed[i] as number); at++) {
       const before = txn(z, i, at - 1);
       const after = txn(z, i, at);
-      if (before === undefined || after === undefined || epochOfZxid(before.zxid) > epochOfZxid(after.zxid))
+      if (
+        before === undefined ||
+        after === undefined ||
+        epochOfZxid(before.zxid) > epochOfZxid(after.zxid)
+      ) {
         return false;
+      }
     }
   }
   return true;
 });
 
-/** A serving primary has delivered every txn of earlier epochs that its serving followers have delivered. */
+/**
+ * A serving primary has delivered every txn of earlier epochs that its serving followers have
+ * delivered.
+ */
 const primaryIntegrity = always<ZabState>("PrimaryIntegrity", (z) => {
   for (let i = 0; i < z.servers; i++) {
     if (z.state[i] !== LEADING || z.zabState[i] !== BROADCAST) continue;
     for (let j = 0; j < z.servers; j++) {
-      if (z.state[j] !== FOLLOWING || z.zabState[j] !== BROADCAST || z.connectInfo[j] !== i + 1) continue;
+      if (z.state[j] !== FOLLOWING || z.zabState[j] !== BROADCAST || z.connectInfo[j] !== i + 1) {
+        continue;
+      }
       if (((z.learners[i] as number) & (1 << j)) === 0) continue;
       for (let at = 0; at < (z.committed[j] as number); at++) {
         const delivered = txn(z, j, at);
         if (delivered === undefined) return false;
         if (epochOfZxid(delivered.zxid) >= (z.currentEpoch[i] as number)) continue;
         const history = z.history[i] as History;
-        if (indexOf(history, z.committed[i] as number, delivered.zxid, delivered.value) === -1) return false;
+        if (indexOf(history, z.committed[i] as number, delivered.zxid, delivered.value) === -1) {
+          return false;
+        }
       }
     }
   }
@@ -151,23 +190,33 @@ export const ZAB_INVARIANTS: readonly StateProperty<ZabState>[] = [
 
 export const ZAB_GOALS: readonly StateProperty<ZabState>[] = [
   sometimes("a leader serves", (z) => isServing(z)),
-  sometimes("a txn is committed by a leader and a follower", (z) => z.committed.filter((c) => c > 0).length >= 2),
+  sometimes(
+    "a txn is committed by a leader and a follower",
+    (z) => z.committed.filter((c) => c > 0).length >= 2,
+  ),
   sometimes("the longest history is committed everywhere", (z) => z.committed.every((c) => c >= 2)),
   sometimes("a second epoch serves", (z) =>
     z.state.some((s, i) => s === LEADING && serves(z, i) && z.currentEpoch[i]! > 1),
   ),
   sometimes("a committed history spans two epochs", (z) =>
     z.history.some(
-      (h, i) => z.committed[i]! > 1 && epochOfZxid(h[0]?.zxid ?? 0) < epochOfZxid(h[z.committed[i]! - 1]?.zxid ?? 0),
+      (h, i) =>
+        z.committed[i]! > 1 &&
+        epochOfZxid(h[0]?.zxid ?? 0) < epochOfZxid(h[z.committed[i]! - 1]?.zxid ?? 0),
     ),
   ),
   sometimes("a server holds a txn that a later leader does not", (z) =>
-    z.state.some((s, i) => s === LEADING && serves(z, i) && z.history.some((h) => h.length > z.history[i]!.length)),
+    z.state.some(
+      (s, i) =>
+        s === LEADING && serves(z, i) && z.history.some((h) => h.length > z.history[i]!.length),
+    ),
   ),
 ];
 
 function isEstablished(z: ZabState, i: number): boolean {
-  return z.state[i] === LEADING && (z.zabState[i] === SYNCHRONIZATION || z.zabState[i] === BROADCAST);
+  return (
+    z.state[i] === LEADING && (z.zabState[i] === SYNCHRONIZATION || z.zabState[i] === BROADCAST)
+  );
 }
 
 function isServing(z: ZabState): boolean {
@@ -200,7 +249,9 @@ function someUndelivered(z: ZabState, i: number, j: number): boolean {
   for (let at = 0; at < (z.committed[i] as number); at++) {
     const mine = txn(z, i, at);
     if (mine === undefined) return true;
-    if (indexOf(z.history[j] as History, z.committed[j] as number, mine.zxid, mine.value) === -1) return true;
+    if (indexOf(z.history[j] as History, z.committed[j] as number, mine.zxid, mine.value) === -1) {
+      return true;
+    }
   }
   return false;
 }

@@ -1,6 +1,7 @@
 /**
- * The positions of the Zab specification's variables in a state's words, and a readable view of them. There is one word
- * per variable and server, with the specification's names; `msgs[i][j]` is the channel from i to j.
+ * The positions of the Zab specification's variables in a state's words, and a readable view of
+ * them. There is one word per variable and server, with the specification's names; `msgs[i][j]` is
+ * the channel from i to j.
  */
 
 import type { Words } from "../../checker/model.ts";
@@ -103,7 +104,10 @@ export class ZabLayout {
   }
 }
 
-/** A state as the properties read it. The object is reused for each state, so keep no reference to it. */
+/**
+ * A state as the properties read it. The object is reused for each state, so keep no reference to
+ * it.
+ */
 export class ZabState {
   readonly servers: number;
   readonly state: number[] = [];

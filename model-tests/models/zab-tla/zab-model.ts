@@ -20,7 +20,10 @@ export interface ZabModelOptions {
 }
 
 export function boundsText({ servers, txns, timeouts, restarts, epochs }: ZabBounds): string {
-  return `${servers} servers, ${txns} txns, ${timeouts} timeouts, ${restarts} restarts, ${epochs} epochs`;
+  return (
+    `${servers} servers, ${txns} txns, ${timeouts} timeouts, ${restarts} restarts, ` +
+    `${epochs} epochs`
+  );
 }
 
 export function createModel({

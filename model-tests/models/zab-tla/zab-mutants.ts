@@ -1,6 +1,7 @@
 /**
- * Faulty variants of the Zab specification, each with the invariant that detects it first. Together they show that no
- * invariant is vacuous. M33–M37 are known bugs of the protocol or its description.
+ * Faulty variants of the Zab specification, each with the invariant that detects it first. Together
+ * they show that no invariant is vacuous. M33–M37 are known bugs of the protocol or its
+ * description.
  */
 
 import type { Mutant } from "../../checker/check.ts";
@@ -18,13 +19,30 @@ const mutant = (
   name: string,
   [servers, txns, timeouts, restarts]: readonly [number, number, number, number],
   change: Partial<ZabRules>,
-  { story, killer, depth, only = false }: { story: string; killer: string; depth: number; only?: boolean },
+  {
+    story,
+    killer,
+    depth,
+    only = false,
+  }: { story: string; killer: string; depth: number; only?: boolean },
 ): ZabMutant => {
   const zabBounds = { servers, txns, timeouts, restarts, epochs: MAX_EPOCH };
   const rules = { ...SPECIFIED, ...change };
-  const invariants = only ? ZAB_INVARIANTS.filter((invariant) => invariant.name === killer) : ZAB_INVARIANTS;
+  const invariants = only
+    ? ZAB_INVARIANTS.filter((invariant) => invariant.name === killer)
+    : ZAB_INVARIANTS;
   const load = async () => createModel({ bounds: zabBounds, rules, invariants });
-  return { name, story, killer, depth, zabBounds, rules, load, bounds: boundsText(zabBounds), symmetry: true };
+  return {
+    name,
+    story,
+    killer,
+    depth,
+    zabBounds,
+    rules,
+    load,
+    bounds: boundsText(zabBounds),
+    symmetry: true,
+  };
 };
 
 export const ZAB_MUTANTS: readonly ZabMutant[] = [
@@ -33,7 +51,9 @@ export const ZAB_MUTANTS: readonly ZabMutant[] = [
     [3, 2, 1, 0],
     { proposeTo: "ackldRecv" },
     {
-      story: "A follower that is between NEWLEADER and its ack misses a proposal, and is told later to commit it.",
+      story:
+        "A follower that is between NEWLEADER and its ack misses a proposal, " +
+        "and is told later to commit it.",
       killer: "ShouldNotBeTriggered",
       depth: 22,
     },
@@ -53,7 +73,9 @@ export const ZAB_MUTANTS: readonly ZabMutant[] = [
     [3, 2, 1, 0],
     { lateCommitLdCarries: "ackedZxid" },
     {
-      story: "What was committed while a follower synced is not in its COMMITLD, and the next COMMIT finds a gap.",
+      story:
+        "What was committed while a follower synced is not in its COMMITLD, " +
+        "and the next COMMIT finds a gap.",
       killer: "ShouldNotBeTriggered",
       depth: 26,
     },
@@ -63,7 +85,9 @@ export const ZAB_MUTANTS: readonly ZabMutant[] = [
     [2, 1, 1, 0],
     { newLeaderStartsIn: "synchronization" },
     {
-      story: "Two servers that the oracle names one after the other both count as established in epoch 0.",
+      story:
+        "Two servers that the oracle names one after the other both count as " +
+        "established in epoch 0.",
       killer: "Leadership1",
       depth: 3,
     },
@@ -73,7 +97,9 @@ export const ZAB_MUTANTS: readonly ZabMutant[] = [
     [3, 1, 2, 2],
     { acceptedEpochSurvivesRestart: false },
     {
-      story: "A server forgets the epoch that it promised, and helps a second leader to establish the same one.",
+      story:
+        "A server forgets the epoch that it promised, " +
+        "and helps a second leader to establish the same one.",
       killer: "Leadership2",
       depth: 14,
     },
@@ -103,7 +129,9 @@ export const ZAB_MUTANTS: readonly ZabMutant[] = [
     [2, 2, 2, 0],
     { newLeaderIsBroadcast: false },
     {
-      story: "A txn that only ever travelled inside NEWLEADER is delivered without having been broadcast.",
+      story:
+        "A txn that only ever travelled inside NEWLEADER is delivered without " +
+        "having been broadcast.",
       killer: "Integrity",
       depth: 20,
     },
@@ -113,7 +141,8 @@ export const ZAB_MUTANTS: readonly ZabMutant[] = [
     [3, 2, 1, 0],
     { initialHistory: "leastRecent" },
     {
-      story: "Agreement follows from PrefixConsistency, which fails earlier; alone, it notices too.",
+      story:
+        "Agreement follows from PrefixConsistency, which fails earlier; alone, it notices too.",
       killer: "Agreement",
       depth: 24,
       only: true,
@@ -144,7 +173,9 @@ export const ZAB_MUTANTS: readonly ZabMutant[] = [
     [2, 2, 2, 0],
     { zxidEpoch: "countsDown", followerLogs: "everyNew" },
     {
-      story: "The later leader's txns have the smaller epoch: all servers agree, and deliver in the wrong order.",
+      story:
+        "The later leader's txns have the smaller epoch: " +
+        "all servers agree, and deliver in the wrong order.",
       killer: "GlobalPrimaryOrder",
       depth: 32,
     },
@@ -154,7 +185,8 @@ export const ZAB_MUTANTS: readonly ZabMutant[] = [
     [2, 2, 2, 0],
     { establishedCommits: "nothing" },
     {
-      story: "The leader serves before it has delivered what its follower delivers of the epoch before.",
+      story:
+        "The leader serves before it has delivered what its follower delivers of the epoch before.",
       killer: "PrimaryIntegrity",
       depth: 20,
     },

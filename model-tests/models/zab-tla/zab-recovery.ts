@@ -1,4 +1,7 @@
-/** Discovery (CEPOCH, NEWEPOCH, ACKEPOCH) and synchronization (NEWLEADER, ACKLD, COMMITLD): Zab's phases 1 and 2. */
+/**
+ * Discovery (CEPOCH, NEWEPOCH, ACKEPOCH) and synchronization (NEWLEADER, ACKLD, COMMITLD): Zab's
+ * phases 1 and 2.
+ */
 
 import {
   BROADCAST,
@@ -40,11 +43,17 @@ export function leaderProcessCEPOCH(z: ZabStep, i: number, j: number, epoch: num
     if (z.isQuorum(cepochSenders(after, at.servers))) {
       const newEpoch = cepochMax(after, at.servers) + 1;
       next[at.acceptedEpoch + i] = newEpoch;
-      z.broadcast(i, cepochConnected(after, at.servers), z.values.message(MessageType.NEWEPOCH, newEpoch));
+      z.broadcast(
+        i,
+        cepochConnected(after, at.servers),
+        z.values.message(MessageType.NEWEPOCH, newEpoch),
+      );
     }
   }
   let maxEpoch = 0;
-  for (let s = 0; s < at.servers; s++) maxEpoch = Math.max(maxEpoch, next[at.acceptedEpoch + s] as number);
+  for (let s = 0; s < at.servers; s++) {
+    maxEpoch = Math.max(maxEpoch, next[at.acceptedEpoch + s] as number);
+  }
   next[at.maxEpoch] = maxEpoch;
   z.step("LeaderProcessCEPOCH", i, j);
 }
@@ -61,7 +70,11 @@ export function followerProcessNEWEPOCH(z: ZabStep, i: number, j: number, epoch:
     next[at.acceptedEpoch + i] = epoch;
     next[at.zabState + i] = SYNCHRONIZATION;
     const currentEpoch = now[at.currentEpoch + i] as number;
-    z.reply(i, j, z.values.message(MessageType.ACKEPOCH, currentEpoch, 0, now[at.history + i] as number));
+    z.reply(
+      i,
+      j,
+      z.values.message(MessageType.ACKEPOCH, currentEpoch, 0, now[at.history + i] as number),
+    );
   } else {
     z.flag(Violated.stateInconsistent);
     z.discard(j, i);
@@ -69,7 +82,13 @@ export function followerProcessNEWEPOCH(z: ZabStep, i: number, j: number, epoch:
   z.step("FollowerProcessNEWEPOCH", i, j);
 }
 
-export function leaderProcessACKEPOCH(z: ZabStep, i: number, j: number, epoch: number, history: History): void {
+export function leaderProcessACKEPOCH(
+  z: ZabStep,
+  i: number,
+  j: number,
+  epoch: number,
+  history: History,
+): void {
   const at = z.at;
   const now = z.now;
   const next = z.begin();
@@ -88,7 +107,8 @@ export function leaderProcessACKEPOCH(z: ZabStep, i: number, j: number, epoch: n
     if (z.isQuorum(ackEpochSenders(z, after))) {
       const initial = z.values.ackedOnlyBy(initialHistory(z, after), i);
       next[at.currentEpoch + i] = accepted;
-      next[at.epochLeader] = now[at.epochLeader]! | (1 << (epochLeaderShift(at.servers, accepted) + i));
+      next[at.epochLeader] =
+        now[at.epochLeader]! | (1 << (epochLeaderShift(at.servers, accepted) + i));
       next[at.history + i] = initial;
       next[at.zabState + i] = SYNCHRONIZATION;
       const newLeader = z.values.message(MessageType.NEWLEADER, accepted, 0, initial);
@@ -106,7 +126,9 @@ function recordBroadcast(z: ZabStep, i: number, epoch: number, history: number):
 }
 
 function ackEpochSenders(z: ZabStep, ackeRecv: number): number {
-  return z.values.ackEpochs.get(ackeRecv).reduce((mask, said, s) => (said === null ? mask : mask | (1 << s)), 0);
+  return z.values.ackEpochs
+    .get(ackeRecv)
+    .reduce((mask, said, s) => (said === null ? mask : mask | (1 << s)), 0);
 }
 
 export function ackEpochConnected(z: ZabStep, ackeRecv: number): number {
@@ -115,8 +137,8 @@ export function ackEpochConnected(z: ZabStep, ackeRecv: number): number {
 }
 
 /**
- * The history of the follower with the highest (currentEpoch, last zxid). If several followers have the same values,
- * their histories are equal.
+ * The history of the follower with the highest (currentEpoch, last zxid). If several followers have
+ * the same values, their histories are equal.
  */
 function initialHistory(z: ZabStep, ackeRecv: number): number {
   const least = z.rules.initialHistory === "leastRecent";
@@ -126,13 +148,20 @@ function initialHistory(z: ZabStep, ackeRecv: number): number {
     const order =
       best === null
         ? 1
-        : said.peerLastEpoch - best.peerLastEpoch || lastZxidOf(said.peerHistory) - lastZxidOf(best.peerHistory);
+        : said.peerLastEpoch - best.peerLastEpoch ||
+          lastZxidOf(said.peerHistory) - lastZxidOf(best.peerHistory);
     if (best === null || (least ? order < 0 : order > 0)) best = said;
   }
   return z.values.histories.intern(best?.peerHistory ?? []);
 }
 
-export function followerProcessNEWLEADER(z: ZabStep, i: number, j: number, epoch: number, history: History): void {
+export function followerProcessNEWLEADER(
+  z: ZabStep,
+  i: number,
+  j: number,
+  epoch: number,
+  history: History,
+): void {
   const at = z.at;
   const now = z.now;
   const next = z.begin();
@@ -143,7 +172,8 @@ export function followerProcessNEWLEADER(z: ZabStep, i: number, j: number, epoch
   } else {
     if (now[at.zabState + i] !== SYNCHRONIZATION) z.flag(Violated.stateInconsistent);
     next[at.currentEpoch + i] = epoch;
-    const synced = z.rules.newLeaderHistory === "replaces" ? history : [...z.history(i), ...history];
+    const synced =
+      z.rules.newLeaderHistory === "replaces" ? history : [...z.history(i), ...history];
     next[at.history + i] = z.values.histories.intern(synced);
     z.reply(i, j, z.values.message(MessageType.ACKLD, lastZxidOf(synced)));
   }
@@ -162,7 +192,8 @@ export function leaderProcessACKLD(z: ZabStep, i: number, j: number, acked: numb
   const history = z.history(i);
   if (z.isQuorum(before)) {
     if (now[at.zabState + i] !== BROADCAST) z.flag(Violated.stateInconsistent);
-    const late = z.rules.lateCommitLdCarries === "ackedZxid" ? acked : (now[at.committedZxid + i] as number);
+    const late =
+      z.rules.lateCommitLdCarries === "ackedZxid" ? acked : (now[at.committedZxid + i] as number);
     z.reply(i, j, z.values.message(MessageType.COMMITLD, late));
   } else {
     if (now[at.zabState + i] !== SYNCHRONIZATION) z.flag(Violated.stateInconsistent);
@@ -185,7 +216,8 @@ export function followerProcessCOMMITLD(z: ZabStep, i: number, j: number, commit
   const at = z.at;
   const next = z.begin();
   const history = z.history(i);
-  const index = z.rules.commitLdCommits === "wholeLog" ? history.length : zxidToIndex(history, committed);
+  const index =
+    z.rules.commitLdCommits === "wholeLog" ? history.length : zxidToIndex(history, committed);
   if (index < 0 || index > history.length) z.flag(Violated.proposalInconsistent);
   next[at.committedIndex + i] = index;
   next[at.committedZxid + i] = committed;

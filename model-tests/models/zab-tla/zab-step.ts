@@ -1,4 +1,7 @@
-/** Builds one successor: `begin` copies the state, the other methods change the copy, `step` emits it. */
+/**
+ * Builds one successor: `begin` copies the state, the other methods change the copy, `step` emits
+ * it.
+ */
 
 import type { EmitSuccessor, Words } from "../../checker/model.ts";
 import {
@@ -47,9 +50,15 @@ export const ACTION_KINDS = [
 ] as const;
 export type ActionKind = (typeof ACTION_KINDS)[number];
 
-const KIND = Object.fromEntries(ACTION_KINDS.map((kind, index) => [kind, index])) as Record<ActionKind, number>;
+const KIND = Object.fromEntries(ACTION_KINDS.map((kind, index) => [kind, index])) as Record<
+  ActionKind,
+  number
+>;
 
-/** An action and its servers (as in the recorder's `pc`) as one number; the second server is optional. */
+/**
+ * An action and its servers (as in the recorder's `pc`) as one number; the second server is
+ * optional.
+ */
 export const NOBODY = 7;
 export const actionOf = (kind: number, i: number, j: number): number => (kind * 8 + i) * 8 + j;
 export const kindOf = (action: number): number => action >> 6;
@@ -81,7 +90,10 @@ export class ZabStep {
     return this.next;
   }
 
-  /** Leaves the recorder unchanged, including `pc`, as the specification does for its one bookkeeping action. */
+  /**
+   * Leaves the recorder unchanged, including `pc`, as the specification does for its one
+   * bookkeeping action.
+   */
   stepUnrecorded(kind: ActionKind, i: number, j: number): void {
     this.emit(this.next, actionOf(KIND[kind], i, j));
   }
@@ -120,7 +132,9 @@ export class ZabStep {
   /** Sends to those of `receivers` that are still learners of i. */
   broadcast(i: number, receivers: number, message: number): void {
     const mask = receivers & (this.next[this.at.learners + i] as number) & ~(1 << i);
-    for (let v = 0; v < this.bounds.servers; v++) if ((mask & (1 << v)) !== 0) this.send(i, v, message);
+    for (let v = 0; v < this.bounds.servers; v++) {
+      if ((mask & (1 << v)) !== 0) this.send(i, v, message);
+    }
   }
 
   clean(i: number, j: number): void {
@@ -145,7 +159,9 @@ export class ZabStep {
     for (let s = 0; s < servers; s++) {
       if ((members & (1 << s)) === 0) continue;
       this.followerShutdown(s);
-      for (let from = 0; from < servers; from++) this.next[msgs + from * servers + s] = this.values.emptyChannel;
+      for (let from = 0; from < servers; from++) {
+        this.next[msgs + from * servers + s] = this.values.emptyChannel;
+      }
     }
     this.next[learners + i] = 0;
   }
@@ -173,7 +189,8 @@ export class ZabStep {
   removeLearner(i: number, j: number): void {
     const at = this.at;
     this.next[at.learners + i] = (this.now[at.learners + i] as number) & ~(1 << j);
-    this.next[at.cepochRecv + i] = (this.now[at.cepochRecv + i] as number) & ~(2 << (j * CEPOCH_BITS));
+    this.next[at.cepochRecv + i] =
+      (this.now[at.cepochRecv + i] as number) & ~(2 << (j * CEPOCH_BITS));
     this.next[at.ackeRecv + i] = this.values.cutAckEpoch(this.now[at.ackeRecv + i] as number, j);
     this.next[at.ackldConnected + i] = (this.now[at.ackldConnected + i] as number) & ~(1 << j);
   }

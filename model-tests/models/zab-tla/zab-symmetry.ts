@@ -1,13 +1,21 @@
 /**
- * Renaming of servers. Zab.tla treats all servers alike (its election is an oracle, and no tie is decided by a server's
- * number), so states that differ by a renaming can be treated as one. TLC's published counts were computed in this way.
+ * Renaming of servers. Zab.tla treats all servers alike (its election is an oracle, and no tie is
+ * decided by a server's number), so states that differ by a renaming can be treated as one. TLC's
+ * published counts were computed in this way.
  */
 
 import type { InternPool } from "../../checker/intern-pool.ts";
 import type { Symmetry, Words } from "../../checker/model.ts";
 import { CEPOCH_BITS, epochLeaderShift, type ZabLayout } from "./zab-layout.ts";
 import { actionOf, firstOf, kindOf, NOBODY, secondOf, type ZabBounds } from "./zab-step.ts";
-import { type AckEpochs, type Channel, type History, type Proposals, united, type ZabValues } from "./zab-values.ts";
+import {
+  type AckEpochs,
+  type Channel,
+  type History,
+  type Proposals,
+  united,
+  type ZabValues,
+} from "./zab-values.ts";
 
 export function zabSymmetry(at: ZabLayout, values: ZabValues, bounds: ZabBounds): Symmetry {
   const orders = permutations(bounds.servers);
@@ -21,13 +29,15 @@ export function zabSymmetry(at: ZabLayout, values: ZabValues, bounds: ZabBounds)
 }
 
 /**
- * The renamings that sort the servers by a signature. Mostly there is only one, since `pc` alone distinguishes two
- * servers.
+ * The renamings that sort the servers by a signature. Mostly there is only one, since `pc` alone
+ * distinguishes two servers.
  */
 class SortingRenamings {
   readonly #at: ZabLayout;
   readonly #marks: number[];
-  /** For each result of all comparisons (a number in base 3), the renamings that sort accordingly. */
+  /**
+   * For each result of all comparisons (a number in base 3), the renamings that sort accordingly.
+   */
   readonly #known = new Map<number, readonly number[]>();
   readonly #orders: readonly (readonly number[])[];
 
@@ -42,18 +52,24 @@ class SortingRenamings {
     const n = marks.length;
     for (let i = 0; i < n; i++) marks[i] = this.#mark(words, i);
     let outcome = 0;
-    for (let i = 0; i < n; i++)
-      for (let j = i + 1; j < n; j++)
+    for (let i = 0; i < n; i++) {
+      for (let j = i + 1; j < n; j++) {
         outcome = outcome * 3 + 1 + Math.sign((marks[i] as number) - (marks[j] as number));
+      }
+    }
     const known = this.#known.get(outcome);
     if (known !== undefined) return known;
-    const sorted = this.#orders.flatMap((to, permutation) => (this.#sorts(to) ? [permutation] : []));
+    const sorted = this.#orders.flatMap((to, permutation) =>
+      this.#sorts(to) ? [permutation] : [],
+    );
     this.#known.set(outcome, sorted);
     return sorted;
   }
 
   #sorts(to: readonly number[]): boolean {
-    return to.every((a, i) => to.every((b, j) => (this.#marks[i] as number) >= (this.#marks[j] as number) || a < b));
+    return to.every((a, i) =>
+      to.every((b, j) => (this.#marks[i] as number) >= (this.#marks[j] as number) || a < b),
+    );
   }
 
   /** State and past actions of a server, without any server's number. */
@@ -62,9 +78,13 @@ class SortingRenamings {
     const pc = words[at.pc] as number;
     const role = firstOf(pc) === i ? 1 : secondOf(pc) === i ? 2 : 0;
     const state = (words[at.state + i] as number) * 4 + (words[at.zabState + i] as number);
-    const epochs = (words[at.acceptedEpoch + i] as number) * 8 + (words[at.currentEpoch + i] as number);
+    const epochs =
+      (words[at.acceptedEpoch + i] as number) * 8 + (words[at.currentEpoch + i] as number);
     const oracle = words[at.leaderOracle] === i + 1 ? 1 : 0;
-    return (((role * 16 + state) * 64 + epochs) * 2 + oracle) * 16 + (words[at.committedIndex + i] as number);
+    return (
+      (((role * 16 + state) * 64 + epochs) * 2 + oracle) * 16 +
+      (words[at.committedIndex + i] as number)
+    );
   }
 }
 
@@ -72,7 +92,9 @@ class SortingRenamings {
 export function permutations(n: number): number[][] {
   if (n === 0) return [[]];
   return permutations(n - 1)
-    .flatMap((rest) => Array.from({ length: n }, (_, at) => [...rest.slice(0, at), n - 1, ...rest.slice(at)]))
+    .flatMap((rest) =>
+      Array.from({ length: n }, (_, at) => [...rest.slice(0, at), n - 1, ...rest.slice(at)]),
+    )
     .sort((a, b) => (a.join() < b.join() ? -1 : 1));
 }
 
@@ -91,13 +113,16 @@ class Renaming {
     this.#to = to;
     this.#at = at;
     this.#bounds = bounds;
-    const mask = (bits: number) => to.reduce((m, server, i) => ((bits & (1 << i)) === 0 ? m : m | (1 << server)), 0);
+    const mask = (bits: number) =>
+      to.reduce((m, server, i) => ((bits & (1 << i)) === 0 ? m : m | (1 << server)), 0);
     this.#maskOf = Array.from({ length: 1 << to.length }, (_, bits) => mask(bits));
     const history = (h: History) => h.map((txn) => ({ ...txn, ackSid: mask(txn.ackSid) }));
     const channel = (c: Channel) => c.map((m) => ({ ...m, history: history(m.history) }));
     const ackEpochs = (set: AckEpochs) =>
       moved(
-        set.map((said) => (said === null ? null : { ...said, peerHistory: history(said.peerHistory) })),
+        set.map((said) =>
+          said === null ? null : { ...said, peerHistory: history(said.peerHistory) },
+        ),
         to,
       );
     const proposals = (set: Proposals) =>
@@ -134,8 +159,11 @@ class Renaming {
       into[at.ackldConnected + r] = this.#maskOf[words[at.ackldConnected + i] as number] as number;
       into[at.cepochRecv + r] = this.#cepochRecv(words[at.cepochRecv + i] as number);
       into[at.connectInfo + r] = this.#server(words[at.connectInfo + i] as number);
-      for (let j = 0; j < n; j++)
-        into[at.msgs + r * n + (to[j] as number)] = this.#channel(words[at.msgs + i * n + j] as number);
+      for (let j = 0; j < n; j++) {
+        into[at.msgs + r * n + (to[j] as number)] = this.#channel(
+          words[at.msgs + i * n + j] as number,
+        );
+      }
     }
     into[at.leaderOracle] = this.#server(words[at.leaderOracle] as number);
     into[at.proposalMsgsLog] = this.#proposals(words[at.proposalMsgsLog] as number);
@@ -155,8 +183,9 @@ class Renaming {
 
   #cepochRecv(set: number): number {
     let renamed = 0;
-    for (let i = 0; i < this.#to.length; i++)
+    for (let i = 0; i < this.#to.length; i++) {
       renamed |= ((set >> (i * CEPOCH_BITS)) & 31) << ((this.#to[i] as number) * CEPOCH_BITS);
+    }
     return renamed;
   }
 

@@ -31,9 +31,13 @@ test("the trace of M33 is printed in 22 lines", async () => {
 });
 
 test("a renaming followed by its inverse restores the state", () => {
-  const model = createModel({ bounds: { servers: 3, txns: 2, timeouts: 1, restarts: 0, epochs: MAX_EPOCH } });
+  const model = createModel({
+    bounds: { servers: 3, txns: 2, timeouts: 1, restarts: 0, epochs: MAX_EPOCH },
+  });
   const orders = permutations(3);
-  const inverse = orders.map((to) => orders.findIndex((back) => back.every((server, i) => to[server] === i)));
+  const inverse = orders.map((to) =>
+    orders.findIndex((back) => back.every((server, i) => to[server] === i)),
+  );
   let now = new Int32Array(model.width);
   model.initial((words) => now.set(words));
   const there = new Int32Array(model.width);

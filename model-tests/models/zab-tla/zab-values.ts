@@ -1,8 +1,9 @@
 /**
- * The composite values of the Zab specification: histories, channels, and two of its sets. They are interned, and
- * operations on them are memoised by id, so a step of the model works with integers.
+ * The composite values of the Zab specification: histories, channels, and two of its sets. They are
+ * interned, and operations on them are memoised by id, so a step of the model works with integers.
  *
- * A zxid <<epoch, counter>> is represented by the number epoch * 256 + counter, which preserves the order; <<0, 0>> is
+ * A zxid <<epoch, counter>> is represented by the number epoch * 256 + counter, which preserves the
+ * order; <<0, 0>> is
  * 0. A set of servers is a bit mask.
  */
 
@@ -66,8 +67,8 @@ export const counterOfZxid = (z: number): number => z & 255;
 export const lastZxidOf = (history: History): number => history.at(-1)?.zxid ?? 0;
 
 /**
- * Position in the history from 1; length + 1 if it is missing, -1 if it occurs more than once, 0 for the zero zxid
- * (ZxidToIndex).
+ * Position in the history from 1; length + 1 if it is missing, -1 if it occurs more than once, 0
+ * for the zero zxid (ZxidToIndex).
  */
 export function zxidToIndex(history: History, z: number): number {
   if (z === 0) return 0;
@@ -86,8 +87,12 @@ const proposalKey = (p: Proposal) => `${p.source},${p.epoch},${p.zxid},${p.data}
 export class ZabValues {
   readonly histories = new InternPool<History>("histories", historyKey);
   readonly channels = new InternPool<Channel>("channels", (c) => c.map(messageKey).join("|"));
-  readonly ackEpochs = new InternPool<AckEpochs>("ackeRecv", (set) => set.map(ackEpochKey).join("|"));
-  readonly proposals = new InternPool<Proposals>("proposalMsgsLog", (set) => set.map(proposalKey).join("|"));
+  readonly ackEpochs = new InternPool<AckEpochs>("ackeRecv", (set) =>
+    set.map(ackEpochKey).join("|"),
+  );
+  readonly proposals = new InternPool<Proposals>("proposalMsgsLog", (set) =>
+    set.map(proposalKey).join("|"),
+  );
   readonly emptyHistory = this.histories.intern([]);
   readonly emptyChannel = this.channels.intern([]);
   readonly noProposals = this.proposals.intern([]);
@@ -149,7 +154,11 @@ export class ZabValues {
     const packed = ((txn.zxid * 64 + txn.value) * 32 + txn.ackSid) * 16 + txn.epoch;
     const known = this.#txnAppended.get(history, packed);
     if (known !== -1) return known;
-    return this.#txnAppended.set(history, packed, this.histories.intern([...this.histories.get(history), txn]));
+    return this.#txnAppended.set(
+      history,
+      packed,
+      this.histories.intern([...this.histories.get(history), txn]),
+    );
   }
 
   /** Adds a server's ack to the txn at `index`, which counts from 1 as in the specification. */
@@ -157,11 +166,15 @@ export class ZabValues {
     const known = this.#acked.get(history, index * 8 + server);
     if (known !== -1) return known;
     const txns = this.histories.get(history);
-    const acked = txns.map((t, at) => (at === index - 1 ? { ...t, ackSid: t.ackSid | (1 << server) } : t));
+    const acked = txns.map((t, at) =>
+      at === index - 1 ? { ...t, ackSid: t.ackSid | (1 << server) } : t,
+    );
     return this.#acked.set(history, index * 8 + server, this.histories.intern(acked));
   }
 
-  /** Adds a server's ack to every txn before the first one that is larger than `end` (UpdateAcksid). */
+  /**
+   * Adds a server's ack to every txn before the first one that is larger than `end` (UpdateAcksid).
+   */
   ackUpTo(history: number, end: number, server: number): number {
     const known = this.#ackedUpTo.get(history, end * 8 + server);
     if (known !== -1) return known;
@@ -185,7 +198,11 @@ export class ZabValues {
     const packed = (history * 16 + peerLastEpoch) * 8 + server;
     const known = this.#ackEpochSet.get(set, packed);
     if (known !== -1) return known;
-    const said: AckEpoch = { connected: true, peerLastEpoch, peerHistory: this.histories.get(history) };
+    const said: AckEpoch = {
+      connected: true,
+      peerLastEpoch,
+      peerHistory: this.histories.get(history),
+    };
     const next = this.ackEpochs.get(set).map((old, at) => (at === server ? said : old));
     return this.#ackEpochSet.set(set, packed, this.ackEpochs.intern(next));
   }
@@ -194,7 +211,9 @@ export class ZabValues {
   cutAckEpoch(set: number, server: number): number {
     const known = this.#ackEpochCut.get(set, server);
     if (known !== -1) return known;
-    const next = this.ackEpochs.get(set).map((a, at) => (a !== null && at === server ? { ...a, connected: false } : a));
+    const next = this.ackEpochs
+      .get(set)
+      .map((a, at) => (a !== null && at === server ? { ...a, connected: false } : a));
     return this.#ackEpochCut.set(set, server, this.ackEpochs.intern(next));
   }
 
@@ -203,10 +222,15 @@ export class ZabValues {
   }
 
   addProposal(set: number, proposal: Proposal): number {
-    const packed = ((proposal.zxid * 64 + proposal.data) * 16 + proposal.epoch) * 8 + proposal.source;
+    const packed =
+      ((proposal.zxid * 64 + proposal.data) * 16 + proposal.epoch) * 8 + proposal.source;
     const known = this.#proposed.get(set, packed);
     if (known !== -1) return known;
-    return this.#proposed.set(set, packed, this.proposals.intern(united(this.proposals.get(set), [proposal])));
+    return this.#proposed.set(
+      set,
+      packed,
+      this.proposals.intern(united(this.proposals.get(set), [proposal])),
+    );
   }
 
   /** Adds every txn of the history that a leader sends with NEWLEADER. */
@@ -214,8 +238,14 @@ export class ZabValues {
     const packed = (history * 16 + epoch) * 8 + source;
     const known = this.#proposedAll.get(set, packed);
     if (known !== -1) return known;
-    const sent = this.histories.get(history).map((t) => ({ source, epoch, zxid: t.zxid, data: t.value }));
-    return this.#proposedAll.set(set, packed, this.proposals.intern(united(this.proposals.get(set), sent)));
+    const sent = this.histories
+      .get(history)
+      .map((t) => ({ source, epoch, zxid: t.zxid, data: t.value }));
+    return this.#proposedAll.set(
+      set,
+      packed,
+      this.proposals.intern(united(this.proposals.get(set), sent)),
+    );
   }
 }
 

@@ -1,6 +1,7 @@
 /**
- * The refinement check in a model of Zab. The state of spec/proof is one more word of the model's state, and each step of a
- * server advances it through the same mapping as in the simulator. So every path within the bounds is checked.
+ * The refinement check in a model of Zab. The state of spec/proof is one more word of the model's
+ * state, and each step of a server advances it through the same mapping as in the simulator. So
+ * every path within the bounds is checked.
  */
 import { type History, lastZxid } from "../../../spec/invariants/zab-view.ts";
 import { peerStates } from "../../../spec/peer/peer.machine.ts";
@@ -22,7 +23,9 @@ import type { ServerMachine } from "./server/server-machine.ts";
 import type { ServerEvent, ServerState } from "./server/server-state.ts";
 
 /** Records that only the proof reads would multiply the states. */
-const READ_BY_GUARDS = declarationsIn(Object.values(zab.ZAB_ACTIONS).flatMap(({ guards }) => Object.values(guards)));
+const READ_BY_GUARDS = declarationsIn(
+  Object.values(zab.ZAB_ACTIONS).flatMap(({ guards }) => Object.values(guards)),
+);
 
 /** A text is the description of a wrong step. */
 type Abstract = readonly Cell[] | string;
@@ -32,21 +35,28 @@ const keyOf = (state: Abstract): string =>
   typeof state === "string"
     ? state
     : state
-        .map(([variable, args, value]) => `${READ_BY_GUARDS.indexOf(variable)} ${args} ${Number(value)}`)
+        .map(
+          ([variable, args, value]) =>
+            `${READ_BY_GUARDS.indexOf(variable)} ${args} ${Number(value)}`,
+        )
         .sort()
         .join();
 
 /**
- * Messages that nobody can act on any more would multiply the states too. To forget one by mistake could only make a right
- * step look wrong: each is a reason for an action, and the values in it go together with it.
+ * Messages that nobody can act on any more would multiply the states too. To forget one by mistake
+ * could only make a right step look wrong: each is a reason for an action, and the values in it go
+ * together with it.
  */
 function mayBeRead(state: State, [variable, [s = 0, e = 0, l = 0], value]: Cell): boolean {
-  const get = ({ declaration }: { declaration: Declaration }, ...args: number[]) => state.read(declaration, args);
+  const get = ({ declaration }: { declaration: Declaration }, ...args: number[]) =>
+    state.read(declaration, args);
   const { domain, constants } = state.interpretation;
   const mayLead = (id: number) =>
-    Number(get(zab.acceptedEpoch, id)) < e || (get(zab.acceptedEpoch, id) === e && get(zab.mayPromise, id));
+    Number(get(zab.acceptedEpoch, id)) < e ||
+    (get(zab.acceptedEpoch, id) === e && get(zab.mayPromise, id));
   const isAwaited = (id: number) => Boolean(get(zab.promised, s, e, id) && mayLead(id));
-  const isLed = () => domain("Server").some((id) => get(zab.leading, id) && get(zab.acceptedEpoch, id) === e);
+  const isLed = () =>
+    domain("Server").some((id) => get(zab.leading, id) && get(zab.acceptedEpoch, id) === e);
   switch (variable) {
     case zab.promised.declaration:
       return isAwaited(l);
@@ -104,13 +114,21 @@ export class AbstractSteps {
     const before = machine.snapshots.get(local);
     const event = machine.events.get(eventId);
     const after = machine.snapshots.get(machine.next(transition));
-    this.#calls[transition] ??= [...this.#callsOf(before, event, after, machine.outputs(transition))];
+    this.#calls[transition] ??= [
+      ...this.#callsOf(before, event, after, machine.outputs(transition)),
+    ];
     const state = new State(this.#world, cells);
     let failure: string | null = null;
     const wrong = (_: string, reason: string): void => {
-      failure ??= `s${before.self}, peer: ${this.#pathOf(before)} --${"packet" in event ? event.packet.type : event.type}--> ${this.#pathOf(after)}: ${reason}`;
+      failure ??=
+        `s${before.self}, peer: ${this.#pathOf(before)} ` +
+        `--${"packet" in event ? event.packet.type : event.type}--> ` +
+        `${this.#pathOf(after)}: ${reason}`;
     };
-    const mapping = new ZabMapping(new Actor(before.self, state, { taken: () => {}, wrong }), this.#histories);
+    const mapping = new ZabMapping(
+      new Actor(before.self, state, { taken: () => {}, wrong }),
+      this.#histories,
+    );
     for (const call of this.#calls[transition]) call(mapping);
     const next = failure ?? state.cells.filter((cell) => mayBeRead(state, cell));
     return this.#next.set(id, transition, this.#states.intern(next));
@@ -120,7 +138,8 @@ export class AbstractSteps {
   renamed(id: number, to: (id: ServerId) => ServerId): number {
     const cells = this.#states.get(id);
     if (typeof cells === "string") return id;
-    const rename = (sort: Sort, value: number): number => (sort === "Server" ? to(value as ServerId) : value);
+    const rename = (sort: Sort, value: number): number =>
+      sort === "Server" ? to(value as ServerId) : value;
     return this.#states.intern(
       cells.map(([variable, args, value]) => [
         variable,
@@ -141,16 +160,25 @@ export class AbstractSteps {
     const e = (after.peer.context as PeerContext).newEpoch;
     const tree = this.#numberOf(after.tree);
     const durable = this.#durableOf(after);
-    const cause = String(after.disk.snapshots) !== String(before.disk.snapshots) ? "snapshot" : "other";
-    if (JSON.stringify(durable) !== JSON.stringify(this.#durableOf(before)))
+    const cause =
+      String(after.disk.snapshots) !== String(before.disk.snapshots) ? "snapshot" : "other";
+    if (JSON.stringify(durable) !== JSON.stringify(this.#durableOf(before))) {
       yield (mapping) => mapping.diskChanged(durable, cause);
+    }
     if (peerStates.hasTag(to, "epochAccepted") && !peerStates.hasTag(from, "epochAccepted")) {
-      const counted = [...(before.peer.context as PeerContext).epochAcked, ...("from" in event ? [event.from] : [])];
+      const counted = [
+        ...(before.peer.context as PeerContext).epochAcked,
+        ...("from" in event ? [event.from] : []),
+      ];
       yield (mapping) => mapping.leads(e, counted, tree);
     }
     for (const output of outputs) yield* this.#callsOfOutput(e, output);
-    if (peerStates.hasTag(to, "established") && (from !== to || after.tree.length !== before.tree.length))
+    if (
+      peerStates.hasTag(to, "established") &&
+      (from !== to || after.tree.length !== before.tree.length)
+    ) {
       yield (mapping) => mapping.shows(e, tree);
+    }
   }
 
   *#callsOfOutput(e: number, output: ServerOutput): Generator<Call> {
@@ -167,16 +195,18 @@ export class AbstractSteps {
         return yield (mapping) => mapping.commits(e, this.#numberOf(output.history));
       case "up": {
         const { packet, leader } = output;
-        if (packet.type === "ACKEPOCH")
+        if (packet.type === "ACKEPOCH") {
           yield (mapping) => mapping.sendsAckEpoch(leader, e, packet.currentEpoch, packet.lastZxid);
+        }
         if (packet.type === "ACK") yield (mapping) => mapping.sendsAck(e, packet.zxid);
         return;
       }
       case "down": {
         const { packet, learner } = output;
         // A whole history is sent within one step, so a DIFF ends where it says.
-        if (packet.type === "DIFF" || packet.type === "TRUNC" || packet.type === "SNAP")
+        if (packet.type === "DIFF" || packet.type === "TRUNC" || packet.type === "SNAP") {
           yield (mapping) => mapping.offers(e, learner, mapping.named(packet.zxid));
+        }
       }
     }
   }
@@ -184,12 +214,22 @@ export class AbstractSteps {
   /** The newest snapshot, and all txns after it. */
   #durableOf({ disk }: ServerState) {
     const snapshot = disk.snapshots.toSorted((a, b) => lastZxid(a) - lastZxid(b)).at(-1) ?? [];
-    const history = this.#numberOf([...snapshot, ...disk.log.filter(([zxid]) => zxid > lastZxid(snapshot))]);
-    return { acceptedEpoch: disk.acceptedEpoch, currentEpoch: disk.damaged ? NO_EPOCH : disk.currentEpoch, history };
+    const history = this.#numberOf([
+      ...snapshot,
+      ...disk.log.filter(([zxid]) => zxid > lastZxid(snapshot)),
+    ]);
+    return {
+      acceptedEpoch: disk.acceptedEpoch,
+      currentEpoch: disk.damaged ? NO_EPOCH : disk.currentEpoch,
+      history,
+    };
   }
 
   #numberOf(history: History): number {
-    return history.reduce((before, [zxid, value]) => this.#histories.extend(before, zxid, value), EMPTY);
+    return history.reduce(
+      (before, [zxid, value]) => this.#histories.extend(before, zxid, value),
+      EMPTY,
+    );
   }
 
   #pathOf({ peer }: ServerState): string {

@@ -1,10 +1,16 @@
 /**
- * Properties depend on views instead of packets and charts' contexts, and there are far fewer combinations of views
- * than states. Each combination is numbered, and every property is evaluated only once for it.
+ * Properties depend on views instead of packets and charts' contexts, and there are far fewer
+ * combinations of views than states. Each combination is numbered, and every property is evaluated
+ * only once for it.
  */
 
 import type { ZabInvariant, ZabStepInvariant } from "../../../spec/invariants/zab.invariants.ts";
-import type { ConfigurationView, GhostView, ServerView, ZabView } from "../../../spec/invariants/zab-view.ts";
+import type {
+  ConfigurationView,
+  GhostView,
+  ServerView,
+  ZabView,
+} from "../../../spec/invariants/zab-view.ts";
 import { isQuorum, isVoter, type QuorumConfig } from "../../../spec/quorum.ts";
 import type { ServerId } from "../../../spec/vocabulary.ts";
 import { assert } from "../../../src/common/assert.ts";
@@ -57,13 +63,21 @@ export class AbstractStates {
   readonly #serverViews = new InternPool<ServerView>("views", JSON.stringify);
   /** By server: (number of the preceding views, view) → number. */
   readonly #levels: PairMemo[];
-  /** By number: one bit for each of `always` that fails, then one for each of `sometimes` that holds. */
+  /**
+   * By number: one bit for each of `always` that fails, then one for each of `sometimes` that
+   * holds.
+   */
   #judged = new Int32Array(1024).fill(UNKNOWN);
   readonly #steps = new PairMemo();
   readonly #happened = new PairMemo();
 
   /** `epochs`: maximum number of epochs. */
-  constructor(asked: ZabProperties, quorum: QuorumConfig, epochs: number, ghostView: (ghost: number) => GhostView) {
+  constructor(
+    asked: ZabProperties,
+    quorum: QuorumConfig,
+    epochs: number,
+    ghostView: (ghost: number) => GhostView,
+  ) {
     this.#asked = asked;
     this.#quorum = quorum;
     this.#ghostView = ghostView;
@@ -113,14 +127,21 @@ export class AbstractStates {
       servers.some((server) => server.self === id && has(server));
     const history = this.#ghostView(ghost);
     const changes = quorumsIn(history.committed);
-    const configurations = (changes.length > 0 ? changes : [{ txn: null, quorum: this.#quorum }]).map(
+    const configurations = (
+      changes.length > 0 ? changes : [{ txn: null, quorum: this.#quorum }]
+    ).map(
       ({ txn, quorum }): ConfigurationView => ({
         txn,
         has: (id) => isVoter(quorum, id),
         isQuorum: (has) => isQuorum(quorum, isMember(has)),
       }),
     );
-    return { servers, ghost: history, isQuorum: (configurations.at(-1) as ConfigurationView).isQuorum, configurations };
+    return {
+      servers,
+      ghost: history,
+      isQuorum: (configurations.at(-1) as ConfigurationView).isQuorum,
+      configurations,
+    };
   }
 
   #judgement(state: ZabState): number {
@@ -160,7 +181,9 @@ export class AbstractStates {
     if (known !== -1) return known;
     const before = this.#serverViews.get(from);
     const after = this.#serverViews.get(to);
-    const mask = maskOf(this.#asked.neverStep, ({ happens }) => happens(before, after, this.#ghostView(ghost)));
+    const mask = maskOf(this.#asked.neverStep, ({ happens }) =>
+      happens(before, after, this.#ghostView(ghost)),
+    );
     return this.#happened.set(step, ghost, mask);
   }
 }

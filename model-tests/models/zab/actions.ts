@@ -55,7 +55,12 @@ export class ZabActions implements ElectionSteps {
   #emit: EmitSuccessor = () => {};
 
   /** `quiet`: packets that learners receive at once; null: every delivery is a separate step. */
-  constructor(world: ZabWorld, bounds: ZabBounds, quiet: PartialOrderReduction | null, elections: Elections) {
+  constructor(
+    world: ZabWorld,
+    bounds: ZabBounds,
+    quiet: PartialOrderReduction | null,
+    elections: Elections,
+  ) {
     this.#quiet = quiet;
     this.#elections = elections;
     this.#world = world;
@@ -83,8 +88,12 @@ export class ZabActions implements ElectionSteps {
     );
     // A server without a history also receives the txns that exist at the start.
     const most = bounds.txns + bounds.history + (bounds.membership === undefined ? 0 : 2);
-    for (let kept = 0; kept <= most; kept++) this.#crash.push(world.serverEvent({ type: "CRASH", kept }));
-    for (const value of requestsOf(bounds)) this.#propose.push(world.serverEvent({ type: "PROPOSE", value }));
+    for (let kept = 0; kept <= most; kept++) {
+      this.#crash.push(world.serverEvent({ type: "CRASH", kept }));
+    }
+    for (const value of requestsOf(bounds)) {
+      this.#propose.push(world.serverEvent({ type: "PROPOSE", value }));
+    }
   }
 
   successors(words: Words, emit: EmitSuccessor): void {
@@ -93,8 +102,11 @@ export class ZabActions implements ElectionSteps {
     const { servers } = this.#at;
     this.#elections.successors(words, this);
     for (let server = 0; server < servers; server++) this.#ofServer(server, this.#info(server));
-    for (let learner = 0; learner < servers; learner++)
-      for (let leader = 0; leader < servers; leader++) if (learner !== leader) this.#ofLinks(learner, leader);
+    for (let learner = 0; learner < servers; learner++) {
+      for (let leader = 0; leader < servers; leader++) {
+        if (learner !== leader) this.#ofLinks(learner, leader);
+      }
+    }
   }
 
   #emitState(next: Words, action: number): void {
@@ -121,17 +133,22 @@ export class ZabActions implements ElectionSteps {
   }
 
   /**
-   * Executes one server's step. If it requests a connection and the leader is already listening, the connection is
-   * opened at once.
+   * Executes one server's step. If it requests a connection and the leader is already listening,
+   * the connection is opened at once.
    */
   #run(next: Words, server: number, event: number): void {
     const wanted = this.#world.step(next, server, event);
-    if (wanted !== -1 && this.#mayConnect(next, server, wanted)) this.#connect(next, server, wanted);
+    if (wanted !== -1 && this.#mayConnect(next, server, wanted)) {
+      this.#connect(next, server, wanted);
+    }
   }
 
   #mayConnect(words: Words, learner: number, leader: number): boolean {
     const { listening } = this.#world.serverInfo(words[leader] as number);
-    return listening && this.#world.linkInfo(words[this.#at.pair(learner, leader)] as number).freeSlot !== -1;
+    return (
+      listening &&
+      this.#world.linkInfo(words[this.#at.pair(learner, leader)] as number).freeSlot !== -1
+    );
   }
 
   #connect(next: Words, learner: number, leader: number): void {
@@ -182,10 +199,14 @@ export class ZabActions implements ElectionSteps {
     if (info.hasPatience) this.#patience(server, info, budget);
     if (info.connectingTo !== -1) this.#connecting(server, info.connectingTo);
     if (wipesIn(budget) > 0) this.#paid("wipe", server, this.#events.wipe, A_WIPE);
-    if (info.mayLoseAppend && crashesIn(budget) > 0) this.#paid("append lost", server, this.#events.lose, A_CRASH);
-    if (crashesIn(budget) > 0)
-      for (let kept = 0; kept <= info.unsynced; kept++)
+    if (info.mayLoseAppend && crashesIn(budget) > 0) {
+      this.#paid("append lost", server, this.#events.lose, A_CRASH);
+    }
+    if (crashesIn(budget) > 0) {
+      for (let kept = 0; kept <= info.unsynced; kept++) {
         this.#paid("crash", server, this.#crash[kept] as number, A_CRASH, kept);
+      }
+    }
   }
 
   /** A client's next request. One that is refused may be repeated, and changes nothing. */
@@ -193,7 +214,9 @@ export class ZabActions implements ElectionSteps {
     const { machine } = this.#world.servers;
     const event = this.#propose[writesIn(budget)] as number;
     const local = this.#words[server] as number;
-    if (machine.next(machine.step(local, event)) !== local) this.#paid("propose", server, event, -A_WRITE);
+    if (machine.next(machine.step(local, event)) !== local) {
+      this.#paid("propose", server, event, -A_WRITE);
+    }
   }
 
   #paid(kind: ActionKind, server: number, event: number, price: number, parameter = 0): void {
@@ -204,8 +227,8 @@ export class ZabActions implements ElectionSteps {
   }
 
   /**
-   * The end of a leader's initLimit. If it has no quorum of connections, this is the normal course and does not count
-   * as a fault.
+   * The end of a leader's initLimit. If it has no quorum of connections, this is the normal course
+   * and does not count as a fault.
    */
   #patience(server: number, { decides }: ServerInfo, budget: number): void {
     let connected = 1 << server;
@@ -215,8 +238,12 @@ export class ZabActions implements ElectionSteps {
       if (open[0] || open[1]) connected |= 1 << other;
     }
     if (decides.quorums[connected] !== true) {
-      if (this.#elections.isQuiet(this.#words)) this.#alone("leader loses patience", server, this.#events.limit);
-    } else if (breaksIn(budget) > 0) this.#paid("leader loses patience", server, this.#events.limit, A_BREAK, 1);
+      if (this.#elections.isQuiet(this.#words)) {
+        this.#alone("leader loses patience", server, this.#events.limit);
+      }
+    } else if (breaksIn(budget) > 0) {
+      this.#paid("leader loses patience", server, this.#events.limit, A_BREAK, 1);
+    }
   }
 
   #connecting(server: number, leader: number): void {
@@ -225,8 +252,9 @@ export class ZabActions implements ElectionSteps {
       this.#connect(next, server, leader);
       this.#emitState(next, actionOf("connect", server, leader));
     }
-    if (!this.#info(leader).listening && this.#elections.isQuiet(this.#words))
+    if (!this.#info(leader).listening && this.#elections.isQuiet(this.#words)) {
       this.#alone("give up connecting", server, this.#events.failed);
+    }
   }
 
   // --- one pair of servers
@@ -252,7 +280,9 @@ export class ZabActions implements ElectionSteps {
     for (const slot of SLOTS) {
       if (info.toLeader[slot] !== -1) this.#leaderTakes(learner, leader, slot, info.toLeader[slot]);
       if (info.leaderNotices[slot]) this.#leaderNotices(learner, leader, slot);
-      if (info.open[slot] && breaksIn(this.#words[this.#at.budget] as number) > 0) this.#cut(learner, leader, slot);
+      if (info.open[slot] && breaksIn(this.#words[this.#at.budget] as number) > 0) {
+        this.#cut(learner, leader, slot);
+      }
     }
   }
 

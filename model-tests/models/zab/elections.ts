@@ -6,7 +6,10 @@ import type { ElectionPort, ServerInfo } from "./world.ts";
 export interface Elections extends ElectionPort {
   /** Emits all possible next steps of the election. */
   successors(words: Words, steps: ElectionSteps): void;
-  /** Whether no message of an election is in transit. Zab's timeouts are longer than these messages take. */
+  /**
+   * Whether no message of an election is in transit. Zab's timeouts are longer than these messages
+   * take.
+   */
   isQuiet(words: Words): boolean;
   /** Called after every step: executes steps of the election that take no time. */
   tidy(words: Words, steps: ElectionSteps): void;

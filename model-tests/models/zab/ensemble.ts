@@ -1,4 +1,7 @@
-/** The common parts of all models of an ensemble: the servers, their possible steps, and the view for properties. */
+/**
+ * The common parts of all models of an ensemble: the servers, their possible steps, and the view
+ * for properties.
+ */
 
 import { type Epoch, makeZxid, type ServerId } from "../../../spec/vocabulary.ts";
 import type { EmitSuccessor, Words } from "../../checker/model.ts";
@@ -44,7 +47,9 @@ export class Ensemble {
     this.at = new ZabLayout(bounds.servers);
     this.world = new ZabWorld(bounds, parts, this.at, elections, width);
     const { ghosts, quorum } = this.world;
-    this.states = new AbstractStates(properties, quorum, bounds.epochs, (ghost) => ghosts.snapshots.get(ghost));
+    this.states = new AbstractStates(properties, quorum, bounds.epochs, (ghost) =>
+      ghosts.snapshots.get(ghost),
+    );
     const quiet = everyTake ? null : new PartialOrderReduction(this.world, this.states);
     this.actions = new ZabActions(this.world, bounds, quiet, elections);
   }
@@ -58,27 +63,44 @@ export class Ensemble {
     const history = values.map((value, i) => [makeZxid(1, i + 1), value] as const);
     const epoch = (history.length === 0 ? 0 : 1) as Epoch;
     const ahead = membership?.ahead;
-    const uncommitted = ahead === undefined ? [] : [[makeZxid(1, values.length + 1), changeTo(ahead.change)] as const];
+    const uncommitted =
+      ahead === undefined
+        ? []
+        : [[makeZxid(1, values.length + 1), changeTo(ahead.change)] as const];
     for (let id = 1; id <= at.servers; id++) {
       const log = id === ahead?.server ? [...history, ...uncommitted] : history;
-      const note = membership === undefined ? null : JSON.stringify([{ voters: membership.voters }]);
-      const disk = membership?.fresh.includes(id) === true ? WIPED_DISK : { ...diskWith(log, epoch), note };
+      const note =
+        membership === undefined ? null : JSON.stringify([{ voters: membership.voters }]);
+      const disk =
+        membership?.fresh.includes(id) === true ? WIPED_DISK : { ...diskWith(log, epoch), note };
       words[id - 1] = world.servers.started(id as ServerId, disk);
     }
-    for (let pair = 0; pair < at.pairs; pair++) words[at.servers + pair] = world.links.snapshots.intern(NO_LINKS);
+    for (let pair = 0; pair < at.pairs; pair++) {
+      words[at.servers + pair] = world.links.snapshots.intern(NO_LINKS);
+    }
     words[at.ghost] = world.ghosts.snapshots.intern(ghostWith(history, uncommitted));
     words[at.budget] = budgetOf(this.#bounds);
   }
 
-  /** Brings some servers to the broadcast phase if the bounds require it. `taken` receives the steps. */
+  /**
+   * Brings some servers to the broadcast phase if the bounds require it. `taken` receives the
+   * steps.
+   */
   bringUp(words: Words, taken: (words: Words, action: number) => void = () => {}): void {
     if (this.#bounds.serving === 0) return;
-    servingStartState(words, this.#bounds, (state, emit) => this.actions.successors(state, emit), taken);
+    servingStartState(
+      words,
+      this.#bounds,
+      (state, emit) => this.actions.successors(state, emit),
+      taken,
+    );
   }
 
   read<State extends ZabState>(words: Words, state: State): State {
     const { at, world, states } = this;
-    for (let i = 0; i < at.servers; i++) state.views[i] = world.viewNumber(words[i] as number, states);
+    for (let i = 0; i < at.servers; i++) {
+      state.views[i] = world.viewNumber(words[i] as number, states);
+    }
     state.ghost = words[at.ghost] as number;
     state.judgement = UNKNOWN;
     state.words = words;
@@ -86,7 +108,8 @@ export class Ensemble {
   }
 }
 
-// Computes an initial state in which the first server leads, others follow it, and nothing is in transit.
+// Computes an initial state in which the first server leads, others follow it, and nothing is in
+// transit.
 
 /** Steps that follow without a fault once a server leads. */
 const ON_ITS_WAY: readonly ActionKind[] = [
@@ -104,8 +127,8 @@ const ON_ITS_WAY: readonly ActionKind[] = [
 const LEADER = 0;
 
 /**
- * Executes the model from the state in `words`: an election, the followers that join, and all further steps until none
- * is left.
+ * Executes the model from the state in `words`: an election, the followers that join, and all
+ * further steps until none is left.
  */
 function servingStartState(
   words: Words,

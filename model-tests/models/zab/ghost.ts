@@ -1,6 +1,12 @@
 /** History variables of the whole run, which the model keeps because no server stores them. */
 
-import { type GhostView, type History, holds, isPrefix, lastZxid } from "../../../spec/invariants/zab-view.ts";
+import {
+  type GhostView,
+  type History,
+  holds,
+  isPrefix,
+  lastZxid,
+} from "../../../spec/invariants/zab-view.ts";
 import { formatZxid } from "../../../spec/vocabulary.ts";
 import { LocalMachine } from "../../checker/local-machine.ts";
 import type { GhostOutput } from "./server/outputs.ts";
@@ -28,9 +34,14 @@ function step(ghost: GhostView, output: GhostOutput): GhostView {
       const { history } = output;
       if (isPrefix(history, ghost.committed)) return ghost;
       if (isPrefix(ghost.committed, history)) return { ...ghost, committed: history };
-      const lost = ghost.committed.filter((txn) => !holds(history, txn)).map(([zxid]) => formatZxid(zxid));
+      const lost = ghost.committed
+        .filter((txn) => !holds(history, txn))
+        .map(([zxid]) => formatZxid(zxid));
       const last = formatZxid(lastZxid(history));
-      return alarmed(ghost, `I2: a leader commits ${last} without ${lost.join(", ")}, which was committed`);
+      return alarmed(
+        ghost,
+        `I2: a leader commits ${last} without ${lost.join(", ")}, which was committed`,
+      );
     }
     case "alarm":
       return alarmed(ghost, output.text);

@@ -1,6 +1,6 @@
 /**
- * Positions of an ensemble's parts in a state's words: servers, links of each pair, the ghost, and the remaining
- * faults.
+ * Positions of an ensemble's parts in a state's words: servers, links of each pair, the ghost, and
+ * the remaining faults.
  */
 
 import { changeTo } from "./server/configurations.ts";
@@ -10,8 +10,8 @@ export interface ZabBounds {
   /** Number of clients' writes. */
   readonly txns: number;
   /**
-   * Number of crashes. The server restarts at once; a server that takes no further part is equivalent to one that never
-   * restarts.
+   * Number of crashes. The server restarts at once; a server that takes no further part is
+   * equivalent to one that never restarts.
    */
   readonly crashes: number;
   /** Number of broken links, and of leaders that give up although they could continue. */
@@ -24,15 +24,15 @@ export interface ZabBounds {
   /** Number of txns of epoch 1 that all servers have at the start. */
   readonly history: number;
   /**
-   * Number of servers, including the leader, that serve at the start, with the first one as leader; the others look for
-   * a leader. 0: all look.
+   * Number of servers, including the leader, that serve at the start, with the first one as leader;
+   * the others look for a leader. 0: all look.
    */
   readonly serving: number;
   /** Number of txns that a server keeps in memory for learners (commitLogCount). */
   readonly committedLog: number;
   /**
-   * "best": elects the server with the most recent history among a quorum (as FLE guarantees). "any": elects any
-   * server, so that discovery must notice.
+   * "best": elects the server with the most recent history among a quorum (as FLE guarantees).
+   * "any": elects any server, so that discovery must notice.
    */
   readonly oracle: "best" | "any";
   /** If the configuration changes. */
@@ -44,7 +44,10 @@ export interface MembershipBounds {
   readonly voters: readonly number[];
   /** Servers with an empty disk. All others have that txn. */
   readonly fresh: readonly number[];
-  /** A server whose log also contains this change, which nobody else has, because its last epoch ended too early. */
+  /**
+   * A server whose log also contains this change, which nobody else has, because its last epoch
+   * ended too early.
+   */
   readonly ahead?: { readonly server: number; readonly change: readonly number[] };
   /** What clients request, in this order: a write, or another configuration. */
   readonly requests: readonly ("write" | readonly number[])[];
@@ -80,7 +83,8 @@ export class ZabLayout {
 }
 
 /** The budgets share a word, 6 bits each: remaining faults, and writes so far. */
-export const budgetOf = (bounds: ZabBounds): number => bounds.crashes | (bounds.breaks << 6) | (bounds.wipes << 12);
+export const budgetOf = (bounds: ZabBounds): number =>
+  bounds.crashes | (bounds.breaks << 6) | (bounds.wipes << 12);
 export const crashesIn = (budget: number): number => budget & 63;
 export const breaksIn = (budget: number): number => (budget >> 6) & 63;
 export const wipesIn = (budget: number): number => (budget >> 12) & 63;
@@ -121,13 +125,19 @@ export const ACTION_KINDS = [
 export type ActionKind = (typeof ACTION_KINDS)[number];
 
 /** The actions of models in which an oracle elects. */
-export const ORACLE_KINDS: readonly ActionKind[] = ACTION_KINDS.slice(0, ACTION_KINDS.indexOf("start"));
+export const ORACLE_KINDS: readonly ActionKind[] = ACTION_KINDS.slice(
+  0,
+  ACTION_KINDS.indexOf("start"),
+);
 
 const FAULTS: readonly ActionKind[] = ["crash", "cut", "append lost", "wipe"];
 
 const kindIndex = new Map<ActionKind, number>(ACTION_KINDS.map((kind, i) => [kind, i]));
 
-/** Encodes kind, server, peer and a parameter (a slot, a packet's id, or a mask of servers) as one number. */
+/**
+ * Encodes kind, server, peer and a parameter (a slot, a packet's id, or a mask of servers) as one
+ * number.
+ */
 export function actionOf(kind: ActionKind, server: number, peer = 0, parameter = 0): number {
   return ((parameter * 8 + peer) * 8 + server) * 32 + (kindIndex.get(kind) as number);
 }
@@ -136,7 +146,9 @@ export const kindOfAction = (action: number): number => action & 31;
 /** Parameter 1 means that a leader gives up although it could continue. */
 export function isFault(action: number): boolean {
   const kind = ACTION_KINDS[kindOfAction(action)] as ActionKind;
-  return FAULTS.includes(kind) || (kind === "leader loses patience" && parameterOfAction(action) === 1);
+  return (
+    FAULTS.includes(kind) || (kind === "leader loses patience" && parameterOfAction(action) === 1)
+  );
 }
 export const serverOfAction = (action: number): number => (action >> 5) & 7;
 export const peerOfAction = (action: number): number => (action >> 8) & 7;

@@ -1,7 +1,8 @@
 /**
- * The connections between two servers, one of which is the learner. They are FIFO in each direction without loss. A
- * connection ends when one end closes it or it breaks. The other end may notice at any time, before or after receiving
- * what is in transit, so any suffix can be lost. Everything that this end sends afterwards is lost.
+ * The connections between two servers, one of which is the learner. They are FIFO in each direction
+ * without loss. A connection ends when one end closes it or it breaks. The other end may notice at
+ * any time, before or after receiving what is in transit, so any suffix can be lost. Everything
+ * that this end sends afterwards is lost.
  *
  * When a new connection is open, packets on an old one may still be in transit to the leader.
  */
@@ -54,8 +55,8 @@ export function freeSlot(links: PairLinks): Slot | null {
 }
 
 /**
- * The older connection has ended. Slots only distinguish two connections, so the remaining one must move to the first
- * slot.
+ * The older connection has ended. Slots only distinguish two connections, so the remaining one must
+ * move to the first slot.
  */
 export const isMisplaced = (links: PairLinks): boolean => links[0] === null && links[1] !== null;
 
@@ -105,7 +106,9 @@ function tidy(link: Link): Link | null {
 }
 
 /** Whether both ends are open and the connection is not broken. */
-export const isOpen = (link: Link | null): boolean => link?.learnerEnd === true && link.leaderEnd && !link.cut;
+export const isOpen = (link: Link | null): boolean =>
+  link?.learnerEnd === true && link.leaderEnd && !link.cut;
 
 /** Whether the leader's end has not noticed the end of the connection yet. */
-export const hasEnded = (link: Link | null): boolean => link?.leaderEnd === true && (link.cut || !link.learnerEnd);
+export const hasEnded = (link: Link | null): boolean =>
+  link?.leaderEnd === true && (link.cut || !link.learnerEnd);

@@ -1,4 +1,6 @@
-/** An oracle for elections: in one step, it produces any result that fast leader election can have. */
+/**
+ * An oracle for elections: in one step, it produces any result that fast leader election can have.
+ */
 
 import { NO_ZXID } from "../../../spec/vocabulary.ts";
 import type { Words } from "../../checker/model.ts";
@@ -19,7 +21,9 @@ export class Oracle implements Elections {
     for (let i = 0; i < servers; i++) highest = Math.max(highest, steps.info(i).acceptedEpoch);
     for (let leader = 0; leader < servers; leader++) {
       const info = steps.info(leader);
-      if (info.looking && info.decides.canLead && highest < epochs) this.#elect(steps, leader, info);
+      if (info.looking && info.decides.canLead && highest < epochs) {
+        this.#elect(steps, leader, info);
+      }
       if (info.listening) this.#join(steps, leader);
     }
   }
@@ -38,7 +42,10 @@ export class Oracle implements Elections {
   tidy(): void {}
   dies(): void {}
 
-  /** Tries each minimal quorum of looking servers; larger ones are covered by servers that join later. */
+  /**
+   * Tries each minimal quorum of looking servers; larger ones are covered by servers that join
+   * later.
+   */
   #elect(steps: ElectionSteps, leader: number, { vote, decides }: ServerInfo): void {
     const { servers } = this.#bounds;
     for (let mask = 0; mask < 1 << servers; mask++) {
@@ -46,8 +53,9 @@ export class Oracle implements Elections {
       if (!this.#isElectorate(steps, mask, vote)) continue;
       const next = steps.fresh();
       steps.elected(next, leader, leader);
-      for (let server = 0; server < servers; server++)
+      for (let server = 0; server < servers; server++) {
         if (server !== leader && (mask & (1 << server)) !== 0) steps.elected(next, server, leader);
+      }
       steps.emit(next, actionOf("elect", leader, 0, mask));
     }
   }
@@ -59,14 +67,18 @@ export class Oracle implements Elections {
       // A server that has lost its history has no vote.
       if (!looking || vote.zxid === NO_ZXID) return false;
       if (this.#bounds.oracle === "any" || !decides.isVoter) continue;
-      if (vote.epoch > best.epoch || (vote.epoch === best.epoch && vote.zxid > best.zxid)) return false;
+      if (vote.epoch > best.epoch || (vote.epoch === best.epoch && vote.zxid > best.zxid)) {
+        return false;
+      }
     }
     return true;
   }
 
   #join(steps: ElectionSteps, leader: number): void {
     for (let server = 0; server < this.#bounds.servers; server++) {
-      if (server === leader || !steps.info(server).looking || !steps.mayConnect(server, leader)) continue;
+      if (server === leader || !steps.info(server).looking || !steps.mayConnect(server, leader)) {
+        continue;
+      }
       const next = steps.fresh();
       steps.elected(next, server, leader);
       steps.emit(next, actionOf("join", server, leader));
@@ -77,7 +89,8 @@ export class Oracle implements Elections {
 /** Whether the servers are a quorum, and none of them but the leader can be left out. */
 function isMinimal(quorums: readonly boolean[], mask: number, leader: number): boolean {
   if (quorums[mask] !== true) return false;
-  for (let rest = mask & ~(1 << leader); rest !== 0; rest &= rest - 1)
+  for (let rest = mask & ~(1 << leader); rest !== 0; rest &= rest - 1) {
     if (quorums[mask & ~(rest & -rest)] === true) return false;
+  }
   return true;
 }

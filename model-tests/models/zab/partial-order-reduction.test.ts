@@ -15,17 +15,23 @@ import { ALL_PROPERTIES } from "./zab-model.ts";
 vi.setConfig({ testTimeout: 120_000 });
 
 /**
- * Visits every state of the search without any reduction. The reduced search replaces a state by the one after its
- * quiet steps. That state must look the same to all properties, and for each step of the original state it must have a
- * step with the same result, unless that was one of the quiet steps. By induction, the reduced search covers
- * everything.
+ * Visits every state of the search without any reduction. The reduced search replaces a state by
+ * the one after its quiet steps. That state must look the same to all properties, and for each step
+ * of the original state it must have a step with the same result, unless that was one of the quiet
+ * steps. By induction, the reduced search covers everything.
  */
 function compareSearches(
   bounds: ZabBounds,
   rules: new (...of: ConstructorParameters<typeof PartialOrderReduction>) => PartialOrderReduction,
 ) {
   const elections = new Oracle(bounds);
-  const ensemble = new Ensemble({ bounds, parts: PRODUCTION, properties: ALL_PROPERTIES, everyTake: true, elections });
+  const ensemble = new Ensemble({
+    bounds,
+    parts: PRODUCTION,
+    properties: ALL_PROPERTIES,
+    everyTake: true,
+    elections,
+  });
   const { at, world, states, actions } = ensemble;
   const quiet = new rules(world, states);
   const fingerprinter = new Fingerprinter(at.width, zabSymmetry(world, at));
@@ -44,7 +50,8 @@ function compareSearches(
     actions.successors(words, (next) => steps.push(next.slice()));
     return steps;
   };
-  const looks = (words: Words): number => ensemble.read(words, new ZabState(states, at.servers)).number;
+  const looks = (words: Words): number =>
+    ensemble.read(words, new ZabState(states, at.servers)).number;
 
   const start = new Int32Array(at.width);
   ensemble.start(start);

@@ -1,22 +1,24 @@
 /**
- * A reduction of the search: some steps are executed at once, because their timing cannot make a difference. The
- * receipt of a packet by a learner is quiet if
+ * A reduction of the search: some steps are executed at once, because their timing cannot make a
+ * difference. The receipt of a packet by a learner is quiet if
  * - it changes only the learner's memory: it sends nothing, and no property sees the difference;
- * - it commutes with everything else that can happen to the learner: with the end of its connection and with crashes
- *   (which erase
- *   the effect), and with every answer of its disk, after which it is still quiet.
- * Nothing else happens to a learner, and other servers interact with it only through queues. So whatever can happen in
- * a skipped state can also happen after the receipt, with the same result (confluence).
+ * - it commutes with everything else that can happen to the learner: with the end of its connection
+ *   and with crashes (which erase the effect), and with every answer of its disk, after which it is
+ *   still quiet.
+ * Nothing else happens to a learner, and other servers interact with it only through queues. So
+ * whatever can happen in a skipped state can also happen after the receipt, with the same result
+ * (confluence).
  *
- * This is not assumed: it is computed for each local state and packet with the same steps that the search uses, so it
- * also holds for mutants.
+ * This is not assumed: it is computed for each local state and packet with the same steps that the
+ * search uses, so it also holds for mutants.
  *
  * For a leader, two kinds of steps are quiet, because no later event can make them matter again:
  * - an ack that changes nothing, because its txn is committed or was already acknowledged;
- * - the end of a connection on which nothing more will arrive and whose acks count only for committed txns.
+ * - the end of a connection on which nothing more will arrive and whose acks count only for
+ *   committed txns.
  *
- * `partial-order-reduction.test.ts` visits every state of small ensembles and shows for each step that the reduced search has the
- * same step.
+ * `partial-order-reduction.test.ts` visits every state of small ensembles and shows for each step
+ * that the reduced search has the same step.
  */
 
 import { PairMemo } from "../../checker/local-machine.ts";
@@ -61,7 +63,9 @@ export class PartialOrderReduction implements QuietSteps {
     return isOld;
   }
 
-  /** Takes a leader's local state, a learner, and the event of noticing the end of its connection. */
+  /**
+   * Takes a leader's local state, a learner, and the event of noticing the end of its connection.
+   */
   isOver(server: number, learner: number, gone: number): boolean {
     const known = this.#over.get(server, gone);
     if (known !== -1) return known === YES;
@@ -76,7 +80,9 @@ export class PartialOrderReduction implements QuietSteps {
   }
 
   #looksTheSame(server: number, after: number): boolean {
-    return this.#world.viewNumber(server, this.#states) === this.#world.viewNumber(after, this.#states);
+    return (
+      this.#world.viewNumber(server, this.#states) === this.#world.viewNumber(after, this.#states)
+    );
   }
 
   #judge(server: number, take: number): boolean {
@@ -87,15 +93,22 @@ export class PartialOrderReduction implements QuietSteps {
     const before = this.#world.serverInfo(server);
     if (JSON.stringify(before) !== JSON.stringify(this.#world.serverInfo(after))) return false;
     return (
-      endings(before).every((event) => this.#isForgotten(server, after, this.#world.serverEvent(event))) &&
+      endings(before).every((event) =>
+        this.#isForgotten(server, after, this.#world.serverEvent(event)),
+      ) &&
       this.#isForgotten(server, after, this.#gone) &&
-      answers(before).every((event) => this.#commutes(server, after, take, this.#world.serverEvent(event)))
+      answers(before).every((event) =>
+        this.#commutes(server, after, take, this.#world.serverEvent(event)),
+      )
     );
   }
 
   /** Whether the event leads to the same state and outputs, with or without the packet. */
   #isForgotten(server: number, after: number, event: number): boolean {
-    return this.#next(server, event) === this.#next(after, event) && this.#sameOutputs(server, after, event);
+    return (
+      this.#next(server, event) === this.#next(after, event) &&
+      this.#sameOutputs(server, after, event)
+    );
   }
 
   #commutes(server: number, after: number, take: number, event: number): boolean {
@@ -114,7 +127,8 @@ export class PartialOrderReduction implements QuietSteps {
 
   #sameOutputs(server: number, after: number, event: number): boolean {
     const { machine } = this.#world.servers;
-    const outputs = (of: number): string => JSON.stringify(machine.outputs(machine.step(of, event)));
+    const outputs = (of: number): string =>
+      JSON.stringify(machine.outputs(machine.step(of, event)));
     return outputs(server) === outputs(after);
   }
 }

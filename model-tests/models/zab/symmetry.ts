@@ -1,7 +1,7 @@
 /**
- * While an oracle elects, all servers are alike, so renaming them changes nothing. (This is not true for fast leader
- * election, where server ids decide ties.) If the configuration changes, only servers that are in the same
- * configurations are alike.
+ * While an oracle elects, all servers are alike, so renaming them changes nothing. (This is not
+ * true for fast leader election, where server ids decide ties.) If the configuration changes, only
+ * servers that are in the same configurations are alike.
  */
 
 import type { PeerContext } from "../../../spec/peer/setup.ts";
@@ -14,9 +14,15 @@ import type { ZabWorld } from "./world.ts";
 
 type Rename = (id: ServerId) => ServerId;
 
-export function zabSymmetry(world: ZabWorld, at: ZabLayout, membership?: MembershipBounds): Symmetry {
+export function zabSymmetry(
+  world: ZabWorld,
+  at: ZabLayout,
+  membership?: MembershipBounds,
+): Symmetry {
   const kinds = Array.from({ length: at.servers }, (_, i) => kindOf(i + 1, membership));
-  const permutations = permutationsOf(at.servers).filter((to) => to.every((place, i) => kinds[place] === kinds[i]));
+  const permutations = permutationsOf(at.servers).filter((to) =>
+    to.every((place, i) => kinds[place] === kinds[i]),
+  );
   const renames = permutations.map(
     (to): Rename =>
       (id) =>
@@ -49,11 +55,18 @@ export function zabSymmetry(world: ZabWorld, at: ZabLayout, membership?: Members
     size: permutations.length,
     permute: (words, permutation, into) => {
       const to = permutations[permutation] as readonly number[];
-      for (let i = 0; i < at.servers; i++) into[to[i] as number] = renamedServer(permutation, words[i] as number);
-      for (let learner = 0; learner < at.servers; learner++)
-        for (let leader = 0; leader < at.servers; leader++)
-          if (learner !== leader)
-            into[at.pair(to[learner] as number, to[leader] as number)] = words[at.pair(learner, leader)] as number;
+      for (let i = 0; i < at.servers; i++) {
+        into[to[i] as number] = renamedServer(permutation, words[i] as number);
+      }
+      for (let learner = 0; learner < at.servers; learner++) {
+        for (let leader = 0; leader < at.servers; leader++) {
+          if (learner !== leader) {
+            into[at.pair(to[learner] as number, to[leader] as number)] = words[
+              at.pair(learner, leader)
+            ] as number;
+          }
+        }
+      }
       into[at.ghost] = words[at.ghost] as number;
       into[at.budget] = words[at.budget] as number;
       if (world.abstract === null) return;
@@ -66,12 +79,16 @@ export function zabSymmetry(world: ZabWorld, at: ZabLayout, membership?: Members
       let key = 0;
       for (let i = 0; i < at.servers; i++) order[i] = signature(words[i] as number);
       // The result of all pairwise comparisons determines the renamings.
-      for (let i = 0; i < at.servers; i++)
-        for (let j = i + 1; j < at.servers; j++)
+      for (let i = 0; i < at.servers; i++) {
+        for (let j = i + 1; j < at.servers; j++) {
           key = key * 3 + Math.sign((order[i] as number) - (order[j] as number)) + 1;
+        }
+      }
       const known = byTies.get(key);
       if (known !== undefined) return known;
-      const found = permutations.flatMap((to, permutation) => (isSorted(to, order, kinds) ? [permutation] : []));
+      const found = permutations.flatMap((to, permutation) =>
+        isSorted(to, order, kinds) ? [permutation] : [],
+      );
       byTies.set(key, found);
       return found;
     },
@@ -82,17 +99,30 @@ export function zabSymmetry(world: ZabWorld, at: ZabLayout, membership?: Members
 function kindOf(id: number, membership?: MembershipBounds): string {
   if (membership === undefined) return "";
   const { voters, fresh, ahead, requests } = membership;
-  const configurations = [voters, fresh, ahead === undefined ? [] : [ahead.server], ahead?.change ?? [], ...requests];
+  const configurations = [
+    voters,
+    fresh,
+    ahead === undefined ? [] : [ahead.server],
+    ahead?.change ?? [],
+    ...requests,
+  ];
   return configurations
     .map((configuration) => (configuration !== "write" && configuration.includes(id) ? "1" : "0"))
     .join("");
 }
 
 /** Whether the renaming sorts the servers of each kind by their signatures. */
-function isSorted(to: readonly number[], signatures: Int32Array, kinds: readonly string[]): boolean {
+function isSorted(
+  to: readonly number[],
+  signatures: Int32Array,
+  kinds: readonly string[],
+): boolean {
   return to.every((place, i) =>
     to.every(
-      (other, j) => kinds[i] !== kinds[j] || place <= other || (signatures[i] as number) >= (signatures[j] as number),
+      (other, j) =>
+        kinds[i] !== kinds[j] ||
+        place <= other ||
+        (signatures[i] as number) >= (signatures[j] as number),
     ),
   );
 }
@@ -100,7 +130,9 @@ function isSorted(to: readonly number[], signatures: Int32Array, kinds: readonly
 /** The properties of a server that no renaming changes. */
 function signatureText({ peer, disk, tree, window, learner, leader }: ServerState): string {
   const { acceptedEpoch, currentEpoch, lastZxid, newEpoch } = peer.context as PeerContext;
-  const links = leader?.learners.map(({ chart, highestAck }) => JSON.stringify([chart.value, highestAck])).sort();
+  const links = leader?.learners
+    .map(({ chart, highestAck }) => JSON.stringify([chart.value, highestAck]))
+    .sort();
   const cores = [
     learner?.history,
     learner?.broadcast,
@@ -130,7 +162,10 @@ function renameServer(state: ServerState, to: Rename): ServerState {
     self: to(state.self),
     members: members && {
       ...members,
-      chart: { ...members.chart, context: { ...(members.chart.context as object), self: to(state.self) } },
+      chart: {
+        ...members.chart,
+        context: { ...(members.chart.context as object), self: to(state.self) },
+      },
     },
     peer: {
       ...peer,
@@ -149,7 +184,11 @@ function renameServer(state: ServerState, to: Rename): ServerState {
         : {
             ...leader,
             learners: leader.learners
-              .map((learner) => ({ ...learner, from: to(learner.from), chart: renameHandler(learner.chart, to) }))
+              .map((learner) => ({
+                ...learner,
+                from: to(learner.from),
+                chart: renameHandler(learner.chart, to),
+              }))
               .sort((a, b) => a.from - b.from || a.slot - b.slot),
             broadcast:
               leader.broadcast === null
@@ -174,6 +213,10 @@ function renameHandler<T extends { readonly context: unknown }>(chart: T, to: Re
 function permutationsOf(size: number): readonly (readonly number[])[] {
   if (size === 0) return [[]];
   return permutationsOf(size - 1).flatMap((rest) =>
-    Array.from({ length: size }, (_, at) => [...rest.slice(0, size - 1 - at), size - 1, ...rest.slice(size - 1 - at)]),
+    Array.from({ length: size }, (_, at) => [
+      ...rest.slice(0, size - 1 - at),
+      size - 1,
+      ...rest.slice(size - 1 - at),
+    ]),
   );
 }

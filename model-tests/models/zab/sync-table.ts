@@ -1,13 +1,20 @@
 /**
- * MC10, the decision table of synchronization: production's HistorySender and its plans, for every leader and learner
- * with histories of up to three epochs, for all possible contents of the leader's memory and log, and while the leader
- * commits more txns.
+ * MC10, the decision table of synchronization: production's HistorySender and its plans, for every
+ * leader and learner with histories of up to three epochs, for all possible contents of the
+ * leader's memory and log, and while the leader commits more txns.
  *
- * If an epoch has txns, a quorum had adopted its initial history, so every later leader has exactly that history of
- * earlier epochs.
+ * If an epoch has txns, a quorum had adopted its initial history, so every later leader has exactly
+ * that history of earlier epochs.
  */
 
-import { counterOf, type Epoch, epochOf, makeZxid, ZERO_ZXID, type Zxid } from "../../../spec/vocabulary.ts";
+import {
+  counterOf,
+  type Epoch,
+  epochOf,
+  makeZxid,
+  ZERO_ZXID,
+  type Zxid,
+} from "../../../spec/vocabulary.ts";
 import { PacketType } from "../../../src/common/protocol/quorum/quorum-packet.ts";
 import { follows } from "../../../src/server/persistence/log/log-format.ts";
 import { CommittedLog } from "../../../src/server/replication/committed-log.ts";
@@ -39,8 +46,8 @@ interface Kept {
   /** Number of txns removed from the start of the log … */
   readonly purged: number;
   /**
-   * … and the range from `hole[0]` to before `hole[1]` that is missing in the log, because a snapshot from an older
-   * leader replaced it.
+   * … and the range from `hole[0]` to before `hole[1]` that is missing in the log, because a
+   * snapshot from an older leader replaced it.
    */
   readonly hole: readonly [number, number] | null;
   /** A txn before the gap that only an older leader had logged and that was never committed. */
@@ -53,7 +60,9 @@ interface Outcome {
   readonly learner: Zxids;
   /** False if the transfer was interrupted. */
   readonly ended: boolean;
-  /** Txns sent as committed that the leader does not have. A broken connection does not undo this. */
+  /**
+   * Txns sent as committed that the leader does not have. A broken connection does not undo this.
+   */
   readonly uncommitted: Zxids;
   readonly wrong: string | null;
 }
@@ -76,9 +85,13 @@ export interface TableParts {
 const PARTS: TableParts = { HistorySender, Disk: ModelDisk };
 
 export const tableBoundsText = ({ epochs, txnsPerEpoch, commits }: TableBounds): string =>
-  `${epochs} epochs, ${txnsPerEpoch} txns in each, every window, log, hole and tail before it, ${commits} commits meanwhile`;
+  `${epochs} epochs, ${txnsPerEpoch} txns in each, every window, log, hole and tail before it, ` +
+  `${commits} commits meanwhile`;
 
-export function syncTable(bounds: TableBounds = MC10, parts: TableParts = PARTS): Model<TableState> {
+export function syncTable(
+  bounds: TableBounds = MC10,
+  parts: TableParts = PARTS,
+): Model<TableState> {
   const planned = (name: string, plan: string) =>
     sometimes<TableState>(name, ({ outcome }) => outcome?.plan === plan && outcome.ended);
   return plainModel<TableState>({
@@ -90,9 +103,15 @@ export function syncTable(bounds: TableBounds = MC10, parts: TableParts = PARTS)
       always: [
         always("I1 ProcessConsistency", ({ outcome }) => {
           if (outcome === null || outcome.wrong !== null) return true;
-          return outcome.uncommitted.length === 0 && (!outcome.ended || isEqual(outcome.leader, outcome.learner));
+          return (
+            outcome.uncommitted.length === 0 &&
+            (!outcome.ended || isEqual(outcome.leader, outcome.learner))
+          );
         }),
-        always("Z10 NoUnexpectedMessage", ({ outcome }) => outcome === null || outcome.wrong === null),
+        always(
+          "Z10 NoUnexpectedMessage",
+          ({ outcome }) => outcome === null || outcome.wrong === null,
+        ),
         always("a synchronization ends", ({ outcome }) => outcome === null || outcome.ended),
       ],
       sometimes: [
@@ -102,7 +121,12 @@ export function syncTable(bounds: TableBounds = MC10, parts: TableParts = PARTS)
         planned("the log is enough", "log, DIFF"),
         planned("the log has nothing of use", "log, SNAP"),
         sometimes("the log has a hole, so the whole tree is sent", ({ kept, outcome }) => {
-          return kept !== null && kept.hole !== null && kept.tail === null && outcome?.plan === "log, SNAP";
+          return (
+            kept !== null &&
+            kept.hole !== null &&
+            kept.tail === null &&
+            outcome?.plan === "log, SNAP"
+          );
         }),
         sometimes("before the hole there is what was never committed", ({ kept, outcome }) => {
           return kept !== null && kept.tail !== null && outcome?.plan === "log, SNAP";
@@ -113,26 +137,50 @@ export function syncTable(bounds: TableBounds = MC10, parts: TableParts = PARTS)
   });
 }
 
-function* stepsOf(bounds: TableBounds, parts: TableParts, state: TableState): Generator<PlainStep<TableState>> {
+function* stepsOf(
+  bounds: TableBounds,
+  parts: TableParts,
+  state: TableState,
+): Generator<PlainStep<TableState>> {
   const { leader, learner, reported, kept, outcome } = state;
   const all = historiesOf(bounds);
   if (leader === null) {
-    for (const history of all)
-      yield { action: "Leader has", detail: text(history), lane: 0, next: { ...state, leader: history } };
+    for (const history of all) {
+      yield {
+        action: "Leader has",
+        detail: text(history),
+        lane: 0,
+        next: { ...state, leader: history },
+      };
+    }
   } else if (learner === null) {
     for (const history of all) {
       if (!agree(leader, history)) continue;
       for (const zxid of reports(leader, history, bounds)) {
         const detail = `${text(history)} and says ${text([zxid])}`;
-        yield { action: "Learner has", detail, lane: 1, next: { ...state, learner: history, reported: zxid } };
+        yield {
+          action: "Learner has",
+          detail,
+          lane: 1,
+          next: { ...state, learner: history, reported: zxid },
+        };
       }
     }
   } else if (kept === null) {
-    for (const keep of keeps(leader, bounds))
-      yield { action: "Leader keeps", detail: JSON.stringify(keep), lane: 0, next: { ...state, kept: keep } };
+    for (const keep of keeps(leader, bounds)) {
+      yield {
+        action: "Leader keeps",
+        detail: JSON.stringify(keep),
+        lane: 0,
+        next: { ...state, kept: keep },
+      };
+    }
   } else if (outcome === null) {
     for (const commits of new Set([0, bounds.commits])) {
-      const next = { ...state, outcome: synchronized(leader, learner, reported, kept, commits, bounds, parts) };
+      const next = {
+        ...state,
+        outcome: synchronized(leader, learner, reported, kept, commits, bounds, parts),
+      };
       yield { action: "Synchronize", detail: `with ${commits} commits meanwhile`, lane: 0, next };
     }
   }
@@ -142,10 +190,11 @@ function* stepsOf(bounds: TableBounds, parts: TableParts, state: TableState): Ge
 
 function historiesOf({ epochs, txnsPerEpoch }: TableBounds): Zxids[] {
   let all: Zxids[] = [[]];
-  for (let epoch = 1; epoch <= epochs; epoch++)
+  for (let epoch = 1; epoch <= epochs; epoch++) {
     all = all.flatMap((history) =>
       Array.from({ length: txnsPerEpoch + 1 }, (_, count) => [...history, ...txnsIn(epoch, count)]),
     );
+  }
   return all;
 }
 
@@ -154,13 +203,17 @@ const txnsIn = (epoch: number, count: number): Zxids =>
 
 const epochsOf = (history: Zxids): Set<Epoch> => new Set(history.map(epochOf));
 
-const before = (history: Zxids, epoch: Epoch): Zxids => history.filter((zxid) => epochOf(zxid) < epoch);
+const before = (history: Zxids, epoch: Epoch): Zxids =>
+  history.filter((zxid) => epochOf(zxid) < epoch);
 
 /** Whether the learner's history can have arisen before this leader's epoch. */
 const agree = (leader: Zxids, learner: Zxids): boolean =>
   [...epochsOf(learner)].every((epoch) => isEqual(before(leader, epoch), before(learner, epoch)));
 
-/** A learner of another implementation that led an epoch without logging a txn reports the start of that epoch. */
+/**
+ * A learner of another implementation that led an epoch without logging a txn reports the start of
+ * that epoch.
+ */
 function reports(leader: Zxids, learner: Zxids, { epochs }: TableBounds): Zxid[] {
   const found = [learner[learner.length - 1] ?? ZERO_ZXID];
   for (let epoch = 1 as Epoch; epoch <= epochs; epoch++) {
@@ -172,16 +225,25 @@ function reports(leader: Zxids, learner: Zxids, { epochs }: TableBounds): Zxid[]
 
 function* keeps(leader: Zxids, bounds: TableBounds): Generator<Kept> {
   const { length } = leader;
-  for (let purged = 0; purged <= length; purged++)
-    for (let window = 0; window <= length - purged; window++) yield { window, purged, hole: null, tail: null };
-  for (let from = 0; from < length; from++)
-    for (let to = from + 1; to <= length; to++)
-      for (let window = 0; window <= length - to; window++)
-        for (const tail of [null, ...tails(leader, from, bounds)]) yield { window, purged: 0, hole: [from, to], tail };
+  for (let purged = 0; purged <= length; purged++) {
+    for (let window = 0; window <= length - purged; window++) {
+      yield { window, purged, hole: null, tail: null };
+    }
+  }
+  for (let from = 0; from < length; from++) {
+    for (let to = from + 1; to <= length; to++) {
+      for (let window = 0; window <= length - to; window++) {
+        for (const tail of [null, ...tails(leader, from, bounds)]) {
+          yield { window, purged: 0, hole: [from, to], tail };
+        }
+      }
+    }
+  }
 }
 
 /**
- * Txns that the leader may have logged alone after the first `length` txns, if the next txn came from a later leader.
+ * Txns that the leader may have logged alone after the first `length` txns, if the next txn came
+ * from a later leader.
  */
 function* tails(leader: Zxids, length: number, { epochs }: TableBounds): Generator<Zxid> {
   const last = leader[length - 1] ?? ZERO_ZXID;
@@ -223,13 +285,20 @@ class LeaderSide {
   #disk: ModelDisk;
   #toCommit: Zxids;
 
-  constructor(history: Zxids, { window, purged, hole, tail }: Kept, toCommit: Zxids, parts: TableParts) {
+  constructor(
+    history: Zxids,
+    { window, purged, hole, tail }: Kept,
+    toCommit: Zxids,
+    parts: TableParts,
+  ) {
     this.history = history;
     this.#parts = parts;
     this.#toCommit = toCommit;
     this.#committedLog = new CommittedLog(Math.max(window, 1));
     for (const zxid of history.slice(history.length - window)) this.#committedLog.add(zxid, ENTRY);
-    const inLog = history.filter((_, i) => i >= purged && (hole === null || i < hole[0] || i >= hole[1]));
+    const inLog = history.filter(
+      (_, i) => i >= purged && (hole === null || i < hole[0] || i >= hole[1]),
+    );
     const received = hole === null ? [] : [history.slice(0, hole[1])];
     const snapshots = received.map((tree) => tree.map((zxid) => [zxid, 0] as const));
     if (hole !== null && tail !== null) inLog.splice(hole[0], 0, tail);
@@ -245,7 +314,8 @@ class LeaderSide {
   send(reported: Zxid): { readonly packets: readonly Sent[]; readonly ended: boolean } {
     const packets: Sent[] = [];
     const pending: Reading[] = [];
-    // The link is congested after the first txn from the log, and more txns are committed in the meantime.
+    // The link is congested after the first txn from the log, and more txns are committed in the
+    // meantime.
     const link = {
       congested: this.#toCommit.length > 0,
       hold: () => {},
@@ -304,7 +374,10 @@ class LeaderSide {
     const committed = this.#toCommit;
     for (const zxid of committed) this.#committedLog.add(zxid, ENTRY);
     const { log, ...rest } = this.#disk.state;
-    this.#disk = this.#diskWith({ ...rest, log: [...log, ...committed.map((zxid) => [zxid, 0] as const)] });
+    this.#disk = this.#diskWith({
+      ...rest,
+      log: [...log, ...committed.map((zxid) => [zxid, 0] as const)],
+    });
     this.history = [...this.history, ...committed];
     this.#toCommit = [];
     return committed;
@@ -314,7 +387,9 @@ class LeaderSide {
 type Visitor = Parameters<HistorySenderOptions["readLog"]>[2];
 
 /** A packet on the link; `tree` is the stream that follows SNAP. */
-type Sent = { readonly type: number; readonly zxid: Zxid } | { readonly type: "tree"; readonly tree: Zxids };
+type Sent =
+  | { readonly type: number; readonly zxid: Zxid }
+  | { readonly type: "tree"; readonly tree: Zxids };
 
 /** A range of the log, which is returned in a later turn than the request. */
 class Reading implements LogStretch {
@@ -331,8 +406,9 @@ class Reading implements LogStretch {
 
   resume(): void {
     this.paused = false;
-    while (!this.#over && !this.paused && this.#at < this.#zxids.length)
+    while (!this.#over && !this.paused && this.#at < this.#zxids.length) {
       this.paused = !this.#visitor.entry(this.#zxids[this.#at++] as Zxid, ENTRY) && !this.#over;
+    }
     if (this.#over || this.paused) return;
     this.#over = true;
     this.#visitor.end(true);
@@ -355,10 +431,14 @@ function received(learner: Zxids, packets: readonly Sent[]): Zxids | string {
     }
     const { type, zxid } = packet;
     if (type === PacketType.TRUNC) {
-      if (zxid !== ZERO_ZXID && !history.includes(zxid)) return `it cannot cut its log at ${text([zxid])}`;
+      if (zxid !== ZERO_ZXID && !history.includes(zxid)) {
+        return `it cannot cut its log at ${text([zxid])}`;
+      }
       history = history.filter((own) => own <= zxid);
     } else if (type === PacketType.PROPOSAL) {
-      if (!follows(proposed[proposed.length - 1] ?? lastOf(history), zxid)) return `${text([zxid])} follows nothing`;
+      if (!follows(proposed[proposed.length - 1] ?? lastOf(history), zxid)) {
+        return `${text([zxid])} follows nothing`;
+      }
       proposed.push(zxid);
     } else if (type === PacketType.COMMIT) {
       if (proposed.shift() !== zxid) return `${text([zxid])} was not proposed`;
@@ -374,6 +454,8 @@ const ENTRY = Buffer.alloc(1);
 
 const lastOf = (history: Zxids): Zxid => history[history.length - 1] ?? ZERO_ZXID;
 
-const isEqual = (a: Zxids, b: Zxids): boolean => a.length === b.length && a.every((zxid, i) => zxid === b[i]);
+const isEqual = (a: Zxids, b: Zxids): boolean =>
+  a.length === b.length && a.every((zxid, i) => zxid === b[i]);
 
-const text = (history: Zxids): string => `[${history.map((zxid) => `${epochOf(zxid)}.${counterOf(zxid)}`).join(" ")}]`;
+const text = (history: Zxids): string =>
+  `[${history.map((zxid) => `${epochOf(zxid)}.${counterOf(zxid)}`).join(" ")}]`;

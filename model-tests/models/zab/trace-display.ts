@@ -18,7 +18,9 @@ import type { ZabWorld } from "./world.ts";
 const nameOf = (server: number): string => `s${server + 1}`;
 const zxidText = (zxid: Zxid): string => (zxid < 0 ? "-" : `${epochOf(zxid)}.${counterOf(zxid)}`);
 const historyText = (history: History | null): string =>
-  history === null ? "in doubt" : `[${history.map(([zxid, value]) => `${zxidText(zxid)}=${value}`).join(" ")}]`;
+  history === null
+    ? "in doubt"
+    : `[${history.map(([zxid, value]) => `${zxidText(zxid)}=${value}`).join(" ")}]`;
 
 export function zabStoryboard(world: ZabWorld, at: ZabLayout): Storyboard<ZabState> {
   return {
@@ -42,7 +44,9 @@ function describe(world: ZabWorld, at: ZabLayout, action: number): ActionStory {
   const parameter = parameterOfAction(action);
   switch (kind) {
     case "elect": {
-      const electorate = Array.from({ length: at.servers }, (_, i) => i).filter((i) => (parameter & (1 << i)) !== 0);
+      const electorate = Array.from({ length: at.servers }, (_, i) => i).filter(
+        (i) => (parameter & (1 << i)) !== 0,
+      );
       return { lane, text: `elect ${server} by ${electorate.map(nameOf).join(" ")}` };
     }
     case "leader takes":
@@ -58,7 +62,10 @@ function describe(world: ZabWorld, at: ZabLayout, action: number): ActionStory {
     case "connect":
       return { lane, text: `${server} ${kind === "join" ? "joins" : "connects to"} ${peer}` };
     case "crash":
-      return { lane, text: `${server} crashes${parameter > 0 ? `, ${parameter} unsynced kept` : ""}` };
+      return {
+        lane,
+        text: `${server} crashes${parameter > 0 ? `, ${parameter} unsynced kept` : ""}`,
+      };
     case "start":
       return { lane, text: `${server} starts` };
     case "hear":
@@ -106,15 +113,24 @@ function learnersText(world: ZabWorld, at: ZabLayout, words: Words, leader: numb
 
 function channels(world: ZabWorld, at: ZabLayout, { words }: ZabState): ChannelPicture[] {
   const pictures: ChannelPicture[] = [];
-  for (let learner = 0; learner < at.servers; learner++)
+  for (let learner = 0; learner < at.servers; learner++) {
     for (let leader = 0; leader < at.servers; leader++) {
       if (learner === leader) continue;
       const links = world.links.snapshots.get(words[at.pair(learner, leader)] as number);
       const up = links.flatMap((link) => link?.up ?? []);
       const down = links.flatMap((link) => link?.down ?? []);
-      pictures.push({ from: learner, to: leader, packets: up.map((packet) => `${packetText(packet)}`) });
-      pictures.push({ from: leader, to: learner, packets: down.map((packet) => `${packetText(packet)}`) });
+      pictures.push({
+        from: learner,
+        to: leader,
+        packets: up.map((packet) => `${packetText(packet)}`),
+      });
+      pictures.push({
+        from: leader,
+        to: learner,
+        packets: down.map((packet) => `${packetText(packet)}`),
+      });
     }
+  }
   return pictures;
 }
 

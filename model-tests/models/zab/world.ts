@@ -1,4 +1,7 @@
-/** The interned parts of an ensemble, and information about them that steps need, computed once per local state. */
+/**
+ * The interned parts of an ensemble, and information about them that steps need, computed once per
+ * local state.
+ */
 
 import type { GhostView } from "../../../spec/invariants/zab-view.ts";
 import { peerStates } from "../../../spec/peer/peer.machine.ts";
@@ -23,13 +26,22 @@ import {
   type PairLinks,
 } from "./links.ts";
 import { Member, type ZabParts } from "./server/member.ts";
-import { type ElectionOutput, type GhostOutput, type ServerOutput, SLOTS, type Slot } from "./server/outputs.ts";
+import {
+  type ElectionOutput,
+  type GhostOutput,
+  type ServerOutput,
+  SLOTS,
+  type Slot,
+} from "./server/outputs.ts";
 import { ServerMachine } from "./server/server-machine.ts";
 import type { Charts, ServerEvent } from "./server/server-state.ts";
 import { serverView } from "./server/server-view.ts";
 import type { UpPacket } from "./server/values.ts";
 
-/** Decides, from a server's local state and an event, whether the timing of that step makes no difference. */
+/**
+ * Decides, from a server's local state and an event, whether the timing of that step makes no
+ * difference.
+ */
 export interface QuietSteps {
   isQuiet(server: number, take: number): boolean;
   isOldNews(server: number, take: number): boolean;
@@ -50,7 +62,10 @@ export interface ElectionPort {
 export interface Decides {
   /** For each set of servers, as a mask: whether it contains a quorum. */
   readonly quorums: readonly boolean[];
-  /** A server that is not in its own configuration proposes nobody, and follows the others' decision. */
+  /**
+   * A server that is not in its own configuration proposes nobody, and follows the others'
+   * decision.
+   */
   readonly isVoter: boolean;
   readonly canLead: boolean;
 }
@@ -63,7 +78,10 @@ export interface ServerInfo {
   /** The leader it wants to connect to; -1: none. */
   readonly connectingTo: number;
   readonly vote: { readonly epoch: number; readonly zxid: number };
-  /** Epoch of its history: a leader's followers may have stored the new epoch before its own disk has. */
+  /**
+   * Epoch of its history: a leader's followers may have stored the new epoch before its own disk
+   * has.
+   */
   readonly historyEpoch: number;
   readonly acceptedEpoch: number;
   readonly logSyncs: boolean;
@@ -145,11 +163,21 @@ export class ZabWorld {
   readonly #renumbered: readonly number[];
 
   /** `width`: number of words in a state; `at` has the positions of the ensemble's words. */
-  constructor(bounds: ZabBounds, parts: ZabParts, at: ZabLayout, elections: ElectionPort, width = at.width) {
+  constructor(
+    bounds: ZabBounds,
+    parts: ZabParts,
+    at: ZabLayout,
+    elections: ElectionPort,
+    width = at.width,
+  ) {
     this.width = width;
     this.#elections = elections;
     this.quorum = { voters: Array.from({ length: bounds.servers }, (_, i) => (i + 1) as ServerId) };
-    this.servers = new ServerMachine({ parts, quorum: this.quorum, committedLogLimit: bounds.committedLog });
+    this.servers = new ServerMachine({
+      parts,
+      quorum: this.quorum,
+      committedLogLimit: bounds.committedLog,
+    });
     this.charts = this.servers.setting.charts;
     this.links = linkMachine();
     this.ghosts = ghostMachine();
@@ -166,7 +194,9 @@ export class ZabWorld {
       gone: bySlot((slot) => this.serverEvent({ type: "LEARNER_GONE", from, slot })),
     }));
     this.#moved = this.linkEvent({ type: "moved" });
-    this.#renumbered = this.quorum.voters.map((from) => this.serverEvent({ type: "RENUMBERED", from }));
+    this.#renumbered = this.quorum.voters.map((from) =>
+      this.serverEvent({ type: "RENUMBERED", from }),
+    );
   }
 
   serverEvent(event: ServerEvent): number {
@@ -183,7 +213,12 @@ export class ZabWorld {
     const known = this.#upEvents[key];
     if (known !== undefined) return known;
     const from = (learner + 1) as ServerId;
-    const event = this.serverEvent({ type: "FROM_LEARNER", from, slot, packet: this.#upPackets.get(packet) });
+    const event = this.serverEvent({
+      type: "FROM_LEARNER",
+      from,
+      slot,
+      packet: this.#upPackets.get(packet),
+    });
     this.#upEvents[key] = event;
     return event;
   }
@@ -193,7 +228,9 @@ export class ZabWorld {
     const { machine } = this.servers;
     const transition = machine.step(words[server] as number, event);
     const { width } = this.#at;
-    if (this.abstract !== null) words[width] = this.abstract.step(words[width]!, words[server]!, event);
+    if (this.abstract !== null) {
+      words[width] = this.abstract.step(words[width]!, words[server]!, event);
+    }
     words[server] = machine.next(transition);
     const compiled = this.#compiled[transition] ?? this.#compile(transition);
     const { links, ghosts } = compiled;
@@ -222,11 +259,12 @@ export class ZabWorld {
   }
 
   /**
-   * Executes all steps whose timing makes no difference (see partial-order-reduction.ts), which avoids trying them in every order.
+   * Executes all steps whose timing makes no difference (see partial-order-reduction.ts), which
+   * avoids trying them in every order.
    */
   takeQuietly(words: Words, quiet: QuietSteps): void {
     const { servers } = this.#at;
-    for (let learner = 0; learner < servers; learner++)
+    for (let learner = 0; learner < servers; learner++) {
       for (let leader = 0; leader < servers; leader++) {
         if (leader === learner) continue;
         const pair = this.#at.pair(learner, leader);
@@ -236,20 +274,29 @@ export class ZabWorld {
           this.stepLink(words, pair, this.linkEvents.takenDown);
           this.step(words, learner, packet);
         }
-        if (this.linkInfo(words[pair] as number).callsLeader)
+        if (this.linkInfo(words[pair] as number).callsLeader) {
           for (const slot of SLOTS) this.#attendQuietly(words, learner, leader, slot, quiet);
+        }
       }
+    }
   }
 
-  #attendQuietly(words: Words, learner: number, leader: number, slot: Slot, quiet: QuietSteps): void {
+  #attendQuietly(
+    words: Words,
+    learner: number,
+    leader: number,
+    slot: Slot,
+    quiet: QuietSteps,
+  ): void {
     const pair = this.#at.pair(learner, leader);
     for (;;) {
       const { toLeader, leaderNotices } = this.linkInfo(words[pair] as number);
       const packet = toLeader[slot];
       if (packet === -1) {
         const { gone } = this.learnerEvents[learner] as LearnerEvents;
-        if (leaderNotices[slot] && quiet.isOver(words[leader] as number, learner, gone[slot]))
+        if (leaderNotices[slot] && quiet.isOver(words[leader] as number, learner, gone[slot])) {
           this.step(words, leader, gone[slot]);
+        }
         return;
       }
       if (!quiet.isOldNews(words[leader] as number, this.upEvent(learner, slot, packet))) return;
@@ -260,7 +307,7 @@ export class ZabWorld {
   /** Moves a pair's only connection to the first slot. */
   renumber(words: Words): void {
     const { servers } = this.#at;
-    for (let learner = 0; learner < servers; learner++)
+    for (let learner = 0; learner < servers; learner++) {
       for (let leader = 0; leader < servers; leader++) {
         if (leader === learner) continue;
         const pair = this.#at.pair(learner, leader);
@@ -268,6 +315,7 @@ export class ZabWorld {
         this.stepLink(words, pair, this.#moved);
         this.step(words, leader, this.#renumbered[learner] as number);
       }
+    }
   }
 
   stepLink(words: Words, pair: number, event: number): void {
@@ -293,7 +341,9 @@ export class ZabWorld {
   viewNumber(id: number, states: AbstractStates): number {
     const known = this.#views[id];
     if (known !== undefined) return known;
-    const view = states.serverView(serverView(this.servers.setting, this.servers.machine.snapshots.get(id)));
+    const view = states.serverView(
+      serverView(this.servers.setting, this.servers.machine.snapshots.get(id)),
+    );
     this.#views[id] = view;
     return view;
   }
@@ -320,7 +370,11 @@ export class ZabWorld {
           break;
         }
         case "leaderCloses":
-          links.push(output.learner - 1, 0, this.linkEvent({ type: "leaderCloses", slot: output.slot }));
+          links.push(
+            output.learner - 1,
+            0,
+            this.linkEvent({ type: "leaderCloses", slot: output.slot }),
+          );
           break;
         case "looks":
         case "serves":
@@ -331,7 +385,12 @@ export class ZabWorld {
           ghosts.push(this.ghosts.events.intern(output as Extract<ServerOutput, GhostOutput>));
       }
     }
-    const compiled = { links: Int32Array.from(links), ghosts: Int32Array.from(ghosts), votes, connectTo };
+    const compiled = {
+      links: Int32Array.from(links),
+      ghosts: Int32Array.from(ghosts),
+      votes,
+      connectTo,
+    };
     this.#compiled[transition] = compiled;
     return compiled;
   }
@@ -347,10 +406,16 @@ export class ZabWorld {
     return {
       looking: peerStates.matches(path, "looking") && !stopped,
       listening: peerStates.matches(path, "leading") && !stopped,
-      connectingTo: path === "following.discovery.connecting" && context.leader !== null ? context.leader - 1 : -1,
+      connectingTo:
+        path === "following.discovery.connecting" && context.leader !== null
+          ? context.leader - 1
+          : -1,
       vote: { epoch: context.currentEpoch, zxid: context.lastZxid },
       historyEpoch: path === "leading.synchronization" ? context.newEpoch : context.currentEpoch,
-      acceptedEpoch: Math.max(disk.acceptedEpoch, peerStates.matches(path, "leading") ? context.newEpoch : 0),
+      acceptedEpoch: Math.max(
+        disk.acceptedEpoch,
+        peerStates.matches(path, "leading") ? context.newEpoch : 0,
+      ),
       logSyncs: disk.writing.length > 0 && !stopped,
       mayLoseAppend: setting.parts.Disk.mayLoseAppends && disk.writing.length > 0 && !stopped,
       epochWrites: disk.epochWrites.length > 0 && !stopped,

@@ -1,6 +1,6 @@
 /**
- * MC1, MC2, MC3: Zab's discovery, synchronization and broadcast, with an oracle for elections. Every write to disk is a
- * separate step, crashes lose unsynced data, and links can break.
+ * MC1, MC2, MC3: Zab's discovery, synchronization and broadcast, with an oracle for elections.
+ * Every write to disk is a separate step, crashes lose unsynced data, and links can break.
  */
 
 import {
@@ -34,7 +34,9 @@ export const ONE_CRASH: ZabBounds = {
   oracle: "best",
 };
 
-/** Reaches every goal: TRUNC, DIFF and SNAP, a deposed leader, and a crash that loses unsynced txns. */
+/**
+ * Reaches every goal: TRUNC, DIFF and SNAP, a deposed leader, and a crash that loses unsynced txns.
+ */
 const MC1_CRASH: ZabBounds = { ...ONE_CRASH, txns: 2 };
 /** Txns that are no longer in memory are read from the log. */
 const MC1_WINDOW: ZabBounds = { ...MC1_CRASH, committedLog: 1 };
@@ -51,23 +53,46 @@ const MC3: ZabBounds = { ...ONE_CRASH, servers: 5 };
 /** After any events, all servers can be synchronized again, given one more epoch. */
 export const LIVE_CRASH: ZabBounds = { ...ONE_CRASH, epochs: 3 };
 const LIVE_BREAK: ZabBounds = { ...ONE_CRASH, crashes: 0, breaks: 1, epochs: 3 };
-export const LIVENESS: ZabProperties = { always: [], neverStep: [], sometimes: [], reachable: ZAB_LIVENESS };
+export const LIVENESS: ZabProperties = {
+  always: [],
+  neverStep: [],
+  sometimes: [],
+  reachable: ZAB_LIVENESS,
+};
 
 const TWO_EPOCHS_COMMIT = "two epochs commit";
 
 /** `beyond`: goals that are not reachable within these bounds. */
-function check(name: string, length: Check["length"], bounds: ZabBounds, beyond: readonly string[] = []): Check {
-  const properties = { ...ALL_PROPERTIES, sometimes: ZAB_GOALS.filter((goal) => !beyond.includes(goal.name)) };
+function check(
+  name: string,
+  length: Check["length"],
+  bounds: ZabBounds,
+  beyond: readonly string[] = [],
+): Check {
+  const properties = {
+    ...ALL_PROPERTIES,
+    sometimes: ZAB_GOALS.filter((goal) => !beyond.includes(goal.name)),
+  };
   const load = async () => zabModel({ bounds, properties, refines: true });
   return { name, bounds: boundsText(bounds), length, symmetry: true, load };
 }
 
-/** With db.autocreate, the default, only the repair's own rules keep an emptied directory from counting as a history. */
+/**
+ * With db.autocreate, the default, only the repair's own rules keep an emptied directory from
+ * counting as a history.
+ */
 export class AutoCreatingDisk extends ModelDisk {
   static override readonly autoCreate = true;
 }
 
-export const DAMAGE: ZabBounds = { ...ONE_CRASH, serving: 2, crashes: 0, breaks: 1, wipes: 1, repairs: true };
+export const DAMAGE: ZabBounds = {
+  ...ONE_CRASH,
+  serving: 2,
+  crashes: 0,
+  breaks: 1,
+  wipes: 1,
+  repairs: true,
+};
 
 export const REPAIR_PROPERTIES: ZabProperties = {
   always: [...ALL_PROPERTIES.always.filter(({ id }) => id !== "I4"), REPAIR_INVARIANT],
@@ -75,9 +100,17 @@ export const REPAIR_PROPERTIES: ZabProperties = {
   sometimes: [REPAIR_GOAL],
 };
 
-function repairCheck(name: string, length: Check["length"], bounds: ZabBounds, properties = REPAIR_PROPERTIES): Check {
+function repairCheck(
+  name: string,
+  length: Check["length"],
+  bounds: ZabBounds,
+  properties = REPAIR_PROPERTIES,
+): Check {
   const parts: ZabParts = { ...PRODUCTION, Disk: AutoCreatingDisk };
-  return { ...check(name, length, bounds), load: async () => zabModel({ bounds, parts, properties, refines: true }) };
+  return {
+    ...check(name, length, bounds),
+    load: async () => zabModel({ bounds, parts, properties, refines: true }),
+  };
 }
 
 export const ZAB_CHECKS: readonly Check[] = [

@@ -1,8 +1,21 @@
-/** A model of an ensemble: servers, the links between them, a limited number of faults, and an oracle for elections. */
+/**
+ * A model of an ensemble: servers, the links between them, a limited number of faults, and an
+ * oracle for elections.
+ */
 
-import { ZAB_GOALS, ZAB_INVARIANTS, ZAB_STEP_INVARIANTS } from "../../../spec/invariants/zab.invariants.ts";
+import {
+  ZAB_GOALS,
+  ZAB_INVARIANTS,
+  ZAB_STEP_INVARIANTS,
+} from "../../../spec/invariants/zab.invariants.ts";
 import { coverageOf } from "../../checker/chart-coverage.ts";
-import { always, type EmitInitial, type EmitSuccessor, type Model, type Words } from "../../checker/model.ts";
+import {
+  always,
+  type EmitInitial,
+  type EmitSuccessor,
+  type Model,
+  type Words,
+} from "../../checker/model.ts";
 import { REFINEMENT } from "../../refinement/actor.ts";
 import { type ZabProperties, ZabState } from "./abstract.ts";
 import { AbstractSteps } from "./abstract-steps.ts";
@@ -18,11 +31,14 @@ export interface ZabModelOptions {
   readonly parts?: ZabParts;
   readonly properties?: ZabProperties;
   /**
-   * Whether every receipt of a packet is a separate step, even if its timing makes no difference (partial-order-reduction.ts).
-   * Default false.
+   * Whether every receipt of a packet is a separate step, even if its timing makes no difference
+   * (partial-order-reduction.ts). Default false.
    */
   readonly everyTake?: boolean;
-  /** Whether each step must be one of spec/proof. That needs a start without txns, and no emptied disk. Default false. */
+  /**
+   * Whether each step must be one of spec/proof. That needs a start without txns, and no emptied
+   * disk. Default false.
+   */
   readonly refines?: boolean;
 }
 
@@ -40,13 +56,23 @@ export function zabModel({
   refines = false,
 }: ZabModelOptions): Model<ZabState> {
   const width = new ZabLayout(bounds.servers).width + Number(refines);
-  const ensemble = new Ensemble({ bounds, parts, properties, everyTake, width, elections: new Oracle(bounds) });
+  const ensemble = new Ensemble({
+    bounds,
+    parts,
+    properties,
+    everyTake,
+    width,
+    elections: new Oracle(bounds),
+  });
   const { at, world, states, actions } = ensemble;
   const scratch = new Int32Array(width);
   const abstract = refines ? new AbstractSteps(world.servers) : null;
   world.abstract = abstract;
-  const wrongStep = ({ words }: ZabState): string | null => abstract?.failure(words[at.width]!) ?? null;
-  const refinement = refines ? [always<ZabState>(REFINEMENT, (state) => wrongStep(state) === null)] : [];
+  const wrongStep = ({ words }: ZabState): string | null =>
+    abstract?.failure(words[at.width]!) ?? null;
+  const refinement = refines
+    ? [always<ZabState>(REFINEMENT, (state) => wrongStep(state) === null)]
+    : [];
 
   return {
     name: "zab",
@@ -66,14 +92,22 @@ export function zabModel({
     isFault,
     coverage: () => {
       const { peer, handler, reconfig } = world.charts;
-      return coverageOf([peer.coverage, handler.coverage, ...(bounds.membership ? [reconfig.coverage] : [])]);
+      return coverageOf([
+        peer.coverage,
+        handler.coverage,
+        ...(bounds.membership ? [reconfig.coverage] : []),
+      ]);
     },
-    storyboard: { ...zabStoryboard(world, at), history: (state) => [wrongStep(state) ?? []].flat() },
+    storyboard: {
+      ...zabStoryboard(world, at),
+      history: (state) => [wrongStep(state) ?? []].flat(),
+    },
   };
 }
 
 export function boundsText(bounds: ZabBounds): string {
-  const { servers, txns, crashes, breaks, wipes, epochs, history, serving, committedLog, oracle } = bounds;
+  const { servers, txns, crashes, breaks, wipes, epochs, history, serving, committedLog, oracle } =
+    bounds;
   const extra = [
     ...(wipes === 0 ? [] : [`${wipes} ${bounds.repairs ? "damaged logs" : "empty disks"}`]),
     ...(history === 0 ? [] : [`${history} txns before`]),
@@ -81,7 +115,12 @@ export function boundsText(bounds: ZabBounds): string {
     ...(committedLog === 500 ? [] : [`commitLog ${committedLog}`]),
     ...(oracle === "best" ? [] : ["any leader"]),
   ];
-  return [`N=${servers}`, `${txns} txns`, `${crashes} crashes`, `${breaks} breaks`, `${epochs} epochs`, ...extra].join(
-    ", ",
-  );
+  return [
+    `N=${servers}`,
+    `${txns} txns`,
+    `${crashes} crashes`,
+    `${breaks} breaks`,
+    `${epochs} epochs`,
+    ...extra,
+  ].join(", ");
 }

@@ -4,11 +4,17 @@ import { firstZxidAfter } from "../../server/persistence/new-history.ts";
 import { FakeDisk } from "../../testing/host/fake-disk.ts";
 import { Random } from "../../testing/random.ts";
 import { directoryOn, lookInto } from "../../testing/support/data-directories.ts";
-import { createTxn, fingerprint, StorageHarness, treeAfter } from "../../testing/support/storage-harness.ts";
+import {
+  createTxn,
+  fingerprint,
+  StorageHarness,
+  treeAfter,
+} from "../../testing/support/storage-harness.ts";
 import { Backup } from "./backup.ts";
 import { writeNewDirectory } from "./restore.ts";
 
-const range = (from: number, to: number) => Array.from({ length: to - from + 1 }, (_, i) => from + i);
+const range = (from: number, to: number) =>
+  Array.from({ length: to - from + 1 }, (_, i) => from + i);
 const treeOf = (...zxids: number[]) => treeAfter(zxids.map((zxid) => createTxn(zxid).txn));
 const emptyDisk = () => new FakeDisk({ random: new Random(3) });
 const CLOCK = { monotonicMs: () => 0, wallMs: () => 0, random: () => 0 };
@@ -22,7 +28,8 @@ function backupOf(server: StorageHarness, disk = emptyDisk()) {
     aside: () => directoryOn(aside),
     report: ({ data }) => told.push(data?.["code"]),
   });
-  const stateAt = async (zxid: number | null) => fingerprint((await lookInto(disk).treeAt(zxid as Zxid)).database);
+  const stateAt = async (zxid: number | null) =>
+    fingerprint((await lookInto(disk).treeAt(zxid as Zxid)).database);
   return { disk, aside, told, pass: () => backup.pass(), stateAt };
 }
 
@@ -48,7 +55,8 @@ describe("a backup", () => {
       server.logDurably(1, 4);
       const disk = new FakeDisk({ random: new Random(seed) });
       let left = seed;
-      disk.fault = ({ type }) => (type !== "disk.write" || --left > 0 ? null : { code: "EIO", torn: true });
+      disk.fault = ({ type }) =>
+        type !== "disk.write" || --left > 0 ? null : { code: "EIO", torn: true };
       for (const zxid of [5, 8]) {
         await backupOf(server, disk)
           .pass()
@@ -97,7 +105,9 @@ describe("a backup", () => {
     expect(await stateAt(10)).toBe(server.treeState);
     expect(await stateAt(3)).toBe(treeOf(1, 2, 3));
     expect(await stateAt(9)).toBe(treeOf(...range(1, 9)));
-    await expect(stateAt(6)).rejects.toThrow("There is no txn 0x6 here; the last one before it is 0x3.");
+    await expect(stateAt(6)).rejects.toThrow(
+      "There is no txn 0x6 here; the last one before it is 0x3.",
+    );
   });
 
   test("is not continued with the history of a different ensemble", async () => {
@@ -130,7 +140,13 @@ describe("a restored server", () => {
     const disk = emptyDisk();
     const { database } = await source.treeAt(zxid as Zxid);
     const first = firstZxidAfter(await source.lastZxid());
-    await writeNewDirectory({ database, subtree, zxid: first, target: directoryOn(disk), environment: CLOCK });
+    await writeNewDirectory({
+      database,
+      subtree,
+      zxid: first,
+      target: directoryOn(disk),
+      environment: CLOCK,
+    });
     return StorageHarness.started(disk);
   };
 

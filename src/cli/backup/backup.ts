@@ -1,13 +1,19 @@
 /**
- * Copies a data directory in passes while its server is running. The copy is a valid data directory itself: it has the
- * snapshots, and logs with the same records. Each pass finds the last copied record in the source by comparing bytes. A
- * copy can therefore be continued after any interruption, and from another server of the ensemble. Txns that the
- * ensemble has discarded are also removed from the copy, and the history of a different ensemble is refused.
+ * Copies a data directory in passes while its server is running. The copy is a valid data directory
+ * itself: it has the snapshots, and logs with the same records. Each pass finds the last copied
+ * record in the source by comparing bytes. A copy can therefore be continued after any
+ * interruption, and from another server of the ensemble. Txns that the ensemble has discarded are
+ * also removed from the copy, and the history of a different ensemble is refused.
  */
 import { formatZxid, NO_ZXID, type Zxid } from "../../../spec/vocabulary.ts";
 import type { Reporter } from "../../common/io/environment.ts";
 import { TXN_HEADER_BYTES } from "../../common/protocol/txn.ts";
-import { type LogFile, logName, logsFrom, type SnapshotFile } from "../../server/persistence/file-names.ts";
+import {
+  type LogFile,
+  logName,
+  logsFrom,
+  type SnapshotFile,
+} from "../../server/persistence/file-names.ts";
 import {
   follows,
   LOG_HEADER_BYTES,
@@ -43,7 +49,10 @@ export interface BackupOptions {
 export interface PassResult {
   readonly txns: number;
   readonly snapshots: readonly string[];
-  /** The last txn of the copy; NO_ZXID if there is nothing to copy yet, or the source is behind the copy. */
+  /**
+   * The last txn of the copy; NO_ZXID if there is nothing to copy yet, or the source is behind the
+   * copy.
+   */
   readonly lastZxid: Zxid;
 }
 
@@ -70,13 +79,14 @@ export class Backup {
   }
 
   /**
-   * Copies new data and makes it durable. @throws Refusal if source and copy do not fit together, or a disk fails; the
+   * Copies new data and makes it durable.
+   * @throws Refusal if source and copy do not fit together, or a disk fails; the
    * next pass may succeed
    */
   async pass(): Promise<PassResult> {
     try {
-      // A snapshot appears only after all txns that it shows are in the log, so the snapshots listed here can be copied
-      // after the log.
+      // A snapshot appears only after all txns that it shows are in the log, so the snapshots
+      // listed here can be copied after the log.
       const snapshots = await this.#source.snapshots();
       const logs = await this.#source.logs();
       if (!(await this.#isInPlace(logs))) await this.#findPlace(logs, snapshots);
@@ -110,10 +120,15 @@ export class Backup {
       if (common === this.#last) return;
       if (next !== NO_ZXID) return this.#forgetAfter(common, snapshots);
       // The copy may come from another server that was ahead; this one can still catch up.
-      const data = { code: "SOURCE_BEHIND", source: formatZxid(common), copy: formatZxid(this.#last) };
+      const data = {
+        code: "SOURCE_BEHIND",
+        source: formatZxid(common),
+        copy: formatZxid(this.#last),
+      };
       this.#report({
         level: "info",
-        message: "The source has fewer txns than the copy, which waits until the source has caught up.",
+        message:
+          "The source has fewer txns than the copy, which waits until the source has caught up.",
         data,
       });
       this.#place = null;
@@ -124,7 +139,10 @@ export class Backup {
   }
 
   /** Source and copy have no txn in common. */
-  async #joinWithoutTxns(logs: readonly LogFile[], snapshots: readonly SnapshotFile[]): Promise<void> {
+  async #joinWithoutTxns(
+    logs: readonly LogFile[],
+    snapshots: readonly SnapshotFile[],
+  ): Promise<void> {
     let oldest = NO_ZXID;
     await this.#source.walk(logs, ({ zxid }) => {
       oldest = zxid;
@@ -144,14 +162,22 @@ export class Backup {
   }
 
   /**
-   * The newest txn that a log of the copy and these logs of the source have in common, and the next one in the source.
+   * The newest txn that a log of the copy and these logs of the source have in common, and the next
+   * one in the source.
    */
-  async #compare(log: LogFile, logs: readonly LogFile[]): Promise<{ common: Zxid; next: Zxid; place: Place | null }> {
+  async #compare(
+    log: LogFile,
+    logs: readonly LogFile[],
+  ): Promise<{ common: Zxid; next: Zxid; place: Place | null }> {
     const marks = new Map<Zxid, Buffer>();
-    const [end] = await this.#target.walk([log], ({ zxid, entry }) => marks.set(zxid, markOf(entry)).size > 0);
+    const [end] = await this.#target.walk(
+      [log],
+      ({ zxid, entry }) => marks.set(zxid, markOf(entry)).size > 0,
+    );
     // The copy was interrupted in the middle of a record.
-    if (end !== undefined && !end.exact)
+    if (end !== undefined && !end.exact) {
       await done((cut) => this.#target.disk.truncate("log", log.name, end.length, cut));
+    }
     let last: LoggedEntry | null = null;
     let next = NO_ZXID;
     await this.#source.walk(logs, (logged) => {
@@ -169,21 +195,24 @@ export class Backup {
   }
 
   /**
-   * Normally these txns were logged only by a leader that then died. But the ensemble may also have lost data, so they
-   * are kept in a separate file.
+   * Normally these txns were logged only by a leader that then died. But the ensemble may also have
+   * lost data, so they are kept in a separate file.
    */
   async #forgetAfter(zxid: Zxid, snapshots: readonly SnapshotFile[]): Promise<void> {
     const files = await setAsideAfter(this.#target, zxid, this.#aside(zxid));
     const data = { code: "COPY_CUT", after: formatZxid(zxid), last: formatZxid(this.#last), files };
     const message =
-      "The ensemble continued without the last txns of the copy, so they are set aside. This may happen only to txns that were never acknowledged.";
+      "The ensemble continued without the last txns of the copy, so they are set aside. " +
+      "This may happen only to txns that were never acknowledged.";
     this.#report({ level: "warn", message, data });
     const { disk } = this.#target;
     const oldest = snapshots.at(-1)?.zxid ?? zxid;
     for (const { name, zxid: at } of await this.#target.snapshots()) {
-      // A snapshot that was written at that time may contain parts of these txns; its server has then removed it.
-      if (at > oldest && !snapshots.some((file) => file.name === name))
+      // A snapshot that was written at that time may contain parts of these txns; its server has
+      // then removed it.
+      if (at > oldest && !snapshots.some((file) => file.name === name)) {
         await done((gone) => disk.remove("snap", name, gone));
+      }
     }
     this.#last = zxid;
   }
@@ -231,17 +260,26 @@ export class Backup {
 
   #isNext({ zxid, previous }: LoggedEntry, snapshots: readonly SnapshotFile[]): boolean {
     const known = snapshots.map((file) => file.zxid);
-    return this.#joined && previous <= this.#last && follows(this.#last, zxid) && !leapsOver(known, this.#last, zxid);
+    return (
+      this.#joined &&
+      previous <= this.#last &&
+      follows(this.#last, zxid) &&
+      !leapsOver(known, this.#last, zxid)
+    );
   }
 
   /**
-   * Txns before `zxid` are missing: the server received them as a snapshot from its leader, or removed them before they
-   * were copied. A snapshot can bridge the gap.
+   * Txns before `zxid` are missing: the server received them as a snapshot from its leader, or
+   * removed them before they were copied. A snapshot can bridge the gap.
    */
-  async #bridge({ zxid, previous }: LoggedEntry, snapshots: readonly SnapshotFile[]): Promise<boolean> {
+  async #bridge(
+    { zxid, previous }: LoggedEntry,
+    snapshots: readonly SnapshotFile[],
+  ): Promise<boolean> {
     for (const file of snapshots.toReversed()) {
       const leads =
-        file.zxid > this.#last && (file.zxid >= zxid || (file.zxid >= previous && follows(file.zxid, zxid)));
+        file.zxid > this.#last &&
+        (file.zxid >= zxid || (file.zxid >= previous && follows(file.zxid, zxid)));
       if (!leads || !(await this.#copySnapshot(file))) continue;
       const data = { code: "COPY_GAP", after: formatZxid(this.#last), upTo: formatZxid(file.zxid) };
       this.#report({
@@ -281,7 +319,10 @@ export class Backup {
     const oldest = copies.at(-1)?.zxid ?? NO_ZXID;
     const copied: string[] = [];
     for (const file of snapshots.toReversed()) {
-      const isNew = file.zxid > oldest && file.zxid <= this.#last && !copies.some(({ name }) => name === file.name);
+      const isNew =
+        file.zxid > oldest &&
+        file.zxid <= this.#last &&
+        !copies.some(({ name }) => name === file.name);
       if (isNew && (await this.#copySnapshot(file))) copied.push(file.name);
     }
     return copied;
@@ -293,7 +334,11 @@ export class Backup {
     if (await copySnapshot(this.#source.disk, this.#target.disk, file)) return true;
     this.#unusable.add(known);
     const data = { code: "SNAPSHOT_SKIPPED", file: file.name };
-    this.#report({ level: "warn", message: `${file.name} of the source is incomplete and is not copied.`, data });
+    this.#report({
+      level: "warn",
+      message: `${file.name} of the source is incomplete and is not copied.`,
+      data,
+    });
     return false;
   }
 }
@@ -308,7 +353,8 @@ function recordsOf(txns: readonly LoggedEntry[], withHeader: boolean): Buffer {
 
 function anotherHistory(zxid: Zxid): Refusal {
   return new Refusal(
-    `The source's history is not the one that was copied: they differ at ${formatZxid(zxid)}. Is it another ensemble? Choose an empty directory for its copy.`,
+    `The source's history is not the one that was copied: they differ at ${formatZxid(zxid)}. ` +
+      "Is it another ensemble? Choose an empty directory for its copy.",
   );
 }
 
@@ -318,5 +364,10 @@ function markOf(entry: Buffer): Buffer {
 }
 
 function placeOf({ file, offset, entry }: LoggedEntry): Place {
-  return { file: file.name, offset: offset + RECORD_HEAD_BYTES, length: entry.length, mark: markOf(entry) };
+  return {
+    file: file.name,
+    offset: offset + RECORD_HEAD_BYTES,
+    length: entry.length,
+    mark: markOf(entry),
+  };
 }

@@ -15,6 +15,9 @@ test("configurations are compared only if a reconfig wrote both", () => {
   expect(found(three, four)).toEqual([]);
   expect(found(new Database({ extendedTypes: true }), four)).toEqual([]);
   expect(
-    found(withConfiguration("server.1=a", makeZxid(3, 7)), withConfiguration("server.1=b", makeZxid(4, 1))),
+    found(
+      withConfiguration("server.1=a", makeZxid(3, 7)),
+      withConfiguration("server.1=b", makeZxid(4, 1)),
+    ),
   ).toEqual([{ path: "/zookeeper/config", only: null, what: ["data"] }]);
 });

@@ -13,8 +13,9 @@ export interface Difference {
 }
 
 /**
- * Compares depth first. Below /zookeeper, each server has its own counters and times, so only data and ACLs are
- * compared there. The data of a configuration is compared only if a reconfig has written it.
+ * Compares depth first. Below /zookeeper, each server has its own counters and times, so only data
+ * and ACLs are compared there. The data of a configuration is compared only if a reconfig has
+ * written it.
  */
 export function* differences(first: DataTree, second: DataTree): Generator<Difference> {
   for (const node of nodesBelow(first, first.root)) {
@@ -27,14 +28,19 @@ export function* differences(first: DataTree, second: DataTree): Generator<Diffe
     const what: string[] = [];
     const data = first.data(node);
     const otherData = second.data(other);
-    const isSame = data === null || otherData === null ? data === otherData : data.equals(otherData);
-    if (!isSame && !isOwnConfiguration(first, path) && !isOwnConfiguration(second, path)) what.push("data");
+    const isSame =
+      data === null || otherData === null ? data === otherData : data.equals(otherData);
+    if (!isSame && !isOwnConfiguration(first, path) && !isOwnConfiguration(second, path)) {
+      what.push("data");
+    }
     if (!isSameAcl(first.acl(node), second.acl(other))) what.push("ACL");
     if (!isWithin(path, "/zookeeper")) {
       const stat = second.stat(other);
       for (const [key, value] of Object.entries(first.stat(node))) {
         const otherValue = stat[key as keyof typeof stat];
-        if (value !== otherValue) what.push(`${key} ${shown(key, value)}, ${shown(key, otherValue)}`);
+        if (value !== otherValue) {
+          what.push(`${key} ${shown(key, value)}, ${shown(key, otherValue)}`);
+        }
       }
     }
     if (what.length > 0) yield { path, only: null, what };
@@ -45,7 +51,10 @@ export function* differences(first: DataTree, second: DataTree): Generator<Diffe
   }
 }
 
-/** At the beginning of an epoch, each server writes the configuration that is in its zoo.cfg, without a txn. */
+/**
+ * At the beginning of an epoch, each server writes the configuration that is in its zoo.cfg,
+ * without a txn.
+ */
 function isOwnConfiguration(tree: DataTree, path: string): boolean {
   return path === CONFIG_PATH && counterOf(tree.stat(tree.get(path)!).mzxid as Zxid) === 0;
 }

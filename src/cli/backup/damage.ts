@@ -1,4 +1,7 @@
-/** What a server would find at its start. The server's own recovery decides that, on a disk that ignores all changes. */
+/**
+ * What a server would find at its start. The server's own recovery decides that, on a disk that
+ * ignores all changes.
+ */
 
 import type { RecoveryEvent } from "../../../spec/storage/recovery-setup.ts";
 import { NO_ZXID, type Zxid } from "../../../spec/vocabulary.ts";
@@ -10,7 +13,11 @@ import { logsFrom } from "../../server/persistence/file-names.ts";
 import type { LogEnd } from "../../server/persistence/log/log-cursor.ts";
 import { RecordScanner } from "../../server/persistence/log/log-format.ts";
 import { Storage } from "../../server/persistence/storage.ts";
-import type { StorageConfig, StorageFact, StorageFailure } from "../../server/persistence/storage-facts.ts";
+import type {
+  StorageConfig,
+  StorageFact,
+  StorageFailure,
+} from "../../server/persistence/storage-facts.ts";
 import { Database } from "../../server/tree/database.ts";
 import type { DataDirectory } from "./data-directory.ts";
 import { finished, read } from "./disk-calls.ts";
@@ -45,9 +52,11 @@ export async function verdictOn({ disk }: DataDirectory, config: StorageConfig):
             ? { type: "DISK_FAILED", id: effect.id, ...failure }
             : { type: "DISK_DONE", id: effect.id, ...result },
         );
-      if (effect.type === "disk.list") disk.list(effect.area, (failure, files) => answer(failure, { files }));
-      else if (effect.type !== "disk.read") queueMicrotask(() => answer(null));
-      else
+      if (effect.type === "disk.list") {
+        disk.list(effect.area, (failure, files) => answer(failure, { files }));
+      } else if (effect.type !== "disk.read") {
+        queueMicrotask(() => answer(null));
+      } else {
         disk.read(
           effect.area,
           effect.file,
@@ -56,6 +65,7 @@ export async function verdictOn({ disk }: DataDirectory, config: StorageConfig):
           (failure, bytes) => answer(failure, { bytes }),
           effect.gunzip,
         );
+      }
     };
     const storage: Storage = new Storage({
       database,
@@ -71,11 +81,21 @@ export async function verdictOn({ disk }: DataDirectory, config: StorageConfig):
     storage.recover();
   });
   const failure = fact.type === "STORAGE_FAILED" ? fact : null;
-  return { failure, reach: failure === null || hasSnapshot ? database.lastProcessedZxid : NO_ZXID, warnings };
+  return {
+    failure,
+    reach: failure === null || hasSnapshot ? database.lastProcessedZxid : NO_ZXID,
+    warnings,
+  };
 }
 
-/** The complete txns in the logs after `reach`; null if there are none, though a part of one may be there. */
-export async function txnsAfter(directory: DataDirectory, reach: Zxid): Promise<Unreachable | null> {
+/**
+ * The complete txns in the logs after `reach`; null if there are none, though a part of one may be
+ * there.
+ */
+export async function txnsAfter(
+  directory: DataDirectory,
+  reach: Zxid,
+): Promise<Unreachable | null> {
   const lost = new Lost();
   for (const log of logsFrom(await directory.logs(), (reach + 1) as Zxid)) {
     const [end] = await directory.walk([log], ({ zxid, entry }) => {
@@ -95,7 +115,9 @@ export async function lastKnownIn(directory: DataDirectory, reach: Zxid): Promis
 }
 
 async function restOf({ disk }: DataDirectory, { file, length, exact }: LogEnd): Promise<Buffer> {
-  return exact || file.size <= length ? Buffer.alloc(0) : read(disk, "log", file.name, length, file.size - length);
+  return exact || file.size <= length
+    ? Buffer.alloc(0)
+    : read(disk, "log", file.name, length, file.size - length);
 }
 
 class Lost {

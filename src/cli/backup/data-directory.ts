@@ -1,6 +1,7 @@
 /**
- * Read-only access to a data directory: of a running or stopped server, of Zoetrope or Apache ZooKeeper, or a backup. A
- * running server may append to its newest log at the same time; the last complete record then counts as the end.
+ * Read-only access to a data directory: of a running or stopped server, of Zoetrope or Apache
+ * ZooKeeper, or a backup. A running server may append to its newest log at the same time; the last
+ * complete record then counts as the end.
  */
 import { epochOf, formatZxid, NO_ZXID, type Zxid } from "../../../spec/vocabulary.ts";
 import type { DiskArea } from "../../common/io/disk-io.ts";
@@ -31,7 +32,9 @@ import { Database } from "../../server/tree/database.ts";
 import { finished } from "./disk-calls.ts";
 import { DiskRefusal, Refusal } from "./refusal.ts";
 
-/** A record of a log. `entry` has the same bytes as in a PROPOSAL and is a view into a larger chunk. */
+/**
+ * A record of a log. `entry` has the same bytes as in a PROPOSAL and is a view into a larger chunk.
+ */
 export interface LoggedEntry {
   readonly zxid: Zxid;
   readonly entry: Buffer;
@@ -49,8 +52,8 @@ export interface TreeAt {
   /** The snapshot from which it was built; later txns came from the logs. */
   readonly snapshot: string;
   /**
-   * Whether ephemeral nodes may be missing, which a restore removes anyway. A snapshot without a digest may show a later
-   * closeSession whose list of nodes was too long for its txn.
+   * Whether ephemeral nodes may be missing, which a restore removes anyway. A snapshot without a
+   * digest may show a later closeSession whose list of nodes was too long for its txn.
    */
   readonly mayLackEphemerals: boolean;
   /** Messages for the operator: snapshots that could not be used, digests that differ. */
@@ -75,10 +78,14 @@ export class DataDirectory {
   }
 
   /**
-   * Passes the records of these logs to `visit` in order, until it returns false. @returns the end of each file that
+   * Passes the records of these logs to `visit` in order, until it returns false.
+   * @returns the end of each file that
    * was read completely
    */
-  async walk(logs: readonly LogFile[], visit: (logged: LoggedEntry) => boolean): Promise<readonly LogEnd[]> {
+  async walk(
+    logs: readonly LogFile[],
+    visit: (logged: LoggedEntry) => boolean,
+  ): Promise<readonly LogEnd[]> {
     const ends: LogEnd[] = [];
     for await (const batch of this.batches(logs, 0, (end) => ends.push(end))) {
       for (const logged of batch) if (!visit(logged)) return ends;
@@ -87,8 +94,8 @@ export class DataDirectory {
   }
 
   /**
-   * The records of these logs in order, in batches of about 1 MiB. `from`: offset of a record in the first log; 0 =
-   * after its header.
+   * The records of these logs in order, in batches of about 1 MiB. `from`: offset of a record in
+   * the first log; 0 = after its header.
    */
   async *batches(
     logs: readonly LogFile[],
@@ -99,8 +106,15 @@ export class DataDirectory {
       const log = new LogCursor(this.disk, file, file === logs[0] ? from : 0);
       while (await finished(log.read())) {
         const batch: LoggedEntry[] = [];
-        while (log.next())
-          batch.push({ zxid: log.zxid, entry: log.entry, file, offset: log.offset, previous: log.previous });
+        while (log.next()) {
+          batch.push({
+            zxid: log.zxid,
+            entry: log.entry,
+            file,
+            offset: log.offset,
+            previous: log.previous,
+          });
+        }
         yield batch;
       }
       ended(log.end);
@@ -121,9 +135,9 @@ export class DataDirectory {
   }
 
   /**
-   * The last txn up to a given time, by the leaders' clocks. The history up to there contains everything that was
-   * acknowledged by then, and nothing that was requested later. If a clock was set back, the history ends before the
-   * first txn with a later time.
+   * The last txn up to a given time, by the leaders' clocks. The history up to there contains
+   * everything that was acknowledged by then, and nothing that was requested later. If a clock was
+   * set back, the history ends before the first txn with a later time.
    */
   async lastZxidBy(timeMs: number): Promise<Zxid> {
     const logs = await this.logs();
@@ -149,8 +163,9 @@ export class DataDirectory {
     let next = NO_ZXID;
     await this.walk(logs.slice(from), ({ zxid, entry }) => {
       const ms = timeOfEntry(entry);
-      if (ms > timeMs) next = zxid;
-      else {
+      if (ms > timeMs) {
+        next = zxid;
+      } else {
         last = zxid;
         lastMs = ms;
       }
@@ -158,20 +173,26 @@ export class DataDirectory {
     });
     if (next !== NO_ZXID && !isGap(await this.snapshots(), last, next)) return last;
     throw new Refusal(
-      `The logs ${next === NO_ZXID ? "end" : "have a gap that begins"} at ${new Date(lastMs).toISOString()}, before ${moment}: ` +
+      `The logs ${next === NO_ZXID ? "end" : "have a gap that begins"} at ` +
+        `${new Date(lastMs).toISOString()}, before ${moment}: ` +
         "later writes, if there were any, are missing. " +
         `To use the existing data, omit the moment or give the last txn: ${formatZxid(last)}.`,
     );
   }
 
   /**
-   * The nodes of one snapshot as stored in the file. They may be from different moments while it was written.
+   * The nodes of one snapshot as stored in the file. They may be from different moments while it
+   * was written.
    * @throws Refusal if the snapshot is incomplete
    */
-  async treeIn(file: SnapshotFile): Promise<{ readonly database: Database; readonly showsUpTo: Zxid }> {
+  async treeIn(
+    file: SnapshotFile,
+  ): Promise<{ readonly database: Database; readonly showsUpTo: Zxid }> {
     const database = new Database({ extendedTypes: true });
     const verdict = await this.#load(file, database);
-    if (verdict.type !== "whole") throw new Refusal(`${file.name} is not a usable snapshot: ${verdict.reason}.`);
+    if (verdict.type !== "whole") {
+      throw new Refusal(`${file.name} is not a usable snapshot: ${verdict.reason}.`);
+    }
     database.lastProcessedZxid = file.zxid;
     return { database, showsUpTo: verdict.digest?.zxid ?? newestChange(database.tree) };
   }
@@ -183,7 +204,11 @@ export class DataDirectory {
   async treeAt(zxid: Zxid | null): Promise<TreeAt> {
     const last = await this.lastZxid();
     const limit = zxid ?? last;
-    if (limit > last) throw new Refusal(`The history here ends at ${formatZxid(last)}, before ${formatZxid(limit)}.`);
+    if (limit > last) {
+      throw new Refusal(
+        `The history here ends at ${formatZxid(last)}, before ${formatZxid(limit)}.`,
+      );
+    }
     const remarks: Report[] = [];
     const snapshots = await this.snapshots();
     const earlier = snapshots.filter((file) => file.zxid <= limit);
@@ -203,7 +228,9 @@ export class DataDirectory {
       await this.#replay(database, verdict, limit, unusable, (report) => ofReplay.push(report));
       if (zxid !== null && database.lastProcessedZxid < zxid) {
         const before = formatZxid(database.lastProcessedZxid);
-        throw new Refusal(`There is no txn ${formatZxid(zxid)} here; the last one before it is ${before}.`);
+        throw new Refusal(
+          `There is no txn ${formatZxid(zxid)} here; the last one before it is ${before}.`,
+        );
       }
       const shown = verdict.digest === null ? await this.#laterTxnIn(database.tree, limit) : null;
       if (shown !== null) {
@@ -212,21 +239,35 @@ export class DataDirectory {
       }
       remarks.push(...ofReplay, ...(await this.#doubtsAbout(limit)));
       const mayLackEphemerals = verdict.digest === null && limit < last;
-      return { database, zxid: database.lastProcessedZxid, snapshot: file.name, mayLackEphemerals, remarks };
+      return {
+        database,
+        zxid: database.lastProcessedZxid,
+        snapshot: file.name,
+        mayLackEphemerals,
+        remarks,
+      };
     }
     const oldest = snapshots.at(-1);
     const known = oldest === undefined ? "there is none" : `the oldest is ${oldest.name}`;
     const passed = remarks.map(({ message }) => ` ${message}`).join("");
-    throw new Refusal(`The tree at ${formatZxid(limit)} requires a complete earlier snapshot, and ${known}.${passed}`);
+    throw new Refusal(
+      `The tree at ${formatZxid(limit)} requires a complete earlier snapshot, ` +
+        `and ${known}.${passed}`,
+    );
   }
 
   list(area: DiskArea): Promise<readonly StoredFile[]> {
     return new Promise((resolve, reject) =>
-      this.disk.list(area, (failure, files) => (failure === null ? resolve(files) : reject(new DiskRefusal(failure)))),
+      this.disk.list(area, (failure, files) =>
+        failure === null ? resolve(files) : reject(new DiskRefusal(failure)),
+      ),
     );
   }
 
-  /** Passes the logged txns after `zxid` to `visit`, up to a gap or until it returns false. @returns the last one passed */
+  /**
+   * Passes the logged txns after `zxid` to `visit`, up to a gap or until it returns false.
+   * @returns the last one passed
+   */
   async #walkAfter(zxid: Zxid, visit: (logged: LoggedEntry) => boolean): Promise<Zxid> {
     const snapshots = await this.snapshots();
     let last = zxid;
@@ -240,8 +281,8 @@ export class DataDirectory {
   }
 
   /**
-   * A txn after `limit` whose effect the tree already has. A delete and a setACL leave no zxid in a node that the
-   * snapshot writes afterwards, so only the log tells of them.
+   * A txn after `limit` whose effect the tree already has. A delete and a setACL leave no zxid in a
+   * node that the snapshot writes afterwards, so only the log tells of them.
    */
   async #laterTxnIn(tree: DataTree, limit: Zxid): Promise<Zxid | null> {
     const created = new Set<string | null>();
@@ -249,11 +290,14 @@ export class DataDirectory {
       if (body.type === OpCode.multi) return body.txns.some(isShown);
       if ("parentCVersion" in body) created.add(body.path);
       const deletes = body.type === OpCode.delete || body.type === OpCode.deleteContainer;
-      const paths = "paths" in body ? body.paths : deletes || body.type === OpCode.setACL ? [body.path] : null;
+      const paths =
+        "paths" in body ? body.paths : deletes || body.type === OpCode.setACL ? [body.path] : null;
       return (paths ?? []).some((path) => {
         if (path === null || created.has(path)) return false;
         const node = tree.get(path);
-        return node === undefined || (body.type === OpCode.setACL && tree.aversion(node) >= body.version);
+        return (
+          node === undefined || (body.type === OpCode.setACL && tree.aversion(node) >= body.version)
+        );
       });
     };
     let shown = false;
@@ -269,12 +313,24 @@ export class DataDirectory {
     return shown ? last : null;
   }
 
-  /** A leader that sends a snapshot does not truncate the log, which may end with txns that the leader never had. */
+  /**
+   * A leader that sends a snapshot does not truncate the log, which may end with txns that the
+   * leader never had.
+   */
   async #doubtsAbout(zxid: Zxid): Promise<Report[]> {
     const last = await this.#walkAfter(zxid, (logged) => epochOf(logged.zxid) === epochOf(zxid));
     const received = (await this.snapshots()).findLast((file) => file.zxid > last);
-    if (epochOf(last) > epochOf(zxid) || received === undefined || epochOf(received.zxid) === epochOf(zxid)) return [];
-    const message = `The log breaks off at ${formatZxid(last)}, and ${received.name} of a later leader follows. The last txns up to there may never have been committed. Another server's log may tell.`;
+    if (
+      epochOf(last) > epochOf(zxid) ||
+      received === undefined ||
+      epochOf(received.zxid) === epochOf(zxid)
+    ) {
+      return [];
+    }
+    const message =
+      `The log breaks off at ${formatZxid(last)}, and ${received.name} of a later leader ` +
+      "follows. The last txns up to there may never have been committed. " +
+      "Another server's log may tell.";
     return [{ level: "warn", message, data: { code: "MAYBE_UNCOMMITTED" } }];
   }
 
@@ -300,10 +356,14 @@ export class DataDirectory {
 }
 
 /**
- * A snapshot is written while txns are applied. If it contains txns after the limit, it cannot be used, because they
- * cannot be removed from it.
+ * A snapshot is written while txns are applied. If it contains txns after the limit, it cannot be
+ * used, because they cannot be removed from it.
  */
-function beyond({ digest }: { digest: { zxid: Zxid } | null }, database: Database, limit: Zxid): string | null {
+function beyond(
+  { digest }: { digest: { zxid: Zxid } | null },
+  database: Database,
+  limit: Zxid,
+): string | null {
   const upTo = digest?.zxid ?? newestChange(database.tree);
   return upTo > limit ? `it shows txns up to ${formatZxid(upTo)}` : null;
 }

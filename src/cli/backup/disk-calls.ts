@@ -1,4 +1,7 @@
-/** Promise versions of storage's file operations, for tools that run sequentially. They reject with a Refusal. */
+/**
+ * Promise versions of storage's file operations, for tools that run sequentially. They reject with
+ * a Refusal.
+ */
 import type { DiskArea } from "../../common/io/disk-io.ts";
 import type { DiskClient } from "../../server/persistence/disk-client.ts";
 import { DamageError, type Job, run } from "../../server/persistence/job.ts";
@@ -11,21 +14,31 @@ export function finished<T>(job: Job<T>): Promise<T> {
     run(job, resolve, (error) => {
       const { message, advice = "" } = error.failure;
       reject(
-        error instanceof DamageError ? new Refusal(`${message} ${advice}`.trim()) : new DiskRefusal(error.failure),
+        error instanceof DamageError
+          ? new Refusal(`${message} ${advice}`.trim())
+          : new DiskRefusal(error.failure),
       );
     }),
   );
 }
 
 /** For operations without a result. */
-export function done(call: (done: (failure: StorageFailure | null) => void) => void): Promise<void> {
+export function done(
+  call: (done: (failure: StorageFailure | null) => void) => void,
+): Promise<void> {
   return new Promise((resolve, reject) =>
     call((failure) => (failure === null ? resolve() : reject(new DiskRefusal(failure)))),
   );
 }
 
 /** Returns fewer bytes than requested only at the end of the file. */
-export function read(disk: DiskClient, area: DiskArea, file: string, offset: number, length: number): Promise<Buffer> {
+export function read(
+  disk: DiskClient,
+  area: DiskArea,
+  file: string,
+  offset: number,
+  length: number,
+): Promise<Buffer> {
   return new Promise((resolve, reject) =>
     disk.read(area, file, offset, length, (failure, bytes) =>
       failure === null ? resolve(bytes) : reject(new DiskRefusal(failure)),
@@ -33,7 +46,13 @@ export function read(disk: DiskClient, area: DiskArea, file: string, offset: num
   );
 }
 
-export function write(disk: DiskClient, area: DiskArea, file: string, offset: number, bytes: Buffer): Promise<void> {
+export function write(
+  disk: DiskClient,
+  area: DiskArea,
+  file: string,
+  offset: number,
+  bytes: Buffer,
+): Promise<void> {
   return done((written) => disk.write(area, file, offset, [bytes], { sync: true }, written));
 }
 

@@ -8,7 +8,9 @@ import { carryOut, compareWithLive } from "./live-restore.ts";
 const READ_ONLY = [{ perms: 1, scheme: "world", id: "anyone" }];
 
 test("a subtree is restored into a running ensemble, with ACLs, containers and sequence counters", async () => {
-  await using ensemble = await TestEnsemble.start({ tree: { "/app": "1", "/app/a": "a", "/other": "o" } });
+  await using ensemble = await TestEnsemble.start({
+    tree: { "/app": "1", "/app/a": "a", "/other": "o" },
+  });
   await using zk = connect(ensemble.connectString);
   await zk.create("/app/jobs");
   for (let i = 0; i < 5; i++) await zk.create("/app/jobs/job-", null, { sequential: true });
@@ -19,7 +21,12 @@ test("a subtree is restored into a running ensemble, with ACLs, containers and s
   const { czxid } = (await zk.create2("/marker")).stat;
   const disk = ensemble.snapshot().disks[0]!;
 
-  await zk.multi(["0", "2", "3", "4"].map((number) => ({ type: "delete", path: `/app/jobs/job-000000000${number}` })));
+  await zk.multi(
+    ["0", "2", "3", "4"].map((number) => ({
+      type: "delete",
+      path: `/app/jobs/job-000000000${number}`,
+    })),
+  );
   await zk.delete("/app/jobs");
   await zk.delete("/app/box");
   await zk.setData("/app/a", "b");
@@ -38,7 +45,11 @@ test("a subtree is restored into a running ensemble, with ACLs, containers and s
     "/app/jobs/job-0000000004",
   ]);
   expect(changes.dataSet.map((node) => tree.path(node))).toEqual(["/app/a"]);
-  expect(changes).toMatchObject({ aclSet: [], deleted: ["/app/new/child", "/app/new"], ephemerals: 1 });
+  expect(changes).toMatchObject({
+    aclSet: [],
+    deleted: ["/app/new/child", "/app/new"],
+    ephemerals: 1,
+  });
   await carryOut(changes, tree, zk);
 
   expect(await compareWithLive(tree, "/app", zk)).toEqual({
@@ -49,7 +60,9 @@ test("a subtree is restored into a running ensemble, with ACLs, containers and s
     counters: [],
     ephemerals: 1,
   });
-  expect(await zk.create("/app/jobs/job-", null, { sequential: true })).toBe("/app/jobs/job-0000000005");
+  expect(await zk.create("/app/jobs/job-", null, { sequential: true })).toBe(
+    "/app/jobs/job-0000000005",
+  );
   expect((await zk.getData("/app/a")).data?.toString()).toBe("a");
   expect((await zk.getData("/other")).data?.toString()).toBe("p");
 });
@@ -62,7 +75,7 @@ test("if ACLs deny a restore, the message names the node", async () => {
   await zk.setData("/a", "2");
   await zk.setAcl("/a", READ_ONLY);
   const { tree } = (await lookInto(disk).treeAt(mzxid)).database;
-  await expect(compareWithLive(tree, "/a", zk).then((changes) => carryOut(changes, tree, zk))).rejects.toThrow(
-    "This client has no permission for",
-  );
+  await expect(
+    compareWithLive(tree, "/a", zk).then((changes) => carryOut(changes, tree, zk)),
+  ).rejects.toThrow("This client has no permission for");
 });

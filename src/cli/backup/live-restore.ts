@@ -1,7 +1,8 @@
 /**
- * Restores nodes from an earlier state in a running ensemble through the client protocol: data, ACLs, containers, TTLs,
- * and the counters for sequential nodes. Versions, zxids and times cannot be set by a client and start anew. Ephemeral
- * nodes belong to sessions and are not changed on either side.
+ * Restores nodes from an earlier state in a running ensemble through the client protocol: data,
+ * ACLs, containers, TTLs, and the counters for sequential nodes. Versions, zxids and times cannot
+ * be set by a client and start anew. Ephemeral nodes belong to sessions and are not changed on
+ * either side.
  *
  * The first step compares both trees, so an interrupted restore can simply be repeated.
  */
@@ -32,7 +33,10 @@ export interface Changes {
   readonly aclSet: readonly Znode[];
   /** Paths that are missing in the earlier tree, children before their parents. */
   readonly deleted: readonly string[];
-  /** Nodes whose counter for sequential children must be increased, with the number of children to create for that. */
+  /**
+   * Nodes whose counter for sequential children must be increased, with the number of children to
+   * create for that.
+   */
   readonly counters: readonly { readonly path: string; readonly missing: number }[];
   /** Number of ephemeral nodes in the earlier tree. */
   readonly ephemerals: number;
@@ -48,9 +52,14 @@ interface LiveNode {
 }
 
 /**
- * Determines the changes that restore `top` and everything below it to the state in the tree, without executing them.
+ * Determines the changes that restore `top` and everything below it to the state in the tree,
+ * without executing them.
  */
-export async function compareWithLive(tree: DataTree, top: string, zk: ZooKeeper): Promise<Changes> {
+export async function compareWithLive(
+  tree: DataTree,
+  top: string,
+  zk: ZooKeeper,
+): Promise<Changes> {
   const start = tree.get(top);
   if (start === undefined) throw new Refusal(`There was no node ${top} at that moment.`);
   const created: Znode[] = [];
@@ -76,11 +85,17 @@ export async function compareWithLive(tree: DataTree, top: string, zk: ZooKeeper
         ephemerals++;
       } else if (live === null) {
         for (const below of nodesBelow(tree, node)) {
-          if (tree.ephemeralKind(below) === "ephemeral") ephemerals++;
-          else created.push(below);
+          if (tree.ephemeralKind(below) === "ephemeral") {
+            ephemerals++;
+          } else {
+            created.push(below);
+          }
         }
       } else if (live.isEphemeral) {
-        throw new Refusal(`${path} is an ephemeral node of a running session, but was not ephemeral at that moment.`);
+        throw new Refusal(
+          `${path} is an ephemeral node of a running session, ` +
+            "but was not ephemeral at that moment.",
+        );
       } else {
         if (!isSameData(live.data, tree.data(node))) dataSet.push(node);
         if (!isSameAcl(live.acl, tree.acl(node))) aclSet.push(node);
@@ -91,7 +106,9 @@ export async function compareWithLive(tree: DataTree, top: string, zk: ZooKeeper
           if (isOurs(child)) waiting.push(child);
         });
         const surplus = live.children.filter((name) => !names.has(name));
-        for (const name of surplus) deleted.push(...(await livePathsBelow(zk, childOf(path, name))));
+        for (const name of surplus) {
+          deleted.push(...(await livePathsBelow(zk, childOf(path, name))));
+        }
       }
     }
   }
@@ -105,7 +122,14 @@ export async function compareWithLive(tree: DataTree, top: string, zk: ZooKeeper
     const path = tree.path(node);
     return { path, missing: tree.cversion(node) - counter - (createdBelow.get(path) ?? 0) };
   });
-  return { created, dataSet, aclSet, deleted, counters: counters.filter(({ missing }) => missing > 0), ephemerals };
+  return {
+    created,
+    dataSet,
+    aclSet,
+    deleted,
+    counters: counters.filter(({ missing }) => missing > 0),
+    ephemerals,
+  };
 }
 
 export async function carryOut(changes: Changes, tree: DataTree, zk: ZooKeeper): Promise<void> {
@@ -176,7 +200,10 @@ async function look(zk: ZooKeeper, path: string): Promise<LiveNode | null> {
   }
 }
 
-/** Children before their parents; without ephemeral nodes and, therefore, without the ancestors of such nodes. */
+/**
+ * Children before their parents; without ephemeral nodes and, therefore, without the ancestors of
+ * such nodes.
+ */
 async function livePathsBelow(zk: ZooKeeper, path: string): Promise<readonly string[]> {
   if (isWithin(path, "/zookeeper")) return [];
   const { children, stat } = await allowed(zk.getChildren2(path));
@@ -193,7 +220,8 @@ async function allowed<T>(answer: Promise<T>): Promise<T> {
     if (!(error instanceof NoAuth)) throw error;
     const where = error.path === null ? "some of these nodes" : error.path;
     throw new Refusal(
-      `This client has no permission for ${where}: log in with full permissions, for example as the super user.`,
+      `This client has no permission for ${where}: ` +
+        "log in with full permissions, for example as the super user.",
     );
   }
 }
@@ -201,8 +229,9 @@ async function allowed<T>(answer: Promise<T>): Promise<T> {
 function ancestorsOf(tree: DataTree, node: Znode): Znode[] {
   const path = tree.path(node);
   const ancestors: Znode[] = [];
-  for (let above = parentOf(path); above !== "/" && path !== "/"; above = parentOf(above))
+  for (let above = parentOf(path); above !== "/" && path !== "/"; above = parentOf(above)) {
     ancestors.unshift(tree.get(above)!);
+  }
   return ancestors;
 }
 

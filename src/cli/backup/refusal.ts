@@ -1,8 +1,8 @@
 import type { StorageFailure } from "../../server/persistence/storage-facts.ts";
 
 /**
- * An operation is not possible with these files. `message` is a full sentence for the operator, with a solution if
- * there is one.
+ * An operation is not possible with these files. `message` is a full sentence for the operator,
+ * with a solution if there is one.
  */
 export class Refusal extends Error {
   override readonly name: string = "Refusal";

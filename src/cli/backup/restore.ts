@@ -1,7 +1,7 @@
 /**
- * Creates the data directory of a new ensemble from an earlier state of the tree: one snapshot and the epoch files. The
- * state becomes the initial history of an epoch after all those in the backup, so the same backup can be continued; it
- * then contains both histories in sequence.
+ * Creates the data directory of a new ensemble from an earlier state of the tree: one snapshot and
+ * the epoch files. The state becomes the initial history of an epoch after all those in the backup,
+ * so the same backup can be continued; it then contains both histories in sequence.
  */
 import type { Zxid } from "../../../spec/vocabulary.ts";
 import type { Environment } from "../../common/io/environment.ts";
@@ -34,18 +34,23 @@ export async function writeNewDirectory({
   environment,
 }: RestoreOptions): Promise<void> {
   const [file] = [...(await target.logs()), ...(await target.snapshots())];
-  if (file !== undefined) throw new Refusal(`The target directory is not empty: it contains ${file.name}.`);
+  if (file !== undefined) {
+    throw new Refusal(`The target directory is not empty: it contains ${file.name}.`);
+  }
   keepOnly(database, subtree);
   await finished(beginHistory({ disk: target.disk, database, zxid, environment }));
 }
 
 function keepOnly({ tree, edits }: Database, subtree: string): void {
   if (subtree === "/") return;
-  if (tree.get(subtree) === undefined) throw new Refusal(`There was no node ${subtree} at that moment.`);
+  if (tree.get(subtree) === undefined) {
+    throw new Refusal(`There was no node ${subtree} at that moment.`);
+  }
   const paths = [...nodesBelow(tree, tree.root)].map((node) => tree.path(node));
   // Children before their parents.
   for (const path of paths.reverse()) {
-    const stays = isWithin(path, subtree) || isWithin(subtree, path) || isWithin(path, "/zookeeper");
+    const stays =
+      isWithin(path, subtree) || isWithin(subtree, path) || isWithin(path, "/zookeeper");
     // With zxid 0, the deletion leaves no trace in the parent.
     if (!stays) edits.delete(path, 0);
   }

@@ -1,4 +1,7 @@
-/** Removes the end of a history and keeps a copy of it, as a data directory that the commands can read. */
+/**
+ * Removes the end of a history and keeps a copy of it, as a data directory that the commands can
+ * read.
+ */
 import type { Zxid } from "../../../spec/vocabulary.ts";
 import { logsFrom } from "../../server/persistence/file-names.ts";
 import { cutLogAfter, removeSnapshotsAfter } from "../../server/persistence/log/log-cut.ts";
@@ -20,7 +23,9 @@ export async function setAsideAfter(
   const logs = logsFrom(await directory.logs(), (zxid + 1) as Zxid);
   const snapshots = (await directory.snapshots()).filter((file) => file.zxid > zxid);
   for (const { name } of logs) await copyFile({ from: disk, to: aside.disk, area: "log", name });
-  for (const { name } of snapshots) await copyFile({ from: disk, to: aside.disk, area: "snap", name });
+  for (const { name } of snapshots) {
+    await copyFile({ from: disk, to: aside.disk, area: "snap", name });
+  }
   await finished(removeSnapshotsAfter(disk, zxid));
   await finished(cutLogAfter(disk, zxid));
   return [...logs, ...snapshots].map(({ name }) => name);

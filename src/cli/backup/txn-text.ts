@@ -42,23 +42,44 @@ function changeOf(body: TxnBody): readonly NodeChange[] {
     case OpCode.create2: {
       const kind = body.ephemeral ? "ephemeral, " : "";
       return [
-        { action: "created", path: body.path, details: `${kind}${dataText(body.data)}`, isEphemeral: body.ephemeral },
+        {
+          action: "created",
+          path: body.path,
+          details: `${kind}${dataText(body.data)}`,
+          isEphemeral: body.ephemeral,
+        },
       ];
     }
     case OpCode.createContainer:
       return [{ action: "created", path: body.path, details: `container, ${dataText(body.data)}` }];
     case OpCode.createTTL:
-      return [{ action: "created", path: body.path, details: `TTL ${body.ttl} ms, ${dataText(body.data)}` }];
+      return [
+        {
+          action: "created",
+          path: body.path,
+          details: `TTL ${body.ttl} ms, ${dataText(body.data)}`,
+        },
+      ];
     case OpCode.delete:
     case OpCode.deleteContainer:
       return [{ action: "deleted", path: body.path, details: "" }];
     case OpCode.setData:
     case OpCode.reconfig:
-      return [{ action: "changed", path: body.path, details: `version ${body.version}, ${dataText(body.data)}` }];
+      return [
+        {
+          action: "changed",
+          path: body.path,
+          details: `version ${body.version}, ${dataText(body.data)}`,
+        },
+      ];
     case OpCode.setACL:
       return [{ action: "ACL set", path: body.path, details: aclText(body.acl) }];
     case OpCode.closeSession:
-      return (body.paths ?? []).map((path) => ({ action: "deleted", path, details: "its session ended" }));
+      return (body.paths ?? []).map((path) => ({
+        action: "deleted",
+        path,
+        details: "its session ended",
+      }));
     default:
       return [];
   }
@@ -68,7 +89,10 @@ export function dataText(data: Buffer | null): string {
   if (data === null) return "no data";
   const text = data.toString("utf8", 0, MAX_SHOWN_BYTES);
   const isText = data.length > 0 && !/[\p{Cc}\ufffd]/u.test(text);
-  return `${data.length} bytes${isText ? ` ${JSON.stringify(text)}${data.length > MAX_SHOWN_BYTES ? "…" : ""}` : ""}`;
+  return (
+    `${data.length} ` +
+    `bytes${isText ? ` ${JSON.stringify(text)}${data.length > MAX_SHOWN_BYTES ? "…" : ""}` : ""}`
+  );
 }
 
 /** The format of zkCli: `world:anyone:cdrwa`. */
@@ -81,8 +105,8 @@ function permsText(perms: number): string {
 }
 
 /**
- * Follows one node through successive txns. The end of a session deletes its ephemeral nodes, whether the txn lists
- * them or not.
+ * Follows one node through successive txns. The end of a session deletes its ephemeral nodes,
+ * whether the txn lists them or not.
  */
 export class NodeStory {
   readonly #path: string;
@@ -97,7 +121,9 @@ export class NodeStory {
     const own = changesOf(txn).filter(({ path }) => path === this.#path);
     const isOwners = txn.type === OpCode.closeSession && txn.sessionId === this.#owner;
     const all: readonly NodeChange[] =
-      isOwners && own.length === 0 ? [{ action: "deleted", path: this.#path, details: "its session ended" }] : own;
+      isOwners && own.length === 0
+        ? [{ action: "deleted", path: this.#path, details: "its session ended" }]
+        : own;
     for (const { action, isEphemeral } of all) {
       if (action === "created") this.#owner = isEphemeral === true ? txn.sessionId : null;
       if (action === "deleted") this.#owner = null;

@@ -18,18 +18,24 @@ export const bitnami: Image = {
     const hasTls = isOn("ZOO_TLS_CLIENT_ENABLE");
     const hasQuorumTls = isOn("ZOO_TLS_QUORUM_ENABLE");
     const admitsAll = isOn("ALLOW_ANONYMOUS_LOGIN");
-    if (!hasLogins && !admitsAll)
+    if (!hasLogins && !admitsAll) {
       throw refusal("Set ZOO_ENABLE_AUTH=yes, or ALLOW_ANONYMOUS_LOGIN=yes to let everybody in.");
+    }
     const port = get("ZOO_PORT_NUMBER") ?? "2181";
     const servers = list("ZOO_SERVERS").map((server, at) => {
-      const [, address, id = at + 1] = /^(\S+:\d+:\d+(?::observer|:participant)?)(?:::(\d+))?$/.exec(server) ?? [];
-      if (address === undefined)
+      const [, address, id = at + 1] =
+        /^(\S+:\d+:\d+(?::observer|:participant)?)(?:::(\d+))?$/.exec(server) ?? [];
+      if (address === undefined) {
         throw refusal(`ZOO_SERVERS has "${server}"; expected host:2888:3888[:observer][::id].`);
+      }
       return [`server.${id}`, `${address};${port}`] as const;
     });
     const when = (isSet: boolean, settings: Setup["settings"]) => (isSet ? settings : []);
     const tls = (key: string, prefix: string): Setup["settings"] => [
-      [`${key}.clientAuth`, get(key === "ssl" ? "ZOO_TLS_CLIENT_AUTH" : "ZOO_TLS_QUORUM_CLIENT_AUTH")],
+      [
+        `${key}.clientAuth`,
+        get(key === "ssl" ? "ZOO_TLS_CLIENT_AUTH" : "ZOO_TLS_QUORUM_CLIENT_AUTH"),
+      ],
       ...["keyStore", "trustStore"].flatMap((store): Setup["settings"] => [
         [`${key}.${store}.location`, get(`${prefix}_${store.toUpperCase()}_FILE`)],
         [`${key}.${store}.password`, get(`${prefix}_${store.toUpperCase()}_PASSWORD`)],
@@ -39,15 +45,20 @@ export const bitnami: Image = {
     const usersOf = (prefix: string, isNeeded: boolean) => {
       const names = list(`${prefix}_USERS`);
       const passwords = list(`${prefix}_PASSWORDS`);
-      if (isNeeded && (names.length === 0 || names.length !== passwords.length))
+      if (isNeeded && (names.length === 0 || names.length !== passwords.length)) {
         throw refusal(
-          `${prefix}_USERS must name users, and ${prefix}_PASSWORDS must have a password for each of them.`,
+          `${prefix}_USERS must name users, ` +
+            `and ${prefix}_PASSWORDS must have a password for each of them.`,
         );
+      }
       return new Map(names.map((name, at) => [name, passwords[at]!]));
     };
     const users = usersOf("ZOO_SERVER", hasLogins);
     const servesPeers = usersOf("ZOO_QUORUM_SERVER", hasQuorumLogins);
-    const loginOf = (prefix: string) => ({ username: get(`${prefix}_USER`), password: get(`${prefix}_PASSWORD`) });
+    const loginOf = (prefix: string) => ({
+      username: get(`${prefix}_USER`),
+      password: get(`${prefix}_PASSWORD`),
+    });
     const client = loginOf("ZOO_CLIENT");
     const learner = loginOf("ZOO_QUORUM_LEARNER");
     const listed = (some: typeof users) =>
@@ -84,18 +95,30 @@ export const bitnami: Image = {
         ["peerType", get("ZOO_PEER_TYPE")],
         ...when(servers.length > 1, servers),
         ...when(isOn("ZOO_ENABLE_PROMETHEUS_METRICS"), [
-          ["metricsProvider.className", "org.apache.zookeeper.metrics.prometheus.PrometheusMetricsProvider"],
+          [
+            "metricsProvider.className",
+            "org.apache.zookeeper.metrics.prometheus.PrometheusMetricsProvider",
+          ],
           ["metricsProvider.httpPort", get("ZOO_PROMETHEUS_METRICS_PORT_NUMBER")],
         ]),
         ...when(
           hasQuorumLogins,
-          ["enableSasl", "learnerRequireSasl", "serverRequireSasl"].map((key) => [`quorum.auth.${key}`, "true"]),
+          ["enableSasl", "learnerRequireSasl", "serverRequireSasl"].map((key) => [
+            `quorum.auth.${key}`,
+            "true",
+          ]),
         ),
-        ...when(hasTls, [["secureClientPort", get("ZOO_TLS_PORT_NUMBER") ?? "3181"], ...tls("ssl", "ZOO_TLS_CLIENT")]),
+        ...when(hasTls, [
+          ["secureClientPort", get("ZOO_TLS_PORT_NUMBER") ?? "3181"],
+          ...tls("ssl", "ZOO_TLS_CLIENT"),
+        ]),
         ...when(hasQuorumTls, [["sslQuorum", "true"], ...tls("ssl.quorum", "ZOO_TLS_QUORUM")]),
         ...variables
           .names(/^ZOO_CFG_(?!EXTRA$)/)
-          .map((name) => [name.slice("ZOO_CFG_".length).replaceAll("_", "."), variables.get(name)] as const),
+          .map(
+            (name) =>
+              [name.slice("ZOO_CFG_".length).replaceAll("_", "."), variables.get(name)] as const,
+          ),
       ],
       flags: [
         get("JVMFLAGS") ?? "",
@@ -103,14 +126,20 @@ export const bitnami: Image = {
       ],
       ...(jaas === "" ? {} : { jaas }),
       ...(hasLogins ? { owners: users } : {}),
-      environment: { ZK_SERVER_HEAP: get("ZOO_HEAP_SIZE"), ZOETROPE_LOG_LEVEL: logLevelOf(get("ZOO_LOG_LEVEL")) },
+      environment: {
+        ZK_SERVER_HEAP: get("ZOO_HEAP_SIZE"),
+        ZOETROPE_LOG_LEVEL: logLevelOf(get("ZOO_LOG_LEVEL")),
+      },
       demands: {
         ZOO_SERVERS: ({ standalone }) => !standalone || servers.length < 2,
         ZOO_ENABLE_AUTH: ({ saslUsers, kerberos, enforcedAuthSchemes }) =>
-          !hasLogins || ((saslUsers ?? kerberos) !== null && (admitsAll || enforcedAuthSchemes.length > 0)),
+          !hasLogins ||
+          ((saslUsers ?? kerberos) !== null && (admitsAll || enforcedAuthSchemes.length > 0)),
         ZOO_ENABLE_QUORUM_AUTH: ({ quorumAuth }) => !hasQuorumLogins || quorumAuth !== null,
-        ZOO_TLS_CLIENT_ENABLE: (config) => !hasTls || config.secureClientPort !== null || config.clientPortUnification,
-        ZOO_TLS_QUORUM_ENABLE: (config) => !hasQuorumTls || config.sslQuorum || config.portUnification,
+        ZOO_TLS_CLIENT_ENABLE: (config) =>
+          !hasTls || config.secureClientPort !== null || config.clientPortUnification,
+        ZOO_TLS_QUORUM_ENABLE: (config) =>
+          !hasQuorumTls || config.sslQuorum || config.portUnification,
       },
     };
   },
@@ -125,7 +154,9 @@ function readerOf(variables: Variables) {
   };
   const isOn = (name: string, byDefault = false): boolean => {
     const value = get(name)?.toLowerCase() ?? `${byDefault}`;
-    if (!/^(yes|true|1|no|false|0)$/.test(value)) throw refusal(`${name}=${value} is wrong; expected yes or no.`);
+    if (!/^(yes|true|1|no|false|0)$/.test(value)) {
+      throw refusal(`${name}=${value} is wrong; expected yes or no.`);
+    }
     return /^(yes|true|1)$/.test(value);
   };
   return {

@@ -11,7 +11,9 @@ const LOG_DIR = "/var/lib/zookeeper/log";
 
 const squeezed = (name: string): string => name.replace(/[._]/g, "").toLowerCase();
 
-/** A variable names its key in capitals, with underscores anywhere. The place of the data is fixed. */
+/**
+ * A variable names its key in capitals, with underscores anywhere. The place of the data is fixed.
+ */
 const KEYS = new Map([
   ...[
     ...KEY_NAMES.filter((key) => !/^data(Log)?Dir$/.test(key)),
@@ -38,27 +40,33 @@ export const confluent: Image = {
 
   setUp(variables) {
     const get = (name: string) => variables.get(PREFIX + name);
-    if ((get("CLIENT_PORT") ?? get("SECURE_CLIENT_PORT")) === undefined)
+    if ((get("CLIENT_PORT") ?? get("SECURE_CLIENT_PORT")) === undefined) {
       throw refusal("Set ZOOKEEPER_CLIENT_PORT or ZOOKEEPER_SECURE_CLIENT_PORT.");
+    }
     const numbered = (name: string, key: string) =>
       (get(name)?.split(";") ?? []).flatMap((value, at) =>
         value.trim() === "" ? [] : [[`${key}.${at + 1}`, value.trim()] as const],
       );
     const servers = numbered("SERVERS", "server");
     const myid = get("SERVER_ID");
-    if (servers.length > 0 && myid === undefined)
+    if (servers.length > 0 && myid === undefined) {
       throw refusal("Set ZOOKEEPER_SERVER_ID, because ZOOKEEPER_SERVERS is set.");
+    }
     const named = variables.names(/^ZOOKEEPER_/).flatMap((name) => {
       const rest = name.slice(PREFIX.length);
       const provider = /^AUTH_?PROVIDER_(\w+)$/.exec(rest)?.[1];
-      const key = provider === undefined ? KEYS.get(squeezed(rest)) : `authProvider.${provider.toLowerCase()}`;
+      const key =
+        provider === undefined
+          ? KEYS.get(squeezed(rest))
+          : `authProvider.${provider.toLowerCase()}`;
       return key === undefined ? [] : [[key, variables.get(name)] as const];
     });
     // These are frequent, and mean nothing to a server.
     for (const name of ["SASL_ENABLED", "SASL_CLIENT", "PEER_PORT"]) get(name);
     const added = readIfThere(TEMPLATE) ?? "";
-    if (/\{[{%]/.test(added))
+    if (/\{[{%]/.test(added)) {
       throw refusal(`${TEMPLATE} may only have lines to add to the settings, and no placeholders.`);
+    }
     return {
       myid,
       settings: [
@@ -72,7 +80,9 @@ export const confluent: Image = {
         ...numbered("WEIGHTS", "weight"),
         ...parseProperties(added).map(({ key, value }) => [key, value] as const),
       ],
-      flags: variables.names(/^(KAFKA_(\w+_)?OPTS|EXTRA_ARGS)$/).map((name) => variables.get(name) ?? ""),
+      flags: variables
+        .names(/^(KAFKA_(\w+_)?OPTS|EXTRA_ARGS)$/)
+        .map((name) => variables.get(name) ?? ""),
       environment: { ZOETROPE_LOG_LEVEL: logLevelOf(get("LOG4J_ROOT_LOGLEVEL")) },
       demands: { ZOOKEEPER_SERVERS: ({ standalone }) => !standalone || servers.length < 2 },
     };

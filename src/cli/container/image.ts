@@ -39,19 +39,28 @@ export interface Setup {
 
 export const refusal = (sentence: string): StartError => new StartError("BAD_VARIABLE", sentence);
 
-/** Kubernetes sets these for each service, so also for those named `zookeeper` or `zookeeper-client`. */
+/**
+ * Kubernetes sets these for each service, so also for those named `zookeeper` or
+ * `zookeeper-client`.
+ */
 function isServiceLink(name: string, value: string): boolean {
   return /_SERVICE_(HOST|PORT)|_PORT_\d+_(TCP|UDP)/.test(name) || /^(tcp|udp):\/\//.test(value);
 }
 
-/** The container's environment. It remembers what was asked for, so that the rest can be reported. */
+/**
+ * The container's environment. It remembers what was asked for, so that the rest can be reported.
+ */
 export class Variables {
   readonly #values: ReadonlyMap<string, string>;
   readonly #asked = new Set<string>();
 
   constructor(environment: Readonly<Record<string, string | undefined>>) {
-    const entries = Object.entries(environment).map(([name, value = ""]) => [name, value.trim()] as const);
-    this.#values = new Map(entries.filter(([name, value]) => value !== "" && !isServiceLink(name, value)));
+    const entries = Object.entries(environment).map(
+      ([name, value = ""]) => [name, value.trim()] as const,
+    );
+    this.#values = new Map(
+      entries.filter(([name, value]) => value !== "" && !isServiceLink(name, value)),
+    );
   }
 
   /** undefined if it is empty. */
@@ -71,7 +80,9 @@ export class Variables {
 
   /** The variables for ZooKeeper that nobody has asked for. */
   get unused(): string[] {
-    return this.names(/^(ZOO_|ZOOKEEPER_|KAFKA_|EXTRA_ARGS$)/).filter((name) => !this.#asked.has(name));
+    return this.names(/^(ZOO_|ZOOKEEPER_|KAFKA_|EXTRA_ARGS$)/).filter(
+      (name) => !this.#asked.has(name),
+    );
   }
 }
 

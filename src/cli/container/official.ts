@@ -5,7 +5,8 @@ import { type Image, refusal } from "./image.ts";
 export const official = (environment: NodeJS.ProcessEnv): Image => ({
   name: "official",
   configFile: resolve(
-    [environment["ZOOCFGDIR"], environment["ZOO_CONF_DIR"]].find((it) => it && it !== "/conf") ?? "/conf",
+    [environment["ZOOCFGDIR"], environment["ZOO_CONF_DIR"]].find((it) => it && it !== "/conf") ??
+      "/conf",
     environment["ZOOCFG"] || "zoo.cfg",
   ),
   overwrites: false,
@@ -17,18 +18,22 @@ export const official = (environment: NodeJS.ProcessEnv): Image => ({
     const linesOf = (name: string) =>
       (get(name)?.split(/\s+/) ?? []).map((line) => {
         const [, key, value] = /^([^=]+)=(.*)$/.exec(line) ?? [];
-        if (key === undefined) throw refusal(`ZOO_${name} must consist of words like key=value, separated by blanks.`);
+        if (key === undefined) {
+          throw refusal(`ZOO_${name} must consist of words like key=value, separated by blanks.`);
+        }
         return [key, value] as const;
       });
     const servers = linesOf("SERVERS");
     const extra = linesOf("CFG_EXTRA");
-    if (servers.length > 0 && !servers.some(([key]) => key.startsWith("server.")))
+    if (servers.length > 0 && !servers.some(([key]) => key.startsWith("server."))) {
       throw refusal("ZOO_SERVERS must have words like server.1=zoo1:2888:3888;2181.");
+    }
     const myid = get("MY_ID") ?? "1";
     const port = get("PORT");
     // Files for ZooKeeper 3.4 name no client port, because its image did.
     const hasPort = [...servers, ...extra].some(
-      ([key, value]) => /^(secureC|c)lientPort$/.test(key) || (key.startsWith("server.") && value?.includes(";")),
+      ([key, value]) =>
+        /^(secureC|c)lientPort$/.test(key) || (key.startsWith("server.") && value?.includes(";")),
     );
     for (const name of ["CONF_DIR", "DATA_DIR"]) get(name);
     return {
@@ -45,12 +50,15 @@ export const official = (environment: NodeJS.ProcessEnv): Image => ({
         ["standaloneEnabled", get("STANDALONE_ENABLED")],
         ["admin.enableServer", get("ADMINSERVER_ENABLED")],
         ["4lw.commands.whitelist", get("4LW_COMMANDS_WHITELIST")],
-        ...(servers.length > 0 ? servers : [["server.1", `localhost:2888:3888;${port ?? 2181}`] as const]),
+        ...(servers.length > 0
+          ? servers
+          : [["server.1", `localhost:2888:3888;${port ?? 2181}`] as const]),
         ["clientPort", hasPort || servers.length === 0 ? undefined : (port ?? "2181")],
         ...extra,
       ],
       demands: {
-        ZOO_SERVERS: ({ standalone }) => !standalone || servers.filter(([key]) => key.startsWith("server.")).length < 2,
+        ZOO_SERVERS: ({ standalone }) =>
+          !standalone || servers.filter(([key]) => key.startsWith("server.")).length < 2,
       },
     };
   },

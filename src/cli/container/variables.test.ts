@@ -12,14 +12,25 @@ function settingsOf(image: Image, environment: Record<string, string>) {
 }
 
 test("the official image adds the words of ZOO_CFG_EXTRA", () => {
-  const environment = { ZOO_CFG_EXTRA: "snapCount=5000 tickTime=50", ZOO_ADMINSERVER_ENABLED: "false" };
+  const environment = {
+    ZOO_CFG_EXTRA: "snapCount=5000 tickTime=50",
+    ZOO_ADMINSERVER_ENABLED: "false",
+  };
   const expected = { snapCount: "5000", tickTime: "50", "admin.enableServer": "false" };
   expect(settingsOf(official({}), environment)).toMatchObject(expected);
 });
 
 test("Bitnami's image sets its ports, and any key with ZOO_CFG_", () => {
   const ports = { ZOO_PORT_NUMBER: "2182", ZOO_ADMIN_SERVER_PORT_NUMBER: "8081" };
-  const environment = { ...ports, ALLOW_ANONYMOUS_LOGIN: "yes", ZOO_CFG_admin_serverAddress: "127.0.0.1" };
-  const expected = { clientPort: "2182", "admin.serverPort": "8081", "admin.serverAddress": "127.0.0.1" };
+  const environment = {
+    ...ports,
+    ALLOW_ANONYMOUS_LOGIN: "yes",
+    ZOO_CFG_admin_serverAddress: "127.0.0.1",
+  };
+  const expected = {
+    clientPort: "2182",
+    "admin.serverPort": "8081",
+    "admin.serverAddress": "127.0.0.1",
+  };
   expect(settingsOf(bitnami, environment)).toMatchObject(expected);
 });

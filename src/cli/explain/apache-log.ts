@@ -1,6 +1,6 @@
 /**
- * Reads the log of an Apache ZooKeeper 3.8 or 3.9 server in the formats of its own log4j and logback configurations,
- * with or without `[myid:1]`.
+ * Reads the log of an Apache ZooKeeper 3.8 or 3.9 server in the formats of its own log4j and
+ * logback configurations, with or without `[myid:1]`.
  */
 import type { Step } from "../../common/incidents/chart-history.ts";
 import { FIRST_WORDS_OF_SILENCE } from "../../common/incidents/incidents.ts";
@@ -20,7 +20,9 @@ export function silence(ms: number): string {
   return `${FIRST_WORDS_OF_SILENCE}${ms} ms`;
 }
 
-/** State while reading one server's log, because Apache writes some information in several lines. */
+/**
+ * State while reading one server's log, because Apache writes some information in several lines.
+ */
 export class ApacheLog {
   readonly #record: LogRecord;
   /** Ids of learners by the thread that serves them. */
@@ -29,20 +31,26 @@ export class ApacheLog {
   #exception: ((text: string) => void) | null = null;
   #epoch: number | null = null;
   /**
-   * Whether the server has been synchronized since its last role. After a reconfig the log shows the new role first with
-   * the phase of the old one: "leading - broadcast".
+   * Whether the server has been synchronized since its last role. After a reconfig the log shows
+   * the new role first with the phase of the old one: "leading - broadcast".
    */
   #isSynchronized = true;
   #tickMs = 0;
   #syncLimit = 0;
-  /** When this server found that no process listened on another's election port, by that server's id. */
+  /**
+   * When this server found that no process listened on another's election port, by that server's
+   * id.
+   */
   readonly refusals = new Map<number, number[]>();
 
   constructor(record: LogRecord) {
     this.#record = record;
   }
 
-  /** After this time without a message a follower gives up its leader; 0 if the log does not contain the settings. */
+  /**
+   * After this time without a message a follower gives up its leader; 0 if the log does not contain
+   * the settings.
+   */
   get silenceMs(): number {
     return this.#tickMs * this.#syncLimit;
   }
@@ -60,23 +68,34 @@ export class ApacheLog {
     if (message.startsWith("Starting quorum peer") || message === "Starting server") {
       this.#learners.clear();
       record.starts(atMs, []);
-    } else if (message.startsWith("Peer state changed")) this.#state(atMs, message);
-    else if (message.endsWith("ing the leader")) this.#leaderLost(atMs);
-    else if (message.startsWith("Shutdown called")) this.#leadingEnds(atMs, message);
-    else if (message.includes("not the designated leader")) this.#roleEnds(atMs, { type: "REPLACED", reason: message });
-    else if (message.startsWith("Severe unrecoverable")) this.#severe(atMs);
-    else if (message.startsWith("Have quorum of supporters")) {
+    } else if (message.startsWith("Peer state changed")) {
+      this.#state(atMs, message);
+    } else if (message.endsWith("ing the leader")) {
+      this.#leaderLost(atMs);
+    } else if (message.startsWith("Shutdown called")) {
+      this.#leadingEnds(atMs, message);
+    } else if (message.includes("not the designated leader")) {
+      this.#roleEnds(atMs, { type: "REPLACED", reason: message });
+    } else if (message.startsWith("Severe unrecoverable")) {
+      this.#severe(atMs);
+    } else if (message.startsWith("Have quorum of supporters")) {
       const [, supporters = ""] = /sids: \[\[?([\d, ]*)\]/.exec(message) ?? [];
       record.voter(atMs, supporters.split(",").map(Number));
       // The upper half of a zxid is its epoch.
       this.#epoch = Number(BigInt(/zxid: (0x[0-9a-f]+)/.exec(message)?.[1] ?? 0) >> 32n);
-    } else if (thread.startsWith("LearnerHandler")) this.#learner(atMs, thread, message);
-    else if (message.startsWith("Cannot open channel to ")) this.#refused(atMs, number(/channel to (\d+)/));
-    else if (message.startsWith("tickTime set to")) this.#tickMs = number(/(\d+)/);
-    else if (message.startsWith("syncLimit set to")) this.#syncLimit = number(/(\d+)/);
-    else if (message.startsWith("fsync-ing")) record.note("slow disk", atMs, { value: number(/took (\d+)ms/) });
-    else if (message.startsWith("Expiring session")) record.note("sessions expired", atMs);
-    else if (message.includes("Too many connections from")) {
+    } else if (thread.startsWith("LearnerHandler")) {
+      this.#learner(atMs, thread, message);
+    } else if (message.startsWith("Cannot open channel to ")) {
+      this.#refused(atMs, number(/channel to (\d+)/));
+    } else if (message.startsWith("tickTime set to")) {
+      this.#tickMs = number(/(\d+)/);
+    } else if (message.startsWith("syncLimit set to")) {
+      this.#syncLimit = number(/(\d+)/);
+    } else if (message.startsWith("fsync-ing")) {
+      record.note("slow disk", atMs, { value: number(/took (\d+)ms/) });
+    } else if (message.startsWith("Expiring session")) {
+      record.note("sessions expired", atMs);
+    } else if (message.includes("Too many connections from")) {
       // Apache counts repetitions: "[13 times] Message: …".
       const count = number(/^\[(\d+) times\]/) || 1;
       record.note("connections refused", atMs, { count, value: number(/max is (\d+)/) });
@@ -87,9 +106,13 @@ export class ApacheLog {
     if (message.includes(" - synchronization")) this.#isSynchronized = true;
     const [, role] = STATE.exec(message) ?? [];
     if (role !== undefined && !this.#isSynchronized) return;
-    if (role !== undefined) this.#record.serves(atMs, role as Role, role === "leading" ? this.#epoch : null);
+    if (role !== undefined) {
+      this.#record.serves(atMs, role as Role, role === "leading" ? this.#epoch : null);
+    }
     // The reason is in an earlier line; if there is none, it is unknown.
-    else if (message.includes(": looking")) this.#roleEnds(atMs, { type: "LEADER_LOST", reason: "" });
+    else if (message.includes(": looking")) {
+      this.#roleEnds(atMs, { type: "LEADER_LOST", reason: "" });
+    }
   }
 
   #roleEnds(atMs: number, event: Step["event"]): void {
@@ -116,7 +139,11 @@ export class ApacheLog {
       if (!text.includes("IOException")) return;
       const isFull = text.includes("No space left on device");
       if (isFull) this.#record.note("full disk", atMs);
-      this.#roleEnds(atMs, { type: "STORAGE_FAILED", code: isFull ? "DISK_FULL" : "EIO", message: text });
+      this.#roleEnds(atMs, {
+        type: "STORAGE_FAILED",
+        code: isFull ? "DISK_FULL" : "EIO",
+        message: text,
+      });
     };
   }
 

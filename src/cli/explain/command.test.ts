@@ -34,7 +34,8 @@ const file = (name: string, text: string): string => {
 test("missing traces are listed, and an incomplete last line is accepted", async () => {
   expect(await explainCommand([file("one", `${HEADER}[2,"step","peer","rec`)])).toBe(0);
   expect(out).toBe(
-    "None of these servers has led.\nThe traces or logs of servers 2, 3 are missing, so some causes may be unknown.\n",
+    "None of these servers has led.\n" +
+      "The traces or logs of servers 2, 3 are missing, so some causes may be unknown.\n",
   );
 });
 
@@ -54,13 +55,21 @@ test("a file with an invalid line is named with its line number", async () => {
   expect(await explainCommand([file("empty", "")])).toBe(2);
 });
 
-const recorded = (name: string): string => fileURLToPath(new URL(`./fixtures/${name}.log`, import.meta.url));
+const recorded = (name: string): string =>
+  fileURLToPath(new URL(`./fixtures/${name}.log`, import.meta.url));
 
 test("logs are recognised and combined with a trace in the order of time", async () => {
-  const trace = file("trace", HEADER.replace('"beganMs":1000', `"beganMs":${Date.parse("2026-12-24T13:03:10Z")}`));
-  expect(await explainCommand([trace, recorded("zoetrope-outages-2"), recorded("zoetrope-outages-3")])).toBe(0);
+  const trace = file(
+    "trace",
+    HEADER.replace('"beganMs":1000', `"beganMs":${Date.parse("2026-12-24T13:03:10Z")}`),
+  );
+  expect(
+    await explainCommand([trace, recorded("zoetrope-outages-2"), recorded("zoetrope-outages-3")]),
+  ).toBe(0);
   const lines = out.trimEnd().split("\n");
-  expect(lines).toContain("2026-12-24T13:03:42.919Z  No leader for 3.0 s: server 2, the leader, was paused.");
+  expect(lines).toContain(
+    "2026-12-24T13:03:42.919Z  No leader for 3.0 s: server 2, the leader, was paused.",
+  );
   expect(lines).toEqual([...lines].sort());
 });
 
@@ -71,24 +80,42 @@ test("--json prints one object per finding", async () => {
     .split("\n")
     .map((line) => JSON.parse(line) as object);
   expect(findings).toContainEqual(
-    expect.objectContaining({ kind: "full disk", server: 2, text: "The disk of server 2 is full." }),
+    expect.objectContaining({
+      kind: "full disk",
+      server: 2,
+      text: "The disk of server 2 is full.",
+    }),
   );
 });
 
 test("a file that is neither a trace nor a log is named", async () => {
   const other = file("other", "Dear diary,\n2026-12-24 10:00:00,000 nothing happened\n");
   expect(await explainCommand([other, recorded("apache-outages-1")])).toBe(2);
-  expect(error).toBe(`${other} cannot be read: it is neither a trace nor a log of Zoetrope or Apache ZooKeeper\n`);
+  expect(error).toBe(
+    `${other} cannot be read: it is neither a trace nor a log of Zoetrope or Apache ZooKeeper\n`,
+  );
 });
 
 test.for([
-  ["full-leader", 5, "No leader for 286 ms: server 5, the leader, could not write because its disk hung or was full."],
-  ["vanished-leader", 3, "No leader for 684 ms: server 2, the leader, was cut off from the others."],
-] as const)("a leader that a quorum has given up is explained: %s", async ([name, servers, sentence]) => {
-  const logs = Array.from({ length: servers }, (_, at) => recorded(`zoetrope-${name}-${at + 1}`));
-  expect(await explainCommand(logs)).toBe(0);
-  expect(out).toContain(sentence);
-});
+  [
+    "full-leader",
+    5,
+    "No leader for 286 ms: " +
+      "server 5, the leader, could not write because its disk hung or was full.",
+  ],
+  [
+    "vanished-leader",
+    3,
+    "No leader for 684 ms: server 2, the leader, was cut off from the others.",
+  ],
+] as const)(
+  "a leader that a quorum has given up is explained: %s",
+  async ([name, servers, sentence]) => {
+    const logs = Array.from({ length: servers }, (_, at) => recorded(`zoetrope-${name}-${at + 1}`));
+    expect(await explainCommand(logs)).toBe(0);
+    expect(out).toContain(sentence);
+  },
+);
 
 test("a hanging disk and an election by heartbeats are told", async () => {
   const lines = [
@@ -97,20 +124,37 @@ test("a hanging disk and an election by heartbeats are told", async () => {
     "ERROR Nobody can lead: only this server reaches a quorum. code=HISTORY_ELSEWHERE ahead=[2]",
     "INFO  heartbeats have decided the election leader=2",
   ];
-  await explainCommand([file("gray", lines.map((line, at) => `2026-12-26T13:00:0${at}.000Z ${line}\n`).join(""))]);
-  for (const text of ["The disk of server 1 hangs.", "only server 1 reaches a quorum", "took server 2 for its leader"])
+  await explainCommand([
+    file("gray", lines.map((line, at) => `2026-12-26T13:00:0${at}.000Z ${line}\n`).join("")),
+  ]);
+  for (const text of [
+    "The disk of server 1 hangs.",
+    "only server 1 reaches a quorum",
+    "took server 2 for its leader",
+  ]) {
     expect(out).toContain(text);
+  }
 });
 
 test("damage and its repair are told", async () => {
   const lines = [
     "INFO  Zoetrope 0.1.0 starts server=1 voters=[1,2,3]",
-    "ERROR log/log.1 is damaged at offset 16. code=DAMAGED cause=CORRUPT_RECORD file=log/log.1 offset=16",
+    "ERROR log/log.1 is damaged at offset 16. " +
+      "code=DAMAGED cause=CORRUPT_RECORD file=log/log.1 offset=16",
     "WARN  The damaged history is set aside. code=SET_ASIDE files=2",
-    "ERROR The checksum of snap/snapshot.0 does not match. code=SCRUB_FOUND_DAMAGE cause=BAD_SNAPSHOT",
+    "ERROR The checksum of snap/snapshot.0 does not match. " +
+      "code=SCRUB_FOUND_DAMAGE cause=BAD_SNAPSHOT",
     "ERROR After txn 0x5, the digest differs. code=DAMAGED cause=TREE_DIFFERS file=snap offset=0",
   ];
-  await explainCommand([file("rot", lines.map((line, at) => `2026-12-26T13:00:0${at}.000Z ${line}\n`).join(""))]);
-  for (const words of ["files of server 1 are damaged", "has set its files aside", "from memory", "differs from that"])
+  await explainCommand([
+    file("rot", lines.map((line, at) => `2026-12-26T13:00:0${at}.000Z ${line}\n`).join("")),
+  ]);
+  for (const words of [
+    "files of server 1 are damaged",
+    "has set its files aside",
+    "from memory",
+    "differs from that",
+  ]) {
     expect(out).toContain(words);
+  }
 });

@@ -1,4 +1,7 @@
-/** `zoetrope explain FILE…`: reads the traces and logs of an ensemble's servers and reports incidents with their causes. */
+/**
+ * `zoetrope explain FILE…`: reads the traces and logs of an ensemble's servers and reports
+ * incidents with their causes.
+ */
 
 import { createReadStream, writeFileSync } from "node:fs";
 import { createInterface } from "node:readline";
@@ -27,21 +30,28 @@ const command = commandLine(
 )
   .argument(
     "<files...>",
-    "a server's log, of Zoetrope or of Apache ZooKeeper 3.8 and 3.9, or its trace, written with zoetrope.traceFile=FILE in its zoo.cfg",
+    "a server's log, of Zoetrope or of Apache ZooKeeper 3.8 and 3.9, or its trace, " +
+      "written with zoetrope.traceFile=FILE in its zoo.cfg",
   )
   .option("--json", "one JSON object per line for each incident")
   .option("--page <page>", "also write this web page, which plays the steps in the traces or logs");
 
 export const explainCommand = runnable(command, explain);
 
-async function explain(files: readonly string[], { page, json }: OptionsOf<typeof command>): Promise<number> {
+async function explain(
+  files: readonly string[],
+  { page, json }: OptionsOf<typeof command>,
+): Promise<number> {
   const traced: Life[] = [];
   const logs: LogReader[] = [];
   for (const file of files) {
     try {
       const reader = await read(file);
-      if (reader instanceof LogReader) logs.push(reader);
-      else traced.push(...reader.lives);
+      if (reader instanceof LogReader) {
+        logs.push(reader);
+      } else {
+        traced.push(...reader.lives);
+      }
     } catch (error) {
       if (error instanceof FileFormatError) throw error;
       throw new UsageError(`${file} cannot be read: ${(error as Error).message}`);
@@ -49,9 +59,13 @@ async function explain(files: readonly string[], { page, json }: OptionsOf<typeo
   }
   const logged = joinLogs(logs);
   // If there are a trace and a log of the same server, the trace is used, because it contains more.
-  const lives = [...traced, ...logged.lives.filter(({ server }) => !traced.some((life) => life.server === server))];
-  if (lives.length === 0 && logged.notes.length === 0)
+  const lives = [
+    ...traced,
+    ...logged.lives.filter(({ server }) => !traced.some((life) => life.server === server)),
+  ];
+  if (lives.length === 0 && logged.notes.length === 0) {
     throw new UsageError(`No trace or log of a server is in ${files.join(", ")}.`);
+  }
   const incidents = incidentsOf(lives);
   const notes = [...logged.notes, ...leaderlessOf(lives, incidents)];
   if (page !== undefined) writePage(page, recordingOf(lives, incidents, notes));
@@ -78,22 +92,32 @@ function writePage(file: string, recording: Recording): void {
   }
 }
 
-/** Most of the millions of lines of a trace are about single packets and txns. They are skipped without decoding. */
+/**
+ * Most of the millions of lines of a trace are about single packets and txns. They are skipped
+ * without decoding.
+ */
 const PER_PACKET_LINE = /^\[\d+,"(in|out|log|apply|ask|done|disk)"/;
 
 /** Recognises a trace or a log by its first line. */
 async function read(file: string): Promise<LifeReader | LogReader> {
   let reader: LifeReader | LogReader | null = null;
   let number = 0;
-  /** The error of an incomplete line. A server that is killed leaves one at the end, or before its next start. */
+  /**
+   * The error of an incomplete line. A server that is killed leaves one at the end, or before its
+   * next start.
+   */
   let torn: unknown = null;
-  for await (const line of createInterface({ input: createReadStream(file), crlfDelay: Number.POSITIVE_INFINITY })) {
+  for await (const line of createInterface({
+    input: createReadStream(file),
+    crlfDelay: Number.POSITIVE_INFINITY,
+  })) {
     number++;
     if (torn !== null && !line.startsWith('[1,"server"')) throw torn;
     torn = null;
     reader ??= /^\[\d+,"/.test(line) ? new LifeReader() : new LogReader();
-    if (reader instanceof LogReader) reader.line(line);
-    else if (!PER_PACKET_LINE.test(line)) {
+    if (reader instanceof LogReader) {
+      reader.line(line);
+    } else if (!PER_PACKET_LINE.test(line)) {
       try {
         reader.line(decodeJson(TraceLine, line, file, number));
       } catch (error) {
@@ -102,8 +126,9 @@ async function read(file: string): Promise<LifeReader | LogReader> {
       }
     }
   }
-  if (reader instanceof LogReader && !reader.isLog)
+  if (reader instanceof LogReader && !reader.isLog) {
     throw new Error("it is neither a trace nor a log of Zoetrope or Apache ZooKeeper");
+  }
   return reader ?? new LogReader();
 }
 
@@ -120,20 +145,38 @@ function findingsOf(incidents: readonly Incident[], notes: readonly Note[]): Fin
   ].sort((a, b) => a.fromMs - b.fromMs);
 }
 
-function reportText(incidents: readonly Incident[], notes: readonly Note[], lives: readonly Life[]): string {
+function reportText(
+  incidents: readonly Incident[],
+  notes: readonly Note[],
+  lives: readonly Life[],
+): string {
   const servers = [...new Set(lives.map(({ server }) => server))].sort((a, b) => a - b);
-  const missing = [...new Set(lives.flatMap(({ voters }) => voters))].filter((id) => !servers.includes(id));
-  const lines = findingsOf(incidents, notes).map(({ fromMs, text }) => `${new Date(fromMs).toISOString()}  ${text}`);
+  const missing = [...new Set(lives.flatMap(({ voters }) => voters))].filter(
+    (id) => !servers.includes(id),
+  );
+  const lines = findingsOf(incidents, notes).map(
+    ({ fromMs, text }) => `${new Date(fromMs).toISOString()}  ${text}`,
+  );
   if (incidents.length === 0) {
-    const led = lives.some(({ steps }) => steps.some(({ to }) => peerStates.matches(to, "leading.broadcast")));
-    if (led && missing.length === 0)
+    const led = lives.some(({ steps }) =>
+      steps.some(({ to }) => peerStates.matches(to, "leading.broadcast")),
+    );
+    if (led && missing.length === 0) {
       lines.push(
-        lines.length === 0 ? "Nothing happened: the ensemble kept its leader." : "The ensemble kept its leader.",
+        lines.length === 0
+          ? "Nothing happened: the ensemble kept its leader."
+          : "The ensemble kept its leader.",
       );
-    else if (!led && servers.some((server) => server !== 0)) lines.push("None of these servers has led.");
+    } else if (!led && servers.some((server) => server !== 0)) {
+      lines.push("None of these servers has led.");
+    }
   }
-  if (missing.length > 0)
-    lines.push(`The traces or logs of servers ${missing.join(", ")} are missing, so some causes may be unknown.`);
+  if (missing.length > 0) {
+    lines.push(
+      `The traces or logs of servers ${missing.join(", ")} are missing, ` +
+        "so some causes may be unknown.",
+    );
+  }
   return `${lines.map(escapeControls).join("\n")}\n`;
 }
 

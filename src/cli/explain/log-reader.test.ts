@@ -7,7 +7,8 @@ import { joinLogs, LogReader, leaderlessOf } from "./log-reader.ts";
 
 type Ensemble = "apache" | "zoetrope";
 
-const recorded = (name: string): string => readFileSync(new URL(`fixtures/${name}.log`, import.meta.url), "utf8");
+const recorded = (name: string): string =>
+  readFileSync(new URL(`fixtures/${name}.log`, import.meta.url), "utf8");
 const outages = (ensemble: Ensemble, servers = [1, 2, 3]): string[] =>
   servers.map((id) => recorded(`${ensemble}-outages-${id}`));
 
@@ -22,7 +23,9 @@ function read(...texts: readonly string[]) {
 }
 
 const faults = (incidents: readonly Incident[]): string[] =>
-  incidents.flatMap(({ kind, faults }) => `${kind}: ${faults.map((it) => `${it.server} ${it.cause}`).sort()}`);
+  incidents.flatMap(
+    ({ kind, faults }) => `${kind}: ${faults.map((it) => `${it.server} ${it.cause}`).sort()}`,
+  );
 const told = (...texts: readonly string[]): string[] => read(...texts).incidents.map(sentenceOf);
 
 test("logs of Zoetrope show each planted outage with its cause", () => {
@@ -46,7 +49,8 @@ test("logs of Apache ZooKeeper do too, but do not distinguish a shutdown from a 
 });
 
 test("an observer that changes from the leader to a follower was not away", () => {
-  const at = (time: string, message: string): string => `2026-12-24T21:37:${time}Z INFO  ${message}`;
+  const at = (time: string, message: string): string =>
+    `2026-12-24T21:37:${time}Z INFO  ${message}`;
   const leader = [
     at("35.100", "Zoetrope 0.1.0 starts server=3 voters=[1,2,3] config=3.cfg pid=3"),
     at("37.317", "leading server=3 epoch=3 tookMs=2000"),
@@ -63,12 +67,16 @@ test("an observer that changes from the leader to a follower was not away", () =
   const { lives, incidents } = read(leader.join("\n"), observer.join("\n"));
   expect([...incidents, ...leaderlessOf(lives, incidents)]).toEqual([]);
   // Without the observer's log, nobody knows why it left.
-  expect(told(leader.join("\n"))).toEqual(["Server 4 was lost for an unknown reason and has not come back."]);
+  expect(told(leader.join("\n"))).toEqual([
+    "Server 4 was lost for an unknown reason and has not come back.",
+  ]);
 });
 
 test("a leader whose connections were silent on both ends was disconnected from the network", () => {
   const texts = [1, 2, 3].map((id) => recorded(`apache-cut-off-${id}`));
-  expect(told(...texts)).toEqual(["No leader for 10.2 s: server 3, the leader, was cut off from the others."]);
+  expect(told(...texts)).toEqual([
+    "No leader for 10.2 s: server 3, the leader, was cut off from the others.",
+  ]);
 });
 
 test("leaders of Apache ZooKeeper that were replaced by a reconfig", () => {
@@ -95,39 +103,53 @@ test.for([
   ["zoetrope", [1]],
   ["zoetrope", [2]],
   ["zoetrope", [3]],
-] as const)("if only some logs are given, no cause and no time is wrong: %s %j", ([ensemble, servers]) => {
-  const all = read(...outages(ensemble)).incidents;
-  const { incidents } = read(...outages(ensemble, [...servers]));
-  // Server 1 never leads, and its log alone shows no incident.
-  expect(incidents.length > 0).toBe(servers.some((id) => id !== 1));
-  for (const incident of incidents) {
-    const sentence = sentenceOf(incident);
-    if (incident.kind === "leads no longer") {
-      expect(incident.faults.every(({ cause }) => cause === "unknown")).toBe(true);
-      continue;
+] as const)(
+  "if only some logs are given, no cause and no time is wrong: %s %j",
+  ([ensemble, servers]) => {
+    const all = read(...outages(ensemble)).incidents;
+    const { incidents } = read(...outages(ensemble, [...servers]));
+    // Server 1 never leads, and its log alone shows no incident.
+    expect(incidents.length > 0).toBe(servers.some((id) => id !== 1));
+    for (const incident of incidents) {
+      const sentence = sentenceOf(incident);
+      if (incident.kind === "leads no longer") {
+        expect(incident.faults.every(({ cause }) => cause === "unknown")).toBe(true);
+        continue;
+      }
+      const truth = all.find(
+        ({ kind, fromMs }) => kind === incident.kind && Math.abs(fromMs - incident.fromMs) < 100,
+      );
+      expect(truth, sentence).toBeDefined();
+      expect(Math.abs((truth?.toMs ?? 0) - (incident.toMs ?? 0)), sentence).toBeLessThan(100);
+      for (const fault of incident.faults) {
+        if (fault.cause !== "unknown") expect(truth?.faults, sentence).toContainEqual(fault);
+      }
     }
-    const truth = all.find(({ kind, fromMs }) => kind === incident.kind && Math.abs(fromMs - incident.fromMs) < 100);
-    expect(truth, sentence).toBeDefined();
-    expect(Math.abs((truth?.toMs ?? 0) - (incident.toMs ?? 0)), sentence).toBeLessThan(100);
-    for (const fault of incident.faults)
-      if (fault.cause !== "unknown") expect(truth?.faults, sentence).toContainEqual(fault);
-  }
-});
+  },
+);
 
 test("Apache ZooKeeper 3.9 writes logback's format, in which most lines do not name the server", () => {
   const texts = [1, 2, 3].map((id) => recorded(`apache-3.9-${id}`));
-  expect(told(...texts)).toEqual(["No leader for 561 ms: server 3, the leader, was stopped, killed or crashed."]);
+  expect(told(...texts)).toEqual([
+    "No leader for 561 ms: server 3, the leader, was stopped, killed or crashed.",
+  ]);
 });
 
-const inDocker = (log: string): string => JSON.stringify({ log: `${log}\n`, stream: "stdout", time: "2026" });
+const inDocker = (log: string): string =>
+  JSON.stringify({ log: `${log}\n`, stream: "stdout", time: "2026" });
 
 test.for([
   ["Debian's, without myid", (line: string) => line.replace(/\[myid:\d*\] /, "")],
-  ["logback's, with abbreviated packages", (line: string) => line.replace(/:([\w$]+@\d+\] - )/, ":o.a.z.s.q.$1")],
+  [
+    "logback's, with abbreviated packages",
+    (line: string) => line.replace(/:([\w$]+@\d+\] - )/, ":o.a.z.s.q.$1"),
+  ],
   ["lines after a container's name", (line: string) => `zoo | ${line}`],
   ["Docker's JSON lines", inDocker],
 ] as const)("a format of Apache's logs: %s", ([, change]) => {
-  const changed = outages("apache").map((text) => text.trimEnd().split("\n").map(change).join("\n"));
+  const changed = outages("apache").map((text) =>
+    text.trimEnd().split("\n").map(change).join("\n"),
+  );
   expect(told(...changed)).toEqual(told(...outages("apache")));
 });
 
@@ -147,7 +169,10 @@ test("the output of several containers names the container in each line, but rar
     recorded(`apache-3.9-${id}`)
       .trimEnd()
       .split(/\n(?=2026)/)
-      .map((block) => ({ time: block.slice(0, 23), text: block.replaceAll(/^/gm, `zoo${id}  | `) })),
+      .map((block) => ({
+        time: block.slice(0, 23),
+        text: block.replaceAll(/^/gm, `zoo${id}  | `),
+      })),
   );
   const merged = blocks.sort((a, b) => a.time.localeCompare(b.time)).map(({ text }) => text);
   const { incidents, notes } = read(merged.join("\n"));
@@ -158,22 +183,32 @@ test("the output of several containers names the container in each line, but rar
 
 test("problems of a server whose id is not in its log are reported", () => {
   const line =
-    "2026-12-24 13:10:43,818 [myid:] - INFO  [SessionTracker:o.a.z.s.ZooKeeperServer@632] - Expiring session 0x1";
-  expect(read(Array(12).fill(line).join("\n")).notes.map(noteSentence)).toEqual(["The server expired 12 sessions."]);
+    "2026-12-24 13:10:43,818 [myid:] - INFO  [SessionTracker:o.a.z.s.ZooKeeperServer@632] " +
+    "- Expiring session 0x1";
+  expect(read(Array(12).fill(line).join("\n")).notes.map(noteSentence)).toEqual([
+    "The server expired 12 sessions.",
+  ]);
 });
 
-test.for(["apache", "zoetrope"] as const)("a log of %s may be divided into files, in any order", (ensemble) => {
-  const files = outages(ensemble).flatMap((text) => {
-    const lines = text.split("\n");
-    const middle = Math.floor(lines.length / 2);
-    return [lines.slice(middle).join("\n"), lines.slice(0, middle).join("\n")];
-  });
-  expect(told(...files)).toEqual(told(...outages(ensemble)));
-});
+test.for(["apache", "zoetrope"] as const)(
+  "a log of %s may be divided into files, in any order",
+  (ensemble) => {
+    const files = outages(ensemble).flatMap((text) => {
+      const lines = text.split("\n");
+      const middle = Math.floor(lines.length / 2);
+      return [lines.slice(middle).join("\n"), lines.slice(0, middle).join("\n")];
+    });
+    expect(told(...files)).toEqual(told(...outages(ensemble)));
+  },
+);
 
 test("without the time limits of Apache's followers, only a lower bound of an outage is known", () => {
-  const texts = outages("apache").map((text) => text.replaceAll(/^.*(tickTime|syncLimit) set to.*\n/gm, ""));
-  expect(told(...texts)).toContain("No leader for more than 476 ms: server 2, the leader, was paused.");
+  const texts = outages("apache").map((text) =>
+    text.replaceAll(/^.*(tickTime|syncLimit) set to.*\n/gm, ""),
+  );
+  expect(told(...texts)).toContain(
+    "No leader for more than 476 ms: server 2, the leader, was paused.",
+  );
 });
 
 /** The logs until shortly after the leader was killed and another one was elected. */
@@ -185,7 +220,9 @@ const untilKilled = (ensemble: Ensemble, time: string): string[] =>
   });
 
 test("if a server has not restarted, the others' logs show that no process listens on its port", () => {
-  expect(faults(read(...untilKilled("apache", "12:42:50")).incidents)).toEqual(["no leader: 3 ended"]);
+  expect(faults(read(...untilKilled("apache", "12:42:50")).incidents)).toEqual([
+    "no leader: 3 ended",
+  ]);
 });
 
 test("without this evidence the log may be incomplete, which the report says", () => {
@@ -200,7 +237,8 @@ test.for([
     [
       "21 writes within 20.3 s to the log of server 3 were slow; the longest took 24 ms.",
       "Server 3 expired 30 sessions.",
-      "Server 1 refused 14 connections within 12.5 s: a client's address had 40 already (maxClientCnxns).",
+      "Server 1 refused 14 connections within 12.5 s: " +
+        "a client's address had 40 already (maxClientCnxns).",
       "The disk of server 2 is full.",
     ],
   ],
@@ -220,7 +258,9 @@ test.for([
 
 test("an Apache follower that cannot write is missing because its disk is full", () => {
   const texts = [1, 2, 3].map((id) => recorded(`apache-troubles-${id}`));
-  expect(told(...texts)).toEqual(["Server 2 could not write because its disk was full and has not come back."]);
+  expect(told(...texts)).toEqual([
+    "Server 2 could not write because its disk was full and has not come back.",
+  ]);
 });
 
 test("leader changes are reported with their epochs, and restarts with the end of the previous process", () => {
@@ -256,27 +296,35 @@ test("a leader that a reconfig removed from the voters", () => {
 
 test("an observer that has lost its observer master serves no longer", () => {
   const observer = [
-    "2026-12-24T13:06:20.100Z INFO  Zoetrope 0.1.0 starts server=4 voters=[1,2,3] config=zoo.cfg pid=2",
+    "2026-12-24T13:06:20.100Z INFO  Zoetrope 0.1.0 starts server=4 " +
+      "voters=[1,2,3] config=zoo.cfg pid=2",
     "2026-12-24T13:06:20.435Z INFO  serving server=4 leader=1 epoch=1 tookMs=595",
-    '2026-12-24T13:06:26.001Z INFO  the observer master is lost master=2 reason="server 2 closed the connection"',
+    '2026-12-24T13:06:26.001Z INFO  the observer master is lost master=2 reason="server 2 ' +
+      'closed the connection"',
   ];
   const steps = read(observer.join("\n")).lives.flatMap((life) => life.steps);
-  expect(steps.at(-1)).toMatchObject({ from: "observing.broadcast", event: { type: "LEADER_LOST" } });
+  expect(steps.at(-1)).toMatchObject({
+    from: "observing.broadcast",
+    event: { type: "LEADER_LOST" },
+  });
 });
 
 test("a few expired sessions are normal", () => {
   const lines = Array.from(
     { length: 50 },
-    (_, at) => `2026-12-24T10:${String(at).padStart(2, "0")}:00.000Z INFO  sessions expired count=2`,
+    (_, at) =>
+      `2026-12-24T10:${String(at).padStart(2, "0")}:00.000Z INFO  sessions expired count=2`,
   );
   expect(read(lines.join("\n")).notes).toEqual([]);
 });
 
-test.each(["code=DISK_FULL", "2026-12-18 10:00:01,123 [myid:7] - INFO [a:B@1] - Starting quorum peer"])(
-  "a node named %j adds nothing to the story",
-  (name) => {
-    const log = recorded("zoetrope-outages-1");
-    const line = `2026-12-24T23:00:00.000Z INFO  audit user=a\toperation=create\tznode=/${name}\tresult=success`;
-    expect(read(`${log}${line}\n`)).toEqual(read(log));
-  },
-);
+test.each([
+  "code=DISK_FULL",
+  "2026-12-18 10:00:01,123 [myid:7] - INFO [a:B@1] - Starting quorum peer",
+])("a node named %j adds nothing to the story", (name) => {
+  const log = recorded("zoetrope-outages-1");
+  const line =
+    "2026-12-24T23:00:00.000Z INFO  audit " +
+    `user=a\toperation=create\tznode=/${name}\tresult=success`;
+  expect(read(`${log}${line}\n`)).toEqual(read(log));
+});

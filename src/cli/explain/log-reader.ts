@@ -1,6 +1,7 @@
 /**
- * Reads servers' ordinary logs, of Zoetrope and of Apache ZooKeeper. A file may contain the logs of several servers, as
- * the output of `zoetrope start` does, and text before each line, such as a container's name.
+ * Reads servers' ordinary logs, of Zoetrope and of Apache ZooKeeper. A file may contain the logs of
+ * several servers, as the output of `zoetrope start` does, and text before each line, such as a
+ * container's name.
  */
 
 import { peerStates } from "../../../spec/peer/peer.machine.ts";
@@ -43,14 +44,19 @@ export class LogReader {
     const apache = APACHE_LINE.exec(text);
     const zoetrope = ZOETROPE_LINE.exec(text);
     // A message may quote a client's text that looks like a line of the other format.
-    if (apache !== null && (zoetrope === null || apache.index < zoetrope.index)) this.#apache(apache);
-    else if (zoetrope !== null) this.#zoetrope(zoetrope);
+    if (apache !== null && (zoetrope === null || apache.index < zoetrope.index)) {
+      this.#apache(apache);
+    } else if (zoetrope !== null) {
+      this.#zoetrope(zoetrope);
+    }
   }
 
   #apache(line: RegExpExecArray): void {
     this.isLog = true;
     const [, time = "", myid = "", thread = "", message = ""] = line;
-    const id = myid || (/\[myid=(\d+)\]/.exec(thread) ?? /^Starting quorum peer, myid=(\d+)/.exec(message))?.[1];
+    const id =
+      myid ||
+      (/\[myid=(\d+)\]/.exec(thread) ?? /^Starting quorum peer, myid=(\d+)/.exec(message))?.[1];
     const server = this.#serverOf(sourceOf(line), id ? Number(id) : null);
     if (!APACHE_TELLING.test(message)) return;
     let log = this.apache.get(server);
@@ -119,19 +125,29 @@ function unpacked(line: string): string {
 }
 
 /** Joins what several files tell: a server's log may be divided into files, in any order. */
-export function joinLogs(readers: readonly LogReader[]): { lives: readonly Life[]; notes: readonly Note[] } {
+export function joinLogs(readers: readonly LogReader[]): {
+  lives: readonly Life[];
+  notes: readonly Note[];
+} {
   const records = readers.flatMap((reader) => [...reader.records.values()]);
   const lives: LogLife[] = [];
-  for (const life of records.flatMap((record) => record.lives).sort((a, b) => a.beganMs - b.beganMs)) {
+  for (const life of records
+    .flatMap((record) => record.lives)
+    .sort((a, b) => a.beganMs - b.beganMs)) {
     const previous = lives.findLast(({ server }) => server === life.server);
     if (previous === undefined || life.hasStart) {
-      if (previous?.brokenOff === "log ends") previous.brokenOff = unannouncedEnd(records, life.server);
+      if (previous?.brokenOff === "log ends") {
+        previous.brokenOff = unannouncedEnd(records, life.server);
+      }
       lives.push(life);
       continue;
     }
     const state = previous.steps.findLast(({ chart }) => chart === "peer")?.to ?? UNKNOWN_STATE;
-    for (const step of life.steps)
-      previous.steps.push(step.from === UNKNOWN_STATE ? { ...step, from: state, to: step.to || state } : step);
+    for (const step of life.steps) {
+      previous.steps.push(
+        step.from === UNKNOWN_STATE ? { ...step, from: state, to: step.to || state } : step,
+      );
+    }
     previous.voters.push(...life.voters);
     previous.stopped ||= life.stopped;
     previous.brokenOff = life.brokenOff;
@@ -151,17 +167,26 @@ function unannouncedEnd(records: readonly LogRecord[], server: number): "killed"
 
 /** A log names the time limits only at a start, but they are the same for the whole ensemble. */
 function measureSilence(lives: readonly LogLife[], ms: number): void {
-  for (const { steps } of lives)
-    for (const [at, step] of steps.entries())
-      if (step.event["reason"] === silence(0)) steps[at] = { ...step, event: { ...step.event, reason: silence(ms) } };
+  for (const { steps } of lives) {
+    for (const [at, step] of steps.entries()) {
+      if (step.event["reason"] === silence(0)) {
+        steps[at] = { ...step, event: { ...step.event, reason: silence(ms) } };
+      }
+    }
+  }
 }
 
 /** A server whose log ends has ended too if nothing listens on its election port afterwards. */
-function proveEnds(lives: readonly LogLife[], refusals: ReadonlyMap<number, readonly number[]>): void {
+function proveEnds(
+  lives: readonly LogLife[],
+  refusals: ReadonlyMap<number, readonly number[]>,
+): void {
   for (const [sid, times] of refusals) {
     const last = lives.findLast(({ server }) => server === sid);
     const lastMs = last?.steps.at(-1)?.atMs ?? last?.beganMs ?? 0;
-    if (last?.brokenOff === "log ends" && times.some((atMs) => atMs > lastMs)) last.brokenOff = "ended";
+    if (last?.brokenOff === "log ends" && times.some((atMs) => atMs > lastMs)) {
+      last.brokenOff = "ended";
+    }
   }
 }
 
@@ -169,8 +194,8 @@ function proveEnds(lives: readonly LogLife[], refusals: ReadonlyMap<number, read
 const TOGETHER_MS = 3000;
 
 /**
- * Finds periods in which a server had no leader and which no incident explains, because the leader's trace or log is
- * missing.
+ * Finds periods in which a server had no leader and which no incident explains, because the
+ * leader's trace or log is missing.
  */
 export function leaderlessOf(lives: readonly Life[], incidents: readonly Incident[]): Note[] {
   const notes: Note[] = [];
@@ -179,14 +204,17 @@ export function leaderlessOf(lives: readonly Life[], incidents: readonly Inciden
     for (const step of steps) {
       const { chart, from, to, event, atMs } = step;
       if (chart !== "peer" || isChangeOfMaster(step)) continue;
-      if (!peerStates.matches(from, "leading.broadcast") && event.type === "LEADER_LOST") lostMs ??= atMs;
+      if (!peerStates.matches(from, "leading.broadcast") && event.type === "LEADER_LOST") {
+        lostMs ??= atMs;
+      }
       if (!peerStates.hasTag(to, "established") || lostMs === null) continue;
       const fromMs = lostMs;
       const toMs = atMs;
       lostMs = null;
       const isTold = incidents.some(
         (incident) =>
-          incident.fromMs - TOGETHER_MS <= toMs && (incident.toMs ?? Number.POSITIVE_INFINITY) + TOGETHER_MS >= fromMs,
+          incident.fromMs - TOGETHER_MS <= toMs &&
+          (incident.toMs ?? Number.POSITIVE_INFINITY) + TOGETHER_MS >= fromMs,
       );
       if (!isTold) notes.push({ kind: "without leader", server, fromMs, toMs, count: 1, value: 0 });
     }

@@ -1,6 +1,6 @@
 /**
- * What a log tells about one server, as steps of the same charts that a trace contains. Logs say less than traces: only
- * who led or followed, when that ended, and which learners a leader had.
+ * What a log tells about one server, as steps of the same charts that a trace contains. Logs say
+ * less than traces: only who led or followed, when that ended, and which learners a leader had.
  */
 
 import type { StateOf } from "../../../spec/chart-states.ts";
@@ -13,13 +13,20 @@ import { type Note, NoteBook } from "../../common/incidents/notes.ts";
 
 export type Role = "leading" | "following" | "observing";
 
-/** Maximum number of steps and processes kept per file and server, so that memory is bounded; the latest are kept. */
+/**
+ * Maximum number of steps and processes kept per file and server, so that memory is bounded; the
+ * latest are kept.
+ */
 const MOST_KEPT = 20_000;
 
 /** The state before the first step of a log that begins while the process is running. */
 export const UNKNOWN_STATE = "";
 
-type StateName = PeerStateName | LearnerHandlerStateName | StateOf<typeof suspicionMachine> | typeof UNKNOWN_STATE;
+type StateName =
+  | PeerStateName
+  | LearnerHandlerStateName
+  | StateOf<typeof suspicionMachine>
+  | typeof UNKNOWN_STATE;
 
 /** The log does not show the states between two roles; this one takes the longest. */
 const WITHOUT_ROLE = "looking.voting";
@@ -38,7 +45,10 @@ export class LogRecord {
   readonly unannounced: "killed" | "ended";
   readonly #lives: LogLife[] = [];
   readonly #notes = new NoteBook();
-  /** null: neither leads nor follows; undefined: unknown, because the log begins while the process is running. */
+  /**
+   * null: neither leads nor follows; undefined: unknown, because the log begins while the process
+   * is running.
+   */
   #role: Role | null | undefined;
   /** Number of steps and processes. */
   #kept = 0;
@@ -50,7 +60,11 @@ export class LogRecord {
 
   get lives(): readonly LogLife[] {
     const { server } = this;
-    return this.#lives.map((life) => ({ ...life, server, steps: life.steps.map((step) => ({ ...step, server })) }));
+    return this.#lives.map((life) => ({
+      ...life,
+      server,
+      steps: life.steps.map((step) => ({ ...step, server })),
+    }));
   }
 
   get notes(): readonly Note[] {
@@ -67,7 +81,12 @@ export class LogRecord {
     this.#role = null;
     this.#begin(atMs, true).voters.push(...voters);
     const after = previous?.stopped ? "stopped" : this.unannounced;
-    this.#notes.add({ kind: "starts", server: this.server, fromMs: atMs, ...(previous && { after }) });
+    this.#notes.add({
+      kind: "starts",
+      server: this.server,
+      fromMs: atMs,
+      ...(previous && { after }),
+    });
   }
 
   /** The server was asked to stop. */
@@ -78,7 +97,10 @@ export class LogRecord {
 
   serves(atMs: number, role: Role, epoch: number | null): void {
     if (this.#role === role) return;
-    this.#step(atMs, "peer", `${role}.synchronization`, `${role}.broadcast`, { type: "SERVING", epoch });
+    this.#step(atMs, "peer", `${role}.synchronization`, `${role}.broadcast`, {
+      type: "SERVING",
+      epoch,
+    });
     this.#role = role;
     this.voter(atMs, role === "observing" ? [] : [this.server]);
     if (role === "leading" && epoch !== null) this.note("leads", atMs, { value: epoch });
@@ -92,7 +114,10 @@ export class LogRecord {
     this.#role = null;
   }
 
-  /** The server doubts its leader, which may be itself, for this reason of spec/suspicion/cluster-view.ts. */
+  /**
+   * The server doubts its leader, which may be itself, for this reason of
+   * spec/suspicion/cluster-view.ts.
+   */
   suspects(atMs: number, failing: string | undefined): void {
     this.#step(atMs, "suspicion", "leader.trusting", "leader.suspecting", {
       type: "LEADER_SUSPECTED",

@@ -35,7 +35,10 @@ export async function checkFiles(file: string, given: readonly string[] = []): P
     try {
       return await check();
     } catch (error) {
-      const sentence = error instanceof Refusal ? `The data cannot be used. ${error.message}` : startFailure(error);
+      const sentence =
+        error instanceof Refusal
+          ? `The data cannot be used. ${error.message}`
+          : startFailure(error);
       if (sentence === null) throw error;
       found.stops.push(sentence);
       return null;
@@ -45,10 +48,15 @@ export async function checkFiles(file: string, given: readonly string[] = []): P
   if (config === null) return found;
   found.id = config.serverId;
   found.works.push(...describe(config));
-  const { secureClientPort, clientPortUnification, sslQuorum, portUnification, adminEnabled } = config;
+  const { secureClientPort, clientPortUnification, sslQuorum, portUnification, adminEnabled } =
+    config;
   const adminHasTls = adminEnabled && (config.adminForceHttps || config.adminPortUnification);
-  if (secureClientPort !== null || clientPortUnification) await attempt(() => readStores(config, "ssl.", found));
-  if (sslQuorum || portUnification || adminHasTls) await attempt(() => readStores(config, "ssl.quorum.", found));
+  if (secureClientPort !== null || clientPortUnification) {
+    await attempt(() => readStores(config, "ssl.", found));
+  }
+  if (sslQuorum || portUnification || adminHasTls) {
+    await attempt(() => readStores(config, "ssl.quorum.", found));
+  }
   await attempt(() => readData(config, found));
   return found;
 }
@@ -67,19 +75,31 @@ function readSettings(file: string, given: readonly string[], found: FilesCheck)
     } catch (error) {
       if (!(error instanceof ConfigError)) throw error;
       const at = (error.line ?? 0) - 1;
-      if (error.message.startsWith(`${file} line `) && lines[at]) lines[at] = "";
-      else if (!properties.delete(error.key)) throw error;
+      if (error.message.startsWith(`${file} line `) && lines[at]) {
+        lines[at] = "";
+      } else if (!properties.delete(error.key)) {
+        throw error;
+      }
       found.stops.push(error.message);
     }
   }
 }
 
 function describe(config: ServerConfig): string[] {
-  const { standalone, serverId, servers, clientPort, secureClientPort, saslUsers, kerberos, enforcedAuthSchemes } =
-    config;
-  const ports = [clientPort && `port ${clientPort}`, secureClientPort && `port ${secureClientPort} with TLS`].filter(
-    Boolean,
-  );
+  const {
+    standalone,
+    serverId,
+    servers,
+    clientPort,
+    secureClientPort,
+    saslUsers,
+    kerberos,
+    enforcedAuthSchemes,
+  } = config;
+  const ports = [
+    clientPort && `port ${clientPort}`,
+    secureClientPort && `port ${secureClientPort} with TLS`,
+  ].filter(Boolean);
   return [
     standalone
       ? "It is a standalone server."
@@ -87,7 +107,8 @@ function describe(config: ServerConfig): string[] {
     ports.length > 0 && `Clients connect to ${ports.join(" and ")}.`,
     saslUsers !== null && `These users can log in with SASL: ${[...saslUsers.keys()].join(", ")}.`,
     kerberos !== null && "Clients can log in with Kerberos.",
-    config.authProviders.size > 0 && `Modules add these schemes: ${[...config.authProviders.keys()].join(", ")}.`,
+    config.authProviders.size > 0 &&
+      `Modules add these schemes: ${[...config.authProviders.keys()].join(", ")}.`,
     enforcedAuthSchemes.length > 0 && `Clients must log in (${enforcedAuthSchemes.join(" or ")}).`,
     config.quorumAuth !== null && "Servers can log in to each other.",
   ].filter((sentence) => sentence !== false);
@@ -95,22 +116,35 @@ function describe(config: ServerConfig): string[] {
 
 function readStores(config: ServerConfig, prefix: "ssl." | "ssl.quorum.", found: FilesCheck): void {
   const settings = prefix === "ssl." ? config.clientTls : config.quorumTls;
-  const context = new LiveContext(settings, prefix, ({ message }) => found.differs.push(`${message}.`));
+  const context = new LiveContext(settings, prefix, ({ message }) =>
+    found.differs.push(`${message}.`),
+  );
   context.close();
   const { cert, ca } = context.options;
   if (cert === undefined) return;
   const own = new X509Certificate(cert as string | Buffer);
   const subject = own.subject.replaceAll("\n", ",");
   found.works.push(
-    `The stores of ${prefix}* have a key for ${subject}; trusted certificates: ${(ca as string[]).length}.`,
+    `The stores of ${prefix}* have a key for ${subject}; trusted certificates: ` +
+      `${(ca as string[]).length}.`,
   );
   const host = config.servers.find(({ id }) => id === config.serverId)?.host ?? "0.0.0.0";
-  if (prefix === "ssl." || !config.sslQuorum || !settings.hostnameVerification || /^[0.:]+$/.test(host)) return;
+  if (
+    prefix === "ssl." ||
+    !config.sslQuorum ||
+    !settings.hostnameVerification ||
+    /^[0.:]+$/.test(host)
+  ) {
+    return;
+  }
   const misfit = certificateFits(own.toLegacyObject(), [host]);
   if (misfit === undefined) return;
-  const unless = isIP(host) === 0 ? "it names this host's address" : "reverse DNS gives one of its names";
+  const unless =
+    isIP(host) === 0 ? "it names this host's address" : "reverse DNS gives one of its names";
   found.differs.push(
-    `Other servers will refuse this one's certificate, unless ${unless}: ${misfit.message}. Apache ZooKeeper 3.9 checks this only with fips-mode=false; ssl.quorum.hostnameVerification=false turns it off here.`,
+    `Other servers will refuse this one's certificate, unless ${unless}: ${misfit.message}. ` +
+      "Apache ZooKeeper 3.9 checks this only with fips-mode=false; " +
+      "ssl.quorum.hostnameVerification=false turns it off here.",
   );
 }
 
@@ -128,23 +162,42 @@ async function readData(config: ServerConfig, found: FilesCheck): Promise<void> 
   }
   const has = (directory: string, prefix: "log." | "snapshot.") =>
     existsSync(directory) && readdirSync(directory).some((name) => name.startsWith(prefix));
-  if (dirs.snap !== dirs.log && (has(dirs.snap, "log.") || has(dirs.log, "snapshot.")))
-    throw new Refusal(`With a dataLogDir, logs belong only into ${dirs.log}, and snapshots only into ${dirs.snap}.`);
+  if (dirs.snap !== dirs.log && (has(dirs.snap, "log.") || has(dirs.log, "snapshot."))) {
+    throw new Refusal(
+      `With a dataLogDir, logs belong only into ${dirs.log}, and snapshots only into ${dirs.snap}.`,
+    );
+  }
   found.isEmpty = !has(dirs.snap, "snapshot.") && !has(dirs.log, "log.");
-  if (found.isEmpty)
-    return void found.differs.push(`There is no data in ${config.dataDir}: the server would start empty.`);
+  if (found.isEmpty) {
+    return void found.differs.push(
+      `There is no data in ${config.dataDir}: the server would start empty.`,
+    );
+  }
   checkLogDirectory(dirs, "Is its volume mounted?");
   const hasLog = has(dirs.log, "log.");
-  if (!hasLog)
+  if (!hasLog) {
     found.differs.push(
-      `There is no log in ${dirs.log}, so all writes after the last snapshot would be missing. Is dataLogDir right?`,
+      `There is no log in ${dirs.log}, so all writes after the last snapshot would be missing. ` +
+        "Is dataLogDir right?",
     );
+  }
   // Listing a directory would create it.
-  await using open = openDirectory({ data: nearest(dirs.data), snap: nearest(dirs.snap), log: nearest(dirs.log) });
-  const { failure, reach, warnings } = await verdictWhileRunning(open.directory, storageConfig(config));
+  await using open = openDirectory({
+    data: nearest(dirs.data),
+    snap: nearest(dirs.snap),
+    log: nearest(dirs.log),
+  });
+  const { failure, reach, warnings } = await verdictWhileRunning(
+    open.directory,
+    storageConfig(config),
+  );
   found.differs.push(...warnings.map(({ message }) => message));
   if (failure !== null) throw new Refusal(`${failure.message} ${failure.advice ?? ""}`.trim());
-  if (hasLog) found.works.push(`The data in ${config.dataDir} is complete, up to transaction ${formatZxid(reach)}.`);
+  if (hasLog) {
+    found.works.push(
+      `The data in ${config.dataDir} is complete, up to transaction ${formatZxid(reach)}.`,
+    );
+  }
 }
 
 /** The directory itself, or the next one above it that exists. */

@@ -22,11 +22,14 @@ const three = [member(1, "leader"), member(2, "follower"), member(3, "follower")
 
 test("followers are replaced first, the leader last", () => {
   const listed = [1, 2, 3];
-  const next = (members: readonly Member[]) => planFor({ members, listed }, "Zoetrope", null).next?.id;
+  const next = (members: readonly Member[]) =>
+    planFor({ members, listed }, "Zoetrope", null).next?.id;
   expect(next(three)).toBe(2);
   expect(next([three[0]!, member(2, "follower", ours), three[2]!])).toBe(3);
   expect(next([three[0]!, member(2, "follower", ours), member(3, "follower", ours)])).toBe(1);
-  expect(next([member(1, "follower", ours), member(2, "leader", ours), member(3, "follower", ours)])).toBeUndefined();
+  expect(
+    next([member(1, "follower", ours), member(2, "leader", ours), member(3, "follower", ours)]),
+  ).toBeUndefined();
   expect(planFor({ members: three, listed }, "Zoetrope", 3).next?.id).toBe(3);
   expect(planFor({ members: three, listed }, "Zoetrope", 1).problems).toEqual([
     "Server 1 (zk1:2181) leads: replace it last. Server 2 (zk2:2181) is next.",
@@ -39,11 +42,15 @@ test("nothing is replaced while a server is missing, behind, unknown or too old"
   expect(problems(three, [1, 2, 3, 4, 5])).toEqual([
     "The ensemble has servers 4 and 5 too: add them to the addresses.",
   ]);
-  expect(problems([...three.slice(0, 2), member(3, "follower", { problem: "does not answer: refused" })])).toEqual([
-    "Server 3 (zk3:2181) does not answer: refused.",
-  ]);
+  expect(
+    problems([
+      ...three.slice(0, 2),
+      member(3, "follower", { problem: "does not answer: refused" }),
+    ]),
+  ).toEqual(["Server 3 (zk3:2181) does not answer: refused."]);
   expect(problems([...three.slice(0, 2), member(3, "follower", { version: "3.5.9" })])).toEqual([
-    "Server 3 (zk3:2181) runs ZooKeeper 3.5.9. Zoetrope is tested beside 3.8 and 3.9: upgrade ZooKeeper first.",
+    "Server 3 (zk3:2181) runs ZooKeeper 3.5.9. " +
+      "Zoetrope is tested beside 3.8 and 3.9: upgrade ZooKeeper first.",
   ]);
   expect(problems([...three, member(1, "leader", { address: "10.0.0.1:2181" })])).toEqual([
     "Several of the addresses belong to server 1: give only one.",
@@ -64,7 +71,9 @@ test("a server that refuses srvr is told apart from one that does not serve", as
   expect(await problemWith("srvr is not executed because it is not in the whitelist.\n")).toBe(
     "does not answer the four-letter word srvr; add it to 4lw.commands.whitelist in its zoo.cfg",
   );
-  expect(await problemWith("This ZooKeeper instance is not currently serving requests\n")).toMatch(/^does not serve: /);
+  expect(await problemWith("This ZooKeeper instance is not currently serving requests\n")).toMatch(
+    /^does not serve: /,
+  );
   expect(await problemWith("")).toMatch(/requires TLS on this port$/);
 });
 
@@ -76,10 +85,20 @@ test("the zoo.cfg and the data of the next server are checked", async () => {
   const write = (...more: readonly string[]): void =>
     writeFileSync(
       file,
-      [`dataDir=${home}`, "clientPort=2181", "initLimit=10", "syncLimit=5", ...members, ...more].join("\n"),
+      [
+        `dataDir=${home}`,
+        "clientPort=2181",
+        "initLimit=10",
+        "syncLimit=5",
+        ...members,
+        ...more,
+      ].join("\n"),
     );
   writeFileSync(join(home, "myid"), "2");
-  writeFileSync(join(home, "java.env"), 'JVMFLAGS="-Xmx1g -Dzookeeper.authProvider.1=com.example.Provider"');
+  writeFileSync(
+    join(home, "java.env"),
+    'JVMFLAGS="-Xmx1g -Dzookeeper.authProvider.1=com.example.Provider"',
+  );
   write(
     "ssl.ocsp=true",
     "snapCuont=5",
@@ -101,7 +120,9 @@ test("the zoo.cfg and the data of the next server are checked", async () => {
   write();
   mkdirSync(join(home, "version-2"));
   writeFileSync(join(home, "version-2", "snapshot.100000000"), "not a snapshot");
-  expect((await checkFiles(file)).differs).toEqual(containing("There is no log", "snapshot.100000000 is not a usable"));
+  expect((await checkFiles(file)).differs).toEqual(
+    containing("There is no log", "snapshot.100000000 is not a usable"),
+  );
   writeFileSync(join(home, "version-2", "log.100000001"), "");
   expect((await checkFiles(file)).stops).toEqual([
     expect.stringMatching(/^The data cannot be used\. No snapshot can be loaded/),

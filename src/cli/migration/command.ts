@@ -1,6 +1,7 @@
 /**
- * `zoetrope check-migration`: checks a server's files, and guides an operator who replaces the servers of a running Apache ZooKeeper ensemble one after
- * the other, or returns to Apache ZooKeeper. Changes nothing.
+ * `zoetrope check-migration`: checks a server's files, and guides an operator who replaces the
+ * servers of a running Apache ZooKeeper ensemble one after the other, or returns to Apache
+ * ZooKeeper. Changes nothing.
  */
 
 import { existsSync } from "node:fs";
@@ -27,7 +28,10 @@ const command = commandLine(
     "[zoo.cfg|servers]",
     "a file, or the client addresses of all servers: zk1:2181,zk2:2181,zk3:2181 (without TLS)",
   )
-  .option("--config <file>", "with servers, on the machine of the next one: its zoo.cfg, which is checked too")
+  .option(
+    "--config <file>",
+    "with servers, on the machine of the next one: its zoo.cfg, which is checked too",
+  )
   .option(
     "-D <key=value>",
     "a property that the server gets besides those of JVMFLAGS and java.env",
@@ -35,33 +39,45 @@ const command = commandLine(
   )
   .option("--back", "from Zoetrope to Apache ZooKeeper");
 
-export const checkMigrationCommand = runnable(command, async (target, { back, config = null, D = [] }) => {
-  const isFile =
-    target !== undefined && config === null && (/^[./]|\.(cfg|properties)$/.test(target) || existsSync(target));
-  const file = isFile ? target : config;
-  const files = file === null ? null : await checkFiles(file, D);
-  if (target === undefined || isFile) {
-    if (files === null || back) throw new UsageError("Give a zoo.cfg, or the servers of a running ensemble.");
-    say(
-      ...section("Works:", files.works),
-      ...section("Differs:", files.differs),
-      ...section("Stops the start:", files.stops),
-    );
-    say(files.stops.length === 0 ? "Zoetrope would start." : "Zoetrope would not start.");
-    return Number(files.stops.length > 0);
-  }
-  try {
-    return await check(target, back ? "ZooKeeper" : "Zoetrope", file, files);
-  } catch (error) {
-    throw error instanceof BadArguments ? new UsageError(error.message) : error;
-  }
-});
+export const checkMigrationCommand = runnable(
+  command,
+  async (target, { back, config = null, D = [] }) => {
+    const isFile =
+      target !== undefined &&
+      config === null &&
+      (/^[./]|\.(cfg|properties)$/.test(target) || existsSync(target));
+    const file = isFile ? target : config;
+    const files = file === null ? null : await checkFiles(file, D);
+    if (target === undefined || isFile) {
+      if (files === null || back) {
+        throw new UsageError("Give a zoo.cfg, or the servers of a running ensemble.");
+      }
+      say(
+        ...section("Works:", files.works),
+        ...section("Differs:", files.differs),
+        ...section("Stops the start:", files.stops),
+      );
+      say(files.stops.length === 0 ? "Zoetrope would start." : "Zoetrope would not start.");
+      return Number(files.stops.length > 0);
+    }
+    try {
+      return await check(target, back ? "ZooKeeper" : "Zoetrope", file, files);
+    } catch (error) {
+      throw error instanceof BadArguments ? new UsageError(error.message) : error;
+    }
+  },
+);
 
 function section(title: string, sentences: readonly string[]): string[] {
   return sentences.length === 0 ? [] : [title, ...sentences.map((sentence) => `  ${sentence}`), ""];
 }
 
-async function check(servers: string, to: Software, file: string | null, files: FilesCheck | null): Promise<number> {
+async function check(
+  servers: string,
+  to: Software,
+  file: string | null,
+  files: FilesCheck | null,
+): Promise<number> {
   const id = files?.id ?? null;
   const found = await survey(servers);
   say(...table(found.members));
@@ -85,7 +101,11 @@ async function check(servers: string, to: Software, file: string | null, files: 
     say("", "Not ready:", ...all.map((problem) => `  ${problem}`));
     return 1;
   }
-  say("", `Ready. Replace this server next: ${nameOf(next)}. ${remarks.join(" ")}`, ...steps(to, file, servers));
+  say(
+    "",
+    `Ready. Replace this server next: ${nameOf(next)}. ${remarks.join(" ")}`,
+    ...steps(to, file, servers),
+  );
   return 0;
 }
 
@@ -100,7 +120,10 @@ function steps(to: Software, file: string | null, servers: string): string[] {
         ]
       : [
           ["systemctl stop zoetrope", "# or SIGTERM to its process"],
-          [`zkServer.sh start ${config}`, "# Apache's, with the same zoo.cfg and data directory, as the same user"],
+          [
+            `zkServer.sh start ${config}`,
+            "# Apache's, with the same zoo.cfg and data directory, as the same user",
+          ],
         ];
   return [
     "On its machine:",

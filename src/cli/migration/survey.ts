@@ -1,6 +1,6 @@
 /**
- * Asks each server of a running ensemble what it is, and whether it is caught up. Works with Apache ZooKeeper's servers
- * too.
+ * Asks each server of a running ensemble what it is, and whether it is caught up. Works with Apache
+ * ZooKeeper's servers too.
  */
 import { setTimeout as passes } from "node:timers/promises";
 import { parseConnectString } from "../../client/connection/connect-string.ts";
@@ -58,7 +58,10 @@ async function ask(host: string, port: number): Promise<Answer> {
   try {
     text = await askFourLetterWord(host, port, "srvr");
   } catch (error) {
-    return { member: { ...silent, problem: `does not answer: ${(error as Error).message}` }, config: "" };
+    return {
+      member: { ...silent, problem: `does not answer: ${(error as Error).message}` },
+      config: "",
+    };
   }
   const version = /^Zookeeper version: ([\d.]+)/m.exec(text)?.[1] ?? null;
   if (version === null) return { member: { ...silent, problem: refusalIn(text) }, config: "" };
@@ -69,15 +72,19 @@ async function ask(host: string, port: number): Promise<Answer> {
 }
 
 function refusalIn(answer: string): string {
-  if (answer.includes("not in the whitelist"))
+  if (answer.includes("not in the whitelist")) {
     return "does not answer the four-letter word srvr; add it to 4lw.commands.whitelist in its zoo.cfg";
-  if (answer.includes("not currently serving"))
+  }
+  if (answer.includes("not currently serving")) {
     return "does not serve: it has no leader, or has not received the leader's data yet";
+  }
   return "does not answer like a ZooKeeper server, or requires TLS on this port";
 }
 
 /** A `sync` is answered when the server has applied everything that the leader had committed. */
-async function caughtUp(address: string): Promise<{ id: number | null; config: string; problem: string | null }> {
+async function caughtUp(
+  address: string,
+): Promise<{ id: number | null; config: string; problem: string | null }> {
   const zk = connect(address, { sessionTimeoutMs: PATIENCE_MS });
   const late = new AbortController();
   let id: number | null = null;
@@ -90,9 +97,13 @@ async function caughtUp(address: string): Promise<{ id: number | null; config: s
     config = (await zk.getConfig()).data?.toString() ?? "";
     return null;
   };
-  const patience = passes(PATIENCE_MS, `did not catch up with the leader within ${PATIENCE_MS / 1000} s`, {
-    signal: late.signal,
-  }).catch(() => null);
+  const patience = passes(
+    PATIENCE_MS,
+    `did not catch up with the leader within ${PATIENCE_MS / 1000} s`,
+    {
+      signal: late.signal,
+    },
+  ).catch(() => null);
   const problem = await Promise.race([
     check().catch((error: Error) => `does not serve a client: ${error.message}`),
     patience,

@@ -1,6 +1,6 @@
 /**
- * The shell's commands against an in-memory ensemble. The expected output of quota and membership commands is that of
- * zkCli 3.8.
+ * The shell's commands against an in-memory ensemble. The expected output of quota and membership
+ * commands is that of zkCli 3.8.
  */
 import { PassThrough, Readable } from "node:stream";
 import { expect, test } from "vitest";
@@ -26,9 +26,12 @@ test("quotas are set and printed as in zkCli", async (t) => {
   expect(await cli(ensemble, "setquota", "-B", "200", "/q")).toBe("");
   const limits = "absolute path is /zookeeper/quota/q/zookeeper_limits\n";
   expect(await cli(ensemble, "listquota", "/q")).toBe(
-    `${limits}Output quota for /q count=5,bytes=-1=;byteHardLimit=200;countHardLimit=-1\nOutput stat for /q count=2,bytes=1\n`,
+    `${limits}Output quota for /q count=5,bytes=-1=;byteHardLimit=200;countHardLimit=-1\n` +
+      "Output stat for /q count=2,bytes=1\n",
   );
-  expect(await cli(ensemble, "setquota", "-n", "3", "/q/x")).toBe("/q/x has a parent /q which has a quota\n1");
+  expect(await cli(ensemble, "setquota", "-n", "3", "/q/x")).toBe(
+    "/q/x has a parent /q which has a quota\n1",
+  );
   expect(await cli(ensemble, "setquota", "-n", "3", "/nope")).toBe("/nope does not exist.\n1");
   expect(await cli(ensemble, "setquota", "-N", "1", "/q")).toBe(
     "[Warning]: the count quota you create is less than the existing count:2\n",
@@ -43,29 +46,44 @@ test("quotas are set and printed as in zkCli", async (t) => {
 
 test("the configuration is printed, and invalid changes are refused", async (t) => {
   const ensemble = await TestEnsemble.for(t, { servers: 3 });
-  expect(await cli(ensemble, "config")).toMatch(/^server\.1=s1:2888:3888:participant\n.*\nversion=0\n$/s);
+  expect(await cli(ensemble, "config")).toMatch(
+    /^server\.1=s1:2888:3888:participant\n.*\nversion=0\n$/s,
+  );
   expect(await cli(ensemble, "reconfig", "-add", "server.4=a:1:2;3")).toMatch(/KeeperErrorCode = /);
   expect(await cli(ensemble, "reconfig", "-add", "x", "-members", "y")).toContain(
     "Can't use -file or -members together",
   );
-  expect(await cli(ensemble, "reconfig", "-v", "zz", "-add", "x")).toContain("-v must be followed by a long");
+  expect(await cli(ensemble, "reconfig", "-v", "zz", "-add", "x")).toContain(
+    "-v must be followed by a long",
+  );
 });
 
 test("if a reconfig is invalid, the shell says where the reason is", async (t) => {
-  const ensemble = await TestEnsemble.for(t, { servers: 3, config: "reconfigEnabled=true\nskipACL=yes" });
+  const ensemble = await TestEnsemble.for(t, {
+    servers: 3,
+    config: "reconfigEnabled=true\nskipACL=yes",
+  });
   expect(await cli(ensemble, "reconfig", "-add", "server.6=a:1:2")).toBe(
-    "If you may change the configuration, the leader's log says why this is refused.\nArguments are not valid : null\n1",
+    "If you may change the configuration, the leader's log says why this is refused.\n" +
+      "Arguments are not valid : null\n1",
   );
 });
 
 test("`tree` shows a subtree, and --json prints results for programs", async (t) => {
-  const ensemble = await TestEnsemble.for(t, { tree: { "/app/config": "on\noff", "/app/workers/one": "" } });
+  const ensemble = await TestEnsemble.for(t, {
+    tree: { "/app/config": "on\noff", "/app/workers/one": "" },
+  });
   expect(await cli(ensemble, "tree", "/app")).toBe(
     ["/app", "├── config  on off", "└── workers", "    └── one", ""].join("\n"),
   );
-  const got = JSON.parse(await cli(ensemble, "--json", "get", "/app/config")) as { data: string; stat: object };
+  const got = JSON.parse(await cli(ensemble, "--json", "get", "/app/config")) as {
+    data: string;
+    stat: object;
+  };
   expect(got).toMatchObject({ data: "on\noff", stat: { version: 0, ephemeralOwner: "0x0" } });
-  expect(JSON.parse(await cli(ensemble, "--json", "ls", "/app"))).toMatchObject({ children: ["config", "workers"] });
+  expect(JSON.parse(await cli(ensemble, "--json", "ls", "/app"))).toMatchObject({
+    children: ["config", "workers"],
+  });
   expect(JSON.parse(await cli(ensemble, "--json", "create", "/new"))).toBe("/new");
 });
 

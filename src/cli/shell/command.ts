@@ -6,7 +6,10 @@ import { CliError } from "../../client/shell/line-syntax.ts";
 import { errorText } from "../../client/shell/output-format.ts";
 import { Shell } from "../../client/shell/shell.ts";
 import { escapeLines } from "../../common/untrusted-text.ts";
-import { type ClientProtection, readClientConfiguration } from "../../host/config/client-configuration.ts";
+import {
+  type ClientProtection,
+  readClientConfiguration,
+} from "../../host/config/client-configuration.ts";
 import { systemProperties } from "../../server/config/properties.ts";
 import { complete } from "./completion.ts";
 
@@ -14,7 +17,10 @@ export interface CliIo {
   readonly input: Readable;
   readonly output: Writable;
   readonly errors: Writable;
-  /** Whether the input is a terminal: then show a prompt, complete words and keep a history for the arrow keys. */
+  /**
+   * Whether the input is a terminal: then show a prompt, complete words and keep a history for the
+   * arrow keys.
+   */
   readonly terminal: boolean;
 }
 
@@ -52,11 +58,17 @@ export async function cliCommand(argv: readonly string[]): Promise<number> {
     output.write(HELP + Shell.commandUsages);
     return 0;
   }
-  return runCli(argv, { input, output, errors, terminal: input.isTTY === true && output.isTTY === true });
+  return runCli(argv, {
+    input,
+    output,
+    errors,
+    terminal: input.isTTY === true && output.isTTY === true,
+  });
 }
 
 /**
- * `[-server LIST] [-timeout MS] [-r] [-waitforconnection] [-client-configuration FILE] [--json] [COMMAND …]`
+ * `[-server LIST] [-timeout MS] [-r] [-waitforconnection] [-client-configuration FILE] [--json]
+ * [COMMAND …]`
  * @returns the exit code: that of the last command
  */
 export async function runCli(argv: readonly string[], io: CliIo): Promise<number> {
@@ -70,8 +82,13 @@ export async function runCli(argv: readonly string[], io: CliIo): Promise<number
   }
 }
 
-async function run(options: CliOptions, io: CliIo, printError: (text: string) => void): Promise<number> {
-  // A terminal would obey control characters in a node's data. A pipe gets the data as it is; JSON means the same either way.
+async function run(
+  options: CliOptions,
+  io: CliIo,
+  printError: (text: string) => void,
+): Promise<number> {
+  // A terminal would obey control characters in a node's data. A pipe gets the data as it is; JSON
+  // means the same either way.
   const escapes = options.json || ("isTTY" in io.output && io.output.isTTY === true);
   const print = (text: string): void => void io.output.write(escapes ? escapeLines(text) : text);
   if (!options.json) print(`Connecting to ${options.server}\n`);
@@ -121,8 +138,8 @@ async function interact(
   };
   onInterruption((print) => {
     print();
-    // The event interrupted the line being typed: print the prompt and the line again, since the state in the prompt
-    // may have changed.
+    // The event interrupted the line being typed: print the prompt and the line again, since the
+    // state in the prompt may have changed.
     if (!waiting) return;
     reader.setPrompt(shell.prompt);
     reader.prompt(true);
@@ -169,7 +186,9 @@ function parseOptions(argv: readonly string[]): CliOptions {
         break;
       case "-timeout":
         timeoutMs = Number(argumentOf(option, argv[++i]));
-        if (!Number.isInteger(timeoutMs) || timeoutMs <= 0) throw new CliError(`-timeout takes milliseconds`);
+        if (!Number.isInteger(timeoutMs) || timeoutMs <= 0) {
+          throw new CliError(`-timeout takes milliseconds`);
+        }
         break;
       case "-r":
         readOnly = true;
@@ -189,7 +208,15 @@ function parseOptions(argv: readonly string[]): CliOptions {
     }
   }
   const protection = protectionIn(file, properties);
-  return { server, timeoutMs, readOnly, waitForConnection, protection, json, command: argv.slice(i) };
+  return {
+    server,
+    timeoutMs,
+    readOnly,
+    waitForConnection,
+    protection,
+    json,
+    command: argv.slice(i),
+  };
 }
 
 function protectionIn(file: string | null, properties: readonly string[]): ClientProtection {

@@ -2,13 +2,20 @@ import { expect, test } from "vitest";
 import { connect } from "../../client/index.ts";
 import { ErrorCode } from "../../common/protocol/error-codes.ts";
 import { TestEnsemble } from "../../testing/index.ts";
-import { connected, ScriptedClientWorld, type ScriptedReply } from "../../testing/support/scripted-client-world.ts";
+import {
+  connected,
+  ScriptedClientWorld,
+  type ScriptedReply,
+} from "../../testing/support/scripted-client-world.ts";
 import { complete } from "./completion.ts";
 
 const COMMANDS = ["create", "get", "getAcl", "ls"];
 
 /** Completes a line while the server answers getChildren with `reply`. */
-async function completed(line: string, reply: ScriptedReply): Promise<{ candidates: string[]; word: string }> {
+async function completed(
+  line: string,
+  reply: ScriptedReply,
+): Promise<{ candidates: string[]; word: string }> {
   const world = connected();
   const result = complete(line, COMMANDS, world.zk);
   for (const request of world.sent()) world.reply(request, reply);

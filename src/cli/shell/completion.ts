@@ -27,7 +27,8 @@ async function paths(word: string, zk: ZooKeeper): Promise<string[]> {
     const below = found.length === 1 && found[0] === word ? await pathsBelow(word, word, zk) : [];
     return shortened(below.length > 0 ? below : found, word);
   } catch {
-    // The node does not exist, or there is no connection: no candidates, and no error message while typing.
+    // The node does not exist, or there is no connection: no candidates, and no error message while
+    // typing.
     return [];
   }
 }
@@ -40,7 +41,10 @@ async function pathsBelow(parent: string, prefix: string, zk: ZooKeeper): Promis
     .sort();
 }
 
-/** A node may have a million children: then only what their paths have in common, or the first and the last ones. */
+/**
+ * A node may have a million children: then only what their paths have in common, or the first and
+ * the last ones.
+ */
 function shortened(sorted: string[], word: string): string[] {
   const first = sorted[0];
   const last = sorted.at(-1);

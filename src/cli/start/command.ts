@@ -1,7 +1,8 @@
 /**
- * `zoetrope start` (npm start): an ensemble on this machine, with one process per server, for trying out failures. A
- * server that was killed is restarted after some seconds, so that the others can be seen to continue. A server that
- * exits by itself has reported the reason and is not restarted, since the same would happen again.
+ * `zoetrope start` (npm start): an ensemble on this machine, with one process per server, for
+ * trying out failures. A server that was killed is restarted after some seconds, so that the others
+ * can be seen to continue. A server that exits by itself has reported the reason and is not
+ * restarted, since the same would happen again.
  */
 
 import { randomBytes } from "node:crypto";
@@ -71,27 +72,38 @@ class Ensemble {
 
   start(): void {
     this.#members = this.#plan.members.map((member) => this.#startMember(member));
-    for (const signal of ["SIGINT", "SIGTERM", "SIGHUP"] as const) process.on(signal, () => this.#stop());
+    for (const signal of ["SIGINT", "SIGTERM", "SIGHUP"] as const) {
+      process.on(signal, () => this.#stop());
+    }
     void this.#announceLeader();
   }
 
   #startMember(plan: MemberPlan): RunningMember {
     const launcher = process.argv[1] as string;
-    const child = execa(process.execPath, [...memoryFlags(), launcher, "server", join(plan.directory, "zoo.cfg")], {
-      // Through the IPC channel, a server notices when this process ends for any reason.
-      ipc: true,
-      cleanup: false,
-      // `#stop` has its own time limit, and reports it.
-      forceKillAfterDelay: false,
-      stdin: "ignore",
-      buffer: false,
-      reject: false,
-      env: { ZOETROPE_SKIP_BUILD: "1" },
-    });
+    const child = execa(
+      process.execPath,
+      [...memoryFlags(), launcher, "server", join(plan.directory, "zoo.cfg")],
+      {
+        // Through the IPC channel, a server notices when this process ends for any reason.
+        ipc: true,
+        cleanup: false,
+        // `#stop` has its own time limit, and reports it.
+        forceKillAfterDelay: false,
+        stdin: "ignore",
+        buffer: false,
+        reject: false,
+        env: { ZOETROPE_SKIP_BUILD: "1" },
+      },
+    );
     const member: RunningMember = { plan, child, running: true };
-    for (const stream of [child.stdout, child.stderr])
-      createInterface({ input: stream }).on("line", (line) => process.stdout.write(`[${plan.id}] ${line}\n`));
-    void child.then(({ exitCode: code = null, signal = null }) => this.#memberEnded(member, { code, signal }));
+    for (const stream of [child.stdout, child.stderr]) {
+      createInterface({ input: stream }).on("line", (line) =>
+        process.stdout.write(`[${plan.id}] ${line}\n`),
+      );
+    }
+    void child.then(({ exitCode: code = null, signal = null }) =>
+      this.#memberEnded(member, { code, signal }),
+    );
     return member;
   }
 
@@ -102,12 +114,16 @@ class Ensemble {
       const running = `${left} of ${this.#members.length} run`;
       if (signal !== null) {
         say(
-          `Server ${member.plan.id} was killed (${signal}), ${running}. It is restarted in ${RESTART_AFTER_MS / 1000} s.`,
+          `Server ${member.plan.id} was killed (${signal}), ${running}. ` +
+            `It is restarted in ${RESTART_AFTER_MS / 1000} s.`,
         );
         this.#startLater(member);
       } else {
         const again = `bin/zoetrope server ${relative(process.cwd(), join(member.plan.directory, "zoo.cfg"))}`;
-        say(`Server ${member.plan.id} has ended (exit code ${code}), ${running}. Start it again with: ${again}`);
+        say(
+          `Server ${member.plan.id} has ended (exit code ${code}), ${running}. ` +
+            `Start it again with: ${again}`,
+        );
       }
       if (left > 0) void this.#announceLeader();
     }
@@ -123,7 +139,10 @@ class Ensemble {
     this.#restarts.add(timer);
   }
 
-  /** Asks all running servers until one is the leader, then prints who leads and, the first time, how to connect. */
+  /**
+   * Asks all running servers until one is the leader, then prints who leads and, the first time,
+   * how to connect.
+   */
   async #announceLeader(): Promise<void> {
     if (this.#watching) return;
     this.#watching = true;
@@ -151,7 +170,9 @@ class Ensemble {
 
   async #modes(): Promise<(readonly [RunningMember, string | null])[]> {
     const running = this.#members.filter((member) => member.running);
-    return Promise.all(running.map(async (member) => [member, await modeOf(HOST, member.plan.clientPort)] as const));
+    return Promise.all(
+      running.map(async (member) => [member, await modeOf(HOST, member.plan.clientPort)] as const),
+    );
   }
 
   #stop(): void {
@@ -172,13 +193,19 @@ class Ensemble {
   }
 }
 
-function serverLines(plan: EnsemblePlan, modes: readonly (readonly [RunningMember, string | null])[]): string {
+function serverLines(
+  plan: EnsemblePlan,
+  modes: readonly (readonly [RunningMember, string | null])[],
+): string {
   const servers = modes.map(([{ plan: member, child }, mode]) => {
     const marked = mode === "leader" ? "leads" : mode === "follower" ? "follows" : mode;
     return `  server ${member.id}  ${HOST}:${member.clientPort}  ${marked}  (pid ${child.pid})`;
   });
   const all = plan.members.length;
-  const running = all === 1 ? "one server" : `${modes.length === all ? all : `${modes.length} of ${all}`} servers`;
+  const running =
+    all === 1
+      ? "one server"
+      : `${modes.length === all ? all : `${modes.length} of ${all}`} servers`;
   return [`Zoetrope is running: ${running}; data in ${plan.dataDir}`, ...servers].join("\n");
 }
 
@@ -189,7 +216,8 @@ function introduction(plan: EnsemblePlan): string {
   const lead = `bin/zoetrope lead 1 --admin ${[first, ...others].join(",")} --auth digest:super:${password}`;
   return [
     `Watch it: http://${first}/${others.length === 0 ? "" : `?with=${others.join(",")}`}`,
-    `/commands, /metrics and /readyz of each server: ${[first, ...others].map((at) => `http://${at}`).join(" ")}`,
+    "/commands, /metrics and /readyz of each server: " +
+      `${[first, ...others].map((at) => `http://${at}`).join(" ")}`,
     "Connect with any ZooKeeper client:",
     `  bin/zoetrope cli -server ${all}`,
     `  zkCli.sh -server ${all}`,
@@ -207,12 +235,14 @@ function introduction(plan: EnsemblePlan): string {
 async function prepare(wanted: EnsemblePlan): Promise<{ plan: EnsemblePlan; release: () => void }> {
   const { dataDir } = wanted;
   inDirectory(dataDir, () => makeDirectory(dataDir));
-  const release = await lockDirectories([dataDir], { purpose: "zoetrope start", patienceMs: 0, warn: say }).catch(
-    (error: unknown) => {
-      if (!(error instanceof StartError)) throw error;
-      throw new UsageError(`${error.message} Choose another directory with --data.`);
-    },
-  );
+  const release = await lockDirectories([dataDir], {
+    purpose: "zoetrope start",
+    patienceMs: 0,
+    warn: say,
+  }).catch((error: unknown) => {
+    if (!(error instanceof StartError)) throw error;
+    throw new UsageError(`${error.message} Choose another directory with --data.`);
+  });
   const { plan, notes } = await choosePorts(wanted);
   for (const note of notes) say(note);
   inDirectory(dataDir, () => secretIn(sessionSecretFile(plan)));
@@ -242,7 +272,9 @@ function inDirectory<T>(directory: string, write: () => T): T {
     return write();
   } catch (error) {
     const { code, message } = error as NodeJS.ErrnoException;
-    throw new UsageError(`Cannot write to the data directory ${directory}: ${REASONS[code ?? ""] ?? message}.`);
+    throw new UsageError(
+      `Cannot write to the data directory ${directory}: ${REASONS[code ?? ""] ?? message}.`,
+    );
   }
 }
 

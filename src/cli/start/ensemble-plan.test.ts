@@ -3,12 +3,17 @@ import { parseConfig, withMyId } from "../../server/config/config.ts";
 import { planEnsemble, startCommandLine, zooCfg } from "./ensemble-plan.ts";
 
 startCommandLine.configureOutput({ outputError: () => {} });
-const planFor = (args: readonly string[]) => planEnsemble(startCommandLine.parse(args, { from: "user" }).opts());
+const planFor = (args: readonly string[]) =>
+  planEnsemble(startCommandLine.parse(args, { from: "user" }).opts());
 
 test("the default is three servers with the usual ports", () => {
   const plan = planFor([]);
   expect(
-    plan.members.map(({ clientPort, quorumPort, electionPort }) => [clientPort, quorumPort, electionPort]),
+    plan.members.map(({ clientPort, quorumPort, electionPort }) => [
+      clientPort,
+      quorumPort,
+      electionPort,
+    ]),
   ).toEqual([
     [2181, 2888, 3888],
     [2182, 2889, 3889],
@@ -34,17 +39,30 @@ test.each([
 test("a member's generated configuration causes no warning", () => {
   const plan = planFor(["--data", "/tmp/d"]);
   const { config, warnings } = withMyId(
-    parseConfig(zooCfg(plan, plan.members[1]!, "password"), "zoo.cfg", () => "a secret of enough length"),
+    parseConfig(
+      zooCfg(plan, plan.members[1]!, "password"),
+      "zoo.cfg",
+      () => "a secret of enough length",
+    ),
     "2",
   );
   expect(warnings).toEqual([]);
-  expect(config).toMatchObject({ serverId: 2, standalone: false, clientPort: 2182, dataDir: "/tmp/d/2" });
+  expect(config).toMatchObject({
+    serverId: 2,
+    standalone: false,
+    clientPort: 2182,
+    dataDir: "/tmp/d/2",
+  });
 });
 
 test("a single server is standalone", () => {
   const plan = planFor(["--servers", "1", "--data", "/tmp/d"]);
   expect(
-    parseConfig(zooCfg(plan, plan.members[0]!, "password"), "zoo.cfg", () => "a secret of enough length"),
+    parseConfig(
+      zooCfg(plan, plan.members[0]!, "password"),
+      "zoo.cfg",
+      () => "a secret of enough length",
+    ),
   ).toMatchObject({
     config: { standalone: true },
     warnings: [],

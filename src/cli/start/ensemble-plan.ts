@@ -1,4 +1,7 @@
-/** The servers that `zoetrope start` will run, with their ports and directories, and the zoo.cfg of each. */
+/**
+ * The servers that `zoetrope start` will run, with their ports and directories, and the zoo.cfg of
+ * each.
+ */
 import { createHash } from "node:crypto";
 import { join, resolve } from "node:path";
 import { commandLine, integer, type OptionsOf, UsageError } from "../command-line.ts";
@@ -27,17 +30,29 @@ export const HOST = "127.0.0.1";
 
 export const startCommandLine = commandLine(
   "zoetrope start",
-  "Runs an ensemble on this machine, one process per server. A killed server is restarted after 5 seconds.",
+  "Runs an ensemble on this machine, one process per server. " +
+    "A killed server is restarted after 5 seconds.",
 )
   .option("--servers <1|3|5>", "number of servers", integer(1), 3)
-  .option("--client-port <port>", "of the first server; the others use the next ports", integer(1), 2181)
+  .option(
+    "--client-port <port>",
+    "of the first server; the others use the next ports",
+    integer(1),
+    2181,
+  )
   .option("--data <dir>", "directory for their data", "./data");
 
 /** @throws UsageError */
-export function planEnsemble({ servers, clientPort: first, data }: OptionsOf<typeof startCommandLine>): EnsemblePlan {
+export function planEnsemble({
+  servers,
+  clientPort: first,
+  data,
+}: OptionsOf<typeof startCommandLine>): EnsemblePlan {
   if (![1, 3, 5].includes(servers)) throw new UsageError(`--servers is 1, 3 or 5, not ${servers}.`);
   const highest = 65_536 - servers;
-  if (first > highest) throw new UsageError(`--client-port is a port from 1 to ${highest}, not ${first}.`);
+  if (first > highest) {
+    throw new UsageError(`--client-port is a port from 1 to ${highest}, not ${first}.`);
+  }
   const dataDir = resolve(data);
   const members = Array.from({ length: servers }, (_, index) => ({
     id: index + 1,
@@ -81,8 +96,10 @@ export function zooCfg(plan: EnsemblePlan, member: MemberPlan, superPassword: st
     "zoetrope.adminClients=local",
     `zoetrope.adminOrigins=${origins.join(",")}`,
   ];
-  if (plan.members.length > 1)
-    for (const { id, quorumPort, electionPort } of plan.members)
+  if (plan.members.length > 1) {
+    for (const { id, quorumPort, electionPort } of plan.members) {
       lines.push(`server.${id}=${HOST}:${quorumPort}:${electionPort}`);
+    }
+  }
   return `${lines.join("\n")}\n`;
 }

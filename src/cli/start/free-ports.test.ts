@@ -10,15 +10,27 @@ test("ports between servers are the usual ones, or others with a message if thos
   const busy = createServer().listen(customary.members[1]!.quorumPort, "127.0.0.1");
   onTestFinished(() => void busy.close());
   const { plan, notes } = await choosePorts(customary);
-  const ports = plan.members.flatMap((member) => [member.clientPort, member.quorumPort, member.electionPort]);
+  const ports = plan.members.flatMap((member) => [
+    member.clientPort,
+    member.quorumPort,
+    member.electionPort,
+  ]);
   expect(new Set(ports).size).toBe(9);
   expect(plan.members[1]!.quorumPort).not.toBe(customary.members[1]!.quorumPort);
-  expect(notes.at(-1)).toMatch(/^The usual ports between servers may be taken; they use \d+ and \d+ \(server 1\), /);
+  expect(notes.at(-1)).toMatch(
+    /^The usual ports between servers may be taken; they use \d+ and \d+ \(server 1\), /,
+  );
 });
 
-test.skipIf(process.platform !== "linux")("no port is in the range for outgoing connections", async () => {
-  const { plan, notes } = await choosePorts(planEnsemble({ servers: 3, clientPort: 31_990, data: "data" }));
-  for (const { quorumPort, electionPort } of plan.members)
-    expect(Math.max(quorumPort, electionPort)).toBeLessThan(32_768);
-  expect(notes).toHaveLength(1);
-});
+test.skipIf(process.platform !== "linux")(
+  "no port is in the range for outgoing connections",
+  async () => {
+    const { plan, notes } = await choosePorts(
+      planEnsemble({ servers: 3, clientPort: 31_990, data: "data" }),
+    );
+    for (const { quorumPort, electionPort } of plan.members) {
+      expect(Math.max(quorumPort, electionPort)).toBeLessThan(32_768);
+    }
+    expect(notes).toHaveLength(1);
+  },
+);

@@ -1,5 +1,6 @@
 /**
- * Chooses the ports between the servers of `zoetrope start`: the usual ones, or other free ones if those may be taken.
+ * Chooses the ports between the servers of `zoetrope start`: the usual ones, or other free ones if
+ * those may be taken.
  */
 import { readFileSync } from "node:fs";
 import { createServer } from "node:net";
@@ -11,28 +12,38 @@ const FIRST_SPARE = 10_000;
 const LAST_SPARE = 32_000;
 
 /**
- * Checks the client ports, and replaces ports between servers that are in use or that the system may assign to an
- * outgoing connection before the server listens.
+ * Checks the client ports, and replaces ports between servers that are in use or that the system
+ * may assign to an outgoing connection before the server listens.
  * @returns the plan, and messages for the user
  * @throws UsageError if a client port cannot be used
  */
-export async function choosePorts(plan: EnsemblePlan): Promise<{ plan: EnsemblePlan; notes: string[] }> {
+export async function choosePorts(
+  plan: EnsemblePlan,
+): Promise<{ plan: EnsemblePlan; notes: string[] }> {
   const outgoing = outgoingPorts();
   const mayBeTaken = (port: number) => port >= outgoing.first && port <= outgoing.last;
   for (const { clientPort } of plan.members) await checkClientPort(clientPort);
   const notes: string[] = [];
   const { clientPort: first } = plan.members[0]!;
-  if (mayBeTaken(first + plan.members.length - 1))
+  if (mayBeTaken(first + plan.members.length - 1)) {
     notes.push(
-      `The system uses ports from ${outgoing.first} to ${outgoing.last} for outgoing connections, so a server's client port may already be in use.`,
+      `The system uses ports from ${outgoing.first} to ${outgoing.last} for outgoing ` +
+        "connections, so a server's client port may already be in use.",
     );
+  }
 
   const spare = sparePorts(first);
   const used = new Set(plan.members.map((member) => member.clientPort));
   const choose = async (customary: number): Promise<number> => {
     let port = customary;
-    while (port > 65_535 || used.has(port) || mayBeTaken(port) || (await portProblem(port)) !== null)
+    while (
+      port > 65_535 ||
+      used.has(port) ||
+      mayBeTaken(port) ||
+      (await portProblem(port)) !== null
+    ) {
       port = spare.next().value as number;
+    }
     used.add(port);
     return port;
   };
@@ -49,33 +60,44 @@ export async function choosePorts(plan: EnsemblePlan): Promise<{ plan: EnsembleP
   }
   const moved = members.some(
     (member, at) =>
-      member.quorumPort !== plan.members[at]!.quorumPort || member.electionPort !== plan.members[at]!.electionPort,
+      member.quorumPort !== plan.members[at]!.quorumPort ||
+      member.electionPort !== plan.members[at]!.electionPort,
   );
   if (moved) {
-    const ports = members.map(({ id, quorumPort, electionPort }) => `${quorumPort} and ${electionPort} (server ${id})`);
+    const ports = members.map(
+      ({ id, quorumPort, electionPort }) => `${quorumPort} and ${electionPort} (server ${id})`,
+    );
     notes.push(`The usual ports between servers may be taken; they use ${ports.join(", ")}.`);
   }
   return { plan: { ...plan, members }, notes };
 }
 
 /**
- * The search starts at a position that depends on the client port, so that ensembles started at the same time choose
- * different ports.
+ * The search starts at a position that depends on the client port, so that ensembles started at the
+ * same time choose different ports.
  */
 function* sparePorts(clientPort: number): Generator<number, never> {
   const count = LAST_SPARE - FIRST_SPARE;
   for (let step = 0; ; step++) {
-    if (step === count) throw new UsageError(`There are no free ports between ${FIRST_SPARE} and ${LAST_SPARE}.`);
+    if (step === count) {
+      throw new UsageError(`There are no free ports between ${FIRST_SPARE} and ${LAST_SPARE}.`);
+    }
     yield FIRST_SPARE + ((clientPort * 97 + step) % count);
   }
 }
 
 async function checkClientPort(port: number): Promise<void> {
   const problem = await portProblem(port);
-  if (problem === "EADDRINUSE")
-    throw new UsageError(`Port ${port} is in use, perhaps by another ensemble; choose others with --client-port.`);
-  if (problem !== null)
-    throw new UsageError(`Cannot listen on port ${port} (${problem}); choose others with --client-port.`);
+  if (problem === "EADDRINUSE") {
+    throw new UsageError(
+      `Port ${port} is in use, perhaps by another ensemble; choose others with --client-port.`,
+    );
+  }
+  if (problem !== null) {
+    throw new UsageError(
+      `Cannot listen on port ${port} (${problem}); choose others with --client-port.`,
+    );
+  }
 }
 
 /** The range for outgoing connections: read from the system on Linux, otherwise IANA's. */

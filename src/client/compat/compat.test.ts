@@ -1,6 +1,6 @@
 /**
- * Programs written for the old clients. The expected values are those of node-zookeeper-client 1.1.3 for the same
- * calls.
+ * Programs written for the old clients. The expected values are those of node-zookeeper-client
+ * 1.1.3 for the same calls.
  */
 import { once } from "node:events";
 import { expect, test } from "vitest";
@@ -10,7 +10,10 @@ import ZooKeeper from "./zookeeper.ts";
 
 test("a program on node-zookeeper-client", async (t) => {
   const ensemble = await TestEnsemble.for(t, { servers: 3 });
-  const client = zookeeper.createClient(ensemble.connectString, { sessionTimeout: 8000, retries: 2 });
+  const client = zookeeper.createClient(ensemble.connectString, {
+    sessionTimeout: 8000,
+    retries: 2,
+  });
   const said: string[] = [];
   client.on("state", (state) => said.push(String(state)));
   client.on("connected", () => said.push("connected"));
@@ -29,22 +32,26 @@ test("a program on node-zookeeper-client", async (t) => {
     | "getACL";
   const call = (method: Method, ...args: unknown[]): Promise<unknown[]> =>
     new Promise((resolve) => {
-      const callback = (error: unknown, ...results: unknown[]) => resolve(error ? [String(error)] : results);
+      const callback = (error: unknown, ...results: unknown[]) =>
+        resolve(error ? [String(error)] : results);
       (client[method] as (...given: unknown[]) => void)(...args, callback);
     });
   expect(await call("create", "/x", Buffer.from("hi"))).toEqual(["/x"]);
   expect(await call("create", "/x")).toEqual(["Exception: NODE_EXISTS[-110]"]);
-  expect(await call("create", "/x/s-", zookeeper.CreateMode.EPHEMERAL_SEQUENTIAL)).toEqual(["/x/s-0000000000"]);
+  expect(await call("create", "/x/s-", zookeeper.CreateMode.EPHEMERAL_SEQUENTIAL)).toEqual([
+    "/x/s-0000000000",
+  ]);
   expect(await call("mkdirp", "/x/a/b", Buffer.from("m"))).toEqual(["/x/a/b"]);
   const events: string[] = [];
-  const [data, stat] = (await call("getData", "/x", (event: unknown) => events.push(String(event)))) as [
-    Buffer,
-    { version: number; czxid: Buffer },
-  ];
+  const [data, stat] = (await call("getData", "/x", (event: unknown) =>
+    events.push(String(event)),
+  )) as [Buffer, { version: number; czxid: Buffer }];
   expect([String(data), stat.version, stat.czxid.length]).toEqual(["hi", 0, 8]);
   await call("setData", "/x", Buffer.from("yo"));
   expect(events).toEqual(["NODE_DATA_CHANGED[3]@/x"]);
-  expect(await call("setData", "/x", Buffer.from("yo"), 7)).toEqual(["Exception: BAD_VERSION[-103]"]);
+  expect(await call("setData", "/x", Buffer.from("yo"), 7)).toEqual([
+    "Exception: BAD_VERSION[-103]",
+  ]);
   expect(await call("exists", "/nope")).toEqual([null]);
   expect((await call("getChildren", "/x/a"))[0]).toEqual(["b"]);
   expect(await call("remove", "/x/a")).toEqual(["Exception: NOT_EMPTY[-111]"]);
@@ -86,7 +93,9 @@ test("a program on zookeeper", async (t) => {
   expect([String(data), (stat as { version: number }).version]).toEqual(["1", 0]);
   await client.set("/a", "2", 0);
   expect((await changed)[1]).toBe("/a");
-  const watched = new Promise((resolve) => void client.w_get_children("/a", (...event) => resolve(event)));
+  const watched = new Promise(
+    (resolve) => void client.w_get_children("/a", (...event) => resolve(event)),
+  );
   await client.create("/a/b", "", ZooKeeper.constants.ZOO_EPHEMERAL);
   expect(await watched).toEqual([ZooKeeper.constants.ZOO_CHILD_EVENT, 3, "/a"]);
   await expect(client.get("/missing")).rejects.toThrow("-101 no node");

@@ -4,7 +4,12 @@ import { type Stat, ZooKeeperError } from "../index.ts";
 
 export const Permission = { READ: 1, WRITE: 2, CREATE: 4, DELETE: 8, ADMIN: 16, ALL: 31 } as const;
 
-export const CreateMode = { PERSISTENT: 0, PERSISTENT_SEQUENTIAL: 2, EPHEMERAL: 1, EPHEMERAL_SEQUENTIAL: 3 } as const;
+export const CreateMode = {
+  PERSISTENT: 0,
+  PERSISTENT_SEQUENTIAL: 2,
+  EPHEMERAL: 1,
+  EPHEMERAL_SEQUENTIAL: 3,
+} as const;
 
 export class Id {
   static readonly ANYONE_ID_UNSAFE = new Id("world", "anyone");
@@ -13,7 +18,9 @@ export class Id {
   readonly id: string;
 
   constructor(scheme: string, id: string) {
-    if (typeof scheme !== "string" || scheme === "") throw new Error("scheme must be a non-empty string.");
+    if (typeof scheme !== "string" || scheme === "") {
+      throw new Error("scheme must be a non-empty string.");
+    }
     if (typeof id !== "string") throw new Error("id must be a string.");
     this.scheme = scheme;
     this.id = id;

@@ -1,6 +1,7 @@
 /**
- * The API of the npm package node-zookeeper-client 1.1, implemented with this client: the same calls, arguments, events
- * and error codes, in the same order. test/differential/node-zookeeper-client.test.ts compares the two under faults.
+ * The API of the npm package node-zookeeper-client 1.1, implemented with this client: the same
+ * calls, arguments, events and error codes, in the same order.
+ * test/differential/node-zookeeper-client.test.ts compares the two under faults.
  */
 import { EventEmitter } from "node:events";
 import type { SessionId } from "../../../spec/vocabulary.ts";
@@ -51,7 +52,10 @@ export interface Option {
 }
 
 /** After an error there are no results. As in the old package's types, that is not declared. */
-type Callback<Results extends unknown[] = []> = (error: Error | Exception | null, ...results: Results) => void;
+type Callback<Results extends unknown[] = []> = (
+  error: Error | Exception | null,
+  ...results: Results
+) => void;
 type AnyCallback = (error: Error | null, ...results: never[]) => void;
 type OldWatcher = (event: Event) => void;
 /** Data, ACL or mode, recognised by its type. */
@@ -99,8 +103,14 @@ export function createClient(connectionString: string, options: Partial<Option> 
 export class Client extends EventEmitter {
   readonly options: Option;
   readonly #connectionString: string;
-  /** By the program's function. One that is set twice for the data or for the children of a node is called once. */
-  readonly #watchers = { data: new WeakMap<OldWatcher, Watcher>(), children: new WeakMap<OldWatcher, Watcher>() };
+  /**
+   * By the program's function. One that is set twice for the data or for the children of a node is
+   * called once.
+   */
+  readonly #watchers = {
+    data: new WeakMap<OldWatcher, Watcher>(),
+    children: new WeakMap<OldWatcher, Watcher>(),
+  };
   #zk: ZooKeeper | null = null;
   #state: State = State.DISCONNECTED;
 
@@ -112,7 +122,8 @@ export class Client extends EventEmitter {
     const { sessionTimeout = 30_000, spinDelay = 1000, retries = 0 } = options ?? {};
     this.#connectionString = connectionString;
     this.options = { ...options, sessionTimeout, spinDelay, retries };
-    // Registered first, so that "connected" is emitted before the program's own listeners for "state" are called.
+    // Registered first, so that "connected" is emitted before the program's own listeners for
+    // "state" are called.
     this.on("state", (state: State) => {
       const event = STATE_EVENTS.get(state);
       if (event !== undefined) this.emit(event);
@@ -187,8 +198,11 @@ export class Client extends EventEmitter {
       if (name === undefined) return void callback(null, current);
       current += `/${name}`;
       this.create(current, data, acls, mode, (error) => {
-        if (error && codeOf(error) !== Exception.NODE_EXISTS) callback(error, current);
-        else next(others);
+        if (error && codeOf(error) !== Exception.NODE_EXISTS) {
+          callback(error, current);
+        } else {
+          next(others);
+        }
       });
     };
     next(path.split("/").slice(1));
@@ -238,7 +252,12 @@ export class Client extends EventEmitter {
   }
 
   setData(path: string, data: Buffer | null, callback: Callback<[LegacyStat]>): void;
-  setData(path: string, data: Buffer | null, version: number, callback: Callback<[LegacyStat]>): void;
+  setData(
+    path: string,
+    data: Buffer | null,
+    version: number,
+    callback: Callback<[LegacyStat]>,
+  ): void;
   setData(path: string, data: Buffer | null, ...rest: readonly unknown[]): void {
     const [version, callback] = versioned<AnyCallback>(rest);
     const bytes = copyOf(data);
@@ -251,7 +270,11 @@ export class Client extends EventEmitter {
   }
 
   getData(path: string, callback: Callback<[Buffer, LegacyStat]>): void;
-  getData(path: string, watcher: OldWatcher | null | undefined, callback: Callback<[Buffer, LegacyStat]>): void;
+  getData(
+    path: string,
+    watcher: OldWatcher | null | undefined,
+    callback: Callback<[Buffer, LegacyStat]>,
+  ): void;
   getData(path: string, ...rest: readonly unknown[]): void {
     const [watcher, callback] = this.#watched("data", rest);
     this.#run(
@@ -264,7 +287,11 @@ export class Client extends EventEmitter {
 
   /** The Stat is null if there is no such node. */
   exists(path: string, callback: Callback<[LegacyStat]>): void;
-  exists(path: string, watcher: OldWatcher | null | undefined, callback: Callback<[LegacyStat]>): void;
+  exists(
+    path: string,
+    watcher: OldWatcher | null | undefined,
+    callback: Callback<[LegacyStat]>,
+  ): void;
   exists(path: string, ...rest: readonly unknown[]): void {
     const [watcher, callback] = this.#watched("data", rest);
     this.#run(
@@ -276,7 +303,11 @@ export class Client extends EventEmitter {
   }
 
   getChildren(path: string, callback: Callback<[string[], LegacyStat]>): void;
-  getChildren(path: string, watcher: OldWatcher | null | undefined, callback: Callback<[string[], LegacyStat]>): void;
+  getChildren(
+    path: string,
+    watcher: OldWatcher | null | undefined,
+    callback: Callback<[string[], LegacyStat]>,
+  ): void;
   getChildren(path: string, ...rest: readonly unknown[]): void {
     const [watcher, callback] = this.#watched("children", rest);
     this.#run(
@@ -297,10 +328,17 @@ export class Client extends EventEmitter {
   }
 
   setACL(path: string, acls: readonly ACL[], callback: Callback<[LegacyStat]>): void;
-  setACL(path: string, acls: readonly ACL[], version: number, callback: Callback<[LegacyStat]>): void;
+  setACL(
+    path: string,
+    acls: readonly ACL[],
+    version: number,
+    callback: Callback<[LegacyStat]>,
+  ): void;
   setACL(path: string, acls: readonly ACL[], ...rest: readonly unknown[]): void {
     const [version, callback] = versioned<AnyCallback>(rest);
-    if (!Array.isArray(acls) || acls.length === 0) throw new Error("acls must be a non-empty array.");
+    if (!Array.isArray(acls) || acls.length === 0) {
+      throw new Error("acls must be a non-empty array.");
+    }
     this.#run(
       path,
       callback,
@@ -326,7 +364,9 @@ export class Client extends EventEmitter {
       holdsRequests: true,
       ...(id && password && { session: { id: id.readBigInt64BE() as SessionId, password } }),
     });
-    this.#zk.onState((state) => soon(() => STATES[state].forEach((value) => void this.#enter(value))));
+    this.#zk.onState((state) =>
+      soon(() => STATES[state].forEach((value) => void this.#enter(value))),
+    );
     return this.#zk;
   }
 
@@ -337,8 +377,13 @@ export class Client extends EventEmitter {
   }
 
   /** `(watcher, callback)` or `(callback)`. */
-  #watched(kind: "data" | "children", [first, second]: readonly unknown[]): [Watcher | undefined, AnyCallback] {
-    if (!second || typeof first !== "function") return [undefined, (second || first) as AnyCallback];
+  #watched(
+    kind: "data" | "children",
+    [first, second]: readonly unknown[],
+  ): [Watcher | undefined, AnyCallback] {
+    if (!second || typeof first !== "function") {
+      return [undefined, (second || first) as AnyCallback];
+    }
     const old = first as OldWatcher;
     const watcher: Watcher =
       this.#watchers[kind].get(old) ??
@@ -352,8 +397,8 @@ export class Client extends EventEmitter {
   }
 
   /**
-   * Callbacks, watchers and states all reach the program one microtask after the client has told this layer, so they
-   * keep their order, and what a callback throws does not become a rejection.
+   * Callbacks, watchers and states all reach the program one microtask after the client has told
+   * this layer, so they keep their order, and what a callback throws does not become a rejection.
    */
   #run<T>(
     path: string,
@@ -365,15 +410,19 @@ export class Client extends EventEmitter {
     validate(path, callback);
     const zk = this.#client();
     // Once the old client has reported the end of its connection, it no longer says why.
-    if (zk.ended.aborted && this.#state === State.DISCONNECTED)
+    if (zk.ended.aborted && this.#state === State.DISCONNECTED) {
       return soon(() =>
-        callback(Object.assign(Exception.create(Exception.CONNECTION_LOSS), { cause: zk.ended.reason })),
+        callback(
+          Object.assign(Exception.create(Exception.CONNECTION_LOSS), { cause: zk.ended.reason }),
+        ),
       );
+    }
     operation(zk).then(
       (value) => soon(() => callback(null, ...(results(value) as never[]))),
       (error: unknown) => {
-        if (!(error instanceof ConnectionLoss) || attempt >= this.options.retries)
+        if (!(error instanceof ConnectionLoss) || attempt >= this.options.retries) {
           return soon(() => callback(toException(error)));
+        }
         const again = () => this.#run(path, callback, operation, results, attempt + 1);
         zk.after(Math.min(1000 * 2 ** attempt, this.getSessionTimeout()), again);
       },
@@ -381,7 +430,10 @@ export class Client extends EventEmitter {
   }
 }
 
-/** All operations take effect, or none. `commit` returns results in the old client's form: `type` is the opcode. */
+/**
+ * All operations take effect, or none. `commit` returns results in the old client's form: `type` is
+ * the opcode.
+ */
 class LegacyTransaction {
   readonly #client: () => ZooKeeper;
   readonly #ops: Parameters<ZooKeeper["multi"]>[0][number][] = [];
@@ -447,11 +499,17 @@ interface OpResult {
 const OPCODES = { create: 1, delete: 2, setData: 5, check: 13 } as const;
 const ERROR_OPCODE = -1;
 
-/** Arguments of create are in this order, and any of them can be omitted; they are recognised by their types. */
+/**
+ * Arguments of create are in this order, and any of them can be omitted; they are recognised by
+ * their types.
+ */
 function createArguments(given: readonly unknown[]) {
   const data = given.find((value) => Buffer.isBuffer(value)) as Buffer | undefined;
-  const acls = (given.find((value) => Array.isArray(value)) as ACL[] | undefined) ?? ACL.OPEN_ACL_UNSAFE;
-  const mode = (given.find((value) => typeof value === "number") as number | undefined) ?? CreateMode.PERSISTENT;
+  const acls =
+    (given.find((value) => Array.isArray(value)) as ACL[] | undefined) ?? ACL.OPEN_ACL_UNSAFE;
+  const mode =
+    (given.find((value) => typeof value === "number") as number | undefined) ??
+    CreateMode.PERSISTENT;
   const callback = given.find((value) => typeof value === "function") as Callback<[string]>;
   if (acls.length === 0) throw new Error("acls must be a non-empty array.");
   const options = { acl: toAcl(acls), ephemeral: (mode & 1) !== 0, sequential: (mode & 2) !== 0 };
@@ -462,7 +520,9 @@ function createArguments(given: readonly unknown[]) {
 function copyOf(data: Buffer | null | undefined): Buffer | null {
   if (data === null || data === undefined) return null;
   if (!Buffer.isBuffer(data)) throw new Error("data must be a valid buffer, null or undefined.");
-  if (data.length > MOST_BYTES) throw new Error(`data must be equal of smaller than ${MOST_BYTES} bytes.`);
+  if (data.length > MOST_BYTES) {
+    throw new Error(`data must be equal of smaller than ${MOST_BYTES} bytes.`);
+  }
   return Buffer.from(data);
 }
 
@@ -483,9 +543,13 @@ function validate(path: unknown, callback: unknown): void {
 }
 
 function validatePath(path: unknown): void {
-  if (typeof path !== "string" || path === "") throw new Error("Node path must be a non-empty string.");
+  if (typeof path !== "string" || path === "") {
+    throw new Error("Node path must be a non-empty string.");
+  }
   if (!path.startsWith("/")) throw new Error("Node path must start with / character.");
-  if (path.length > 1 && path.endsWith("/")) throw new Error("Node path must not end with / character.");
+  if (path.length > 1 && path.endsWith("/")) {
+    throw new Error("Node path must not end with / character.");
+  }
   if (path.includes("//")) throw new Error("Node path must not contain empty node name.");
   if (/\/\.\.?(\/|$)/.test(path)) throw new Error("Node path must not contain relative path(s).");
 }

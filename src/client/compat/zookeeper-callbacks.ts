@@ -1,4 +1,6 @@
-/** The callbacks of the npm package zookeeper 7 (`a_get`, `aw_get`, …), its events and error codes. */
+/**
+ * The callbacks of the npm package zookeeper 7 (`a_get`, `aw_get`, …), its events and error codes.
+ */
 import { EventEmitter } from "node:events";
 import type { Acl, SessionId } from "../../../spec/vocabulary.ts";
 import { soon } from "../connection/completions.ts";
@@ -54,12 +56,18 @@ export class CallbackZooKeeper extends EventEmitter {
   }
 
   setLogger(logger: boolean | ((...text: unknown[]) => void)): void {
-    if (typeof logger === "function") this.logger = logger;
-    else this.logger = logger ? (text) => this.emit("log", text) : undefined;
+    if (typeof logger === "function") {
+      this.logger = logger;
+    } else {
+      this.logger = logger ? (text) => this.emit("log", text) : undefined;
+    }
   }
 
   init(given?: Config | string | Record<string, never>): this {
-    const config = { ...(typeof given === "string" ? { connect: given } : given), ...this.config } as Config;
+    const config = {
+      ...(typeof given === "string" ? { connect: given } : given),
+      ...this.config,
+    } as Config;
     if (typeof config.connect !== "string") throw new Error("ZK init: connect is missing");
     if (config.data_as_buffer !== undefined) this.data_as_buffer = config.data_as_buffer;
     const { client_id: id, client_password: password } = config;
@@ -67,10 +75,15 @@ export class CallbackZooKeeper extends EventEmitter {
       id === undefined || password === undefined
         ? {}
         : {
-            session: { id: BigInt.asIntN(64, BigInt(`0x${id}`)) as SessionId, password: Buffer.from(password, "hex") },
+            session: {
+              id: BigInt.asIntN(64, BigInt(`0x${id}`)) as SessionId,
+              password: Buffer.from(password, "hex"),
+            },
           };
     const options: ClientOptions = {
-      ...(config.timeout === undefined ? {} : { sessionTimeoutMs: Math.trunc(Number(config.timeout)) }),
+      ...(config.timeout === undefined
+        ? {}
+        : { sessionTimeoutMs: Math.trunc(Number(config.timeout)) }),
       renewSession: false,
       localExpiry: false,
       ...session,
@@ -104,7 +117,9 @@ export class CallbackZooKeeper extends EventEmitter {
   }
 
   a_createTtl(path: string, data: Data, flags: number, ttl: number, callback: Callback): number {
-    const isTtl = flags === CONSTANTS.ZOO_PERSISTENT_WITH_TTL || flags === CONSTANTS.ZOO_PERSISTENT_SEQUENTIAL_WITH_TTL;
+    const isTtl =
+      flags === CONSTANTS.ZOO_PERSISTENT_WITH_TTL ||
+      flags === CONSTANTS.ZOO_PERSISTENT_SEQUENTIAL_WITH_TTL;
     const options = {
       ephemeral: flags === 1 || flags === 3,
       sequential: flags === 2 || flags === 3 || flags === 6,
@@ -179,13 +194,20 @@ export class CallbackZooKeeper extends EventEmitter {
       callback,
       (zk) => zk.getAcl(path),
       ({ acl, stat }) => {
-        return [acl.map(({ perms, scheme, id }) => ({ perms, scheme, auth: id })), this.#stat(stat)];
+        return [
+          acl.map(({ perms, scheme, id }) => ({ perms, scheme, auth: id })),
+          this.#stat(stat),
+        ];
       },
     );
   }
 
   a_set_acl(path: string, version: number, acl: readonly OldAcl[], callback: Callback): number {
-    const acls: Acl[] = acl.map(({ perms, perm, scheme, auth }) => ({ perms: perms ?? perm ?? 0, scheme, id: auth }));
+    const acls: Acl[] = acl.map(({ perms, perm, scheme, auth }) => ({
+      perms: perms ?? perm ?? 0,
+      scheme,
+      id: auth,
+    }));
     return this.#run(
       callback,
       (zk) => zk.setAcl(path, acls, versionOf(version)),
@@ -224,8 +246,13 @@ export class CallbackZooKeeper extends EventEmitter {
     version: number,
     callback: Callback,
   ): number {
-    const list = (name: string, text: string | null) => (text === null ? {} : { [name]: text.split(",") });
-    const change = { ...list("joining", joining), ...list("leaving", leaving), ...list("members", members) };
+    const list = (name: string, text: string | null) =>
+      text === null ? {} : { [name]: text.split(",") };
+    const change = {
+      ...list("joining", joining),
+      ...list("leaving", leaving),
+      ...list("members", members),
+    };
     return this.#config(callback, (zk) => zk.reconfig({ ...change, fromVersion: version }));
   }
 
@@ -245,7 +272,11 @@ export class CallbackZooKeeper extends EventEmitter {
     make().then(
       () => soon(() => callback(null, true)),
       (error: unknown) =>
-        soon(() => callback(new Error(`Zookeeper Error: code=${codeOf(error)}   ${errorText(codeOf(error))}`))),
+        soon(() =>
+          callback(
+            new Error(`Zookeeper Error: code=${codeOf(error)}   ${errorText(codeOf(error))}`),
+          ),
+        ),
     );
   }
 
@@ -293,9 +324,11 @@ export class CallbackZooKeeper extends EventEmitter {
   }
 
   #entered(state: SessionState): void {
-    if (state === "SyncConnected" || state === "ConnectedReadOnly") this.emit("connect", this);
-    else if (state === "Disconnected") this.emit("connecting", this);
-    else {
+    if (state === "SyncConnected" || state === "ConnectedReadOnly") {
+      this.emit("connect", this);
+    } else if (state === "Disconnected") {
+      this.emit("connecting", this);
+    } else {
       if (state === "Expired") this.#end = CONSTANTS.ZOO_EXPIRED_SESSION_STATE;
       if (state === "AuthFailed") this.#end = CONSTANTS.ZOO_AUTH_FAILED_STATE;
       this.emit("close", this, this.#end);
@@ -327,12 +360,18 @@ export class CallbackZooKeeper extends EventEmitter {
   }
 
   /** For operations that return data and a stat. */
-  #config(callback: Callback, read: (zk: Client) => Promise<{ data: Buffer | null; stat: Stat }>): number {
+  #config(
+    callback: Callback,
+    read: (zk: Client) => Promise<{ data: Buffer | null; stat: Stat }>,
+  ): number {
     return this.#run(
       callback,
       (zk) => read(zk),
       ({ data, stat }) => {
-        return [this.#stat(stat), this.encoding === null || data === null ? data : data.toString(this.encoding)];
+        return [
+          this.#stat(stat),
+          this.encoding === null || data === null ? data : data.toString(this.encoding),
+        ];
       },
     );
   }
@@ -349,8 +388,19 @@ export class CallbackZooKeeper extends EventEmitter {
   };
 
   #stat(stat: Stat) {
-    const { czxid, mzxid, pzxid, dataLength, numChildren, version, cversion, aversion, ctime, mtime, ephemeralOwner } =
-      stat;
+    const {
+      czxid,
+      mzxid,
+      pzxid,
+      dataLength,
+      numChildren,
+      version,
+      cversion,
+      aversion,
+      ctime,
+      mtime,
+      ephemeralOwner,
+    } = stat;
     return {
       czxid,
       mzxid,
@@ -367,7 +417,10 @@ export class CallbackZooKeeper extends EventEmitter {
     };
   }
 
-  /** Callbacks and events all reach the program one microtask after the client has told this layer, so they keep their order. */
+  /**
+   * Callbacks and events all reach the program one microtask after the client has told this layer,
+   * so they keep their order.
+   */
   #run<T>(
     callback: Callback,
     operation: (zk: Client) => Promise<T>,
@@ -389,7 +442,9 @@ export class CallbackZooKeeper extends EventEmitter {
 function calling(watcher: WatchCallback): Watcher {
   return ({ type, path }) => {
     const event = EVENTS[type];
-    if (event !== undefined) soon(() => watcher(event[0], CONSTANTS.ZOO_CONNECTED_STATE, path ?? ""));
+    if (event !== undefined) {
+      soon(() => watcher(event[0], CONSTANTS.ZOO_CONNECTED_STATE, path ?? ""));
+    }
   };
 }
 

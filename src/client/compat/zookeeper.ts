@@ -1,13 +1,19 @@
 /**
- * The API of the npm package zookeeper 7 (a native addon around the C client), implemented with this client: promises,
- * the older callbacks, events and error codes. No compilation is needed.
+ * The API of the npm package zookeeper 7 (a native addon around the C client), implemented with
+ * this client: promises, the older callbacks, events and error codes. No compilation is needed.
  */
-import { type Callback, CallbackZooKeeper, type Data, type OldAcl, type WatchCallback } from "./zookeeper-callbacks.ts";
+import {
+  type Callback,
+  CallbackZooKeeper,
+  type Data,
+  type OldAcl,
+  type WatchCallback,
+} from "./zookeeper-callbacks.ts";
 import { CONSTANTS } from "./zookeeper-constants.ts";
 
 /**
- * The promise API, built on the callbacks. Promises reject with an Error such as "-101 no node", whose `cause` has the
- * details.
+ * The promise API, built on the callbacks. Promises reject with an Error such as "-101 no node",
+ * whose `cause` has the details.
  */
 class ZooKeeper extends CallbackZooKeeper {
   static readonly constants = CONSTANTS;
@@ -90,7 +96,12 @@ class ZooKeeper extends CallbackZooKeeper {
     return promised((callback) => this.aw_getconfig(watcher, callback));
   }
 
-  reconfig(joining: string | null, leaving: string | null, members: string | null, version: number): Promise<unknown> {
+  reconfig(
+    joining: string | null,
+    leaving: string | null,
+    members: string | null,
+    version: number,
+  ): Promise<unknown> {
     return promised((callback) => this.a_reconfig(joining, leaving, members, version, callback));
   }
 }
@@ -110,8 +121,11 @@ export { ZooKeeper as "module.exports" };
 function promised<T>(call: (callback: Callback) => number): Promise<T> {
   return new Promise((resolve, reject) => {
     call((rc: number, error: string, ...results: unknown[]) => {
-      if (rc === CONSTANTS.ZOK) resolve((results.length === 1 ? results[0] : results) as T);
-      else reject(new Error(`${rc} ${error}`));
+      if (rc === CONSTANTS.ZOK) {
+        resolve((results.length === 1 ? results[0] : results) as T);
+      } else {
+        reject(new Error(`${rc} ${error}`));
+      }
     });
   });
 }

@@ -1,4 +1,7 @@
-/** The phases of a client, named like the states of its chart, and the session state that applications see in each. */
+/**
+ * The phases of a client, named like the states of its chart, and the session state that
+ * applications see in each.
+ */
 import type { SessionState } from "../watches.ts";
 
 export type ClientPhase =

@@ -28,18 +28,22 @@ export function soon(callback: () => unknown): void {
 }
 
 /**
- * Runs the callbacks of promises, watchers and listeners in the order of the protocol, and gives errors the stack of
- * the caller at no cost for calls that succeed.
+ * Runs the callbacks of promises, watchers and listeners in the order of the protocol, and gives
+ * errors the stack of the caller at no cost for calls that succeed.
  *
- * V8 adds the functions that await a promise to the stack of an error that is created in a promise callback which
- * leads to that promise. So an error is created one microtask late, and what follows it is delayed as much.
+ * V8 adds the functions that await a promise to the stack of an error that is created in a promise
+ * callback which leads to that promise. So an error is created one microtask late, and what follows
+ * it is delayed as much.
  */
 export class InOrder implements Completions {
   #delayed = 0;
 
   resolve(request: Request, value: unknown): void {
-    if (this.#delayed === 0) request.resolve(value);
-    else void this.#delay(() => request.resolve(value));
+    if (this.#delayed === 0) {
+      request.resolve(value);
+    } else {
+      void this.#delay(() => request.resolve(value));
+    }
   }
 
   reject(request: Request, error: () => unknown): void {
@@ -48,8 +52,11 @@ export class InOrder implements Completions {
   }
 
   call(callback: () => unknown): void {
-    if (this.#delayed === 0) soon(callback);
-    else void this.#delay(() => soon(callback));
+    if (this.#delayed === 0) {
+      soon(callback);
+    } else {
+      void this.#delay(() => soon(callback));
+    }
   }
 
   #delay(run: () => void): Promise<void> {

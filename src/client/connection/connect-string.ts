@@ -1,4 +1,6 @@
-/** Parses `host:port,host:port/chroot`, the format of all ZooKeeper clients (ConnectStringParser). */
+/**
+ * Parses `host:port,host:port/chroot`, the format of all ZooKeeper clients (ConnectStringParser).
+ */
 import { validatePath } from "../../common/protocol/path.ts";
 import { BadArguments } from "../errors.ts";
 import type { ServerAddress } from "../io.ts";
@@ -12,13 +14,15 @@ export interface ConnectString {
 }
 
 /**
- * The default port is 2181. An IPv6 address with a port must be in brackets. A chroot of "/" is ignored.
+ * The default port is 2181. An IPv6 address with a port must be in brackets. A chroot of "/" is
+ * ignored.
  * @throws BadArguments with the invalid part
  */
 export function parseConnectString(text: string): ConnectString {
   // From JavaScript, or from an environment variable that is not set.
-  if (typeof text !== "string")
+  if (typeof text !== "string") {
     throw new BadArguments(null, `A connect string is text such as "127.0.0.1:2181", not ${text}`);
+  }
   const slash = text.indexOf("/");
   const list = slash < 0 ? text : text.slice(0, slash);
   const path = slash < 0 ? "" : text.slice(slash);
@@ -27,7 +31,9 @@ export function parseConnectString(text: string): ConnectString {
     .map((part) => part.trim())
     .filter((part) => part !== "")
     .map(parseServer);
-  if (servers.length === 0) throw new BadArguments(null, `A connect string names at least one server: "${text}"`);
+  if (servers.length === 0) {
+    throw new BadArguments(null, `A connect string names at least one server: "${text}"`);
+  }
   const chroot = path === "/" ? "" : path;
   const reason = chroot === "" ? null : validatePath(chroot);
   if (reason !== null) throw new BadArguments(null, `Invalid chroot "${chroot}": ${reason}`);

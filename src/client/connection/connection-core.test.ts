@@ -46,7 +46,9 @@ describe("a new list of servers", () => {
     const world = new ScriptedClientWorld("a:1/app");
     world.zk.updateServerList("b:2");
     world.zk.updateServerList("b:2/app");
-    expect(() => world.zk.updateServerList("b:2/other")).toThrow('cannot change from "/app" to "/other"');
+    expect(() => world.zk.updateServerList("b:2/other")).toThrow(
+      'cannot change from "/app" to "/other"',
+    );
     expect(() => world.zk.updateServerList("")).toThrow("at least one server");
   });
 });
@@ -55,7 +57,12 @@ describe("opening a session", () => {
   test("the first connection requests a new session and uses the granted timeout", () => {
     const world = new ScriptedClientWorld("a:1", { sessionTimeoutMs: 9000 });
     const request = world.serve({ timeOut: 6000 });
-    expect(request).toMatchObject({ sessionId: 0n, timeOut: 9000, lastZxidSeen: 0, readOnly: false });
+    expect(request).toMatchObject({
+      sessionId: 0n,
+      timeOut: 9000,
+      lastZxidSeen: 0,
+      readOnly: false,
+    });
     expect(world.zk.state).toBe("connected");
     expect(world.zk.sessionId).toBe(SESSION);
     expect(world.zk.sessionTimeoutMs).toBe(6000);
@@ -153,7 +160,11 @@ describe("a connection is lost", () => {
     expect(world.zk.state).toBe("disconnected");
     world.advance(1000);
     expect(world.socket.server).toBe("b:2");
-    expect(world.serve()).toMatchObject({ sessionId: SESSION, passwd: PASSWORD, lastZxidSeen: 0x500 });
+    expect(world.serve()).toMatchObject({
+      sessionId: SESSION,
+      passwd: PASSWORD,
+      lastZxidSeen: 0x500,
+    });
     expect(world.states).toEqual(["SyncConnected", "Disconnected", "SyncConnected"]);
     expect(world.zk.generation).toBe(2);
     expect(world.sent()).toEqual([]);
@@ -177,7 +188,10 @@ describe("a connection is lost", () => {
     ["an empty frame", () => Buffer.from([0, 0, 0, 0])],
     ["a reply to nothing", () => replyFrame(4711)],
     ["a body cut short", (xid) => replyFrame(xid, { body: (writer) => writer.int(1000) })],
-    ["a Stat cut short", (xid) => replyFrame(xid, { body: (writer) => writer.buffer(Buffer.from("data")) })],
+    [
+      "a Stat cut short",
+      (xid) => replyFrame(xid, { body: (writer) => writer.buffer(Buffer.from("data")) }),
+    ],
     ["a watch event of no known type", () => eventFrame(99, "/x")],
     ["an answer to credentials never sent", () => replyFrame(Xid.auth)],
   ];
@@ -331,7 +345,10 @@ describe("the end of a session", () => {
   test("an existing session can be continued with its id and password", () => {
     const session = { id: 77n as SessionId, password: PASSWORD };
     const world = new ScriptedClientWorld("a:1", { session });
-    expect(world.serve({ sessionId: 77n as SessionId })).toMatchObject({ sessionId: 77n, passwd: PASSWORD });
+    expect(world.serve({ sessionId: 77n as SessionId })).toMatchObject({
+      sessionId: 77n,
+      passwd: PASSWORD,
+    });
   });
 });
 
@@ -387,7 +404,9 @@ describe("credentials", () => {
 describe("read-only", () => {
   test("the session id of a read-only server is not sent to the next server", () => {
     const world = new ScriptedClientWorld("a:1,b:2", { readOnly: true });
-    expect(world.serve({ readOnly: true, sessionId: 5n as SessionId })).toMatchObject({ readOnly: true });
+    expect(world.serve({ readOnly: true, sessionId: 5n as SessionId })).toMatchObject({
+      readOnly: true,
+    });
     expect(world.zk.state).toBe("readOnly");
     expect(world.states).toEqual(["ConnectedReadOnly"]);
     world.moveOn();
@@ -395,12 +414,17 @@ describe("read-only", () => {
   });
 
   test("the client looks for a server that accepts writes, and moves there", async () => {
-    const world = new ScriptedClientWorld("a:1,b:2,c:3", { readOnly: true, sessionTimeoutMs: 30_000 });
+    const world = new ScriptedClientWorld("a:1,b:2,c:3", {
+      readOnly: true,
+      sessionTimeoutMs: 30_000,
+    });
     world.serve({ readOnly: true });
     const main = world.socket;
     const ask = (answer: string): void => {
       world.advance(10_000);
-      for (const xid of frames(main)) if (xid === Xid.ping) world.core.socketData(main.id, replyFrame(xid));
+      for (const xid of frames(main)) {
+        if (xid === Xid.ping) world.core.socketData(main.id, replyFrame(xid));
+      }
       world.accept();
       world.receive(Buffer.from(answer));
     };

@@ -1,6 +1,7 @@
 /**
- * A client's connection without its I/O: bytes, timers and requests go in, effects come out as data. The chart
- * (spec/connection/client-connection.machine.ts) has the phase; `RequestStream` encodes requests and decodes replies.
+ * A client's connection without its I/O: bytes, timers and requests go in, effects come out as
+ * data. The chart (spec/connection/client-connection.machine.ts) has the phase; `RequestStream`
+ * encodes requests and decodes replies.
  */
 import {
   type ClientConnectionEffect,
@@ -19,7 +20,13 @@ import { JuteError, JuteReader } from "../../common/protocol/jute/jute-reader.ts
 import { OpCode, Xid } from "../../common/protocol/opcodes.ts";
 import { ConnectRequest, ConnectResponse } from "../../common/protocol/records.ts";
 import { CLOSING, errorFor } from "../errors.ts";
-import { type ClientEnvironment, type ClientSocketId, formatAddress, type ServerAddress, type Wait } from "../io.ts";
+import {
+  type ClientEnvironment,
+  type ClientSocketId,
+  formatAddress,
+  type ServerAddress,
+  type Wait,
+} from "../io.ts";
 import type { Limit } from "../limit.ts";
 import type { ClientLogin } from "../system/digest-login.ts";
 import { CLIENT_PHASES, type ClientPhase, SESSION_STATES } from "./client-phase.ts";
@@ -66,7 +73,10 @@ export class ConnectionCore {
   readonly waits = new Set<Wait>();
   /** Number of sessions that have expired and were followed by another. */
   renewals = 0;
-  /** Grows with each new socket, and with everything that a server sends except the answer to a ping. */
+  /**
+   * Grows with each new socket, and with everything that a server sends except the answer to a
+   * ping.
+   */
   progress = 0;
   /** Number of pending promises for a change of state. */
   #awaited = 0;
@@ -75,10 +85,16 @@ export class ConnectionCore {
   readonly #connection: CurrentConnection;
   readonly #reader = new JuteReader(Buffer.alloc(0));
   #password: Buffer;
-  /** Whether a server with a quorum issued the session. A read-only server only issues a temporary id. */
+  /**
+   * Whether a server with a quorum issued the session. A read-only server only issues a temporary
+   * id.
+   */
   #sessionIsReal: boolean;
   /** What the server has granted; reported when the login is complete. */
-  #granted: { readonly timeoutMs: number; readonly readOnly: boolean } = { timeoutMs: 0, readOnly: false };
+  #granted: { readonly timeoutMs: number; readonly readOnly: boolean } = {
+    timeoutMs: 0,
+    readOnly: false,
+  };
   #login: LoginFrames | undefined;
   #decoder: FrameDecoder;
   #socket: ClientSocketId = NO_SOCKET;
@@ -87,7 +103,9 @@ export class ConnectionCore {
   #nextSocket: ClientSocketId = 1;
   readonly #servers: ServerList;
   readonly #timers = new Timers((id, delayMs) =>
-    this.#options.perform(delayMs === null ? { type: "timer.clear", id } : { type: "timer.set", id, delayMs }),
+    this.#options.perform(
+      delayMs === null ? { type: "timer.clear", id } : { type: "timer.set", id, delayMs },
+    ),
   );
   /** The chart's timer for the present attempt to connect. */
   #attempt = { id: "", limitMs: 0 };
@@ -100,9 +118,16 @@ export class ConnectionCore {
 
   constructor(options: ConnectionCoreOptions) {
     this.#options = options;
-    this.#servers = new ServerList(options.servers, options.shuffle === true ? options.environment.random : null);
+    this.#servers = new ServerList(
+      options.servers,
+      options.shuffle === true ? options.environment.random : null,
+    );
     this.timers = new ApplicationTimers(this.#timers);
-    this.#connection = { sessionId: options.session?.id ?? (0n as SessionId), generation: 0, server: "" };
+    this.#connection = {
+      sessionId: options.session?.id ?? (0n as SessionId),
+      generation: 0,
+      server: "",
+    };
     this.#password = options.session?.password ?? NO_PASSWORD;
     this.#sessionIsReal = options.session !== undefined;
     this.#decoder = new FrameDecoder(options.maxFrameBytes);
@@ -114,7 +139,10 @@ export class ConnectionCore {
       handlers: this.#handlers(),
       timer: (id, delayMs) => this.#timer(id, delayMs),
       unexpected: (state, event) =>
-        options.report({ level: "error", message: `Event ${event} is not expected in state ${state}` }),
+        options.report({
+          level: "error",
+          message: `Event ${event} is not expected in state ${state}`,
+        }),
     });
     let known: ClientPhase | "" = "";
     this.#runner.onTransition = () => {
@@ -174,7 +202,10 @@ export class ConnectionCore {
 
   // ---- calls by the application
 
-  /** Accepts a request and returns the writer for its record (then call `seal`); null if the request is rejected. */
+  /**
+   * Accepts a request and returns the writer for its record (then call `seal`); null if the request
+   * is rejected.
+   */
   open(request: Request): ReturnType<RequestStream["open"]> | null {
     if (this.refusesCalls && !this.limit?.isBackground) {
       request.reject(errorFor(CLOSING, request.path));
@@ -194,7 +225,10 @@ export class ConnectionCore {
     this.#flushLater();
   }
 
-  /** Call it when the application waits for a change of state. @returns a function to call afterwards */
+  /**
+   * Call it when the application waits for a change of state.
+   * @returns a function to call afterwards
+   */
   awaitState(): () => void {
     this.#awaited++;
     // A simulated environment reads `pending` when it is notified by this client.
@@ -211,10 +245,14 @@ export class ConnectionCore {
     return () => void this.waits.delete(wait);
   }
 
-  /** Replaces the list of servers. If the present server is not in the new list, another one is connected to at once. */
+  /**
+   * Replaces the list of servers. If the present server is not in the new list, another one is
+   * connected to at once.
+   */
   updateServers(servers: readonly ServerAddress[]): void {
     this.#servers.replace(servers);
-    const serverRemains = this.#socket === NO_SOCKET || this.#servers.includes(this.#connection.server);
+    const serverRemains =
+      this.#socket === NO_SOCKET || this.#servers.includes(this.#connection.server);
     this.#runner.send({ type: "SERVERS_CHANGED", servers: this.#servers.size, serverRemains });
   }
 
@@ -226,7 +264,10 @@ export class ConnectionCore {
     this.socketClosed(socket, reason);
   }
 
-  /** Holds requests back so that an urgent one waits for about `promptMs`. @returns a function that ends this */
+  /**
+   * Holds requests back so that an urgent one waits for about `promptMs`.
+   * @returns a function that ends this
+   */
   pace(promptMs: number): () => void {
     const end = this.stream.window.limit(promptMs);
     return () => {
@@ -253,21 +294,31 @@ export class ConnectionCore {
   }
 
   socketConnected(socket: ClientSocketId): void {
-    if (socket === this.#socket) this.#runner.send({ type: "SOCKET_CONNECTED" });
-    else if (socket === this.#probe?.socket) this.#options.perform({ type: "socket.write", socket, bytes: ISRO });
+    if (socket === this.#socket) {
+      this.#runner.send({ type: "SOCKET_CONNECTED" });
+    } else if (socket === this.#probe?.socket) {
+      this.#options.perform({ type: "socket.write", socket, bytes: ISRO });
+    }
   }
 
   /** The core may keep the chunk. */
   socketData(socket: ClientSocketId, chunk: Buffer): void {
-    if (socket === this.#socket) this.#received(socket, chunk);
-    else if (socket === this.#probe?.socket) this.#probeAnswered(chunk);
+    if (socket === this.#socket) {
+      this.#received(socket, chunk);
+    } else if (socket === this.#probe?.socket) {
+      this.#probeAnswered(chunk);
+    }
   }
 
   socketClosed(socket: ClientSocketId, error?: string): void {
     if (socket === this.#probe?.socket) this.#probe = null;
     if (socket !== this.#socket) return;
     const { server } = this.#connection;
-    this.#options.report({ level: "info", message: `Connection to ${server} closed`, data: { error: error ?? null } });
+    this.#options.report({
+      level: "info",
+      message: `Connection to ${server} closed`,
+      data: { error: error ?? null },
+    });
     this.#socket = NO_SOCKET;
     this.#failed(error ?? "the connection was closed");
     this.#runner.send({ type: "SOCKET_CLOSED" });
@@ -296,11 +347,15 @@ export class ConnectionCore {
       while (socket === this.#socket && decoder.next()) {
         reader.reset(decoder.bytes, decoder.start, decoder.end);
         const { hot } = this.#runner;
-        if (hot.CONNECT_RESPONSE !== undefined) hot.CONNECT_RESPONSE(reader);
-        else if (hot.REPLY !== undefined) {
+        if (hot.CONNECT_RESPONSE !== undefined) {
+          hot.CONNECT_RESPONSE(reader);
+        } else if (hot.REPLY !== undefined) {
           const xid = reader.int();
-          if (xid === Xid.notification) hot.WATCH_EVENT?.(xid, reader);
-          else hot.REPLY(xid, reader);
+          if (xid === Xid.notification) {
+            hot.WATCH_EVENT?.(xid, reader);
+          } else {
+            hot.REPLY(xid, reader);
+          }
         }
       }
     } catch (error) {
@@ -321,8 +376,8 @@ export class ConnectionCore {
       return false;
     };
     return {
-      // Whether held or sent, the request is written to the stream. A serving connection sends the stream's content at
-      // the end of the turn.
+      // Whether held or sent, the request is written to the stream. A serving connection sends the
+      // stream's content at the end of the turn.
       "client.hold": take,
       "client.send": take,
       "client.refuseClosed": refuse(CLOSING),
@@ -350,15 +405,22 @@ export class ConnectionCore {
     const isReadOnly = readOnly === true;
     if (!isReadOnly) this.#sessionIsReal = true;
     this.#granted = { timeoutMs, readOnly: isReadOnly };
-    if (this.#options.login === undefined) this.#runner.send({ type: "SESSION_ESTABLISHED", ...this.#granted });
-    else this.#runner.send({ type: "LOGIN_REQUIRED" });
+    if (this.#options.login === undefined) {
+      this.#runner.send({ type: "SESSION_ESTABLISHED", ...this.#granted });
+    } else {
+      this.#runner.send({ type: "LOGIN_REQUIRED" });
+    }
   }
 
   #continueLogin(reader: JuteReader): void {
     const next = this.#login?.next(reader);
-    if (next === "complete") this.#runner.send({ type: "SESSION_ESTABLISHED", ...this.#granted });
-    else if (next === "refused") this.#runner.send({ type: "AUTH_REFUSED" });
-    else if (next instanceof Buffer) this.#write(next);
+    if (next === "complete") {
+      this.#runner.send({ type: "SESSION_ESTABLISHED", ...this.#granted });
+    } else if (next === "refused") {
+      this.#runner.send({ type: "AUTH_REFUSED" });
+    } else if (next instanceof Buffer) {
+      this.#write(next);
+    }
   }
 
   // ---- outgoing
@@ -437,7 +499,8 @@ export class ConnectionCore {
         this.#sessionIsReal = false;
         this.#connection.sessionId = 0n as SessionId;
         this.#password = NO_PASSWORD;
-        // The ensemble may have been set up anew, and would refuse a client that has seen more than it has.
+        // The ensemble may have been set up anew, and would refuse a client that has seen more than
+        // it has.
         this.stream.lastZxid = 0 as Zxid;
         break;
       case "state.announce":
@@ -496,7 +559,10 @@ export class ConnectionCore {
 
   #startExpiry(afterMs: number): void {
     if (this.#options.expiresLocally !== true) return;
-    const delayMs = Math.max(0, Math.ceil(this.#lastHeardMs + afterMs - this.environment.monotonicMs()));
+    const delayMs = Math.max(
+      0,
+      Math.ceil(this.#lastHeardMs + afterMs - this.environment.monotonicMs()),
+    );
     this.#timers.set(EXPIRY_TIMER, delayMs, () => this.#runner.send({ type: "EXPIRY_PASSED" }));
   }
 
@@ -510,11 +576,19 @@ export class ConnectionCore {
     });
   }
 
-  /** Replies do not restart this timer, which would cost too much. It waits for the rest of its time instead. */
+  /**
+   * Replies do not restart this timer, which would cost too much. It waits for the rest of its time
+   * instead.
+   */
   #checkSilence(id: string, limitMs: number): void {
     const leftMs = this.#lastHeardMs + limitMs - this.#options.environment.monotonicMs();
-    if (leftMs > 0) return this.#timers.set(id, Math.ceil(leftMs), () => this.#checkSilence(id, limitMs));
-    this.#options.report({ level: "warn", message: `${this.#connection.server} is silent, trying another server` });
+    if (leftMs > 0) {
+      return this.#timers.set(id, Math.ceil(leftMs), () => this.#checkSilence(id, limitMs));
+    }
+    this.#options.report({
+      level: "warn",
+      message: `${this.#connection.server} is silent, trying another server`,
+    });
     this.#failed(`no answer for ${limitMs} ms`);
     this.#runner.fire(id);
   }
@@ -556,7 +630,11 @@ export class ApplicationTimers {
   readonly #timers: Timers;
   readonly #running = new Set<string>();
   #latest = 0;
-  #deadline: { readonly atMs: number; readonly waiting: Set<() => void>; readonly cancel: () => void } | null = null;
+  #deadline: {
+    readonly atMs: number;
+    readonly waiting: Set<() => void>;
+    readonly cancel: () => void;
+  } | null = null;
 
   constructor(timers: Timers) {
     this.#timers = timers;
@@ -566,7 +644,10 @@ export class ApplicationTimers {
     return this.#running.size;
   }
 
-  /** Like `after`, by the monotonic clock. Consecutive deadlines in one millisecond share a timer, which is costly. */
+  /**
+   * Like `after`, by the monotonic clock. Consecutive deadlines in one millisecond share a timer,
+   * which is costly.
+   */
   at(untilMs: number, nowMs: number, fire: () => void): () => void {
     const atMs = Math.floor(untilMs);
     if (this.#deadline?.atMs !== atMs || this.#deadline.waiting.size === 0) {

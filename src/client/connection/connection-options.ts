@@ -8,7 +8,10 @@ import type { SessionState, WatchedEvent, Watcher } from "../watches.ts";
 import type { Completions } from "./completions.ts";
 
 export interface BackoffOptions {
-  /** Upper limit in ms of the delay before the second connection attempt. It doubles with each attempt. */
+  /**
+   * Upper limit in ms of the delay before the second connection attempt. It doubles with each
+   * attempt.
+   */
   readonly firstMs: number;
   readonly longestMs: number;
 }

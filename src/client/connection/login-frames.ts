@@ -1,4 +1,6 @@
-/** Frames of a SASL login (opcode 102), exchanged after the handshake and before all other requests. */
+/**
+ * Frames of a SASL login (opcode 102), exchanged after the handshake and before all other requests.
+ */
 import { ErrorCode } from "../../common/protocol/error-codes.ts";
 import type { JuteReader } from "../../common/protocol/jute/jute-reader.ts";
 import { OpCode } from "../../common/protocol/opcodes.ts";
@@ -21,7 +23,10 @@ export class LoginFrames {
     return frameOf(NO_TOKEN);
   }
 
-  /** Returns the next frame to send, or the outcome. @throws StreamError if the server's answer is invalid */
+  /**
+   * Returns the next frame to send, or the outcome.
+   * @throws StreamError if the server's answer is invalid
+   */
   next(reader: JuteReader): Buffer | "complete" | "refused" | "unrelated" {
     if (reader.int() !== LOGIN_XID) return "unrelated";
     reader.long();

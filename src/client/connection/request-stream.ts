@@ -1,6 +1,7 @@
 /**
- * Encodes requests and decodes replies and watch events. This is the performance-critical part of a client and has no
- * phase. Replies arrive in the order of the requests; the chart decides when something is sent (connection-core.ts).
+ * Encodes requests and decodes replies and watch events. This is the performance-critical part of a
+ * client and has no phase. Replies arrive in the order of the requests; the chart decides when
+ * something is sent (connection-core.ts).
  */
 import type { SessionId, Zxid } from "../../../spec/vocabulary.ts";
 import { assert } from "../../common/assert.ts";
@@ -28,12 +29,17 @@ import { AT_ONCE, type Completions } from "./completions.ts";
 import { framesByXid, Request, RequestQueue } from "./request.ts";
 import { SendWindow } from "./send-window.ts";
 
-/** Requests are collected in slabs of this size, so that those of one turn are sent with one write. */
+/**
+ * Requests are collected in slabs of this size, so that those of one turn are sent with one write.
+ */
 const SLAB_BYTES = 64 * 1024;
 /** Length, xid and opcode. */
 const HEADER_BYTES = 12;
 const MAX_XID = 2 ** 31 - 1;
-/** A read that has lost so many connections may be the reason for that, for example by the size of its reply. */
+/**
+ * A read that has lost so many connections may be the reason for that, for example by the size of
+ * its reply.
+ */
 const MOST_ATTEMPTS = 20;
 
 /** The operations that can be sent again if their answer was lost. */
@@ -51,7 +57,8 @@ const READS: ReadonlySet<number> = new Set([
   OpCode.addWatch,
 ]);
 const isRead = ({ op, onlyChecks }: Request): boolean => onlyChecks || READS.has(op);
-const isWrite = (request: Request): boolean => !isRead(request) && request.op !== OpCode.removeWatches;
+const isWrite = (request: Request): boolean =>
+  !isRead(request) && request.op !== OpCode.removeWatches;
 
 /** Replies that change the client's phase. */
 export type ReplyFact = "AUTH_REFUSED" | "SESSION_CLOSED" | null;
@@ -83,7 +90,10 @@ export interface RequestStreamOptions {
   readonly renews?: boolean;
   readonly holdsRequests?: boolean;
   readonly completions?: Completions;
-  /** Delivers an event to watchers, after the promises of earlier replies and before those of later ones. */
+  /**
+   * Delivers an event to watchers, after the promises of earlier replies and before those of later
+   * ones.
+   */
   readonly deliver: (watchers: ReadonlySet<Watcher>, event: WatchedEvent) => void;
 }
 
@@ -128,9 +138,13 @@ export class RequestStream {
     this.#holdsRequests = options.holdsRequests ?? false;
   }
 
-  /** Whether a request or credentials wait for a reply, apart from requests whose limits tell how long they wait. */
+  /**
+   * Whether a request or credentials wait for a reply, apart from requests whose limits tell how
+   * long they wait.
+   */
   get pending(): boolean {
-    const waits = ({ limited }: Request) => limited === null || !(limited.limit.retry || limited.limit.isOver);
+    const waits = ({ limited }: Request) =>
+      limited === null || !(limited.limit.retry || limited.limit.isOver);
     return this.#queue.some(waits) || this.#credentials.some(({ request }) => request !== null);
   }
 
@@ -149,7 +163,8 @@ export class RequestStream {
   /** Starts the frame of a request. Write its record, then call `seal`. */
   open(request: Request): JuteWriter {
     const writer = this.#writer;
-    // Removes an unfinished frame whose record could not be written because of an argument of the wrong type.
+    // Removes an unfinished frame whose record could not be written because of an argument of the
+    // wrong type.
     if (this.#frameStart >= 0) writer.truncate(this.#frameStart);
     this.#frameStart = writer.offset;
     this.lastXid = this.lastXid === MAX_XID ? 1 : this.lastXid + 1;
@@ -184,7 +199,10 @@ export class RequestStream {
     return request.batch < this.#batch;
   }
 
-  /** Rejects a request whose limit is reached. If it was not sent, `take` leaves it out; otherwise its reply is ignored. */
+  /**
+   * Rejects a request whose limit is reached. If it was not sent, `take` leaves it out; otherwise
+   * its reply is ignored.
+   */
   #abandon(request: Request, limit: Limit): void {
     const outcomeUnknown = this.#wasSent(request) && isWrite(request);
     request.watcher = null;
@@ -199,7 +217,10 @@ export class RequestStream {
     writer.int(OpCode.ping);
   }
 
-  /** Keeps credentials for this and every later connection. `now`: whether to send them on the present connection. */
+  /**
+   * Keeps credentials for this and every later connection. `now`: whether to send them on the
+   * present connection.
+   */
   addAuth(scheme: string, auth: Buffer | null, request: Request, now: boolean): void {
     const credentials: Credentials = { scheme, auth, request };
     this.#credentials.push(credentials);
@@ -218,8 +239,9 @@ export class RequestStream {
   }
 
   /**
-   * The first frames on a new connection: credentials, watches, then the waiting requests. The order matters: without
-   * the credentials the requests would be refused, and a watch must be set before a reply that reflects its change.
+   * The first frames on a new connection: credentials, watches, then the waiting requests. The
+   * order matters: without the credentials the requests would be refused, and a watch must be set
+   * before a reply that reflects its change.
    */
   resume(): readonly Buffer[] {
     const waiting = this.take();
@@ -236,10 +258,16 @@ export class RequestStream {
     return request;
   }
 
-  /** Returns what is to be sent now. What the window holds back counts as sent, like bytes in the socket's buffer. */
+  /**
+   * Returns what is to be sent now. What the window holds back counts as sent, like bytes in the
+   * socket's buffer.
+   */
   take(): Buffer {
     const urgent = this.#limited.find(({ limited }) => limited!.limit.isUrgent);
-    const bytes = this.window.pass(this.#limited.length === 0 ? this.#written() : this.#withinLimits(), urgent?.xid);
+    const bytes = this.window.pass(
+      this.#limited.length === 0 ? this.#written() : this.#withinLimits(),
+      urgent?.xid,
+    );
     const overtaken = this.window.firstHeld;
     if (urgent !== undefined && overtaken !== undefined) this.#queue.advance(urgent, overtaken);
     this.#batch++;
@@ -279,7 +307,9 @@ export class RequestStream {
 
   // ---- incoming replies
 
-  /** Handles one reply whose xid has been read. Throws JuteError or StreamError if it is invalid. */
+  /**
+   * Handles one reply whose xid has been read. Throws JuteError or StreamError if it is invalid.
+   */
   reply(xid: number, reader: JuteReader): ReplyFact {
     const zxid = reader.long() as Zxid;
     const err = reader.int();
@@ -288,10 +318,12 @@ export class RequestStream {
     const request = this.#queue.first();
     if (request === undefined) throw new StreamError(`A reply with xid ${xid} to no request`);
     if (request.xid !== xid) {
-      throw new StreamError(`A reply with xid ${xid}, expected ${request.xid} (${opName(request.op)})`);
+      throw new StreamError(
+        `A reply with xid ${xid}, expected ${request.xid} (${opName(request.op)})`,
+      );
     }
-    // Decoded before the request leaves the queue: if decoding fails, the request is rejected together with all others,
-    // in order.
+    // Decoded before the request leaves the queue: if decoding fails, the request is rejected
+    // together with all others, in order.
     const value = err === ErrorCode.OK ? readReply(request, reader, this.chroot) : undefined;
     this.#queue.shift();
     this.window.answered(xid);
@@ -306,8 +338,11 @@ export class RequestStream {
     const completions = request.limited?.isAbandoned ? this.#ignoring : this.#completions;
     request.limited?.detach();
     if (err !== ErrorCode.OK) {
-      if (err === ErrorCode.NONODE && request.op === OpCode.exists) completions.resolve(request, null);
-      else completions.reject(request, () => errorFor(err, pathOf(request)));
+      if (err === ErrorCode.NONODE && request.op === OpCode.exists) {
+        completions.resolve(request, null);
+      } else {
+        completions.reject(request, () => errorFor(err, pathOf(request)));
+      }
       return;
     }
     request.succeeded?.();
@@ -315,7 +350,9 @@ export class RequestStream {
     const results = value as readonly WireMultiResult[];
     const codes = failedResults(results);
     if (codes === null) return completions.resolve(request, multiResults(results, this.chroot));
-    const culprit = codes.findIndex((code) => code !== ErrorCode.OK && code !== ErrorCode.RUNTIMEINCONSISTENCY);
+    const culprit = codes.findIndex(
+      (code) => code !== ErrorCode.OK && code !== ErrorCode.RUNTIMEINCONSISTENCY,
+    );
     const code = codes[culprit] ?? ErrorCode.RUNTIMEINCONSISTENCY;
     completions.reject(request, () => errorFor(code, request.paths?.[culprit] ?? null, codes));
   }
@@ -330,7 +367,9 @@ export class RequestStream {
 
   #authReply(err: number): ReplyFact {
     const credentials = this.#unanswered.shift();
-    if (credentials === undefined) throw new StreamError("An answer to credentials that were not sent");
+    if (credentials === undefined) {
+      throw new StreamError("An answer to credentials that were not sent");
+    }
     const { request } = credentials;
     credentials.request = null;
     if (request !== null) this.#settle(request, err, undefined);
@@ -339,8 +378,9 @@ export class RequestStream {
 
   /** Handles one watch event, after its xid. */
   watchEvent(reader: JuteReader): void {
-    // The zxid in the header does not raise lastZxid: a txn can cause several events. If the connection breaks between
-    // two of them, setting the watch again with this zxid would never report the second.
+    // The zxid in the header does not raise lastZxid: a txn can cause several events. If the
+    // connection breaks between two of them, setting the watch again with this zxid would never
+    // report the second.
     const zxid = reader.long();
     reader.int();
     const type = reader.int();
@@ -356,15 +396,23 @@ export class RequestStream {
     const parent = this.watches.implied(type, serverPath);
     if (parent === null) return;
     const implied = this.watches.triggered(EventType.childrenChanged, parent);
-    this.#deliver(implied, { ...event, type: "NodeChildrenChanged", path: withoutChroot(parent, this.chroot) });
+    this.#deliver(implied, {
+      ...event,
+      type: "NodeChildrenChanged",
+      path: withoutChroot(parent, this.chroot),
+    });
   }
 
   // ---- the end of a connection
 
-  /** Rejects the pending requests with this code, in order. Those that are tried again wait for the next connection. */
+  /**
+   * Rejects the pending requests with this code, in order. Those that are tried again wait for the
+   * next connection.
+   */
   fail(code: number, cause?: Error): void {
     const isLoss = code === ErrorCode.CONNECTIONLOSS;
-    const errorAt = (path: string | null) => (isLoss ? new ConnectionLoss(path, cause) : errorFor(code, path));
+    const errorAt = (path: string | null) =>
+      isLoss ? new ConnectionLoss(path, cause) : errorFor(code, path);
     const unsent = framesByXid(this.#written());
     this.#limited = [];
     this.window.clear();
@@ -380,31 +428,43 @@ export class RequestStream {
       const outcomeUnknown = this.#wasSent(request) && isWrite(request);
       const path = pathOf(request);
       request.limited?.detach();
-      this.#completions.reject(request, () => (outcomeUnknown ? withUnknownOutcome(errorAt(path)) : errorAt(path)));
+      this.#completions.reject(request, () =>
+        outcomeUnknown ? withUnknownOutcome(errorAt(path)) : errorAt(path),
+      );
     }
     this.#unanswered = [];
     for (const credentials of this.#credentials) {
-      if (credentials.request !== null) this.#completions.reject(credentials.request, () => errorAt(null));
+      if (credentials.request !== null) {
+        this.#completions.reject(credentials.request, () => errorAt(null));
+      }
       credentials.request = null;
     }
   }
 
-  /** A write is sent at most once, and only in the session in which it was called: it may rely on that session's locks. */
+  /**
+   * A write is sent at most once, and only in the session in which it was called: it may rely on
+   * that session's locks.
+   */
   #isKept(request: Request, code: number): boolean {
     const { limited } = request;
     if (limited?.limit.isOver) return false;
-    const repeats = limited?.limit.retry === true && isRead(request) && limited.attempts < MOST_ATTEMPTS;
+    const repeats =
+      limited?.limit.retry === true && isRead(request) && limited.attempts < MOST_ATTEMPTS;
     if (code === ErrorCode.SESSIONEXPIRED) return this.#renews && repeats;
     const waits = !this.#wasSent(request) && (this.#holdsRequests || limited?.limit.retry === true);
     return code === ErrorCode.CONNECTIONLOSS && (repeats || waits);
   }
 
   #observeRequest({ xid, op, path }: Request): void {
-    if (this.#observer?.requested !== undefined) this.#observer.requested({ ...this.#info(), xid, op, path });
+    if (this.#observer?.requested !== undefined) {
+      this.#observer.requested({ ...this.#info(), xid, op, path });
+    }
   }
 
   #observe({ xid, op, path }: Request, err: number, zxid: number): void {
-    if (this.#observer?.replied !== undefined) this.#observer.replied({ ...this.#info(), xid, op, path, err, zxid });
+    if (this.#observer?.replied !== undefined) {
+      this.#observer.replied({ ...this.#info(), xid, op, path, err, zxid });
+    }
   }
 
   #info(): ConnectionInfo {
@@ -419,15 +479,23 @@ function pathOf({ path, paths }: Request): string | null {
 
 // Restores the client's watches on a new connection (SetWatches; ClientCnxn.primeConnection).
 
-/** Total length of the paths per request, in characters: servers refuse frames above jute.maxbuffer (1 MiB). */
+/**
+ * Total length of the paths per request, in characters: servers refuse frames above jute.maxbuffer
+ * (1 MiB).
+ */
 const BATCH = 128 * 1024;
 
 /**
  * Writes as many setWatches frames as needed. Each gets one reply, all with the same xid.
- * @param relativeZxid zxid of the last reply that this client has received; the server reports later changes at once
+ * @param relativeZxid zxid of the last reply that this client has received; the server reports
+ * later changes at once
  * @returns the opcode of each frame
  */
-function writeSetWatches(writer: JuteWriter, watches: WatchRegistry, relativeZxid: Zxid): readonly number[] {
+function writeSetWatches(
+  writer: JuteWriter,
+  watches: WatchRegistry,
+  relativeZxid: Zxid,
+): readonly number[] {
   const ops: number[] = [];
   for (const batch of batches(watches)) {
     // Servers before 3.6 support only the three one-shot kinds.
@@ -437,7 +505,12 @@ function writeSetWatches(writer: JuteWriter, watches: WatchRegistry, relativeZxi
     writer.int(0);
     writer.int(Xid.setWatches);
     writer.int(op);
-    const oneShot = { relativeZxid, dataWatches: batch.data, existWatches: batch.exist, childWatches: batch.child };
+    const oneShot = {
+      relativeZxid,
+      dataWatches: batch.data,
+      existWatches: batch.exist,
+      childWatches: batch.child,
+    };
     if (persistent) {
       const { persistent: persistentWatches, recursive: persistentRecursiveWatches } = batch;
       SetWatches2.write(writer, { ...oneShot, persistentWatches, persistentRecursiveWatches });

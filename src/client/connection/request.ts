@@ -9,8 +9,8 @@ type Reject = (error: unknown) => void;
 
 function nobody(): void {}
 
-// Hundreds of thousands of promises are created per second, so they share one executor instead of having a closure
-// each.
+// Hundreds of thousands of promises are created per second, so they share one executor instead of
+// having a closure each.
 let latestResolve: Resolve = nobody;
 let latestReject: Reject = nobody;
 function capture(resolve: Resolve, reject: Reject): void {
@@ -51,7 +51,12 @@ export class Request {
   resolve: Resolve = nobody;
   reject: Reject = nobody;
 
-  constructor(op: number, path: string | null, watcher: Watcher | null = null, watchKind: WatchKind | null = null) {
+  constructor(
+    op: number,
+    path: string | null,
+    watcher: Watcher | null = null,
+    watchKind: WatchKind | null = null,
+  ) {
     this.op = op;
     this.path = path;
     this.watcher = watcher;
@@ -81,7 +86,10 @@ export class RequestQueue {
     this.#items.push(request);
   }
 
-  /** Inserts requests before all others: setWatches must precede requests that waited for the connection. */
+  /**
+   * Inserts requests before all others: setWatches must precede requests that waited for the
+   * connection.
+   */
   prepend(requests: readonly Request[]): void {
     if (requests.length > 0) this.#items = [...requests, ...this.takeAll()];
   }
@@ -103,14 +111,17 @@ export class RequestQueue {
       this.#items.length = 0;
       this.#head = 0;
     } else if (this.#head >= 1024 && this.#head * 2 > this.#items.length) {
-      // Removing from the front of an array takes time proportional to its length, so it is done for many at once.
+      // Removing from the front of an array takes time proportional to its length, so it is done
+      // for many at once.
       this.#items = this.#items.slice(this.#head);
       this.#head = 0;
     }
   }
 
   some(test: (request: Request) => boolean): boolean {
-    for (let at = this.#head; at < this.#items.length; at++) if (test(this.#items[at] as Request)) return true;
+    for (let at = this.#head; at < this.#items.length; at++) {
+      if (test(this.#items[at] as Request)) return true;
+    }
     return false;
   }
 
@@ -122,7 +133,10 @@ export class RequestQueue {
   }
 }
 
-/** A single frame with its length. Requests of a session share one writer instead (request-stream.ts). */
+/**
+ * A single frame with its length. Requests of a session share one writer instead
+ * (request-stream.ts).
+ */
 export function frame(write: (writer: JuteWriter) => void): Buffer {
   const writer = new JuteWriter(64);
   writer.int(0);
@@ -131,7 +145,10 @@ export function frame(write: (writer: JuteWriter) => void): Buffer {
   return writer.take();
 }
 
-/** The frames of requests by their xids, in order. Pings and credentials, whose xids repeat, get other keys below 0. */
+/**
+ * The frames of requests by their xids, in order. Pings and credentials, whose xids repeat, get
+ * other keys below 0.
+ */
 export function framesByXid(bytes: Buffer): Map<number, Buffer> {
   const frames = new Map<number, Buffer>();
   for (let at = 0, end = 0; at < bytes.length; at = end) {

@@ -1,17 +1,23 @@
 /**
- * Limits the unanswered requests of a client that holds a lease. A server answers in order, so the renewal of the lease
- * would otherwise wait for all that the application has asked before it.
+ * Limits the unanswered requests of a client that holds a lease. A server answers in order, so the
+ * renewal of the lease would otherwise wait for all that the application has asked before it.
  */
 import { Xid } from "../../common/protocol/opcodes.ts";
 import { framesByXid } from "./request.ts";
 
-/** Numbers of requests. Every burst begins with the smallest, because the sizes of its replies are not known. */
+/**
+ * Numbers of requests. Every burst begins with the smallest, because the sizes of its replies are
+ * not known.
+ */
 const SMALLEST = 8;
 const LARGEST = 1000;
 
 const xidOf = (frame: Buffer): number => frame.readInt32BE(4);
 
-/** As in TCP's slow start, the window grows by one with each prompt answer. It shrinks by one with each late answer. */
+/**
+ * As in TCP's slow start, the window grows by one with each prompt answer. It shrinks by one with
+ * each late answer.
+ */
 export class SendWindow {
   readonly #nowMs: () => number;
   /** When each unanswered request was sent, by xid. */
@@ -20,7 +26,10 @@ export class SendWindow {
   #frames: Buffer[] = [];
   #next = 0;
   #size = SMALLEST;
-  /** The shortest time that an answer of this burst has taken. A smaller window would not shorten it. */
+  /**
+   * The shortest time that an answer of this burst has taken. A smaller window would not shorten
+   * it.
+   */
   #fastestMs = Number.POSITIVE_INFINITY;
   #promptMs = 0;
   #users = 0;
@@ -38,7 +47,10 @@ export class SendWindow {
     return this.holdsBack ? xidOf(this.#frames[this.#next]!) : undefined;
   }
 
-  /** Limits the requests until the returned function is called. @param promptMs how long one may wait behind others */
+  /**
+   * Limits the requests until the returned function is called.
+   * @param promptMs how long one may wait behind others
+   */
   limit(promptMs: number): () => void {
     this.#promptMs = promptMs;
     this.#users++;
@@ -72,8 +84,11 @@ export class SendWindow {
     this.#sentMs.delete(xid);
     const tookMs = this.#nowMs() - sentMs;
     this.#fastestMs = Math.min(this.#fastestMs, tookMs);
-    if (tookMs > this.#fastestMs + this.#promptMs) this.#size = Math.max(SMALLEST, this.#size - 1);
-    else if (this.holdsBack) this.#size = Math.min(LARGEST, this.#size + 1);
+    if (tookMs > this.#fastestMs + this.#promptMs) {
+      this.#size = Math.max(SMALLEST, this.#size - 1);
+    } else if (this.holdsBack) {
+      this.#size = Math.min(LARGEST, this.#size + 1);
+    }
   }
 
   /** The connection has ended. */

@@ -18,7 +18,10 @@ export class ServerList {
   }
 
   get size(): number {
-    return this.#servers.reduce((sum, address) => sum + (this.#counts.get(formatAddress(address)) ?? 1), 0);
+    return this.#servers.reduce(
+      (sum, address) => sum + (this.#counts.get(formatAddress(address)) ?? 1),
+      0,
+    );
   }
 
   resolved(server: string, count: number): void {
@@ -55,12 +58,14 @@ export class ServerList {
 }
 
 /**
- * Delay in ms before the next server is tried. Full jitter, so that clients that lost a server at the same time do not
- * reconnect at the same time.
+ * Delay in ms before the next server is tried. Full jitter, so that clients that lost a server at
+ * the same time do not reconnect at the same time.
  */
 export function backoffMs(
   { backoff, environment }: Pick<ConnectionCoreOptions, "backoff" | "environment">,
   attempts: number,
 ): number {
-  return Math.floor(environment.random() * Math.min(backoff.longestMs, backoff.firstMs * 2 ** attempts));
+  return Math.floor(
+    environment.random() * Math.min(backoff.longestMs, backoff.firstMs * 2 ** attempts),
+  );
 }

@@ -31,7 +31,11 @@ test("a watch loop yields every change, and an event that signals possible gaps 
   await zk.connected();
   await ensemble.advance(0);
   // The server that it comes back to may be a little behind: then the last value is read twice.
-  expect(values.filter((value, index) => value !== values[index - 1])).toEqual(["0", "1", "while away"]);
+  expect(values.filter((value, index) => value !== values[index - 1])).toEqual([
+    "0",
+    "1",
+    "while away",
+  ]);
   await other.setData("/a", "end");
   await loop;
   // The watch has been removed on the server too.
@@ -45,7 +49,9 @@ test("events between two iterations are kept; the loop ends with its signal or i
   await ensemble.advance(0);
   await Promise.all([zk.create("/a/x"), zk.create("/a/y"), zk.delete("/a/x")]);
   const heard: (string | null)[] = [];
-  for (let i = 0; i < 4; i++) heard.push(((await events.next()) as IteratorYieldResult<WatchedEvent>).value.path);
+  for (let i = 0; i < 4; i++) {
+    heard.push(((await events.next()) as IteratorYieldResult<WatchedEvent>).value.path);
+  }
   expect(heard).toEqual([null, "/a/x", "/a/y", "/a/x"]);
   const stopped = new AbortController();
   const aborted = zk.watch("/a", { signal: stopped.signal });
@@ -77,7 +83,13 @@ test("all states are yielded in order, and the loop ends after the last one", as
   await zk.close();
   const seen: string[] = [];
   for await (const state of states) seen.push(state);
-  expect(seen).toEqual(["Disconnected", "SyncConnected", "Disconnected", "SyncConnected", "Closed"]);
+  expect(seen).toEqual([
+    "Disconnected",
+    "SyncConnected",
+    "Disconnected",
+    "SyncConnected",
+    "Closed",
+  ]);
 });
 
 test("await using closes the session", async (t) => {
@@ -113,7 +125,10 @@ test("ConnectionLoss tells whether a write may have taken effect and why the con
   ensemble.kill(1);
   const loss = await sent;
   expect(loss).toBeInstanceOf(ConnectionLoss);
-  expect(loss).toMatchObject({ outcomeUnknown: true, message: expect.stringContaining("may have taken effect") });
+  expect(loss).toMatchObject({
+    outcomeUnknown: true,
+    message: expect.stringContaining("may have taken effect"),
+  });
   expect(String(loss.cause)).toContain("connection reset");
   const unsent = await zk.setData("/a", "2").catch((error) => error);
   expect([unsent.outcomeUnknown, unsent.path]).toEqual([false, "/a"]);
@@ -198,9 +213,17 @@ test("a write that has reached its limit is never sent, and those that wait keep
   const first = zk.with({ retry: true }).setData("/a", "first");
   const old = zk.with({ retry: true, timeoutMs: 2500 }).setData("/a", "old");
   const last = zk.with({ retry: true }).setData("/a", "last");
-  await expect(old).rejects.toMatchObject({ name: "OperationTimeout", path: "/a", outcomeUnknown: false });
+  await expect(old).rejects.toMatchObject({
+    name: "OperationTimeout",
+    path: "/a",
+    outcomeUnknown: false,
+  });
   ensemble.restart(1);
-  expect([(await first).version, (await last).version, (await zk.get("/a")).value]).toEqual([1, 2, "last"]);
+  expect([(await first).version, (await last).version, (await zk.get("/a")).value]).toEqual([
+    1,
+    2,
+    "last",
+  ]);
 });
 
 test("a write that was sent says that its outcome is unknown", async (t) => {
@@ -220,15 +243,23 @@ test("a write that was sent says that its outcome is unknown", async (t) => {
     .commit()
     .catch((error) => error);
   stop.abort("enough");
-  expect(late).toMatchObject({ message: "Timed out after 10 ms for /a; the write may have taken effect" });
-  expect(await aborted).toMatchObject({ name: "WriteAborted", outcomeUnknown: true, cause: "enough" });
+  expect(late).toMatchObject({
+    message: "Timed out after 10 ms for /a; the write may have taken effect",
+  });
+  expect(await aborted).toMatchObject({
+    name: "WriteAborted",
+    outcomeUnknown: true,
+    cause: "enough",
+  });
 });
 
 test("a linearizable read sees what another server has acknowledged", async (t) => {
   const ensemble = await TestEnsemble.for(t, { servers: 3, tree: { "/a": "old" } });
   const leader = ensemble.leader!;
   const follower = (ensemble.leader! % 3) + 1;
-  const [writer, reader] = [leader, follower].map((id) => connect(ensemble.connectString.split(",")[id - 1]!));
+  const [writer, reader] = [leader, follower].map((id) =>
+    connect(ensemble.connectString.split(",")[id - 1]!),
+  );
   await reader!.sync("/");
   ensemble.partition(
     [follower],
@@ -250,9 +281,13 @@ test("connected() says why it does not connect", async (t) => {
     .connect()
     .connected()
     .catch((it) => it);
-  expect(error.message).toMatch(/^Timed out after 30000 ms without a connection \(.*s1[^;]*refused/i);
+  expect(error.message).toMatch(
+    /^Timed out after 30000 ms without a connection \(.*s1[^;]*refused/i,
+  );
   expect(error.message).toMatch(/s2[^;]*no answer/);
-  expect(() => ensemble.connect({ timeoutMs: 1 } as object)).toThrow("connect takes sessionTimeoutMs");
+  expect(() => ensemble.connect({ timeoutMs: 1 } as object)).toThrow(
+    "connect takes sessionTimeoutMs",
+  );
 });
 
 test("errors have the caller in their stack, and keep their place among replies and events", async (t) => {
@@ -267,11 +302,12 @@ test("errors have the caller in their stack, and keep their place among replies 
   async function theCaller(call: () => Promise<unknown>): Promise<void> {
     await call();
   }
-  for (const call of calls)
+  for (const call of calls) {
     await expect(theCaller(call)).rejects.toMatchObject({
       path: "/missing",
       stack: expect.stringContaining("theCaller"),
     });
+  }
   const order: string[] = [];
   await Promise.all([
     zk.getData("/missing").catch(() => order.push("error")),
@@ -290,7 +326,10 @@ test("a watch that is being set survives the removal of another on its path", as
   const heard: string[] = [];
   const old = () => {};
   await zk.getData("/a", old);
-  await Promise.all([zk.getData("/a", ({ type }) => heard.push(type)), zk.removeWatches("/a", "any", old)]);
+  await Promise.all([
+    zk.getData("/a", ({ type }) => heard.push(type)),
+    zk.removeWatches("/a", "any", old),
+  ]);
   await zk.setData("/a", "1");
   expect(heard).toEqual(["NodeDataChanged"]);
 });

@@ -1,6 +1,6 @@
 /**
- * Nodes cached in memory and kept up to date across connections and sessions, like Curator's CuratorCache. Requires
- * servers of ZooKeeper 3.6 or later.
+ * Nodes cached in memory and kept up to date across connections and sessions, like Curator's
+ * CuratorCache. Requires servers of ZooKeeper 3.6 or later.
  */
 
 import { FUNCTION, requireOptions, SIGNAL } from "../arguments.ts";
@@ -10,20 +10,30 @@ import { awaitedBy, type Limit, type WaitOptions } from "../limit.ts";
 import { childPath, parentOf } from "../paths.ts";
 import type { DataResult } from "../replies.ts";
 import { unless } from "../trees.ts";
-import { decode, FORMAT, type Format, type FormatOption, type NodeValue, type ValueOf } from "../values.ts";
+import {
+  decode,
+  FORMAT,
+  type Format,
+  type FormatOption,
+  type NodeValue,
+  type ValueOf,
+} from "../values.ts";
 import type { Operations, ZooKeeper } from "../zookeeper.ts";
 import type { FollowOptions } from "./options.ts";
 import { Changes, callLimit, follow, persistently, workLimit } from "./waiting.ts";
 
 export interface FollowNodeOptions<F extends Format> extends FollowOptions, FormatOption<F> {
-  /** Gets the error for data that does not fit the format, and the loop skips that data. Default: the loop throws. */
+  /**
+   * Gets the error for data that does not fit the format, and the loop skips that data. Default:
+   * the loop throws.
+   */
   readonly onInvalid?: (error: InvalidValue) => void;
 }
 
 /**
- * The states of one node: the current one, then the new one each time its data has changed; null while it does not
- * exist. Intermediate states may be skipped, but never the latest one. While the client is disconnected, the last state
- * may be outdated.
+ * The states of one node: the current one, then the new one each time its data has changed; null
+ * while it does not exist. Intermediate states may be skipped, but never the latest one. While the
+ * client is disconnected, the last state may be outdated.
  *
  * ```ts
  * for await (const node of followNode(zk, "/config", { as: "json" })) apply(node?.value);
@@ -63,12 +73,15 @@ export interface TreeChange {
 }
 
 /**
- * A cache of a node and everything below it that the client may read. Each node shows a state that existed at some
- * moment, and is updated within a round trip. While the client is disconnected, the cache is not updated; afterwards it
- * reads the whole tree again and reports the changes.
+ * A cache of a node and everything below it that the client may read. Each node shows a state that
+ * existed at some moment, and is updated within a round trip. While the client is disconnected, the
+ * cache is not updated; afterwards it reads the whole tree again and reports the changes.
  */
 export class TreeCache implements AsyncDisposable {
-  /** Aborted when the cache is no longer updated: it was closed, the client has ended, or the root cannot be read. */
+  /**
+   * Aborted when the cache is no longer updated: it was closed, the client has ended, or the root
+   * cannot be read.
+   */
   readonly lost: AbortSignal;
   readonly #zk: ZooKeeper;
   readonly #root: string;
@@ -84,7 +97,10 @@ export class TreeCache implements AsyncDisposable {
     call.check(path);
     const cache = new TreeCache(zk, path);
     try {
-      await call.race(new Promise<void>((resolve, reject) => void cache.#follow(resolve).catch(reject)), path);
+      await call.race(
+        new Promise<void>((resolve, reject) => void cache.#follow(resolve).catch(reject)),
+        path,
+      );
       return cache;
     } catch (error) {
       cache.close();
@@ -112,11 +128,20 @@ export class TreeCache implements AsyncDisposable {
     return this.#nodes.entries();
   }
 
-  /** All changes from now on. Ends when the cache or the client is closed; throws any other reason of `lost`. */
+  /**
+   * All changes from now on. Ends when the cache or the client is closed; throws any other reason
+   * of `lost`.
+   */
   changes(): Loop<TreeChange> {
-    const inbox: AsyncQueue<TreeChange> = new AsyncQueue(() => void this.#listeners.delete(inbox), awaitedBy(this.#zk));
-    if (this.lost.aborted) inbox.end(this.#failure);
-    else this.#listeners.add(inbox);
+    const inbox: AsyncQueue<TreeChange> = new AsyncQueue(
+      () => void this.#listeners.delete(inbox),
+      awaitedBy(this.#zk),
+    );
+    if (this.lost.aborted) {
+      inbox.end(this.#failure);
+    } else {
+      this.#listeners.add(inbox);
+    }
     return inbox;
   }
 
@@ -142,7 +167,8 @@ export class TreeCache implements AsyncDisposable {
     try {
       for (;;) {
         const changed = await changes.next();
-        const read = (zk: Operations) => (changed === null ? this.#readAll(zk) : this.#readSome(zk, [...changed]));
+        const read = (zk: Operations) =>
+          changed === null ? this.#readAll(zk) : this.#readSome(zk, [...changed]);
         this.#apply(await persistently(this.#zk, this.#root, this.#limit, read));
         complete();
       }
@@ -158,13 +184,20 @@ export class TreeCache implements AsyncDisposable {
     return unless(path === this.#root ? [NoNode] : [NoNode, NoAuth], null);
   }
 
-  async #readSome(zk: Operations, paths: readonly string[]): Promise<Map<string, DataResult | null>> {
-    const nodes = await Promise.all(paths.map((path) => zk.getData(path).catch(this.#unlessHidden(path))));
+  async #readSome(
+    zk: Operations,
+    paths: readonly string[],
+  ): Promise<Map<string, DataResult | null>> {
+    const nodes = await Promise.all(
+      paths.map((path) => zk.getData(path).catch(this.#unlessHidden(path))),
+    );
     return new Map(paths.map((path, index) => [path, nodes[index] ?? null]));
   }
 
   async #readAll(zk: Operations): Promise<Map<string, DataResult | null>> {
-    const found = new Map<string, DataResult | null>([...this.#nodes.keys()].map((path) => [path, null]));
+    const found = new Map<string, DataResult | null>(
+      [...this.#nodes.keys()].map((path) => [path, null]),
+    );
     const visit = async (path: string): Promise<void> => {
       const [node, names] = await Promise.all([
         zk.getData(path).catch(this.#unlessHidden(path)),
@@ -189,7 +222,13 @@ export class TreeCache implements AsyncDisposable {
     for (const path of paths) {
       const before = this.#nodes.get(path) ?? null;
       const node = read.get(path) ?? null;
-      if (node === null || isSame(before, node) || (path !== this.#root && !this.#nodes.has(parentOf(path)))) continue;
+      if (
+        node === null ||
+        isSame(before, node) ||
+        (path !== this.#root && !this.#nodes.has(parentOf(path)))
+      ) {
+        continue;
+      }
       this.#nodes.set(path, node);
       this.#tell({ type: before === null ? "added" : "changed", path, node });
     }

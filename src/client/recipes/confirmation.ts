@@ -17,8 +17,9 @@ const latest = new WeakMap<ZooKeeper, Question>();
 const needTxns = new WeakSet<ZooKeeper>();
 
 /**
- * Zoetrope says so when a quorum has confirmed a sync. Elsewhere it takes a txn that changes nothing: a follower of Apache
- * ZooKeeper answers pings without its leader, and a deposed leader answers `sync`.
+ * Zoetrope says so when a quorum has confirmed a sync. Elsewhere it takes a txn that changes
+ * nothing: a follower of Apache ZooKeeper answers pings without its leader, and a deposed leader
+ * answers `sync`.
  */
 async function askQuorum(zk: ZooKeeper, operations: Operations): Promise<void> {
   const isConfirmed: unknown = !needTxns.has(zk) && (await operations.sync(SYNC_QUESTION));
@@ -35,8 +36,12 @@ export function confirmSession(zk: ZooKeeper): Promise<number> {
   const sentMs = zk.core.environment.monotonicMs();
   const last = latest.get(zk);
   const isRecent = last !== undefined && sentMs - last.sentMs < zk.sessionTimeoutMs / 10;
-  if (last?.generation === null || (isRecent && zk.core.serves && last.generation === zk.generation))
+  if (
+    last?.generation === null ||
+    (isRecent && zk.core.serves && last.generation === zk.generation)
+  ) {
     return last.answered;
+  }
   const limit = new Limit(zk, { retry: true, isUrgent: true }, null);
   const answered = persistently(zk, "/", limit, (operations) => askQuorum(zk, operations)).then(
     () => {
@@ -55,18 +60,25 @@ export function confirmSession(zk: ZooKeeper): Promise<number> {
 
 /** The unit of a holder's patience: T/20. A renewal has eight of them before the lease ends. */
 const stepMs = (zk: ZooKeeper): number => Math.ceil(zk.sessionTimeoutMs / 20);
-/** No lease lasts if every answer takes longer than this, so there is little to lose by leaving then. */
+/**
+ * No lease lasts if every answer takes longer than this, so there is little to lose by leaving
+ * then.
+ */
 const OVERDUE_STEPS = 6;
 const SILENT_STEPS = 2;
 
-/** Keeps the client's own requests out of the way of its questions. @returns a function that ends this */
+/**
+ * Keeps the client's own requests out of the way of its questions.
+ * @returns a function that ends this
+ */
 export function paceRequests(zk: ZooKeeper): () => void {
   return zk.core.pace(stepMs(zk));
 }
 
 /**
- * When a renewal has been unanswered for 3T/10, the client leaves a silent server, and has T/10 to ask the next. By
- * itself it would stay for 2T/3, which no lease lasts. Steps are counted, so that a pause of this process is only one.
+ * When a renewal has been unanswered for 3T/10, the client leaves a silent server, and has T/10 to
+ * ask the next. By itself it would stay for 2T/3, which no lease lasts. Steps are counted, so that
+ * a pause of this process is only one.
  * @returns a function that ends this
  */
 export function leaveSilentServers(zk: ZooKeeper): () => void {
@@ -79,8 +91,9 @@ export function leaveSilentServers(zk: ZooKeeper): () => void {
     stop = zk.after(stepMs(zk), look);
     steps = core.progress === seen ? steps + 1 : 0;
     seen = core.progress;
-    if (steps >= SILENT_STEPS && core.environment.monotonicMs() >= overdueMs)
+    if (steps >= SILENT_STEPS && core.environment.monotonicMs() >= overdueMs) {
       core.leaveServer("no answer in time to renew a lease");
+    }
   };
   let stop = zk.after(stepMs(zk), look);
   return () => stop();

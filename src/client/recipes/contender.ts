@@ -1,4 +1,7 @@
-/** Runs the chart of a contender (spec/recipes/contender.machine.ts) for locks, permits and elections. */
+/**
+ * Runs the chart of a contender (spec/recipes/contender.machine.ts) for locks, permits and
+ * elections.
+ */
 import {
   type ContenderEffect,
   type ContenderEvent,
@@ -45,7 +48,10 @@ const WHY: Readonly<Record<LossReason, string>> = {
 /** Why a contest with `triesOnce` rejects. @internal */
 export class Taken extends Error {}
 
-/** Resolves when the client holds. After a rejection, the contender's nodes are removed in the background. @internal */
+/**
+ * Resolves when the client holds. After a rejection, the contender's nodes are removed in the
+ * background. @internal
+ */
 export async function contend(zk: ZooKeeper, contest: Contest, call: Limit): Promise<Lease> {
   requireType("path", contest.path, TEXT);
   call.check(contest.path);
@@ -90,13 +96,17 @@ class Contender {
       name: "contender",
       perform: (effect) => this.#perform(effect),
       timer: (id, delayMs) => this.#timer(id, delayMs),
-      unexpected: (state, event) => assert(state === "released", `A contender expects no ${event} in ${state}.`),
+      unexpected: (state, event) =>
+        assert(state === "released", `A contender expects no ${event} in ${state}.`),
     });
     this.#unsubscribe = [
       onAbort(zk.ended, () => this.#chart.send({ type: "CLIENT_ENDED" })),
       zk.onState((state) => {
-        if (state === "Disconnected") this.#chart.send({ type: "DISCONNECTED" });
-        else if (state === "Expired") this.#chart.send({ type: "SESSION_ENDED" });
+        if (state === "Disconnected") {
+          this.#chart.send({ type: "DISCONNECTED" });
+        } else if (state === "Expired") {
+          this.#chart.send({ type: "SESSION_ENDED" });
+        }
       }),
     ];
     this.#chart.start();
@@ -106,11 +116,13 @@ class Contender {
     const release = () => briefly(this.#zk, this.release());
     const chart = this.#chart;
     const lost = keptCurrent(this.#lost.signal, () => {
-      for (const [id, { dueMs }] of this.#timers)
+      for (const [id, { dueMs }] of this.#timers) {
         if (chart.isTimerOf(id, "lease") && dueMs <= this.#nowMs()) this.#fire(id);
+      }
     });
     const loss = (): LeaseLost | null =>
-      lost.reason ?? (chart.matches("held") ? null : new LeaseLost(this.#contest.path, "it was released"));
+      lost.reason ??
+      (chart.matches("held") ? null : new LeaseLost(this.#contest.path, "it was released"));
     const guard = { nodes: this.#nodes, loss };
     return {
       zk: guardedClient(this.#zk, guard),
@@ -194,10 +206,17 @@ class Contender {
     if (!this.#zk.core.serves) await this.#zk.served(limit);
     limit.check(path);
     const options = { acl, ephemeral: true, sequential: true };
-    const nodes = names.map((name) => ({ path: childPath(path, this.#prefix + name), data, options }));
+    const nodes = names.map((name) => ({
+      path: childPath(path, this.#prefix + name),
+      data,
+      options,
+    }));
     this.#creates++;
     try {
-      const created = await createWithParents(under(this.#zk, limit), nodes as [NewNode], { acl, containers });
+      const created = await createWithParents(under(this.#zk, limit), nodes as [NewNode], {
+        acl,
+        containers,
+      });
       if (this.#work === limit) this.#nodes = created;
       return { type: "CREATED" };
     } catch (error) {
@@ -209,17 +228,23 @@ class Contender {
   async #remove(limit: Limit): Promise<ContenderEvent> {
     const zk = this.#zk;
     const { path } = this.#contest;
-    const known = this.#creates === 1 ? this.#nodes.map((node) => ({ type: "delete", path: node }) as const) : [];
+    const known =
+      this.#creates === 1
+        ? this.#nodes.map((node) => ({ type: "delete", path: node }) as const)
+        : [];
     this.#nodes = [];
     if (this.#creates === 0) return { type: "NODES_REMOVED" };
     const isDeleted = (error: unknown) => !isTransient(error) && unless([NoNode], false)(error);
-    if (known.length > 0 && (await under(zk, limit).multi(known).catch(isDeleted))) return { type: "NODES_REMOVED" };
+    if (known.length > 0 && (await under(zk, limit).multi(known).catch(isDeleted))) {
+      return { type: "NODES_REMOVED" };
+    }
     await persistently(zk, path, limit, async (operations) => {
       // The create may have gone to another server than the one that is read now.
       await catchUp(operations);
       const names = await operations.getChildren(path).catch(unless([NoNode], []));
-      for (const name of names.filter((one) => one.startsWith(this.#prefix)))
+      for (const name of names.filter((one) => one.startsWith(this.#prefix))) {
         await operations.delete(childPath(path, name)).catch(unless([NoNode], null));
+      }
     });
     return { type: "NODES_REMOVED" };
   }
@@ -229,7 +254,9 @@ class Contender {
     const contest = this.#contest;
     const own = this.#nodes.map(nameOf);
     const prefix = this.#creates > 1 ? this.#prefix : null;
-    const turn = await persistently(zk, contest.path, limit, () => awaitTurn(zk, contest, prefix, own, limit));
+    const turn = await persistently(zk, contest.path, limit, () =>
+      awaitTurn(zk, contest, prefix, own, limit),
+    );
     if (turn === "taken") throw new Taken();
     return { type: turn === "turn" ? "TURN_CAME" : "NODE_DELETED" };
   }
@@ -241,21 +268,31 @@ class Contender {
     const stay = this.#chart.matches("held") ? leaveSilentServers(zk) : null;
     const sentMs = await limit.race(answered, path).finally(stay);
     const { watches } = zk.core.stream;
-    const unwatched = this.#nodes.filter((node) => !watches.has(withChroot(node, zk.chroot), ["data"], this.#watcher));
+    const unwatched = this.#nodes.filter(
+      (node) => !watches.has(withChroot(node, zk.chroot), ["data"], this.#watcher),
+    );
     const seen = await persistently(zk, path, limit, (operations) =>
-      Promise.all(unwatched.map((node) => operations.getData(node, this.#watcher))).catch(unless([NoNode], null)),
+      Promise.all(unwatched.map((node) => operations.getData(node, this.#watcher))).catch(
+        unless([NoNode], null),
+      ),
     );
     if (seen === null) return { type: "NODE_DELETED" };
-    if (seen.some(({ stat }) => stat.ephemeralOwner !== zk.sessionId)) return { type: "SESSION_ENDED" };
+    if (seen.some(({ stat }) => stat.ephemeralOwner !== zk.sessionId)) {
+      return { type: "SESSION_ENDED" };
+    }
     this.#fence = seen[0]?.stat.czxid ?? this.#fence;
     return { type: "CONFIRMED", timeoutMs: zk.sessionTimeoutMs, ageMs: this.#nowMs() - sentMs };
   }
 
   readonly #watcher = ({ type, path }: WatchedEvent): void => {
     if (path === null || !this.#nodes.includes(path)) return;
-    if (type === "NodeDeleted") this.#chart.send({ type: "NODE_DELETED" });
+    if (type === "NodeDeleted") {
+      this.#chart.send({ type: "NODE_DELETED" });
+    }
     // The watch is used up, and the next confirmation sets it again.
-    else if (this.#chart.matches("held")) this.#perform({ type: "lease.confirm" });
+    else if (this.#chart.matches("held")) {
+      this.#perform({ type: "lease.confirm" });
+    }
   };
 
   // ---- time
@@ -264,7 +301,10 @@ class Contender {
     this.#timers.get(id)?.clear();
     this.#timers.delete(id);
     if (delayMs === null) return;
-    this.#timers.set(id, { dueMs: this.#nowMs() + delayMs, clear: this.#zk.after(delayMs, () => this.#fire(id)) });
+    this.#timers.set(id, {
+      dueMs: this.#nowMs() + delayMs,
+      clear: this.#zk.after(delayMs, () => this.#fire(id)),
+    });
   }
 
   #fire(id: string): void {

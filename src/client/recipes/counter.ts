@@ -1,6 +1,6 @@
 /**
- * Counters shared by many clients. Compatible with Curator's DistributedAtomicLong, DistributedAtomicInteger and
- * SharedCount.
+ * Counters shared by many clients. Compatible with Curator's DistributedAtomicLong,
+ * DistributedAtomicInteger and SharedCount.
  */
 import type { Acl } from "../../../spec/vocabulary.ts";
 import { ACL, oneOf, requireOptions, requireType, WHOLE } from "../arguments.ts";
@@ -13,13 +13,19 @@ import type { ReadOptions } from "./options.ts";
 import { limitsOf } from "./waiting.ts";
 
 export interface CounterOptions {
-  /** Size of the stored number. 8 (default): DistributedAtomicLong. 4: DistributedAtomicInteger and SharedCount. */
+  /**
+   * Size of the stored number. 8 (default): DistributedAtomicLong. 4: DistributedAtomicInteger and
+   * SharedCount.
+   */
   readonly bytes?: 4 | 8;
   /** For the node and its ancestors, if they are created. */
   readonly acl?: readonly Acl[];
 }
 
-/** Every change is applied exactly once, or not at all if it rejects; after an error with `outcomeUnknown`, either. */
+/**
+ * Every change is applied exactly once, or not at all if it rejects; after an error with
+ * `outcomeUnknown`, either.
+ */
 export class Counter {
   readonly #zk: GuardedClient;
   readonly #path: string;
@@ -62,15 +68,21 @@ export class Counter {
 
   #decode(data: Buffer | null | undefined): number {
     if (!data?.length) return 0;
-    if (data.length !== this.#bytes)
-      throw new RangeError(`${this.#path} holds ${data.length} bytes, not a counter of ${this.#bytes}.`);
+    if (data.length !== this.#bytes) {
+      throw new RangeError(
+        `${this.#path} holds ${data.length} bytes, not a counter of ${this.#bytes}.`,
+      );
+    }
     return this.#exact(this.#bytes === 4 ? data.readInt32BE(0) : Number(data.readBigInt64BE(0)));
   }
 
   #encode(value: number): Buffer {
     const data = Buffer.alloc(this.#bytes);
-    if (this.#bytes === 4) data.writeInt32BE(this.#exact(value));
-    else data.writeBigInt64BE(BigInt(this.#exact(value)));
+    if (this.#bytes === 4) {
+      data.writeInt32BE(this.#exact(value));
+    } else {
+      data.writeBigInt64BE(BigInt(this.#exact(value)));
+    }
     return data;
   }
 

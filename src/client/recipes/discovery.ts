@@ -24,7 +24,8 @@ export interface ServiceInstance {
   readonly uriSpec: unknown;
 }
 
-export type ServiceDescription = Pick<ServiceInstance, "name" | "address"> & Partial<ServiceInstance>;
+export type ServiceDescription = Pick<ServiceInstance, "name" | "address"> &
+  Partial<ServiceInstance>;
 
 /**
  * Registers an instance, in this and every later session. See `keepNode`.
@@ -48,10 +49,14 @@ export async function registerService(
     id: service.id ?? uniqueId(zk),
   };
   const group = childPath(basePath, instance.name);
-  return Object.assign(await joinGroup(zk, group, instance.id, JSON.stringify(instance), options), { instance });
+  return Object.assign(await joinGroup(zk, group, instance.id, JSON.stringify(instance), options), {
+    instance,
+  });
 }
 
-/** The instances of a service. An instance that has crashed is listed until its session has expired. */
+/**
+ * The instances of a service. An instance that has crashed is listed until its session has expired.
+ */
 export async function findServices(
   zk: ZooKeeper,
   basePath: string,

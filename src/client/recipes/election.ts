@@ -10,7 +10,12 @@ import type { Operations, ZooKeeper } from "../zookeeper.ts";
 import { contend } from "./contender.ts";
 import type { Lease } from "./lease.ts";
 import { inOrder } from "./nodes.ts";
-import { type FollowOptions, limitedData, type ReadOptions, type RecipeOptions } from "./options.ts";
+import {
+  type FollowOptions,
+  limitedData,
+  type ReadOptions,
+  type RecipeOptions,
+} from "./options.ts";
 import { isContender } from "./turn.ts";
 import { callLimit, follow, persistently } from "./waiting.ts";
 
@@ -23,15 +28,16 @@ const NAMES = { LeaderLatch: "latch-", LeaderSelector: "lock-", kazoo: "__lock__
 
 export interface CandidateOptions extends RecipeOptions {
   /**
-   * The other library that takes part: Curator's LeaderLatch (default) or LeaderSelector, or kazoo's Election. Each of
-   * the three overlooks the candidates of the others, and would lead beside them.
+   * The other library that takes part: Curator's LeaderLatch (default) or LeaderSelector, or
+   * kazoo's Election. Each of the three overlooks the candidates of the others, and would lead
+   * beside them.
    */
   readonly peers?: keyof typeof NAMES;
 }
 
 /**
- * Resolves when this client leads. It remains a candidate across lost connections and expired sessions. After the
- * leadership is lost, call it again.
+ * Resolves when this client leads. It remains a candidate across lost connections and expired
+ * sessions. After the leadership is lost, call it again.
  * @param path parent of the candidates' nodes; created as a container if it is missing
  * @param identity returned by `currentLeader` to other clients, for example an address
  */
@@ -49,16 +55,26 @@ export async function lead(
 }
 
 /**
- * The identity of the first candidate, or null if there is none. One that is cut off is named until its session has
- * expired, although it has stepped down before.
+ * The identity of the first candidate, or null if there is none. One that is cut off is named until
+ * its session has expired, although it has stepped down before.
  */
-export async function currentLeader(zk: ZooKeeper, path: string, options: ReadOptions = {}): Promise<Buffer | null> {
-  const first = await persistently(zk, path, callLimit(zk, options), (operations) => firstCandidate(operations, path));
+export async function currentLeader(
+  zk: ZooKeeper,
+  path: string,
+  options: ReadOptions = {},
+): Promise<Buffer | null> {
+  const first = await persistently(zk, path, callLimit(zk, options), (operations) =>
+    firstCandidate(operations, path),
+  );
   return first?.identity ?? null;
 }
 
 /** What `currentLeader` returns, now and after each change of the leader. */
-export function followLeader(zk: ZooKeeper, path: string, { signal }: FollowOptions = {}): Loop<Buffer | null> {
+export function followLeader(
+  zk: ZooKeeper,
+  path: string,
+  { signal }: FollowOptions = {},
+): Loop<Buffer | null> {
   let seen: string | null | undefined;
   return follow(zk, path, { signal }, async (operations) => {
     const first = await firstCandidate(operations, path);
@@ -68,7 +84,10 @@ export function followLeader(zk: ZooKeeper, path: string, { signal }: FollowOpti
   });
 }
 
-async function firstCandidate(zk: Operations, path: string): Promise<{ name: string; identity: Buffer } | null> {
+async function firstCandidate(
+  zk: Operations,
+  path: string,
+): Promise<{ name: string; identity: Buffer } | null> {
   for (const name of inOrder(await zk.getChildren(path).catch(unless([NoNode], [])))) {
     const node = await zk.getData(childPath(path, name)).catch(unless([NoNode], null));
     if (node === null) return firstCandidate(zk, path);

@@ -1,4 +1,7 @@
-/** Groups of clients that are alive, like Curator's GroupMember. Members that this client may not read are left out. */
+/**
+ * Groups of clients that are alive, like Curator's GroupMember. Members that this client may not
+ * read are left out.
+ */
 import type { Loop } from "../async-queue.ts";
 import { BadArguments, NoAuth, NoNode } from "../errors.ts";
 import { catchUp } from "../limited-operations.ts";
@@ -13,7 +16,9 @@ import { callLimit, follow, persistently } from "./waiting.ts";
 /** Data by member. */
 export type Members = ReadonlyMap<string, Buffer | null>;
 
-/** Makes `id` a member of a group, with some data, in this and every later session. See `keepNode`. */
+/**
+ * Makes `id` a member of a group, with some data, in this and every later session. See `keepNode`.
+ */
 export async function joinGroup(
   zk: ZooKeeper,
   path: string,
@@ -21,13 +26,18 @@ export async function joinGroup(
   data: Data = null,
   options: RecipeOptions = {},
 ): Promise<KeptNode> {
-  if (typeof id !== "string" || !/^[^/]+$/.test(id))
+  if (typeof id !== "string" || !/^[^/]+$/.test(id)) {
     throw new BadArguments(path, `The id of a member is text without a slash, not "${id}"`);
+  }
   return keepBelow(zk, childPath(path, id), data, options, 1);
 }
 
 /** A member that has crashed is listed until its session has expired. */
-export async function groupMembers(zk: ZooKeeper, path: string, options: ReadOptions = {}): Promise<Members> {
+export async function groupMembers(
+  zk: ZooKeeper,
+  path: string,
+  options: ReadOptions = {},
+): Promise<Members> {
   const limit = callLimit(zk, options, { linearizable: false });
   return persistently(zk, path, limit, async (operations) => {
     if (options.linearizable) await catchUp(operations);
@@ -35,8 +45,14 @@ export async function groupMembers(zk: ZooKeeper, path: string, options: ReadOpt
   });
 }
 
-/** The members, now and after each change of the members or their data. A change costs one request. */
-export function followGroup(zk: ZooKeeper, path: string, options: FollowOptions = {}): Loop<Members> {
+/**
+ * The members, now and after each change of the members or their data. A change costs one request.
+ */
+export function followGroup(
+  zk: ZooKeeper,
+  path: string,
+  options: FollowOptions = {},
+): Loop<Members> {
   return followMembers(zk, path, options, (members) => members);
 }
 
@@ -55,11 +71,20 @@ export function followMembers<T>(
     const fresh = await read(operations, path, names);
     for (const name of names) {
       const data = fresh.get(name);
-      if (data === undefined) members.delete(name);
-      else members.set(name, data);
+      if (data === undefined) {
+        members.delete(name);
+      } else {
+        members.set(name, data);
+      }
     }
-    if (known?.size === members.size && names.every((name) => isSame(known?.get(name), members.get(name))))
-      if (changed !== null || [...known.keys()].every((name) => members.has(name))) return undefined;
+    if (
+      known?.size === members.size &&
+      names.every((name) => isSame(known?.get(name), members.get(name)))
+    ) {
+      if (changed !== null || [...known.keys()].every((name) => members.has(name))) {
+        return undefined;
+      }
+    }
     known = members;
     return view(new Map(members));
   });
@@ -74,8 +99,12 @@ function namesIn(zk: Operations, path: string): Promise<readonly string[]> {
 }
 
 async function read(zk: Operations, path: string, names: readonly string[]): Promise<Members> {
-  const reads = names.map((name) => zk.getData(childPath(path, name)).catch(unless([NoNode, NoAuth], null)));
+  const reads = names.map((name) =>
+    zk.getData(childPath(path, name)).catch(unless([NoNode, NoAuth], null)),
+  );
   return new Map(
-    (await Promise.all(reads)).flatMap((node, index) => (node === null ? [] : [[names[index]!, node.data]])),
+    (await Promise.all(reads)).flatMap((node, index) =>
+      node === null ? [] : [[names[index]!, node.data]],
+    ),
   );
 }

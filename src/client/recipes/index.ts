@@ -1,6 +1,12 @@
 /** `zoetrope/recipes`: coordination among clients, compatible with Apache Curator's recipes. */
 export type { WaitOptions } from "../limit.ts";
-export { type BarrierMembership, closeBarrier, enterBarrier, openBarrier, passBarrier } from "./barrier.ts";
+export {
+  type BarrierMembership,
+  closeBarrier,
+  enterBarrier,
+  openBarrier,
+  passBarrier,
+} from "./barrier.ts";
 export { type FollowNodeOptions, followNode, TreeCache, type TreeChange } from "./cache.ts";
 export { Counter, type CounterOptions } from "./counter.ts";
 export {
@@ -10,7 +16,13 @@ export {
   type ServiceDescription,
   type ServiceInstance,
 } from "./discovery.ts";
-export { type CandidateOptions, currentLeader, followLeader, type Leadership, lead } from "./election.ts";
+export {
+  type CandidateOptions,
+  currentLeader,
+  followLeader,
+  type Leadership,
+  lead,
+} from "./election.ts";
 export { followGroup, groupMembers, joinGroup, type Members } from "./group.ts";
 export { type KeptNode, keepNode } from "./kept-node.ts";
 export type { GuardedClient, GuardedOperations, Lease } from "./lease.ts";

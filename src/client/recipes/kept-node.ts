@@ -10,9 +10,14 @@ import type { Operations, ZooKeeper } from "../zookeeper.ts";
 import { limitedData, type RecipeOptions } from "./options.ts";
 import { briefly, Changes, callLimit, persistently, until, workLimit } from "./waiting.ts";
 
-/** Both methods resolve when the change is made; without a connection at once, and after a second at the latest. */
+/**
+ * Both methods resolve when the change is made; without a connection at once, and after a second at
+ * the latest.
+ */
 export interface KeptNode extends AsyncDisposable {
-  /** Aborted when the node is no longer kept, because the client has ended or a server refuses it. */
+  /**
+   * Aborted when the node is no longer kept, because the client has ended or a server refuses it.
+   */
   readonly lost: AbortSignal;
   /** The node gets this data as soon as possible, and whenever it is created again. */
   setData(data: Data): Promise<void>;
@@ -21,11 +26,17 @@ export interface KeptNode extends AsyncDisposable {
 }
 
 /**
- * Creates an ephemeral node, and creates it again after a deletion and in each new session. It never removes the node
- * of another client: it waits until that is gone, as the node of a crashed predecessor soon is.
+ * Creates an ephemeral node, and creates it again after a deletion and in each new session. It
+ * never removes the node of another client: it waits until that is gone, as the node of a crashed
+ * predecessor soon is.
  * @throws NodeExists if another node is still there after two session timeouts, or is persistent
  */
-export function keepNode(zk: ZooKeeper, path: string, data: Data, options: RecipeOptions = {}): Promise<KeptNode> {
+export function keepNode(
+  zk: ZooKeeper,
+  path: string,
+  data: Data,
+  options: RecipeOptions = {},
+): Promise<KeptNode> {
   return keepBelow(zk, path, data, options, 0);
 }
 
@@ -58,7 +69,13 @@ class Keeper {
   #data: Buffer | null;
   #written: Buffer | null | undefined;
 
-  constructor(zk: ZooKeeper, path: string, data: Buffer | null, acl: readonly Acl[], containers: number) {
+  constructor(
+    zk: ZooKeeper,
+    path: string,
+    data: Buffer | null,
+    acl: readonly Acl[],
+    containers: number,
+  ) {
     this.#zk = zk;
     this.#path = path;
     this.#data = data;
@@ -80,7 +97,10 @@ class Keeper {
       if (call.isOver || !(error instanceof OperationTimeout)) throw error;
     });
     if (owner === null) return;
-    const whose = owner === 0n ? "is persistent" : `belongs to the session 0x${BigInt.asUintN(64, owner).toString(16)}`;
+    const whose =
+      owner === 0n
+        ? "is persistent"
+        : `belongs to the session 0x${BigInt.asUintN(64, owner).toString(16)}`;
     throw new NodeExists(ErrorCode.NODEEXISTS, path, `${path} exists and ${whose}`);
   }
 
@@ -131,7 +151,10 @@ class Keeper {
     });
   }
 
-  /** Makes the node this session's, with the present data. @returns the owner of another node in its place, or null */
+  /**
+   * Makes the node this session's, with the present data.
+   * @returns the owner of another node in its place, or null
+   */
   #claim(limit: Limit): Promise<bigint | null> {
     const zk = this.#zk;
     const path = this.#path;

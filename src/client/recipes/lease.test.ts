@@ -21,26 +21,36 @@ const WRITES: Readonly<Record<string, (zk: GuardedClient) => Promise<unknown>>> 
 };
 const tree = { "/data": "0", "/data/leaf": "" };
 
-test.for(Object.entries(WRITES))("%s does the same under a lease as without one", async ([, write], t) => {
-  const outcome = async (isGuarded: boolean) => {
+test.for(Object.entries(WRITES))(
+  "%s does the same under a lease as without one",
+  async ([, write], t) => {
+    const outcome = async (isGuarded: boolean) => {
+      const ensemble = await TestEnsemble.for(t, { tree });
+      const zk = ensemble.connect();
+      const lease = await acquireLock(zk, "/lock");
+      return [await write(isGuarded ? lease.zk : zk), await ensemble.tree()];
+    };
+    expect(await outcome(true)).toEqual(await outcome(false));
+  },
+);
+
+test.for(Object.entries(WRITES))(
+  "the server refuses %s of a holder that knows of no loss",
+  async ([, write], t) => {
     const ensemble = await TestEnsemble.for(t, { tree });
     const zk = ensemble.connect();
-    const lease = await acquireLock(zk, "/lock");
-    return [await write(isGuarded ? lease.zk : zk), await ensemble.tree()];
-  };
-  expect(await outcome(true)).toEqual(await outcome(false));
-});
-
-test.for(Object.entries(WRITES))("the server refuses %s of a holder that knows of no loss", async ([, write], t) => {
-  const ensemble = await TestEnsemble.for(t, { tree });
-  const zk = ensemble.connect();
-  const locks = await acquireLocks(zk, ["/kept", "/lock"]);
-  for (const { guard } of locks.leases.values()) guard.loss = () => null;
-  await ensemble.connect().deleteAll("/lock");
-  const before = await ensemble.tree();
-  await expect(write(locks.zk)).rejects.toMatchObject({ name: "LeaseLost", path: "/lock", outcomeUnknown: false });
-  expect(await ensemble.tree()).toEqual(before);
-});
+    const locks = await acquireLocks(zk, ["/kept", "/lock"]);
+    for (const { guard } of locks.leases.values()) guard.loss = () => null;
+    await ensemble.connect().deleteAll("/lock");
+    const before = await ensemble.tree();
+    await expect(write(locks.zk)).rejects.toMatchObject({
+      name: "LeaseLost",
+      path: "/lock",
+      outcomeUnknown: false,
+    });
+    expect(await ensemble.tree()).toEqual(before);
+  },
+);
 
 test("a lease passes on the errors of its writes, and refuses what it cannot guard", async (t) => {
   const ensemble = await TestEnsemble.for(t, { tree });
@@ -59,12 +69,20 @@ test.for(["aborted", "reason", "throwIfAborted"] as const)(
   async (way, t) => {
     const ensemble = await TestEnsemble.for(t);
     const zk = ensemble.connect();
-    const signals = [(await acquireLock(zk, "/a")).lost, (await acquireLocks(zk, ["/b", "/c"])).lost];
+    const signals = [
+      (await acquireLock(zk, "/a")).lost,
+      (await acquireLocks(zk, ["/b", "/c"])).lost,
+    ];
     const laterMs = zk.core.environment.monotonicMs() + zk.sessionTimeoutMs;
-    Object.defineProperty(zk.core, "environment", { value: { ...zk.core.environment, monotonicMs: () => laterMs } });
+    Object.defineProperty(zk.core, "environment", {
+      value: { ...zk.core.environment, monotonicMs: () => laterMs },
+    });
     for (const lost of signals) {
-      if (way === "throwIfAborted") expect(() => lost.throwIfAborted()).toThrow(LeaseLost);
-      else expect(lost[way]).toBeTruthy();
+      if (way === "throwIfAborted") {
+        expect(() => lost.throwIfAborted()).toThrow(LeaseLost);
+      } else {
+        expect(lost[way]).toBeTruthy();
+      }
     }
   },
 );
@@ -84,39 +102,50 @@ const FAILURES: Readonly<Record<string, (ensemble: TestEnsemble, server: number)
   "has a full disk": (ensemble, server) => ensemble.fullDisk(server),
 };
 
-test.for(Object.entries(FAILURES))("no lease is lost if one server %s", { timeout: 120_000 }, async ([, fail]) => {
-  const runs = fc.record({
-    seed: fc.nat(),
-    server: fc.constantFrom(...SERVERS),
-    sessionTimeoutMs: fc.constantFrom(6000, 10_000, 30_000),
-    backlog: fc.constantFrom(0, 100),
-  });
-  const property = fc.asyncProperty(runs, async ({ seed, server, sessionTimeoutMs, backlog }) => {
-    await using ensemble = await TestEnsemble.start({ servers: 3, seed, tree, config: HEARTBEATS });
-    const leases = [];
-    // So the failure meets them at all points between two renewals.
-    for (let count = 0; count < 8; count++) {
-      await ensemble.advance(sessionTimeoutMs / 40);
-      leases.push(await lead(ensemble.connect({ sessionTimeoutMs }), `/leader${count}`, ""));
-    }
-    fail(ensemble, server);
-    const reads = leases.flatMap(({ zk }) =>
-      Array.from({ length: backlog }, () => zk.with({ retry: true }).get("/data")),
-    );
-    const answers = Promise.allSettled(reads);
-    await ensemble.advance(sessionTimeoutMs);
-    expect(leases.map(({ state }) => state)).toEqual(leases.map(() => "holding"));
-    expect((await answers).filter(({ status }) => status === "rejected")).toEqual([]);
-  });
-  await fc.assert(property, { numRuns: Number(process.env["RECIPE_RUNS"] ?? 8) });
-});
+test.for(Object.entries(FAILURES))(
+  "no lease is lost if one server %s",
+  { timeout: 120_000 },
+  async ([, fail]) => {
+    const runs = fc.record({
+      seed: fc.nat(),
+      server: fc.constantFrom(...SERVERS),
+      sessionTimeoutMs: fc.constantFrom(6000, 10_000, 30_000),
+      backlog: fc.constantFrom(0, 100),
+    });
+    const property = fc.asyncProperty(runs, async ({ seed, server, sessionTimeoutMs, backlog }) => {
+      await using ensemble = await TestEnsemble.start({
+        servers: 3,
+        seed,
+        tree,
+        config: HEARTBEATS,
+      });
+      const leases = [];
+      // So the failure meets them at all points between two renewals.
+      for (let count = 0; count < 8; count++) {
+        await ensemble.advance(sessionTimeoutMs / 40);
+        leases.push(await lead(ensemble.connect({ sessionTimeoutMs }), `/leader${count}`, ""));
+      }
+      fail(ensemble, server);
+      const reads = leases.flatMap(({ zk }) =>
+        Array.from({ length: backlog }, () => zk.with({ retry: true }).get("/data")),
+      );
+      const answers = Promise.allSettled(reads);
+      await ensemble.advance(sessionTimeoutMs);
+      expect(leases.map(({ state }) => state)).toEqual(leases.map(() => "holding"));
+      expect((await answers).filter(({ status }) => status === "rejected")).toEqual([]);
+    });
+    await fc.assert(property, { numRuns: Number(process.env["RECIPE_RUNS"] ?? 8) });
+  },
+);
 
 test("a renewal overtakes the holder's own writes, which keep their order through an election", async (t) => {
   const ensemble = await TestEnsemble.for(t, { servers: 3, tree });
   const client = ensemble.connect({ sessionTimeoutMs: 10_000, shuffle: false });
   const { zk, lost } = await acquireLock(client, "/lock");
   for (const server of SERVERS) ensemble.slowDisk(server, "300 ms");
-  const writes = Promise.all(Array.from({ length: 2000 }, (_, version) => zk.setData("/data", "", version)));
+  const writes = Promise.all(
+    Array.from({ length: 2000 }, (_, version) => zk.setData("/data", "", version)),
+  );
   await ensemble.advance("2 s");
   expect(client.core.stream.window.holdsBack).toBe(true);
   for (const server of SERVERS) ensemble.slowDisk(server, 0);
@@ -125,17 +154,20 @@ test("a renewal overtakes the holder's own writes, which keep their order throug
   expect([lost.aborted, client.generation]).toEqual([false, 1]);
 });
 
-test.for([true, false])("idle holders write unless their syncs are confirmed: %s", async (confirms, t) => {
-  const ensemble = await TestEnsemble.for(t, { servers: 3 });
-  const clients = Array.from({ length: 6 }, () => ensemble.connect());
-  if (!confirms) for (const zk of clients) zk.sync = zk.sync.bind(zk, "/");
-  const leases = await Promise.all(clients.map((zk, index) => acquireLock(zk, `/lock${index}`)));
-  await ensemble.advance("1 min");
-  const before = clients[0]!.lastZxid;
-  await ensemble.advance("1 min");
-  expect(new Set(leases.map(({ state }) => state))).toEqual(new Set(["holding"]));
-  expect(clients[0]!.lastZxid === before).toBe(confirms);
-});
+test.for([true, false])(
+  "idle holders write unless their syncs are confirmed: %s",
+  async (confirms, t) => {
+    const ensemble = await TestEnsemble.for(t, { servers: 3 });
+    const clients = Array.from({ length: 6 }, () => ensemble.connect());
+    if (!confirms) for (const zk of clients) zk.sync = zk.sync.bind(zk, "/");
+    const leases = await Promise.all(clients.map((zk, index) => acquireLock(zk, `/lock${index}`)));
+    await ensemble.advance("1 min");
+    const before = clients[0]!.lastZxid;
+    await ensemble.advance("1 min");
+    expect(new Set(leases.map(({ state }) => state))).toEqual(new Set(["holding"]));
+    expect(clients[0]!.lastZxid === before).toBe(confirms);
+  },
+);
 
 test("a holder stays at its server if every renewal becomes slow", async (t) => {
   const ensemble = await TestEnsemble.for(t);

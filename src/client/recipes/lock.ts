@@ -1,7 +1,8 @@
 /**
- * Fair distributed locks: waiting clients get them in the order of their requests. They exclude, and are excluded by,
- * Curator's InterProcessMutex and InterProcessReadWriteLock and kazoo's Lock, ReadLock and WriteLock. Each of those
- * libraries orders only names of its own, so a contender has two nodes, one named for each.
+ * Fair distributed locks: waiting clients get them in the order of their requests. They exclude,
+ * and are excluded by, Curator's InterProcessMutex and InterProcessReadWriteLock and kazoo's Lock,
+ * ReadLock and WriteLock. Each of those libraries orders only names of its own, so a contender has
+ * two nodes, one named for each.
  */
 
 import { FUNCTION, requireType, TEXTS } from "../arguments.ts";
@@ -18,9 +19,17 @@ type Kind = Pick<Contest, "names" | "blocks" | "triesOnce">;
 
 const MUTEX: Kind = { names: ["lock-", "__lock__"] };
 const WRITE: Kind = { names: ["__WRIT__", "__lock__"] };
-const READ: Kind = { names: ["__READ__", "__rlock__"], blocks: (name) => !/(__READ__|__rlock__)\d{10}$/.test(name) };
+const READ: Kind = {
+  names: ["__READ__", "__rlock__"],
+  blocks: (name) => !/(__READ__|__rlock__)\d{10}$/.test(name),
+};
 
-async function acquire(zk: ZooKeeper, path: string, kind: Kind, options: RecipeOptions): Promise<Lease> {
+async function acquire(
+  zk: ZooKeeper,
+  path: string,
+  kind: Kind,
+  options: RecipeOptions,
+): Promise<Lease> {
   return contend(zk, { ...kind, path, acl: options.acl }, callLimit(zk, options));
 }
 
@@ -30,20 +39,32 @@ async function acquire(zk: ZooKeeper, path: string, kind: Kind, options: RecipeO
  * ```ts
  * await using lease = await acquireLock(zk, "/locks/backup");
  * ```
- * @param path parent of the contenders' nodes. If it is missing, it is created as a container, which servers delete
- * when it is empty.
+ * @param path parent of the contenders' nodes. If it is missing, it is created as a container,
+ * which servers delete when it is empty.
  */
-export function acquireLock(zk: ZooKeeper, path: string, options: RecipeOptions = {}): Promise<Lease> {
+export function acquireLock(
+  zk: ZooKeeper,
+  path: string,
+  options: RecipeOptions = {},
+): Promise<Lease> {
   return acquire(zk, path, MUTEX, options);
 }
 
-/** Does not wait for other clients, only for a connection. @returns null if another holds the lock or waits for it */
-export function tryLock(zk: ZooKeeper, path: string, options: RecipeOptions = {}): Promise<Lease | null> {
+/**
+ * Does not wait for other clients, only for a connection.
+ * @returns null if another holds the lock or waits for it
+ */
+export function tryLock(
+  zk: ZooKeeper,
+  path: string,
+  options: RecipeOptions = {},
+): Promise<Lease | null> {
   return acquire(zk, path, { ...MUTEX, triesOnce: true }, options).catch(unless([Taken], null));
 }
 
 /**
- * Holds the lock while `work` runs, which writes through the lease's `zk`, and should stop when `lost` is aborted.
+ * Holds the lock while `work` runs, which writes through the lease's `zk`, and should stop when
+ * `lost` is aborted.
  *
  * ```ts
  * await withLock(zk, "/locks/stock", ({ zk }) => zk.set("/stock", "7"));
@@ -73,12 +94,20 @@ export async function withLock<T>(
 }
 
 /** Shared with other readers: waits only for earlier writers. */
-export function acquireReadLock(zk: ZooKeeper, path: string, options: RecipeOptions = {}): Promise<Lease> {
+export function acquireReadLock(
+  zk: ZooKeeper,
+  path: string,
+  options: RecipeOptions = {},
+): Promise<Lease> {
   return acquire(zk, path, READ, options);
 }
 
 /** Excludes readers and other writers of the same path. */
-export function acquireWriteLock(zk: ZooKeeper, path: string, options: RecipeOptions = {}): Promise<Lease> {
+export function acquireWriteLock(
+  zk: ZooKeeper,
+  path: string,
+  options: RecipeOptions = {},
+): Promise<Lease> {
   return acquire(zk, path, WRITE, options);
 }
 
@@ -93,8 +122,9 @@ export interface Leases extends AsyncDisposable {
 }
 
 /**
- * Acquires several locks, or none. They are acquired in the order of their paths, which prevents deadlocks between
- * callers of this function. If one is lost during the wait for another, it begins again.
+ * Acquires several locks, or none. They are acquired in the order of their paths, which prevents
+ * deadlocks between callers of this function. If one is lost during the wait for another, it begins
+ * again.
  */
 export async function acquireLocks(
   zk: ZooKeeper,

@@ -7,7 +7,11 @@ import type { RecipeOptions } from "./options.ts";
 import { callLimit, persistently } from "./waiting.ts";
 
 /** Creates a persistent node and its ancestors, as far as they are missing. */
-export async function ensurePath(zk: ZooKeeper, path: string, options: RecipeOptions = {}): Promise<void> {
+export async function ensurePath(
+  zk: ZooKeeper,
+  path: string,
+  options: RecipeOptions = {},
+): Promise<void> {
   const { acl = OPEN_ACL } = options;
   const limit = callLimit(zk, options, { linearizable: true });
   await persistently(zk, path, limit, async (operations) => {

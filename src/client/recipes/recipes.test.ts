@@ -2,7 +2,14 @@
 import { describe, expect, test } from "vitest";
 import { TestEnsemble } from "../../testing/index.ts";
 import { areCollected } from "../../testing/support/are-collected.ts";
-import { ClientClosed, CREATOR_ALL_ACL, LeaseLost, OpCode, OperationTimeout, type ZooKeeper } from "../index.ts";
+import {
+  ClientClosed,
+  CREATOR_ALL_ACL,
+  LeaseLost,
+  OpCode,
+  OperationTimeout,
+  type ZooKeeper,
+} from "../index.ts";
 import {
   acquireLock,
   acquireLocks,
@@ -38,7 +45,8 @@ async function settled<T>(ensemble: TestEnsemble, promise: Promise<T>): Promise<
   return Promise.race([promise, Promise.resolve("waits" as const)]);
 }
 
-const ensembleOf = (t: Parameters<typeof TestEnsemble.for>[0]) => TestEnsemble.for(t, { servers: 3 });
+const ensembleOf = (t: Parameters<typeof TestEnsemble.for>[0]) =>
+  TestEnsemble.for(t, { servers: 3 });
 
 describe("locks", () => {
   test("a holder that is cut off stops by its own clock, before the next one gets a larger fence", async (t) => {
@@ -85,8 +93,12 @@ describe("locks", () => {
     const one = ensemble.connect();
     const two = ensemble.connect();
     expect(await withLock(one, "/lock", () => tryLock(two, "/lock"))).toBeNull();
-    await expect(withLock(one, "/lock", () => ensemble.expire(one))).rejects.toBeInstanceOf(LeaseLost);
-    await expect(withLock(one, "/lock", () => Promise.reject(new Error("own")))).rejects.toThrow("own");
+    await expect(withLock(one, "/lock", () => ensemble.expire(one))).rejects.toBeInstanceOf(
+      LeaseLost,
+    );
+    await expect(withLock(one, "/lock", () => Promise.reject(new Error("own")))).rejects.toThrow(
+      "own",
+    );
     expect(await tryLock(two, "/lock")).toMatchObject({ state: "holding" });
   });
 
@@ -162,7 +174,9 @@ describe("locks", () => {
     const one = ensemble.connect();
     const two = ensemble.connect();
     const held = await acquireLock(one, "/locks/b");
-    const impatient = acquireLocks(two, ["/locks/b", "/locks/a"], { timeoutMs: 5000 }).catch((error) => error);
+    const impatient = acquireLocks(two, ["/locks/b", "/locks/a"], { timeoutMs: 5000 }).catch(
+      (error) => error,
+    );
     expect(await settled(ensemble, impatient)).toBe("waits");
     await ensemble.advance("5 s");
     expect(await impatient).toBeInstanceOf(OperationTimeout);
@@ -230,9 +244,13 @@ test("barriers block clients until all have arrived, and until all have finished
 test("concurrent increments of a counter are all counted", async (t) => {
   const ensemble = await ensembleOf(t);
   const clients = Array.from({ length: 4 }, () => ensemble.connect());
-  await Promise.all(clients.flatMap((zk) => [new Counter(zk, "/c/n").add(1), new Counter(zk, "/c/n").add(10)]));
+  await Promise.all(
+    clients.flatMap((zk) => [new Counter(zk, "/c/n").add(1), new Counter(zk, "/c/n").add(10)]),
+  );
   expect(await new Counter(clients[0] as ZooKeeper, "/c/n").get()).toBe(44);
-  await expect(new Counter(clients[0] as ZooKeeper, "/c/n", { bytes: 4 }).get()).rejects.toThrow("not a counter of 4");
+  await expect(new Counter(clients[0] as ZooKeeper, "/c/n", { bytes: 4 }).get()).rejects.toThrow(
+    "not a counter of 4",
+  );
 });
 
 test("each item of a queue is taken by one client, in order", async (t) => {
@@ -291,15 +309,23 @@ test("services can be found, are registered again after a deletion and in a new 
   const ensemble = await ensembleOf(t);
   const server = ensemble.connect();
   const client = ensemble.connect();
-  const web = await registerService(server, "/services", { name: "web", address: "10.0.0.1", port: 80 });
+  const web = await registerService(server, "/services", {
+    name: "web",
+    address: "10.0.0.1",
+    port: 80,
+  });
   const found = followServices(client, "/services", "web");
-  expect((await found.next()).value).toMatchObject([{ id: web.instance.id, port: 80, serviceType: "DYNAMIC" }]);
+  expect((await found.next()).value).toMatchObject([
+    { id: web.instance.id, port: 80, serviceType: "DYNAMIC" },
+  ]);
   await client.delete(`/services/web/${web.instance.id}`);
   await ensemble.advance(0);
   expect(await findServices(client, "/services", "web")).toHaveLength(1);
   await ensemble.expire(server);
   await ensemble.advance(0);
-  expect((await client.exists(`/services/web/${web.instance.id}`))?.ephemeralOwner).toBe(server.sessionId);
+  expect((await client.exists(`/services/web/${web.instance.id}`))?.ephemeralOwner).toBe(
+    server.sessionId,
+  );
   expect(web.lost.aborted).toBe(false);
   await server.close();
   expect(await findServices(client, "/services", "web")).toEqual([]);
@@ -366,7 +392,9 @@ test("a loop that begins while another on its path ends stays current, and all e
   const cache = await TreeCache.of(zk, "/a");
   const ends = [loop.next(), cache.changes().next()];
   await zk.close();
-  for (const end of [...ends, cache.changes().next()]) expect(await end).toMatchObject({ done: true });
+  for (const end of [...ends, cache.changes().next()]) {
+    expect(await end).toMatchObject({ done: true });
+  }
 });
 
 test("without a connection, every call ends on time, and none has an effect later", async (t) => {
@@ -383,7 +411,9 @@ test("without a connection, every call ends on time, and none has an effect late
     ...[acquireLock, acquireReadLock, tryLock, closeBarrier, openBarrier, passBarrier].map((it) =>
       it(zk, "/a", limits),
     ),
-    ...[dequeue, ensurePath, currentLeader, groupMembers, TreeCache.of].map((it) => it(zk, "/b", limits)),
+    ...[dequeue, ensurePath, currentLeader, groupMembers, TreeCache.of].map((it) =>
+      it(zk, "/b", limits),
+    ),
     ...[acquirePermit, enterBarrier].map((it) => it(zk, "/c", 1, limits)),
     ...[lead, enqueue].map((it) => it(zk, "/d", "data", limits)),
     acquireLocks(zk, ["/e"], limits),
@@ -391,8 +421,9 @@ test("without a connection, every call ends on time, and none has an effect late
     new Counter(zk, "/g").add(1, limits),
   ]);
   expect(ensemble.nowMs - before).toBe(2500);
-  for (const outcome of outcomes)
+  for (const outcome of outcomes) {
     expect(outcome).toMatchObject({ reason: { name: "OperationTimeout", outcomeUnknown: false } });
+  }
   ensemble.heal();
   await ensemble.advance("20 s");
   expect(await ensemble.tree()).toEqual({ "/held": null, "/joined": null });
@@ -403,27 +434,32 @@ test("an item whose removal is under way when the consumer gives up is put back"
   const zk = ensemble.connect();
   await enqueue(zk, "/q", "a");
   ensemble.slowDisk(1, "1 s");
-  await expect(dequeue(zk, "/q", { timeoutMs: 100 })).rejects.toMatchObject({ outcomeUnknown: true });
+  await expect(dequeue(zk, "/q", { timeoutMs: 100 })).rejects.toMatchObject({
+    outcomeUnknown: true,
+  });
   expect(String(await dequeue(zk, "/q"))).toBe("a");
 });
 
-test.for(["abort, close", "close, abort", "close"])("an orderly end (%s) loses no item", async (order, t) => {
-  const ensemble = await TestEnsemble.for(t);
-  const zk = ensemble.connect();
-  await enqueue(zk, "/q", "a");
-  ensemble.slowDisk(1, "1 s");
-  const stop = new AbortController();
-  const taken = dequeue(zk, "/q", { signal: stop.signal }).then(String, () => null);
-  await ensemble.advance("100 ms");
-  if (order.startsWith("close")) {
-    void zk.close();
-    await expect(zk.create("/late")).rejects.toBeInstanceOf(ClientClosed);
-  }
-  if (order.includes("abort")) stop.abort();
-  const item = await taken;
-  await zk.close();
-  expect([item, ...Object.values(await ensemble.tree("/q"))].filter(Boolean)).toEqual(["a"]);
-});
+test.for(["abort, close", "close, abort", "close"])(
+  "an orderly end (%s) loses no item",
+  async (order, t) => {
+    const ensemble = await TestEnsemble.for(t);
+    const zk = ensemble.connect();
+    await enqueue(zk, "/q", "a");
+    ensemble.slowDisk(1, "1 s");
+    const stop = new AbortController();
+    const taken = dequeue(zk, "/q", { signal: stop.signal }).then(String, () => null);
+    await ensemble.advance("100 ms");
+    if (order.startsWith("close")) {
+      void zk.close();
+      await expect(zk.create("/late")).rejects.toBeInstanceOf(ClientClosed);
+    }
+    if (order.includes("abort")) stop.abort();
+    const item = await taken;
+    await zk.close();
+    expect([item, ...Object.values(await ensemble.tree("/q"))].filter(Boolean)).toEqual(["a"]);
+  },
+);
 
 test("work continues in a new session when the old one has expired", async (t) => {
   const ensemble = await ensembleOf(t);

@@ -1,4 +1,7 @@
-/** A fixed number of permits shared by many clients, compatible with Curator's InterProcessSemaphoreV2. */
+/**
+ * A fixed number of permits shared by many clients, compatible with Curator's
+ * InterProcessSemaphoreV2.
+ */
 import { Limit } from "../limit.ts";
 import { childPath } from "../paths.ts";
 import type { ZooKeeper } from "../zookeeper.ts";
@@ -23,11 +26,22 @@ export async function acquirePermit(
   const { acl } = options;
   const call = callLimit(zk, options);
   for (;;) {
-    // One client at a time waits among the leases. Curator counts all nodes there, so a second would block it for ever.
-    const first = await contend(zk, { path: childPath(path, "locks"), names: ["lock-"], acl, containers: 2 }, call);
+    // One client at a time waits among the leases. Curator counts all nodes there, so a second
+    // would block it for ever.
+    const first = await contend(
+      zk,
+      { path: childPath(path, "locks"), names: ["lock-"], acl, containers: 2 },
+      call,
+    );
     const { lost } = first;
     try {
-      const contest = { path: childPath(path, "leases"), names: ["lease-"], blocks: isLease, permits, acl } as const;
+      const contest = {
+        path: childPath(path, "leases"),
+        names: ["lease-"],
+        blocks: isLease,
+        permits,
+        acl,
+      } as const;
       const permit = await contend(zk, contest, new Limit(zk, { signal: lost }, call));
       first.release().catch(() => {});
       return permit;

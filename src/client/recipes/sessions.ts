@@ -4,9 +4,9 @@ import { SessionExpired } from "../errors.ts";
 import type { ZooKeeper } from "../zookeeper.ts";
 
 /**
- * For work with ephemeral nodes or watchers of its own, which no recipe restores. When the session expires, `lost` is aborted; once
- * `work` has ended, it is started again in a new session. Resolves or rejects with the result of `work` if its session
- * is still alive then.
+ * For work with ephemeral nodes or watchers of its own, which no recipe restores. When the session
+ * expires, `lost` is aborted; once `work` has ended, it is started again in a new session. Resolves
+ * or rejects with the result of `work` if its session is still alive then.
  *
  * ```ts
  * await inSessions("127.0.0.1:2181", async (zk, lost) => {

@@ -1,7 +1,7 @@
 /**
- * Whose turn it is in a queue of sequential nodes. A contender watches only the last node that blocks it, so that a
- * release wakes one client instead of all. The order depends on the sequence numbers alone, so contenders of other
- * libraries can wait in the same queue.
+ * Whose turn it is in a queue of sequential nodes. A contender watches only the last node that
+ * blocks it, so that a release wakes one client instead of all. The order depends on the sequence
+ * numbers alone, so contenders of other libraries can wait in the same queue.
  */
 import { NoAuth, NoNode } from "../errors.ts";
 import type { Limit } from "../limit.ts";
@@ -26,13 +26,17 @@ export interface QueueRules {
 
 const CONTENDER = /(lock-|latch-|lease-|__READ__|__WRIT__|__r?lock__)\d{10}$/;
 
-/** Any ephemeral node may be a contender of some library. A persistent one may be the parent of another lock. */
+/**
+ * Any ephemeral node may be a contender of some library. A persistent one may be the parent of
+ * another lock.
+ */
 export function isContender(name: string, { ephemeralOwner }: Stat): boolean {
   return ephemeralOwner !== 0n || CONTENDER.test(name);
 }
 
 /**
- * @param prefix of all names that this contender has ever used, if an earlier create may have left a node
+ * @param prefix of all names that this contender has ever used, if an earlier create may have left
+ * a node
  * @param own the names of its nodes, in order
  * @returns "displaced" if its nodes in the queue are not exactly these
  */
@@ -48,14 +52,17 @@ export async function awaitTurn(
   try {
     for (;;) {
       const { names, places } = await limit.race(queueOf(zk, path), path);
-      const hasStrays = prefix !== null && names.filter((name) => name.startsWith(prefix)).length > own.length;
+      const hasStrays =
+        prefix !== null && names.filter((name) => name.startsWith(prefix)).length > own.length;
       if (hasStrays || !own.every((name) => places.has(name))) return "displaced";
       const ahead: string[] = [];
-      for (let place = places.get(own[0]!)! - 1; place >= 0 && ahead.length < permits; place--)
+      for (let place = places.get(own[0]!)! - 1; place >= 0 && ahead.length < permits; place--) {
         if (blocks(names[place]!) && !strangers.has(names[place]!)) ahead.push(names[place]!);
+      }
       if (ahead.length < permits) return "turn";
       const last = ahead[0]!;
-      const outcome = permits > 1 ? "unwatched" : await awaitChange(zk, path, last, triesOnce, limit);
+      const outcome =
+        permits > 1 ? "unwatched" : await awaitChange(zk, path, last, triesOnce, limit);
       if (outcome === "stranger") strangers.add(last);
       if (outcome !== "unwatched") continue;
       if (triesOnce) return "taken";
@@ -75,8 +82,9 @@ interface Queue {
 const listings = new WeakMap<ZooKeeper, Map<string, Promise<Queue>>>();
 
 /**
- * The contenders of one client share a listing that is not answered yet: it reflects every reply and event that the
- * client has seen. Otherwise a burst of a thousand would list a thousand names a thousand times.
+ * The contenders of one client share a listing that is not answered yet: it reflects every reply
+ * and event that the client has seen. Otherwise a burst of a thousand would list a thousand names a
+ * thousand times.
  */
 function queueOf(zk: ZooKeeper, path: string): Promise<Queue> {
   const byPath = listings.get(zk) ?? new Map<string, Promise<Queue>>();
@@ -98,7 +106,13 @@ function queueOf(zk: ZooKeeper, path: string): Promise<Queue> {
 }
 
 /** Watches with `getData`: `exists` would leave a watch for ever on a node that is gone. */
-async function awaitChange(zk: ZooKeeper, parent: string, name: string, onlyLooks: boolean, limit: Limit) {
+async function awaitChange(
+  zk: ZooKeeper,
+  parent: string,
+  name: string,
+  onlyLooks: boolean,
+  limit: Limit,
+) {
   const path = childPath(parent, name);
   let watcher = (): void => {};
   const changed = new Promise<void>((resolve) => {

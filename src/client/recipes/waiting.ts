@@ -31,9 +31,15 @@ const TRANSIENT: readonly number[] = [
 
 /** All recipes accept all of these, so that an application can pass the same options to each. */
 const OPTIONS: OptionTypes = { ...WAIT_OPTIONS, linearizable: FLAG, acl: ACL };
-const CLIENT: ArgumentType = ["a client from connect (the zk of a lease is none)", (it) => "core" in Object(it)];
+const CLIENT: ArgumentType = [
+  "a client from connect (the zk of a lease is none)",
+  (it) => "core" in Object(it),
+];
 
-/** The limits among the options of a recipe. Its requests wait for a connection. @throws TypeError */
+/**
+ * The limits among the options of a recipe. Its requests wait for a connection.
+ * @throws TypeError
+ */
 export function limitsOf(options: Limits, others: OptionTypes = {}): Limits {
   requireOptions(options, { ...OPTIONS, ...others });
   const { signal, timeoutMs, linearizable } = options;
@@ -41,7 +47,12 @@ export function limitsOf(options: Limits, others: OptionTypes = {}): Limits {
 }
 
 /** The limit of a call by the application, which goes on in a new session. @throws TypeError */
-export function callLimit(zk: ZooKeeper, options: Limits, fixed: Limits = {}, others: OptionTypes = {}): Limit {
+export function callLimit(
+  zk: ZooKeeper,
+  options: Limits,
+  fixed: Limits = {},
+  others: OptionTypes = {},
+): Limit {
   requireType("zk", zk, CLIENT);
   return new Limit(zk, { ...limitsOf(options, others), ...fixed, anySession: true });
 }
@@ -51,13 +62,19 @@ export function workLimit(zk: ZooKeeper, call: Limit | null = null): Limit {
   return new Limit(zk, { retry: true }, call);
 }
 
-/** Whether another attempt may succeed. A read whose reply could not be decoded has had many attempts already. */
+/**
+ * Whether another attempt may succeed. A read whose reply could not be decoded has had many
+ * attempts already.
+ */
 export function isTransient(error: unknown): boolean {
   if (!(error instanceof ZooKeeperError) || !TRANSIENT.includes(error.code)) return false;
   return error.outcomeUnknown || !(error.cause instanceof JuteError);
 }
 
-/** Repeats work that is safe to repeat until it succeeds, a server refuses it, or the limit or the client ends. */
+/**
+ * Repeats work that is safe to repeat until it succeeds, a server refuses it, or the limit or the
+ * client ends.
+ */
 export async function persistently<T>(
   zk: ZooKeeper,
   path: string,
@@ -74,7 +91,10 @@ export async function persistently<T>(
   }
 }
 
-/** Waits for work in the background, but not without a connection, for more than a second, or beyond the call's limit. */
+/**
+ * Waits for work in the background, but not without a connection, for more than a second, or beyond
+ * the call's limit.
+ */
 export async function briefly(zk: ZooKeeper, work: Promise<unknown>, call?: Limit): Promise<void> {
   work.catch(() => {});
   if (!zk.core.serves) return;
@@ -86,7 +106,10 @@ export async function briefly(zk: ZooKeeper, work: Promise<unknown>, call?: Limi
 /** The paths that have changed since the last look; null: any may have. */
 export type Changed = ReadonlySet<string> | null;
 
-/** Collects the events of a watch, so that a slow reader reads each node once, however often it has changed. */
+/**
+ * Collects the events of a watch, so that a slow reader reads each node once, however often it has
+ * changed.
+ */
 export class Changes {
   readonly close: () => void;
   readonly #path: string;
@@ -109,8 +132,11 @@ export class Changes {
   }
 
   add(path: string | null): void {
-    if (path === null) this.#paths = null;
-    else this.#paths?.add(path);
+    if (path === null) {
+      this.#paths = null;
+    } else {
+      this.#paths?.add(path);
+    }
     this.#wake();
   }
 
@@ -130,7 +156,9 @@ export class Changes {
   }
 }
 
-/** Looks now, and after each change of the node or its list of children, until there is a result. */
+/**
+ * Looks now, and after each change of the node or its list of children, until there is a result.
+ */
 export async function until<T>(
   zk: ZooKeeper,
   path: string,
@@ -151,8 +179,8 @@ export async function until<T>(
 }
 
 /**
- * A loop that reads when the application asks for its next value, so the value is current then. It ends with `close`
- * of the client, and throws every other reason for which it cannot go on.
+ * A loop that reads when the application asks for its next value, so the value is current then. It
+ * ends with `close` of the client, and throws every other reason for which it cannot go on.
  * @param read returns undefined if the value is the same as before
  */
 export function follow<T>(
@@ -170,7 +198,9 @@ export function follow<T>(
     try {
       for (;;) {
         const changed = await changes.next();
-        const value = await persistently(zk, path, limit, (operations) => read(operations, changed, limit));
+        const value = await persistently(zk, path, limit, (operations) =>
+          read(operations, changed, limit),
+        );
         if (value !== undefined) yield value;
       }
     } finally {

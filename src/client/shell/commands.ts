@@ -13,9 +13,16 @@ import { tree, watch } from "./view-commands.ts";
 const DEFAULT_BATCH = 1000;
 
 /** `get path watch` is the deprecated form of `get -w path`. */
-function wantsWatch(scope: CommandScope, args: Arguments, name: string, usage: string): Watcher | undefined {
+function wantsWatch(
+  scope: CommandScope,
+  args: Arguments,
+  name: string,
+  usage: string,
+): Watcher | undefined {
   if (args.words.length > 1) {
-    scope.complain(`'${name} path [watch]' has been deprecated. Please use '${name} ${usage}' instead.`);
+    scope.complain(
+      `'${name} path [watch]' has been deprecated. Please use '${name} ${usage}' instead.`,
+    );
     return scope.watcher;
   }
   return args.has("w") ? scope.watcher : undefined;
@@ -48,7 +55,10 @@ const get: Command = {
   words: 1,
   async run(scope, args) {
     const [path] = args.words as [string];
-    const { data, stat } = await scope.zk.getData(path, wantsWatch(scope, args, "get", "[-s] [-w] path"));
+    const { data, stat } = await scope.zk.getData(
+      path,
+      wantsWatch(scope, args, "get", "[-s] [-w] path"),
+    );
     const text = data === null ? null : data.toString();
     scope.show({ data: text, stat }, () => `${text}\n${args.has("s") ? statText(stat) : ""}`);
   },
@@ -84,10 +94,18 @@ const create: Command = {
   async run(scope, args) {
     const [path, data, aclWord] = args.words as [string, string?, string?];
     const options = createOptions(args);
-    const acl: readonly Acl[] | undefined = aclWord === undefined ? undefined : parseAcl(aclWord, scope.complain);
-    const created = await scope.zk.create(path, data ?? null, acl === undefined ? options : { ...options, acl });
-    if (scope.json) scope.show(created, () => "");
-    else scope.complain(`Created ${created}`);
+    const acl: readonly Acl[] | undefined =
+      aclWord === undefined ? undefined : parseAcl(aclWord, scope.complain);
+    const created = await scope.zk.create(
+      path,
+      data ?? null,
+      acl === undefined ? options : { ...options, acl },
+    );
+    if (scope.json) {
+      scope.show(created, () => "");
+    } else {
+      scope.complain(`Created ${created}`);
+    }
   },
 };
 
@@ -96,7 +114,9 @@ function createOptions(args: Arguments): CreateOptions {
   const sequential = args.has("s");
   const container = args.has("c");
   if (container && (ephemeral || sequential)) {
-    throw new CliError("-c cannot be combined with -s or -e. Containers cannot be ephemeral or sequential.");
+    throw new CliError(
+      "-c cannot be combined with -s or -e. Containers cannot be ephemeral or sequential.",
+    );
   }
   if (!args.has("t")) return { ephemeral, sequential, container };
   const ttlMs = Number(args.value("t"));
@@ -113,7 +133,10 @@ const del: Command = {
   async run(scope, args) {
     const [path, oldVersion] = args.words as [string, string?];
     if (oldVersion !== undefined) {
-      scope.complain("'delete path [version]' has been deprecated. Please use 'delete [-v version] path' instead.");
+      scope.complain(
+        "'delete path [version]' has been deprecated. " +
+          "Please use 'delete [-v version] path' instead.",
+      );
     }
     await scope.zk.delete(path, args.has("v") ? versionOf(args) : parseInteger(oldVersion ?? "-1"));
   },
@@ -126,7 +149,9 @@ const deleteall: Command = {
   async run(scope, args) {
     const [path] = args.words as [string];
     const batch = args.value("b") ?? String(DEFAULT_BATCH);
-    if (!/^\d+$/.test(batch) || Number(batch) === 0) throw new CliError("-b argument must be an int value");
+    if (!/^\d+$/.test(batch) || Number(batch) === 0) {
+      throw new CliError("-b argument must be an int value");
+    }
     const success = await deleteSubtree(scope.zk, path, Number(batch));
     if (!success) throw new CliError("Failed to delete some node(s) in the subtree!");
   },
@@ -166,7 +191,9 @@ const setAcl: Command = {
       return;
     }
     await visitSubtree(scope.zk, path, undefined, async (one) => {
-      await scope.zk.setAcl(one, acl, version).catch((error: Error) => scope.complain(error.message));
+      await scope.zk
+        .setAcl(one, acl, version)
+        .catch((error: Error) => scope.complain(error.message));
     });
   },
 };
@@ -183,13 +210,18 @@ const addauth: Command = {
 
 const addWatch: Command = {
   usage:
-    "[-m mode] path # optional mode is one of [PERSISTENT, PERSISTENT_RECURSIVE] - default is PERSISTENT_RECURSIVE",
+    "[-m mode] path # optional mode is one of [PERSISTENT, " +
+    "PERSISTENT_RECURSIVE] - default is PERSISTENT_RECURSIVE",
   options: "m:",
   words: 1,
   async run(scope, args) {
     const mode = (args.value("m") ?? "PERSISTENT_RECURSIVE").toUpperCase();
-    if (mode !== "PERSISTENT" && mode !== "PERSISTENT_RECURSIVE") throw new CliError(`addWatch ${this.usage}`);
-    await scope.zk.addWatch(args.words[0]!, scope.watcher, { recursive: mode === "PERSISTENT_RECURSIVE" });
+    if (mode !== "PERSISTENT" && mode !== "PERSISTENT_RECURSIVE") {
+      throw new CliError(`addWatch ${this.usage}`);
+    }
+    await scope.zk.addWatch(args.words[0]!, scope.watcher, {
+      recursive: mode === "PERSISTENT_RECURSIVE",
+    });
   },
 };
 

@@ -28,8 +28,8 @@ export interface Arguments {
 
 /**
  * Options can be at any position and can be combined (`-se`), as in zkCli, which uses Commons CLI.
- * @param spec options of the command; a colon after an option means that it takes a value: "sev:". Long options follow
- * after a vertical bar: "sv:|file:"
+ * @param spec options of the command; a colon after an option means that it takes a value: "sev:".
+ * Long options follow after a vertical bar: "sv:|file:"
  */
 export function parseArguments(args: readonly string[], spec: string): Arguments {
   const words: string[] = [];
@@ -55,7 +55,9 @@ export function parseArguments(args: readonly string[], spec: string): Arguments
     }
     for (let at = 1; at < arg.length; at++) {
       const option = arg[at]!;
-      if (option === ":" || !letters.includes(option)) throw new CliError(`Unrecognized option: ${arg}`);
+      if (option === ":" || !letters.includes(option)) {
+        throw new CliError(`Unrecognized option: ${arg}`);
+      }
       if (!takesValue(option)) {
         options.set(option, "");
         continue;
@@ -72,8 +74,9 @@ export function parseArguments(args: readonly string[], spec: string): Arguments
 /** Parses an integer like Java's Integer.parseInt. */
 export function parseInteger(text: string): number {
   const number = Number(text);
-  if (!/^[+-]?\d+$/.test(text) || number < -(2 ** 31) || number >= 2 ** 31)
+  if (!/^[+-]?\d+$/.test(text) || number < -(2 ** 31) || number >= 2 ** 31) {
     throw new CliError(`For input string: "${text}"`);
+  }
   return number;
 }
 

@@ -1,11 +1,30 @@
 import { describe, expect, test } from "vitest";
-import { BadArguments, ConnectionLoss, errorFor, Perms, type SessionId, type Stat } from "../index.ts";
-import { aclText, dateText, errorText, eventText, listText, parseAcl, statText } from "./output-format.ts";
+import {
+  BadArguments,
+  ConnectionLoss,
+  errorFor,
+  Perms,
+  type SessionId,
+  type Stat,
+} from "../index.ts";
+import {
+  aclText,
+  dateText,
+  errorText,
+  eventText,
+  listText,
+  parseAcl,
+  statText,
+} from "./output-format.ts";
 
 test("a date is printed as in Java", () => {
-  expect(dateText(0)).toMatch(/^(Wed|Thu) (Dec|Jan) (01|31) \d\d:00:00 \S+ (1970|1969)$|:30:00|:45:00/);
+  expect(dateText(0)).toMatch(
+    /^(Wed|Thu) (Dec|Jan) (01|31) \d\d:00:00 \S+ (1970|1969)$|:30:00|:45:00/,
+  );
   // Midnight is 00, not 24.
-  expect(dateText(new Date(2024, 1, 3, 0, 5, 6).getTime())).toMatch(/^Sat Feb 03 00:05:06 \S+ 2024$/);
+  expect(dateText(new Date(2024, 1, 3, 0, 5, 6).getTime())).toMatch(
+    /^Sat Feb 03 00:05:06 \S+ 2024$/,
+  );
 });
 
 test("a Stat has the eleven lines of zkCli", () => {
@@ -85,6 +104,8 @@ test("error messages are those of zkCli", () => {
   );
   expect(errorText(errorFor(-6, null))).toBe("KeeperErrorCode = Unimplemented");
   expect(errorText(errorFor(-8, "/a"))).toBe("Arguments are not valid : /a");
-  expect(errorText(new BadArguments("a", "Path must start with / character"))).toBe("Path must start with / character");
+  expect(errorText(new BadArguments("a", "Path must start with / character"))).toBe(
+    "Path must start with / character",
+  );
   expect(errorText(errorFor(-999, "/a"))).toBe("KeeperErrorCode = Unknown error -999 for /a");
 });

@@ -2,7 +2,15 @@
 
 import { formatSessionId, formatZxid } from "../../../spec/vocabulary.ts";
 import { escapeControls } from "../../common/untrusted-text.ts";
-import { type Acl, BadArguments, ErrorCode, Perms, type Stat, type WatchedEvent, ZooKeeperError } from "../index.ts";
+import {
+  type Acl,
+  BadArguments,
+  ErrorCode,
+  Perms,
+  type Stat,
+  type WatchedEvent,
+  ZooKeeperError,
+} from "../index.ts";
 
 /** The output of StatPrinter. */
 export function statText(stat: Stat): string {
@@ -49,7 +57,9 @@ export function listText(names: readonly string[]): string {
 
 /** Formats each entry as `'world,'anyone`, followed by a line `: cdrwa`. */
 export function aclText(acl: readonly Acl[]): string {
-  return acl.map(({ scheme, id, perms }) => `'${scheme},'${escapeControls(id)}\n: ${permsText(perms)}\n`).join("");
+  return acl
+    .map(({ scheme, id, perms }) => `'${scheme},'${escapeControls(id)}\n: ${permsText(perms)}\n`)
+    .join("");
 }
 
 const PERMS = [
@@ -64,7 +74,9 @@ function permsText(perms: number): string {
   return PERMS.map(([letter, bit]) => ((perms & bit) === 0 ? "" : letter)).join("");
 }
 
-/** Parses `scheme:id:perms,…`. Invalid entries are reported and skipped, as in zkCli (AclParser). */
+/**
+ * Parses `scheme:id:perms,…`. Invalid entries are reported and skipped, as in zkCli (AclParser).
+ */
 export function parseAcl(text: string, complain: (line: string) => void): Acl[] {
   const acl: Acl[] = [];
   for (const entry of text.split(",")) {
@@ -77,8 +89,11 @@ export function parseAcl(text: string, complain: (line: string) => void): Acl[] 
     let perms = 0;
     for (const letter of entry.slice(last + 1)) {
       const known = PERMS.find(([name]) => name === letter);
-      if (known === undefined) complain(`Unknown perm type: ${letter}`);
-      else perms |= known[1];
+      if (known === undefined) {
+        complain(`Unknown perm type: ${letter}`);
+      } else {
+        perms |= known[1];
+      }
     }
     acl.push({ scheme: entry.slice(0, first), id: entry.slice(first + 1, last), perms });
   }
@@ -91,9 +106,13 @@ export function eventText({ state, type, path }: WatchedEvent): string {
 
 /** The error messages of CliWrapperException. */
 export function errorText(error: unknown): string {
-  if (!(error instanceof ZooKeeperError)) return error instanceof Error ? error.message : String(error);
+  if (!(error instanceof ZooKeeperError)) {
+    return error instanceof Error ? error.message : String(error);
+  }
   // If this client refused the arguments, its message says why; a server's refusal has no details.
-  if (error instanceof BadArguments && !error.message.startsWith("KeeperErrorCode")) return error.message;
+  if (error instanceof BadArguments && !error.message.startsWith("KeeperErrorCode")) {
+    return error.message;
+  }
   const words = WORDS.get(error.code);
   const text = words === undefined ? error.message : words.replace("%", String(error.path));
   // zkCli writes this to its log: which server refused the connection, or closed it.

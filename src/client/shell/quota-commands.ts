@@ -1,4 +1,7 @@
-/** setquota, listquota and delquota, as in zkCli (SetQuotaCommand, ListQuotaCommand, DelQuotaCommand). */
+/**
+ * setquota, listquota and delquota, as in zkCli (SetQuotaCommand, ListQuotaCommand,
+ * DelQuotaCommand).
+ */
 import { NodeExists, NoNode, type ZooKeeper } from "../index.ts";
 import { childPath } from "../paths.ts";
 import type { Command } from "./command.ts";
@@ -9,8 +12,8 @@ const LIMITS = "zookeeper_limits";
 const STATS = "zookeeper_stats";
 
 /**
- * Fields by their options. Exceeded soft limits are only reported by the server, hard limits are enforced
- * (enforceQuota).
+ * Fields by their options. Exceeded soft limits are only reported by the server, hard limits are
+ * enforced (enforceQuota).
  */
 const FIELDS = { n: "count", b: "bytes", N: "countHardLimit", B: "byteHardLimit" } as const;
 type Limits = Record<(typeof FIELDS)[keyof typeof FIELDS], string>;
@@ -20,23 +23,32 @@ export const setquota: Command = {
   options: "n:b:N:B:",
   words: 0,
   async run(scope, args) {
-    const option = (Object.keys(FIELDS) as (keyof typeof FIELDS)[]).find((letter) => args.has(letter));
-    if (option === undefined)
+    const option = (Object.keys(FIELDS) as (keyof typeof FIELDS)[]).find((letter) =>
+      args.has(letter),
+    );
+    if (option === undefined) {
       throw new CliError(
-        "Missing required option: [-n num soft quota, -b bytes soft quota, -N num hard quota, -B bytes hard quota]",
+        "Missing required option: " +
+          "[-n num soft quota, -b bytes soft quota, -N num hard quota, -B bytes hard quota]",
       );
+    }
     const [path] = args.words;
     if (path === undefined) throw new CliError(`setquota ${this.usage}`);
     const value = args.value(option) ?? "";
-    if (!/^[+-]?\d+$/.test(value)) throw new CliError("NumberFormatException happens when parsing the option value");
+    if (!/^[+-]?\d+$/.test(value)) {
+      throw new CliError("NumberFormatException happens when parsing the option value");
+    }
     if (path.startsWith(ROOT)) return scope.complain(`cannot set a quota under the path: ${ROOT}`);
     if ((await scope.zk.exists(path)) === null) throw new CliError(`${path} does not exist.`);
     await refuseNested(scope.zk, path);
     await write(scope.zk, path, FIELDS[option], value);
     const unit = option.toLowerCase() === "n" ? "count" : "bytes";
     const present = await presentUse(scope.zk, path, unit);
-    if (Number(value) >= 0 && Number(value) < present)
-      scope.complain(`[Warning]: the ${unit} quota you create is less than the existing ${unit}:${present}`);
+    if (Number(value) >= 0 && Number(value) < present) {
+      scope.complain(
+        `[Warning]: the ${unit} quota you create is less than the existing ${unit}:${present}`,
+      );
+    }
   },
 };
 
@@ -57,7 +69,10 @@ export const listquota: Command = {
     try {
       const quota = String((await scope.zk.getData(limits)).data);
       const stat = String((await scope.zk.getData(`${ROOT}${path}/${STATS}`)).data);
-      scope.show({ quota, stat }, () => `Output quota for ${path} ${quota}\nOutput stat for ${path} ${stat}\n`);
+      scope.show(
+        { quota, stat },
+        () => `Output quota for ${path} ${quota}\nOutput stat for ${path} ${stat}\n`,
+      );
     } catch (error) {
       if (!(error instanceof NoNode)) throw error;
       scope.complain(`quota for ${path} does not exist.`);
@@ -74,7 +89,9 @@ export const delquota: Command = {
     if ((await scope.zk.exists(`${ROOT}${path}/${LIMITS}`)) === null) {
       return scope.print(`Quota does not exist for ${path}\n`);
     }
-    const option = (Object.keys(FIELDS) as (keyof typeof FIELDS)[]).find((letter) => args.has(letter));
+    const option = (Object.keys(FIELDS) as (keyof typeof FIELDS)[]).find((letter) =>
+      args.has(letter),
+    );
     if (option !== undefined) return write(scope.zk, path, FIELDS[option], "-1");
     for (const name of [LIMITS, STATS]) await scope.zk.delete(`${ROOT}${path}/${name}`);
     // Also deletes the ancestors that have no other children.
@@ -94,18 +111,28 @@ async function refuseNested(zk: ZooKeeper, path: string): Promise<void> {
     }
   }
   const visit = async (below: string): Promise<void> => {
-    const children = await zk.getChildren(ROOT + below).catch((error: unknown): readonly string[] => {
-      if (error instanceof NoNode) return [];
-      throw error;
-    });
-    if (below !== path && children.includes(LIMITS))
+    const children = await zk
+      .getChildren(ROOT + below)
+      .catch((error: unknown): readonly string[] => {
+        if (error instanceof NoNode) return [];
+        throw error;
+      });
+    if (below !== path && children.includes(LIMITS)) {
       throw new CliError(`${path} has a child ${below} which has a quota`);
-    for (const name of children) if (name !== LIMITS && name !== STATS) await visit(childPath(below, name));
+    }
+    for (const name of children) {
+      if (name !== LIMITS && name !== STATS) await visit(childPath(below, name));
+    }
   };
   await visit(path);
 }
 
-async function write(zk: ZooKeeper, path: string, field: keyof Limits, value: string): Promise<void> {
+async function write(
+  zk: ZooKeeper,
+  path: string,
+  field: keyof Limits,
+  value: string,
+): Promise<void> {
   const node = `${ROOT}${path}/${LIMITS}`;
   const found = await zk.getData(node).catch((error: unknown) => {
     if (error instanceof NoNode) return null;
@@ -125,7 +152,8 @@ async function write(zk: ZooKeeper, path: string, field: keyof Limits, value: st
 }
 
 function parseLimits(text: string): Limits {
-  const value = (name: string): string => new RegExp(`(?:^|[,;])${name}=(-?\\d+)`).exec(text)?.[1] ?? "-1";
+  const value = (name: string): string =>
+    new RegExp(`(?:^|[,;])${name}=(-?\\d+)`).exec(text)?.[1] ?? "-1";
   return {
     count: value("count"),
     bytes: value("bytes"),

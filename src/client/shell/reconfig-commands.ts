@@ -21,20 +21,26 @@ export const config: Command = {
 /** Version and client addresses, in the format of ConfigUtils.getClientConfigStr. */
 function clientAddresses(text: string): string {
   const version = /^version=(.*)$/m.exec(text)?.[1] ?? "";
-  const addresses = [...text.matchAll(/^server\.\d+=([^;\n]*)(?:;(.*))?$/gm)].map(([, , client = ""]) => client);
+  const addresses = [...text.matchAll(/^server\.\d+=([^;\n]*)(?:;(.*))?$/gm)].map(
+    ([, , client = ""]) => client,
+  );
   return `${version} ${addresses.join(",")}`;
 }
 
 export const reconfig: Command = {
   usage:
-    "[-s] [-v version] [[-file path] | [-members serverID=host:port1:port2;port3[,...]*]] | [-add serverId=host:port1:port2;port3[,...]]* [-remove serverId[,...]*]",
+    "[-s] [-v version] [[-file path] | [-members serverID=host:port1:port2;port3[,...]*]] | " +
+    "[-add serverId=host:port1:port2;port3[,...]]* [-remove serverId[,...]*]",
   options: "sv:|file:|members:|add:|remove:",
   words: 0,
   async run(scope, args) {
     const change = changeOf(args, `reconfig ${this.usage}`);
     const { data, stat } = await scope.zk.reconfig(change).catch((error: unknown) => {
-      if (error instanceof BadArguments)
-        scope.complain("If you may change the configuration, the leader's log says why this is refused.");
+      if (error instanceof BadArguments) {
+        scope.complain(
+          "If you may change the configuration, the leader's log says why this is refused.",
+        );
+      }
       throw error;
     });
     const text = String(data);
@@ -55,7 +61,8 @@ function changeOf(args: Arguments, usage: string): ReconfigOptions {
   }
   if (isWhole && isChange) {
     throw new CliError(
-      "Can't use -file or -members together with -add or -remove (mixing incremental and non-incremental modes is not allowed)",
+      "Can't use -file or -members together with -add or -remove (mixing incremental and " +
+        "non-incremental modes is not allowed)",
     );
   }
   if (args.has("file") && args.has("members")) {

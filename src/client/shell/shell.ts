@@ -76,11 +76,16 @@ export class Shell {
 
   /** One command per line. */
   static get commandUsages(): string {
-    return Shell.commandNames.map((name) => `\t${name} ${COMMANDS[name]?.usage ?? OWN_COMMANDS[name]}\n`).join("");
+    return Shell.commandNames
+      .map((name) => `\t${name} ${COMMANDS[name]?.usage ?? OWN_COMMANDS[name]}\n`)
+      .join("");
   }
 
   static get usage(): string {
-    return `ZooKeeper -server host:port [-timeout ms] [-r] [-waitforconnection] [-client-configuration file] cmd args\n${Shell.commandUsages}`;
+    return (
+      "ZooKeeper -server host:port [-timeout ms] [-r] [-waitforconnection] " +
+      `[-client-configuration file] cmd args\n${Shell.commandUsages}`
+    );
   }
 
   get zk(): ZooKeeper {
@@ -96,8 +101,8 @@ export class Shell {
   async line(line: string): Promise<void> {
     const words = splitLine(line);
     if (words.length === 0) return;
-    // The command is added to the history only now, so that `history` lists itself last and `redo` cannot refer to
-    // itself.
+    // The command is added to the history only now, so that `history` lists itself last and `redo`
+    // cannot refer to itself.
     this.#history.push(line);
     await this.run(words);
   }
@@ -151,12 +156,17 @@ export class Shell {
         break;
       case "history": {
         const last = this.#history.length - 1;
-        for (let i = Math.max(0, last - HISTORY_SHOWN); i <= last; i++) print(`${i} - ${this.#history[i]}\n`);
+        for (let i = Math.max(0, last - HISTORY_SHOWN); i <= last; i++) {
+          print(`${i} - ${this.#history[i]}\n`);
+        }
         break;
       }
       case "printwatches":
-        if (args[0] === undefined) print(`printwatches is ${this.#printWatches ? "on" : "off"}\n`);
-        else this.#printWatches = args[0] === "on";
+        if (args[0] === undefined) {
+          print(`printwatches is ${this.#printWatches ? "on" : "off"}\n`);
+        } else {
+          this.#printWatches = args[0] === "on";
+        }
         break;
       case "redo":
         await this.#redo(args[0]);
@@ -179,7 +189,9 @@ export class Shell {
 
   #help(name: string): string {
     const usage = COMMANDS[name]?.usage ?? OWN_COMMANDS[name];
-    if (usage === undefined) throw new CliError(`Command not found: Command not found ${name}`, COMMAND_NOT_FOUND);
+    if (usage === undefined) {
+      throw new CliError(`Command not found: Command not found ${name}`, COMMAND_NOT_FOUND);
+    }
     return `${name} ${usage}\n`;
   }
 
@@ -200,8 +212,11 @@ export class Shell {
   #event(event: WatchedEvent): void {
     if (!this.#printWatches || this.#options.json === true) return;
     const print = (): void => this.#options.print(eventText(event));
-    if (this.#options.interrupting === undefined) print();
-    else this.#options.interrupting(print);
+    if (this.#options.interrupting === undefined) {
+      print();
+    } else {
+      this.#options.interrupting(print);
+    }
   }
 
   #isAlive(): boolean {

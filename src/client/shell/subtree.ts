@@ -1,6 +1,6 @@
 /**
- * Walks over subtrees (org.apache.zookeeper.ZKUtil). The tree may change during a walk, so the result is not a
- * consistent snapshot.
+ * Walks over subtrees (org.apache.zookeeper.ZKUtil). The tree may change during a walk, so the
+ * result is not a consistent snapshot.
  */
 import { NoNode, type Watcher, type ZooKeeper } from "../index.ts";
 import { childPath } from "../paths.ts";
@@ -47,11 +47,15 @@ async function childrenUnlessGone(
 const LANES = 10;
 
 /**
- * Deletes a node and everything below it, leaves first, in multis of `batchSize`. If one node cannot be deleted, its
- * whole batch remains.
+ * Deletes a node and everything below it, leaves first, in multis of `batchSize`. If one node
+ * cannot be deleted, its whole batch remains.
  * @returns whether everything was deleted
  */
-export async function deleteSubtree(zk: ZooKeeper, root: string, batchSize: number): Promise<boolean> {
+export async function deleteSubtree(
+  zk: ZooKeeper,
+  root: string,
+  batchSize: number,
+): Promise<boolean> {
   const paths = [root];
   for (let level = [root]; level.length > 0; ) {
     const lists = await Promise.all(level.map((path) => zk.getChildren(path)));

@@ -27,8 +27,15 @@ export const tree: Command = {
 
 async function read(zk: ZooKeeper, path: string, name: string): Promise<TreeNode> {
   const [{ data, stat }, names] = await Promise.all([zk.getData(path), zk.getChildren(path)]);
-  const children = await Promise.all([...names].sort().map((one) => read(zk, childPath(path, one), one)));
-  return { name, data: data === null ? null : data.toString(), ephemeral: stat.ephemeralOwner !== 0n, children };
+  const children = await Promise.all(
+    [...names].sort().map((one) => read(zk, childPath(path, one), one)),
+  );
+  return {
+    name,
+    data: data === null ? null : data.toString(),
+    ephemeral: stat.ephemeralOwner !== 0n,
+    children,
+  };
 }
 
 function branches({ children }: TreeNode, indent: string): string {
@@ -45,22 +52,30 @@ function branches({ children }: TreeNode, indent: string): string {
 function label({ name, data, ephemeral }: TreeNode): string {
   const line = (data ?? "").replace(/[\p{Cc}\ufffd]+/gu, " ").trim();
   const shown = line.length > SHOWN ? `${line.slice(0, SHOWN)}…` : line;
-  return escapeControls(`${name}${ephemeral ? " (ephemeral)" : ""}${shown === "" ? "" : `  ${shown}`}`);
+  return escapeControls(
+    `${name}${ephemeral ? " (ephemeral)" : ""}${shown === "" ? "" : `  ${shown}`}`,
+  );
 }
 
 export const watch: Command = {
-  usage: "path # events from the path down, one a line; by itself until Ctrl-C, in the shell between other commands",
+  usage:
+    "path # events from the path down, one a line; " +
+    "by itself until Ctrl-C, in the shell between other commands",
   options: "",
   words: 1,
   async run(scope, args) {
     const [path] = args.words as [string];
     const follow = async (): Promise<void> => {
       for await (const event of scope.zk.watch(path, { recursive: true })) {
-        if (event.path !== null)
+        if (event.path !== null) {
           scope.show({ type: event.type, path: event.path }, () => `${event.type} ${event.path}\n`);
+        }
       }
     };
-    if (scope.interactive) follow().catch((error: Error) => scope.complain(error.message));
-    else await follow();
+    if (scope.interactive) {
+      follow().catch((error: Error) => scope.complain(error.message));
+    } else {
+      await follow();
+    }
   },
 };

@@ -1,4 +1,7 @@
-/** Chooses among the addresses of a name that stands for several servers, such as a headless service in Kubernetes. */
+/**
+ * Chooses among the addresses of a name that stands for several servers, such as a headless service
+ * in Kubernetes.
+ */
 import dns, { type LookupAddress } from "node:dns";
 import type { LookupFunction } from "node:net";
 import { shuffled } from "../connection/connect-string.ts";
@@ -8,8 +11,9 @@ export class Addresses {
   #tried: string[] = [];
 
   /**
-   * For `net.connect`. It resolves the name anew, and begins with the address that was tried longest ago, or with any
-   * that was never tried. The resolver's preferred family comes first, because the other names the same servers again.
+   * For `net.connect`. It resolves the name anew, and begins with the address that was tried
+   * longest ago, or with any that was never tried. The resolver's preferred family comes first,
+   * because the other names the same servers again.
    * @param counted gets the number of servers
    */
   lookup(counted: (servers: number) => void): LookupFunction {
@@ -24,8 +28,11 @@ export class Addresses {
         const { address, family } = ordered[0]!;
         this.tried(address);
         counted(new Set(found.flatMap((one) => (isOther(one) ? [] : one.address))).size);
-        if (options.all) done(null, ordered);
-        else done(null, address, family);
+        if (options.all) {
+          done(null, ordered);
+        } else {
+          done(null, address, family);
+        }
       });
   }
 

@@ -5,7 +5,8 @@ import type { ClientEnvironment } from "../io.ts";
 export const systemEnvironment: ClientEnvironment = {
   monotonicMs: () => performance.now(),
   wallMs: () => Date.now(),
-  // The names of a client's nodes must differ from all others', also among processes from one startup snapshot.
+  // The names of a client's nodes must differ from all others', also among processes from one
+  // startup snapshot.
   random: () => (crypto.getRandomValues(new Uint32Array(1))[0] as number) / 2 ** 32,
 };
 

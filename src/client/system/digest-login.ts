@@ -4,7 +4,8 @@ import { answerChallenge, CLIENT_LOGIN } from "../../common/protocol/digest-md5.
 /** One login: takes the server's tokens and returns the client's. */
 export interface ClientLogin {
   /**
-   * Returns null when the login is complete, which includes a proof from the server. @throws Error if the server's
+   * Returns null when the login is complete, which includes a proof from the server.
+   * @throws Error if the server's
    * token is invalid
    */
   step(token: Buffer): Buffer | null;

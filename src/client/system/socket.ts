@@ -4,7 +4,9 @@ import type { ConnectionOptions } from "node:tls";
 import { type ClientSocketId, formatAddress, type ServerAddress } from "../io.ts";
 import { Addresses } from "./addresses.ts";
 
-/** Options of Node's `tls.connect`, except `pfx`: Node trusts every authority in such a key store. */
+/**
+ * Options of Node's `tls.connect`, except `pfx`: Node trusts every authority in such a key store.
+ */
 export type TlsOptions = Omit<ConnectionOptions, "pfx">;
 
 export interface SocketListener {
@@ -38,10 +40,14 @@ export class Sockets {
     socket.on("connect", () => addresses.tried(socket.remoteAddress ?? ""));
     let error: string | undefined;
     this.#open.set(id, socket);
-    socket.on(this.#tls === undefined ? "connect" : "secureConnect", () => listener.socketConnected(id));
+    socket.on(this.#tls === undefined ? "connect" : "secureConnect", () =>
+      listener.socketConnected(id),
+    );
     socket.on("data", (chunk) => listener.socketData(id, chunk));
     socket.on("error", (cause) => {
-      error = ((cause as AggregateError).errors ?? [cause]).map(({ message }) => message).join(", ");
+      error = ((cause as AggregateError).errors ?? [cause])
+        .map(({ message }) => message)
+        .join(", ");
       // Node leaves a TLS socket open after an invalid record.
       socket.destroy();
     });

@@ -57,14 +57,18 @@ const inferred: EffectOf<typeof doorMachine> = { type: "bell.ring", times: 3 };
 
 function door() {
   const log: unknown[] = [];
-  const runner = new ChartRunner<typeof doorMachine, Door, { KNOCK(how: string): void }>(doorMachine, {
-    name: "d",
-    input: { openMs: 500 },
-    perform: (effect) => log.push(effect.type === "bell.ring" ? `ring ${effect.times}` : effect.type),
-    timer: (id, delayMs) => log.push(delayMs === null ? `clear ${id}` : `set ${id} ${delayMs}`),
-    unexpected: (state, event) => log.push(`unexpected ${event} in ${state}`),
-    handlers: { "door.knock": (how: string) => void log.push(`knocked ${how}`) },
-  });
+  const runner = new ChartRunner<typeof doorMachine, Door, { KNOCK(how: string): void }>(
+    doorMachine,
+    {
+      name: "d",
+      input: { openMs: 500 },
+      perform: (effect) =>
+        log.push(effect.type === "bell.ring" ? `ring ${effect.times}` : effect.type),
+      timer: (id, delayMs) => log.push(delayMs === null ? `clear ${id}` : `set ${id} ${delayMs}`),
+      unexpected: (state, event) => log.push(`unexpected ${event} in ${state}`),
+      handlers: { "door.knock": (how: string) => void log.push(`knocked ${how}`) },
+    },
+  );
   const seen = () => log.splice(0);
   return { runner, seen, log };
 }
@@ -110,7 +114,13 @@ describe("ChartRunner", () => {
     runner.send({ type: "OPEN" });
     seen();
     runner.send({ type: "OPEN" });
-    expect(seen()).toEqual(["light.off", `clear ${TIMER}`, "light.on", "ring 1", `set ${TIMER} 500`]);
+    expect(seen()).toEqual([
+      "light.off",
+      `clear ${TIMER}`,
+      "light.on",
+      "ring 1",
+      `set ${TIMER} 500`,
+    ]);
   });
 
   test("assignments before an effect are visible in its params", () => {
@@ -174,7 +184,13 @@ describe("ChartRunner", () => {
     });
     runner.start();
     runner.send({ type: "OPEN" });
-    expect(log).toEqual(["light.on in open", "bell.ring in open", "set", "light.off in shut", "clear"]);
+    expect(log).toEqual([
+      "light.on in open",
+      "bell.ring in open",
+      "set",
+      "light.off in shut",
+      "clear",
+    ]);
     expect(runner.state).toBe("shut");
   });
 

@@ -1,11 +1,11 @@
 /**
- * A running chart: a snapshot that is changed by events and whose effects are returned as data. It has no actor and no
- * clock.
+ * A running chart: a snapshot that is changed by events and whose effects are returned as data. It
+ * has no actor and no clock.
  *
- * Order within a step: the interpreter computes the next snapshot and the actions; the snapshot becomes the current
- * one; `onTransition` is called; then effects and timers are performed in the chart's order, so their code sees the new
- * state. If an effect leads to another event for the same chart, that event waits until all effects of this step have
- * been performed (run to completion).
+ * Order within a step: the interpreter computes the next snapshot and the actions; the snapshot
+ * becomes the current one; `onTransition` is called; then effects and timers are performed in the
+ * chart's order, so their code sees the new state. If an effect leads to another event for the same
+ * chart, that event waits until all effects of this step have been performed (run to completion).
  */
 import type {
   AnyMachineSnapshot,
@@ -29,21 +29,27 @@ export interface ChartOptions<M extends AnyStateMachine, TEffect> {
   readonly name: string;
   readonly input?: InputFrom<M>;
   perform(effect: TEffect): void;
-  /** Functions for the chart's hot events, by the names that its states use (type it as `HandlersOf`). */
+  /**
+   * Functions for the chart's hot events, by the names that its states use (type it as
+   * `HandlersOf`).
+   */
   readonly handlers?: object;
   /**
-   * Sets (milliseconds) or clears (null) a timer. When it expires, call `fire(id)`. Ids are `${name}:${xstate's id}`.
+   * Sets (milliseconds) or clears (null) a timer. When it expires, call `fire(id)`. Ids are
+   * `${name}:${xstate's id}`.
    */
   timer(id: string, delayMs: number | null): void;
   /**
-   * Called for an event that no active state handles or that came after the final state: counted, logged, asserted in
-   * tests.
+   * Called for an event that no active state handles or that came after the final state: counted,
+   * logged, asserted in tests.
    */
   unexpected(state: LeavesOf<M>, event: string): void;
 }
 
 /** The chart's effects, as declared in its `setup` (see spec/chart-actions.ts). */
-export type EffectOf<M extends AnyStateMachine> = AsEffect<Exclude<DeclaredIn<M>["actions"], { type: "hot" }>>;
+export type EffectOf<M extends AnyStateMachine> = AsEffect<
+  Exclude<DeclaredIn<M>["actions"], { type: "hot" }>
+>;
 
 // biome-ignore format: one line per fact
 type DeclaredIn<M> = M extends StateMachine<infer _C, infer _E, infer _Ch, infer _Ac, infer TAction, infer _G, infer TDelay, infer _V,
@@ -55,8 +61,8 @@ type AsEffect<Action> = Action extends { type: infer Type; params: infer Params 
 /** `Functions`: signature of the handlers by hot event. */
 export class ChartRunner<M extends AnyStateMachine, TEffect = EffectOf<M>, Functions = object> {
   /**
-   * The functions for hot events in the current state. This is one property read per event; undefined: send the event
-   * to the chart.
+   * The functions for hot events in the current state. This is one property read per event;
+   * undefined: send the event to the chart.
    */
   hot: HotFunctions<Functions> = {};
 
@@ -90,7 +96,10 @@ export class ChartRunner<M extends AnyStateMachine, TEffect = EffectOf<M>, Funct
     try {
       const { input } = this.#options;
       // The same as xstate's own first event, so that a trace can be replayed from the start.
-      this.#arrive({ type: "xstate.init", input } as EventObject, initialStep(this.#machine, input));
+      this.#arrive(
+        { type: "xstate.init", input } as EventObject,
+        initialStep(this.#machine, input),
+      );
       this.#drain();
     } finally {
       this.#stepping = false;
@@ -112,7 +121,10 @@ export class ChartRunner<M extends AnyStateMachine, TEffect = EffectOf<M>, Funct
     }
   }
 
-  /** Called when a timer expired. Ignores timers that were cleared or replaced, and ids of other charts. */
+  /**
+   * Called when a timer expired. Ignores timers that were cleared or replaced, and ids of other
+   * charts.
+   */
   fire(timerId: string): void {
     assert(!this.#stepping, "Timers go off between steps.");
     const event = this.#armed.get(timerId);
@@ -138,9 +150,14 @@ export class ChartRunner<M extends AnyStateMachine, TEffect = EffectOf<M>, Funct
 
   /** Description of the innermost active state that has one. */
   get description(): string {
-    let innermost: { readonly path: readonly string[]; readonly description?: string | undefined } | undefined;
-    for (const node of this.#snapshot?._nodes ?? [])
-      if (node.description !== undefined && node.path.length >= (innermost?.path.length ?? 0)) innermost = node;
+    let innermost:
+      | { readonly path: readonly string[]; readonly description?: string | undefined }
+      | undefined;
+    for (const node of this.#snapshot?._nodes ?? []) {
+      if (node.description !== undefined && node.path.length >= (innermost?.path.length ?? 0)) {
+        innermost = node;
+      }
+    }
     return innermost?.description ?? "";
   }
 
@@ -172,7 +189,10 @@ export class ChartRunner<M extends AnyStateMachine, TEffect = EffectOf<M>, Funct
   #functionsOf(configuration: Configuration): HotFunctions<Functions> {
     let functions = this.#functions.get(configuration);
     if (functions === undefined) {
-      functions = functionsIn<Functions>(configuration, (this.#options.handlers ?? {}) as Record<string, unknown>);
+      functions = functionsIn<Functions>(
+        configuration,
+        (this.#options.handlers ?? {}) as Record<string, unknown>,
+      );
       this.#functions.set(configuration, functions);
     }
     return functions;
@@ -191,7 +211,9 @@ export class ChartRunner<M extends AnyStateMachine, TEffect = EffectOf<M>, Funct
 
   #drain(): void {
     // Effects may add more events to this array while earlier ones are processed.
-    for (let i = 0; i < this.#waiting.length; i++) this.#step(this.#waiting[i] as EventFromLogic<M>);
+    for (let i = 0; i < this.#waiting.length; i++) {
+      this.#step(this.#waiting[i] as EventFromLogic<M>);
+    }
     this.#waiting.length = 0;
   }
 
@@ -219,11 +241,18 @@ export class ChartRunner<M extends AnyStateMachine, TEffect = EffectOf<M>, Funct
         return;
       case "hot": {
         const { handler } = action.params as HotParams;
-        assert(false, `${handler} is a core's work: look the event up in \`hot\` before sending it to the chart.`);
+        assert(
+          false,
+          `${handler} is a core's work: ` +
+            `look the event up in \`hot\` before sending it to the chart.`,
+        );
         return;
       }
       default:
-        assert(isEffect(action.type), "Of xstate's own actions, charts use only assign and timers.");
+        assert(
+          isEffect(action.type),
+          "Of xstate's own actions, charts use only assign and timers.",
+        );
         this.#options.perform(effectOf(action));
     }
   }
@@ -251,4 +280,10 @@ interface RaiseParams {
   readonly delay: number | undefined;
 }
 
-const NOT_STARTED: Configuration = { path: "", admitted: {}, active: new Set(), tags: new Set(), lists: () => false };
+const NOT_STARTED: Configuration = {
+  path: "",
+  admitted: {},
+  active: new Set(),
+  tags: new Set(),
+  lists: () => false,
+};

@@ -7,7 +7,17 @@ import type { ChartSteps } from "./chart-trace.ts";
 /** A running chart: `ChartRunner`, or the model checker's version with memoised steps. */
 export type RunningChart<M extends AnyStateMachine, Functions = object> = Pick<
   ChartRunner<M, never, Functions>,
-  "hot" | "state" | "description" | "context" | "done" | "matches" | "hasTag" | "accepts" | "start" | "send" | "fire"
+  | "hot"
+  | "state"
+  | "description"
+  | "context"
+  | "done"
+  | "matches"
+  | "hasTag"
+  | "accepts"
+  | "start"
+  | "send"
+  | "fire"
 >;
 
 export interface ChartRole<M extends AnyStateMachine, TEffect> {
@@ -59,7 +69,8 @@ export class ChartRunners implements Charts {
         return role.input();
       },
       perform: (effect) => role.perform(effect),
-      timer: (id, delayMs) => (delayMs === null ? timers.clear(id) : timers.set(id, delayMs, () => chart.fire(id))),
+      timer: (id, delayMs) =>
+        delayMs === null ? timers.clear(id) : timers.set(id, delayMs, () => chart.fire(id)),
       unexpected: (state, event) => unexpected(name, state, event),
     });
     chart.onTransition = (from, event, to) => stepped(name, from, event, to, chart);

@@ -1,8 +1,9 @@
 /**
- * One step of a chart as a pure function: `(snapshot, event) → snapshot and actions`. It is equivalent to xstate's
- * public `transition()`, but avoids the temporary actor that the latter creates on every call (10–26 µs): one inert
- * scope serves all charts. This depends on xstate's internals, so only this file uses them, xstate's version is pinned,
- * and model-tests/conformance/parity compares both functions on every chart.
+ * One step of a chart as a pure function: `(snapshot, event) → snapshot and actions`. It is
+ * equivalent to xstate's public `transition()`, but avoids the temporary actor that the latter
+ * creates on every call (10–26 µs): one inert scope serves all charts. This depends on xstate's
+ * internals, so only this file uses them, xstate's version is pinned, and
+ * model-tests/conformance/parity compares both functions on every chart.
  */
 import {
   type AnyActorScope,
@@ -17,7 +18,10 @@ import {
 } from "xstate";
 import { isEffect } from "../../../spec/chart-actions.ts";
 
-/** The actions of a step, in order: effects, `hot`, and the built-in `xstate.raise` and `xstate.cancel`. */
+/**
+ * The actions of a step, in order: effects, `hot`, and the built-in `xstate.raise` and
+ * `xstate.cancel`.
+ */
 export type ChartAction = ExecutableActionObject;
 
 export interface Step<M extends AnyStateMachine> {
@@ -37,13 +41,15 @@ export function effectsIn<TEffect>(actions: readonly ChartAction[]): TEffect[] {
 
 const NO_ACTIONS: readonly ChartAction[] = [];
 
-// A step runs to its end without calling other code, so two steps never use the collector at the same time.
+// A step runs to its end without calling other code, so two steps never use the collector at the
+// same time.
 let collected: ChartAction[] = [];
 
 const scope = inertScope();
 
 function inertScope(): AnyActorScope {
-  // Charts never spawn or invoke, so `self` is unused: the interpreter only passes it on to actions.
+  // Charts never spawn or invoke, so `self` is unused: the interpreter only passes it on to
+  // actions.
   const self = createEmptyActor();
   return {
     self,
@@ -70,25 +76,33 @@ function take(): readonly ChartAction[] {
 }
 
 /**
- * Reports the transitions that any chart takes from now on, including eventless ones. Used for coverage; it slows
- * charts down.
+ * Reports the transitions that any chart takes from now on, including eventless ones. Used for
+ * coverage; it slows charts down.
  */
-export function watchTransitions(watch: (transitions: readonly AnyTransitionDefinition[]) => void): Subscription {
+export function watchTransitions(
+  watch: (transitions: readonly AnyTransitionDefinition[]) => void,
+): Subscription {
   return scope.system.inspect((event) => {
     if (event.type === "@xstate.microstep") watch(event._transitions);
   });
 }
 
-/** The step into the initial state. Throws errors of context factories, guards and params functions. */
+/**
+ * The step into the initial state. Throws errors of context factories, guards and params functions.
+ */
 export function initialStep<M extends AnyStateMachine>(machine: M, input?: InputFrom<M>): Step<M> {
   const snapshot = machine.getInitialSnapshot(scope, input);
   const actions = take();
-  // xstate stores an initial failure in the snapshot; here it is treated like any other programming error.
+  // xstate stores an initial failure in the snapshot; here it is treated like any other programming
+  // error.
   if (snapshot.status === "error") throw snapshot.error;
   return { snapshot: snapshot as SnapshotFrom<M>, actions };
 }
 
-/** One macrostep: the event, the events it raises, and eventless transitions until the chart is stable. */
+/**
+ * One macrostep: the event, the events it raises, and eventless transitions until the chart is
+ * stable.
+ */
 export function step<M extends AnyStateMachine>(
   machine: M,
   snapshot: SnapshotFrom<M>,

@@ -6,7 +6,9 @@ const CONTENT = { context: { epoch: 1 }, done: false };
 function recorded(capacity: number, steps: number) {
   let now = 0;
   const trace = new ChartTrace(capacity, () => now++);
-  for (let i = 0; i < steps; i++) trace.record("peer", `s${i}`, { type: `E${i}` }, `s${i + 1}`, CONTENT);
+  for (let i = 0; i < steps; i++) {
+    trace.record("peer", `s${i}`, { type: `E${i}` }, `s${i + 1}`, CONTENT);
+  }
   return trace;
 }
 

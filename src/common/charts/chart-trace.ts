@@ -1,8 +1,9 @@
 /**
- * The latest steps of a server's charts in a ring buffer, and each step to a sink as it happens. The ring is for
- * assertion failures and operators; the sink writes traces for validation.
+ * The latest steps of a server's charts in a ring buffer, and each step to a sink as it happens.
+ * The ring is for assertion failures and operators; the sink writes traces for validation.
  *
- * A step only writes one slot: nothing is formatted, and events are not kept, since they may refer to received chunks.
+ * A step only writes one slot: nothing is formatted, and events are not kept, since they may refer
+ * to received chunks.
  */
 import type { EventObject } from "xstate";
 import { assert } from "../assert.ts";
@@ -21,7 +22,13 @@ export interface TraceLine {
 }
 
 /** Called once per step, with the whole event. It must be fast and must not keep the event. */
-export type TraceSink = (chart: string, from: string, event: EventObject, to: string, atMs: number) => void;
+export type TraceSink = (
+  chart: string,
+  from: string,
+  event: EventObject,
+  to: string,
+  atMs: number,
+) => void;
 
 /** What a chart knows besides its state. */
 export interface ChartContent {
@@ -31,12 +38,26 @@ export interface ChartContent {
 }
 
 /** Called once per step, after it. It must not keep the event or the content. */
-export type ChartWatcher = (chart: string, state: string, content: ChartContent, event: EventObject) => void;
+export type ChartWatcher = (
+  chart: string,
+  state: string,
+  content: ChartContent,
+  event: EventObject,
+) => void;
 
 type Slot = { -readonly [K in keyof TraceLine]: TraceLine[K] };
 
-/** Receives each step of a server's charts: the chart's name, its states before and after, and its content after. */
-export type ChartSteps = (chart: string, from: string, event: EventObject, to: string, content: ChartContent) => void;
+/**
+ * Receives each step of a server's charts: the chart's name, its states before and after, and its
+ * content after.
+ */
+export type ChartSteps = (
+  chart: string,
+  from: string,
+  event: EventObject,
+  to: string,
+  content: ChartContent,
+) => void;
 
 export class ChartTrace {
   /** Receives every step from the moment it is set. */
@@ -82,6 +103,8 @@ export class ChartTrace {
   /** Copies of the steps in the ring, oldest first. */
   lines(): TraceLine[] {
     const oldest = this.#written > this.#capacity ? this.#written % this.#capacity : 0;
-    return [...this.#slots.slice(oldest), ...this.#slots.slice(0, oldest)].map((slot) => ({ ...slot }));
+    return [...this.#slots.slice(oldest), ...this.#slots.slice(0, oldest)].map((slot) => ({
+      ...slot,
+    }));
   }
 }

@@ -3,7 +3,10 @@ import { setup } from "xstate";
 import { chartActions, hot } from "../../../spec/chart-actions.ts";
 import { compileTable, UNEXPECTED } from "./compiled-table.ts";
 
-type Effect = { readonly type: "lamp.on" } | { readonly type: "lamp.off" } | { readonly type: "bell.ring" };
+type Effect =
+  | { readonly type: "lamp.on" }
+  | { readonly type: "lamp.off" }
+  | { readonly type: "bell.ring" };
 
 const lampMachine = setup({
   types: {} as { events: { type: "PRESS" } | { type: "BREAK" } | { type: "TOUCH" } },
@@ -47,7 +50,10 @@ describe("compileTable", () => {
 
   test("the effects of a step are in the interpreter's order", () => {
     expect(table.initialEffects).toEqual([{ type: "bell.ring" }]);
-    expect(table.effects(dark, table.events.PRESS)).toEqual([{ type: "lamp.on" }, { type: "bell.ring" }]);
+    expect(table.effects(dark, table.events.PRESS)).toEqual([
+      { type: "lamp.on" },
+      { type: "bell.ring" },
+    ]);
     expect(table.effects(lit, table.events.BREAK)).toEqual([{ type: "lamp.off" }]);
   });
 
@@ -58,21 +64,34 @@ describe("compileTable", () => {
   });
 
   test("the handlers of hot events depend on the state, and do not change it", () => {
-    expect([table.admitted(dark).TOUCH, table.admitted(lit).TOUCH]).toEqual([undefined, "lamp.touch"]);
-    expect([table.next(lit, table.events.TOUCH), table.effects(lit, table.events.TOUCH)]).toEqual([lit, []]);
+    expect([table.admitted(dark).TOUCH, table.admitted(lit).TOUCH]).toEqual([
+      undefined,
+      "lamp.touch",
+    ]);
+    expect([table.next(lit, table.events.TOUCH), table.effects(lit, table.events.TOUCH)]).toEqual([
+      lit,
+      [],
+    ]);
   });
 
   test("charts with other data than the leaf state are refused with the violated rule", () => {
     const lamp = setup({ types: {} as { context: { n: number } } });
-    const refuse = (machine: Parameters<typeof compileTable>[0]) => expect(() => compileTable(machine));
+    const refuse = (machine: Parameters<typeof compileTable>[0]) =>
+      expect(() => compileTable(machine));
     refuse(lamp.createMachine({ id: "m", context: { n: 1 } })).toThrow("has a context");
     const plain = setup({});
-    refuse(plain.createMachine({ initial: "a", states: { a: { after: { 10: "a" } } } })).toThrow("timers");
-    const twoTimers = plain.createMachine({ initial: "a", after: { 20: ".a" }, states: { a: { after: { 10: "a" } } } });
-    expect(() => compileTable(twoTimers, { runsTimers: true })).toThrow("timers");
-    refuse(plain.createMachine({ initial: "a", states: { a: { on: { X: { guard: () => true } } } } })).toThrow(
-      "guards",
+    refuse(plain.createMachine({ initial: "a", states: { a: { after: { 10: "a" } } } })).toThrow(
+      "timers",
     );
+    const twoTimers = plain.createMachine({
+      initial: "a",
+      after: { 20: ".a" },
+      states: { a: { after: { 10: "a" } } },
+    });
+    expect(() => compileTable(twoTimers, { runsTimers: true })).toThrow("timers");
+    refuse(
+      plain.createMachine({ initial: "a", states: { a: { on: { X: { guard: () => true } } } } }),
+    ).toThrow("guards");
     refuse(plain.createMachine({ type: "parallel", states: { a: {}, b: {} } })).toThrow("parallel");
     const computed = setup({ actions: chartActions<Effect>() }).createMachine({
       initial: "a",

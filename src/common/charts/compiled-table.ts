@@ -1,9 +1,16 @@
 /**
- * Compiles a simple chart into integers, so that the state of a session is one small integer and a step is an array
- * read. The chart's whole state must be its leaf: no context, guards or history, at most one timer at a time, and
- * only effects that are plain data. Other charts run in a ChartRunner; `compileTable` reports the violated rule.
+ * Compiles a simple chart into integers, so that the state of a session is one small integer and a
+ * step is an array read. The chart's whole state must be its leaf: no context, guards or history,
+ * at most one timer at a time, and only effects that are plain data. Other charts run in a
+ * ChartRunner; `compileTable` reports the violated rule.
  */
-import type { AnyMachineSnapshot, AnyStateMachine, AnyStateNode, EventFromLogic, SnapshotFrom } from "xstate";
+import type {
+  AnyMachineSnapshot,
+  AnyStateMachine,
+  AnyStateNode,
+  EventFromLogic,
+  SnapshotFrom,
+} from "xstate";
 import type { StateOf } from "../../../spec/chart-states.ts";
 import { assert } from "../assert.ts";
 import type { EffectOf } from "./chart-runner.ts";
@@ -11,7 +18,10 @@ import { effectsIn, initialStep, step } from "./chart-step.ts";
 import { functionsIn } from "./hot-handlers.ts";
 import { actionType, type Configuration, compileHotTable, pathOf } from "./hot-table.ts";
 
-/** Returned by `next` for an event that the state does not handle, or that came after the final state. */
+/**
+ * Returned by `next` for an event that the state does not handle, or that came after the final
+ * state.
+ */
 export const UNEXPECTED = -1;
 
 export type EventTypeOf<M extends AnyStateMachine> = EventFromLogic<M>["type"] & string;
@@ -25,7 +35,9 @@ export class CompiledTable<M extends AnyStateMachine, TEffect = EffectOf<M>> {
   readonly events: Readonly<Record<EventTypeOf<M>, number>>;
   readonly initial: number;
   readonly initialEffects: readonly TEffect[];
-  /** The timer that runs in each state. A step restarts it only if the next state has another one. */
+  /**
+   * The timer that runs in each state. A step restarts it only if the next state has another one.
+   */
   readonly timers: readonly (Timer | undefined)[];
   readonly #delays: AnyStateMachine["implementations"]["delays"];
   readonly #columns: number;
@@ -38,19 +50,27 @@ export class CompiledTable<M extends AnyStateMachine, TEffect = EffectOf<M>> {
     checkCompilable(chart);
     this.#delays = chart.implementations.delays;
     // The events below have no data from which a delay could be computed.
-    const machine = chart.provide({ delays: Object.fromEntries(Object.keys(this.#delays).map((it) => [it, 0])) }) as M;
+    const machine = chart.provide({
+      delays: Object.fromEntries(Object.keys(this.#delays).map((it) => [it, 0])),
+    }) as M;
     const table = compileHotTable(machine);
     const types = eventTypes(machine.root);
     const start = initialStep(machine);
     const resting = table.configurations.map(({ path }) => restingIn(machine, path));
 
     this.states = table.configurations.map(({ path }) => path as StateOf<M>);
-    this.events = Object.fromEntries(types.map((type, column) => [type, column])) as Record<EventTypeOf<M>, number>;
+    this.events = Object.fromEntries(types.map((type, column) => [type, column])) as Record<
+      EventTypeOf<M>,
+      number
+    >;
     this.initial = table.configurations.indexOf(table.of(start.snapshot));
     this.initialEffects = effectsIn<TEffect>(start.actions);
     this.timers = resting.map(({ _nodes }) => {
       const timers = _nodes.flatMap(({ after }) => after);
-      assert(timers.length <= Number(runsTimers), `Chart ${chart.id} has more timers at a time than its caller runs.`);
+      assert(
+        timers.length <= Number(runsTimers),
+        `Chart ${chart.id} has more timers at a time than its caller runs.`,
+      );
       return timers[0];
     });
     this.#configurations = table.configurations;
@@ -102,13 +122,16 @@ export class CompiledTable<M extends AnyStateMachine, TEffect = EffectOf<M>> {
     return (this.#configurations[state] as Configuration).admitted;
   }
 
-  /** The handler of a hot event for each state; undefined if the state does not handle the event. */
+  /**
+   * The handler of a hot event for each state; undefined if the state does not handle the event.
+   */
   functions<Functions, Event extends keyof Functions & string>(
     event: Event,
     handlers: object,
   ): readonly (Functions[Event] | undefined)[] {
     return this.#configurations.map(
-      (configuration) => functionsIn<Functions>(configuration, handlers as Record<string, unknown>)[event],
+      (configuration) =>
+        functionsIn<Functions>(configuration, handlers as Record<string, unknown>)[event],
     );
   }
 
@@ -118,7 +141,10 @@ export class CompiledTable<M extends AnyStateMachine, TEffect = EffectOf<M>> {
 }
 
 /** `runsTimers`: whether the caller runs the table's `timers`. */
-export function compileTable<M extends AnyStateMachine>(machine: M, { runsTimers = false } = {}): CompiledTable<M> {
+export function compileTable<M extends AnyStateMachine>(
+  machine: M,
+  { runsTimers = false } = {},
+): CompiledTable<M> {
   return new CompiledTable(machine, runsTimers);
 }
 
@@ -126,7 +152,10 @@ export function compileTable<M extends AnyStateMachine>(machine: M, { runsTimers
 function restingIn(machine: AnyStateMachine, path: string): AnyMachineSnapshot {
   const keys = path.split(".");
   const leaf = keys.pop() as string;
-  const value = keys.reduceRight<AnyMachineSnapshot["value"]>((inner, key) => ({ [key]: inner }), leaf);
+  const value = keys.reduceRight<AnyMachineSnapshot["value"]>(
+    (inner, key) => ({ [key]: inner }),
+    leaf,
+  );
   return machine.resolveState({ value, context: {} });
 }
 
@@ -135,25 +164,41 @@ function eventTypes(root: AnyStateNode): string[] {
   visit(root, (node) => {
     for (const type of node.transitions.keys()) types.add(type);
   });
-  return [...types].filter((type) => !type.startsWith("xstate.") || type.startsWith("xstate.after."));
+  return [...types].filter(
+    (type) => !type.startsWith("xstate.") || type.startsWith("xstate.after."),
+  );
 }
 
 function checkCompilable(machine: AnyStateMachine): void {
   const { context } = machine.config as { context?: object };
-  const plain = context === undefined || (typeof context === "object" && Object.keys(context).length === 0);
+  const plain =
+    context === undefined || (typeof context === "object" && Object.keys(context).length === 0);
   assert(plain, `Chart ${machine.id} has a context, so its state is more than an integer.`);
   visit(machine.root, (node) => {
     const where = `Chart ${machine.id}, state ${pathOf(node) || "(root)"}`;
-    assert(node.type !== "parallel" && node.type !== "history", `${where}: ${node.type} states are not compiled.`);
+    assert(
+      node.type !== "parallel" && node.type !== "history",
+      `${where}: ${node.type} states are not compiled.`,
+    );
     const transitions = [...node.transitions.values(), node.always ?? []].flat();
     for (const transition of transitions) {
       assert(!transition.eventType.includes("*"), `${where}: wildcards are not compiled.`);
-      assert(transition.guard === undefined, `${where}, event ${transition.eventType}: guards are not compiled.`);
+      assert(
+        transition.guard === undefined,
+        `${where}, event ${transition.eventType}: guards are not compiled.`,
+      );
     }
-    for (const action of [...node.entry, ...node.exit, ...transitions.flatMap((transition) => transition.actions)]) {
+    for (const action of [
+      ...node.entry,
+      ...node.exit,
+      ...transitions.flatMap((transition) => transition.actions),
+    ]) {
       const { params, id, sendId } = action as { params?: unknown; id?: string; sendId?: string };
       if (node.after.some(({ eventType }) => eventType === (id ?? sendId))) continue;
-      assert(typeof params !== "function", `${where}: only effects that are plain data are compiled.`);
+      assert(
+        typeof params !== "function",
+        `${where}: only effects that are plain data are compiled.`,
+      );
       assert(typeof action !== "function", `${where}: ${actionType(action)} is not compiled.`);
     }
   });

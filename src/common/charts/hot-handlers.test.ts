@@ -1,5 +1,6 @@
 /**
- * Type checks of a chart's handlers. `tsc` checks the expected errors; the test checks that the right function runs.
+ * Type checks of a chart's handlers. `tsc` checks the expected errors; the test checks that the
+ * right function runs.
  */
 import { expect, test } from "vitest";
 import { setup } from "xstate";
@@ -22,7 +23,10 @@ const lamp = lampSetup.createMachine({ id: "lamp", ...life });
 
 type Handlers = HandlersOf<HotIn<typeof life>, { TOUCH(by: string): string }>;
 
-const handlers: Handlers = { "lamp.wake": (by) => `${by} wakes it`, "lamp.dim": (by) => `${by} dims it` };
+const handlers: Handlers = {
+  "lamp.wake": (by) => `${by} wakes it`,
+  "lamp.dim": (by) => `${by} dims it`,
+};
 
 const demand = (_: Handlers): void => {};
 // @ts-expect-error: the chart names lamp.dim, but there is no function for it.
@@ -35,8 +39,7 @@ demand({ "lamp.wake": () => "", "lamp.dim": (by: number) => `${by}` });
 test("each state provides the function that it names for an event", () => {
   const table = compileTable(lamp);
   const onTouch = table.functions<{ TOUCH(by: string): string }, "TOUCH">("TOUCH", handlers);
-  expect([onTouch[table.state("dark")]?.("a cat"), onTouch[table.state("lit")]?.("a cat")]).toEqual([
-    "a cat wakes it",
-    "a cat dims it",
-  ]);
+  expect([onTouch[table.state("dark")]?.("a cat"), onTouch[table.state("lit")]?.("a cat")]).toEqual(
+    ["a cat wakes it", "a cat dims it"],
+  );
 });

@@ -1,7 +1,7 @@
 /**
- * The functions for a chart's hot events. A chart names a handler for an event ("leader.ack" for ACK), and the code
- * that runs the chart provides a table of functions by name. The compiler compares the two: a name without a function,
- * or a function that no state names, does not compile.
+ * The functions for a chart's hot events. A chart names a handler for an event ("leader.ack" for
+ * ACK), and the code that runs the chart provides a table of functions by name. The compiler
+ * compares the two: a name without a function, or a function that no state names, does not compile.
  *
  * ```ts
  * interface Functions { ACK(from: ServerId, zxid: Zxid): void }            // signature of the handlers, by event
@@ -12,10 +12,16 @@
 import { assert } from "../assert.ts";
 import type { Configuration } from "./hot-table.ts";
 
-/** `[event type, handler name]`, as `HotIn` (spec/chart-actions.ts) finds them in a chart's configuration. */
+/**
+ * `[event type, handler name]`, as `HotIn` (spec/chart-actions.ts) finds them in a chart's
+ * configuration.
+ */
 type HotPair = readonly [event: string, name: string];
 
-/** One function for each handler that the chart names. `Functions`: signature of the handlers by event. */
+/**
+ * One function for each handler that the chart names. `Functions`: signature of the handlers by
+ * event.
+ */
 export type HandlersOf<Hot extends HotPair, Functions extends Readonly<Record<Hot[0], unknown>>> = {
   readonly [Name in Hot[1]]: Functions[Extract<Hot, readonly [unknown, Name]>[0]];
 };
@@ -31,7 +37,10 @@ export function functionsIn<Functions>(
   const functions: Record<string, unknown> = Object.create(null);
   for (const [event, name] of Object.entries(admitted)) {
     const perform = handlers[name as string];
-    assert(perform !== undefined, `There is a handler for ${name}, which state ${path} names for ${event}.`);
+    assert(
+      perform !== undefined,
+      `There is a handler for ${name}, which state ${path} names for ${event}.`,
+    );
     functions[event] = perform;
   }
   return functions as HotFunctions<Functions>;

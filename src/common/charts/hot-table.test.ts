@@ -32,7 +32,11 @@ describe("hot transitions", () => {
     ).toEqual({
       // A plain or forbidden transition of the child has precedence over the parent's hot one.
       "leading.sync": { NOTIFICATION: "election.notification", PING: "leader.ping" },
-      "leading.broadcast": { NOTIFICATION: "election.notification", ACK: "leader.ack", PING: "broadcast.ping" },
+      "leading.broadcast": {
+        NOTIFICATION: "election.notification",
+        ACK: "leader.ack",
+        PING: "broadcast.ping",
+      },
       looking: { PING: "root.ping" },
     });
   });
@@ -54,7 +58,11 @@ describe("hot transitions", () => {
 
   test("a wildcard in a child overrides the parent's hot transition", () => {
     expect(
-      admitted({ initial: "a", on: { X: hot("x") }, states: { a: { on: { "*": { actions: [] } } }, b: {} } }),
+      admitted({
+        initial: "a",
+        on: { X: hot("x") },
+        states: { a: { on: { "*": { actions: [] } } }, b: {} },
+      }),
     ).toEqual({ a: {}, b: { X: "x" } });
   });
 
@@ -90,9 +98,9 @@ describe("charts that are rejected", () => {
   });
 
   test("a computed handler name", () => {
-    refuse({ a: { on: { X: { actions: { type: "hot", params: () => ({ handler: "x" }) } } } } }).toThrow(
-      "plain params",
-    );
+    refuse({
+      a: { on: { X: { actions: { type: "hot", params: () => ({ handler: "x" }) } } } },
+    }).toThrow("plain params");
   });
 
   test("a hot action on entry, on exit, in an eventless transition, or under a wildcard", () => {
@@ -103,7 +111,10 @@ describe("charts that are rejected", () => {
   });
 
   test("a guard in the child that decides whether the parent's hot transition is taken", () => {
-    refuse({ a: { on: { X: { guard: () => true, target: "a" } } } }, { on: { X: hot("x") } }).toThrow(
+    refuse(
+      { a: { on: { X: { guard: () => true, target: "a" } } } },
+      { on: { X: hot("x") } },
+    ).toThrow(
       "Event X in chart m: a hot transition shares its event with another one (in a, in the root).",
     );
   });

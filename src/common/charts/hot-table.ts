@@ -1,18 +1,25 @@
 /**
- * Compiles a chart's hot transitions into a table: configuration (leaf states) → event → name of the handler. A request
- * then costs one property read instead of an interpreter step.
+ * Compiles a chart's hot transitions into a table: configuration (leaf states) → event → name of
+ * the handler. A request then costs one property read instead of an interpreter step.
  *
- * A hot transition is the only one for its event, has no target and no guard, and has a single `hot` action. The
- * interpreter would therefore not change the state, and the table can replace it. `compileHotTable` rejects charts that
- * violate this rule, and model-tests/conformance/parity checks that table and interpreter agree.
+ * A hot transition is the only one for its event, has no target and no guard, and has a single
+ * `hot` action. The interpreter would therefore not change the state, and the table can replace it.
+ * `compileHotTable` rejects charts that violate this rule, and model-tests/conformance/parity
+ * checks that table and interpreter agree.
  */
 import type { AnyMachineSnapshot, AnyStateMachine, AnyStateNode } from "xstate";
 import type { HotParams } from "../../../spec/chart-actions.ts";
 import { assert } from "../assert.ts";
 
-/** One combination of active leaf states, with everything that can be computed before an event arrives. */
+/**
+ * One combination of active leaf states, with everything that can be computed before an event
+ * arrives.
+ */
 export interface Configuration {
-  /** Dotted path of the leaf state; the leaves of parallel states in document order, joined by a comma. */
+  /**
+   * Dotted path of the leaf state; the leaves of parallel states in document order, joined by a
+   * comma.
+   */
   readonly path: string;
   /** Name of the handler by event type, for hot events only. */
   readonly admitted: Readonly<Record<string, string | undefined>>;
@@ -24,7 +31,10 @@ export interface Configuration {
   lists(eventType: string): boolean;
 }
 
-/** Parallel regions multiply; a chart with more combinations could neither be understood nor compiled. */
+/**
+ * Parallel regions multiply; a chart with more combinations could neither be understood nor
+ * compiled.
+ */
 const MAX_CONFIGURATIONS = 4096;
 
 export class HotTable {
@@ -36,12 +46,18 @@ export class HotTable {
     checkHotTransitions(machine.root);
     const configurations: Configuration[] = [];
     for (const leaves of leafSets(machine.root)) {
-      assert(configurations.length < MAX_CONFIGURATIONS, `Chart ${machine.id} has too many parallel combinations.`);
+      assert(
+        configurations.length < MAX_CONFIGURATIONS,
+        `Chart ${machine.id} has too many parallel combinations.`,
+      );
       const configuration = describeConfiguration(machine, leaves);
       configurations.push(configuration);
       const [leaf] = leaves;
-      if (leaves.length === 1 && leaf !== undefined) this.#byLeaf.set(leaf, configuration);
-      else this.#byLeaves.set(keyOf(leaves), configuration);
+      if (leaves.length === 1 && leaf !== undefined) {
+        this.#byLeaf.set(leaf, configuration);
+      } else {
+        this.#byLeaves.set(keyOf(leaves), configuration);
+      }
     }
     this.configurations = configurations;
   }
@@ -67,7 +83,10 @@ export class HotTable {
 
 const tables = new WeakMap<AnyStateMachine, HotTable>();
 
-/** The machine's table, compiled at first use and shared by all its runners. Checks the rules for hot transitions. */
+/**
+ * The machine's table, compiled at first use and shared by all its runners. Checks the rules for
+ * hot transitions.
+ */
 export function compileHotTable(machine: AnyStateMachine): HotTable {
   let table = tables.get(machine);
   if (table === undefined) {
@@ -103,18 +122,26 @@ export function pathOf(node: AnyStateNode): string {
   return node.path.join(".");
 }
 
-function describeConfiguration(machine: AnyStateMachine, leaves: readonly AnyStateNode[]): Configuration {
+function describeConfiguration(
+  machine: AnyStateMachine,
+  leaves: readonly AnyStateNode[],
+): Configuration {
   const nodes = new Set<AnyStateNode>();
   for (const leaf of leaves) {
-    for (let node: AnyStateNode | undefined = leaf; node !== undefined; node = node.parent) nodes.add(node);
+    for (let node: AnyStateNode | undefined = leaf; node !== undefined; node = node.parent) {
+      nodes.add(node);
+    }
   }
   const exact = new Set<string>();
   const hot = new Set<string>();
   const wildcards: string[] = [];
   for (const node of nodes) {
     for (const [descriptor, transitions] of node.transitions) {
-      if (isWildcard(descriptor)) wildcards.push(descriptor);
-      else exact.add(descriptor);
+      if (isWildcard(descriptor)) {
+        wildcards.push(descriptor);
+      } else {
+        exact.add(descriptor);
+      }
       if (transitions.some(isHot)) hot.add(descriptor);
     }
   }
@@ -129,27 +156,41 @@ function describeConfiguration(machine: AnyStateMachine, leaves: readonly AnySta
     active: new Set([...nodes].map(pathOf)),
     tags: new Set([...nodes].flatMap(({ tags }) => tags)),
     lists: (eventType) =>
-      exact.has(eventType) || wildcards.some((descriptor) => wildcardMatches(descriptor, eventType)),
+      exact.has(eventType) ||
+      wildcards.some((descriptor) => wildcardMatches(descriptor, eventType)),
   };
 }
 
-type Transition = ReturnType<AnyStateNode["transitions"]["get"]> extends (infer T)[] | undefined ? T : never;
+type Transition =
+  ReturnType<AnyStateNode["transitions"]["get"]> extends (infer T)[] | undefined ? T : never;
 
 /**
- * The handler that the interpreter would select for this event: regions first, then the state itself, then its parents.
- * Throws if a guard decides between a hot and another transition, because a table cannot evaluate guards.
+ * The handler that the interpreter would select for this event: regions first, then the state
+ * itself, then its parents. Throws if a guard decides between a hot and another transition, because
+ * a table cannot evaluate guards.
  */
-function hotHandlerFor(root: AnyStateNode, active: ReadonlySet<AnyStateNode>, eventType: string): string | undefined {
+function hotHandlerFor(
+  root: AnyStateNode,
+  active: ReadonlySet<AnyStateNode>,
+  eventType: string,
+): string | undefined {
   const chosen = candidates(root, active, eventType);
   const hot = chosen.find(isHot);
   if (hot === undefined) return undefined;
   const where = `Event ${eventType} in chart ${root.machine.id}`;
-  assert(chosen.length === 1, `${where}: a hot transition shares its event with another one (${describe(chosen)}).`);
+  assert(
+    chosen.length === 1,
+    `${where}: a hot transition shares its event with another one (${describe(chosen)}).`,
+  );
   return handlerOf(hot);
 }
 
 /** All transitions that could be selected; there can be several with guards or parallel regions. */
-function candidates(node: AnyStateNode, active: ReadonlySet<AnyStateNode>, eventType: string): Transition[] {
+function candidates(
+  node: AnyStateNode,
+  active: ReadonlySet<AnyStateNode>,
+  eventType: string,
+): Transition[] {
   const inner = Object.values(node.states).filter((child) => active.has(child));
   const chosen = inner.flatMap((child) => candidates(child, active, eventType));
   // The parent's transitions count unless an active child certainly handles the event.
@@ -157,12 +198,23 @@ function candidates(node: AnyStateNode, active: ReadonlySet<AnyStateNode>, event
   return [...chosen, ...ownCandidates(node, eventType)];
 }
 
-function surelyTakes(node: AnyStateNode, active: ReadonlySet<AnyStateNode>, eventType: string): boolean {
-  if (ownCandidates(node, eventType).some((transition) => transition.guard === undefined)) return true;
-  return Object.values(node.states).some((child) => active.has(child) && surelyTakes(child, active, eventType));
+function surelyTakes(
+  node: AnyStateNode,
+  active: ReadonlySet<AnyStateNode>,
+  eventType: string,
+): boolean {
+  if (ownCandidates(node, eventType).some((transition) => transition.guard === undefined)) {
+    return true;
+  }
+  return Object.values(node.states).some(
+    (child) => active.has(child) && surelyTakes(child, active, eventType),
+  );
 }
 
-/** The transitions of one state for an event, in the interpreter's order, up to the first without a guard. */
+/**
+ * The transitions of one state for an event, in the interpreter's order, up to the first without a
+ * guard.
+ */
 function ownCandidates(node: AnyStateNode, eventType: string): Transition[] {
   const exact = node.transitions.get(eventType) ?? [];
   const wild = [...node.transitions.keys()]
@@ -205,7 +257,9 @@ function handlerOf(transition: Transition): string {
 }
 
 function describe(transitions: readonly Transition[]): string {
-  return transitions.map((transition) => `in ${pathOf(transition.source) || "the root"}`).join(", ");
+  return transitions
+    .map((transition) => `in ${pathOf(transition.source) || "the root"}`)
+    .join(", ");
 }
 
 /** Checks the rules that apply to each transition by itself. */
@@ -230,8 +284,14 @@ function checkHot(where: string, eventType: string, transitions: readonly Transi
   assert(transition.target === undefined, `${where}: a hot transition has no target.`);
   assert(transition.guard === undefined, `${where}: a hot transition has no guard.`);
   assert(!transition.reenter, `${where}: a hot transition does not reenter its state.`);
-  assert(transition.actions.length === 1, `${where}: "hot" is the only action of a hot transition.`);
+  assert(
+    transition.actions.length === 1,
+    `${where}: "hot" is the only action of a hot transition.`,
+  );
   const [action] = transition.actions as readonly unknown[];
   const params = (action as { params?: { handler?: unknown } }).params;
-  assert(typeof params?.handler === "string", `${where}: a hot action names its handler in plain params.`);
+  assert(
+    typeof params?.handler === "string",
+    `${where}: a hot action names its handler in plain params.`,
+  );
 }

@@ -1,6 +1,6 @@
 /**
- * The recording in fixtures/ is what `createInspector` of `@statelyai/inspect` 0.7.1 sends for `createActor(doorMachine)`
- * and the same events.
+ * The recording in fixtures/ is what `createInspector` of `@statelyai/inspect` 0.7.1 sends for
+ * `createActor(doorMachine)` and the same events.
  */
 import { readFileSync } from "node:fs";
 import { expect, test } from "vitest";
@@ -8,7 +8,11 @@ import { ChartRunner } from "./chart-runner.ts";
 import { DOOR_EVENTS, DOOR_INPUT, doorMachine } from "./fixtures/door.machine.ts";
 import { Inspection } from "./inspection.ts";
 
-type Message = { readonly type: string; readonly definition?: string; readonly [key: string]: unknown };
+type Message = {
+  readonly type: string;
+  readonly definition?: string;
+  readonly [key: string]: unknown;
+};
 
 /** Ids and times differ between runs. */
 function comparable(messages: readonly Message[]) {
@@ -44,7 +48,11 @@ test("a chart's messages are those of Stately's own adapter", () => {
 
 test("a chart that ran before is introduced with its present state, once", () => {
   const sent: Message[] = [];
-  const inspection = new Inspection({ server: 3, wallMs: () => 0, send: (message) => sent.push(message as Message) });
+  const inspection = new Inspection({
+    server: 3,
+    wallMs: () => 0,
+    send: (message) => sent.push(message as Message),
+  });
   const content = { context: { sid: 2 }, done: false };
   inspection.actor("learner.8", "streaming", content);
   inspection.step("learner.8", "closed", { ...content, done: true }, { type: "LINK_CLOSED" });

@@ -1,6 +1,6 @@
 /**
- * A server's running charts in the messages of xstate's inspection protocol, as `@statelyai/inspect` sends them.
- * Stately's inspector shows them.
+ * A server's running charts in the messages of xstate's inspection protocol, as
+ * `@statelyai/inspect` sends them. Stately's inspector shows them.
  */
 import type { AnyStateMachine, EventObject } from "xstate";
 import { electionMachine } from "../../../spec/election/election.machine.ts";
@@ -71,7 +71,15 @@ export class Inspection {
     const { server, wallMs, send } = this.#options;
     const sessionId = `${server}.${chart}`;
     const createdAt = String(Math.round(wallMs()));
-    send({ type, sessionId, rootId: sessionId, createdAt, id: null, _version: PROTOCOL_VERSION, ...rest });
+    send({
+      type,
+      sessionId,
+      rootId: sessionId,
+      createdAt,
+      id: null,
+      _version: PROTOCOL_VERSION,
+      ...rest,
+    });
   }
 }
 
@@ -95,6 +103,7 @@ function snapshotOf(state: string, { context, done }: ChartContent): object {
 /** `[["looking", "voting"]]` as `{ looking: "voting" }`. Parallel states have several leaves. */
 function nested(leaves: readonly (readonly string[])[]): string | object {
   if (leaves.length === 1 && leaves[0]?.length === 1) return leaves[0][0] as string;
-  const below = (key?: string) => leaves.filter(([first]) => first === key).map((leaf) => leaf.slice(1));
+  const below = (key?: string) =>
+    leaves.filter(([first]) => first === key).map((leaf) => leaf.slice(1));
   return Object.fromEntries(leaves.map(([key]) => [key, nested(below(key))]));
 }

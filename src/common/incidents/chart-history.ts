@@ -1,6 +1,6 @@
 /**
- * The history of an ensemble's charts, read from servers' traces. The lab page, the live page and `zoetrope explain`
- * all use it. For the format see src/common/telemetry/trace.schema.ts.
+ * The history of an ensemble's charts, read from servers' traces. The lab page, the live page and
+ * `zoetrope explain` all use it. For the format see src/common/telemetry/trace.schema.ts.
  */
 import type { TracedEvent, TraceLine } from "../telemetry/trace.schema.ts";
 
@@ -39,7 +39,8 @@ export class ChartHistory {
 
   /** Reads one line of a server's trace. Lines other than steps are ignored. */
   line(server: number, line: string): void {
-    // Checked before parsing: most lines are about single packets, and a page receives thousands of them per second.
+    // Checked before parsing: most lines are about single packets, and a page receives thousands of
+    // them per second.
     if (!line.includes('"step"')) {
       if (line.includes('"server"')) this.#servers.delete(server);
       return;

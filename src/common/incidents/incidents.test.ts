@@ -1,6 +1,6 @@
 /**
- * Causes incidents in ensembles of production servers. Each must be reported with its true cause from the traces alone,
- * and from the logs alone.
+ * Causes incidents in ensembles of production servers. Each must be reported with its true cause
+ * from the traces alone, and from the logs alone.
  */
 import { describe, expect, test } from "vitest";
 import type { ServerId } from "../../../spec/vocabulary.ts";
@@ -25,8 +25,9 @@ interface Plant {
 }
 
 const cables = (world: LabWorld, victim: number, verb: "cut" | "join"): void => {
-  for (const { id } of world.servers)
+  for (const { id } of world.servers) {
     if (id !== victim) world.act({ do: verb, between: [victim, id] } as Action & { do: "cut" });
+  }
 };
 const leader = (it: number): readonly number[] => [it];
 const majority = (_: number, followers: readonly number[]): readonly number[] =>
@@ -80,8 +81,9 @@ const PLANTS: readonly Plant[] = [
 function livesInLogs({ servers, reports }: LabWorld): readonly Life[] {
   const readers = servers.map(({ id }) => {
     const reader = new LogReader();
-    for (const { server, report, atMs } of reports)
+    for (const { server, report, atMs } of reports) {
       if (server === id) reader.line(formatReport(report, atMs).trimEnd());
+    }
     return reader;
   });
   return joinLogs(readers).lives;
@@ -105,7 +107,8 @@ describe.for([
         reader.line(JSON.parse(line));
       },
     });
-    const allServe = () => world.servers.every(({ server }) => (server?.view.mode() ?? null) !== null);
+    const allServe = () =>
+      world.servers.every(({ server }) => (server?.view.mode() ?? null) !== null);
     await world.run(30_000, allServe);
     expect(allServe()).toBe(true);
     await world.run(world.clock.nowMs + 2000);
@@ -116,13 +119,22 @@ describe.for([
       ids.filter((id) => id !== leading),
     );
     const log = (server: number, message: string, data: object) =>
-      world.reports.push({ atMs: world.clock.nowMs, server, report: { level: "info", message, data: { ...data } } });
+      world.reports.push({
+        atMs: world.clock.nowMs,
+        server,
+        report: { level: "info", message, data: { ...data } },
+      });
     // The host writes these two lines, which the simulation does not contain.
-    if (cause === "stopped") for (const victim of chosen) log(victim, "the server stops", { reason: "SIGTERM" });
+    if (cause === "stopped") {
+      for (const victim of chosen) log(victim, "the server stops", { reason: "SIGTERM" });
+    }
     for (const victim of chosen) act(world, victim);
     await world.run(world.clock.nowMs + 12_000);
-    if (cause === "killed" || cause === "stopped")
-      for (const victim of chosen) log(victim, "Zoetrope 0.1.0 starts", { server: victim, voters: ids });
+    if (cause === "killed" || cause === "stopped") {
+      for (const victim of chosen) {
+        log(victim, "Zoetrope 0.1.0 starts", { server: victim, voters: ids });
+      }
+    }
     for (const victim of chosen) undo?.(world, victim);
     await world.run(world.clock.nowMs + 15_000);
     world.stop();
@@ -147,11 +159,14 @@ function life(
   const reader = new LifeReader();
   const header = { format: 1, standalone: false, kind: "participant", forceSync: true } as const;
   reader.line([1, "server", { ...header, self: server, beganMs: 0, quorum: { voters } }]);
-  for (const [from, event, to, atMs] of steps) reader.line([2, "step", "peer", from, event, to, atMs]);
+  for (const [from, event, to, atMs] of steps) {
+    reader.line([2, "step", "peer", from, event, to, atMs]);
+  }
   return reader.lives;
 }
 const established = { type: "NEWLEADER_ACKED", from: 2, voter: true };
-const leads = (atMs: number) => ["leading.synchronization", established, "leading.broadcast", atMs] as const;
+const leads = (atMs: number) =>
+  ["leading.synchronization", established, "leading.broadcast", atMs] as const;
 
 test("a leader that a reconfig removed from the voters is reported", () => {
   const removal = { type: "MEMBERSHIP_CHANGED", quorum: { voters: [1, 2] } };

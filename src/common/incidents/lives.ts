@@ -1,6 +1,6 @@
 /**
- * Reads the lives of servers from their traces (src/common/telemetry/tracer.ts). A life lasts from the start of a process to its
- * end.
+ * Reads the lives of servers from their traces (src/common/telemetry/tracer.ts). A life lasts from
+ * the start of a process to its end.
  */
 
 import type { TraceLine } from "../telemetry/trace.schema.ts";
@@ -10,11 +10,19 @@ export type Cause =
   /** The process ended without a shutdown: kill -9, a crash, or a power failure. */
   | "killed"
   | "stopped"
-  /** The process ended, and its log would be the same after a shutdown: Apache ZooKeeper logs none. */
+  /**
+   * The process ended, and its log would be the same after a shutdown: Apache ZooKeeper logs none.
+   */
   | "ended"
-  /** The connections broke, and the server's log has no later line: the process ended, or the log is incomplete. */
+  /**
+   * The connections broke, and the server's log has no later line: the process ended, or the log is
+   * incomplete.
+   */
   | "log ends"
-  /** The process stood still for a while and then continued: SIGSTOP, a frozen machine, or a long pause. */
+  /**
+   * The process stood still for a while and then continued: SIGSTOP, a frozen machine, or a long
+   * pause.
+   */
   | "paused"
   /** The process was running, but exchanged no messages with the others. */
   | "cut off"
@@ -32,23 +40,31 @@ export type Cause =
   | "transferred"
   /** A reconfig removed it from the configuration, or made it an observer. */
   | "removed"
-  /** A reconfig removed it, made it an observer or changed its address; an Apache log does not tell which. */
+  /**
+   * A reconfig removed it, made it an observer or changed its address; an Apache log does not tell
+   * which.
+   */
   | "replaced"
   | "unknown";
 
 export interface Life {
   readonly server: number;
   /**
-   * Start time in ms, on a clock shared by all servers: the wall clock, if the trace contains it. Steps use the same
-   * clock.
+   * Start time in ms, on a clock shared by all servers: the wall clock, if the trace contains it.
+   * Steps use the same clock.
    */
   readonly beganMs: number;
   readonly voters: readonly number[];
-  /** Steps that changed a state, a learner's leaving and changes of the configuration; oldest first. */
+  /**
+   * Steps that changed a state, a learner's leaving and changes of the configuration; oldest first.
+   */
   readonly steps: Step[];
   /** Whether the server was shut down in order; otherwise it was killed or is still running. */
   stopped: boolean;
-  /** The cause to report if its connections broke and nothing was recorded afterwards. A log proves less than a trace. */
+  /**
+   * The cause to report if its connections broke and nothing was recorded afterwards. A log proves
+   * less than a trace.
+   */
   brokenOff: Extract<Cause, "killed" | "ended" | "log ends">;
 }
 
@@ -60,11 +76,22 @@ export class LifeReader {
     const life = this.lives.at(-1);
     if (line[1] === "server") {
       const { self, beganMs = 0, quorum } = line[2];
-      this.lives.push({ server: self, beganMs, voters: quorum.voters, steps: [], stopped: false, brokenOff: "killed" });
+      this.lives.push({
+        server: self,
+        beganMs,
+        voters: quorum.voters,
+        steps: [],
+        stopped: false,
+        brokenOff: "killed",
+      });
     } else if (line[1] === "step" && life !== undefined) {
       const [, , chart, from, event, to, atMs] = line;
-      if (from === to && event.type !== "LEARNER_LEFT" && event.type !== "MEMBERSHIP_CHANGED") return;
+      if (from === to && event.type !== "LEARNER_LEFT" && event.type !== "MEMBERSHIP_CHANGED") {
+        return;
+      }
       life.steps.push({ atMs: life.beganMs + atMs, server: life.server, chart, from, to, event });
-    } else if (line[1] === "end" && life !== undefined) life.stopped = true;
+    } else if (line[1] === "end" && life !== undefined) {
+      life.stopped = true;
+    }
   }
 }

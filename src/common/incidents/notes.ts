@@ -1,6 +1,6 @@
 /**
- * Other information in servers' logs besides incidents: who led, starts and stops, and problems with disks and clients.
- * Lines about the same problem are combined into one note.
+ * Other information in servers' logs besides incidents: who led, starts and stops, and problems
+ * with disks and clients. Lines about the same problem are combined into one note.
  */
 import type { Cause } from "./lives.ts";
 import { capital, DID, duration, serverName } from "./sentences.ts";
@@ -30,7 +30,10 @@ export interface Note {
   toMs: number;
   /** Number of occurrences. */
   count: number;
-  /** The epoch for "leads"; the leader for "appointed"; the longest write in ms for "slow disk"; the limit for "connections refused"; otherwise 0. */
+  /**
+   * The epoch for "leads"; the leader for "appointed"; the longest write in ms for "slow disk"; the
+   * limit for "connections refused"; otherwise 0.
+   */
   value: number;
   /** For "starts": how the previous process ended, if the log shows it. */
   readonly after?: Cause;
@@ -39,8 +42,8 @@ export interface Note {
 /** Lines about the same problem are combined if they are less than this many ms apart. */
 const JOINED_MS = 60_000;
 /**
- * Clients often end without closing their sessions, so expired sessions are reported only if this many expire within
- * SESSIONS_WITHIN_MS.
+ * Clients often end without closing their sessions, so expired sessions are reported only if this
+ * many expire within SESSIONS_WITHIN_MS.
  */
 const MANY_SESSIONS = 10;
 const SESSIONS_WITHIN_MS = 10_000;
@@ -60,8 +63,11 @@ export class NoteBook {
 
   /** Adds an occurrence to the latest note of its kind, or begins a new note. */
   add(occurrence: Occurrence): void {
-    if (occurrence.kind === "sessions expired") this.#expired(occurrence);
-    else this.#join(occurrence);
+    if (occurrence.kind === "sessions expired") {
+      this.#expired(occurrence);
+    } else {
+      this.#join(occurrence);
+    }
   }
 
   get notes(): readonly Note[] {
@@ -73,8 +79,9 @@ export class NoteBook {
     if (fromMs - this.#few.fromMs >= SESSIONS_WITHIN_MS) this.#few = { fromMs, count: 0 };
     const before = this.#few.count;
     this.#few.count += count;
-    if (before >= MANY_SESSIONS) this.#join(occurrence);
-    else if (this.#few.count >= MANY_SESSIONS) {
+    if (before >= MANY_SESSIONS) {
+      this.#join(occurrence);
+    } else if (this.#few.count >= MANY_SESSIONS) {
       this.#join({ ...occurrence, fromMs: this.#few.fromMs, count: this.#few.count });
       this.#join({ ...occurrence, count: 0 });
     }
@@ -112,29 +119,51 @@ export function noteSentence({ kind, server, fromMs, toMs, count, value, after }
       return `${capital(name)} is stopped.`;
     case "slow disk": {
       const writes = count === 1 ? "A write" : `${count} writes${within}`;
-      return `${writes} to the log of ${name} ${count === 1 ? "was" : "were"} slow; the longest took ${duration(value)}.`;
+      return (
+        `${writes} to the log of ${name} ${count === 1 ? "was" : "were"} slow; ` +
+        `the longest took ${duration(value)}.`
+      );
     }
     case "full disk":
       return `The disk of ${name} is full.`;
     case "hanging disk":
       return `The disk of ${name} hangs.`;
     case "appointed":
-      return `Votes did not decide the election of ${name}, so it took server ${value} for its leader by heartbeats.`;
+      return (
+        `Votes did not decide the election of ${name}, ` +
+        `so it took server ${value} for its leader by heartbeats.`
+      );
     case "history elsewhere":
       return `Nobody can lead: only ${name} reaches a quorum, and others have a later history.`;
     case "damaged":
-      return `The files of ${name} are damaged, so it has no vote until a quorum of intact servers has repaired it.`;
+      return (
+        `The files of ${name} are damaged, ` +
+        "so it has no vote until a quorum of intact servers has repaired it."
+      );
     case "tree differs":
-      return `The tree of ${name} differs from that of a quorum, so it has stopped serving and waits for its repair.`;
+      return (
+        `The tree of ${name} differs from that of a quorum, ` +
+        "so it has stopped serving and waits for its repair."
+      );
     case "set aside":
       return `${capital(name)} has set its files aside, and gets its leader's history.`;
     case "scrubbed":
-      return `${capital(name)} has found a damaged file while it was running, and replaces it from memory.`;
+      return (
+        `${capital(name)} has found a damaged file while it was running, ` +
+        "and replaces it from memory."
+      );
     case "sessions expired":
       return `${capital(name)} expired ${count} sessions${within}.`;
     case "connections refused":
-      return `${capital(name)} refused ${count === 1 ? "a connection" : `${count} connections`}${within}: a client's address had ${value} already (maxClientCnxns).`;
+      return (
+        `${capital(name)} refused ` +
+        `${count === 1 ? "a connection" : `${count} connections`}${within}: ` +
+        `a client's address had ${value} already (maxClientCnxns).`
+      );
     case "without leader":
-      return `${capital(name)} had no leader for ${duration(toMs - fromMs)}; the records given here do not tell why.`;
+      return (
+        `${capital(name)} had no leader for ${duration(toMs - fromMs)}; ` +
+        "the records given here do not tell why."
+      );
   }
 }

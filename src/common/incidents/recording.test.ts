@@ -4,14 +4,20 @@ import { type Life, LifeReader } from "./lives.ts";
 import { filmAt, recordingOf } from "./recording.ts";
 
 /** A server's trace with steps of its peer chart: `[state, ms]`. */
-function traced(server: number, beganMs: number, ...steps: readonly (readonly [string, number])[]): readonly Life[] {
+function traced(
+  server: number,
+  beganMs: number,
+  ...steps: readonly (readonly [string, number])[]
+): readonly Life[] {
   const reader = new LifeReader();
   const header = { format: 1, standalone: false, kind: "participant", forceSync: true } as const;
   reader.line([1, "server", { ...header, self: server, beganMs, quorum: { voters: [1, 2, 3] } }]);
   let from = "";
   for (const [to, atMs] of steps) {
     const event =
-      to === "settling" ? { type: "LEADER_LOST", reason: "the leader closed the connection" } : { type: "E" };
+      to === "settling"
+        ? { type: "LEADER_LOST", reason: "the leader closed the connection" }
+        : { type: "E" };
     reader.line([2, "step", "peer", from, event, to, atMs - beganMs]);
     from = to;
   }
@@ -30,11 +36,20 @@ test("the recording contains the charts at each moment, without killed servers",
       ["settling", 5000],
       ["leading.broadcast", 5200],
     ),
-    ...traced(3, 1000, ["looking", 1100], ["following.broadcast", 1300], ["settling", 5001], ["looking", 5002]),
+    ...traced(
+      3,
+      1000,
+      ["looking", 1100],
+      ["following.broadcast", 1300],
+      ["settling", 5001],
+      ["looking", 5002],
+    ),
   ];
   const recording = recordingOf(lives, incidentsOf(lives));
   const states = (atMs: number) =>
-    [1, 2, 3].map((server) => filmAt(recording, atMs).story(server)?.charts.get("peer")?.state ?? "down");
+    [1, 2, 3].map(
+      (server) => filmAt(recording, atMs).story(server)?.charts.get("peer")?.state ?? "down",
+    );
   expect(states(1150)).toEqual(["looking", "looking", "looking"]);
   expect(states(4000)).toEqual(["leading.broadcast", "following.broadcast", "following.broadcast"]);
   expect(states(6000)).toEqual(["down", "leading.broadcast", "looking"]);

@@ -42,7 +42,11 @@ export function recordingOf(
   const sinceMs = times[MOST_STEPS - 1] ?? Number.NEGATIVE_INFINITY;
   return {
     incidents: [
-      ...incidents.map((incident) => ({ text: sentenceOf(incident), fromMs: incident.fromMs, toMs: incident.toMs })),
+      ...incidents.map((incident) => ({
+        text: sentenceOf(incident),
+        fromMs: incident.fromMs,
+        toMs: incident.toMs,
+      })),
       ...notes
         .filter(({ kind }) => !SHOWN_ANYWAY.includes(kind))
         .map((note) => ({ text: noteSentence(note), fromMs: note.fromMs, toMs: note.toMs })),
@@ -59,11 +63,13 @@ export function recordingOf(
 const ENDS: readonly Cause[] = ["killed", "stopped", "ended", "log ends"];
 
 /**
- * A trace does not contain the time at which its process was killed. It is taken from the incident that this caused, if
- * there is one.
+ * A trace does not contain the time at which its process was killed. It is taken from the incident
+ * that this caused, if there is one.
  */
 function endOf(life: Life, lives: readonly Life[], incidents: readonly Incident[]): number | null {
-  const next = lives.find(({ server, beganMs }) => server === life.server && beganMs > life.beganMs);
+  const next = lives.find(
+    ({ server, beganMs }) => server === life.server && beganMs > life.beganMs,
+  );
   const untilMs = next?.beganMs ?? Number.POSITIVE_INFINITY;
   const lastMs = life.steps.at(-1)?.atMs ?? life.beganMs;
   const end = incidents.find(
@@ -71,14 +77,17 @@ function endOf(life: Life, lives: readonly Life[], incidents: readonly Incident[
       fromMs >= life.beganMs &&
       fromMs < untilMs &&
       faults.some(
-        ({ server, cause }) => server === life.server && (ENDS.includes(cause) || (cause === "unknown" && next)),
+        ({ server, cause }) =>
+          server === life.server && (ENDS.includes(cause) || (cause === "unknown" && next)),
       ),
   );
   if (end !== undefined) return Math.max(end.fromMs, lastMs);
   return life.stopped ? lastMs : (next?.beganMs ?? null);
 }
 
-/** The states of all charts at a moment. Servers whose process did not run at that time are missing. */
+/**
+ * The states of all charts at a moment. Servers whose process did not run at that time are missing.
+ */
 export function filmAt({ lives }: Recording, atMs: number): ChartHistory {
   const film = new ChartHistory();
   for (const { beganMs, endedMs, steps } of lives) {

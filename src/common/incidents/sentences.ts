@@ -11,14 +11,23 @@ export const DID: Readonly<Record<Cause, readonly [one: string, several: string]
   paused: ["was paused", "were paused"],
   "cut off": ["was cut off from the others", "were cut off from the others"],
   "disk failed": ["stopped because its disk failed", "stopped because their disks failed"],
-  "disk full": ["could not write because its disk was full", "could not write because their disks were full"],
+  "disk full": [
+    "could not write because its disk was full",
+    "could not write because their disks were full",
+  ],
   "disk stalled": [
     "could not write because its disk hung or was full",
     "could not write because their disks hung or were full",
   ],
   "tree differs": ["had another tree than a quorum", "had other trees than a quorum"],
-  overtaken: ["stepped down so that a server with a later epoch could join", "stepped down for a later epoch"],
-  "counter exhausted": ["had used up its epoch's transaction numbers", "had used up their epoch's transaction numbers"],
+  overtaken: [
+    "stepped down so that a server with a later epoch could join",
+    "stepped down for a later epoch",
+  ],
+  "counter exhausted": [
+    "had used up its epoch's transaction numbers",
+    "had used up their epoch's transaction numbers",
+  ],
   transferred: ["transferred the leadership, as ordered", "transferred the leadership, as ordered"],
   removed: ["was removed from the voters", "were removed from the voters"],
   replaced: ["was replaced by a reconfig", "were replaced by a reconfig"],
@@ -32,7 +41,8 @@ export function sentenceOf({ kind, fromMs, toMs, beganEarlier, faults, leader }:
   );
   const why = told.length === 0 ? "the reason is unknown" : told.join(", and ");
   if (kind === "learner away") {
-    const length = toMs === null ? "and has not come back" : `and was away for ${duration(toMs - fromMs)}`;
+    const length =
+      toMs === null ? "and has not come back" : `and was away for ${duration(toMs - fromMs)}`;
     return `${capital(why)} ${length}.`;
   }
   if (kind === "leads no longer") return `Server ${leader} leads no longer: ${why}.`;
@@ -43,7 +53,9 @@ export function sentenceOf({ kind, fromMs, toMs, beganEarlier, faults, leader }:
 /** "servers 1 and 2 were paused" */
 export function clause(cause: Cause, servers: readonly number[], leader: number | null): string {
   const names =
-    servers.length === 1 ? `server ${servers[0]}` : `servers ${servers.slice(0, -1).join(", ")} and ${servers.at(-1)}`;
+    servers.length === 1
+      ? `server ${servers[0]}`
+      : `servers ${servers.slice(0, -1).join(", ")} and ${servers.at(-1)}`;
   const role = servers.length === 1 && servers[0] === leader ? ", the leader," : "";
   return `${names}${role} ${DID[cause][servers.length === 1 ? 0 : 1]}`;
 }

@@ -10,13 +10,16 @@ export type HashAlgorithm =
   | "sha3-384"
   | "sha3-512";
 
-/** Hash functions, a cipher and randomness for logins. The host provides Node's; tests provide reproducible bytes. */
+/**
+ * Hash functions, a cipher and randomness for logins. The host provides Node's; tests provide
+ * reproducible bytes.
+ */
 export interface Cryptography {
   hash(algorithm: HashAlgorithm, bytes: Uint8Array): Buffer;
   hmac(algorithm: HashAlgorithm, key: Uint8Array, bytes: Uint8Array): Buffer;
   /**
-   * AES in CBC mode without padding, beginning with an initialization vector of zeros. `key`: 16 or 32 bytes; `bytes`: a
-   * multiple of 16.
+   * AES in CBC mode without padding, beginning with an initialization vector of zeros. `key`: 16 or
+   * 32 bytes; `bytes`: a multiple of 16.
    */
   aesCbc(direction: "encrypt" | "decrypt", key: Uint8Array, bytes: Uint8Array): Buffer;
   /** Cryptographically secure, for challenges. */

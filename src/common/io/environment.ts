@@ -1,5 +1,6 @@
 /**
- * Clocks and randomness for deterministic cores. The host provides real ones, the simulator derives them from its seed.
+ * Clocks and randomness for deterministic cores. The host provides real ones, the simulator derives
+ * them from its seed.
  */
 export interface Environment {
   /** Milliseconds of a clock that never goes backwards; for timeouts and latencies only. */
@@ -11,8 +12,8 @@ export interface Environment {
 }
 
 /**
- * A message for the operator. `data` can be serialised as JSON; `code` is stable and can be searched for
- * (`TORN_RECORD`).
+ * A message for the operator. `data` can be serialised as JSON; `code` is stable and can be
+ * searched for (`TORN_RECORD`).
  */
 export interface Report {
   readonly level: "debug" | "info" | "warn" | "error";

@@ -1,7 +1,7 @@
 /**
- * The boundary between a server and its environment. A server is a deterministic object: inputs go in through `step`,
- * effects come out as data and are performed strictly in order. Production (src/host), simulator and tests implement
- * this interface.
+ * The boundary between a server and its environment. A server is a deterministic object: inputs go
+ * in through `step`, effects come out as data and are performed strictly in order. Production
+ * (src/host), simulator and tests implement this interface.
  */
 
 import type { ServerId } from "../../../spec/vocabulary.ts";
@@ -9,7 +9,10 @@ import type { DiskEffect, DiskInput } from "./disk-io.ts";
 import type { Report } from "./environment.ts";
 import type { Slab } from "./slab.ts";
 
-/** Chosen by the host for accepted sockets (odd) and by the server for sockets it opens (even). Never reused. */
+/**
+ * Chosen by the host for accepted sockets (odd) and by the server for sockets it opens (even).
+ * Never reused.
+ */
 export type SocketId = number;
 /** Whether a port uses plain TCP or TLS is decided by the host. */
 export type ListenPort = "client" | "secureClient" | "election" | "quorum" | "observerMaster";
@@ -21,12 +24,18 @@ export interface RemoteAddress {
 
 /** What TLS has verified about the other end of a connection. */
 export interface TlsPeer {
-  /** The peer's certificate in DER, trusted and not revoked; null if it sent none and none was required. */
+  /**
+   * The peer's certificate in DER, trusted and not revoked; null if it sent none and none was
+   * required.
+   */
   readonly certificate: Buffer | null;
 }
 
 export type SocketInput =
-  /** With TLS, sent after the handshake, so that clients that do not complete it are neither served nor counted. */
+  /**
+   * With TLS, sent after the handshake, so that clients that do not complete it are neither served
+   * nor counted.
+   */
   | {
       readonly type: "SOCKET_ACCEPTED";
       readonly socket: SocketId;
@@ -51,8 +60,8 @@ export type Input =
   | { readonly type: "LISTENING"; readonly port: ListenPort }
   | { readonly type: "LISTEN_FAILED"; readonly port: ListenPort; readonly error: string }
   /**
-   * All inputs of this turn of the event loop have been passed: send what was collected (replies, proposals, log
-   * records).
+   * All inputs of this turn of the event loop have been passed: send what was collected (replies,
+   * proposals, log records).
    */
   | { readonly type: "TURN_ENDED" }
   /** An operator requests a snapshot. */
@@ -76,14 +85,15 @@ type SocketEffect =
       readonly socket: SocketId;
       readonly bytes: Buffer;
       /**
-       * The memory that contains `bytes`. Whoever performs the effect releases it once the bytes are sent; not
-       * releasing it is harmless.
+       * The memory that contains `bytes`. Whoever performs the effect releases it once the bytes
+       * are sent; not releasing it is harmless.
        */
       readonly slab?: Slab | null;
     }
   /**
-   * Asks for one SOCKET_DRAINED as soon as everything written before this effect has left the process, at once if it
-   * already has. Drains are reported only on request, to callers that limit their unsent bytes.
+   * Asks for one SOCKET_DRAINED as soon as everything written before this effect has left the
+   * process, at once if it already has. Drains are reported only on request, to callers that limit
+   * their unsent bytes.
    */
   | { readonly type: "socket.drain"; readonly socket: SocketId }
   /** Sends what was written, then ends the connection. */
@@ -96,7 +106,12 @@ type SocketEffect =
 export type Effect =
   | SocketEffect
   | DiskEffect
-  | { readonly type: "listen"; readonly port: ListenPort; readonly host: string | null; readonly number: number }
+  | {
+      readonly type: "listen";
+      readonly port: ListenPort;
+      readonly host: string | null;
+      readonly number: number;
+    }
   | { readonly type: "unlisten"; readonly port: ListenPort }
   | { readonly type: "timer.set"; readonly id: string; readonly delayMs: number }
   | { readonly type: "timer.clear"; readonly id: string }
@@ -104,7 +119,7 @@ export type Effect =
   | { readonly type: "process.exit"; readonly code: number; readonly reason: string };
 
 /**
- * Effects are performed in the order of this array, so that acknowledgements can be placed after the writes they depend
- * on.
+ * Effects are performed in the order of this array, so that acknowledgements can be placed after
+ * the writes they depend on.
  */
 export type Effects = Effect[];

@@ -1,4 +1,7 @@
-/** The timers of one deterministic object. The host only knows their ids; whoever sets a timer says what it does. */
+/**
+ * The timers of one deterministic object. The host only knows their ids; whoever sets a timer says
+ * what it does.
+ */
 export class Timers {
   readonly #request: (id: string, delayMs: number | null) => void;
   readonly #running = new Map<string, () => void>();

@@ -1,6 +1,7 @@
 /**
- * DIGEST-MD5 (RFC 2831) as ZooKeeper uses it: the tokens of client and server, and their hashes. Only quality of
- * protection "auth". Used by clients, between servers, and by the server that checks logins.
+ * DIGEST-MD5 (RFC 2831) as ZooKeeper uses it: the tokens of client and server, and their hashes.
+ * Only quality of protection "auth". Used by clients, between servers, and by the server that
+ * checks logins.
  */
 export type Md5 = (bytes: Uint8Array) => Buffer;
 
@@ -11,7 +12,10 @@ export interface DigestTarget {
 }
 
 export const CLIENT_LOGIN: DigestTarget = { realm: "zk-sasl-md5", uri: "zookeeper/zk-sasl-md5" };
-export const QUORUM_LOGIN: DigestTarget = { realm: "zk-quorum-sasl-md5", uri: "zookeeper-quorum/zk-quorum-sasl-md5" };
+export const QUORUM_LOGIN: DigestTarget = {
+  realm: "zk-quorum-sasl-md5",
+  uri: "zookeeper-quorum/zk-quorum-sasl-md5",
+};
 
 export interface DigestFields {
   readonly username: string;
@@ -47,7 +51,16 @@ export function answerChallenge(
   if (nonce === undefined) return null;
   const realm = directives?.get("realm") ?? target.realm;
   const { uri } = target;
-  const fields = { username, realm, nonce, cnonce, nc: "00000001", qop: "auth", uri, authzid: null };
+  const fields = {
+    username,
+    realm,
+    nonce,
+    cnonce,
+    nc: "00000001",
+    qop: "auth",
+    uri,
+    authzid: null,
+  };
   const response = digestResponse(fields, password, "AUTHENTICATE", md5);
   const words = [
     "charset=utf-8",
@@ -60,7 +73,10 @@ export function answerChallenge(
     `response=${response}`,
     "qop=auth",
   ];
-  return { token: Buffer.from(words.join(",")), confirmation: `rspauth=${digestResponse(fields, password, "", md5)}` };
+  return {
+    token: Buffer.from(words.join(",")),
+    confirmation: `rspauth=${digestResponse(fields, password, "", md5)}`,
+  };
 }
 
 /** `response` (method AUTHENTICATE) or `rspauth` (empty method): 32 hex digits. */
@@ -74,7 +90,10 @@ export function digestResponse(
   const { username, realm, nonce, cnonce, nc, qop, uri, authzid } = fields;
   const hex = (bytes: Uint8Array | string) => md5(Buffer.from(bytes as string)).toString("hex");
   const secret = md5(Buffer.from(`${username}:${realm}:${password}`, encoding));
-  const a1 = Buffer.concat([secret, Buffer.from(`:${nonce}:${cnonce}${authzid === null ? "" : `:${authzid}`}`)]);
+  const a1 = Buffer.concat([
+    secret,
+    Buffer.from(`:${nonce}:${cnonce}${authzid === null ? "" : `:${authzid}`}`),
+  ]);
   return hex(`${hex(a1)}:${nonce}:${nc}:${cnonce}:${qop}:${hex(`${method}:${uri}`)}`);
 }
 
@@ -85,13 +104,17 @@ const MOST_TOKEN_BYTES = 4096;
 export function parseDirectives(token: Buffer): ReadonlyMap<string, string> | null {
   if (token.length > MOST_TOKEN_BYTES) return null;
   const text = token.toString("utf8");
-  // The lookahead keeps two parts of the pattern from matching the same blanks, which would take quadratic time.
+  // The lookahead keeps two parts of the pattern from matching the same blanks, which would take
+  // quadratic time.
   const directive = /\s*([\w-]+)\s*=\s*(?!\s)(?:"((?:[^"\\]|\\.)*)"|([^\s,"]*))\s*(?:,|$)/gy;
   const directives = new Map<string, string>();
   while (directive.lastIndex < text.length) {
     const match = directive.exec(text);
     if (match === null) return null;
-    directives.set((match[1] as string).toLowerCase(), match[2]?.replace(/\\(.)/g, "$1") ?? match[3] ?? "");
+    directives.set(
+      (match[1] as string).toLowerCase(),
+      match[2]?.replace(/\\(.)/g, "$1") ?? match[3] ?? "",
+    );
   }
   return directives;
 }

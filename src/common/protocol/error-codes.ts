@@ -39,7 +39,9 @@ export const ErrorCode = {
 } as const;
 export type ErrorCode = (typeof ErrorCode)[keyof typeof ErrorCode];
 
-const names = new Map<number, string>(Object.entries(ErrorCode).map(([name, code]) => [code, name]));
+const names = new Map<number, string>(
+  Object.entries(ErrorCode).map(([name, code]) => [code, name]),
+);
 
 /** `NONODE`, or `unknown(-99)`. */
 export function errorName(code: number): string {

@@ -1,6 +1,6 @@
 /**
- * Bodies of multi and multiRead requests and responses (MultiOperationRecord, MultiResponse): {MultiHeader, record}
- * repeated, ended by the header (-1, true, -1).
+ * Bodies of multi and multiRead requests and responses (MultiOperationRecord, MultiResponse):
+ * {MultiHeader, record} repeated, ended by the header (-1, true, -1).
  */
 import { type Field, tag, ustring } from "./jute/fields.ts";
 import { JuteError, type JuteReader } from "./jute/jute-reader.ts";
@@ -42,7 +42,9 @@ const ops = [
   ),
   record(
     { type: tag(OpCode.check), ...CheckVersionRequest.fields },
-    { read: (reader) => ({ type: OpCode.check, path: ustring.read(reader), version: reader.int() }) },
+    {
+      read: (reader) => ({ type: OpCode.check, path: ustring.read(reader), version: reader.int() }),
+    },
   ),
   record({ type: tag(OpCode.getData), ...GetDataRequest.fields }),
   record({ type: tag(OpCode.getChildren), ...GetChildrenRequest.fields }),
@@ -57,17 +59,25 @@ const results = [
   record({ type: tag(OpCode.check) }),
   record({ type: tag(OpCode.getData), ...GetDataResponse.fields }),
   record({ type: tag(OpCode.getChildren), ...GetChildrenResponse.fields }),
-  /** The code of the op that failed; in a failed multi also 0 for ops before it and -2 for ops after it. */
+  /**
+   * The code of the op that failed; in a failed multi also 0 for ops before it and -2 for ops after
+   * it.
+   */
   record({ type: tag(OpCode.error), ...ErrorResponse.fields }),
 ] as const;
 
-/** Java uses the flags of a create and ignores its type: create2 is treated as create, and flags 4 make a container. */
+/**
+ * Java uses the flags of a create and ignores its type: create2 is treated as create, and flags 4
+ * make a container.
+ */
 export type MultiOp = RecordOf<(typeof ops)[number]>;
 export type MultiResult = RecordOf<(typeof results)[number]>;
 
 /** Record types by op code, without their MultiHeader. */
 export const multiOpTypes: ReadonlyMap<number, Field<MultiOp>> = byType<MultiOp>(ops);
-export const multiResultTypes: ReadonlyMap<number, Field<MultiResult>> = byType<MultiResult>(results);
+export const multiResultTypes: ReadonlyMap<number, Field<MultiResult>> = byType<MultiResult>(
+  results,
+);
 
 /** Header of one op or result. A request's `err` is -1. */
 export function writeMultiHeader(writer: JuteWriter, type: number, err: number): void {
@@ -121,10 +131,14 @@ function readAll<T>(reader: JuteReader, types: ReadonlyMap<number, Field<T>>): T
 
 function known<T>(types: ReadonlyMap<number, Field<T>>, type: number): Field<T> {
   const found = types.get(type);
-  if (found === undefined) throw new JuteError("UNKNOWN_TYPE", `A part of type ${type} in a multi`, type);
+  if (found === undefined) {
+    throw new JuteError("UNKNOWN_TYPE", `A part of type ${type} in a multi`, type);
+  }
   return found;
 }
 
-function byType<T>(types: readonly (Field<T> & { fields: { type: Field<number> } })[]): Map<number, Field<T>> {
+function byType<T>(
+  types: readonly (Field<T> & { fields: { type: Field<number> } })[],
+): Map<number, Field<T>> {
   return new Map(types.map((type) => [type.fields.type.value!, type]));
 }

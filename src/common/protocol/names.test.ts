@@ -8,7 +8,11 @@ test("known codes have names, unknown ones are shown as numbers", () => {
     "closeSession",
     "unknown(55)",
   ]);
-  expect([errorName(ErrorCode.NONODE), errorName(0), errorName(-99)]).toEqual(["NONODE", "OK", "unknown(-99)"]);
+  expect([errorName(ErrorCode.NONODE), errorName(0), errorName(-99)]).toEqual([
+    "NONODE",
+    "OK",
+    "unknown(-99)",
+  ]);
 });
 
 test("no two codes are the same", () => {

@@ -1,6 +1,12 @@
-/** Numbers of the client protocol: request types, reserved xids, permission bits and create flags (ZooDefs, CreateMode). */
+/**
+ * Numbers of the client protocol: request types, reserved xids, permission bits and create flags
+ * (ZooDefs, CreateMode).
+ */
 
-/** Request and txn types (ZooDefs.OpCode). Negative ones never come from a client, except closeSession. */
+/**
+ * Request and txn types (ZooDefs.OpCode). Negative ones never come from a client, except
+ * closeSession.
+ */
 export const OpCode = {
   notification: 0,
   create: 1,
@@ -57,7 +63,10 @@ export const Perms = {
   ALL: 31,
 } as const;
 
-/** The `flags` of a create request (CreateMode). They are not a bit set: 4, 5 and 6 are separate modes. */
+/**
+ * The `flags` of a create request (CreateMode). They are not a bit set: 4, 5 and 6 are separate
+ * modes.
+ */
 export const CreateFlags = {
   persistent: 0,
   ephemeral: 1,

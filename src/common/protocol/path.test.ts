@@ -54,12 +54,21 @@ test("a path is valid if and only if each component is valid", () => {
   fc.assert(
     fc.property(fc.array(name, { minLength: 1, maxLength: 4 }), (names) => {
       const path = `/${names.join("/")}`;
-      const good = names.every((each) => !["", ".", ".."].includes(each) && !each.includes("\u0001"));
+      const good = names.every(
+        (each) => !["", ".", ".."].includes(each) && !each.includes("\u0001"),
+      );
       expect(validatePath(path) === null).toBe(good || path === "/");
     }),
   );
 });
 
 test("the parent of a path", () => {
-  expect(["/a/b/c", "/a/b", "/a", "/", "", "a"].map(parentOf)).toEqual(["/a/b", "/a", "/", "", "", ""]);
+  expect(["/a/b/c", "/a/b", "/a", "/", "", "a"].map(parentOf)).toEqual([
+    "/a/b",
+    "/a",
+    "/",
+    "",
+    "",
+    "",
+  ]);
 });

@@ -1,6 +1,6 @@
 /**
- * Path rules (org.apache.zookeeper.common.PathUtils). They apply to the final path of create, setData, setACL and
- * check, after the sequence number was appended; reads are not checked.
+ * Path rules (org.apache.zookeeper.common.PathUtils). They apply to the final path of create,
+ * setData, setACL and check, after the sequence number was appended; reads are not checked.
  *
  * @returns why the path is invalid, or null if it is valid
  */
@@ -21,7 +21,9 @@ export function validatePath(path: string): string | null {
       return unit === 0 ? `null character not allowed @${i}` : `invalid character @${i}`;
     }
   }
-  return isRelative(path, componentStart, length) ? `relative paths not allowed @${length - 1}` : null;
+  return isRelative(path, componentStart, length)
+    ? `relative paths not allowed @${length - 1}`
+    : null;
 }
 
 /** `/a/b` → `/a`, `/a` → `/`. Returns "" for the root and for text without a slash. */
@@ -31,7 +33,10 @@ export function parentOf(path: string): string {
   return slash === 0 && path.length > 1 ? "/" : "";
 }
 
-/** Whether the path is below /zookeeper. Every write asks this, and comparing one character is much faster. */
+/**
+ * Whether the path is below /zookeeper. Every write asks this, and comparing one character is much
+ * faster.
+ */
 export function isSystemPath(path: string): boolean {
   return path.charCodeAt(1) === LETTER_Z && path.startsWith("/zookeeper/");
 }

@@ -22,13 +22,23 @@ import { EventType, KeeperState } from "./watch-events.ts";
 
 const multiRequest: Field<readonly MultiOp[]> = {
   kind: "vector",
-  of: { kind: "union", members: [...multiOpTypes.values()], read: readMultiRequest, write: () => {} },
+  of: {
+    kind: "union",
+    members: [...multiOpTypes.values()],
+    read: readMultiRequest,
+    write: () => {},
+  },
   read: readMultiRequest,
   write: writeMultiRequest,
 };
 const multiResponse: Field<readonly MultiResult[]> = {
   kind: "vector",
-  of: { kind: "union", members: [...multiResultTypes.values()], read: readMultiResponse, write: () => {} },
+  of: {
+    kind: "union",
+    members: [...multiResultTypes.values()],
+    read: readMultiResponse,
+    write: () => {},
+  },
   read: readMultiResponse,
   write: writeMultiResponse,
 };
@@ -69,7 +79,9 @@ describe.each([...all])("%s", (_name, type) => {
 
   test("refuses garbage with a JuteError", () => {
     fc.assert(
-      fc.property(fc.uint8Array({ maxLength: 100 }), (bytes) => readOrRefuse(type, Buffer.from(bytes))),
+      fc.property(fc.uint8Array({ maxLength: 100 }), (bytes) =>
+        readOrRefuse(type, Buffer.from(bytes)),
+      ),
       { numRuns: 100 },
     );
   });
@@ -89,7 +101,9 @@ interface Frame {
   readonly record: string | null;
   readonly bytes: string;
 }
-const frames: Frame[] = JSON.parse(readFileSync(new URL("fixtures/client-frames.json", import.meta.url), "utf8"));
+const frames: Frame[] = JSON.parse(
+  readFileSync(new URL("fixtures/client-frames.json", import.meta.url), "utf8"),
+);
 
 /** The type of the record after the header; null for frames that consist of a header only. */
 function bodyOf(frame: Frame): Field<unknown> | null {
@@ -104,7 +118,9 @@ describe("a session with Apache ZooKeeper 3.8.0", () => {
       const reader = new JuteReader(bytes);
       const writer = new JuteWriter();
       if (!frame.record?.startsWith("Connect")) {
-        const header = (frame.from === "client" ? records.RequestHeader : records.ReplyHeader) as Field<unknown>;
+        const header = (
+          frame.from === "client" ? records.RequestHeader : records.ReplyHeader
+        ) as Field<unknown>;
         header.write(writer, header.read(reader));
       }
       const body = bodyOf(frame);
@@ -117,9 +133,13 @@ describe("a session with Apache ZooKeeper 3.8.0", () => {
   });
 
   test("a client older than read-only mode neither sends nor receives readOnly", () => {
-    const [request, response] = frames.filter((frame) => frame.client === "old").map((frame) => frame.bytes);
+    const [request, response] = frames
+      .filter((frame) => frame.client === "old")
+      .map((frame) => frame.bytes);
     expect(request).toHaveLength(2 * 44);
-    expect(records.ConnectRequest.read(new JuteReader(Buffer.from(request!, "hex"))).readOnly).toBe(null);
+    expect(records.ConnectRequest.read(new JuteReader(Buffer.from(request!, "hex"))).readOnly).toBe(
+      null,
+    );
     expect(response).toHaveLength(2 * 36);
   });
 
@@ -146,10 +166,15 @@ describe("a session with Apache ZooKeeper 3.8.0", () => {
   });
 
   test("in a multi, the flags determine the kind of node, whatever the type", () => {
-    // The requests were create2 and createContainer without flags, and create with the container flag.
+    // The requests were create2 and createContainer without flags, and create with the container
+    // flag.
     const replies = frames.filter((frame) => frame.record === "MultiResponse");
     const answered = readMultiResponse(new JuteReader(Buffer.from(replies[3]!.bytes, "hex"), 16));
-    expect(answered.map((result) => result.type)).toEqual([OpCode.create, OpCode.create, OpCode.create2]);
+    expect(answered.map((result) => result.type)).toEqual([
+      OpCode.create,
+      OpCode.create,
+      OpCode.create2,
+    ]);
   });
 });
 
@@ -171,6 +196,8 @@ test("repeated entries of an ACL are read as often as they were written", () => 
     const reader = new JuteReader(bytes);
     expect([records.aclList.read(reader), records.aclList.read(reader)]).toEqual([acl, acl]);
     expect(reader.remaining).toBe(0);
-    expect(() => records.aclList.read(new JuteReader(encode(records.aclList, acl).subarray(0, -1)))).toThrow(JuteError);
+    expect(() =>
+      records.aclList.read(new JuteReader(encode(records.aclList, acl).subarray(0, -1))),
+    ).toThrow(JuteError);
   }
 });

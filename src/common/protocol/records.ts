@@ -1,6 +1,7 @@
 /**
- * Every record of the client protocol, declared once (zookeeper.jute). Field names are ZooKeeper's. Buffers are views
- * into the message that was read. A null `ustring` or vector is read as empty where the difference has no meaning.
+ * Every record of the client protocol, declared once (zookeeper.jute). Field names are ZooKeeper's.
+ * Buffers are views into the message that was read. A null `ustring` or vector is read as empty
+ * where the difference has no meaning.
  */
 import {
   bool,
@@ -22,7 +23,10 @@ export type { RecordOf } from "./jute/record.ts";
 
 // ---- connection
 
-/** `readOnly` is null for clients before 3.4, which do not send it; the response to them omits it too. */
+/**
+ * `readOnly` is null for clients before 3.4, which do not send it; the response to them omits it
+ * too.
+ */
 export const ConnectRequest = record({
   protocolVersion: int,
   lastZxidSeen: zxid,
@@ -57,12 +61,14 @@ export const IdRecord = record({ scheme: ustring, id: ustring });
 export const AclRecord = record({ perms: int, scheme: ustring, id: ustring });
 const anyAcl = vector(AclRecord);
 
-const OPEN_ACL: readonly RecordOf<typeof AclRecord>[] = [{ perms: 31, scheme: "world", id: "anyone" }];
+const OPEN_ACL: readonly RecordOf<typeof AclRecord>[] = [
+  { perms: 31, scheme: "world", id: "anyone" },
+];
 const OPEN_ACL_BYTES = Buffer.from("000000010000001f00000005776f726c6400000006616e796f6e65", "hex");
 
 /**
- * Decodes the ACL of nearly all nodes to one shared list, because a multi may create ten thousand nodes. An entry that
- * is repeated, perhaps sixty thousand times, is decoded once.
+ * Decodes the ACL of nearly all nodes to one shared list, because a multi may create ten thousand
+ * nodes. An entry that is repeated, perhaps sixty thousand times, is decoded once.
  */
 export const aclList: Field<readonly RecordOf<typeof AclRecord>[]> = {
   ...anyAcl,
@@ -78,7 +84,8 @@ export const aclList: Field<readonly RecordOf<typeof AclRecord>[]> = {
     }
     return entries;
   },
-  write: (writer, acl) => (acl === OPEN_ACL ? writer.raw(OPEN_ACL_BYTES) : anyAcl.write(writer, acl)),
+  write: (writer, acl) =>
+    acl === OPEN_ACL ? writer.raw(OPEN_ACL_BYTES) : anyAcl.write(writer, acl),
 };
 
 /** 68 bytes. `cversion` is what clients see (2 * stored - numChildren); times are ms since 1970. */
@@ -97,7 +104,10 @@ export const Stat = record({
   pzxid: zxid,
 });
 
-/** 60 bytes, snapshots only. `cversion` is the stored counter; `ephemeralOwner` also marks container and TTL nodes. */
+/**
+ * 60 bytes, snapshots only. `cversion` is the stored counter; `ephemeralOwner` also marks container
+ * and TTL nodes.
+ */
 export const StatPersisted = record({
   czxid: zxid,
   mzxid: zxid,
@@ -128,7 +138,13 @@ export const Create2Response = record({ path: ustring, stat: Stat });
 export const DeleteRequest = record({ path: ustring, version: int });
 export const SetDataRequest = record(
   { path: ustring, data: buffer, version: int },
-  { read: (reader) => ({ path: ustring.read(reader), data: reader.buffer(), version: reader.int() }) },
+  {
+    read: (reader) => ({
+      path: ustring.read(reader),
+      data: reader.buffer(),
+      version: reader.int(),
+    }),
+  },
 );
 export const SetDataResponse = record({ stat: Stat });
 /** `version` is compared with aversion. */
@@ -195,7 +211,10 @@ export const MultiHeader = record({ type: int, done: bool, err: int });
 
 // ---- ensemble
 
-/** Data of FOLLOWERINFO and OBSERVERINFO. Old peers send 8 bytes (no protocolVersion) or 12 (no configVersion). */
+/**
+ * Data of FOLLOWERINFO and OBSERVERINFO. Old peers send 8 bytes (no protocolVersion) or 12 (no
+ * configVersion).
+ */
 export const LearnerInfo = record({
   serverid: long,
   protocolVersion: trailing(int),

@@ -21,8 +21,12 @@ test.each(JAVA)("the password of %s equals that of java.util.Random", (id, hex) 
 });
 
 test("the passwords of sessions that Apache ZooKeeper 3.8.0 opened", () => {
-  const frames = JSON.parse(readFileSync(new URL("fixtures/client-frames.json", import.meta.url), "utf8"));
-  const responses = frames.filter((frame: { record: string }) => frame.record === "ConnectResponse");
+  const frames = JSON.parse(
+    readFileSync(new URL("fixtures/client-frames.json", import.meta.url), "utf8"),
+  );
+  const responses = frames.filter(
+    (frame: { record: string }) => frame.record === "ConnectResponse",
+  );
   expect(responses).toHaveLength(2);
   for (const { bytes } of responses) {
     const { sessionId, passwd } = ConnectResponse.read(new JuteReader(Buffer.from(bytes, "hex")));

@@ -8,8 +8,9 @@ const MASK_48 = (1n << 48n) - 1n;
 export const PASSWORD_LENGTH = 16;
 
 /**
- * Apache's password of a session: 16 bytes of java.util.Random seeded with the id (ZooKeeperServer.generatePasswd). Every
- * server derives the same password, so it is not stored and a session can move between servers.
+ * Apache's password of a session: 16 bytes of java.util.Random seeded with the id
+ * (ZooKeeperServer.generatePasswd). Every server derives the same password, so it is not stored and
+ * a session can move between servers.
  */
 export function sessionPassword(id: SessionId): Buffer {
   const password = Buffer.alloc(PASSWORD_LENGTH);

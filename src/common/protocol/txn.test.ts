@@ -77,7 +77,9 @@ describe("refusals", () => {
   test("an unknown type", () => {
     const bytes = encode(txn({ type: OpCode.delete, path: "/a" }));
     bytes.writeInt32BE(55, 28);
-    expect(() => decodeTxn(bytes)).toThrowError(expect.objectContaining({ code: "UNKNOWN_TYPE", value: 55 }));
+    expect(() => decodeTxn(bytes)).toThrowError(
+      expect.objectContaining({ code: "UNKNOWN_TYPE", value: 55 }),
+    );
   });
 
   test("a multi inside a multi", () => {
@@ -129,7 +131,9 @@ describe("a log written by Apache ZooKeeper 3.8.0", () => {
   const entries = readLog(readFileSync(new URL("fixtures/log.1", import.meta.url)));
 
   test("every entry is written back byte for byte", () => {
-    for (const entry of entries) expect(encode(decodeTxn(entry)).toString("hex")).toBe(entry.toString("hex"));
+    for (const entry of entries) {
+      expect(encode(decodeTxn(entry)).toString("hex")).toBe(entry.toString("hex"));
+    }
   });
 
   test("contains every kind of txn that clients of a standalone server can cause", () => {
@@ -138,7 +142,9 @@ describe("a log written by Apache ZooKeeper 3.8.0", () => {
       types.add(body.type);
       if (body.type === OpCode.multi) for (const sub of body.txns) types.add(sub.type);
     }
-    expect([...types].sort((a, b) => a - b)).toEqual([-11, -10, -1, 1, 2, 5, 7, 13, 14, 15, 19, 21]);
+    expect([...types].sort((a, b) => a - b)).toEqual([
+      -11, -10, -1, 1, 2, 5, 7, 13, 14, 15, 19, 21,
+    ]);
   });
 
   test("zxids count up from 1, one per txn", () => {
@@ -162,7 +168,8 @@ describe("a log written by Apache ZooKeeper 3.8.0", () => {
 });
 
 /**
- * The entries of a log file: after 16 bytes of header, {long checksum, buffer entry, byte 'B'} up to the first zeros.
+ * The entries of a log file: after 16 bytes of header, {long checksum, buffer entry, byte 'B'} up
+ * to the first zeros.
  */
 function readLog(file: Buffer): Buffer[] {
   const entries: Buffer[] = [];

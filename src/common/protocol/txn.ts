@@ -1,11 +1,22 @@
 /**
- * Transactions: stored in the log, sent in PROPOSAL and INFORM, and applied to the tree. An encoded entry is a
- * TxnHeader (32 bytes), a record that depends on the type, and optionally a TxnDigest (SerializeUtils.deserializeTxn).
+ * Transactions: stored in the log, sent in PROPOSAL and INFORM, and applied to the tree. An encoded
+ * entry is a TxnHeader (32 bytes), a record that depends on the type, and optionally a TxnDigest
+ * (SerializeUtils.deserializeTxn).
  */
 import type { SessionId, Zxid } from "../../../spec/vocabulary.ts";
 import { assert } from "../assert.ts";
 import { ErrorCode } from "./error-codes.ts";
-import { bool, buffer, type Field, int, long, nullableVector, tag, ustring, vector } from "./jute/fields.ts";
+import {
+  bool,
+  buffer,
+  type Field,
+  int,
+  long,
+  nullableVector,
+  tag,
+  ustring,
+  vector,
+} from "./jute/fields.ts";
 import { JuteError, JuteReader } from "./jute/jute-reader.ts";
 import type { JuteWriter } from "./jute/jute-writer.ts";
 import { type RecordOf, record } from "./jute/record.ts";
@@ -23,14 +34,36 @@ const createFields = { path: ustring, data: buffer, acl: aclList };
 /** The version is the one after the change, so replay need not compare versions. */
 const versioned = { path: ustring, data: buffer, version: int };
 
-/** `parentCVersion`: the parent's stored cversion after this create; -1 means the present one plus 1. */
-const CreateTxn = record({ type: tag(OpCode.create), ...createFields, ephemeral: bool, parentCVersion: int });
-const Create2Txn = record({ type: tag(OpCode.create2), ...createFields, ephemeral: bool, parentCVersion: int });
+/**
+ * `parentCVersion`: the parent's stored cversion after this create; -1 means the present one plus
+ * 1.
+ */
+const CreateTxn = record({
+  type: tag(OpCode.create),
+  ...createFields,
+  ephemeral: bool,
+  parentCVersion: int,
+});
+const Create2Txn = record({
+  type: tag(OpCode.create2),
+  ...createFields,
+  ephemeral: bool,
+  parentCVersion: int,
+});
 /** Format before parentCVersion was stored. */
 const CreateTxnV0 = record({ ...createFields, ephemeral: bool });
-const CreateContainerTxn = record({ type: tag(OpCode.createContainer), ...createFields, parentCVersion: int });
+const CreateContainerTxn = record({
+  type: tag(OpCode.createContainer),
+  ...createFields,
+  parentCVersion: int,
+});
 /** `ttl` in ms. */
-const CreateTTLTxn = record({ type: tag(OpCode.createTTL), ...createFields, parentCVersion: int, ttl: long });
+const CreateTTLTxn = record({
+  type: tag(OpCode.createTTL),
+  ...createFields,
+  parentCVersion: int,
+  ttl: long,
+});
 const DeleteTxn = record({ type: tag(OpCode.delete), path: ustring });
 const DeleteContainerTxn = record({ type: tag(OpCode.deleteContainer), path: ustring });
 const SetDataTxn = record(
@@ -52,8 +85,8 @@ const SetDataTxn = record(
 const ReconfigTxn = record({ type: tag(OpCode.reconfig), ...versioned });
 const SetACLTxn = record({ type: tag(OpCode.setACL), path: ustring, acl: aclList, version: int });
 /**
- * Changes nothing. Valid only inside a multi. 3.8.0 also logs a client's top-level check, and then cannot read its own
- * log.
+ * Changes nothing. Valid only inside a multi. 3.8.0 also logs a client's top-level check, and then
+ * cannot read its own log.
  */
 const CheckTxn = record({ type: tag(OpCode.check), path: ustring, version: int });
 const ErrorTxn = record({ type: tag(OpCode.error), err: int });
@@ -94,8 +127,8 @@ export interface Txn {
   readonly body: TxnBody;
   readonly digest: TxnDigest | null;
   /**
-   * CRC-32 of path and data of the one node that the txn writes, if the server that prepared it has computed it; 0
-   * otherwise.
+   * CRC-32 of path and data of the one node that the txn writes, if the server that prepared it has
+   * computed it; 0 otherwise.
    */
   readonly contentCrc: number;
 }
@@ -117,7 +150,9 @@ export const TXN_HEADER_BYTES = 32;
 
 /** The leader's time in the header of an entry, in ms since 1970; 0 if the entry has no header. */
 export function timeOfEntry(entry: Buffer): number {
-  return entry.length < TXN_HEADER_BYTES ? 0 : entry.readInt32BE(20) * 2 ** 32 + entry.readUInt32BE(24);
+  return entry.length < TXN_HEADER_BYTES
+    ? 0
+    : entry.readInt32BE(20) * 2 ** 32 + entry.readUInt32BE(24);
 }
 
 /** The type of an entry's txn, an OpCode; 0 if the entry has no header. */
@@ -146,8 +181,8 @@ export function encodeTxn(writer: JuteWriter, txn: Txn): void {
 }
 
 /**
- * Makes the data of a txn that writes one node a view into `entry`, so that the buffer it was decoded from can be
- * freed.
+ * Makes the data of a txn that writes one node a view into `entry`, so that the buffer it was
+ * decoded from can be freed.
  */
 export function takeDataFrom(entry: Buffer, txn: Txn): void {
   const body = txn.body as { data?: Buffer | null };
@@ -167,8 +202,8 @@ function writeTxnDigest(writer: JuteWriter, digest: TxnDigest): void {
 const entryReader = new JuteReader(Buffer.alloc(0));
 
 /**
- * Decodes an entry that any ZooKeeper version wrote: creates without parentCVersion, closeSession without its list,
- * entries without a digest or with bytes after it. Buffers are views of `bytes`.
+ * Decodes an entry that any ZooKeeper version wrote: creates without parentCVersion, closeSession
+ * without its list, entries without a digest or with bytes after it. Buffers are views of `bytes`.
  *
  * @throws JuteError
  */
@@ -234,10 +269,15 @@ export const txnTypes: ReadonlyMap<number, Field<TxnBody>> = new Map<number, Fie
   [OpCode.closeSession, { ...CloseSessionTxn, read: readCloseSession, write: writeCloseSession }],
 ]);
 
-/** Multi is not allowed: it cannot be nested, and nesting would let a few bytes cause deep recursion. */
+/**
+ * Multi is not allowed: it cannot be nested, and nesting would let a few bytes cause deep
+ * recursion.
+ */
 function subType(type: number): Field<SubTxn> {
   const found = subTypes.get(type);
-  if (found === undefined) throw new JuteError("UNKNOWN_TYPE", `A txn of type ${type} in a multi`, type);
+  if (found === undefined) {
+    throw new JuteError("UNKNOWN_TYPE", `A txn of type ${type} in a multi`, type);
+  }
   return found;
 }
 
@@ -259,7 +299,10 @@ function readCreate(reader: JuteReader): TxnBody {
   }
 }
 
-/** The list of paths is optional. If it is missing, a digest may follow, whose version looks like a count. */
+/**
+ * The list of paths is optional. If it is missing, a digest may follow, whose version looks like a
+ * count.
+ */
 function readCloseSession(reader: JuteReader): TxnBody {
   const at = reader.offset;
   // Eight bytes are too few for two paths, so they are a digest.
@@ -281,8 +324,9 @@ function writeCloseSession(writer: JuteWriter, body: TxnBody): void {
   if (body.paths !== null) CloseSessionTxn.write(writer, body);
 }
 
-// A client that resumes its session in an ensemble is answered after a txn has recorded the move (decision 9). It is an
-// error txn, so Apache ZooKeeper's servers and tools read it, and it changes nothing there.
+// A client that resumes its session in an ensemble is answered after a txn has recorded the move
+// (decision 9). It is an error txn, so Apache ZooKeeper's servers and tools read it, and it changes
+// nothing there.
 
 /** Clients number their requests from 1, and use -1, -2, -4 and -8 for special ones. */
 export const MOVE_CXID = -16;

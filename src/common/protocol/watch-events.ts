@@ -1,7 +1,10 @@
 /** The `type` and `state` of a WatcherEvent (Watcher.Event). */
 
 export const EventType = {
-  /** The state of the connection changed. Clients create this event themselves; servers never send it for a node. */
+  /**
+   * The state of the connection changed. Clients create this event themselves; servers never send
+   * it for a node.
+   */
   none: -1,
   created: 1,
   deleted: 2,
@@ -14,7 +17,10 @@ export const EventType = {
 } as const;
 export type EventType = (typeof EventType)[keyof typeof EventType];
 
-/** Servers send `syncConnected` with every node event; client libraries report the others to the application. */
+/**
+ * Servers send `syncConnected` with every node event; client libraries report the others to the
+ * application.
+ */
 export const KeeperState = {
   disconnected: 0,
   syncConnected: 3,

@@ -1,6 +1,7 @@
 /**
- * Counters of one server for its operator: number fields, incremented in place on the hot path and read by the
- * four-letter words (ZooKeeper's ServerStats, ServerCnxn stats and Leader's BufferStats). Times are in monotonic ms.
+ * Counters of one server for its operator: number fields, incremented in place on the hot path and
+ * read by the four-letter words (ZooKeeper's ServerStats, ServerCnxn stats and Leader's
+ * BufferStats). Times are in monotonic ms.
  */
 
 import { Distribution, MinMaxSum, OperationTimes, SizeRange } from "./series.ts";
@@ -24,7 +25,10 @@ export class ServerCounters {
   /** Bytes from and to clients, including the length prefixes of frames. */
   bytesReceived = 0;
   bytesSent = 0;
-  /** The same as `latency` with quantiles, separately for requests that became a txn and for all others. */
+  /**
+   * The same as `latency` with quantiles, separately for requests that became a txn and for all
+   * others.
+   */
   readonly updateLatency = new Distribution();
   readonly readLatency = new Distribution();
   /** The same by operation, with a resolution below one ms. */
@@ -61,13 +65,21 @@ export class ServerCounters {
   commits = 0;
   /** Time from a leader's proposal to its commit in ms. */
   readonly quorumAckMs = new Distribution();
-  /** Time in ms from the leader's wall clock in a proposal to this learner's wall clock when it arrived. */
+  /**
+   * Time in ms from the leader's wall clock in a proposal to this learner's wall clock when it
+   * arrived.
+   */
   readonly proposalMs = new Distribution();
   /** Time in ms from the leader's wall clock in a txn to its application to this tree. */
   readonly propagationMs = new Distribution();
   watchesFired = 0;
   /** Number of watchers that each event has reached, by EventType less 1. */
-  readonly watchersReached = [new Distribution(), new Distribution(), new Distribution(), new Distribution()] as const;
+  readonly watchersReached = [
+    new Distribution(),
+    new Distribution(),
+    new Distribution(),
+    new Distribution(),
+  ] as const;
   /** Txns after which the tree's digest differed from the leader's. */
   digestMismatches = 0;
   /** Log writes that took longer than fsync.warningthresholdms. */
@@ -86,11 +98,17 @@ export class ServerCounters {
   readonly observerSyncMs = new Distribution();
   readonly electionMs = new Distribution();
   elections = 0;
-  /** How often the leader was suspected, a role was ended for that, and heartbeats decided an election (decision 13). */
+  /**
+   * How often the leader was suspected, a role was ended for that, and heartbeats decided an
+   * election (decision 13).
+   */
   leaderSuspicions = 0;
   leaderDesertions = 0;
   leaderAppointments = 0;
-  /** Damaged histories that were set aside, completed rounds of the scrubber, and damage that it found (decision 14). */
+  /**
+   * Damaged histories that were set aside, completed rounds of the scrubber, and damage that it
+   * found (decision 14).
+   */
   repairs = 0;
   scrubRounds = 0;
   scrubFindings = 0;
@@ -105,21 +123,29 @@ export class ServerCounters {
     this.startedAtMs = startedAtMs;
   }
 
-  /** `srst` (StatResetCommand, ServerMetrics.resetAll). Uptime and outstanding requests are kept. */
+  /**
+   * `srst` (StatResetCommand, ServerMetrics.resetAll). Uptime and outstanding requests are kept.
+   */
   reset(): void {
     const { startedAtMs, outstanding } = this;
     Object.assign(this, new ServerCounters(startedAtMs), { outstanding });
   }
 
-  /** A client's request was answered with `size` bytes. Times are monotonic. @returns its duration in whole ms */
+  /**
+   * A client's request was answered with `size` bytes. Times are monotonic.
+   * @returns its duration in whole ms
+   */
   answered(op: number, isWrite: boolean, size: number, receivedMs: number, nowMs: number): number {
-    // Whole milliseconds, like ZooKeeper's clock, because monitoring tools parse these numbers as integers. The mean is
-    // still exact.
+    // Whole milliseconds, like ZooKeeper's clock, because monitoring tools parse these numbers as
+    // integers. The mean is still exact.
     const latencyMs = Math.floor(nowMs) - Math.floor(receivedMs);
     this.packetsSent++;
     this.latency.add(latencyMs);
-    if (isWrite) this.updateLatency.add(latencyMs);
-    else this.readLatency.add(latencyMs);
+    if (isWrite) {
+      this.updateLatency.add(latencyMs);
+    } else {
+      this.readLatency.add(latencyMs);
+    }
     this.operations.add(op, nowMs - receivedMs);
     this.bytesSent += size + 4;
     this.responseSize.add(size);
@@ -128,8 +154,9 @@ export class ServerCounters {
 
   /** Starts a new window for the quantiles, which cover the last one to two windows. */
   rotate(): void {
-    for (const series of Object.values(this).flat())
+    for (const series of Object.values(this).flat()) {
       if (series instanceof Distribution || series instanceof NamespaceSizes) series.rotate();
+    }
   }
 }
 
@@ -179,8 +206,8 @@ export class ConnectionCounters {
 }
 
 /**
- * Read-only view of counters: the same fields without the methods that change them. Getters and methods such as
- * `average` remain.
+ * Read-only view of counters: the same fields without the methods that change them. Getters and
+ * methods such as `average` remain.
  */
 export type Observed<T> = {
   readonly [K in keyof T as K extends "add" | "reset" | "answered" ? never : K]: T[K] extends
@@ -194,7 +221,10 @@ export type Observed<T> = {
 
 /** Further namespaces are counted together, because clients decide how many there are. */
 export const MOST_NAMESPACES = 100;
-/** Longer names are counted with the further ones, because each is printed five times in every `mntr`. */
+/**
+ * Longer names are counted with the further ones, because each is printed five times in every
+ * `mntr`.
+ */
 const MOST_NAME_CHARACTERS = 255;
 /** No node can have this name. */
 export const OTHER_NAMESPACES = "/other";
@@ -206,7 +236,8 @@ export class NamespaceSizes {
 
   /** The root belongs to no namespace. */
   add(path: string, size: number): void {
-    // Most writes are in the same namespace as the one before, which is found without creating a string.
+    // Most writes are in the same namespace as the one before, which is found without creating a
+    // string.
     if (!path.startsWith(this.#lastPrefix)) {
       if (path.length < 2) return;
       const end = path.indexOf("/", 1);
@@ -228,7 +259,9 @@ export class NamespaceSizes {
   #sizesOf(name: string): Distribution {
     const known = this.#byName.get(name);
     if (known !== undefined) return known;
-    if (this.#byName.size >= MOST_NAMESPACES && name !== OTHER_NAMESPACES) return this.#sizesOf(OTHER_NAMESPACES);
+    if (this.#byName.size >= MOST_NAMESPACES && name !== OTHER_NAMESPACES) {
+      return this.#sizesOf(OTHER_NAMESPACES);
+    }
     const sizes = new Distribution();
     // A copy, because a slice of a string keeps the whole path in memory.
     this.#byName.set([...name].join(""), sizes);

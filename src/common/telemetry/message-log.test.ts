@@ -9,7 +9,9 @@ const EPOCH = 2 ** 32;
 const names = (messages: MessageLog, after = 0): string[] =>
   messages
     .since(after)
-    .messages.map(({ sent, peer, name, count }) => `${sent ? "to" : "from"} ${peer}: ${name} ${count}`);
+    .messages.map(
+      ({ sent, peer, name, count }) => `${sent ? "to" : "from"} ${peer}: ${name} ${count}`,
+    );
 
 test("returns what was recorded after a number of messages", () => {
   const messages = log();

@@ -1,6 +1,7 @@
 /**
- * The latest messages with which this server took part in elections and in the synchronization that follows them. The
- * live page shows them. From UPTODATE on, a link's packets are not recorded, so ordinary requests cost nothing.
+ * The latest messages with which this server took part in elections and in the synchronization that
+ * follows them. The live page shows them. From UPTODATE on, a link's packets are not recorded, so
+ * ordinary requests cost nothing.
  */
 import type { LinkTrace } from "./tracer.ts";
 
@@ -44,13 +45,15 @@ export class MessageLog {
     const entry = { atMs: this.#monotonicMs(), sent, peer, name, zxid, count: 1 };
     this.#entries.push(entry);
     this.#written++;
-    if (this.#entries.length > 2 * this.#capacity) this.#entries = this.#entries.slice(-this.#capacity);
+    if (this.#entries.length > 2 * this.#capacity) {
+      this.#entries = this.#entries.slice(-this.#capacity);
+    }
     return entry;
   }
 
   /**
-   * Number of messages since the start, and those after the given number, oldest first, as far as they are kept. A
-   * larger number than there are is from before a restart: then all are returned.
+   * Number of messages since the start, and those after the given number, oldest first, as far as
+   * they are kept. A larger number than there are is from before a restart: then all are returned.
    */
   since(after: number): { readonly written: number; readonly messages: readonly ServerMessage[] } {
     const fresh = this.#written - (after > this.#written ? 0 : after);
@@ -79,8 +82,11 @@ export class MessageLog {
       const id = peer();
       const entry = this.record(sent, id < 0 ? UNKNOWN : id, packet, zxid);
       if (isAboutTxn) runs.set(packet, entry);
-      if (id < 0) unnamed.push(entry);
-      else for (const earlier of unnamed.splice(0)) earlier.peer = id;
+      if (id < 0) {
+        unnamed.push(entry);
+      } else {
+        for (const earlier of unnamed.splice(0)) earlier.peer = id;
+      }
       if (packet === "UPTODATE") ended();
     };
     return {

@@ -1,5 +1,6 @@
 /**
- * Statistics over series of measurements. All are cheap enough for the request path: a few additions, no allocation.
+ * Statistics over series of measurements. All are cheap enough for the request path: a few
+ * additions, no allocation.
  */
 
 /** Count, sum, min and max of a series of whole numbers (ZooKeeper's AvgMinMaxCounter). */
@@ -49,8 +50,8 @@ export class SizeRange {
 }
 
 /**
- * Integers below this have one bucket each. Above, there are eight buckets per power of two, so quantiles are accurate
- * to an eighth.
+ * Integers below this have one bucket each. Above, there are eight buckets per power of two, so
+ * quantiles are accurate to an eighth.
  */
 const EXACT = 16;
 const BUCKETS = EXACT + (31 - 4) * 8;
@@ -74,7 +75,10 @@ export class Distribution extends MinMaxSum {
     this.#current = oldest.fill(0);
   }
 
-  /** The value that is not exceeded by the fraction `q` of the last two windows; NaN if they are empty. */
+  /**
+   * The value that is not exceeded by the fraction `q` of the last two windows; NaN if they are
+   * empty.
+   */
   quantile(q: number): number {
     let total = 0;
     for (let i = 0; i < BUCKETS; i++) total += this.#countAt(i);
@@ -111,7 +115,9 @@ function lowestIn(index: number): number {
   return 2 ** exponent + ((index - EXACT) & 7) * 2 ** (exponent - 3);
 }
 
-/** Upper bounds of the histogram's buckets in ms; one more bucket counts everything above the last. */
+/**
+ * Upper bounds of the histogram's buckets in ms; one more bucket counts everything above the last.
+ */
 export const BOUNDS_MS: readonly number[] = [
   0.1, 0.25, 0.5, 1, 2.5, 5, 10, 25, 50, 100, 250, 500, 1000, 2500, 5000, 10_000,
 ];

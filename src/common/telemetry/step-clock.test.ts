@@ -8,7 +8,9 @@ test("the time does not change during a step", () => {
     wallMs: () => 1000 + ++reads,
     random: () => 0.25,
   });
-  expect([clock.monotonicMs(), clock.wallMs(), clock.monotonicMs(), clock.wallMs()]).toEqual([1, 1002, 1, 1002]);
+  expect([clock.monotonicMs(), clock.wallMs(), clock.monotonicMs(), clock.wallMs()]).toEqual([
+    1, 1002, 1, 1002,
+  ]);
   clock.step();
   expect([clock.monotonicMs(), clock.wallMs(), clock.monotonicMs()]).toEqual([3, 1004, 3]);
   clock.step();

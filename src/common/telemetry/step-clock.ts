@@ -1,14 +1,18 @@
 import type { Environment } from "../io/environment.ts";
 
-/** If the loop waited longer than this for inputs, the first input is reported as soon as it happens. */
+/**
+ * If the loop waited longer than this for inputs, the first input is reported as soon as it
+ * happens.
+ */
 const IDLE_MS = 1;
 
 /**
- * An environment whose clocks stand still during a step. Each is read once, on first use: a request needs the time
- * several times, and each reading costs as much as looking up a znode.
+ * An environment whose clocks stand still during a step. Each is read once, on first use: a request
+ * needs the time several times, and each reading costs as much as looking up a znode.
  *
- * It also knows when turns of the event loop began and ended. A disk result that arrives while the loop is busy is
- * noticed only later, so its true duration is known only from when the loop last checked for inputs.
+ * It also knows when turns of the event loop began and ended. A disk result that arrives while the
+ * loop is busy is noticed only later, so its true duration is known only from when the loop last
+ * checked for inputs.
  */
 export class StepClock implements Environment {
   readonly #world: Environment;

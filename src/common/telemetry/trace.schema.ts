@@ -1,6 +1,7 @@
 /**
- * The format of a trace, which tracer.ts writes. Each line is a JSON array: its number since the start of the server,
- * its kind, and further values. A file may contain several starts of one server; each begins with a `server` line.
+ * The format of a trace, which tracer.ts writes. Each line is a JSON array: its number since the
+ * start of the server, its kind, and further values. A file may contain several starts of one
+ * server; each begins with a `server` line.
  *
  * Servers import only types from here, because loading effect is slow.
  */
@@ -20,7 +21,10 @@ const TraceHeader = S.Struct({
   forceSync: S.Boolean,
   /** false: the history is only in memory (`syncEnabled=false`), so no step waits for a write. */
   logsTxns: S.optional(S.Boolean),
-  /** Wall clock in ms since 1970 at monotonic time 0, to align the traces of several servers. Missing in old traces. */
+  /**
+   * Wall clock in ms since 1970 at monotonic time 0, to align the traces of several servers.
+   * Missing in old traces.
+   */
   beganMs: S.optional(S.Number),
   quorum: S.Struct({
     voters: S.Array(ServerId),
@@ -36,8 +40,10 @@ const TracedEvent = S.Struct({ type: S.NonEmptyString }, OtherFields);
 export type TracedEvent = typeof TracedEvent.Type;
 
 const named = <A>(title: string, schema: S.Schema<A>) => S.element(schema).annotations({ title });
-const line = <const Kind extends string, Values extends S.TupleType.Elements>(kind: Kind, ...values: Values) =>
-  S.Tuple(named("number", S.Positive), S.Literal(kind), ...values);
+const line = <const Kind extends string, Values extends S.TupleType.Elements>(
+  kind: Kind,
+  ...values: Values
+) => S.Tuple(named("number", S.Positive), S.Literal(kind), ...values);
 
 const zxid = named("zxid", Zxid);
 const id = named("id", S.Int);
@@ -49,7 +55,10 @@ const chart = named(
     ),
   ),
 );
-/** "leader"; on the leader, the name of the learner's chart; "master.ID" for an observer that learns from a follower. */
+/**
+ * "leader"; on the leader, the name of the learner's chart; "master.ID" for an observer that learns
+ * from a follower.
+ */
 const link = named("link", S.String.pipe(S.pattern(/^(leader|master\.\d+|learner\.\d+)$/)));
 const packet = named("packet", S.String.pipe(S.pattern(/^([A-Z]+|UNKNOWN\(-?\d+\))$/)));
 
@@ -90,7 +99,13 @@ export const TraceLine = S.Union(
     named("file", S.Literal("acceptedEpoch", "currentEpoch")),
     named("epoch", Epoch),
   ),
-  line("disk", S.Literal("RECOVERED"), zxid, named("currentEpoch", Epoch), named("acceptedEpoch", Epoch)),
+  line(
+    "disk",
+    S.Literal("RECOVERED"),
+    zxid,
+    named("currentEpoch", Epoch),
+    named("acceptedEpoch", Epoch),
+  ),
   line("disk", S.Literal("STORAGE_FAILED"), named("code", S.String)),
   // An election notification was sent.
   line(

@@ -27,9 +27,9 @@ test("lines are numbered JSON arrays", () => {
 
 test("a step contains the complete event", () => {
   const event = { type: "LEADER_LOST", reason: 'said "no"\n' };
-  expect(traced((tracer) => tracer.step("peer", "following.broadcast", event, "settling", 12.34))).toEqual([
-    [1, "step", "peer", "following.broadcast", event, "settling", 12.3],
-  ]);
+  expect(
+    traced((tracer) => tracer.step("peer", "following.broadcast", event, "settling", 12.34)),
+  ).toEqual([[1, "step", "peer", "following.broadcast", event, "settling", 12.3]]);
 });
 
 test("packets contain their link, votes their receiver", () => {

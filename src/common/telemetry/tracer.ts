@@ -1,6 +1,7 @@
 /**
- * Writes a server's trace, which `npm run tool -- traces` replays through the charts: chart steps, relevant packets, and
- * what was logged, applied and persisted. It is off by default; writers hold a `Tracer | null`.
+ * Writes a server's trace, which `npm run tool -- traces` replays through the charts: chart steps,
+ * relevant packets, and what was logged, applied and persisted. It is off by default; writers hold
+ * a `Tracer | null`.
  *
  * A line is a JSON array that begins with its number; see trace.schema.ts. Frequent lines are
  * formatted by hand, and payloads are never written: a packet is represented by its type and zxid.
@@ -12,8 +13,8 @@ import type { TraceHeader } from "./trace.schema.ts";
 export const TRACE_FORMAT = 1;
 
 /**
- * Traces the packets of one quorum link: "leader", or "learner.SOCKET" on the leader's side. An observer's link to a
- * follower is "master.ID".
+ * Traces the packets of one quorum link: "leader", or "learner.SOCKET" on the leader's side. An
+ * observer's link to a follower is "master.ID".
  */
 export interface LinkTrace {
   received(packet: string, zxid: number): void;
@@ -21,8 +22,8 @@ export interface LinkTrace {
 }
 
 /**
- * Caches formatted zxids: each is written several times within a short while, and formatting numbers of more than 31
- * bits is slow.
+ * Caches formatted zxids: each is written several times within a short while, and formatting
+ * numbers of more than 31 bits is slow.
  */
 class ZxidTexts {
   readonly #zxids = new Float64Array(TEXTS);
@@ -57,7 +58,9 @@ export class Tracer {
 
   step(chart: string, from: string, event: EventObject, to: string, atMs: number): void {
     const said = JSON.stringify(event);
-    this.#write(`[${++this.#count},"step","${chart}","${from}",${said},"${to}",${atMs.toFixed(1)}]\n`);
+    this.#write(
+      `[${++this.#count},"step","${chart}","${from}",${said},"${to}",${atMs.toFixed(1)}]\n`,
+    );
   }
 
   /** An event that its chart does not handle. */
@@ -69,7 +72,8 @@ export class Tracer {
     return {
       received: (packet, zxid) =>
         this.#write(`[${++this.#count},"in","${name}","${packet}",${this.#texts.of(zxid)}]\n`),
-      sent: (packet, zxid) => this.#write(`[${++this.#count},"out","${name}","${packet}",${this.#texts.of(zxid)}]\n`),
+      sent: (packet, zxid) =>
+        this.#write(`[${++this.#count},"out","${name}","${packet}",${this.#texts.of(zxid)}]\n`),
     };
   }
 
@@ -91,8 +95,8 @@ export class Tracer {
   }
 
   /**
-   * A disk operation was requested: its id, `disk.write` or `disk.rename`, the file (its new name), and whether it is
-   * synced.
+   * A disk operation was requested: its id, `disk.write` or `disk.rename`, the file (its new name),
+   * and whether it is synced.
    */
   asked(id: number, operation: string, file: string, sync: boolean): void {
     this.#write(`[${++this.#count},"ask",${id},"${operation}","${file}",${sync}]\n`);
@@ -105,7 +109,9 @@ export class Tracer {
 
   /** A notification of the election. */
   voted(to: number, state: string, { leader, zxid, electionEpoch, peerEpoch }: Vote): void {
-    this.#write(`[${++this.#count},"vote",${to},"${state}",${leader},${zxid},${electionEpoch},${peerEpoch}]\n`);
+    this.#write(
+      `[${++this.#count},"vote",${to},"${state}",${leader},${zxid},${electionEpoch},${peerEpoch}]\n`,
+    );
   }
 
   /** The server shuts down in order; the rest of the trace is not checked. */

@@ -1,7 +1,7 @@
 /**
- * TLS and login settings of command line clients: reads the file given by zkCli's `-client-configuration`, whose keys
- * are system properties in Java's client (`zookeeper.client.secure`, `zookeeper.ssl.*`,
- * `java.security.auth.login.config`).
+ * TLS and login settings of command line clients: reads the file given by zkCli's
+ * `-client-configuration`, whose keys are system properties in Java's client
+ * (`zookeeper.client.secure`, `zookeeper.ssl.*`, `java.security.auth.login.config`).
  */
 import { readFileSync } from "node:fs";
 import type { ConnectionOptions } from "node:tls";
@@ -10,7 +10,10 @@ import { DEFAULTS, ruleFor } from "../../server/config/keys/config-keys.ts";
 import { trueFalse } from "../../server/config/keys/value-kinds.ts";
 import { parseProperties } from "../../server/config/properties.ts";
 import { parseJaasFile } from "../../server/config/security/jaas-file.ts";
-import { checkRevocation, refuseUnsupportedProtection } from "../../server/config/security/protection.ts";
+import {
+  checkRevocation,
+  refuseUnsupportedProtection,
+} from "../../server/config/security/protection.ts";
 import type { MutableSettings } from "../../server/config/settings.ts";
 import { StartError } from "../start-error.ts";
 import { certificateFits } from "../tls/host-names.ts";
@@ -41,25 +44,36 @@ export function readClientConfiguration(
       const parsed = trueFalse.parse(value);
       if (parsed === undefined) throw new ConfigError(place, key, value, trueFalse.expected);
       secure = parsed;
-    } else if (key === "zookeeper.sasl.clientconfig") section = value;
-    else if (key !== "zookeeper.clientCnxnSocket") {
+    } else if (key === "zookeeper.sasl.clientconfig") {
+      section = value;
+    } else if (key !== "zookeeper.clientCnxnSocket") {
       const rule = ruleFor(key);
       if (rule === undefined) return false;
-      if (rule.apply(settings, value, DEFAULTS) === "wrong")
+      if (rule.apply(settings, value, DEFAULTS) === "wrong") {
         throw new ConfigError(place, key, rule.secret ? "…" : value, rule.expected);
+      }
     }
     return true;
   };
   for (const [key, value] of properties) take(COMMAND_LINE, key, value);
-  if (file !== null)
-    for (const { key, value, line } of parseProperties(read(file)))
-      if (!take({ file, line }, key, value)) throw new ConfigError({ file, line }, key, "…", "a setting of a client");
+  if (file !== null) {
+    for (const { key, value, line } of parseProperties(read(file))) {
+      if (!take({ file, line }, key, value)) {
+        throw new ConfigError({ file, line }, key, "…", "a setting of a client");
+      }
+    }
+  }
   const source = file === null ? COMMAND_LINE : { file, line: null };
   checkRevocation(settings, (key, expected) => new ConfigError(source, key, null, expected));
-  const sasl = settings.jaasFile === null ? undefined : credentialsIn(settings.jaasFile, section, properties);
+  const sasl =
+    settings.jaasFile === null ? undefined : credentialsIn(settings.jaasFile, section, properties);
   // JVMFLAGS often name a file that is only meant for the server.
-  if (sasl === null && file !== null)
-    throw new StartError("NO_LOGIN", `${settings.jaasFile} has no section ${section} with username and password.`);
+  if (sasl === null && file !== null) {
+    throw new StartError(
+      "NO_LOGIN",
+      `${settings.jaasFile} has no section ${section} with username and password.`,
+    );
+  }
   return { ...(secure ? { tls: tlsOptions(settings) } : {}), ...(sasl ? { sasl } : {}) };
 }
 
@@ -97,6 +111,8 @@ function read(file: string): string {
   try {
     return readFileSync(file, "utf8");
   } catch (error) {
-    throw new StartError("UNREADABLE", `Cannot read ${file}: ${(error as Error).message}.`, { cause: error });
+    throw new StartError("UNREADABLE", `Cannot read ${file}: ${(error as Error).message}.`, {
+      cause: error,
+    });
   }
 }

@@ -1,6 +1,7 @@
 /**
- * Apache's scripts take flags for the JVM from variables, and from files beside zoo.cfg that set them (zkEnv.sh). Logins
- * and certificates are often set there, so a server that did not look would start unprotected.
+ * Apache's scripts take flags for the JVM from variables, and from files beside zoo.cfg that set
+ * them (zkEnv.sh). Logins and certificates are often set there, so a server that did not look would
+ * start unprotected.
  */
 import { spawnSync } from "node:child_process";
 import { existsSync } from "node:fs";
@@ -13,7 +14,13 @@ const FILES = ["environment", "zookeeper-env.sh", "java.env"];
 /** Variables of Apache's scripts that only a JVM could obey. */
 const FOR_JAVA = ["JMXPORT", "ZOOMAIN", "ZOO_LOG4J_PROP"];
 /** Later ones have precedence. The JVM itself reads the first two and the last. */
-const FLAGS = ["JAVA_TOOL_OPTIONS", "JDK_JAVA_OPTIONS", "JVMFLAGS", "SERVER_JVMFLAGS", "_JAVA_OPTIONS"];
+const FLAGS = [
+  "JAVA_TOOL_OPTIONS",
+  "JDK_JAVA_OPTIONS",
+  "JVMFLAGS",
+  "SERVER_JVMFLAGS",
+  "_JAVA_OPTIONS",
+];
 const VARIABLES = [...FLAGS, "ZOO_DATADIR_AUTOCREATE_DISABLE", ...FOR_JAVA];
 
 export interface JvmFlags {
@@ -32,18 +39,25 @@ export function jvmFlagsFor(configFile: string, given: readonly string[]): JvmFl
   const flags = FLAGS.flatMap((name) => env[name]?.split(/\s+/) ?? []).filter(Boolean);
   if (env["ZOO_DATADIR_AUTOCREATE_DISABLE"]) flags.push("-Dzookeeper.datadir.autocreate=false");
   // Java sets these, and a JAAS file may name them.
-  const ofUser = Object.entries({ home: process.env["HOME"], name: process.env["USER"], dir: process.cwd() }).flatMap(
-    ([name, value]) => (value ? [`-Duser.${name}=${value}`] : []),
-  );
+  const ofUser = Object.entries({
+    home: process.env["HOME"],
+    name: process.env["USER"],
+    dir: process.cwd(),
+  }).flatMap(([name, value]) => (value ? [`-Duser.${name}=${value}`] : []));
   const isProperty = (flag: string) => flag.startsWith("-D");
   // What follows the name of a flag may be a password.
   const ignored = [
-    ...flags.filter((flag) => flag.startsWith("-") && !isProperty(flag)).map((flag) => flag.split("=")[0]),
+    ...flags
+      .filter((flag) => flag.startsWith("-") && !isProperty(flag))
+      .map((flag) => flag.split("=")[0]),
     ...FOR_JAVA.filter((name) => env[name]),
   ];
   return {
     properties: systemProperties([...ofUser, ...flags.filter(isProperty), ...given]),
-    warnings: ignored.length === 0 ? [] : [`These settings are for Java, and have no effect: ${ignored.join(", ")}.`],
+    warnings:
+      ignored.length === 0
+        ? []
+        : [`These settings are for Java, and have no effect: ${ignored.join(", ")}.`],
   };
 }
 
@@ -51,11 +65,22 @@ function variablesIn(directory: string): Readonly<Record<string, string | undefi
   const files = FILES.map((name) => join(directory, name)).filter((file) => existsSync(file));
   if (files.length === 0) return process.env;
   const values = VARIABLES.map((name) => `"$${name}"`).join(" ");
-  const script = `for file; do test -r "$file" && bash -n "$file" || exit; . "$file" >&2; done; JVMFLAGS="$JAVA_OPTS $JVMFLAGS"; printf '%s\\0' ${values}`;
+  const script =
+    `for file; do test -r "$file" && bash -n "$file" || exit; . ` +
+    `"$file" >&2; done; JVMFLAGS="$JAVA_OPTS $JVMFLAGS"; printf '%s\\0' ${values}`;
   const env = { ...process.env, ZOOCFGDIR: directory, JAVA_OPTS: "" };
-  const { stdout, stderr, error } = spawnSync("bash", ["-c", script, "bash", ...files], { env, encoding: "utf8" });
+  const { stdout, stderr, error } = spawnSync("bash", ["-c", script, "bash", ...files], {
+    env,
+    encoding: "utf8",
+  });
   const found = stdout?.split("\0") ?? [];
-  if (found.length > VARIABLES.length) return Object.fromEntries(VARIABLES.map((name, at) => [name, found[at]]));
-  const why = error?.message ?? (stderr.split("\n")[0] || "it cannot be read, or it ends the shell");
-  throw new StartError("BAD_ENVIRONMENT", `Cannot take the flags for the JVM from ${files.join(" and ")}: ${why}.`);
+  if (found.length > VARIABLES.length) {
+    return Object.fromEntries(VARIABLES.map((name, at) => [name, found[at]]));
+  }
+  const why =
+    error?.message ?? (stderr.split("\n")[0] || "it cannot be read, or it ends the shell");
+  throw new StartError(
+    "BAD_ENVIRONMENT",
+    `Cannot take the flags for the JVM from ${files.join(" and ")}: ${why}.`,
+  );
 }

@@ -8,9 +8,9 @@ import { watchKeytab } from "./keytab-watch.ts";
 
 test("the keys are replaced when their file changes, and kept if it cannot be used", async () => {
   const recorded = new URL("../../server/auth/kerberos/fixtures/logins.json", import.meta.url);
-  const [first, second] = (JSON.parse(readFileSync(recorded, "utf8")) as { readonly keytab: string }[]).map(
-    ({ keytab }) => Buffer.from(keytab, "base64"),
-  ) as [Buffer, Buffer];
+  const [first, second] = (
+    JSON.parse(readFileSync(recorded, "utf8")) as { readonly keytab: string }[]
+  ).map(({ keytab }) => Buffer.from(keytab, "base64")) as [Buffer, Buffer];
   const directory = mkdtempSync(join(tmpdir(), "zoetrope-keytab-"));
   const file = join(directory, "keytab");
   // The file has changed since it was loaded.

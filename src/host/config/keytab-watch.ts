@@ -6,10 +6,15 @@ import { type Keytab, readKeytab } from "../../server/config/security/keytab.ts"
 const LOOK_INTERVAL_MS = 1000;
 
 /**
- * Replaces the keys when their file changes. Returns a function that ends this. The small file is read each time and
- * compared with the keys in use: comparing its times would miss a change between loading it and the first look.
+ * Replaces the keys when their file changes. Returns a function that ends this. The small file is
+ * read each time and compared with the keys in use: comparing its times would miss a change between
+ * loading it and the first look.
  */
-export function watchKeytab(keytab: Keytab, report: Reporter, intervalMs = LOOK_INTERVAL_MS): () => void {
+export function watchKeytab(
+  keytab: Keytab,
+  report: Reporter,
+  intervalMs = LOOK_INTERVAL_MS,
+): () => void {
   const { file } = keytab;
   const look = async (): Promise<void> => {
     try {

@@ -3,14 +3,22 @@ import { tmpdir } from "node:os";
 import { join } from "node:path";
 import { afterAll, expect, test } from "vitest";
 import { ConfigError } from "../../server/config/config.ts";
-import { loadConfig, makeDirectory, prepareDirectories, StartError, startFailure } from "./load-config.ts";
+import {
+  loadConfig,
+  makeDirectory,
+  prepareDirectories,
+  StartError,
+  startFailure,
+} from "./load-config.ts";
 
 const directory = mkdtempSync(join(tmpdir(), "zoetrope-config-"));
 afterAll(() => rmSync(directory, { recursive: true }));
 
 const file = join(directory, "zoo.cfg");
 const dataDir = join(directory, "data");
-const ensemble = `dataDir=${dataDir}\nclientPort=2181\ninitLimit=5\nsyncLimit=2\nserver.1=a:1:2\nserver.2=b:1:2\nserver.3=c:1:2\n`;
+const ensemble =
+  `dataDir=${dataDir}\nclientPort=2181\ninitLimit=5\nsyncLimit=2\nserver.1=a:1:2\n` +
+  "server.2=b:1:2\nserver.3=c:1:2\n";
 
 test("the server id is read from myid in the data directory", () => {
   writeFileSync(file, ensemble);
@@ -22,7 +30,8 @@ test("the server id is read from myid in the data directory", () => {
 
 test("a missing configuration file is reported in one sentence", () => {
   expect(() => loadConfig(join(directory, "none.cfg"))).toThrow(
-    `Cannot read the configuration ${join(directory, "none.cfg")}: there is no such file or directory.`,
+    `Cannot read the configuration ${join(directory, "none.cfg")}: ` +
+      "there is no such file or directory.",
   );
 });
 
@@ -37,7 +46,8 @@ test("missing data directories are created, or the error names the one that cann
   }
   expect(error).toBeInstanceOf(StartError);
   expect(startFailure(error)).toBe(
-    `Cannot use ${join(directory, "file", "version-2")} (dataLogDir): a part of the path is not a directory.`,
+    `Cannot use ${join(directory, "file", "version-2")} (dataLogDir): ` +
+      "a part of the path is not a directory.",
   );
   expect(startFailure(new Error("ours"))).toBe(null);
 });
@@ -50,7 +60,8 @@ test("a directory that cannot be created although its parent exists fails at onc
   );
 });
 
-// As if two servers created the same new parent directory at the same time: `new/.` exists as soon as `new` does.
+// As if two servers created the same new parent directory at the same time: `new/.` exists as soon
+// as `new` does.
 test("a directory that another process creates at the same time is accepted", () => {
   makeDirectory(`${join(directory, "new")}/.`);
   makeDirectory(join(directory, "new", "a", "b"));

@@ -1,13 +1,18 @@
 /**
- * Reads zoo.cfg and myid and checks that the data directories are usable, so that a failure to start is reported in one
- * sentence.
+ * Reads zoo.cfg and myid and checks that the data directories are usable, so that a failure to
+ * start is reported in one sentence.
  */
 import { accessSync, constants, mkdirSync, readFileSync, statSync } from "node:fs";
 import { createRequire } from "node:module";
 import { totalmem } from "node:os";
 import { dirname, join, resolve } from "node:path";
 import { getHeapStatistics } from "node:v8";
-import { ConfigError, type ParsedConfig, parseConfig, withMyId } from "../../server/config/config.ts";
+import {
+  ConfigError,
+  type ParsedConfig,
+  parseConfig,
+  withMyId,
+} from "../../server/config/config.ts";
 import { SERVER_MODES } from "../disk/disk.ts";
 import { readIfThere } from "../disk/files.ts";
 import { codeOf, reason, StartError } from "../start-error.ts";
@@ -30,7 +35,10 @@ export function loadConfig(
 
 /** The limit of the cgroup counts, if there is one. */
 function ownMemory() {
-  const processBytes = Math.min(totalmem(), process.constrainedMemory() || Number.POSITIVE_INFINITY);
+  const processBytes = Math.min(
+    totalmem(),
+    process.constrainedMemory() || Number.POSITIVE_INFINITY,
+  );
   return { processBytes, heapBytes: getHeapStatistics().heap_size_limit };
 }
 
@@ -38,7 +46,9 @@ export function readText(file: string, what: string, encoding: "utf8" | "latin1"
   try {
     return readFileSync(file, encoding);
   } catch (error) {
-    throw new StartError(codeOf(error), `Cannot read the ${what} ${file}: ${reason(error)}.`, { cause: error });
+    throw new StartError(codeOf(error), `Cannot read the ${what} ${file}: ${reason(error)}.`, {
+      cause: error,
+    });
   }
 }
 
@@ -48,12 +58,16 @@ function loadModule(file: string): unknown {
     return loaded?.default ?? loaded;
   } catch (error) {
     const [why] = String((error as Error)?.message ?? error).split("\n");
-    throw new StartError("BAD_MODULE", `Cannot load the authProvider ${file}: ${why}.`, { cause: error });
+    throw new StartError("BAD_MODULE", `Cannot load the authProvider ${file}: ${why}.`, {
+      cause: error,
+    });
   }
 }
 
 /**
- * Creates `version-2` below dataDir and dataLogDir if necessary, unless `datadir.autocreate=false` is set. @throws StartError if one of them cannot be read and
+ * Creates `version-2` below dataDir and dataLogDir if necessary, unless `datadir.autocreate=false`
+ * is set.
+ * @throws StartError if one of them cannot be read and
  * written
  */
 export function prepareDirectories(config: {
@@ -70,14 +84,16 @@ export function prepareDirectories(config: {
       if (config.createsDirectories !== false) makeDirectory(versioned, SERVER_MODES.directory);
       accessSync(versioned, constants.R_OK | constants.W_OK | constants.X_OK);
     } catch (error) {
-      throw new StartError(codeOf(error), `Cannot use ${versioned} (${key}): ${reason(error)}.`, { cause: error });
+      throw new StartError(codeOf(error), `Cannot use ${versioned} (${key}): ${reason(error)}.`, {
+        cause: error,
+      });
     }
   }
 }
 
 /**
- * Creates a directory with its parents. Node's own `recursive` option never returns if a directory cannot be created in
- * an existing one, as in /proc. `mode` does not apply to the parents.
+ * Creates a directory with its parents. Node's own `recursive` option never returns if a directory
+ * cannot be created in an existing one, as in /proc. `mode` does not apply to the parents.
  */
 export function makeDirectory(path: string, mode = 0o777): void {
   const parent = dirname(path);
@@ -87,7 +103,10 @@ export function makeDirectory(path: string, mode = 0o777): void {
   }
 }
 
-/** Returns false if the parent is missing. Another server may create the same parents at the same time. */
+/**
+ * Returns false if the parent is missing. Another server may create the same parents at the same
+ * time.
+ */
 function isMade(path: string, mode: number): boolean {
   try {
     mkdirSync(path, mode);

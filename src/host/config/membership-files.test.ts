@@ -1,4 +1,13 @@
-import { chmodSync, mkdirSync, mkdtempSync, readdirSync, readFileSync, rmSync, statSync, writeFileSync } from "node:fs";
+import {
+  chmodSync,
+  mkdirSync,
+  mkdtempSync,
+  readdirSync,
+  readFileSync,
+  rmSync,
+  statSync,
+  writeFileSync,
+} from "node:fs";
 import { tmpdir } from "node:os";
 import { join } from "node:path";
 import { expect, onTestFinished, test } from "vitest";
@@ -35,7 +44,9 @@ function started(text: string) {
       parseConfig(readFileSync(file, "utf8"), file, (name) => readFileSync(name, "utf8")),
       "1",
     ).config;
-    return new MembershipFiles({ ...config, dataDir, reconfigEnabled: true }, ({ message }) => reports.push(message));
+    return new MembershipFiles({ ...config, dataDir, reconfigEnabled: true }, ({ message }) =>
+      reports.push(message),
+    );
   };
   const files = start();
   const read = (name: string) => readFileSync(join(folder, name), "utf8");
@@ -45,7 +56,10 @@ function started(text: string) {
 test("the configuration is written to its own file, and the rest of zoo.cfg is unchanged", async () => {
   const { folder, file, files, reports, read } = started(STATIC);
   files.keep("server.1=a:2888:3888:participant\nserver.10=d:2888:3888:observer\nversion=100000000");
-  files.keep("server.1=a:2888:3888:participant;0.0.0.0:2181\nserver.2=b:2888:3888:participant\nversion=100000007");
+  files.keep(
+    "server.1=a:2888:3888:participant;0.0.0.0:2181\nserver.2=b:2888:3888:participant\n" +
+      "version=100000007",
+  );
   await files.settled();
   expect(reports).toEqual([]);
   expect(readdirSync(folder).sort()).toEqual([
@@ -55,9 +69,12 @@ test("the configuration is written to its own file, and the rest of zoo.cfg is u
     "zoo.cfg.dynamic.100000007",
   ]);
   expect(read("zoo.cfg.bak")).toBe(STATIC);
-  expect(read("zoo.cfg.dynamic.100000000")).toBe("server.10=d:2888:3888:observer\nserver.1=a:2888:3888:participant");
+  expect(read("zoo.cfg.dynamic.100000000")).toBe(
+    "server.10=d:2888:3888:observer\nserver.1=a:2888:3888:participant",
+  );
   expect(read("zoo.cfg")).toBe(
-    `# Ours, do not touch\ndataDir=/data\ninitLimit=10\nsyncLimit=5\ntickTime=\\\n  2000\nclientPortListenBacklog=7\ndynamicConfigFile=${file}.dynamic.100000007\n`,
+    "# Ours, do not touch\ndataDir=/data\ninitLimit=10\nsyncLimit=5\ntickTime=\\\n  2000\n" +
+      `clientPortListenBacklog=7\ndynamicConfigFile=${file}.dynamic.100000007\n`,
   );
   const { config } = withMyId(
     parseConfig(read("zoo.cfg"), file, (name) => readFileSync(name, "utf8")),
@@ -82,17 +99,24 @@ test("a file that cannot be written is a warning", async () => {
   rmSync(folder, { recursive: true });
   files.keep("server.1=b:2888:3888:participant\nversion=100000000");
   await files.settled();
-  expect(reports).toEqual([expect.stringMatching(/is in force, and could not be written beside .*ENOENT/)]);
+  expect(reports).toEqual([
+    expect.stringMatching(/is in force, and could not be written beside .*ENOENT/),
+  ]);
 });
 
-const TWO = "server.1=a:2888:3888:participant;0.0.0.0:2181\nserver.2=b:2888:3888:participant\nversion=100000007";
+const TWO =
+  "server.1=a:2888:3888:participant;0.0.0.0:2181\nserver.2=b:2888:3888:participant\n" +
+  "version=100000007";
 
 test("a configuration counts as edited unless the server has written it or has served with it", async () => {
   const { file, files, start, read } = started(STATIC);
   files.keep(TWO);
   await files.settled();
   expect(start().history).toEqual({ edited: false, lastVersion: 0x100000007 });
-  writeFileSync(`${file}.dynamic.100000007`, read("zoo.cfg.dynamic.100000007").replace("=b:", "=x:"));
+  writeFileSync(
+    `${file}.dynamic.100000007`,
+    read("zoo.cfg.dynamic.100000007").replace("=b:", "=x:"),
+  );
   expect(start().history.edited).toBe(true);
   writeFileSync(file, STATIC);
   expect(start().history.edited).toBe(false);
@@ -104,7 +128,9 @@ test("zoo.cfg and its copies keep its permissions, whatever files were there", a
   for (const end of ["tmp", "bak"]) writeFileSync(`${file}.${end}`, "", { mode: 0o644 });
   files.keep(TWO);
   await files.settled();
-  expect(readdirSync(folder).map((name) => statSync(join(folder, name)).mode & 0o777)).toEqual([0o640, 0o640, 0o640]);
+  expect(readdirSync(folder).map((name) => statSync(join(folder, name)).mode & 0o777)).toEqual([
+    0o640, 0o640, 0o640,
+  ]);
 });
 
 test("the client port returns to zoo.cfg when the configuration loses it", async () => {

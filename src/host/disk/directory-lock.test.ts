@@ -11,7 +11,11 @@ function temporaryDirectory(): string {
 }
 
 const warnings: string[] = [];
-const options = { purpose: "/etc/zoo.cfg", patienceMs: 0, warn: (sentence: string) => void warnings.push(sentence) };
+const options = {
+  purpose: "/etc/zoo.cfg",
+  patienceMs: 0,
+  warn: (sentence: string) => void warnings.push(sentence),
+};
 
 test("a locked directory is refused with the name of its holder until it is released", async () => {
   const data = temporaryDirectory();
@@ -19,7 +23,8 @@ test("a locked directory is refused with the name of its holder until it is rele
   const release = await lockDirectories([data, log], options);
   await expect(lockDirectories([temporaryDirectory(), log], options)).rejects.toThrow(
     new RegExp(
-      `^${log} is in use by process ${process.pid} on .* \\(/etc/zoo.cfg, since .*Z\\)\\. Stop that process first`,
+      `^${log} is in use by process ${process.pid} on .* \\(/etc/zoo.cfg, since .*Z\\)\\. ` +
+        "Stop that process first",
     ),
   );
   release();
@@ -57,7 +62,8 @@ test.skipIf(process.platform !== "linux")(
     warnings.length = 0;
     (await lockDirectories([data], options))();
     expect(warnings).toEqual([
-      `${data} cannot be locked here (flock is missing): do not start two servers on it at the same time.`,
+      `${data} cannot be locked here (flock is missing): ` +
+        "do not start two servers on it at the same time.",
     ]);
   },
 );
@@ -66,7 +72,9 @@ test("unreadable content of the lock file does not prevent a start", async () =>
   const data = temporaryDirectory();
   writeFileSync(join(data, "zoetrope.lock"), "{");
   const release = await lockDirectories([data], options);
-  expect(JSON.parse(readFileSync(join(data, "zoetrope.lock"), "utf8"))).toMatchObject({ pid: process.pid });
+  expect(JSON.parse(readFileSync(join(data, "zoetrope.lock"), "utf8"))).toMatchObject({
+    pid: process.pid,
+  });
   release();
 });
 

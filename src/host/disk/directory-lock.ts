@@ -1,8 +1,9 @@
 /**
- * Ensures that only one server uses a data directory, since two would destroy each other's log. The lock is flock(2) on
- * a file in the directory, held by an open file descriptor, so the operating system releases it however the process
- * ends. Node cannot call flock itself, so a child process does so on an inherited descriptor; the lock remains with our
- * process. See docs/decisions/0007-directory-lock.md.
+ * Ensures that only one server uses a data directory, since two would destroy each other's log. The
+ * lock is flock(2) on a file in the directory, held by an open file descriptor, so the operating
+ * system releases it however the process ends. Node cannot call flock itself, so a child process
+ * does so on an inherited descriptor; the lock remains with our process. See
+ * docs/decisions/0007-directory-lock.md.
  */
 import { spawnSync } from "node:child_process";
 import {
@@ -68,7 +69,10 @@ export async function lockDirectories(
   return release;
 }
 
-/** Returns the descriptor that holds the lock; null if one of `held` is the same file under another name. */
+/**
+ * Returns the descriptor that holds the lock; null if one of `held` is the same file under another
+ * name.
+ */
 async function lock(
   file: string,
   directory: string,
@@ -80,8 +84,12 @@ async function lock(
     const fd = open(file, directory);
     const outcome = fd === null ? "busy" : attempt(fd, file, held);
     if (fd !== null && (outcome === "locked" || outcome === "unsupported")) {
-      if (outcome === "unsupported")
-        warn(`${directory} cannot be locked here (flock is missing): do not start two servers on it at the same time.`);
+      if (outcome === "unsupported") {
+        warn(
+          `${directory} cannot be locked here (flock is missing): ` +
+            "do not start two servers on it at the same time.",
+        );
+      }
       writeSync(fd, describeProcess(purpose), 0);
       return fd;
     }
@@ -89,7 +97,9 @@ async function lock(
     if (outcome === "ours") return null;
     if (outcome === "replaced") continue;
     if (performance.now() >= deadline) {
-      const message = `${directory} is in use by ${holderOf(file)}. Stop that process first: two that write to it would destroy its data.`;
+      const message =
+        `${directory} is in use by ${holderOf(file)}. ` +
+        "Stop that process first: two that write to it would destroy its data.";
       throw new StartError("EBUSY", message);
     }
     await sleep(RETRY_MS);
@@ -97,8 +107,8 @@ async function lock(
 }
 
 /**
- * `unsupported`: locks are not available, but no process seems to use the directory. `replaced`: the file must be
- * opened again.
+ * `unsupported`: locks are not available, but no process seems to use the directory. `replaced`:
+ * the file must be opened again.
  */
 function attempt(
   fd: number,
@@ -110,21 +120,27 @@ function attempt(
   if (outcome === "busy" || (outcome === "unsupported" && isHeldByLiving(file))) return "busy";
   if (!isFileOf(fd, file)) return "replaced";
   if (isWritable(fd)) return outcome;
-  // The file belongs to another user. A process that has also opened it will notice the removal after locking it.
+  // The file belongs to another user. A process that has also opened it will notice the removal
+  // after locking it.
   unlinkSync(file);
   return "replaced";
 }
 
 /** null if another process holds the lock (only on systems that lock files while opening them). */
 function open(file: string, directory: string): number | null {
-  const flags = constants.O_RDWR | constants.O_CREAT | (OPENS_LOCKED ? O_EXLOCK | constants.O_NONBLOCK : 0);
+  const flags =
+    constants.O_RDWR | constants.O_CREAT | (OPENS_LOCKED ? O_EXLOCK | constants.O_NONBLOCK : 0);
   try {
     return openSync(file, flags, 0o644);
   } catch (error) {
     const { code, message } = error as NodeJS.ErrnoException;
     if (OPENS_LOCKED && code === "EAGAIN") return null;
-    if (code === "EACCES" && existsSync(file)) return openSync(file, flags & ~(constants.O_RDWR | constants.O_CREAT));
-    throw new StartError(code ?? "UNKNOWN", `Cannot lock ${directory}: ${message}.`, { cause: error });
+    if (code === "EACCES" && existsSync(file)) {
+      return openSync(file, flags & ~(constants.O_RDWR | constants.O_CREAT));
+    }
+    throw new StartError(code ?? "UNKNOWN", `Cannot lock ${directory}: ${message}.`, {
+      cause: error,
+    });
   }
 }
 
@@ -157,7 +173,10 @@ function isSameFile(a: number, b: number): boolean {
 
 // ---- who holds it
 
-/** The start time distinguishes a process from a later one with the same id, within one boot and one container. */
+/**
+ * The start time distinguishes a process from a later one with the same id, within one boot and one
+ * container.
+ */
 interface Holder {
   readonly pid: number;
   readonly host: string;
@@ -168,7 +187,13 @@ interface Holder {
 
 function describeProcess(purpose: string): string {
   const { pid } = process;
-  const holder: Holder = { pid, host: hostname(), purpose, since: new Date().toISOString(), life: lifeOf(pid) };
+  const holder: Holder = {
+    pid,
+    host: hostname(),
+    purpose,
+    since: new Date().toISOString(),
+    life: lifeOf(pid),
+  };
   return `${JSON.stringify(holder)}\n`;
 }
 
@@ -186,7 +211,10 @@ function holderOf(file: string): string {
   return `process ${holder.pid} on ${holder.host} (${holder.purpose}, since ${holder.since})`;
 }
 
-/** Without flock: whether the process that wrote the file is still running, as far as this is visible from here. */
+/**
+ * Without flock: whether the process that wrote the file is still running, as far as this is
+ * visible from here.
+ */
 function isHeldByLiving(file: string): boolean {
   const holder = readHolder(file);
   return holder !== null && holder.life !== "" && holder.life === lifeOf(holder.pid);
@@ -197,7 +225,8 @@ function lifeOf(pid: number): string {
   try {
     const boot = readFileSync("/proc/sys/kernel/random/boot_id", "utf8").trim();
     const stat = readFileSync(`/proc/${pid}/stat`, "utf8");
-    // The command's name in parentheses may contain blanks; the start time is the 20th field after it.
+    // The command's name in parentheses may contain blanks; the start time is the 20th field after
+    // it.
     const startTime = stat.slice(stat.lastIndexOf(")") + 2).split(" ")[19];
     return [boot, readlinkSync("/proc/self/ns/pid"), startTime].join(" ");
   } catch {

@@ -60,5 +60,7 @@ test("the command in the refusal lets the server start, with a warning", async (
 
 test("other users cannot enter the directories that a server creates", async () => {
   const { root } = await used();
-  for (const name of ["data", "log"]) expect(statSync(join(root, name, "version-2")).mode & 0o007).toBe(0);
+  for (const name of ["data", "log"]) {
+    expect(statSync(join(root, name, "version-2")).mode & 0o007).toBe(0);
+  }
 });

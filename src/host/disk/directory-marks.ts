@@ -1,6 +1,7 @@
 /**
- * Files in `version-2` that tell a server whether these directories hold its whole history. Snapshots and logs cannot:
- * a snapshot without the log after it, or a backup, is a valid earlier state. Apache ZooKeeper ignores these files.
+ * Files in `version-2` that tell a server whether these directories hold its whole history.
+ * Snapshots and logs cannot: a snapshot without the log after it, or a backup, is a valid earlier
+ * state. Apache ZooKeeper ignores these files.
  */
 
 import { existsSync, readdirSync } from "node:fs";
@@ -24,14 +25,17 @@ const NO_LOG = "it contains no log";
 interface Mark {
   /** The same in directories that belong together. */
   readonly id: string;
-  /** Counts the starts, so that an old copy of the log directory is noticed. 0: the log directory is not marked yet. */
+  /**
+   * Counts the starts, so that an old copy of the log directory is noticed. 0: the log directory is
+   * not marked yet.
+   */
   readonly starts: number;
 }
 
 /**
  * Checks the locked directories before a server reads them, and marks them as belonging together.
- * @returns the damage, if a member of an ensemble has lost its log. Nothing is marked until its repair has begun, so
- * the right volume can still be mounted.
+ * @returns the damage, if a member of an ensemble has lost its log. Nothing is marked until its
+ * repair has begun, so the right volume can still be mounted.
  * @throws StartError if the server would start with an earlier or foreign history
  */
 export async function claimDirectories(
@@ -41,24 +45,31 @@ export async function claimDirectories(
 ): Promise<LostLog | undefined> {
   if (existsSync(join(dirs.snap, BACKUP))) {
     const message =
-      `${dirs.data} is a backup (${join(dirs.snap, BACKUP)}): a server would continue its sessions and use zxids again. ` +
+      `${dirs.data} is a backup (${join(dirs.snap, BACKUP)}): ` +
+      "a server would continue its sessions and use zxids again. " +
       `Make a data directory from it: zoetrope restore ${dirs.data} --to DIRECTORY`;
     throw new StartError("BACKUP", message);
   }
   if (isMember && hasLostLog(dirs)) {
     const message = `${dirs.log} has lost its log. Is it on a persistent volume, and is that mounted?`;
     const givenUp = () =>
-      void mark(dirs, report).catch((error) => report({ level: "warn", message: messageOf(error) }));
+      void mark(dirs, report).catch((error) =>
+        report({ level: "warn", message: messageOf(error) }),
+      );
     return { damage: { code: "LOG_LOST", message, file: "log", offset: 0 }, givenUp };
   }
-  checkLogDirectory(dirs, "Correct dataLogDir or mount its volume; a restored or emptied dataDir needs an empty one.");
+  checkLogDirectory(
+    dirs,
+    "Correct dataLogDir or mount its volume; a restored or emptied dataDir needs an empty one.",
+  );
   await mark(dirs, report);
   return undefined;
 }
 
 export function hasLostLog(dirs: DiskDirs): boolean {
   return (
-    mismatch(dirs, markIn(join(dirs.snap, DATA)), markIn(join(dirs.log, LOG))) === NO_LOG && !areLogsLeftBehind(dirs)
+    mismatch(dirs, markIn(join(dirs.snap, DATA)), markIn(join(dirs.log, LOG))) === NO_LOG &&
+    !areLogsLeftBehind(dirs)
   );
 }
 
@@ -70,8 +81,11 @@ async function mark(dirs: DiskDirs, report: Reporter): Promise<void> {
   const data = join(dirs.snap, DATA);
   const log = join(dirs.log, LOG);
   const known = markIn(data);
-  if (known === null) warnWithoutLog(dirs, report);
-  else if (dirs.snap === dirs.log && known.starts > 0 && markIn(log)?.id === known.id) return;
+  if (known === null) {
+    warnWithoutLog(dirs, report);
+  } else if (dirs.snap === dirs.log && known.starts > 0 && markIn(log)?.id === known.id) {
+    return;
+  }
   const { id, starts } = known ?? { id: Math.random().toString(36).slice(2), starts: 0 };
   try {
     // In this order, the check passes after a crash or a failure at any point.
@@ -82,23 +96,31 @@ async function mark(dirs: DiskDirs, report: Reporter): Promise<void> {
     for (const file of [log, data]) await replaceFile(file, `${id} ${starts + 1}\n`);
   } catch (error) {
     // A server with a full disk still serves reads.
-    report({ level: "warn", message: `Cannot record that ${dirs.log} holds the log: ${messageOf(error)}.` });
+    report({
+      level: "warn",
+      message: `Cannot record that ${dirs.log} holds the log: ${messageOf(error)}.`,
+    });
   }
 }
 
-/** @param advice a sentence for the operator. @throws StartError if the log directory belongs to other snapshots */
+/**
+ * @param advice a sentence for the operator.
+ * @throws StartError if the log directory belongs to other snapshots
+ */
 export function checkLogDirectory(dirs: DiskDirs, advice: string): void {
   const data = join(dirs.snap, DATA);
   const log = join(dirs.log, LOG);
   const problem = mismatch(dirs, markIn(data), markIn(log));
   if (problem === null) return;
-  if (problem === NO_LOG && areLogsLeftBehind(dirs))
+  if (problem === NO_LOG && areLogsLeftBehind(dirs)) {
     throw new StartError(
       "MISPLACED_FILE",
       `The logs are in the wrong directory. To move them, run: mv ${dirs.snap}/log.* ${dirs.log}`,
     );
+  }
   const message =
-    `${dirs.log} is not the log directory that belongs to the snapshots in ${dirs.snap}: ${problem}. ${advice} ` +
+    `${dirs.log} is not the log directory that belongs to the snapshots in ${dirs.snap}: ` +
+    `${problem}. ${advice} ` +
     `To use these files although acknowledged writes may be missing, run: rm -f ${data} ${log}`;
   throw new StartError("OTHER_LOG_DIRECTORY", message);
 }
@@ -117,7 +139,9 @@ function mismatch(dirs: DiskDirs, data: Mark | null, log: Mark | null): string |
   const needsLogs = data !== null && data.starts > 0 && snapshotsOf(filesIn(dirs.snap)).length > 0;
   // Logs without a mark were moved here by the operator.
   if (log === null) return needsLogs && !hasLogs ? NO_LOG : null;
-  if (log.id !== data?.id) return needsLogs || hasLogs ? "it was used with another data directory" : null;
+  if (log.id !== data?.id) {
+    return needsLogs || hasLogs ? "it was used with another data directory" : null;
+  }
   return needsLogs && log.starts < data.starts ? "it was not used at the last start" : null;
 }
 
@@ -126,7 +150,9 @@ function warnWithoutLog(dirs: DiskDirs, report: Reporter): void {
   const [newest] = snapshotsOf(filesIn(dirs.snap));
   if (newest === undefined || logsOf(filesIn(dirs.log)).length > 0) return;
   const isRestored = newest.zxid > 0 && counterOf(newest.zxid) === 0;
-  const message = `There is no log in ${dirs.log}: writes after ${newest.name}, if there were any, are missing. Check dataLogDir.`;
+  const message =
+    `There is no log in ${dirs.log}: ` +
+    `writes after ${newest.name}, if there were any, are missing. Check dataLogDir.`;
   if (!isRestored) report({ level: "warn", message });
 }
 
@@ -135,7 +161,9 @@ function markIn(file: string): Mark | null {
   if (text === null) return null;
   const [, id, starts] = /^(\w+) (\d+)\n$/.exec(text) ?? [];
   // A damaged mark matches no other one.
-  return id === undefined ? { id: file.replace(/\W/g, ""), starts: 1 } : { id, starts: Number(starts) };
+  return id === undefined
+    ? { id: file.replace(/\W/g, ""), starts: 1 }
+    : { id, starts: Number(starts) };
 }
 
 function filesIn(directory: string): StoredFile[] {

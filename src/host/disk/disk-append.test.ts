@@ -1,4 +1,11 @@
-import { mkdtempSync, readdirSync, readFileSync, readlinkSync, rmSync, writeFileSync } from "node:fs";
+import {
+  mkdtempSync,
+  readdirSync,
+  readFileSync,
+  readlinkSync,
+  rmSync,
+  writeFileSync,
+} from "node:fs";
 import { tmpdir } from "node:os";
 import { join } from "node:path";
 import { expect, onTestFinished, test } from "vitest";
@@ -27,8 +34,21 @@ function newDisk() {
     disk.perform({ ...effect, id } as DiskEffect);
     return answered;
   };
-  const append = (file: string, offset: number, text: string, more: { sync?: boolean; size?: number } = {}) =>
-    perform({ type: "disk.write", area: "log", file, offset, bytes: [Buffer.from(text)], sync: true, ...more });
+  const append = (
+    file: string,
+    offset: number,
+    text: string,
+    more: { sync?: boolean; size?: number } = {},
+  ) =>
+    perform({
+      type: "disk.write",
+      area: "log",
+      file,
+      offset,
+      bytes: [Buffer.from(text)],
+      sync: true,
+      ...more,
+    });
   const content = (file: string): string => readFileSync(join(dirs.log, file), "utf8");
   return {
     perform,
@@ -59,10 +79,14 @@ test("groups of a log are written in the order of the requests", async () => {
   const disk = newDisk();
   await disk.made();
   const writes: Promise<DiskInput>[] = [];
-  for (let i = 0; i < 20; i++) writes.push(disk.append("log.1", i * 3, `${String(i).padStart(2, "0")},`));
+  for (let i = 0; i < 20; i++) {
+    writes.push(disk.append("log.1", i * 3, `${String(i).padStart(2, "0")},`));
+  }
   await Promise.all(writes);
   expect(disk.answers.slice(1).map(({ id }) => id)).toEqual(writes.map((_, i) => i + 2));
-  expect(disk.content("log.1")).toBe(Array.from({ length: 20 }, (_, i) => `${String(i).padStart(2, "0")},`).join(""));
+  expect(disk.content("log.1")).toBe(
+    Array.from({ length: 20 }, (_, i) => `${String(i).padStart(2, "0")},`).join(""),
+  );
 });
 
 test("the file is extended with zeros before data is written", async () => {
@@ -80,7 +104,13 @@ test("reads return earlier writes and end at the end of the file", async () => {
   const disk = newDisk();
   await disk.made();
   for (const [i, text] of ["ab", "cd", "ef"].entries()) void disk.append("log.1", i * 2, text);
-  const read = await disk.perform({ type: "disk.read", area: "log", file: "log.1", offset: 1, length: 100 });
+  const read = await disk.perform({
+    type: "disk.read",
+    area: "log",
+    file: "log.1",
+    offset: 1,
+    length: 100,
+  });
   expect(read).toMatchObject({ type: "DISK_DONE", bytes: Buffer.from("bcdef") });
   await disk.append("log.1", 6, "gh");
   expect(disk.content("log.1")).toBe("abcdefgh");
@@ -122,24 +152,40 @@ test("a file name can be reused after a removal or a rename", async () => {
 test("a failure is answered with the name of errno, and the next effect on the file is still performed", async () => {
   const disk = newDisk();
   await disk.made();
-  expect(await disk.perform({ type: "disk.read", area: "log", file: "none", offset: 0, length: 1 })).toMatchObject({
+  expect(
+    await disk.perform({ type: "disk.read", area: "log", file: "none", offset: 0, length: 1 }),
+  ).toMatchObject({
     type: "DISK_FAILED",
     code: "ENOENT",
   });
   writeFileSync(join(disk.directory, "file"), "");
-  const inside = { area: "log", file: "file/log.1", offset: 0, bytes: [Buffer.from("x")], sync: true } as const;
-  expect(await disk.perform({ type: "disk.write", ...inside })).toMatchObject({ type: "DISK_FAILED", code: "ENOTDIR" });
+  const inside = {
+    area: "log",
+    file: "file/log.1",
+    offset: 0,
+    bytes: [Buffer.from("x")],
+    sync: true,
+  } as const;
+  expect(await disk.perform({ type: "disk.write", ...inside })).toMatchObject({
+    type: "DISK_FAILED",
+    code: "ENOTDIR",
+  });
   expect(await disk.append("log.1", 0, "x")).toMatchObject({ type: "DISK_DONE" });
 });
 
-test.runIf(process.platform === "linux")("appending to a log syncs with the write itself", async () => {
-  const O_DSYNC = 0o10000;
-  const disk = newDisk();
-  await disk.made();
-  for (let i = 0; i < 4; i++) await disk.append("log.1", i * 20, `a text of its own ${i} `);
-  const syncing = flagsOf(join(disk.directory, "log.1")).filter((flags) => (flags & O_DSYNC) !== 0);
-  expect(syncing).toHaveLength(1);
-});
+test.runIf(process.platform === "linux")(
+  "appending to a log syncs with the write itself",
+  async () => {
+    const O_DSYNC = 0o10000;
+    const disk = newDisk();
+    await disk.made();
+    for (let i = 0; i < 4; i++) await disk.append("log.1", i * 20, `a text of its own ${i} `);
+    const syncing = flagsOf(join(disk.directory, "log.1")).filter(
+      (flags) => (flags & O_DSYNC) !== 0,
+    );
+    expect(syncing).toHaveLength(1);
+  },
+);
 
 test("a log remains usable after many other files were used", async () => {
   const disk = newDisk();

@@ -1,4 +1,12 @@
-import { mkdtempSync, readdirSync, readFileSync, rmSync, statSync, symlinkSync, writeFileSync } from "node:fs";
+import {
+  mkdtempSync,
+  readdirSync,
+  readFileSync,
+  rmSync,
+  statSync,
+  symlinkSync,
+  writeFileSync,
+} from "node:fs";
 import { tmpdir } from "node:os";
 import { join } from "node:path";
 import { afterEach, beforeEach, expect, test } from "vitest";
@@ -24,12 +32,18 @@ afterEach(async () => {
   rmSync(root, { recursive: true, force: true });
 });
 
-type Unnumbered = DiskEffect extends infer E ? (E extends DiskEffect ? Omit<E, "id"> : never) : never;
+type Unnumbered = DiskEffect extends infer E
+  ? E extends DiskEffect
+    ? Omit<E, "id">
+    : never
+  : never;
 
 /** Performs all effects at once and waits for all results, in the order of the effects. */
 async function perform(...effects: Unnumbered[]): Promise<DiskInput[]> {
   const before = inputs.length;
-  for (const [index, effect] of effects.entries()) disk.perform({ ...effect, id: before + index } as DiskEffect);
+  for (const [index, effect] of effects.entries()) {
+    disk.perform({ ...effect, id: before + index } as DiskEffect);
+  }
   await new Promise<void>((resolve) => {
     told = () => inputs.length === before + effects.length && resolve();
     told();
@@ -58,7 +72,9 @@ test("`list` creates the directory, and returns regular files with their sizes",
   writeFileSync(path("other"), "12345");
   const [listed] = await perform(list("log"));
   expect(listed).toMatchObject({ type: "DISK_DONE" });
-  expect(listed?.type === "DISK_DONE" && [...(listed.files ?? [])].sort((a, b) => a.size - b.size)).toEqual([
+  expect(
+    listed?.type === "DISK_DONE" && [...(listed.files ?? [])].sort((a, b) => a.size - b.size),
+  ).toEqual([
     { name: "log.1", size: 3 },
     { name: "other", size: 5 },
   ]);
@@ -83,7 +99,9 @@ test("reads return the right bytes at any offset up to the end of the file", asy
 test("effects on one file are performed in order", async () => {
   await perform(list("log"));
   const effects: Unnumbered[] = [];
-  for (let i = 0; i < 50; i++) effects.push(write("f", i, String(i % 10), i % 5 === 0), read("f", 0, 100));
+  for (let i = 0; i < 50; i++) {
+    effects.push(write("f", i, String(i % 10), i % 5 === 0), read("f", 0, 100));
+  }
   const answers = await perform(...effects);
   for (let i = 0; i < 50; i++) {
     const answer = answers[i * 2 + 1];
@@ -114,7 +132,11 @@ test("a file is extended without allocating blocks, and never becomes shorter", 
 
 test("a read ends where the file ends", async () => {
   await perform(list("log"));
-  const [, tail, behind] = await perform(write("f", 0, "abcdef"), read("f", 4, 100), read("f", 100, 5));
+  const [, tail, behind] = await perform(
+    write("f", 0, "abcdef"),
+    read("f", 4, 100),
+    read("f", 100, 5),
+  );
   expect(tail).toMatchObject({ bytes: Buffer.from("ef") });
   expect(behind).toMatchObject({ bytes: Buffer.alloc(0) });
 });
@@ -149,7 +171,11 @@ test("failures have the error codes of the operating system", async () => {
     from: "nothing",
     to: "f",
   });
-  expect(answers.map((answer) => answer.type === "DISK_FAILED" && answer.code)).toEqual(["ENOENT", "ENOSPC", "ENOENT"]);
+  expect(answers.map((answer) => answer.type === "DISK_FAILED" && answer.code)).toEqual([
+    "ENOENT",
+    "ENOSPC",
+    "ENOENT",
+  ]);
   // Later effects on the same file are still performed.
   expect(await perform(write("f", 0, "x"))).toMatchObject([{ type: "DISK_DONE" }]);
 });
@@ -187,11 +213,18 @@ test("closing waits for the writes that are under way", async () => {
   expect(readFileSync(join(root, "logs/version-2/log.1"), "utf8")).toBe("onetwo");
 });
 
-test.for([[], [""], ["", ""], ["", "a", ""]])("parts are written also if they are empty: %#", async (texts) => {
-  const bytes = texts.map((text) => Buffer.from(text));
-  for (const area of ["snap", "log"] as const) {
-    await perform(list(area));
-    expect(await perform({ ...write("file", 0, ""), area, bytes })).toMatchObject([{ type: "DISK_DONE" }]);
-    expect(await perform({ ...read("file", 0, 9), area })).toMatchObject([{ bytes: Buffer.concat(bytes) }]);
-  }
-});
+test.for([[], [""], ["", ""], ["", "a", ""]])(
+  "parts are written also if they are empty: %#",
+  async (texts) => {
+    const bytes = texts.map((text) => Buffer.from(text));
+    for (const area of ["snap", "log"] as const) {
+      await perform(list(area));
+      expect(await perform({ ...write("file", 0, ""), area, bytes })).toMatchObject([
+        { type: "DISK_DONE" },
+      ]);
+      expect(await perform({ ...read("file", 0, 9), area })).toMatchObject([
+        { bytes: Buffer.concat(bytes) },
+      ]);
+    }
+  },
+);

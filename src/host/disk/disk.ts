@@ -1,6 +1,7 @@
 /**
- * The disk: performs storage's effects with node:fs in libuv's thread pool, so that the event loop never waits. Effects
- * on one file run in order, effects on different files concurrently, so a snapshot does not delay the log.
+ * The disk: performs storage's effects with node:fs in libuv's thread pool, so that the event loop
+ * never waits. Effects on one file run in order, effects on different files concurrently, so a
+ * snapshot does not delay the log.
  */
 import { constants } from "node:fs";
 import { type FileHandle, mkdir, open, readdir, rename, stat, unlink } from "node:fs/promises";
@@ -22,11 +23,17 @@ export interface Modes {
   readonly directory: number;
 }
 
-/** The directory keeps other users out. If the operator has made it, the files are as readable as Apache ZooKeeper's. */
+/**
+ * The directory keeps other users out. If the operator has made it, the files are as readable as
+ * Apache ZooKeeper's.
+ */
 export const SERVER_MODES: Modes = { file: 0o644, directory: 0o750 };
 export const OWNER_ONLY: Modes = { file: 0o600, directory: 0o700 };
 
-/** Maximum number of open files that no effect is using: the log, a snapshot being written, and files being read. */
+/**
+ * Maximum number of open files that no effect is using: the log, a snapshot being written, and
+ * files being read.
+ */
 const MAX_IDLE_FILES = 16;
 const READ_AHEAD_FROM_BYTES = 256 * 1024;
 
@@ -42,7 +49,9 @@ interface OpenFile {
   /** Preallocated size in bytes; 0 if not preallocated. */
   size: number;
   /** The chunk that the reader is expected to ask for next. */
-  ahead?: { readonly offset: number; readonly length: number; readonly bytes: Promise<Buffer> } | undefined;
+  ahead?:
+    | { readonly offset: number; readonly length: number; readonly bytes: Promise<Buffer> }
+    | undefined;
 }
 
 type Answer = Omit<Extract<DiskInput, { type: "DISK_DONE" }>, "type" | "id">;
@@ -82,20 +91,31 @@ export class NodeDisk {
     this.#start(path, started, effect);
   }
 
-  /** Waits for all effects and closes the files. Only then may somebody else use the directories. */
+  /**
+   * Waits for all effects and closes the files. Only then may somebody else use the directories.
+   */
   async close(): Promise<void> {
     if (this.#lanes.size > 0) await new Promise<void>((resolve) => this.#whenIdle.push(resolve));
-    for (const path of [...this.#files.keys(), ...this.#gunzipped.keys()]) await this.#closeFile(path);
+    for (const path of [...this.#files.keys(), ...this.#gunzipped.keys()]) {
+      await this.#closeFile(path);
+    }
   }
 
   #start(path: string, lane: DiskEffect[], effect: DiskEffect): void {
     const file = this.#files.get(path);
-    if (effect.type === "disk.write" && effect.sync && effect.size === undefined && file !== undefined) {
+    if (
+      effect.type === "disk.write" &&
+      effect.sync &&
+      effect.size === undefined &&
+      file !== undefined
+    ) {
       const { appender, synced } = file;
       const [bytes, ...more] = effect.bytes;
       if (appender !== null && synced && bytes !== undefined && more.length === 0) {
         const { id, offset } = effect;
-        if (appender.takes(offset, bytes.length)) return this.#append(path, lane, file, appender, id, bytes, offset);
+        if (appender.takes(offset, bytes.length)) {
+          return this.#append(path, lane, file, appender, id, bytes, offset);
+        }
       }
     }
     void this.#run(path, lane, effect);
@@ -126,11 +146,15 @@ export class NodeDisk {
   #done(path: string, lane: DiskEffect[], input: DiskInput): void {
     lane.shift();
     const next = lane[0];
-    // An empty queue is removed before the result is delivered, since the receiver may immediately add the next effect.
+    // An empty queue is removed before the result is delivered, since the receiver may immediately
+    // add the next effect.
     if (next === undefined) this.#lanes.delete(path);
     this.#deliver(input);
-    if (next !== undefined) this.#start(path, lane, next);
-    else if (this.#whenIdle.length > 0 && this.#lanes.size === 0) for (const idle of this.#whenIdle.splice(0)) idle();
+    if (next !== undefined) {
+      this.#start(path, lane, next);
+    } else if (this.#whenIdle.length > 0 && this.#lanes.size === 0) {
+      for (const idle of this.#whenIdle.splice(0)) idle();
+    }
   }
 
   async #answer(path: string, effect: DiskEffect): Promise<DiskInput> {
@@ -188,14 +212,26 @@ export class NodeDisk {
     file.ahead = undefined;
     const isAhead = ahead?.offset === offset && ahead.length === length;
     const bytes = await (isAhead ? ahead.bytes : readAll(handle, offset, length));
-    // The thread pool reads on while the server parses. Unlike a log, a snapshot does not change meanwhile.
-    if (area === "snap" && length >= READ_AHEAD_FROM_BYTES && bytes.length === length && !file.writable) {
-      file.ahead = { offset: offset + length, length, bytes: readAll(handle, offset + length, length) };
+    // The thread pool reads on while the server parses. Unlike a log, a snapshot does not change
+    // meanwhile.
+    if (
+      area === "snap" &&
+      length >= READ_AHEAD_FROM_BYTES &&
+      bytes.length === length &&
+      !file.writable
+    ) {
+      file.ahead = {
+        offset: offset + length,
+        length,
+        bytes: readAll(handle, offset + length, length),
+      };
       file.ahead.bytes.catch(() => {});
     }
-    // At the end of the file it is closed, because the reader has read everything and the name may soon refer to
-    // another file.
-    if (bytes.length < length && this.#files.get(path)?.writable === false) await this.#closeFile(path);
+    // At the end of the file it is closed, because the reader has read everything and the name may
+    // soon refer to another file.
+    if (bytes.length < length && this.#files.get(path)?.writable === false) {
+      await this.#closeFile(path);
+    }
     return { bytes };
   }
 
@@ -205,13 +241,18 @@ export class NodeDisk {
       this.#gunzipped.set(path, new GunzipReader(path));
     }
     const reader = this.#gunzipped.get(path);
-    if (reader?.offset !== offset) throw Object.assign(new Error("the file was removed meanwhile"), { code: "ENOENT" });
+    if (reader?.offset !== offset) {
+      throw Object.assign(new Error("the file was removed meanwhile"), { code: "ENOENT" });
+    }
     const bytes = await reader.read(length);
     if (bytes.length < length) await this.#closeFile(path);
     return { bytes };
   }
 
-  async #write(path: string, { offset, bytes, size, sync, area }: EffectOf<"disk.write">): Promise<Answer> {
+  async #write(
+    path: string,
+    { offset, bytes, size, sync, area }: EffectOf<"disk.write">,
+  ): Promise<Answer> {
     const file = await this.#open(path, true);
     const { handle } = file;
     const again = file.synced;
@@ -229,14 +270,16 @@ export class NodeDisk {
     if (this.#unnamed.has(path)) await syncDirectory(this.#dirs[area]);
     this.#unnamed.delete(path);
     file.synced = true;
-    // Two consecutive synced writes indicate a log, for which an appender is opened. It is replaced if the log has
-    // grown beyond it or was overwritten.
+    // Two consecutive synced writes indicate a log, for which an appender is opened. It is replaced
+    // if the log has grown beyond it or was overwritten.
     if (again && (file.appender === null || !beyond || !file.appender.takes(file.end, 1))) {
       const { appender } = file;
       file.appender = null;
       await appender?.close();
       // Opening costs a sync, which is wasted if the next such write extends the file again.
-      if (size === undefined || file.end + sizeOf(bytes) <= size) file.appender = await openAppender({ path, ...file });
+      if (size === undefined || file.end + sizeOf(bytes) <= size) {
+        file.appender = await openAppender({ path, ...file });
+      }
     }
     return NOTHING;
   }
@@ -258,7 +301,11 @@ export class NodeDisk {
 
   async #openForWriting(path: string): Promise<OpenFile> {
     try {
-      const handle = await open(path, constants.O_RDWR | constants.O_CREAT | constants.O_EXCL, this.#modes.file);
+      const handle = await open(
+        path,
+        constants.O_RDWR | constants.O_CREAT | constants.O_EXCL,
+        this.#modes.file,
+      );
       this.#unnamed.add(path);
       return openFile(handle, true, 0);
     } catch (error) {
@@ -333,12 +380,17 @@ async function readAll(handle: FileHandle, offset: number, length: number): Prom
   return bytes.subarray(0, used);
 }
 
-async function writeAll(handle: FileHandle, bytes: readonly Buffer[], offset: number): Promise<void> {
+async function writeAll(
+  handle: FileHandle,
+  bytes: readonly Buffer[],
+  offset: number,
+): Promise<void> {
   let left: readonly Buffer[] = bytes.filter((part) => part.length > 0);
   let position = offset;
   while (left.length > 0) {
     const { bytesWritten } = await handle.writev(left, position);
-    // A full disk first writes fewer bytes, then fails. If neither happens, an error prevents an endless loop.
+    // A full disk first writes fewer bytes, then fails. If neither happens, an error prevents an
+    // endless loop.
     if (bytesWritten === 0) throw NOTHING_WRITTEN;
     position += bytesWritten;
     left = withoutFirst(left, bytesWritten);
@@ -362,7 +414,9 @@ async function unlinkIfThere(path: string): Promise<void> {
   }
 }
 
-/** Makes created, renamed and removed directory entries durable. Apache ZooKeeper does not do this. */
+/**
+ * Makes created, renamed and removed directory entries durable. Apache ZooKeeper does not do this.
+ */
 export async function syncDirectory(dir: string): Promise<void> {
   const handle = await open(dir, constants.O_RDONLY).catch(unlessUnsupported);
   try {
@@ -372,7 +426,10 @@ export async function syncDirectory(dir: string): Promise<void> {
   }
 }
 
-/** Windows and some network file systems cannot sync a directory, and keep its entries in their own way. */
+/**
+ * Windows and some network file systems cannot sync a directory, and keep its entries in their own
+ * way.
+ */
 function unlessUnsupported(error: unknown): undefined {
   if (!["EPERM", "EISDIR", "EINVAL", "ENOTSUP"].some((code) => isErrno(error, code))) throw error;
 }

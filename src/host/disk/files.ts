@@ -5,8 +5,15 @@ import { dirname } from "node:path";
 import { codeOf, reason, StartError } from "../start-error.ts";
 import { syncDirectory } from "./disk.ts";
 
-/** Replaces a file atomically and durably. @param original the file whose permissions it gets; default: by the umask */
-export async function replaceFile(file: string, content: string | Buffer, original?: Stats): Promise<void> {
+/**
+ * Replaces a file atomically and durably.
+ * @param original the file whose permissions it gets; default: by the umask
+ */
+export async function replaceFile(
+  file: string,
+  content: string | Buffer,
+  original?: Stats,
+): Promise<void> {
   const temporary = `${file}.tmp`;
   // An existing file would keep its permissions, and may be a link.
   await rm(temporary, { force: true });
@@ -23,15 +30,18 @@ export async function replaceFile(file: string, content: string | Buffer, origin
 }
 
 /**
- * Gives a file the owner, group and mode of another one, as far as this process may. If the group cannot be kept, the
- * new group and all others get only what everybody had.
+ * Gives a file the owner, group and mode of another one, as far as this process may. If the group
+ * cannot be kept, the new group and all others get only what everybody had.
  */
 export async function copyPermissions({ uid, gid, mode }: Stats, file: string): Promise<void> {
   await chown(file, uid, gid)
     .catch(() => chown(file, -1, gid))
     .catch(() => {});
   const everybody = mode & (mode >> 3) & 0o7;
-  await chmod(file, (await stat(file)).gid === gid ? mode & 0o777 : (mode & 0o700) | (everybody * 0o11));
+  await chmod(
+    file,
+    (await stat(file)).gid === gid ? mode & 0o777 : (mode & 0o700) | (everybody * 0o11),
+  );
 }
 
 /** @returns null if the file does not exist. @throws StartError if it cannot be read */

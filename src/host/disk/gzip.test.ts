@@ -27,13 +27,17 @@ test.each([9999, 350_000, 2 ** 20])(
   "a file is read in pieces of %i bytes, and damage fails with zlib's code",
   async (size) => {
     expect(PLAIN.equals(await readInPieces(PACKED, size))).toBe(true);
-    for (const file of DAMAGED)
-      await expect(readInPieces(file, size)).rejects.toMatchObject({ code: expect.stringMatching(/^Z_/) });
+    for (const file of DAMAGED) {
+      await expect(readInPieces(file, size)).rejects.toMatchObject({
+        code: expect.stringMatching(/^Z_/),
+      });
+    }
   },
 );
 
 test("an upload is decompressed only if it is gzip", async () => {
-  const uploaded = (file: Buffer) => buffer(withoutGzip(Readable.from([file.subarray(0, 1), file.subarray(1)])));
+  const uploaded = (file: Buffer) =>
+    buffer(withoutGzip(Readable.from([file.subarray(0, 1), file.subarray(1)])));
   for (const file of [PLAIN, PACKED]) expect(PLAIN.equals(await uploaded(file))).toBe(true);
   for (const file of DAMAGED) await expect(uploaded(file)).rejects.toThrow(SnapshotError);
 });

@@ -9,11 +9,16 @@ import { SnapshotError } from "../../server/persistence/snapshot/snapshot-format
 const CHUNK_BYTES = 2 ** 18;
 
 export function deflate(bytes: Buffer, level: number): Promise<Buffer> {
-  return promisify(deflateRaw)(bytes, { level, finishFlush: constants.Z_SYNC_FLUSH, chunkSize: CHUNK_BYTES });
+  return promisify(deflateRaw)(bytes, {
+    level,
+    finishFlush: constants.Z_SYNC_FLUSH,
+    chunkSize: CHUNK_BYTES,
+  });
 }
 
 /** Errors of the source reach the reader of the result. */
-const gunzipped = (source: Readable): Readable => pipeline(source, createGunzip({ chunkSize: CHUNK_BYTES }), () => {});
+const gunzipped = (source: Readable): Readable =>
+  pipeline(source, createGunzip({ chunkSize: CHUNK_BYTES }), () => {});
 
 /** Reads the decompressed content of a file from its beginning. */
 export class GunzipReader {
@@ -46,7 +51,10 @@ export class GunzipReader {
   }
 }
 
-/** The chunks of a snapshot without a name, decompressed if it begins as gzip does. @throws SnapshotError */
+/**
+ * The chunks of a snapshot without a name, decompressed if it begins as gzip does.
+ * @throws SnapshotError
+ */
 export async function* withoutGzip(source: Readable): AsyncGenerator<Buffer> {
   const chunks: AsyncIterableIterator<Buffer> = source[Symbol.asyncIterator]();
   const first = await chunks.next();
@@ -59,6 +67,8 @@ export async function* withoutGzip(source: Readable): AsyncGenerator<Buffer> {
     yield* first.value[0] === MAGIC.gzip[0] ? gunzipped(Readable.from(all)) : all;
   } catch (cause) {
     const { code, message } = cause as NodeJS.ErrnoException;
-    throw code?.startsWith("Z_") ? new SnapshotError(`it cannot be decompressed: ${message}`, { cause }) : cause;
+    throw code?.startsWith("Z_")
+      ? new SnapshotError(`it cannot be decompressed: ${message}`, { cause })
+      : cause;
   }
 }

@@ -40,27 +40,34 @@ test("the incomplete line of a process that was killed is removed", () => {
 
 test("a file that cannot be opened is reported once, and the server continues", () => {
   const reports: Report[] = [];
-  const file = new LineFile(join(directory, "missing", "trace"), "trace", (report) => reports.push(report));
+  const file = new LineFile(join(directory, "missing", "trace"), "trace", (report) =>
+    reports.push(report),
+  );
   file.add("[1]\n");
   file.flush();
   file.close();
-  expect(reports).toMatchObject([{ level: "error", message: expect.stringContaining("no trace is written: ENOENT") }]);
+  expect(reports).toMatchObject([
+    { level: "error", message: expect.stringContaining("no trace is written: ENOENT") },
+  ]);
 });
 
-test.each(["/dev/full", "/dev/null/file"])("lines that %s does not take can go elsewhere", (path) => {
-  const lines: string[] = [];
-  const file = new LineFile(
-    path,
-    "audit file",
-    () => {},
-    (text) => lines.push(text),
-  );
-  for (const line of ["a\n", "b\n"]) {
-    file.add(line);
-    file.flush();
-  }
-  expect(lines).toEqual(["a\n", "b\n"]);
-});
+test.each(["/dev/full", "/dev/null/file"])(
+  "lines that %s does not take can go elsewhere",
+  (path) => {
+    const lines: string[] = [];
+    const file = new LineFile(
+      path,
+      "audit file",
+      () => {},
+      (text) => lines.push(text),
+    );
+    for (const line of ["a\n", "b\n"]) {
+      file.add(line);
+      file.flush();
+    }
+    expect(lines).toEqual(["a\n", "b\n"]);
+  },
+);
 
 test("other users cannot read a new file", () => {
   const directory = mkdtempSync(join(tmpdir(), "zoetrope-lines-"));
@@ -80,5 +87,8 @@ test("after the file was renamed, lines go to a new one, and none is lost", () =
   onTestFinished(() => later.mockRestore());
   file.add("later\n");
   file.close();
-  expect([`${path}.1`, path].map((name) => readFileSync(name, "utf8"))).toEqual(["soon\n", "later\n"]);
+  expect([`${path}.1`, path].map((name) => readFileSync(name, "utf8"))).toEqual([
+    "soon\n",
+    "later\n",
+  ]);
 });

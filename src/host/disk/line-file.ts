@@ -1,11 +1,20 @@
 /**
- * Appends lines to a file, with one write per turn, for a server's trace and its audit log. The data is written to the
- * page cache (without fsync), which takes some microseconds per turn.
+ * Appends lines to a file, with one write per turn, for a server's trace and its audit log. The
+ * data is written to the page cache (without fsync), which takes some microseconds per turn.
  *
- * A trace is written before the effects of its turn are performed. A packet is therefore never sent without its line in
- * the trace, even if the process is killed right afterwards. Comparing the traces of two servers relies on this.
+ * A trace is written before the effects of its turn are performed. A packet is therefore never sent
+ * without its line in the trace, even if the process is killed right afterwards. Comparing the
+ * traces of two servers relies on this.
  */
-import { closeSync, fstatSync, ftruncateSync, openSync, readSync, statSync, writeSync } from "node:fs";
+import {
+  closeSync,
+  fstatSync,
+  ftruncateSync,
+  openSync,
+  readSync,
+  statSync,
+  writeSync,
+} from "node:fs";
 import type { Reporter } from "../../common/io/environment.ts";
 
 const ROTATION_LOOK_MS = 1000;
@@ -19,7 +28,10 @@ export class LineFile {
   #lines = "";
   #lookedMs = performance.now();
 
-  /** `what`: description of the file for messages. `instead` takes the lines once the file has failed. */
+  /**
+   * `what`: description of the file for messages. `instead` takes the lines once the file has
+   * failed.
+   */
   constructor(path: string, what: string, report: Reporter, instead?: (lines: string) => void) {
     this.#instead = instead;
     this.#path = path;
@@ -29,8 +41,11 @@ export class LineFile {
   }
 
   add(line: string): void {
-    if (this.#file !== null) this.#lines += line;
-    else this.#instead?.(line);
+    if (this.#file !== null) {
+      this.#lines += line;
+    } else {
+      this.#instead?.(line);
+    }
   }
 
   flush(): void {
@@ -43,8 +58,8 @@ export class LineFile {
       while (done < bytes.length) done += writeSync(file, bytes, done);
       return done;
     });
-    // After a failed write, nothing more is written, because lines with a gap would be misleading. The server
-    // continues.
+    // After a failed write, nothing more is written, because lines with a gap would be misleading.
+    // The server continues.
     if (written !== null) return;
     this.#instead?.(bytes.toString());
     this.#try(() => closeSync(file));
@@ -57,7 +72,10 @@ export class LineFile {
     if (file !== null) this.#try(() => closeSync(file));
   }
 
-  /** If the file was renamed or removed, as logrotate does, another begins. Until that is possible, the old one goes on. */
+  /**
+   * If the file was renamed or removed, as logrotate does, another begins. Until that is possible,
+   * the old one goes on.
+   */
   #rotated(file: number): number {
     if (performance.now() - this.#lookedMs < ROTATION_LOOK_MS) return file;
     this.#lookedMs = performance.now();
@@ -91,8 +109,8 @@ function open(path: string): number {
 }
 
 /**
- * A process that is killed while it writes can leave a part of a line. The effects of that turn were not performed, so
- * the line is removed; otherwise the next one would continue it.
+ * A process that is killed while it writes can leave a part of a line. The effects of that turn
+ * were not performed, so the line is removed; otherwise the next one would continue it.
  */
 function removeIncompleteLine(file: number): void {
   const { size } = fstatSync(file);

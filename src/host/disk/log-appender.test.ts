@@ -17,7 +17,10 @@ import { type LogAppender, openAppender } from "./log-appender.ts";
 const SIZE = 24 * 2 ** 20;
 
 /** A file that starts with `text`, followed by zeros. */
-async function preallocated(text: string, size = SIZE): Promise<{ path: string; handle: FileHandle }> {
+async function preallocated(
+  text: string,
+  size = SIZE,
+): Promise<{ path: string; handle: FileHandle }> {
   const directory = mkdtempSync(join(tmpdir(), "zoetrope-log-"));
   const path = join(directory, "log.1");
   writeFileSync(path, text);
@@ -50,7 +53,20 @@ onLinux("a log in a file that was made long enough", () => {
     const { path, handle } = await preallocated("header");
     const appender = (await openAppender({ path, handle, end: 6, size: SIZE })) as LogAppender;
     let expected = Buffer.from("header");
-    const lengths = [1, 4090, 4096, 8192, 5, 4095, 100_000, 1, 65 * 2 ** 16, 65 * 2 ** 16 + 1, 9_000_000, 17];
+    const lengths = [
+      1,
+      4090,
+      4096,
+      8192,
+      5,
+      4095,
+      100_000,
+      1,
+      65 * 2 ** 16,
+      65 * 2 ** 16 + 1,
+      9_000_000,
+      17,
+    ];
     for (const [i, length] of lengths.entries()) {
       const group = pattern(length, i);
       expect(appender.takes(expected.length, length)).toBe(true);
@@ -59,7 +75,9 @@ onLinux("a log in a file that was made long enough", () => {
       const content = readFileSync(path);
       expect(content.length).toBe(SIZE);
       expect(content.subarray(0, expected.length).equals(expected)).toBe(true);
-      expect(content.subarray(expected.length).equals(Buffer.alloc(SIZE - expected.length))).toBe(true);
+      expect(content.subarray(expected.length).equals(Buffer.alloc(SIZE - expected.length))).toBe(
+        true,
+      );
     }
     await appender.close();
   });
@@ -104,7 +122,9 @@ onLinux("a log in a file that was made long enough", () => {
     const content = readFileSync(path);
     expect(content.length).toBe(size);
     expect(content.subarray(0, expected.length).equals(expected)).toBe(true);
-    expect(content.subarray(expected.length).equals(Buffer.alloc(size - expected.length))).toBe(true);
+    expect(content.subarray(expected.length).equals(Buffer.alloc(size - expected.length))).toBe(
+      true,
+    );
     await appender.close();
   });
 
@@ -141,8 +161,15 @@ onLinux("what goes wrong", () => {
     const path = "/dev/full";
     const handle = await open(path, constants.O_RDWR);
     onTestFinished(() => handle.close());
-    const appender = (await openAppender({ path, handle, end: Number.POSITIVE_INFINITY, size: 0 })) as LogAppender;
-    await expect(append(appender, Buffer.from("text"), 0)).rejects.toMatchObject({ code: "ENOSPC" });
+    const appender = (await openAppender({
+      path,
+      handle,
+      end: Number.POSITIVE_INFINITY,
+      size: 0,
+    })) as LogAppender;
+    await expect(append(appender, Buffer.from("text"), 0)).rejects.toMatchObject({
+      code: "ENOSPC",
+    });
     await appender.close();
   });
 
@@ -155,13 +182,20 @@ onLinux("what goes wrong", () => {
     onTestFinished(() => vi.doUnmock("node:fs/promises"));
     const fresh = await import("./log-appender.ts");
     expect(await fresh.openAppender(log)).toBeNull();
-    await expect(openAppender({ ...log, path: `${path}.gone` })).rejects.toMatchObject({ code: "ENOENT" });
+    await expect(openAppender({ ...log, path: `${path}.gone` })).rejects.toMatchObject({
+      code: "ENOENT",
+    });
   });
 
   test("remains unchanged if its last block cannot be read completely", async () => {
     const { path } = await preallocated("header");
     const other = await preallocated("hea", 0);
-    const appender = (await openAppender({ path, handle: other.handle, end: 6, size: SIZE })) as LogAppender;
+    const appender = (await openAppender({
+      path,
+      handle: other.handle,
+      end: 6,
+      size: SIZE,
+    })) as LogAppender;
     expect(readFileSync(path).toString("latin1", 0, 6)).toBe("header");
     await append(appender, Buffer.from("!"), 6);
     expect(readFileSync(path).toString("latin1", 0, 8)).toBe("header!\0");
@@ -183,7 +217,12 @@ onLinux("what goes wrong", () => {
     });
     for (let i = 0; i < 3; i++) {
       const { path, handle } = await preallocated("header");
-      const appender = (await fresh.openAppender({ path, handle, end: 6, size: SIZE })) as LogAppender;
+      const appender = (await fresh.openAppender({
+        path,
+        handle,
+        end: 6,
+        size: SIZE,
+      })) as LogAppender;
       await append(appender, Buffer.from("!"), 6);
       expect(readFileSync(path).toString("latin1", 0, 8)).toBe("header!\0");
       await appender.close();

@@ -1,9 +1,10 @@
 /**
- * Appends to a log: each group takes one call in libuv's thread pool and is durable when the call returns.
+ * Appends to a log: each group takes one call in libuv's thread pool and is durable when the call
+ * returns.
  *
- * The page cache is bypassed if the file system allows it. Logs are rarely read soon, and the cache would need a new
- * page for every 4 KB. On a virtual machine, the host often has to find and clear this memory first, which took more
- * time than the rest of the write.
+ * The page cache is bypassed if the file system allows it. Logs are rarely read soon, and the cache
+ * would need a new page for every 4 KB. On a virtual machine, the host often has to find and clear
+ * this memory first, which took more time than the rest of the write.
  */
 import { constants, write as writeAt } from "node:fs";
 import { type FileHandle, open } from "node:fs/promises";
@@ -12,10 +13,16 @@ import { type FileHandle, open } from "node:fs/promises";
 
 /** A multiple of every disk's block size, used as the alignment of memory. */
 const BLOCK_BYTES = 4096;
-/** Room for the largest group, since each part of one would cost a sync. Pages that are never used cost nothing. */
+/**
+ * Room for the largest group, since each part of one would cost a sync. Pages that are never used
+ * cost nothing.
+ */
 const MEMORY_BYTES = 4 * 2 ** 20 + 2 ** 16;
 
-/** WebAssembly memory starts at a page boundary, unlike a Buffer. It is used only for that; no code is compiled. */
+/**
+ * WebAssembly memory starts at a page boundary, unlike a Buffer. It is used only for that; no code
+ * is compiled.
+ */
 declare const WebAssembly: {
   readonly Memory: new (size: {
     readonly initial: number;
@@ -27,14 +34,14 @@ const WEB_ASSEMBLY_PAGE_BYTES = 65_536;
 /** Memory that was returned for reuse. */
 const idleMemory: Buffer[] = [];
 /**
- * If the address space is limited (`ulimit -v`), V8 runs garbage collections for seconds before the allocation fails,
- * so it is tried only once.
+ * If the address space is limited (`ulimit -v`), V8 runs garbage collections for seconds before the
+ * allocation fails, so it is tried only once.
  */
 let memoryRefused = false;
 
 /**
- * Usually one log replaces another, so there is hardly ever more than one of these. Returns null if the memory is not
- * available.
+ * Usually one log replaces another, so there is hardly ever more than one of these. Returns null if
+ * the memory is not available.
  */
 function takeMemory(): Buffer | null {
   const idle = idleMemory.pop();
@@ -79,14 +86,17 @@ export interface LogFile {
 }
 
 /**
- * Returns null if appending in this way is not possible on this system or at present. It uses features of Linux;
- * elsewhere, a sync may need another call (F_FULLFSYNC on macOS). If no file descriptor is available, the log is
- * written in the normal way.
+ * Returns null if appending in this way is not possible on this system or at present. It uses
+ * features of Linux; elsewhere, a sync may need another call (F_FULLFSYNC on macOS). If no file
+ * descriptor is available, the log is written in the normal way.
  */
 export async function openAppender(log: LogFile): Promise<LogAppender | null> {
   if (process.platform !== "linux") return null;
   try {
-    return (await openDirect(log)) ?? new CachedAppender(await open(log.path, constants.O_WRONLY | constants.O_DSYNC));
+    return (
+      (await openDirect(log)) ??
+      new CachedAppender(await open(log.path, constants.O_WRONLY | constants.O_DSYNC))
+    );
   } catch (error) {
     const { code } = error as NodeJS.ErrnoException;
     if (code === "EMFILE" || code === "ENFILE") return null;
@@ -116,9 +126,10 @@ class CachedAppender implements LogAppender {
 }
 
 /**
- * When a single small write needs a new block, this many bytes of zeros are written after it. The following writes then
- * find their blocks allocated, and the file system need not update its journal before they are durable. Larger groups
- * do not do this, since it would double the amount of data.
+ * When a single small write needs a new block, this many bytes of zeros are written after it. The
+ * following writes then find their blocks allocated, and the file system need not update its
+ * journal before they are durable. Larger groups do not do this, since it would double the amount
+ * of data.
  */
 const AHEAD_BYTES = 256 * 1024;
 const SMALL_GROUP_BYTES = BLOCK_BYTES;
@@ -134,8 +145,8 @@ async function openDirect({ path, handle, end, size }: LogFile): Promise<LogAppe
     await appender.begin(handle);
     return appender;
   } catch {
-    // The file system does not support this. A problem of the disk itself will also show when the next group is
-    // written.
+    // The file system does not support this. A problem of the disk itself will also show when the
+    // next group is written.
     giveMemory(memory);
     await direct?.close();
     return null;
@@ -143,8 +154,8 @@ async function openDirect({ path, handle, end, size }: LogFile): Promise<LogAppe
 }
 
 /**
- * Writes whole blocks from aligned memory. The last block of a group is written again with the next group, as the page
- * cache would do, so its beginning is kept here.
+ * Writes whole blocks from aligned memory. The last block of a group is written again with the next
+ * group, as the page cache would do, so its beginning is kept here.
  */
 class DirectAppender implements LogAppender {
   readonly #handle: FileHandle;
@@ -217,12 +228,27 @@ class DirectAppender implements LogAppender {
 
 const NOTHING_WRITTEN = Object.assign(new Error("nothing was written"), { code: "EIO" });
 
-/** A full disk first writes fewer bytes, then fails. If neither happens, an error prevents an endless loop. */
-function writeAll(fd: number, bytes: Buffer, from: number, to: number, offset: number, done: Done): void {
+/**
+ * A full disk first writes fewer bytes, then fails. If neither happens, an error prevents an
+ * endless loop.
+ */
+function writeAll(
+  fd: number,
+  bytes: Buffer,
+  from: number,
+  to: number,
+  offset: number,
+  done: Done,
+): void {
   writeAt(fd, bytes, from, to - from, offset, (error, written) => {
-    if (error !== null) done(error);
-    else if (written === 0) done(NOTHING_WRITTEN);
-    else if (written < to - from) writeAll(fd, bytes, from + written, to, offset + written, done);
-    else done(null);
+    if (error !== null) {
+      done(error);
+    } else if (written === 0) {
+      done(NOTHING_WRITTEN);
+    } else if (written < to - from) {
+      writeAll(fd, bytes, from + written, to, offset + written, done);
+    } else {
+      done(null);
+    }
   });
 }

@@ -1,6 +1,6 @@
 /**
- * Apache ZooKeeper's AdminServer (JettyAdminServer): the operator's commands as JSON below `admin.commandURL`, and
- * health probes.
+ * Apache ZooKeeper's AdminServer (JettyAdminServer): the operator's commands as JSON below
+ * `admin.commandURL`, and health probes.
  */
 import type { IncomingMessage } from "node:http";
 import { ADMIN_COMMAND_NAMES, answerCommand } from "../../server/admin/admin-commands.ts";
@@ -13,7 +13,8 @@ import type { HttpAnswer, HttpRoute } from "./http-service.ts";
 const LIVE_PAGE = "live.html";
 
 export function adminRoutes(server: OperatedServer, commandUrl: string): HttpRoute[] {
-  const index = (request: IncomingMessage): HttpAnswer => refused(request) ?? { body: indexPage(commandUrl) };
+  const index = (request: IncomingMessage): HttpAnswer =>
+    refused(request) ?? { body: indexPage(commandUrl) };
   return [
     { path: "/livez", urgent: true, handle: () => probe(server, "live") },
     { path: "/readyz", urgent: true, handle: () => probe(server, "ready") },
@@ -38,17 +39,23 @@ export function adminRoutes(server: OperatedServer, commandUrl: string): HttpRou
 /** Like Jetty, only GET and HEAD are allowed. */
 export function refused({ method }: IncomingMessage): HttpAnswer | null {
   if (method === "GET" || method === "HEAD") return null;
-  return method === "TRACE" ? { status: 403, body: "" } : { status: 405, headers: { allow: "GET, HEAD" }, body: "" };
+  return method === "TRACE"
+    ? { status: 403, body: "" }
+    : { status: 405, headers: { allow: "GET, HEAD" }, body: "" };
 }
 
 function livePage(): HttpAnswer {
   const page = builtFile(LIVE_PAGE);
-  if (page === null) return { status: 404, body: "The live page is not built: npm run build makes it.\n" };
+  if (page === null) {
+    return { status: 404, body: "The live page is not built: npm run build makes it.\n" };
+  }
   return { headers: { "content-type": "text/html; charset=utf-8" }, body: page };
 }
 
 function indexPage(commandUrl: string): string {
-  return ADMIN_COMMAND_NAMES.map((name) => `<a href="${commandUrl}/${name}">${name}</a>\n<br/>\n`).join("");
+  return ADMIN_COMMAND_NAMES.map(
+    (name) => `<a href="${commandUrl}/${name}">${name}</a>\n<br/>\n`,
+  ).join("");
 }
 
 function decoded(text: string): string {

@@ -1,7 +1,10 @@
 import { existsSync, readFileSync } from "node:fs";
 
 /** `build/web`, as seen from the compiled module or, in tests, from its source. */
-const PAGES = new URL(import.meta.url.endsWith(".ts") ? "../../../build/web/" : "../../../web/", import.meta.url);
+const PAGES = new URL(
+  import.meta.url.endsWith(".ts") ? "../../../build/web/" : "../../../web/",
+  import.meta.url,
+);
 
 /** The content of a page that the build has created; null if it does not exist. */
 export function builtFile(name: string): string | null {

@@ -1,18 +1,25 @@
 /**
- * A connection as Node's HTTP parser sees it. The parser works through all that it is given, such as thousands of
- * pipelined requests, before anything else can run. So it gets the head of one request, and more only after `pass`.
+ * A connection as Node's HTTP parser sees it. The parser works through all that it is given, such
+ * as thousands of pipelined requests, before anything else can run. So it gets the head of one
+ * request, and more only after `pass`.
  */
 import type { Socket } from "node:net";
 import { Duplex } from "node:stream";
 
 /** Node's parser refuses a head of half this size, with status 431. */
 const MAX_HEAD_BYTES = 32_768;
-/** Closing a socket with unread input resets it, so its client gets this many ms to read the answer first. */
+/**
+ * Closing a socket with unread input resets it, so its client gets this many ms to read the answer
+ * first.
+ */
 const LINGER_MS = 1000;
 /** So many bytes are some hundred WebSocket frames at most. */
 const PACED_BYTES = 4096;
 
-/** Calls `arrived` with the head of the first request as latin1, and leaves the socket paused before what follows. */
+/**
+ * Calls `arrived` with the head of the first request as latin1, and leaves the socket paused before
+ * what follows.
+ */
 export function readHead(socket: Socket, arrived: (head: string) => void): void {
   let text = "";
   const ended = (): void => void socket.destroy();
@@ -44,10 +51,15 @@ export class HttpConnection extends Duplex {
     this.on("error", () => this.destroy()).on("drain", () => this.#wake());
   }
 
-  /** Passes on what follows the head. With `pace`, it does so in small pieces, each when `pace` runs it. */
+  /**
+   * Passes on what follows the head. With `pace`, it does so in small pieces, each when `pace` runs
+   * it.
+   */
   async pass(pace?: (work: () => void) => Promise<void>): Promise<void> {
     try {
-      for await (const chunk of this.socket.iterator({ destroyOnReturn: false }) as AsyncIterable<Buffer>) {
+      for await (const chunk of this.socket.iterator({
+        destroyOnReturn: false,
+      }) as AsyncIterable<Buffer>) {
         const step = pace === undefined ? chunk.length : PACED_BYTES;
         for (let at = 0; at < chunk.length; at += step) {
           await this.#room();
@@ -62,12 +74,18 @@ export class HttpConnection extends Duplex {
     }
   }
 
-  /** Waits until earlier input is consumed, and until the client has read the output that it caused. */
+  /**
+   * Waits until earlier input is consumed, and until the client has read the output that it caused.
+   */
   async #room(): Promise<void> {
-    while (!this.destroyed && (this.writableNeedDrain || this.readableLength >= this.readableHighWaterMark))
+    while (
+      !this.destroyed &&
+      (this.writableNeedDrain || this.readableLength >= this.readableHighWaterMark)
+    ) {
       await new Promise<void>((resolve) => {
         this.#wake = resolve;
       });
+    }
   }
 
   override _read(): void {

@@ -123,7 +123,9 @@ test("a client whose WebSocket was refused is disconnected", async () => {
   socket.on("data", (chunk) => {
     answer += chunk;
   });
-  socket.write("GET /client HTTP/1.1\r\nhost: x\r\nconnection: upgrade\r\nupgrade: websocket\r\n\r\n");
+  socket.write(
+    "GET /client HTTP/1.1\r\nhost: x\r\nconnection: upgrade\r\nupgrade: websocket\r\n\r\n",
+  );
   await new Promise((resolve) => socket.once("end", resolve));
   expect(answer).toMatch(/^HTTP\/1.1 403 /);
   // Bytes for a connection that is gone are answered by a reset.
@@ -173,7 +175,9 @@ test("an endless answer does not block the event loop, whether it is read or not
 test("after each slice of an answer, the event loop is left to others for nine times as long", async () => {
   const { url } = await opened();
   const answers = await Promise.all([1, 2].map(async () => (await fetch(url("/costly"))).text()));
-  const startsMs = answers.flatMap((text) => text.trim().split("\n").map(Number)).sort((a, b) => a - b);
+  const startsMs = answers
+    .flatMap((text) => text.trim().split("\n").map(Number))
+    .sort((a, b) => a - b);
   expect(startsMs).toHaveLength(6);
   const gapsMs = startsMs.slice(1).map((ms, at) => ms - startsMs[at]!);
   expect(Math.min(...gapsMs)).toBeGreaterThanOrEqual(10 * PIECE_MS);
@@ -195,7 +199,9 @@ test("of pipelined requests only the first is executed", async () => {
 test("new connections do not displace the upload of a trusted caller", async () => {
   const { port, url } = await opened();
   const socket = await connected(port);
-  socket.write("POST /upload HTTP/1.1\r\nhost: x\r\nexpect: 100-continue\r\ncontent-length: 3000000\r\n\r\n");
+  socket.write(
+    "POST /upload HTTP/1.1\r\nhost: x\r\nexpect: 100-continue\r\ncontent-length: 3000000\r\n\r\n",
+  );
   await once(socket, "readable");
   // Requests take turns, so the upload has begun when this one is answered.
   await fetch(url("/nothing"));
@@ -208,46 +214,60 @@ test("new connections do not displace the upload of a trusted caller", async () 
 function asked(port: number, options: object): Promise<string> {
   return new Promise((resolve) => {
     const failed = (error: NodeJS.ErrnoException): void => resolve(error.code ?? error.message);
-    const ask = request({ host: "127.0.0.1", port, path: "/hello", agent: false, ...options }, (answer) => {
-      let body = "";
-      answer.on("data", (chunk) => {
-        body += chunk;
-      });
-      answer.on("end", () => resolve(body)).on("error", failed);
-    });
+    const ask = request(
+      { host: "127.0.0.1", port, path: "/hello", agent: false, ...options },
+      (answer) => {
+        let body = "";
+        answer.on("data", (chunk) => {
+          body += chunk;
+        });
+        answer.on("end", () => resolve(body)).on("error", failed);
+      },
+    );
     ask.on("error", failed).end();
   });
 }
 
-test.skipIf(!openssl)("a port accepts HTTP and HTTPS, or only HTTPS, and can require client certificates", async () => {
-  const directory = mkdtempSync(join(tmpdir(), "zoetrope-service-"));
-  onTestFinished(() => rmSync(directory, { recursive: true, force: true }));
-  const authority = new Authority(directory);
-  const keyStoreLocation = authority.issue("server", "/CN=server", { hosts: "IP:127.0.0.1" });
-  const caller = readFileSync(authority.issue("caller", "/CN=caller"));
-  const stores = { ...DEFAULTS.quorumTls, keyStoreLocation, trustStoreLocation: authority.certificate };
-  const context = new LiveContext(stores, "ssl.quorum.", () => {});
-  onTestFinished(() => context.close());
-  const ca = readFileSync(authority.certificate);
+test.skipIf(!openssl)(
+  "a port accepts HTTP and HTTPS, or only HTTPS, and can require client certificates",
+  async () => {
+    const directory = mkdtempSync(join(tmpdir(), "zoetrope-service-"));
+    onTestFinished(() => rmSync(directory, { recursive: true, force: true }));
+    const authority = new Authority(directory);
+    const keyStoreLocation = authority.issue("server", "/CN=server", { hosts: "IP:127.0.0.1" });
+    const caller = readFileSync(authority.issue("caller", "/CN=caller"));
+    const stores = {
+      ...DEFAULTS.quorumTls,
+      keyStoreLocation,
+      trustStoreLocation: authority.certificate,
+    };
+    const context = new LiveContext(stores, "ssl.quorum.", () => {});
+    onTestFinished(() => context.close());
+    const ca = readFileSync(authority.certificate);
 
-  const both = await opened(10_000, { context, required: false, needsCertificate: false });
-  expect(await (await fetch(both.url("/hello"))).text()).toBe("hello\n");
-  expect(await asked(both.port, { ca })).toBe("hello\n");
-  expect(await asked(both.port, {})).toMatch(/^(SELF_SIGNED|UNABLE_TO)/);
+    const both = await opened(10_000, { context, required: false, needsCertificate: false });
+    expect(await (await fetch(both.url("/hello"))).text()).toBe("hello\n");
+    expect(await asked(both.port, { ca })).toBe("hello\n");
+    expect(await asked(both.port, {})).toMatch(/^(SELF_SIGNED|UNABLE_TO)/);
 
-  const strict = await opened(10_000, { context, required: true, needsCertificate: true });
-  await expect(fetch(strict.url("/hello"))).rejects.toThrow();
-  expect(await asked(strict.port, { ca })).not.toBe("hello\n");
-  expect(await asked(strict.port, { ca, cert: caller, key: caller })).toBe("hello\n");
+    const strict = await opened(10_000, { context, required: true, needsCertificate: true });
+    await expect(fetch(strict.url("/hello"))).rejects.toThrow();
+    expect(await asked(strict.port, { ca })).not.toBe("hello\n");
+    expect(await asked(strict.port, { ca, cert: caller, key: caller })).toBe("hello\n");
 
-  const pinned = new LiveContext(
-    { ...stores, trustStoreLocation: authority.issue("listed", "/CN=listed") },
-    "ssl.quorum.",
-    () => {},
-  );
-  onTestFinished(() => pinned.close());
-  const listed = readFileSync(join(authority.certificate, "../listed.pem"));
-  const { port } = await opened(10_000, { context: pinned, required: true, needsCertificate: true });
-  expect(await asked(port, { ca, cert: listed, key: listed })).toBe("hello\n");
-  expect(await asked(port, { ca, cert: caller, key: caller })).not.toBe("hello\n");
-});
+    const pinned = new LiveContext(
+      { ...stores, trustStoreLocation: authority.issue("listed", "/CN=listed") },
+      "ssl.quorum.",
+      () => {},
+    );
+    onTestFinished(() => pinned.close());
+    const listed = readFileSync(join(authority.certificate, "../listed.pem"));
+    const { port } = await opened(10_000, {
+      context: pinned,
+      required: true,
+      needsCertificate: true,
+    });
+    expect(await asked(port, { ca, cert: listed, key: listed })).toBe("hello\n");
+    expect(await asked(port, { ca, cert: caller, key: caller })).not.toBe("hello\n");
+  },
+);

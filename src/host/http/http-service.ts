@@ -1,8 +1,9 @@
 /**
- * The HTTP server for probes, scrapes and people. It shares the event loop with the requests of ZooKeeper's clients,
- * which have priority: answers are created and sent in slices of a few milliseconds, together they take at most a tenth
- * of the loop's time, and clients that send or read too slowly are disconnected. Node's HTTP module is loaded at the
- * first connection, so that it does not delay the start. A connection carries one request.
+ * The HTTP server for probes, scrapes and people. It shares the event loop with the requests of
+ * ZooKeeper's clients, which have priority: answers are created and sent in slices of a few
+ * milliseconds, together they take at most a tenth of the loop's time, and clients that send or
+ * read too slowly are disconnected. Node's HTTP module is loaded at the first connection, so that
+ * it does not delay the start. A connection carries one request.
  */
 
 import type { Server as HttpServer, IncomingMessage, ServerResponse } from "node:http";
@@ -26,7 +27,10 @@ export interface HttpAnswer {
 export interface Caller {
   /** The TCP or TLS connection; `request.socket` is only a stream. */
   readonly socket: Socket;
-  /** The caller is authorized: the body of its request is read, and new connections do not displace this one. */
+  /**
+   * The caller is authorized: the body of its request is read, and new connections do not displace
+   * this one.
+   */
   trust(): void;
 }
 
@@ -35,10 +39,19 @@ export interface HttpRoute {
   readonly path: string;
   /** Requests with another method are left to the routes after this one. */
   readonly method?: string;
-  /** For probes: the answer does not wait for other answers, so it must be a string that costs almost nothing. */
+  /**
+   * For probes: the answer does not wait for other answers, so it must be a string that costs
+   * almost nothing.
+   */
   readonly urgent?: true;
-  readonly handle: (request: IncomingMessage, url: URL, caller: Caller) => HttpAnswer | Promise<HttpAnswer>;
-  /** The answer to a trusted caller may take long, and is sent even if the server ends meanwhile. */
+  readonly handle: (
+    request: IncomingMessage,
+    url: URL,
+    caller: Caller,
+  ) => HttpAnswer | Promise<HttpAnswer>;
+  /**
+   * The answer to a trusted caller may take long, and is sent even if the server ends meanwhile.
+   */
   readonly outlivesServer?: true;
 }
 
@@ -50,7 +63,10 @@ export interface HttpsOptions {
   readonly needsCertificate: boolean;
 }
 
-/** Takes over a connection that asks for a WebSocket. `carrier`: the TCP or TLS connection below `stream`. */
+/**
+ * Takes over a connection that asks for a WebSocket. `carrier`: the TCP or TLS connection below
+ * `stream`.
+ */
 export type Upgrade = (request: IncomingMessage, stream: Duplex, carrier: Socket) => Promise<void>;
 
 export interface HttpServiceOptions {
@@ -71,16 +87,25 @@ export interface HttpServiceOptions {
   readonly failed: (error: unknown) => void;
 }
 
-/** At this limit, a new connection closes the oldest one, so that idle connections cannot block probes. */
+/**
+ * At this limit, a new connection closes the oldest one, so that idle connections cannot block
+ * probes.
+ */
 const MAX_CONNECTIONS = 64;
-/** A head is parsed without waiting for a turn, and thousands of short lines would take milliseconds. */
+/**
+ * A head is parsed without waiting for a turn, and thousands of short lines would take
+ * milliseconds.
+ */
 const MAX_HEAD_LINES = 128;
 const REQUEST_MS = 10_000;
 const SLICE_MS = 4;
 const SLICE_CHARACTERS = 65_536;
 /** After a slice, the event loop is left to others for this multiple of its duration. */
 const REST_FACTOR = 9;
-/** On a busy machine a slice can take long without doing much; the pause after it is limited to this many ms. */
+/**
+ * On a busy machine a slice can take long without doing much; the pause after it is limited to this
+ * many ms.
+ */
 const LONGEST_REST_MS = 250;
 
 const HEADERS = {
@@ -94,7 +119,10 @@ export class HttpService {
   readonly #options: HttpServiceOptions;
   readonly #listener: TcpServer;
   /** Connections that are not trusted, by `keyOf`, in the order of their arrival. */
-  readonly #connections = new Map<string, { readonly tcp: Socket; readonly deadline: NodeJS.Timeout }>();
+  readonly #connections = new Map<
+    string,
+    { readonly tcp: Socket; readonly deadline: NodeJS.Timeout }
+  >();
   /** Trusted connections, except those whose answers are sent after this service was closed. */
   readonly #trusted = new Set<Socket>();
   /** Work that waits for its turn, in order. */
@@ -108,7 +136,9 @@ export class HttpService {
 
   constructor(options: HttpServiceOptions) {
     this.#options = options;
-    this.#listener = createServer({ noDelay: true, allowHalfOpen: true }, (socket) => this.#accept(socket));
+    this.#listener = createServer({ noDelay: true, allowHalfOpen: true }, (socket) =>
+      this.#accept(socket),
+    );
   }
 
   /** Returns the port it listens on. @throws the error of listening, such as EADDRINUSE */
@@ -118,7 +148,8 @@ export class HttpService {
       this.#listener.once("error", reject);
       this.#listener.listen({ port, ...(host === null ? {} : { host }) }, resolve);
     });
-    // Accepting a connection can fail if there are no file descriptors left; only that connection is lost.
+    // Accepting a connection can fail if there are no file descriptors left; only that connection
+    // is lost.
     this.#listener.removeAllListeners("error").on("error", this.#options.failed);
     const address = this.#listener.address();
     return typeof address === "object" && address !== null ? address.port : port;
@@ -139,7 +170,8 @@ export class HttpService {
     }
     const deadline = setTimeout(() => socket.destroy(), this.#options.requestMs ?? REQUEST_MS);
     const key = keyOf(socket);
-    // A paused socket does not notice that it was reset, and its client may have used the same port again.
+    // A paused socket does not notice that it was reset, and its client may have used the same port
+    // again.
     connections.get(key)?.tcp.destroy();
     connections.set(key, { tcp: socket, deadline });
     socket.once("close", () => {
@@ -157,9 +189,13 @@ export class HttpService {
       setImmediate(() => {
         if (socket.destroyed) return;
         socket.unshift(first);
-        if (first[0] === TLS_HANDSHAKE) this.#speakHttps(socket, https);
-        else if (https.required) socket.destroy();
-        else this.#speakHttp(socket);
+        if (first[0] === TLS_HANDSHAKE) {
+          this.#speakHttps(socket, https);
+        } else if (https.required) {
+          socket.destroy();
+        } else {
+          this.#speakHttp(socket);
+        }
       });
     });
   }
@@ -170,8 +206,11 @@ export class HttpService {
       const accepted = this.#connections.get(keyOf(socket));
       if (accepted === undefined) return void socket.destroy();
       const connection = new HttpConnection(accepted.tcp, socket);
-      if (head.split("\n", MAX_HEAD_LINES + 1).length > MAX_HEAD_LINES)
-        return void connection.end("HTTP/1.1 431 Request Header Fields Too Large\r\nconnection: close\r\n\r\n");
+      if (head.split("\n", MAX_HEAD_LINES + 1).length > MAX_HEAD_LINES) {
+        return void connection.end(
+          "HTTP/1.1 431 Request Header Fields Too Large\r\nconnection: close\r\n\r\n",
+        );
+      }
       connection.once("close", () => this.#resume(connection));
       this.#parserFor(head).emit("connection", connection);
       connection.push(head, "latin1");
@@ -181,12 +220,18 @@ export class HttpService {
   #speakHttps(socket: Socket, { context, needsCertificate }: HttpsOptions): void {
     if (this.#tls === null) {
       const auth = { requestCert: needsCertificate, rejectUnauthorized: false };
-      const tls = process.getBuiltinModule("node:tls").createServer({ ...context.options, ...auth });
+      const tls = process
+        .getBuiltinModule("node:tls")
+        .createServer({ ...context.options, ...auth });
       tls.on("secureConnection", (secure) => {
         secure.on("error", () => secure.destroy());
-        secure.authorized = needsCertificate && refusalOf(secure, context.options, "client") === null;
-        if (needsCertificate && !secure.authorized) secure.destroy();
-        else this.#speakHttp(secure);
+        secure.authorized =
+          needsCertificate && refusalOf(secure, context.options, "client") === null;
+        if (needsCertificate && !secure.authorized) {
+          secure.destroy();
+        } else {
+          this.#speakHttp(secure);
+        }
       });
       tls.on("tlsClientError", (_, secure) => secure.destroy());
       context.supply(tls);
@@ -195,11 +240,16 @@ export class HttpService {
     this.#tls.emit("connection", socket);
   }
 
-  /** Other upgrades than to a WebSocket are ignored: Java's HTTP client offers HTTP/2 with each request. */
+  /**
+   * Other upgrades than to a WebSocket are ignored: Java's HTTP client offers HTTP/2 with each
+   * request.
+   */
   #parserFor(head: string): HttpServer {
     const { upgrade, failed } = this.#options;
     const create = (): HttpServer =>
-      process.getBuiltinModule("node:http").createServer((request, response) => void this.#serve(request, response));
+      process
+        .getBuiltinModule("node:http")
+        .createServer((request, response) => void this.#serve(request, response));
     this.#http ??= create();
     if (upgrade === undefined || !/^upgrade:[ \t]*websocket/im.test(head)) return this.#http;
     this.#webSockets ??= create().on("upgrade", (request, stream) => {
@@ -227,7 +277,10 @@ export class HttpService {
     });
   }
 
-  /** Ends the time limit for the request. @returns its connection; null if that is closed or has had its request */
+  /**
+   * Ends the time limit for the request.
+   * @returns its connection; null if that is closed or has had its request
+   */
   #arrived(request: IncomingMessage): HttpConnection | null {
     const connection = request.socket as Duplex as HttpConnection;
     const accepted = this.#connections.get(keyOf(connection.tcp));
@@ -245,22 +298,33 @@ export class HttpService {
       let startMs = performance.now();
       const refusal = foreignPage(request.headers, this.#options.site);
       const { origin } = request.headers;
-      if (refusal === null && origin !== undefined)
+      if (refusal === null && origin !== undefined) {
         response.setHeader("access-control-allow-origin", origin).setHeader("vary", "origin");
+      }
       const caller = { socket: connection.socket, trust: () => this.#trust(connection, route) };
-      let answer = refusal === null ? route.handle(request, url, caller) : { status: 403, body: `${refusal}.\n` };
+      let answer =
+        refusal === null
+          ? route.handle(request, url, caller)
+          : { status: 403, body: `${refusal}.\n` };
       if (answer instanceof Promise) {
         this.#rest(startMs);
         answer = await answer;
         startMs = performance.now();
       }
       response.statusCode = answer.status ?? 200;
-      for (const [name, value] of Object.entries({ ...HEADERS, ...answer.headers })) response.setHeader(name, value);
+      for (const [name, value] of Object.entries({ ...HEADERS, ...answer.headers })) {
+        response.setHeader(name, value);
+      }
       // If the file or the connection ends early, the other is closed too.
-      if (answer.body instanceof Readable) pipeline(answer.body, response, () => {});
+      if (answer.body instanceof Readable) {
+        pipeline(answer.body, response, () => {});
+      }
       // Probes do not wait, so pauses after them could add up without limit.
-      else if (route.urgent === true) response.end(answer.body);
-      else await this.#send(connection, response, answer.body, startMs);
+      else if (route.urgent === true) {
+        response.end(answer.body);
+      } else {
+        await this.#send(connection, response, answer.body, startMs);
+      }
     } catch (error) {
       this.#options.failed(error);
       if (!response.headersSent) response.writeHead(500, { connection: "close" });
@@ -271,8 +335,11 @@ export class HttpService {
   #trust(connection: HttpConnection, route: HttpRoute): void {
     const { tcp } = connection;
     this.#connections.delete(keyOf(tcp));
-    if (route.outlivesServer === true) tcp.setTimeout(0);
-    else this.#trusted.add(tcp);
+    if (route.outlivesServer === true) {
+      tcp.setTimeout(0);
+    } else {
+      this.#trusted.add(tcp);
+    }
     void connection.pass();
   }
 
@@ -339,10 +406,16 @@ function keyOf({ remoteAddress, remotePort, localAddress }: Socket): string {
 const NOT_FOUND: HttpRoute = { path: "", handle: () => ({ status: 404, body: "Not found\n" }) };
 
 function urlOf({ url = "/" }: IncomingMessage): URL {
-  return URL.canParse(url, "http://localhost") ? new URL(url, "http://localhost") : new URL("http://localhost/");
+  return URL.canParse(url, "http://localhost")
+    ? new URL(url, "http://localhost")
+    : new URL("http://localhost/");
 }
 
-function fits({ path, method }: HttpRoute, request: IncomingMessage, { pathname: asked }: URL): boolean {
+function fits(
+  { path, method }: HttpRoute,
+  request: IncomingMessage,
+  { pathname: asked }: URL,
+): boolean {
   if (method !== undefined && method !== request.method) return false;
   return path.endsWith("*") ? asked.startsWith(path.slice(0, -1)) : asked === path;
 }

@@ -29,7 +29,10 @@ export interface HttpServiceActs {
   readonly transferLeadership: (successor: ServerId) => void;
   /** Restarts the server with this tree. @returns the first zxid of its history */
   readonly replaceTree: (database: Database, epoch: string | null) => Promise<Zxid>;
-  /** Adds a client whose bytes arrive through the AdminServer; `carrier` is the connection that transports them. */
+  /**
+   * Adds a client whose bytes arrive through the AdminServer; `carrier` is the connection that
+   * transports them.
+   */
   readonly join: (stream: Duplex, carrier: Socket) => void;
   /** Writes a line to the audit log, if it is enabled. */
   readonly audit: (event: AuditEvent) => void;
@@ -48,8 +51,8 @@ interface ServiceSettings {
 }
 
 /**
- * If a port is not available, the server logs a warning and serves clients without it. (In Apache, a standalone server
- * exits; a member of an ensemble continues.)
+ * If a port is not available, the server logs a warning and serves clients without it. (In Apache,
+ * a standalone server exits; a member of an ensemble continues.)
  * @returns a function that closes the ports
  */
 export function openHttpServices(
@@ -93,9 +96,14 @@ function servicesOf(
   const snapshot = config.adminSnapshotEnabled
     ? [snapshotRoute({ path, server, directory, order: acts.orderSnapshot })]
     : [];
-  const restore = restoreRoutes({ commandUrl: config.adminCommandUrl, server, config, replaceTree: acts.replaceTree });
+  const restore = restoreRoutes({
+    commandUrl: config.adminCommandUrl,
+    server,
+    config,
+    replaceTree: acts.replaceTree,
+  });
   const services: ServiceSettings[] = [];
-  if (config.adminEnabled)
+  if (config.adminEnabled) {
     services.push({
       what: "AdminServer",
       key: "admin.serverPort",
@@ -107,7 +115,11 @@ function servicesOf(
         ...restore.map((route) => restricted("restore", route)),
         restricted(
           "lead",
-          leadershipTransferRoute({ path: `${config.adminCommandUrl}/lead`, server, order: acts.transferLeadership }),
+          leadershipTransferRoute({
+            path: `${config.adminCommandUrl}/lead`,
+            server,
+            order: acts.transferLeadership,
+          }),
         ),
         inspectorRoute(),
         ...adminRoutes(server, config.adminCommandUrl),
@@ -122,7 +134,8 @@ function servicesOf(
         inspect: (webSocket) => sendInspection(server.view, webSocket),
       }),
     });
-  if (config.metricsProviderClass?.endsWith(".PrometheusMetricsProvider") === true)
+  }
+  if (config.metricsProviderClass?.endsWith(".PrometheusMetricsProvider") === true) {
     services.push({
       what: "metrics",
       key: "metricsProvider.httpPort",
@@ -132,6 +145,7 @@ function servicesOf(
       site: siteOf(config, config.metricsHttpHost),
       https: null,
     });
+  }
   return services;
 }
 
@@ -142,7 +156,11 @@ function open(
 ): HttpService {
   const failed = (error: unknown): void => {
     const stack = error instanceof Error ? error.stack : String(error);
-    report({ level: "error", message: "An HTTP request failed.", data: { server: what, error: stack } });
+    report({
+      level: "error",
+      message: "An HTTP request failed.",
+      data: { server: what, error: stack },
+    });
   };
   const service = new HttpService({
     host,
@@ -155,10 +173,17 @@ function open(
     ...(upgrade === undefined ? {} : { upgrade }),
   });
   service.open().then(
-    () => report({ level: "info", message: `${what} listens`, data: { host: host ?? "0.0.0.0", port } }),
+    () =>
+      report({
+        level: "info",
+        message: `${what} listens`,
+        data: { host: host ?? "0.0.0.0", port },
+      }),
     (error: NodeJS.ErrnoException) => {
       const reason = error.code === "EADDRINUSE" ? "the port is in use" : error.message;
-      const message = `The server continues without its ${what} port ${port}: ${reason}. ${key} chooses another.`;
+      const message =
+        `The server continues without its ${what} port ${port}: ${reason}. ` +
+        `${key} chooses another.`;
       report({ level: "warn", message });
     },
   );

@@ -1,6 +1,6 @@
 /**
- * Shows the running charts in Stately's inspector: a stream of xstate's inspection messages, and a page that passes them
- * to the inspector. Only that page loads anything from another site.
+ * Shows the running charts in Stately's inspector: a stream of xstate's inspection messages, and a
+ * page that passes them to the inspector. Only that page loads anything from another site.
  */
 import type { WebSocket } from "ws";
 import { Inspection } from "../../common/charts/inspection.ts";
@@ -20,8 +20,11 @@ export function sendInspection(view: ServerView, webSocket: WebSocket): void {
     server: view.config.serverId,
     wallMs: () => view.wallMs(),
     send: (message) => {
-      if (webSocket.bufferedAmount > MOST_UNSENT_BYTES) webSocket.terminate();
-      else webSocket.send(JSON.stringify(message, withoutBigInt));
+      if (webSocket.bufferedAmount > MOST_UNSENT_BYTES) {
+        webSocket.terminate();
+      } else {
+        webSocket.send(JSON.stringify(message, withoutBigInt));
+      }
     },
   });
   const { running, end } = view.watchCharts((...step) => inspection.step(...step));
@@ -38,7 +41,10 @@ export function inspectorRoute(): HttpRoute {
   return {
     path: "/inspector",
     handle: (request) =>
-      refused(request) ?? { headers: { "content-type": "text/html; charset=utf-8" }, body: INSPECTOR_PAGE },
+      refused(request) ?? {
+        headers: { "content-type": "text/html; charset=utf-8" },
+        body: INSPECTOR_PAGE,
+      },
   };
 }
 
@@ -47,7 +53,10 @@ function withoutBigInt(_key: string, value: unknown): unknown {
   return typeof value === "bigint" ? String(value) : value;
 }
 
-/** The inspector asks its parent for messages when it is loaded. `?with=host:port,…` adds other servers. */
+/**
+ * The inspector asks its parent for messages when it is loaded. `?with=host:port,…` adds other
+ * servers.
+ */
 const INSPECTOR_PAGE = `<!doctype html>
 <html lang="en">
 <head>

@@ -37,15 +37,27 @@ async function ask({ view, method = "POST", query = "?server=2" }: Asked) {
     {} as Caller,
   );
   const { error } =
-    answer.body === "" ? { error: "" } : (JSON.parse(answer.body as string) as { error: string | null });
+    answer.body === ""
+      ? { error: "" }
+      : (JSON.parse(answer.body as string) as { error: string | null });
   return { status: answer.status ?? 200, error, ordered };
 }
 
 test.each<[string, Asked, number, string]>([
   ["a page or a crawler that follows links", { method: "GET" }, 405, ""],
-  ["a request without a server", { query: "" }, 400, "The number of a server is missing: ?server=N"],
+  [
+    "a request without a server",
+    { query: "" },
+    400,
+    "The number of a server is missing: ?server=N",
+  ],
   ["the leader's own number", { query: "?server=1" }, 409, "Server 1 already leads"],
-  ["a standalone server", { view: { mode: () => "standalone" } }, 409, "This server belongs to no ensemble"],
+  [
+    "a standalone server",
+    { view: { mode: () => "standalone" } },
+    409,
+    "This server belongs to no ensemble",
+  ],
   [
     "a follower",
     { view: { mode: () => "follower", leaderId: () => id(3) } },
@@ -63,7 +75,9 @@ test.each<[string, Asked, number, string]>([
 });
 
 test("the answer names the new leader", async () => {
-  const refused = await ask({ view: { leadershipTransfer: () => transfer({ refusal: "server 2 is unreachable" }) } });
+  const refused = await ask({
+    view: { leadershipTransfer: () => transfer({ refusal: "server 2 is unreachable" }) },
+  });
   expect(refused).toEqual({
     status: 409,
     error: "The leader has not changed: server 2 is unreachable",
@@ -75,7 +89,9 @@ test("the answer names the new leader", async () => {
     return {
       leadershipTransfer: () => views.shift() ?? transfer({ elected: elected as ServerId | null }),
       watchCharts: (stepped) => {
-        setImmediate(() => stepped("transfer", "", { context: {}, done: false }, { type: "LEADER_FOUND" }));
+        setImmediate(() =>
+          stepped("transfer", "", { context: {}, done: false }, { type: "LEADER_FOUND" }),
+        );
         return { running: [], end: () => {} };
       },
     };
@@ -86,5 +102,9 @@ test("the answer names the new leader", async () => {
   });
   expect(await ask({ view: leaders(2) })).toEqual({ status: 200, error: null, ordered: [2] });
   const other = await ask({ view: leaders(3) });
-  expect(other).toEqual({ status: 500, error: "Server 3 was elected instead of server 2", ordered: [2] });
+  expect(other).toEqual({
+    status: 500,
+    error: "Server 3 was elected instead of server 2",
+    ordered: [2],
+  });
 });

@@ -1,4 +1,7 @@
-/** `POST /commands/lead?server=N`: makes another server of the ensemble the leader. Only the present leader can do so. */
+/**
+ * `POST /commands/lead?server=N`: makes another server of the ensemble the leader. Only the present
+ * leader can do so.
+ */
 
 import type { IncomingMessage } from "node:http";
 import { parseServerId, type ServerId } from "../../../spec/vocabulary.ts";
@@ -15,7 +18,11 @@ export interface LeadershipTransferRouteOptions {
 
 const no = (status: number, error: string): HttpAnswer => problem(status, error, "lead");
 
-export function leadershipTransferRoute({ path, server: { view }, order }: LeadershipTransferRouteOptions): HttpRoute {
+export function leadershipTransferRoute({
+  path,
+  server: { view },
+  order,
+}: LeadershipTransferRouteOptions): HttpRoute {
   const handle = async (request: IncomingMessage, url: URL): Promise<HttpAnswer> => {
     if (request.method !== "POST") return { status: 405, headers: { allow: "POST" }, body: "" };
     const successor = parseServerId(url.searchParams.get("server") ?? "");
@@ -27,7 +34,9 @@ export function leadershipTransferRoute({ path, server: { view }, order }: Leade
     if (leader === successor) return no(409, `Server ${successor} already leads`);
     if (mode !== "leader") return elsewhere(leader);
     const present = view.leadershipTransfer();
-    if (present.isUnderWay) return no(409, `The leadership is just being transferred to server ${present.successor}`);
+    if (present.isUnderWay) {
+      return no(409, `The leadership is just being transferred to server ${present.successor}`);
+    }
     order(successor);
     return outcome(view, successor);
   };
@@ -52,8 +61,12 @@ async function outcome(view: ServerView, successor: ServerId): Promise<HttpAnswe
   while (view.leadershipTransfer().isUnderWay) await nextStep(view);
   const { refusal, elected: leader } = view.leadershipTransfer();
   if (refusal !== null) return no(409, `The leader has not changed: ${refusal}`);
-  if (leader === null) return no(500, "This server has stepped down and has not found a leader yet");
-  if (leader !== successor) return no(500, `Server ${leader} was elected instead of server ${successor}`);
+  if (leader === null) {
+    return no(500, "This server has stepped down and has not found a leader yet");
+  }
+  if (leader !== successor) {
+    return no(500, `Server ${leader} was elected instead of server ${successor}`);
+  }
   const body = JSON.stringify({ command: "lead", leader, error: null }, null, 2);
   return { headers: { "content-type": "application/json" }, body };
 }

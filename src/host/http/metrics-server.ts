@@ -32,10 +32,13 @@ export function metricsRoutes({ view }: OperatedServer, withProcess: boolean): H
   ];
 }
 
-// Memory, CPU and event loop metrics of this process. The names are those used by existing dashboards: the Java
-// client's `process_*` and `jvm_*` (for V8), and the usual `nodejs_*`.
+// Memory, CPU and event loop metrics of this process. The names are those used by existing
+// dashboards: the Java client's `process_*` and `jvm_*` (for V8), and the usual `nodejs_*`.
 
-/** Interval of the timer whose delay is measured, in ms. A shorter one would wake an idle server more often than its beats. */
+/**
+ * Interval of the timer whose delay is measured, in ms. A shorter one would wake an idle server
+ * more often than its beats.
+ */
 const RESOLUTION_MS = 100;
 const NANOS = 1e9;
 
@@ -61,7 +64,13 @@ function processMetrics(): () => Metric[] {
       ...getHeapSpaceStatistics().map((it) =>
         gauge("jvm_memory_pool_bytes_used", it.space_used_size, { pool: it.space_name }),
       ),
-      { type: "summary", name: "jvm_gc_collection_seconds", labels: { gc: "V8" }, series: collections, quantiles: [] },
+      {
+        type: "summary",
+        name: "jvm_gc_collection_seconds",
+        labels: { gc: "V8" },
+        series: collections,
+        quantiles: [],
+      },
       gauge("jvm_threads_current", countIn("/proc/self/task")),
       { type: "counter", name: "process_cpu_seconds_total", value: (user + system) / 1e6 },
       gauge("process_resident_memory_bytes", rss),
@@ -70,7 +79,10 @@ function processMetrics(): () => Metric[] {
       gauge("nodejs_eventloop_lag_p50_seconds", late(delay.percentile(50))),
       gauge("nodejs_eventloop_lag_p99_seconds", late(delay.percentile(99))),
       gauge("nodejs_eventloop_lag_max_seconds", late(delay.max)),
-      gauge("nodejs_eventloop_utilization", performance.eventLoopUtilization(utilization, lastUtilization).utilization),
+      gauge(
+        "nodejs_eventloop_utilization",
+        performance.eventLoopUtilization(utilization, lastUtilization).utilization,
+      ),
     ];
     delay.reset();
     lastUtilization = utilization;

@@ -1,4 +1,7 @@
-/** `/commands/restore` of ZooKeeper 3.9 (RestoreCommand): the body is a snapshot, which replaces the server's tree. */
+/**
+ * `/commands/restore` of ZooKeeper 3.9 (RestoreCommand): the body is a snapshot, which replaces the
+ * server's tree.
+ */
 import type { IncomingMessage } from "node:http";
 import type { Zxid } from "../../../spec/vocabulary.ts";
 import { OperatingError } from "../../common/errors.ts";
@@ -16,7 +19,11 @@ export interface RestoreRouteOptions {
   readonly commandUrl: string;
   readonly server: OperatedServer;
   readonly config: ServerConfig;
-  /** `epoch`: as the operator gave it. @returns the first zxid of the server's new history. @throws EpochError */
+  /**
+   * `epoch`: as the operator gave it.
+   * @returns the first zxid of the server's new history.
+   * @throws EpochError
+   */
   readonly replaceTree: (database: Database, epoch: string | null) => Promise<Zxid>;
 }
 
@@ -26,19 +33,30 @@ const NAMES = ["restore", "rest"];
 let lastMs = Number.NEGATIVE_INFINITY;
 let replacing = false;
 
-export function restoreRoutes({ commandUrl, server: { view }, config, replaceTree }: RestoreRouteOptions): HttpRoute[] {
+export function restoreRoutes({
+  commandUrl,
+  server: { view },
+  config,
+  replaceTree,
+}: RestoreRouteOptions): HttpRoute[] {
   const no = (status: number, error: string): HttpAnswer => problem(status, error, "restore");
   const handle = async (request: IncomingMessage, url: URL): Promise<HttpAnswer> => {
     if (request.method !== "POST") return { status: 405, headers: { allow: "POST" }, body: "" };
     if (!config.adminRestoreEnabled) return no(503, "admin.restore.enabled=false");
-    if (!config.standalone)
+    if (!config.standalone) {
       return no(
         409,
-        "This server belongs to an ensemble and would receive the others' tree again: use zoetrope restore",
+        "This server belongs to an ensemble and would receive the others' tree again: " +
+          "use zoetrope restore",
       );
-    if (view.mode() === null) return no(500, "This ZooKeeper instance is not currently serving requests");
+    }
+    if (view.mode() === null) {
+      return no(500, "This ZooKeeper instance is not currently serving requests");
+    }
     const nowMs = view.monotonicMs();
-    if (nowMs - lastMs < config.restoreIntervalMs) return no(429, "Rate limited: see admin.rateLimiterIntervalInMS");
+    if (nowMs - lastMs < config.restoreIntervalMs) {
+      return no(429, "Rate limited: see admin.rateLimiterIntervalInMS");
+    }
     lastMs = nowMs;
     try {
       const database = await treeIn(request, config);
@@ -63,9 +81,15 @@ export function restoreRoutes({ commandUrl, server: { view }, config, replaceTre
 
 /** Reads chunks as they arrive, while the server continues to serve. */
 async function treeIn(request: IncomingMessage, config: ServerConfig): Promise<Database> {
-  const database = new Database({ digest: config.digestEnabled, extendedTypes: config.extendedTypesEnabled });
+  const database = new Database({
+    digest: config.digestEnabled,
+    extendedTypes: config.extendedTypesEnabled,
+  });
   const parser = new SnapshotParser(database);
   for await (const chunk of withoutGzip(request)) parser.push(chunk);
-  database.lastProcessedZxid = Math.max(parser.end()?.zxid ?? 0, newestChange(database.tree)) as Zxid;
+  database.lastProcessedZxid = Math.max(
+    parser.end()?.zxid ?? 0,
+    newestChange(database.tree),
+  ) as Zxid;
   return database;
 }

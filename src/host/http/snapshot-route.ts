@@ -19,14 +19,23 @@ export interface SnapshotRouteOptions {
   readonly order: () => void;
 }
 
-export function snapshotRoute({ path, server: { view }, directory, order }: SnapshotRouteOptions): HttpRoute {
+export function snapshotRoute({
+  path,
+  server: { view },
+  directory,
+  order,
+}: SnapshotRouteOptions): HttpRoute {
   let underWay = false;
   return {
     path,
     handle: async (request, url) => {
       if (request.method !== "GET") return { status: 405, headers: { allow: "GET" }, body: "" };
-      if (view.mode() === null) return problem(500, "This ZooKeeper instance is not currently serving requests");
-      if (!view.config.syncEnabled) return problem(500, "This observer writes no snapshots (syncEnabled=false)");
+      if (view.mode() === null) {
+        return problem(500, "This ZooKeeper instance is not currently serving requests");
+      }
+      if (!view.config.syncEnabled) {
+        return problem(500, "This observer writes no snapshots (syncEnabled=false)");
+      }
       if (underWay) return problem(429, "Rate limited: a snapshot is being taken");
       underWay = true;
       try {
@@ -36,8 +45,9 @@ export function snapshotRoute({ path, server: { view }, directory, order }: Snap
         const deadlineMs = view.monotonicMs() + PATIENCE_MS;
         while (view.counters.snapshotMs.count === taken) {
           if (view.monotonicMs() > deadlineMs) return problem(500, "No snapshot was taken in time");
-          if (view.counters.snapshotsFailed !== snapshotsFailed)
+          if (view.counters.snapshotsFailed !== snapshotsFailed) {
             return problem(500, "The snapshot failed: see the log");
+          }
           await sleep(POLL_MS);
         }
         const zxid = view.host.lastSnapshot()?.zxid ?? ZERO_ZXID;
@@ -56,11 +66,12 @@ export function snapshotRoute({ path, server: { view }, directory, order }: Snap
 function file(zxid: number, path: string, streaming: boolean): HttpAnswer {
   const { size } = statSync(path);
   const headers = { last_zxid: `0x${zxid.toString(16)}`, snapshot_size: String(size) };
-  if (!streaming)
+  if (!streaming) {
     return {
       headers: { ...headers, "content-type": "application/json" },
       body: '{\n  "command" : "snapshot",\n  "error" : null\n}',
     };
+  }
   const type = {
     "content-type": "application/octet-stream",
     "content-length": String(size),

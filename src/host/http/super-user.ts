@@ -1,6 +1,7 @@
 /**
- * Restricts a command to the super user, and audits it. Apache 3.9 asks for all permissions on `/` instead. But in a new
- * tree everybody has these, and can use them to put an identity of their own into that ACL.
+ * Restricts a command to the super user, and audits it. Apache 3.9 asks for all permissions on `/`
+ * instead. But in a new tree everybody has these, and can use them to put an identity of their own
+ * into that ACL.
  */
 import type { Id } from "../../../spec/vocabulary.ts";
 import type { Reporter } from "../../common/io/environment.ts";
@@ -25,7 +26,11 @@ type Refusal = readonly [status: number, reason: string];
 const SHOWN_LENGTH = 256;
 
 /** @param operation name of the command in answers and in the audit log */
-export function forSuperUser(operation: string, route: HttpRoute, options: SuperUserOptions): HttpRoute {
+export function forSuperUser(
+  operation: string,
+  route: HttpRoute,
+  options: SuperUserOptions,
+): HttpRoute {
   const { view, site, audit, report } = options;
   return {
     ...route,
@@ -34,12 +39,17 @@ export function forSuperUser(operation: string, route: HttpRoute, options: Super
       const ip = plainAddress(caller.socket.remoteAddress ?? "");
       const { ids, refusal: unauthorized } = logIn(headers.authorization, ip, view);
       const user = shorten(usersOf(ids), SHOWN_LENGTH);
-      const unfit = foreignPage(headers, { ...site, aliases: false }) ?? missingTls(caller.socket, view.config);
+      const unfit =
+        foreignPage(headers, { ...site, aliases: false }) ?? missingTls(caller.socket, view.config);
       const refusal: Refusal | null = unfit === null ? unauthorized : [403, unfit];
       let result: AuditEvent["result"] = "failure";
       try {
         if (refusal !== null) {
-          report({ level: "warn", message: `The command ${operation} is refused: ${refusal[1]}`, data: { ip } });
+          report({
+            level: "warn",
+            message: `The command ${operation} is refused: ${refusal[1]}`,
+            data: { ip },
+          });
           return problem(...refusal, operation);
         }
         // The process may end before the command does.
@@ -56,24 +66,43 @@ export function forSuperUser(operation: string, route: HttpRoute, options: Super
 }
 
 /** @param header such as `digest user:password` */
-function logIn(header: string | undefined, ip: string, view: ServerView): { ids: Id[]; refusal: Refusal | null } {
+function logIn(
+  header: string | undefined,
+  ip: string,
+  view: ServerView,
+): { ids: Id[]; refusal: Refusal | null } {
   const ids: Id[] = [{ scheme: "ip", id: ip }];
   if (header === undefined) return { ids, refusal: [401, "Auth info is missing for the command"] };
   const { authentication } = view;
-  // Without the colon, a password would be logged as the user's name. Node decodes headers as latin1.
+  // Without the colon, a password would be logged as the user's name. Node decodes headers as
+  // latin1.
   const [, credentials] = /^digest ([^:]*:.*)$/s.exec(header) ?? [];
   const proved =
-    credentials && authentication.prove("digest", Buffer.from(credentials, "latin1"), { host: ip, port: 0 });
-  if (!Array.isArray(proved))
-    return { ids, refusal: [401, "Not authenticated: expected the header Authorization: digest USER:PASSWORD"] };
+    credentials &&
+    authentication.prove("digest", Buffer.from(credentials, "latin1"), { host: ip, port: 0 });
+  if (!Array.isArray(proved)) {
+    return {
+      ids,
+      refusal: [401, "Not authenticated: expected the header Authorization: digest USER:PASSWORD"],
+    };
+  }
   ids.push(...proved);
   if (!authentication.admits(ids)) {
     const schemes = authentication.enforcedSchemes.join(" or ");
     return {
       ids,
-      refusal: [401, `Not authenticated: clients must log in by ${schemes}, which this port does not offer`],
+      refusal: [
+        401,
+        `Not authenticated: clients must log in by ${schemes}, which this port does not offer`,
+      ],
     };
   }
   if (ids.some(({ scheme }) => scheme === "super")) return { ids, refusal: null };
-  return { ids, refusal: [403, "Not authorized: only for the super user (DigestAuthenticationProvider.superDigest)"] };
+  return {
+    ids,
+    refusal: [
+      403,
+      "Not authorized: only for the super user (DigestAuthenticationProvider.superDigest)",
+    ],
+  };
 }

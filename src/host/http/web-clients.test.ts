@@ -11,9 +11,27 @@ const SAME = { host: "127.0.0.1:8080", origin: "http://127.0.0.1:8080" };
 
 test.each([
   ["a page of this machine", LOCAL, "127.0.0.1", SAME, null],
-  ["another server's page on it", LOCAL, "::1", { host: "localhost:8080", origin: "http://localhost:8081" }, null],
-  ["another machine", LOCAL, "10.0.0.7", { host: "10.0.0.1:8080", origin: "http://10.0.0.1:8080" }, /own machine/],
-  ["a proxy on this machine", LOCAL, "127.0.0.1", { ...SAME, "x-forwarded-for": "10.0.0.7" }, /own machine/],
+  [
+    "another server's page on it",
+    LOCAL,
+    "::1",
+    { host: "localhost:8080", origin: "http://localhost:8081" },
+    null,
+  ],
+  [
+    "another machine",
+    LOCAL,
+    "10.0.0.7",
+    { host: "10.0.0.1:8080", origin: "http://10.0.0.1:8080" },
+    /own machine/,
+  ],
+  [
+    "a proxy on this machine",
+    LOCAL,
+    "127.0.0.1",
+    { ...SAME, "x-forwarded-for": "10.0.0.7" },
+    /own machine/,
+  ],
   [
     "a proxy that adds no header, by default",
     { ...DEFAULTS, clientPort: 2181 },
@@ -21,7 +39,13 @@ test.each([
     SAME,
     /adminClients=none/,
   ],
-  ["a proxy that keeps the Host", LOCAL, "127.0.0.1", { host: "10.0.0.1", origin: "http://10.0.0.1" }, /own machine/],
+  [
+    "a proxy that keeps the Host",
+    LOCAL,
+    "127.0.0.1",
+    { host: "10.0.0.1", origin: "http://10.0.0.1" },
+    /own machine/,
+  ],
   [
     "another program's page on this machine",
     LOCAL,
@@ -38,15 +62,30 @@ test.each([
     { host: "example.org:8080", origin: "http://example.org:8080" },
     /no name of a server/,
   ],
-  ["another machine, let in", OPEN, "10.0.0.7", { host: "10.0.0.1:8080", origin: "http://10.0.0.1:8080" }, null],
-  ["by this machine's name", OPEN, "10.0.0.7", { host: hostname(), origin: `http://${hostname()}` }, null],
+  [
+    "another machine, let in",
+    OPEN,
+    "10.0.0.7",
+    { host: "10.0.0.1:8080", origin: "http://10.0.0.1:8080" },
+    null,
+  ],
+  [
+    "by this machine's name",
+    OPEN,
+    "10.0.0.7",
+    { host: hostname(), origin: `http://${hostname()}` },
+    null,
+  ],
   ["a page where clients need TLS", { ...LOCAL, clientPort: null }, "127.0.0.1", SAME, /need TLS/],
   ["the same from anywhere", { ...OPEN, clientPort: null }, "127.0.0.1", SAME, /need TLS/],
   ["nobody", { ...LOCAL, adminClients: "none" }, "127.0.0.1", SAME, /adminClients=none/],
 ] as const)("%s", (_, config, remoteAddress, headers, expected) => {
   for (const url of ["/client", "/inspection"]) {
     const refusal = refusalOf({ url, headers }, { remoteAddress } as never, config, SITE);
-    if (expected === null) expect(refusal).toBeNull();
-    else expect(refusal).toMatch(expected);
+    if (expected === null) {
+      expect(refusal).toBeNull();
+    } else {
+      expect(refusal).toMatch(expected);
+    }
   }
 });

@@ -1,6 +1,7 @@
 /**
- * WebSockets for pages: ZooKeeper's client protocol for the live page (src/web/live), which is a normal client with the
- * address of the browser, so that the usual ACLs apply; and the inspection of charts.
+ * WebSockets for pages: ZooKeeper's client protocol for the live page (src/web/live), which is a
+ * normal client with the address of the browser, so that the usual ACLs apply; and the inspection
+ * of charts.
  */
 import type { IncomingMessage } from "node:http";
 import type { Socket } from "node:net";
@@ -16,7 +17,9 @@ export const INSPECTION_PATH = "/inspection";
 /** Larger requests are sent in several messages. */
 const MAX_MESSAGE_BYTES = 2 ** 20;
 
-/** A proxy need not add any of these, which is why `zoetrope.adminClients=local` is not the default. */
+/**
+ * A proxy need not add any of these, which is why `zoetrope.adminClients=local` is not the default.
+ */
 const PROXY_HEADER = /^(forwarded|via|x-forwarded-.*|x-real-ip|x-envoy-.*)$/;
 
 export interface WebClientsOptions {
@@ -33,10 +36,17 @@ export function webClients({ config, site, join, inspect }: WebClientsOptions): 
     const refusal = refusalOf(request, carrier, config, site);
     if (refusal !== null) return refuse(socket, refusal);
     const { WebSocketServer, createWebSocketStream } = await import("ws");
-    const sockets = new WebSocketServer({ noServer: true, clientTracking: false, maxPayload: MAX_MESSAGE_BYTES });
+    const sockets = new WebSocketServer({
+      noServer: true,
+      clientTracking: false,
+      maxPayload: MAX_MESSAGE_BYTES,
+    });
     sockets.handleUpgrade(request, socket, Buffer.alloc(0), (webSocket) => {
-      if (request.url === INSPECTION_PATH) inspect(webSocket);
-      else join(createWebSocketStream(webSocket), carrier);
+      if (request.url === INSPECTION_PATH) {
+        inspect(webSocket);
+      } else {
+        join(createWebSocketStream(webSocket), carrier);
+      }
     });
   };
 }
@@ -48,20 +58,27 @@ export function refusalOf(
   config: WebClientsOptions["config"],
   site: Site,
 ): string | null {
-  if (url !== CLIENT_PATH && url !== INSPECTION_PATH)
+  if (url !== CLIENT_PATH && url !== INSPECTION_PATH) {
     return `Only ${CLIENT_PATH} and ${INSPECTION_PATH} are WebSockets`;
+  }
   if (config.adminClients === "none") return "zoetrope.adminClients=none: no clients here";
   if (headers.origin === undefined) return "Only for pages, and the Origin header is missing";
   const refusal = foreignPage(headers, site) ?? missingTls(carrier, config);
   if (refusal !== null || config.adminClients === "all") return refusal;
   const proxied = Object.keys(headers).some((name) => PROXY_HEADER.test(name));
-  if (!proxied && isLoopback(carrier.remoteAddress ?? "") && isLoopback(nameIn(headers.host))) return null;
-  return "Only browsers on the server's own machine may be clients, at localhost (zoetrope.adminClients=local)";
+  if (!proxied && isLoopback(carrier.remoteAddress ?? "") && isLoopback(nameIn(headers.host))) {
+    return null;
+  }
+  return (
+    "Only browsers on the server's own machine may be clients, " +
+    "at localhost (zoetrope.adminClients=local)"
+  );
 }
 
 function refuse(socket: Duplex, reason: string): void {
   const body = `${reason}.\n`;
   socket.end(
-    `HTTP/1.1 403 Forbidden\r\ncontent-type: text/plain\r\ncontent-length: ${Buffer.byteLength(body)}\r\nconnection: close\r\n\r\n${body}`,
+    "HTTP/1.1 403 Forbidden\r\ncontent-type: text/plain\r\n" +
+      `content-length: ${Buffer.byteLength(body)}\r\nconnection: close\r\n\r\n${body}`,
   );
 }

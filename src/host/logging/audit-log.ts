@@ -25,8 +25,14 @@ export function openAuditLog(config: ServerConfig, report: Reporter): AuditLog {
       : `${time} INFO  audit ${auditLine(event)}\n`;
   };
   const out =
-    config.auditFile === null ? new StandardOutput() : new LineFile(config.auditFile, "audit file", report, print);
-  return { add: (event) => out.add(line(event)), flush: () => out.flush(), close: () => out.close() };
+    config.auditFile === null
+      ? new StandardOutput()
+      : new LineFile(config.auditFile, "audit file", report, print);
+  return {
+    add: (event) => out.add(line(event)),
+    flush: () => out.flush(),
+    close: () => out.close(),
+  };
 }
 
 function print(lines: string): void {

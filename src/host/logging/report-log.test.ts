@@ -7,13 +7,25 @@ const AT = Date.UTC(2026, 10, 22, 19, 52, 29, 123);
 function log(level: Report["level"] = "info") {
   const lines: string[] = [];
   const clock = { nowMs: AT };
-  return { lines, clock, report: reportLog({ level, write: (line) => lines.push(line), nowMs: () => clock.nowMs }) };
+  return {
+    lines,
+    clock,
+    report: reportLog({ level, write: (line) => lines.push(line), nowMs: () => clock.nowMs }),
+  };
 }
 
 test("one line per report: time, level, message, data", () => {
   const { lines, report } = log();
-  report({ level: "info", message: "leading", data: { epoch: 3, followers: [1, 2], session: 0x1000012dbfc0000n } });
-  report({ level: "warn", message: "log record torn", data: { file: "log.1", reason: "bad checksum" } });
+  report({
+    level: "info",
+    message: "leading",
+    data: { epoch: 3, followers: [1, 2], session: 0x1000012dbfc0000n },
+  });
+  report({
+    level: "warn",
+    message: "log record torn",
+    data: { file: "log.1", reason: "bad checksum" },
+  });
   expect(lines).toEqual([
     "2026-11-22T19:52:29.123Z INFO  leading epoch=3 followers=[1,2] session=0x1000012dbfc0000\n",
     '2026-11-22T19:52:29.123Z WARN  log record torn file=log.1 reason="bad checksum"\n',
@@ -21,12 +33,18 @@ test("one line per report: time, level, message, data", () => {
 });
 
 test("data from a client cannot create a log line", () => {
-  const line = formatReport({ level: "warn", message: "bad\npath", data: { path: "/a\n2026 ERROR all lost" } }, AT);
+  const line = formatReport(
+    { level: "warn", message: "bad\npath", data: { path: "/a\n2026 ERROR all lost" } },
+    AT,
+  );
   expect(line).toBe('2026-11-22T19:52:29.123Z WARN  bad path path="/a\\n2026 ERROR all lost"\n');
 });
 
 test("data from a client cannot control the terminal", () => {
-  const line = formatReport({ level: "warn", message: "x", data: { path: "/a\u001b[2J", name: "b \u009b1m" } }, AT);
+  const line = formatReport(
+    { level: "warn", message: "x", data: { path: "/a\u001b[2J", name: "b \u009b1m" } },
+    AT,
+  );
   expect(line).toBe('2026-11-22T19:52:29.123Z WARN  x path=/a\\u001b[2J name="b \\u009b1m"\n');
 });
 
@@ -51,7 +69,9 @@ test("a message that is repeated too often is only counted", () => {
 
 test("messages that differ in a client's text are limited too, and hide no others", () => {
   const { lines, clock, report } = log();
-  for (let i = 0; i < 3000; i++) report({ level: "warn", message: `A client's login is refused: ${i.toString(36)}` });
+  for (let i = 0; i < 3000; i++) {
+    report({ level: "warn", message: `A client's login is refused: ${i.toString(36)}` });
+  }
   report({ level: "warn", message: "the leader is lost" });
   expect(lines).toHaveLength(201);
   clock.nowMs += 10_000;

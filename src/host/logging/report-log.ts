@@ -1,7 +1,7 @@
 /**
- * The operator's log: one line per report on standard output, `2026-11-22T19:52:29.123Z INFO message key=value …`. It
- * uses no logging library: the smallest good one (pino) costs every server 22 ms at the start and 9 MB, for a few lines
- * per minute.
+ * The operator's log: one line per report on standard output, `2026-11-22T19:52:29.123Z INFO
+ * message key=value …`. It uses no logging library: the smallest good one (pino) costs every server
+ * 22 ms at the start and 9 MB, for a few lines per minute.
  */
 
 import type { Report, Reporter } from "../../common/io/environment.ts";
@@ -10,11 +10,14 @@ import { escapeControls } from "../../common/untrusted-text.ts";
 const LEVELS = { debug: 0, info: 1, warn: 2, error: 3 } as const;
 
 /**
- * Maximum number of lines with the same message per time window, so that a peer or client that keeps sending invalid
- * data cannot fill the disk with log messages.
+ * Maximum number of lines with the same message per time window, so that a peer or client that
+ * keeps sending invalid data cannot fill the disk with log messages.
  */
 const MAX_REPEATS = 20;
-/** The same for messages that begin alike, since the rest may be text that a client or a peer has chosen. */
+/**
+ * The same for messages that begin alike, since the rest may be text that a client or a peer has
+ * chosen.
+ */
 const MAX_SIMILAR = 200;
 /** Maximum length of a message, and of each value. A stack trace or a list of servers fits. */
 const MAX_CHARACTERS = 8192;
@@ -34,8 +37,8 @@ export interface ReportLogOptions {
 }
 
 /**
- * A reporter that writes lines. If a message occurs more than 20 times in 10 s, or its first three words more than 200
- * times, further ones are only counted, and the count is logged later.
+ * A reporter that writes lines. If a message occurs more than 20 times in 10 s, or its first three
+ * words more than 200 times, further ones are only counted, and the count is logged later.
  */
 export function reportLog(options: ReportLogOptions): Reporter {
   const admitsSame = repeatLimit(MAX_REPEATS, options.write);
@@ -45,8 +48,9 @@ export function reportLog(options: ReportLogOptions): Reporter {
     if (LEVELS[level] < LEVELS[options.level]) return;
     const nowMs = options.nowMs();
     const message = shortened(report.message);
-    if (admitsSame(level, message, nowMs) && admitsSimilar(level, beginningOf(message), nowMs))
+    if (admitsSame(level, message, nowMs) && admitsSimilar(level, beginningOf(message), nowMs)) {
       options.write(formatReport(report, nowMs));
+    }
   };
 }
 
@@ -56,8 +60,14 @@ function repeatLimit(most: number, write: ReportLogOptions["write"]) {
   return (level: Report["level"], message: string, nowMs: number): boolean => {
     const seen = repeats.get(message);
     if (seen !== undefined && nowMs - seen.windowStartMs < WINDOW_MS) return ++seen.count <= most;
-    if (seen !== undefined && seen.count > most)
-      write(formatReport({ level, message, data: { suppressed: seen.count - most } }, seen.windowStartMs + WINDOW_MS));
+    if (seen !== undefined && seen.count > most) {
+      write(
+        formatReport(
+          { level, message, data: { suppressed: seen.count - most } },
+          seen.windowStartMs + WINDOW_MS,
+        ),
+      );
+    }
     if (repeats.size >= MAX_MESSAGES) repeats.clear();
     repeats.set(message, { windowStartMs: nowMs, count: 1 });
     return true;
@@ -70,11 +80,15 @@ function beginningOf(message: string): string {
 }
 
 function shortened(text: string): string {
-  return text.length <= MAX_CHARACTERS ? text : `${text.slice(0, MAX_CHARACTERS - 32)}... (${text.length} characters)`;
+  return text.length <= MAX_CHARACTERS
+    ? text
+    : `${text.slice(0, MAX_CHARACTERS - 32)}... (${text.length} characters)`;
 }
 
 export function formatReport({ level, message, data }: Report, wallMs: number): string {
-  let line = `${new Date(wallMs).toISOString()} ${level.toUpperCase().padEnd(5)} ${oneLine(shortened(message))}`;
+  let line =
+    `${new Date(wallMs).toISOString()} ${level.toUpperCase().padEnd(5)} ` +
+    `${oneLine(shortened(message))}`;
   for (const [key, value] of Object.entries(data ?? {})) line += ` ${key}=${formatValue(value)}`;
   return `${line}\n`;
 }
@@ -82,7 +96,9 @@ export function formatReport({ level, message, data }: Report, wallMs: number): 
 function formatValue(value: unknown): string {
   if (typeof value === "bigint") return `0x${BigInt.asUintN(64, value).toString(16)}`;
   if (value instanceof Error) return escapeControls(JSON.stringify(shortened(value.message)));
-  if (typeof value !== "string") return escapeControls(shortened(JSON.stringify(value) ?? "undefined"));
+  if (typeof value !== "string") {
+    return escapeControls(shortened(JSON.stringify(value) ?? "undefined"));
+  }
   const text = shortened(value);
   return escapeControls(/^[^\s"=]+$/.test(text) ? text : JSON.stringify(text));
 }

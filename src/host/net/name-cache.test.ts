@@ -5,7 +5,10 @@ import { cachingLookup } from "./name-cache.ts";
 function nameService() {
   const questions: ((error: Error | null, addresses: LookupAddress[]) => void)[] = [];
   const lookup = cachingLookup((_, done) => questions.push(done));
-  const ask = () => new Promise((resolve) => lookup("zk1", {}, (error, address) => resolve(error?.message ?? address)));
+  const ask = () =>
+    new Promise((resolve) =>
+      lookup("zk1", {}, (error, address) => resolve(error?.message ?? address)),
+    );
   const answer = (address: string) => questions.shift()!(null, [{ address, family: 4 }]);
   return { questions, ask, answer };
 }

@@ -1,6 +1,7 @@
 /**
- * Resolves the names of other servers without depending on the name service: if it fails or takes long, the last known
- * addresses are used. The system's resolver cannot be cancelled and occupies a thread, so each name is asked once at a time.
+ * Resolves the names of other servers without depending on the name service: if it fails or takes
+ * long, the last known addresses are used. The system's resolver cannot be cancelled and occupies a
+ * thread, so each name is asked once at a time.
  */
 import type { LookupAddress } from "node:dns";
 import type { LookupFunction } from "node:net";
@@ -8,7 +9,10 @@ import type { LookupFunction } from "node:net";
 /** How long a connection waits for fresh addresses if older ones are known. */
 const PATIENCE_MS = 100;
 
-type Resolve = (host: string, done: (error: NodeJS.ErrnoException | null, addresses: LookupAddress[]) => void) => void;
+type Resolve = (
+  host: string,
+  done: (error: NodeJS.ErrnoException | null, addresses: LookupAddress[]) => void,
+) => void;
 
 const askSystem: Resolve = (host, done) =>
   void process
@@ -29,9 +33,13 @@ export function cachingLookup(resolve: Resolve = askSystem): LookupFunction {
       if (!callers.delete(answer)) return;
       const addresses = known.get(host) ?? [];
       const [first] = addresses;
-      if (first === undefined) callback(error, []);
-      else if (all) callback(null, addresses);
-      else callback(null, first.address, first.family);
+      if (first === undefined) {
+        callback(error, []);
+      } else if (all) {
+        callback(null, addresses);
+      } else {
+        callback(null, first.address, first.family);
+      }
     };
     callers.add(answer);
     if (known.has(host)) setTimeout(answer, PATIENCE_MS, null).unref();
@@ -39,15 +47,22 @@ export function cachingLookup(resolve: Resolve = askSystem): LookupFunction {
     waiting.set(host, callers);
     resolve(host, (error, addresses) => {
       waiting.delete(host);
-      if (error === null) known.set(host, addresses);
+      if (error === null) {
+        known.set(host, addresses);
+      }
       // The name service says that the name is gone. Its address may be given to another machine.
-      else if (error.code === "ENOTFOUND") known.delete(host);
+      else if (error.code === "ENOTFOUND") {
+        known.delete(host);
+      }
       for (const caller of [...callers]) caller(error);
     });
   };
 }
 
-/** Shared by the ports between servers: a name that an election has resolved is known when a learner connects. */
+/**
+ * Shared by the ports between servers: a name that an election has resolved is known when a learner
+ * connects.
+ */
 export const lookUpServer = cachingLookup();
 
 export function addressesOfServer(host: string): Promise<readonly LookupAddress[]> {

@@ -2,14 +2,23 @@ import { once } from "node:events";
 import { type AddressInfo, createServer, type Server, type Socket } from "node:net";
 import { describe, expect, onTestFinished, test, vi } from "vitest";
 import { QUORUM_LOGIN, writeChallenge } from "../../common/protocol/digest-md5.ts";
-import { QuorumAuthStatus, writeQuorumAuthPacket } from "../../common/protocol/quorum/quorum-auth-packet.ts";
+import {
+  QuorumAuthStatus,
+  writeQuorumAuthPacket,
+} from "../../common/protocol/quorum/quorum-auth-packet.ts";
 import { simCryptography } from "../../testing/host/sim-cryptography.ts";
 import { withLogins } from "./quorum-auth.ts";
 import { plain, type Transport } from "./transport.ts";
 
-const challenge = writeQuorumAuthPacket(QuorumAuthStatus.inProgress, writeChallenge(QUORUM_LOGIN, "nonce"));
+const challenge = writeQuorumAuthPacket(
+  QuorumAuthStatus.inProgress,
+  writeChallenge(QUORUM_LOGIN, "nonce"),
+);
 const success = (token: string) =>
-  Buffer.concat([writeQuorumAuthPacket(QuorumAuthStatus.success, Buffer.from(token)), Buffer.from("welcome")]);
+  Buffer.concat([
+    writeQuorumAuthPacket(QuorumAuthStatus.success, Buffer.from(token)),
+    Buffer.from("welcome"),
+  ]);
 
 function member(port: "election" | "quorum", password: string | null, inner = plain) {
   const log: string[] = [];
@@ -17,11 +26,19 @@ function member(port: "election" | "quorum", password: string | null, inner = pl
   const auth = { login, users: new Map([["zk", "right"]]), required: true };
   return {
     log,
-    ...withLogins(inner, { auth, port, cryptography: simCryptography, report: ({ message }) => log.push(message) }),
+    ...withLogins(inner, {
+      auth,
+      port,
+      cryptography: simCryptography,
+      report: ({ message }) => log.push(message),
+    }),
   };
 }
 
-/** Sends an introduction and a message; returns what the transport passes on until the connection closes. */
+/**
+ * Sends an introduction and a message; returns what the transport passes on until the connection
+ * closes.
+ */
 async function call(transport: Transport, server: Server): Promise<string> {
   onTestFinished(() => void server.close());
   await once(server.listen(0, "127.0.0.1"), "listening");
@@ -30,9 +47,14 @@ async function call(transport: Transport, server: Server): Promise<string> {
     socket.write(Buffer.alloc(20));
     socket.write(Buffer.from("hello"));
   };
-  const socket = transport.connect("127.0.0.1", (server.address() as AddressInfo).port, ready, (_, chunk) => {
-    received += chunk;
-  });
+  const socket = transport.connect(
+    "127.0.0.1",
+    (server.address() as AddressInfo).port,
+    ready,
+    (_, chunk) => {
+      received += chunk;
+    },
+  );
   await new Promise((closed) => socket.on("error", () => {}).on("close", closed));
   return received;
 }
@@ -55,7 +77,10 @@ describe.each(["election", "quorum"] as const)("logins on the %s port", (port) =
     ["success without a proof", [challenge, success("")]],
     ["a wrong proof", [challenge, success(`rspauth=${"0".repeat(32)}`)]],
     ["a second challenge", [challenge, challenge]],
-    ["a malformed challenge", [writeQuorumAuthPacket(QuorumAuthStatus.inProgress, Buffer.from("?")), success("")]],
+    [
+      "a malformed challenge",
+      [writeQuorumAuthPacket(QuorumAuthStatus.inProgress, Buffer.from("?")), success("")],
+    ],
   ])("a server that answers with %s is not heard and is told nothing", async (_, packets) => {
     const answers = [...packets];
     let told = "";
@@ -64,8 +89,11 @@ describe.each(["election", "quorum"] as const)("logins on the %s port", (port) =
         .on("error", () => {})
         .on("data", (chunk) => {
           told += chunk;
-          if (answers.length === 0) socket.end();
-          else socket.write(answers.shift()!);
+          if (answers.length === 0) {
+            socket.end();
+          } else {
+            socket.write(answers.shift()!);
+          }
         }),
     );
     const caller = member(port, "right");
@@ -86,7 +114,8 @@ test("a server that does not answer the login does not keep an election channel"
   expect(caller.log).toEqual([expect.stringContaining("did not complete the login")]);
 });
 
-// At the other end's FIN, Node replaces the socket's `write`, with which the login holds this server's votes back.
+// At the other end's FIN, Node replaces the socket's `write`, with which the login holds this
+// server's votes back.
 test("a server that ends the connection during the login loses it at once", async () => {
   const caller = member("election", "right");
   await call(

@@ -27,19 +27,35 @@ export function withLogins(inner: Transport, options: QuorumAuthOptions): Transp
   const taking = (take: Take) => (socket: LoggingIn, bytes: Buffer) => {
     // TLS may still deliver records that arrived together with a refused login.
     if (socket.destroyed) return;
-    if (socket.login === undefined) take(socket, bytes);
-    else socket.login({ type: "RECEIVED", bytes });
+    if (socket.login === undefined) {
+      take(socket, bytes);
+    } else {
+      socket.login({ type: "RECEIVED", bytes });
+    }
   };
   return {
     server: (accepted, take) =>
-      inner.server((socket, tls) => begin(socket, "ACCEPTED", () => accepted(socket, tls), take), taking(take)),
+      inner.server(
+        (socket, tls) => begin(socket, "ACCEPTED", () => accepted(socket, tls), take),
+        taking(take),
+      ),
     connect(host, number, ready, take) {
-      const socket = inner.connect(host, number, () => begin(socket, "CONNECTED", ready, take), taking(take));
+      const socket = inner.connect(
+        host,
+        number,
+        () => begin(socket, "CONNECTED", ready, take),
+        taking(take),
+      );
       return socket;
     },
   };
 
-  function begin(socket: LoggingIn, type: "ACCEPTED" | "CONNECTED", announce: () => void, take: Take): void {
+  function begin(
+    socket: LoggingIn,
+    type: "ACCEPTED" | "CONNECTED",
+    announce: () => void,
+    take: Take,
+  ): void {
     const { write, end, remoteAddress, remotePort } = socket;
     const login = new QuorumLogin(options);
     const name = `login.${port}.${++logins}`;
@@ -65,24 +81,35 @@ export function withLogins(inner: Transport, options: QuorumAuthOptions): Transp
           return effect.bytes.length > 0 && take(socket, effect.bytes);
         case "connection.refuse": {
           const message = `A server's login on the ${port} port is refused: ${effect.reason}`;
-          report({ level: "warn", message, data: { remote: { host: remoteAddress, port: remotePort } } });
+          report({
+            level: "warn",
+            message,
+            data: { remote: { host: remoteAddress, port: remotePort } },
+          });
           return socket.destroy();
         }
         case "connection.abandon": {
           const data = { server: `${remoteAddress}:${remotePort}`, user: auth.login?.username };
-          report({ level: "error", message: `Another server ${effect.reason} on its ${port} port`, data });
+          report({
+            level: "error",
+            message: `Another server ${effect.reason} on its ${port} port`,
+            data,
+          });
           return socket.destroy();
         }
         case "timer":
           clearTimeout(timer);
-          if (effect.delayMs !== null) timer = setTimeout(step, effect.delayMs, { type: "TIMER_FIRED", id: effect.id });
+          if (effect.delayMs !== null) {
+            timer = setTimeout(step, effect.delayMs, { type: "TIMER_FIRED", id: effect.id });
+          }
           return;
       }
     }
     socket.login = step;
     socket.on("error", closeOnError);
     socket.once("end", () => step({ type: "ENDED" })).once("close", () => step({ type: "CLOSED" }));
-    login.chart.onTransition = (from, event, to) => traced?.(name, from, event, to, performance.now());
+    login.chart.onTransition = (from, event, to) =>
+      traced?.(name, from, event, to, performance.now());
     login.chart.start();
     step({ type });
   }

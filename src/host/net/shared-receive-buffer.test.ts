@@ -16,7 +16,10 @@ interface Pair {
   readonly lent: Buffer[];
 }
 
-/** `strange`: simulates a Node version whose internals differ from what `sharedBufferServer` expects. */
+/**
+ * `strange`: simulates a Node version whose internals differ from what `sharedBufferServer`
+ * expects.
+ */
 function pair(strange = false): Promise<Pair> {
   return new Promise((resolve) => {
     const chunks: Buffer[] = [];
@@ -44,7 +47,9 @@ function pair(strange = false): Promise<Pair> {
 }
 
 function makeStrange(listener: TcpServer): void {
-  const { _handle } = listener as unknown as { _handle: { onconnection(failure: unknown, handle: object): void } };
+  const { _handle } = listener as unknown as {
+    _handle: { onconnection(failure: unknown, handle: object): void };
+  };
   const { onconnection } = _handle;
   _handle.onconnection = (failure, handle) => {
     onconnection(failure, Object.assign(handle, { useUserBuffer: undefined }));

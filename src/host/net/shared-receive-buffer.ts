@@ -1,11 +1,13 @@
 /**
- * Reads from sockets without allocating memory: all sockets receive into the same buffer, which is passed to the
- * reader. By default, Node allocates 64 KB for each read, shrinks it to the received size, and leaves it to the garbage
- * collector.
+ * Reads from sockets without allocating memory: all sockets receive into the same buffer, which is
+ * passed to the reader. By default, Node allocates 64 KB for each read, shrinks it to the received
+ * size, and leaves it to the garbage collector.
  */
 import { createServer, type Server, Socket } from "node:net";
 
-/** Large enough to drain even a busy connection with one read, and small enough for a core's cache. */
+/**
+ * Large enough to drain even a busy connection with one read, and small enough for a core's cache.
+ */
 const RECEIVE_BYTES = 128 * 1024;
 
 /** libuv's handle of a connection. */
@@ -32,9 +34,9 @@ export function sharedBufferSocket(take: Take): Socket {
 }
 
 /**
- * A server whose connections are read in the same way. Node supports `onread` only for outgoing connections, so
- * accepted handles are intercepted before Node creates its own socket for them. If Node's internals are not as
- * expected, its normal sockets are used.
+ * A server whose connections are read in the same way. Node supports `onread` only for outgoing
+ * connections, so accepted handles are intercepted before Node creates its own socket for them. If
+ * Node's internals are not as expected, its normal sockets are used.
  */
 export function sharedBufferServer(accepted: (socket: Socket) => void, take: Take): Server {
   const server = createServer({ noDelay: true, pauseOnConnect: true }, (socket) =>
@@ -47,7 +49,11 @@ export function sharedBufferServer(accepted: (socket: Socket) => void, take: Tak
     const usual = listener?.onconnection;
     if (listener === null || typeof usual !== "function") return;
     listener.onconnection = (failure, handle) => {
-      if (failure || typeof handle?.useUserBuffer !== "function" || typeof handle.setNoDelay !== "function") {
+      if (
+        failure ||
+        typeof handle?.useUserBuffer !== "function" ||
+        typeof handle.setNoDelay !== "function"
+      ) {
         usual.call(listener, failure, handle);
         return;
       }

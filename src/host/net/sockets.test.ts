@@ -32,19 +32,27 @@ function sockets(): { sockets: Sockets; inputs: Input[]; told: string[] } {
 test("a server whose host name cannot be resolved yet listens as soon as it can", async () => {
   const [port] = await freePorts(1);
   let resolves = false;
-  const lookup = vi.spyOn(dns, "lookup").mockImplementation(((_host: string, ...rest: unknown[]) => {
+  const lookup = vi.spyOn(dns, "lookup").mockImplementation(((
+    _host: string,
+    ...rest: unknown[]
+  ) => {
     const done = rest.at(-1) as (error: Error | null, address?: unknown, family?: number) => void;
     const all = (rest[0] as { all?: boolean }).all === true;
-    if (!resolves) done(Object.assign(new Error("getaddrinfo ENOTFOUND"), { code: "ENOTFOUND" }));
-    else if (all) done(null, [{ address: "127.0.0.1", family: 4 }]);
-    else done(null, "127.0.0.1", 4);
+    if (!resolves) {
+      done(Object.assign(new Error("getaddrinfo ENOTFOUND"), { code: "ENOTFOUND" }));
+    } else if (all) {
+      done(null, [{ address: "127.0.0.1", family: 4 }]);
+    } else {
+      done(null, "127.0.0.1", 4);
+    }
   }) as unknown as typeof dns.lookup);
   onTestFinished(() => lookup.mockRestore());
   const { sockets: host, inputs, told } = sockets();
   host.listen({ type: "listen", port: "client", host: "zk-0.zk", number: port! });
   await vi.waitUntil(() => told.length > 0);
   expect(told).toEqual([
-    `The client port ${port} is not open yet: its host name zk-0.zk does not resolve. It is tried again every second.`,
+    `The client port ${port} is not open yet: its host name zk-0.zk does not resolve. ` +
+      "It is tried again every second.",
   ]);
   resolves = true;
   await vi.waitUntil(() => inputs.length > 0, { timeout: 5000 });
@@ -58,14 +66,18 @@ test("an address of another machine causes an error at once", async () => {
   const { sockets: host, inputs } = sockets();
   host.listen({ type: "listen", port: "client", host: "192.0.2.1", number: 2181 });
   await vi.waitUntil(() => inputs.length > 0);
-  expect(inputs).toEqual([{ type: "LISTEN_FAILED", port: "client", error: "the address is not one of this machine" }]);
+  expect(inputs).toEqual([
+    { type: "LISTEN_FAILED", port: "client", error: "the address is not one of this machine" },
+  ]);
 });
 
 test("a port between servers is open at each of its addresses until it is closed", async () => {
   const [port] = await freePorts(1);
   const { sockets: host, inputs } = sockets();
   const hosts = ["127.0.0.1", "127.0.0.2"];
-  for (const address of hosts) host.listen({ type: "listen", port: "quorum", host: address, number: port! });
+  for (const address of hosts) {
+    host.listen({ type: "listen", port: "quorum", host: address, number: port! });
+  }
   await vi.waitUntil(() => inputs.length === 2);
   const reached = (address: string) =>
     new Promise<boolean>((resolve) => {
@@ -125,7 +137,11 @@ test("a connection that this server closes while output waits is reported withou
 
 test("a paused connection can be written to after the other side's end, until it is resumed", async () => {
   const { sockets: host } = sockets();
-  const stream = new Duplex({ allowHalfOpen: false, read: () => {}, write: (_, __, done) => done() });
+  const stream = new Duplex({
+    allowHalfOpen: false,
+    read: () => {},
+    write: (_, __, done) => done(),
+  });
   host.join(stream, new Socket());
   host.pause(1);
   stream.push(null);

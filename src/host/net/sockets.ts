@@ -1,11 +1,18 @@
 /**
- * TCP sockets of one server process: takes effects and returns inputs. Received data is passed on immediately; writes
- * are sent in the order of the effects. Ids of accepted sockets are odd, ids of sockets that the server opens are even.
+ * TCP sockets of one server process: takes effects and returns inputs. Received data is passed on
+ * immediately; writes are sent in the order of the effects. Ids of accepted sockets are odd, ids of
+ * sockets that the server opens are even.
  */
 import { type AddressInfo, isIP, type Socket, type Server as TcpServer } from "node:net";
 import type { Duplex } from "node:stream";
 import type { Reporter } from "../../common/io/environment.ts";
-import type { Effect, Input, ListenPort, SocketId, TlsPeer } from "../../common/io/inputs-and-effects.ts";
+import type {
+  Effect,
+  Input,
+  ListenPort,
+  SocketId,
+  TlsPeer,
+} from "../../common/io/inputs-and-effects.ts";
 import type { Slab } from "../../common/io/slab.ts";
 import { lookUpServer } from "./name-cache.ts";
 import type { Take } from "./shared-receive-buffer.ts";
@@ -21,8 +28,8 @@ export interface SocketsOptions {
   /** Listen backlog of the client port; -1: the system's default. */
   readonly clientBacklog: number;
   /**
-   * Number of further attempts, one second apart, if a port for other servers is in use (electionPortBindRetry); 0:
-   * unlimited.
+   * Number of further attempts, one second apart, if a port for other servers is in use
+   * (electionPortBindRetry); 0: unlimited.
    */
   readonly bindRetries: number;
   /** The hosts of the members. */
@@ -30,12 +37,20 @@ export interface SocketsOptions {
 }
 
 const BIND_RETRY_MS = 1000;
-/** Number of attempts after which a host name that does not refer to this machine is reported again. */
+/**
+ * Number of attempts after which a host name that does not refer to this machine is reported again.
+ */
 const ATTEMPTS_PER_WARNING = 30;
-/** Election messages are answered whether the peer reads or not. A new connection repeats the latest one. */
+/**
+ * Election messages are answered whether the peer reads or not. A new connection repeats the latest
+ * one.
+ */
 const MAX_UNSENT_ELECTION_BYTES = 256 * 1024;
 
-/** A socket stores its own data, and all sockets share the same listeners, because there may be thousands. */
+/**
+ * A socket stores its own data, and all sockets share the same listeners, because there may be
+ * thousands.
+ */
 interface HostSocket extends Duplex {
   hostId: SocketId;
   /** The error that closed the socket. */
@@ -49,10 +64,16 @@ export class Sockets {
   readonly #deliver: (input: Input) => void;
   readonly #options: SocketsOptions;
   readonly #sockets = new Map<SocketId, Duplex>();
-  /** By host name: where a port has been opened. The next one opens there too, even if the name service is down. */
+  /**
+   * By host name: where a port has been opened. The next one opens there too, even if the name
+   * service is down.
+   */
   readonly #ownAddresses = new Map<string, string>();
   /** Ports between servers may be open at several addresses. */
-  readonly #listeners = new Map<string, { readonly port: ListenPort; readonly server: TcpServer }>();
+  readonly #listeners = new Map<
+    string,
+    { readonly port: ListenPort; readonly server: TcpServer }
+  >();
   readonly #take: Take;
   readonly #closed: (this: HostSocket) => void;
   #nextAccepted = 1;
@@ -67,7 +88,11 @@ export class Sockets {
     this.#closed = function () {
       const { hostId: socket, failure: error } = this;
       sockets.delete(socket);
-      deliver(error === undefined ? { type: "SOCKET_CLOSED", socket } : { type: "SOCKET_CLOSED", socket, error });
+      deliver(
+        error === undefined
+          ? { type: "SOCKET_CLOSED", socket }
+          : { type: "SOCKET_CLOSED", socket, error },
+      );
     };
   }
 
@@ -75,7 +100,10 @@ export class Sockets {
     const { port, host, number } = effect;
     const address = `${port} ${host} ${number}`;
     this.#listeners.get(address)?.server.close();
-    const server = this.#options.transports[port].server((socket, tls) => this.#accept(port, socket, tls), this.#take);
+    const server = this.#options.transports[port].server(
+      (socket, tls) => this.#accept(port, socket, tls),
+      this.#take,
+    );
     this.#listeners.set(address, { port, server });
     const isOpen = () => this.#listeners.get(address)?.server === server;
     server.on("error", (error: NodeJS.ErrnoException) => {
@@ -84,13 +112,19 @@ export class Sockets {
       if (host !== null && error.code === "EADDRNOTAVAIL") this.#ownAddresses.delete(host);
       const notYetHere = host !== null && isNotYetHere(host, error);
       if (notYetHere && attempt % ATTEMPTS_PER_WARNING === 0) {
-        const problem = error.code === "EADDRNOTAVAIL" ? "leads to another machine" : "does not resolve";
-        const message = `The ${port} port ${number} is not open yet: its host name ${host} ${problem}. It is tried again every second.`;
+        const problem =
+          error.code === "EADDRNOTAVAIL" ? "leads to another machine" : "does not resolve";
+        const message =
+          `The ${port} port ${number} is not open yet: its host name ${host} ${problem}. ` +
+          "It is tried again every second.";
         report({ level: "warn", message });
       }
-      // The previous process may still be using this port. An ensemble must start automatically, so its ports are tried
-      // again; for the client port, the error is reported.
-      const isBusy = error.code === "EADDRINUSE" && !isForClients(port) && (bindRetries === 0 || attempt < bindRetries);
+      // The previous process may still be using this port. An ensemble must start automatically, so
+      // its ports are tried again; for the client port, the error is reported.
+      const isBusy =
+        error.code === "EADDRINUSE" &&
+        !isForClients(port) &&
+        (bindRetries === 0 || attempt < bindRetries);
       if (notYetHere || isBusy) {
         setTimeout(() => {
           if (isOpen()) this.listen(effect, attempt + 1);
@@ -110,7 +144,9 @@ export class Sockets {
       this.#deliver({ type: "LISTENING", port });
     });
     const backlog =
-      isForClients(port) && this.#options.clientBacklog > 0 ? { backlog: this.#options.clientBacklog } : {};
+      isForClients(port) && this.#options.clientBacklog > 0
+        ? { backlog: this.#options.clientBacklog }
+        : {};
     server.listen({
       port: number,
       ...(host === null ? {} : { host: this.#ownAddresses.get(host) ?? host }),
@@ -132,7 +168,10 @@ export class Sockets {
       this.#deliver({ type: "SOCKET_CONNECTED", socket: id });
     };
     const socket = this.#options.transports[to].connect(host, port, ready, this.#take);
-    const timer = setTimeout(() => socket.destroy(new Error(`no answer within ${timeoutMs} ms`)), timeoutMs);
+    const timer = setTimeout(
+      () => socket.destroy(new Error(`no answer within ${timeoutMs} ms`)),
+      timeoutMs,
+    );
     socket.once("close", () => clearTimeout(timer));
     this.#adopt(id, socket, to);
   }
@@ -145,19 +184,24 @@ export class Sockets {
       return;
     }
     if (slab === null) {
-      if ((socket as HostSocket).forElection && socket.writableLength > MAX_UNSENT_ELECTION_BYTES) this.destroy(id);
-      else socket.write(bytes);
+      if ((socket as HostSocket).forElection && socket.writableLength > MAX_UNSENT_ELECTION_BYTES) {
+        this.destroy(id);
+      } else {
+        socket.write(bytes);
+      }
     } else if (socket.writableLength > 0) {
-      // Earlier output still waits, perhaps because the peer does not read: a few bytes must not keep a whole slab.
-      if (bytes.length > slab.memory.length / 2) socket.write(bytes, slab.release);
-      else {
+      // Earlier output still waits, perhaps because the peer does not read: a few bytes must not
+      // keep a whole slab.
+      if (bytes.length > slab.memory.length / 2) {
+        socket.write(bytes, slab.release);
+      } else {
         socket.write(Buffer.from(bytes));
         slab.release();
       }
     } else {
       socket.write(bytes);
-      // The kernel nearly always accepts the data at once. Otherwise the slab is left to the garbage collector: a
-      // callback for each write would make all writes slower.
+      // The kernel nearly always accepts the data at once. Otherwise the slab is left to the
+      // garbage collector: a callback for each write would make all writes slower.
       if (socket.writableLength === 0 || (socket as HostSocket).copies) slab.release();
     }
   }
@@ -169,8 +213,11 @@ export class Sockets {
     const drained = (): void => {
       if (this.#sockets.has(id)) this.#deliver({ type: "SOCKET_DRAINED", socket: id });
     };
-    if (socket.writableLength === 0) setImmediate(drained);
-    else socket.write(NOTHING, drained);
+    if (socket.writableLength === 0) {
+      setImmediate(drained);
+    } else {
+      socket.write(NOTHING, drained);
+    }
   }
 
   close(id: SocketId): void {
@@ -179,21 +226,24 @@ export class Sockets {
     // TLS holds the output back until it has checked the other side, and `end` would send it.
     if (socket.writableCorked > 0) return this.destroy(id);
     socket.end();
-    // Further data from the other side is ignored, but must be read; otherwise its FIN would not be noticed.
+    // Further data from the other side is ignored, but must be read; otherwise its FIN would not be
+    // noticed.
     socket.resume();
   }
 
   destroy(id: SocketId): void {
     const socket = this.#sockets.get(id);
     if (socket === undefined) return;
-    // Data that the kernel accepts at once was already sent, so that an answer written just before is not lost.
+    // Data that the kernel accepts at once was already sent, so that an answer written just before
+    // is not lost.
     socket.destroy(socket.writableLength > 0 ? DISCARDED : undefined);
   }
 
   pause(id: SocketId): void {
     const socket = this.#sockets.get(id);
     if (socket === undefined) return;
-    // TLS notices the other side's end even during a pause. It must not end the output before reading continues.
+    // TLS notices the other side's end even during a pause. It must not end the output before
+    // reading continues.
     socket.allowHalfOpen = true;
     socket.pause();
   }
@@ -212,16 +262,23 @@ export class Sockets {
     this.#options.transports.close();
   }
 
-  /** Adds a client whose bytes do not arrive at the client port. `carrier`: the connection that transports them. */
+  /**
+   * Adds a client whose bytes do not arrive at the client port. `carrier`: the connection that
+   * transports them.
+   */
   join(stream: Duplex, carrier: Socket): void {
     const id = this.#accepted("client", stream, carrier, null);
     stream.on("data", (chunk: Buffer) => this.#deliver({ type: "SOCKET_DATA", socket: id, chunk }));
   }
 
   #accept(port: ListenPort, socket: Socket, tls: TlsPeer | null): void {
-    // This server may never have called the one that calls it, and must know its address if the name service fails later.
-    if (port === "election")
-      for (const host of this.#options.peerHosts?.() ?? []) if (isIP(host) === 0) lookUpServer(host, {}, () => {});
+    // This server may never have called the one that calls it, and must know its address if the
+    // name service fails later.
+    if (port === "election") {
+      for (const host of this.#options.peerHosts?.() ?? []) {
+        if (isIP(host) === 0) lookUpServer(host, {}, () => {});
+      }
+    }
     this.#accepted(port, socket, socket, tls);
   }
 
@@ -229,7 +286,10 @@ export class Sockets {
     const id = this.#nextAccepted;
     this.#nextAccepted += 2;
     this.#adopt(id, stream, port);
-    const remote = { host: plainAddress(carrier.remoteAddress ?? ""), port: carrier.remotePort ?? 0 };
+    const remote = {
+      host: plainAddress(carrier.remoteAddress ?? ""),
+      port: carrier.remotePort ?? 0,
+    };
     this.#deliver({ type: "SOCKET_ACCEPTED", socket: id, port, remote, tls });
     return id;
   }
@@ -254,7 +314,10 @@ function noteFailure(this: Duplex, cause: NodeJS.ErrnoException): void {
 }
 
 const NOTHING = Buffer.alloc(0);
-/** Without a given error, Node creates one for each write that still waits, and there may be thousands. */
+/**
+ * Without a given error, Node creates one for each write that still waits, and there may be
+ * thousands.
+ */
 const DISCARDED = new Error("the connection was closed by this server");
 
 function describe(error: NodeJS.ErrnoException): string {
@@ -271,14 +334,17 @@ function describe(error: NodeJS.ErrnoException): string {
 }
 
 /**
- * In container platforms, a host name may be unknown at first, or still refer to the previous location of the
- * container.
+ * In container platforms, a host name may be unknown at first, or still refer to the previous
+ * location of the container.
  */
 function isNotYetHere(host: string, { code = "" }: NodeJS.ErrnoException): boolean {
   return isIP(host) === 0 && ["ENOTFOUND", "EAI_AGAIN", "EADDRNOTAVAIL"].includes(code);
 }
 
-/** IPv4 clients of a dual-stack listener appear as `::ffff:1.2.3.4`; ACLs and operators use `1.2.3.4`. */
+/**
+ * IPv4 clients of a dual-stack listener appear as `::ffff:1.2.3.4`; ACLs and operators use
+ * `1.2.3.4`.
+ */
 export function plainAddress(address: string): string {
   return address.startsWith("::ffff:") ? address.slice("::ffff:".length) : address;
 }

@@ -5,8 +5,8 @@ import { lookUpServer } from "./name-cache.ts";
 import { sharedBufferServer, sharedBufferSocket, type Take } from "./shared-receive-buffer.ts";
 
 /**
- * Called for a connection that is ready for use. `tls`: what the handshake has verified; null for a plain connection.
- * Received data is passed to `Take`.
+ * Called for a connection that is ready for use. `tls`: what the handshake has verified; null for a
+ * plain connection. Received data is passed to `Take`.
  */
 export type Accepted = (socket: Socket, tls: TlsPeer | null) => void;
 
@@ -18,8 +18,8 @@ export interface Transport {
 }
 
 /**
- * The "error" listener that a socket gets at once and keeps. An error without a listener ends the process, and Node
- * leaves a TLS socket open after an invalid record.
+ * The "error" listener that a socket gets at once and keeps. An error without a listener ends the
+ * process, and Node leaves a TLS socket open after an invalid record.
  */
 export function closeOnError(this: Socket): void {
   this.destroy();

@@ -24,45 +24,62 @@ test("Java's names of cipher suites are converted to OpenSSL's", () => {
   }
 });
 
-test.skipIf(!openssl)("PKCS#12 stores can be read, with or without a key; errors say what is wrong", () => {
-  const directory = mkdtempSync(join(tmpdir(), "zoetrope-stores-"));
-  onTestFinished(() => rmSync(directory, { recursive: true, force: true }));
-  const file = (name: string) => join(directory, name);
-  const authority = new Authority(directory);
-  const pem = authority.issue("server", "/CN=server");
-  const store = (name: string, ...args: readonly string[]) =>
-    execaSync("openssl", ["pkcs12", "-export", "-out", file(name), "-passout", "pass:secret", ...args]);
-  store("key.p12", "-in", pem);
-  store("trust.p12", "-nokeys", "-in", authority.certificate);
-  writeFileSync(file("old.jks"), Buffer.from("feedfeed00000002", "hex"));
-  const settings = {
-    ...DEFAULTS.clientTls,
-    keyStoreLocation: file("key.p12"),
-    keyStorePassword: "secret",
-    trustStoreLocation: file("trust.p12"),
-    trustStorePassword: "secret",
-  };
-  const { options } = readCertificates(settings, "ssl.");
-  createSecureContext(options);
-  const base64 = (text: string) => text.replace(/-----[^-]+-----|\s/g, "");
-  expect((options.ca as string[]).map(base64)).toEqual([base64(readFileSync(authority.certificate, "utf8"))]);
-  expect(() => readCertificates({ ...settings, trustStorePassword: "guess" }, "ssl.")).toThrow("the password is wrong");
-  expect(() => readCertificates({ ...settings, keyStoreLocation: file("old.jks") }, "ssl.")).toThrow(
-    "or it is damaged",
-  );
-  const key = /-----BEGIN [A-Z ]*PRIVATE KEY.+PRIVATE KEY-----/s.exec(readFileSync(pem, "utf8"))?.[0] ?? "";
-  writeFileSync(file("key.pem"), key);
-  writeFileSync(file("text"), "dataDir=/data");
-  for (const [keyStoreLocation, why] of [
-    [authority.certificate, "it has no private key"],
-    [file("trust.p12"), "it has no private key"],
-    [file("key.pem"), "it has no certificate, only a private key"],
-    [file("text"), "it is neither PEM, PKCS#12 nor JKS"],
-  ] as const)
-    expect(() => readCertificates({ ...settings, keyStoreLocation }, "ssl.")).toThrow(
-      `Cannot use ${keyStoreLocation} (ssl.keyStore.location): ${why}`,
+test.skipIf(!openssl)(
+  "PKCS#12 stores can be read, with or without a key; errors say what is wrong",
+  () => {
+    const directory = mkdtempSync(join(tmpdir(), "zoetrope-stores-"));
+    onTestFinished(() => rmSync(directory, { recursive: true, force: true }));
+    const file = (name: string) => join(directory, name);
+    const authority = new Authority(directory);
+    const pem = authority.issue("server", "/CN=server");
+    const store = (name: string, ...args: readonly string[]) =>
+      execaSync("openssl", [
+        "pkcs12",
+        "-export",
+        "-out",
+        file(name),
+        "-passout",
+        "pass:secret",
+        ...args,
+      ]);
+    store("key.p12", "-in", pem);
+    store("trust.p12", "-nokeys", "-in", authority.certificate);
+    writeFileSync(file("old.jks"), Buffer.from("feedfeed00000002", "hex"));
+    const settings = {
+      ...DEFAULTS.clientTls,
+      keyStoreLocation: file("key.p12"),
+      keyStorePassword: "secret",
+      trustStoreLocation: file("trust.p12"),
+      trustStorePassword: "secret",
+    };
+    const { options } = readCertificates(settings, "ssl.");
+    createSecureContext(options);
+    const base64 = (text: string) => text.replace(/-----[^-]+-----|\s/g, "");
+    expect((options.ca as string[]).map(base64)).toEqual([
+      base64(readFileSync(authority.certificate, "utf8")),
+    ]);
+    expect(() => readCertificates({ ...settings, trustStorePassword: "guess" }, "ssl.")).toThrow(
+      "the password is wrong",
     );
-});
+    expect(() =>
+      readCertificates({ ...settings, keyStoreLocation: file("old.jks") }, "ssl."),
+    ).toThrow("or it is damaged");
+    const key =
+      /-----BEGIN [A-Z ]*PRIVATE KEY.+PRIVATE KEY-----/s.exec(readFileSync(pem, "utf8"))?.[0] ?? "";
+    writeFileSync(file("key.pem"), key);
+    writeFileSync(file("text"), "dataDir=/data");
+    for (const [keyStoreLocation, why] of [
+      [authority.certificate, "it has no private key"],
+      [file("trust.p12"), "it has no private key"],
+      [file("key.pem"), "it has no certificate, only a private key"],
+      [file("text"), "it is neither PEM, PKCS#12 nor JKS"],
+    ] as const) {
+      expect(() => readCertificates({ ...settings, keyStoreLocation }, "ssl.")).toThrow(
+        `Cannot use ${keyStoreLocation} (ssl.keyStore.location): ${why}`,
+      );
+    }
+  },
+);
 
 function temporaryDirectory(): string {
   const directory = mkdtempSync(join(tmpdir(), "zoetrope-stores-"));
@@ -77,9 +94,12 @@ test.skipIf(!openssl).each(["AES-256-CBC", "PBE-SHA1-3DES", "DES-EDE3-CBC", "NON
     const pem = authority.issue("server", "/CN=server");
     const keyStoreLocation = authority.keyStore("server", "-keypbe", cipher, "-certpbe", cipher);
     const read = (keyStorePassword: string) =>
-      readCertificates({ ...DEFAULTS.clientTls, keyStoreLocation, keyStorePassword }, "ssl.").options;
+      readCertificates({ ...DEFAULTS.clientTls, keyStoreLocation, keyStorePassword }, "ssl.")
+        .options;
     const { key, cert, ca } = read("secret");
-    expect(`${key}${cert}`).toBe(readFileSync(pem, "utf8") + readFileSync(authority.certificate, "utf8"));
+    expect(`${key}${cert}`).toBe(
+      readFileSync(pem, "utf8") + readFileSync(authority.certificate, "utf8"),
+    );
     expect(ca).toEqual([]);
     expect(() => read("guess")).toThrow("the password is wrong");
   },
@@ -116,10 +136,20 @@ test.skipIf(!openssl || !javaCompiler)(
   },
 );
 
-test.skipIf(!openssl)("a file for revocation lists must hold one, even if the trust store has others", () => {
-  const authority = new Authority(temporaryDirectory());
-  const trustStoreLocation = authority.revoke();
-  writeFileSync(trustStoreLocation, readFileSync(authority.certificate), { flag: "a" });
-  const settings = { ...DEFAULTS.clientTls, trustStoreLocation, crl: true, crlLocation: authority.certificate };
-  expect(() => readCertificates(settings, "ssl.")).toThrow("(zoetrope.ssl.crl.location): it holds no revocation list");
-});
+test.skipIf(!openssl)(
+  "a file for revocation lists must hold one, even if the trust store has others",
+  () => {
+    const authority = new Authority(temporaryDirectory());
+    const trustStoreLocation = authority.revoke();
+    writeFileSync(trustStoreLocation, readFileSync(authority.certificate), { flag: "a" });
+    const settings = {
+      ...DEFAULTS.clientTls,
+      trustStoreLocation,
+      crl: true,
+      crlLocation: authority.certificate,
+    };
+    expect(() => readCertificates(settings, "ssl.")).toThrow(
+      "(zoetrope.ssl.crl.location): it holds no revocation list",
+    );
+  },
+);

@@ -1,4 +1,7 @@
-/** Reads the key store, trust store and revocation lists of `ssl.*` and converts them for Node's TLS. */
+/**
+ * Reads the key store, trust store and revocation lists of `ssl.*` and converts them for Node's
+ * TLS.
+ */
 import { readFileSync } from "node:fs";
 import type { SecureContextOptions } from "node:tls";
 import type { TlsSettings } from "../../server/config/settings.ts";
@@ -68,7 +71,8 @@ export function readCertificates(settings: TlsSettings, prefix: TlsPrefix): Cert
     const key = `${prefix}trustStore.location`;
     const bytes = read(trustStoreLocation, key);
     const passwordKey = `${prefix}trustStore.passwordPath`;
-    const secret = password(settings.trustStorePassword, settings.trustStorePasswordPath, passwordKey) ?? "";
+    const secret =
+      password(settings.trustStorePassword, settings.trustStorePasswordPath, passwordKey) ?? "";
     options.ca = trusted(bytes, secret, trustStoreLocation, key).flatMap(trustAnchorsOf);
     lists.push(...(bytes.toString("latin1").match(REVOCATION_LIST) ?? []));
   }
@@ -77,7 +81,9 @@ export function readCertificates(settings: TlsSettings, prefix: TlsPrefix): Cert
     if (crlLocation !== null) {
       const locationKey = `zoetrope.${key}.location`;
       const found = read(crlLocation, locationKey).toString("latin1").match(REVOCATION_LIST);
-      if (found === null) throw unusable(crlLocation, locationKey, "it holds no revocation list (BEGIN X509 CRL)");
+      if (found === null) {
+        throw unusable(crlLocation, locationKey, "it holds no revocation list (BEGIN X509 CRL)");
+      }
       lists.push(...found);
     }
     if (lists.length === 0) {
@@ -89,7 +95,8 @@ export function readCertificates(settings: TlsSettings, prefix: TlsPrefix): Cert
     }
     options.crl = lists;
   }
-  // As in Java, a chain may end at any certificate of the trust store. OpenSSL needs the root to check revocation lists.
+  // As in Java, a chain may end at any certificate of the trust store. OpenSSL needs the root to
+  // check revocation lists.
   options.allowPartialTrustChain = !settings.crl;
   return { options, files };
 }
@@ -100,16 +107,22 @@ function isPem(bytes: Buffer): boolean {
 
 /** Checked here because OpenSSL's messages name neither the file nor what is missing. */
 function whatKeyStoreLacks(bytes: Buffer): string | null {
-  if (!isPem(bytes)) return bytes[0] === DER_SEQUENCE || isJks(bytes) ? null : "it is neither PEM, PKCS#12 nor JKS";
+  if (!isPem(bytes)) {
+    return bytes[0] === DER_SEQUENCE || isJks(bytes) ? null : "it is neither PEM, PKCS#12 nor JKS";
+  }
   const text = bytes.toString("latin1");
-  if (!PRIVATE_KEY.test(text)) return "it has no private key; append the key to the certificate, in the same file";
+  if (!PRIVATE_KEY.test(text)) {
+    return "it has no private key; append the key to the certificate, in the same file";
+  }
   return OWN_CERTIFICATE.test(text) ? null : "it has no certificate, only a private key";
 }
 
 function trusted(bytes: Buffer, password: string, file: string, key: string): string[] {
   const certificates = isPem(bytes)
     ? (bytes.toString("latin1").match(CERTIFICATE) ?? [])
-    : inStore(bytes, file, key, () => (isJks(bytes) ? trustedInJks : trustedInPkcs12)(bytes, password));
+    : inStore(bytes, file, key, () =>
+        (isJks(bytes) ? trustedInJks : trustedInPkcs12)(bytes, password),
+      );
   if (certificates.length === 0) throw unusable(file, key, "it holds no certificate");
   return certificates;
 }
@@ -118,13 +131,25 @@ function inStore<T>(bytes: Buffer, file: string, key: string, read: () => T): T 
   try {
     return read();
   } catch (error) {
-    if (isJks(bytes))
-      throw unusable(file, key, "the password of the store or of its key is wrong, or it is damaged", error);
+    if (isJks(bytes)) {
+      throw unusable(
+        file,
+        key,
+        "the password of the store or of its key is wrong, or it is damaged",
+        error,
+      );
+    }
     const why =
       error instanceof OldEncryptionError
         ? `it is encrypted with ${error.message}; convert it`
-        : "the password is wrong, or it is neither PEM nor PKCS#12 in DER; other PKCS#12 files can be converted";
-    throw unusable(file, key, `${why}: openssl pkcs12 -legacy -nodes -in ${file} -out store.pem`, error);
+        : "the password is wrong, or it is neither PEM nor PKCS#12 in DER; " +
+          "other PKCS#12 files can be converted";
+    throw unusable(
+      file,
+      key,
+      `${why}: openssl pkcs12 -legacy -nodes -in ${file} -out store.pem`,
+      error,
+    );
   }
 }
 

@@ -2,23 +2,28 @@ import type { PeerCertificate } from "node:tls";
 import { addressesOfServer } from "../net/name-cache.ts";
 
 /**
- * Checks that a certificate is valid for one of these host names or addresses; returns an error with the reason if not.
- * The common name counts only if there are no alternative names (RFC 2818).
+ * Checks that a certificate is valid for one of these host names or addresses; returns an error
+ * with the reason if not. The common name counts only if there are no alternative names (RFC 2818).
  */
-export function certificateFits(certificate: PeerCertificate, hosts: readonly string[]): Error | undefined {
+export function certificateFits(
+  certificate: PeerCertificate,
+  hosts: readonly string[],
+): Error | undefined {
   const { checkServerIdentity } = process.getBuiltinModule("node:tls");
   const asked = hosts.filter((host) => host !== "").map(withoutMapping);
   // Node would use the common name if all alternative names are addresses.
   const hasAddress = certificate.subjectaltname?.includes("IP Address:") === true;
-  const checked = hasAddress ? { ...certificate, subject: { ...certificate.subject, CN: "" } } : certificate;
+  const checked = hasAddress
+    ? { ...certificate, subject: { ...certificate.subject, CN: "" } }
+    : certificate;
   if (asked.some((host) => checkServerIdentity(host, checked) === undefined)) return undefined;
   const names = certificate.subjectaltname ?? `CN=${certificate.subject?.CN}`;
   return new Error(`it was made for ${names}, not for ${asked.join(" or ")}`);
 }
 
 /**
- * Whether a certificate is valid for a host name that resolves to this address: the name that reverse DNS gives (as
- * Java's InetAddress.getHostName), or one of `knownHosts`. Never rejects.
+ * Whether a certificate is valid for a host name that resolves to this address: the name that
+ * reverse DNS gives (as Java's InetAddress.getHostName), or one of `knownHosts`. Never rejects.
  */
 export function fitsNameOf(
   address: string,
@@ -27,7 +32,8 @@ export function fitsNameOf(
 ): Promise<boolean> {
   const { lookup, lookupService } = process.getBuiltinModule("node:dns/promises");
   const plain = withoutMapping(address);
-  const resolve = (name: string) => (knownHosts.includes(name) ? addressesOfServer(name) : lookup(name, { all: true }));
+  const resolve = (name: string) =>
+    knownHosts.includes(name) ? addressesOfServer(name) : lookup(name, { all: true });
   const confirm = async (name: string): Promise<true> => {
     const addresses = certificateFits(certificate, [name]) === undefined ? await resolve(name) : [];
     if (addresses.some((found) => withoutMapping(found.address) === plain)) return true;

@@ -12,19 +12,31 @@ export function isJks(file: Buffer): boolean {
   return file.length >= 4 && file.readUInt32BE(0) === MAGIC;
 }
 
-/** The trusted certificates in PEM. As in Java, the chain of a key is not among them. @throws Error if the file or the password is wrong */
+/**
+ * The trusted certificates in PEM. As in Java, the chain of a key is not among them.
+ * @throws Error if the file or the password is wrong
+ */
 export function trustedInJks(file: Buffer, password: string): string[] {
   return library()
     .parseJks(file, password)
     .flatMap((entry) => ("cert" in entry ? [pemOf(entry.cert)] : []));
 }
 
-/** The first private key with its chain, in PEM; null if there is none. @throws Error if the file or the password is wrong */
-export function identityInJks(file: Buffer, password: string): { key: string; cert: string } | null {
+/**
+ * The first private key with its chain, in PEM; null if there is none.
+ * @throws Error if the file or the password is wrong
+ */
+export function identityInJks(
+  file: Buffer,
+  password: string,
+): { key: string; cert: string } | null {
   const { parseJks, decrypt } = library();
   const entry = parseJks(file, password).find((one) => "chain" in one);
   if (entry === undefined) return null;
-  return { key: decrypt(entry.protectedPrivateKey, password), cert: entry.chain.map(pemOf).join("") };
+  return {
+    key: decrypt(entry.protectedPrivateKey, password),
+    cert: entry.chain.map(pemOf).join(""),
+  };
 }
 
 function pemOf({ value }: Jks.Certificate): string {

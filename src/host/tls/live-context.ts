@@ -1,6 +1,6 @@
 /**
- * The present certificates. When their files change, new connections use the new ones; existing connections are not
- * affected.
+ * The present certificates. When their files change, new connections use the new ones; existing
+ * connections are not affected.
  */
 import { unwatchFile, watchFile } from "node:fs";
 import type { SecureContext, SecureContextOptions, Server } from "node:tls";
@@ -11,11 +11,14 @@ import { StartError } from "../start-error.ts";
 import { readCertificates, type TlsPrefix } from "./certificate-stores.ts";
 
 /**
- * Files are polled instead of watched: Kubernetes updates a secret by changing a link beside it (`..data`), which a
- * watcher of the file does not notice.
+ * Files are polled instead of watched: Kubernetes updates a secret by changing a link beside it
+ * (`..data`), which a watcher of the file does not notice.
  */
 const LOOK_INTERVAL_MS = 1000;
-/** Delay in ms before changed files are read, since key and certificate are often written one after the other. */
+/**
+ * Delay in ms before changed files are read, since key and certificate are often written one after
+ * the other.
+ */
 const SETTLE_MS = 300;
 
 const DAY_MS = 86_400_000;
@@ -49,8 +52,11 @@ export class LiveContext {
 
   #configure(server: Server & { _sharedCreds?: SecureContext }): void {
     server.setSecureContext(this.options);
-    // Node's servers drop this option. Should its internals change, fewer certificates are accepted, never more.
-    if (this.options.allowPartialTrustChain === true) server._sharedCreds?.context.setAllowPartialTrustChain?.();
+    // Node's servers drop this option. Should its internals change, fewer certificates are
+    // accepted, never more.
+    if (this.options.allowPartialTrustChain === true) {
+      server._sharedCreds?.context.setAllowPartialTrustChain?.();
+    }
   }
 
   close(): void {
@@ -68,7 +74,9 @@ export class LiveContext {
     try {
       this.options = this.#read();
     } catch (error) {
-      const message = `The changed files of ${this.#prefix}* cannot be used; the previous certificates stay in use`;
+      const message =
+        `The changed files of ${this.#prefix}* cannot be used; ` +
+        "the previous certificates stay in use";
       this.#report({ level: "warn", message, data: { error: (error as Error).message } });
       return;
     }
@@ -78,25 +86,37 @@ export class LiveContext {
 
   #read(): SecureContextOptions {
     const { options, files } = readCertificates(this.#settings, this.#prefix);
-    const { SSL_OP_NO_TICKET, SSL_OP_NO_RENEGOTIATION } = process.getBuiltinModule("node:crypto").constants;
-    // A resumed session skips the check of the certificate, and a renegotiation can replace the one that was checked.
+    const { SSL_OP_NO_TICKET, SSL_OP_NO_RENEGOTIATION } =
+      process.getBuiltinModule("node:crypto").constants;
+    // A resumed session skips the check of the certificate, and a renegotiation can replace the one
+    // that was checked.
     const secureOptions = SSL_OP_NO_TICKET | SSL_OP_NO_RENEGOTIATION;
-    const complete = { ...options, secureOptions, ...protocolsAndCiphers(this.#settings, this.#prefix) };
+    const complete = {
+      ...options,
+      secureOptions,
+      ...protocolsAndCiphers(this.#settings, this.#prefix),
+    };
     const { createSecureContext } = process.getBuiltinModule("node:tls");
     try {
       const { context } = createSecureContext(complete);
-      this.#warnOfExpiry((context as { getCertificate?(): Buffer | null }).getCertificate?.() ?? null);
+      this.#warnOfExpiry(
+        (context as { getCertificate?(): Buffer | null }).getCertificate?.() ?? null,
+      );
     } catch (error) {
-      throw new StartError("BAD_CERTIFICATES", `${this.#prefix}*: ${explained(error as Error)}.`, { cause: error });
+      throw new StartError("BAD_CERTIFICATES", `${this.#prefix}*: ${explained(error as Error)}.`, {
+        cause: error,
+      });
     }
     this.#watch(files);
     return complete;
   }
 
   #watch(files: readonly string[]): void {
-    for (const file of files)
-      if (!this.#files.includes(file))
+    for (const file of files) {
+      if (!this.#files.includes(file)) {
         watchFile(file, { interval: LOOK_INTERVAL_MS, persistent: false }, this.#changed);
+      }
+    }
     this.#files = files;
   }
 
@@ -116,24 +136,30 @@ export class LiveContext {
 function explained(error: Error): string {
   const { message } = error;
   if (/bad decrypt|password/i.test(message)) return "the password of the key store is wrong";
-  if (/key values mismatch/i.test(message))
+  if (/key values mismatch/i.test(message)) {
     return "the first certificate of the key store does not belong to its private key";
+  }
   return `the certificates cannot be used: ${message}`;
 }
 
 function protocolsAndCiphers(settings: TlsSettings, prefix: TlsPrefix): SecureContextOptions {
   const { protocol, enabledProtocols, cipherSuites } = settings;
-  const enabled = enabledProtocols ?? (protocol === null || protocol === "TLS" ? ["TLSv1.2", "TLSv1.3"] : [protocol]);
+  const enabled =
+    enabledProtocols ??
+    (protocol === null || protocol === "TLS" ? ["TLSv1.2", "TLSv1.3"] : [protocol]);
   if (cipherSuites === null) return versionRange(enabled);
   const { getCiphers } = process.getBuiltinModule("node:tls");
   const known = new Set(getCiphers());
   const usable = cipherSuites.map(opensslCipher).filter((name) => known.has(name.toLowerCase()));
   // If the list has no suite for TLS 1.3, Node would use that version with its default suites.
-  const versions = enabled.filter((version) => usable.some((name) => isForTls13(name) === (version === "TLSv1.3")));
+  const versions = enabled.filter((version) =>
+    usable.some((name) => isForTls13(name) === (version === "TLSv1.3")),
+  );
   if (versions.length > 0) return { ...versionRange(versions), ciphers: usable.join(":") };
   throw new StartError(
     "NO_CIPHER",
-    `${prefix}ciphersuites contains no cipher suite of this Node.js for ${enabled.join(" or ")}: ${cipherSuites.join(", ")}.`,
+    `${prefix}ciphersuites contains no cipher suite of this Node.js for ` +
+      `${enabled.join(" or ")}: ${cipherSuites.join(", ")}.`,
   );
 }
 

@@ -11,57 +11,70 @@ import { LiveContext } from "./live-context.ts";
 import { TlsTransport } from "./tls-transport.ts";
 
 // The tests of Apache's C client create their certificates in this way.
-test.skipIf(!openssl)("a certificate with its issuer's name is verified with the issuer's key", async () => {
-  const directories = ["own", "other"].map((name) => mkdtempSync(join(tmpdir(), `zoetrope-${name}-`)));
-  const [own, other] = directories as [string, string];
-  const authority = new Authority(own, "home");
-  const settings = {
-    ...DEFAULTS.clientTls,
-    keyStoreLocation: authority.issue("server", "/CN=home"),
-    trustStoreLocation: authority.certificate,
-  };
-  const told: string[] = [];
-  const report = ({ message }: { message: string }) => told.push(message);
-  const context = new LiveContext(settings, "ssl.", report);
-  const transport = new TlsTransport({
-    context,
-    settings,
-    accepts: "tls",
-    connects: "tls",
-    acceptedHosts: null,
-    report,
-    called: "client port",
-  });
-  const server = transport
-    .server(
-      (socket) => socket.end("welcome"),
-      () => {},
-    )
-    .listen(0, "127.0.0.1");
-  onTestFinished(() => {
-    server.close();
-    context.close();
-    for (const directory of directories) rmSync(directory, { recursive: true, force: true });
-  });
-  await once(server, "listening");
-  const { port } = server.address() as AddressInfo;
-
-  const answerTo = async (pem: string): Promise<string> => {
-    const bytes = readFileSync(pem);
-    const socket = connect({ host: "127.0.0.1", port, cert: bytes, key: bytes, rejectUnauthorized: false });
-    let answer = "";
-    socket.on("data", (chunk) => {
-      answer += chunk;
+test.skipIf(!openssl)(
+  "a certificate with its issuer's name is verified with the issuer's key",
+  async () => {
+    const directories = ["own", "other"].map((name) =>
+      mkdtempSync(join(tmpdir(), `zoetrope-${name}-`)),
+    );
+    const [own, other] = directories as [string, string];
+    const authority = new Authority(own, "home");
+    const settings = {
+      ...DEFAULTS.clientTls,
+      keyStoreLocation: authority.issue("server", "/CN=home"),
+      trustStoreLocation: authority.certificate,
+    };
+    const told: string[] = [];
+    const report = ({ message }: { message: string }) => told.push(message);
+    const context = new LiveContext(settings, "ssl.", report);
+    const transport = new TlsTransport({
+      context,
+      settings,
+      accepts: "tls",
+      connects: "tls",
+      acceptedHosts: null,
+      report,
+      called: "client port",
     });
-    socket.on("error", () => {});
-    await once(socket, "close");
-    return answer;
-  };
+    const server = transport
+      .server(
+        (socket) => socket.end("welcome"),
+        () => {},
+      )
+      .listen(0, "127.0.0.1");
+    onTestFinished(() => {
+      server.close();
+      context.close();
+      for (const directory of directories) rmSync(directory, { recursive: true, force: true });
+    });
+    await once(server, "listening");
+    const { port } = server.address() as AddressInfo;
 
-  expect(await answerTo(authority.issue("client", "/CN=home"))).toBe("welcome");
-  expect(await answerTo(authority.issue("expired", "/CN=home", { days: 0 }))).toBe("");
-  expect(await answerTo(new Authority(other, "home").issue("unknown", "/CN=home"))).toBe("");
-  const refusals = told.flatMap((message) => message.split('its certificate of "home" is refused: ')[1] ?? []);
-  // The code for an unknown issuer depends on the version of OpenSSL.
-  expect(refusals).toEqual(["CERT_HAS_EXPIRED", expect.stringMatching(/^[A-Z_]+$/)]);
-});
+    const answerTo = async (pem: string): Promise<string> => {
+      const bytes = readFileSync(pem);
+      const socket = connect({
+        host: "127.0.0.1",
+        port,
+        cert: bytes,
+        key: bytes,
+        rejectUnauthorized: false,
+      });
+      let answer = "";
+      socket.on("data", (chunk) => {
+        answer += chunk;
+      });
+      socket.on("error", () => {});
+      await once(socket, "close");
+      return answer;
+    };
+
+    expect(await answerTo(authority.issue("client", "/CN=home"))).toBe("welcome");
+    expect(await answerTo(authority.issue("expired", "/CN=home", { days: 0 }))).toBe("");
+    expect(await answerTo(new Authority(other, "home").issue("unknown", "/CN=home"))).toBe("");
+    const refusals = told.flatMap(
+      (message) => message.split('its certificate of "home" is refused: ')[1] ?? [],
+    );
+    // The code for an unknown issuer depends on the version of OpenSSL.
+    expect(refusals).toEqual(["CERT_HAS_EXPIRED", expect.stringMatching(/^[A-Z_]+$/)]);
+  },
+);

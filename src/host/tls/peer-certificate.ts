@@ -1,6 +1,6 @@
 /**
- * Whether the other side's certificate is trusted, for connections in both directions. OpenSSL verifies the chain, and
- * this corrects it where Java's PKIXValidator decides otherwise.
+ * Whether the other side's certificate is trusted, for connections in both directions. OpenSSL
+ * verifies the chain, and this corrects it where Java's PKIXValidator decides otherwise.
  */
 import type { X509Certificate } from "node:crypto";
 import type { SecureContextOptions, TLSSocket } from "node:tls";
@@ -16,7 +16,10 @@ const NAME_CONSTRAINTS = "2.5.29.30";
 const KEY_CERT_SIGN = 0x04;
 /** What `openssl x509 -addreject anyExtendedKeyUsage` appends to a certificate. */
 const REJECTED_FOR_ANY_USE = Buffer.from("3008a0060604551d2500", "hex");
-/** OpenSSL's error for a certificate with its issuer's name, unless it finds another problem later, such as the date. */
+/**
+ * OpenSSL's error for a certificate with its issuer's name, unless it finds another problem later,
+ * such as the date.
+ */
 const SELF_SIGNED = "DEPTH_ZERO_SELF_SIGNED_CERT";
 
 const parsed = (certificate: string | Buffer): X509Certificate =>
@@ -59,33 +62,47 @@ export function refusalOf(
   if (!isListed && !(error === SELF_SIGNED && trusted.some(isSignedBy))) return error;
   if (!(Date.now() <= Date.parse(certificate.validTo))) return "CERT_HAS_EXPIRED";
   if (!(Date.now() >= Date.parse(certificate.validFrom))) return "CERT_NOT_YET_VALID";
-  return !isListed && certificate.keyUsage?.includes(USAGES[peer]) === false ? "INVALID_PURPOSE" : null;
+  return !isListed && certificate.keyUsage?.includes(USAGES[peer]) === false
+    ? "INVALID_PURPOSE"
+    : null;
 }
 
-/** Version 1 has no basicConstraints, so there a certificate that has signed itself is an authority. */
+/**
+ * Version 1 has no basicConstraints, so there a certificate that has signed itself is an authority.
+ */
 function isAuthority(certificate: X509Certificate): boolean {
   const isVersion1 = derChildren(derChild(readDer(certificate.raw), 0))[0]?.tag !== DerTag.context0;
   return certificate.ca || (isVersion1 && certificate.verify(certificate.publicKey));
 }
 
-/** Without basicConstraints, OpenSSL takes keyCertSign or a Netscape type for an authority's, who can take any name. */
+/**
+ * Without basicConstraints, OpenSSL takes keyCertSign or a Netscape type for an authority's, who
+ * can take any name.
+ */
 function claimsToSign(certificate: X509Certificate): boolean {
   const extensions = extensionsOf(certificate);
   // It takes version 1 for a root without verifying that it has signed itself.
   if (extensions.size === 0) return certificate.subject === certificate.issuer;
   if (extensions.has(BASIC_CONSTRAINTS)) return false;
   const usage = extensions.get(KEY_USAGE);
-  return usage === undefined ? extensions.has(NETSCAPE_TYPE) : (readDer(usage).content[1]! & KEY_CERT_SIGN) !== 0;
+  return usage === undefined
+    ? extensions.has(NETSCAPE_TYPE)
+    : (readDer(usage).content[1]! & KEY_CERT_SIGN) !== 0;
 }
 
 /** By OID. */
 function extensionsOf({ raw }: X509Certificate): Map<string, Buffer> {
   const list = derChildren(derChild(readDer(raw), 0)).find(({ tag }) => tag === EXTENSIONS_TAG);
   const extensions = list === undefined ? [] : derChildren(derChild(list, 0));
-  return new Map(extensions.map((it) => [oidText(derChild(it, 0)), derChildren(it).at(-1)!.content]));
+  return new Map(
+    extensions.map((it) => [oidText(derChild(it, 0)), derChildren(it).at(-1)!.content]),
+  );
 }
 
-/** It cannot be left out, because Java's clients choose their certificate by the names that the server trusts. */
+/**
+ * It cannot be left out, because Java's clients choose their certificate by the names that the
+ * server trusts.
+ */
 function unableToSign({ raw }: X509Certificate): string {
   const lines = Buffer.concat([raw, REJECTED_FOR_ANY_USE])
     .toString("base64")
@@ -94,14 +111,16 @@ function unableToSign({ raw }: X509Certificate): string {
 }
 
 /**
- * Java does not look at the dates of a trusted authority, and OpenSSL does. But OpenSSL does not check its signature, so
- * a copy with a later date can stand for it.
+ * Java does not look at the dates of a trusted authority, and OpenSSL does. But OpenSSL does not
+ * check its signature, so a copy with a later date can stand for it.
  */
 function withoutExpiry(authority: X509Certificate): string {
   if (Date.parse(authority.validTo) > Date.now()) return authority.toString();
   const copy = Buffer.from(authority.raw);
   // The algorithm and the issuer come before the validity (RFC 5280, 4.1).
-  const validity = derChildren(derChild(readDer(copy), 0)).filter(({ tag }) => tag === DerTag.sequence)[2]!;
+  const validity = derChildren(derChild(readDer(copy), 0)).filter(
+    ({ tag }) => tag === DerTag.sequence,
+  )[2]!;
   const { tag, content } = derChild(validity, 1);
   content.write(tag === DerTag.generalizedTime ? "20491231235959Z" : "491231235959Z");
   return parsed(copy).toString();

@@ -1,10 +1,18 @@
 /**
- * Reads PKCS#12 files (RFC 7292). Node's option `pfx` is no substitute: it refuses files without a key, and it trusts
- * every authority in a key store.
+ * Reads PKCS#12 files (RFC 7292). Node's option `pfx` is no substitute: it refuses files without a
+ * key, and it trusts every authority in a key store.
  */
 import { createRequire } from "node:module";
 import type * as Forge from "node-forge";
-import { DerError, DerTag, type DerValue, derChild, derChildren, oidText, readDer } from "../../server/auth/der.ts";
+import {
+  DerError,
+  DerTag,
+  type DerValue,
+  derChild,
+  derChildren,
+  oidText,
+  readDer,
+} from "../../server/auth/der.ts";
 
 const Oid = {
   data: "1.2.840.113549.1.7.1",
@@ -40,8 +48,8 @@ export class OldEncryptionError extends Error {
 }
 
 /**
- * The certificates of a trust store in PEM. If keytool has marked some as trusted, the others only form the chain of a
- * key, and are left out as in Java.
+ * The certificates of a trust store in PEM. If keytool has marked some as trusted, the others only
+ * form the chain of a key, and are left out as in Java.
  * @throws Error if the file or the password is wrong, OldEncryptionError
  */
 export function trustedInPkcs12(file: Buffer, password: string): string[] {
@@ -51,20 +59,32 @@ export function trustedInPkcs12(file: Buffer, password: string): string[] {
 }
 
 /**
- * The first private key of a key store and all certificates in PEM, beginning with the certificate of that key;
- * null if there is no key.
+ * The first private key of a key store and all certificates in PEM, beginning with the certificate
+ * of that key; null if there is no key.
  * @throws Error if the file or the password is wrong, OldEncryptionError
  */
-export function identityInPkcs12(file: Buffer, password: string): { key: string; cert: string } | null {
+export function identityInPkcs12(
+  file: Buffer,
+  password: string,
+): { key: string; cert: string } | null {
   const { createPrivateKey, X509Certificate } = process.getBuiltinModule("node:crypto");
   const bags = bagsIn(file, password);
-  const keyBag = bags.find((bag) => typeOf(bag) === Oid.keyBag || typeOf(bag) === Oid.encryptedKeyBag);
+  const keyBag = bags.find(
+    (bag) => typeOf(bag) === Oid.keyBag || typeOf(bag) === Oid.encryptedKeyBag,
+  );
   if (keyBag === undefined) return null;
   checkMac(file, password);
   const { content } = derChild(keyBag, 1, DerTag.context0);
-  const key = createPrivateKey({ key: content, format: "der", type: "pkcs8", passphrase: password });
+  const key = createPrivateKey({
+    key: content,
+    format: "der",
+    type: "pkcs8",
+    passphrase: password,
+  });
   const certificates = bags.flatMap(certificateIn);
-  const own = certificates.filter((certificate) => new X509Certificate(certificate).checkPrivateKey(key));
+  const own = certificates.filter((certificate) =>
+    new X509Certificate(certificate).checkPrivateKey(key),
+  );
   return {
     key: key.export({ format: "pem", type: "pkcs8" }).toString(),
     cert: [...new Set([...own, ...certificates])].join(""),
@@ -74,7 +94,9 @@ export function identityInPkcs12(file: Buffer, password: string): { key: string;
 /** OpenSSL does that first, and may then fail because it lacks RC2. */
 function checkMac(file: Buffer, password: string): void {
   try {
-    process.getBuiltinModule("node:tls").createSecureContext({ pfx: file, passphrase: password, ca: [] });
+    process
+      .getBuiltinModule("node:tls")
+      .createSecureContext({ pfx: file, passphrase: password, ca: [] });
   } catch (error) {
     if (/mac verify/i.test((error as Error).message)) throw error;
   }
@@ -103,12 +125,19 @@ function contentOf(info: DerValue): Buffer {
 function contentsOf(safe: DerValue, password: string): Buffer {
   const type = typeOf(safe);
   if (type === Oid.data) return contentOf(safe);
-  if (type !== Oid.encryptedData) throw new DerError(`Contents of type ${type} are not understood.`);
+  if (type !== Oid.encryptedData) {
+    throw new DerError(`Contents of type ${type} are not understood.`);
+  }
   const encrypted = derChild(derChild(derChild(safe, 1, DerTag.context0), 0), 1);
   const algorithm = derChild(encrypted, 1);
   const { content } = derChild(encrypted, 2);
-  if (typeOf(algorithm) === Oid.rc2With40Bits) return decryptRc2(content, derivedKey(algorithm, password));
-  const decipher = typeOf(algorithm) === Oid.tripleDes ? tripleDes(algorithm, password) : pbes2(algorithm, password);
+  if (typeOf(algorithm) === Oid.rc2With40Bits) {
+    return decryptRc2(content, derivedKey(algorithm, password));
+  }
+  const decipher =
+    typeOf(algorithm) === Oid.tripleDes
+      ? tripleDes(algorithm, password)
+      : pbes2(algorithm, password);
   return Buffer.concat([decipher.update(content), decipher.final()]);
 }
 
@@ -116,7 +145,11 @@ function contentsOf(safe: DerValue, password: string): Buffer {
 function pbes2(algorithm: DerValue, password: string) {
   if (typeOf(algorithm) !== Oid.pbes2) throw new OldEncryptionError("an old cipher");
   const [derivation, scheme] = derChildren(derChild(algorithm, 1)) as [DerValue, DerValue];
-  const [salt, iterations, ...options] = derChildren(derChild(derivation, 1)) as [DerValue, DerValue, ...DerValue[]];
+  const [salt, iterations, ...options] = derChildren(derChild(derivation, 1)) as [
+    DerValue,
+    DerValue,
+    ...DerValue[],
+  ];
   const pseudoRandom = options.find(({ tag }) => tag === DerTag.sequence);
   const hash = pseudoRandom === undefined ? "sha1" : HASHES[oidText(derChild(pseudoRandom, 0))];
   const cipher = CIPHERS[oidText(derChild(scheme, 0))];
@@ -136,7 +169,9 @@ function tripleDes(algorithm: DerValue, password: string) {
   return process.getBuiltinModule("node:crypto").createDecipheriv("des-ede3-cbc", key, iv);
 }
 
-/** pbeWithSHAAnd40BitRC2-CBC, with which Java 8 and OpenSSL 1 encrypt certificates. Node has no RC2. */
+/**
+ * pbeWithSHAAnd40BitRC2-CBC, with which Java 8 and OpenSSL 1 encrypt certificates. Node has no RC2.
+ */
 function decryptRc2(content: Buffer, { key, iv }: { key: Buffer; iv: Buffer }): Buffer {
   const require = createRequire(import.meta.url);
   const { rc2, util }: typeof Forge = require("node-forge");
@@ -147,27 +182,37 @@ function decryptRc2(content: Buffer, { key, iv }: { key: Buffer; iv: Buffer }): 
   return Buffer.from(cipher.output.getBytes(), "latin1");
 }
 
-/** The key derivation of RFC 7292, appendix B.2. A shorter key is the beginning of this one of 24 bytes. */
+/**
+ * The key derivation of RFC 7292, appendix B.2. A shorter key is the beginning of this one of 24
+ * bytes.
+ */
 function derivedKey(algorithm: DerValue, password: string): { key: Buffer; iv: Buffer } {
   const { createHash } = process.getBuiltinModule("node:crypto");
   const [salt, iterations] = derChildren(derChild(algorithm, 1)) as [DerValue, DerValue];
   const rounds = iterations.content.readUIntBE(0, iterations.content.length);
   const inBlocks = (bytes: Buffer) =>
     Buffer.alloc(Math.ceil(bytes.length / SHA1_BLOCK_BYTES) * SHA1_BLOCK_BYTES, bytes);
-  const input = Buffer.concat([salt.content, Buffer.from(`${password}\0`, "utf16le").swap16()].map(inBlocks));
+  const input = Buffer.concat(
+    [salt.content, Buffer.from(`${password}\0`, "utf16le").swap16()].map(inBlocks),
+  );
   const derive = (purpose: "key" | "iv"): Buffer => {
-    let bytes: Buffer = Buffer.concat([Buffer.alloc(SHA1_BLOCK_BYTES, purpose === "key" ? 1 : 2), input]);
+    let bytes: Buffer = Buffer.concat([
+      Buffer.alloc(SHA1_BLOCK_BYTES, purpose === "key" ? 1 : 2),
+      input,
+    ]);
     for (let round = 0; round < rounds; round++) bytes = createHash("sha1").update(bytes).digest();
     return bytes;
   };
   const iv = derive("iv").subarray(0, 8);
   const first = derive("key");
-  // The key is longer than one hash. For the second, the first hash plus 1 is added to each block of the input.
-  for (let block = 0; block < input.length; block += SHA1_BLOCK_BYTES)
+  // The key is longer than one hash. For the second, the first hash plus 1 is added to each block
+  // of the input.
+  for (let block = 0; block < input.length; block += SHA1_BLOCK_BYTES) {
     for (let at = SHA1_BLOCK_BYTES - 1, sum = 1; at >= 0; at--, sum >>= 8) {
       sum += input[block + at]! + first[at % first.length]!;
       input[block + at] = sum & 0xff;
     }
+  }
   return { key: Buffer.concat([first, derive("key")], 24), iv };
 }
 
@@ -175,5 +220,7 @@ function certificateIn(bag: DerValue): string[] {
   if (typeOf(bag) !== Oid.certificateBag) return [];
   const certificate = derChild(derChild(derChild(bag, 1, DerTag.context0), 0), 1, DerTag.context0);
   const base64 = derChild(certificate, 0, DerTag.octetString).content.toString("base64");
-  return [`-----BEGIN CERTIFICATE-----\n${base64.replace(/.{1,64}/g, "$&\n")}-----END CERTIFICATE-----\n`];
+  return [
+    `-----BEGIN CERTIFICATE-----\n${base64.replace(/.{1,64}/g, "$&\n")}-----END CERTIFICATE-----\n`,
+  ];
 }

@@ -21,7 +21,14 @@ test.skipIf(!openssl)(
     const reports: Report[] = [];
     const report = (line: Report) => void reports.push(line);
     const context = new LiveContext(settings, "ssl.quorum.", report);
-    const options = { context, settings, accepts: "both", connects: "tls", acceptedHosts: null, report } as const;
+    const options = {
+      context,
+      settings,
+      accepts: "both",
+      connects: "tls",
+      acceptedHosts: null,
+      report,
+    } as const;
     const taken: string[] = [];
     const server = new TlsTransport({ ...options, called: "port for servers" }).server(
       () => {},
@@ -44,40 +51,58 @@ test.skipIf(!openssl)(
   },
 );
 
-test.skipIf(!openssl)("a certificate for the name that DNS has for the client's address is accepted", async () => {
-  const directory = mkdtempSync(join(tmpdir(), "zoetrope-tls-"));
-  onTestFinished(() => rmSync(directory, { recursive: true, force: true }));
-  const authority = new Authority(directory);
-  const trustStoreLocation = authority.certificate;
-  const server = {
-    ...DEFAULTS.quorumTls,
-    keyStoreLocation: authority.issue("server", "/CN=server"),
-    trustStoreLocation,
-  };
-  const reports: Report[] = [];
-  const report = (line: Report) => void reports.push(line);
-  const context = new LiveContext(server, "ssl.quorum.", report);
-  // It has reported that the certificate expires soon.
-  reports.length = 0;
-  const settings = { ...server, clientAuth: "need" } as const;
-  const options = { context, settings, accepts: "tls", connects: "tls", report, called: "port for servers" } as const;
-  const accepted: unknown[] = [];
-  const listening = new TlsTransport({ ...options, acceptedHosts: () => ["zk1"] }).server(
-    (_, peer) => void accepted.push(peer),
-    () => {},
-  );
-  listening.listen(0, "127.0.0.1");
-  await once(listening, "listening");
-  const { port } = listening.address() as AddressInfo;
-  for (const host of ["localhost", "elsewhere"]) {
-    const pem = readFileSync(authority.issue(host, `/CN=${host}`, { hosts: `DNS:${host}` }));
-    const socket = connectSecurely({ host: "127.0.0.1", port, key: pem, cert: pem, rejectUnauthorized: false });
-    socket.on("error", () => {});
-    await expect.poll(() => accepted.length + reports.length).toBe(host === "localhost" ? 1 : 2);
-    socket.destroy();
-  }
-  expect(accepted).toHaveLength(1);
-  expect(reports[0]!.message).toMatch(/certificate of "elsewhere" is refused: it was made for DNS:elsewhere, not for/);
-  listening.close();
-  context.close();
-});
+test.skipIf(!openssl)(
+  "a certificate for the name that DNS has for the client's address is accepted",
+  async () => {
+    const directory = mkdtempSync(join(tmpdir(), "zoetrope-tls-"));
+    onTestFinished(() => rmSync(directory, { recursive: true, force: true }));
+    const authority = new Authority(directory);
+    const trustStoreLocation = authority.certificate;
+    const server = {
+      ...DEFAULTS.quorumTls,
+      keyStoreLocation: authority.issue("server", "/CN=server"),
+      trustStoreLocation,
+    };
+    const reports: Report[] = [];
+    const report = (line: Report) => void reports.push(line);
+    const context = new LiveContext(server, "ssl.quorum.", report);
+    // It has reported that the certificate expires soon.
+    reports.length = 0;
+    const settings = { ...server, clientAuth: "need" } as const;
+    const options = {
+      context,
+      settings,
+      accepts: "tls",
+      connects: "tls",
+      report,
+      called: "port for servers",
+    } as const;
+    const accepted: unknown[] = [];
+    const listening = new TlsTransport({ ...options, acceptedHosts: () => ["zk1"] }).server(
+      (_, peer) => void accepted.push(peer),
+      () => {},
+    );
+    listening.listen(0, "127.0.0.1");
+    await once(listening, "listening");
+    const { port } = listening.address() as AddressInfo;
+    for (const host of ["localhost", "elsewhere"]) {
+      const pem = readFileSync(authority.issue(host, `/CN=${host}`, { hosts: `DNS:${host}` }));
+      const socket = connectSecurely({
+        host: "127.0.0.1",
+        port,
+        key: pem,
+        cert: pem,
+        rejectUnauthorized: false,
+      });
+      socket.on("error", () => {});
+      await expect.poll(() => accepted.length + reports.length).toBe(host === "localhost" ? 1 : 2);
+      socket.destroy();
+    }
+    expect(accepted).toHaveLength(1);
+    expect(reports[0]!.message).toMatch(
+      /certificate of "elsewhere" is refused: it was made for DNS:elsewhere, not for/,
+    );
+    listening.close();
+    context.close();
+  },
+);

@@ -1,5 +1,6 @@
 /**
- * TLS based on Node's implementation, for ports that accept only TLS and for ports that also accept plain connections.
+ * TLS based on Node's implementation, for ports that accept only TLS and for ports that also accept
+ * plain connections.
  */
 import type { Server, Socket } from "node:net";
 import type { PeerCertificate, TLSSocket, Server as TlsServer } from "node:tls";
@@ -14,8 +15,8 @@ import type { LiveContext } from "./live-context.ts";
 import { refusalOf } from "./peer-certificate.ts";
 
 /**
- * Maximum number of handshakes in progress per port. At this limit, the oldest is cancelled, so that silent clients
- * cannot block the port.
+ * Maximum number of handshakes in progress per port. At this limit, the oldest is cancelled, so
+ * that silent clients cannot block the port.
  */
 const MOST_HANDSHAKES = 1000;
 const HANDSHAKE_TIMEOUT_MS = 10_000;
@@ -23,17 +24,22 @@ const HANDSHAKE_TIMEOUT_MS = 10_000;
 const REMIND_MS = 60_000;
 
 /** Apache ZooKeeper 3.9 does not check this between servers unless `fips-mode=false` is set. */
-const HOST_REMEDY = "Give it a certificate for its host, or set ssl.quorum.hostnameVerification=false.";
+const HOST_REMEDY =
+  "Give it a certificate for its host, or set ssl.quorum.hostnameVerification=false.";
 
 export interface TlsTransportOptions {
   readonly context: LiveContext;
   readonly settings: TlsSettings;
-  /** Whether the port accepts only TLS, or also plain connections, distinguished by their first byte. */
+  /**
+   * Whether the port accepts only TLS, or also plain connections, distinguished by their first
+   * byte.
+   */
   readonly accepts: "tls" | "both";
   readonly connects: "tls" | "plain";
   /**
-   * Clients need a certificate for their address or, with `allowReverseDnsLookup`, for a name that resolves to it: one
-   * of these hosts, or the name from reverse DNS. null: any trusted certificate is accepted.
+   * Clients need a certificate for their address or, with `allowReverseDnsLookup`, for a name that
+   * resolves to it: one of these hosts, or the name from reverse DNS. null: any trusted certificate
+   * is accepted.
    */
   readonly acceptedHosts: (() => readonly string[]) | null;
   readonly report: Reporter;
@@ -42,8 +48,8 @@ export interface TlsTransportOptions {
 }
 
 /**
- * Whether the first bytes are those of a TLS connection: a handshake record of SSL 3 or later. No ZooKeeper frame
- * starts like this.
+ * Whether the first bytes are those of a TLS connection: a handshake record of SSL 3 or later. No
+ * ZooKeeper frame starts like this.
  */
 function beginsTls(chunk: Buffer): boolean {
   return chunk[0] === 0x16 && (chunk.length < 2 || chunk[1] === 3);
@@ -59,14 +65,20 @@ export class TlsTransport implements Transport {
     this.#options = options;
   }
 
-  /** A refused connection is not reported, but an invalid certificate is, though not at every attempt. */
+  /**
+   * A refused connection is not reported, but an invalid certificate is, though not at every
+   * attempt.
+   */
   #failed(server: string, { message: reason, code }: NodeJS.ErrnoException): void {
     if (code?.startsWith("E") === true && !code.startsWith("ERR_")) return;
     const told = this.#told.get(server);
     const atMs = performance.now();
     if (told?.reason === reason && atMs - told.atMs < REMIND_MS) return;
     this.#told.set(server, { reason, atMs });
-    this.#options.report({ level: "warn", message: `No secure connection to ${server}: ${reason}` });
+    this.#options.report({
+      level: "warn",
+      message: `No secure connection to ${server}: ${reason}`,
+    });
   }
 
   server(accepted: Accepted, take: Take): Server {
@@ -77,7 +89,8 @@ export class TlsTransport implements Transport {
       // Replaced by `supply`; the default would load the public authorities.
       ca: [],
       requestCert: settings.clientAuth !== "none",
-      // Node would refuse invalid certificates without a message; `Handshakes` checks them and reports the reason.
+      // Node would refuse invalid certificates without a message; `Handshakes` checks them and
+      // reports the reason.
       rejectUnauthorized: false,
       handshakeTimeout: HANDSHAKE_TIMEOUT_MS,
     });
@@ -109,13 +122,20 @@ export class TlsTransport implements Transport {
     socket.cork();
     socket.once("secureConnect", async () => {
       const refusal = refusalOf(socket, context.options, "server");
-      if (refusal !== null) return void socket.destroy(new Error(`its certificate is refused: ${refusal}`));
+      if (refusal !== null) {
+        return void socket.destroy(new Error(`its certificate is refused: ${refusal}`));
+      }
       const certificate = socket.getPeerCertificate();
       const address = socket.remoteAddress ?? "";
-      const misfit = settings.hostnameVerification ? certificateFits(certificate, [address, host]) : undefined;
+      const misfit = settings.hostnameVerification
+        ? certificateFits(certificate, [address, host])
+        : undefined;
       const mayAsk = settings.allowReverseDnsLookup && isIP(host) !== 0;
-      if (misfit !== undefined && !(mayAsk && (await fitsNameOf(address, certificate, []))))
-        return void socket.destroy(new Error(`its certificate is refused: ${misfit.message}. ${HOST_REMEDY}`));
+      if (misfit !== undefined && !(mayAsk && (await fitsNameOf(address, certificate, [])))) {
+        return void socket.destroy(
+          new Error(`its certificate is refused: ${misfit.message}. ${HOST_REMEDY}`),
+        );
+      }
       if (socket.destroyed) return;
       socket.uncork();
       ready();
@@ -125,8 +145,14 @@ export class TlsTransport implements Transport {
   }
 }
 
-/** The client's address for the operator. IPv4 clients of a dual-stack listener appear as `::ffff:1.2.3.4`. */
-function remoteOf({ remoteAddress, remotePort }: Socket): { host: string | undefined; port: number | undefined } {
+/**
+ * The client's address for the operator. IPv4 clients of a dual-stack listener appear as
+ * `::ffff:1.2.3.4`.
+ */
+function remoteOf({ remoteAddress, remotePort }: Socket): {
+  host: string | undefined;
+  port: number | undefined;
+} {
   return { host: remoteAddress?.replace(/^::ffff:(?=\d+\.)/, ""), port: remotePort };
 }
 
@@ -143,7 +169,10 @@ interface UndecidedSocket extends Socket {
   undecided?: boolean;
 }
 
-/** The first byte shows whether a connection uses TLS. Plain ones are read as on other ports, at no extra cost. */
+/**
+ * The first byte shows whether a connection uses TLS. Plain ones are read as on other ports, at no
+ * extra cost.
+ */
 function bothServer(
   accepted: Accepted,
   take: Take,
@@ -163,7 +192,8 @@ function bothServer(
     handshakes.begin(socket);
     socket.pause();
     const first = Buffer.from(chunk);
-    // Deferred until the present read of the socket is complete, because TLS reads from the underlying handle.
+    // Deferred until the present read of the socket is complete, because TLS reads from the
+    // underlying handle.
     setImmediate(() => {
       if (socket.destroyed) return;
       socket.unshift(first);
@@ -194,11 +224,16 @@ class Handshakes {
   begin(socket: Socket, limitMs = HANDSHAKE_TIMEOUT_MS): void {
     if (this.#pending.size >= MOST_HANDSHAKES && !this.#pending.has(socket)) {
       const [oldest] = this.#pending.keys() as Iterator<Socket> as IterableIterator<Socket>;
-      if (oldest !== undefined)
-        this.#refuse(oldest, `${MOST_HANDSHAKES} newer connections have not completed theirs either`);
+      if (oldest !== undefined) {
+        this.#refuse(
+          oldest,
+          `${MOST_HANDSHAKES} newer connections have not completed theirs either`,
+        );
+      }
     }
     const tooLong = (): void => {
-      const what = (socket as UndecidedSocket).undecided === true ? "not a word" : "no complete handshake";
+      const what =
+        (socket as UndecidedSocket).undecided === true ? "not a word" : "no complete handshake";
       this.#refuse(socket, `${what} within ${limitMs} ms`);
     };
     clearTimeout(this.#pending.get(socket));
@@ -232,17 +267,22 @@ class Handshakes {
     socket.on("error", closeOnError);
     const { acceptedHosts, settings } = this.#options;
     const judged = this.#judge(socket);
-    if (typeof judged === "string" || judged.certificate === null || acceptedHosts === null)
+    if (typeof judged === "string" || judged.certificate === null || acceptedHosts === null) {
       return this.#decide(socket, judged);
+    }
     const address = socket.remoteAddress ?? "";
     const certificate = socket.getPeerCertificate();
     const misfit = certificateFits(certificate, [address]);
     if (misfit === undefined) return this.#decide(socket, judged);
     const refusal = `${subjectOf(certificate)} is refused: ${misfit.message}`;
-    if (!settings.allowReverseDnsLookup) return this.#decide(socket, `${refusal} (allowReverseDnsLookup=false)`);
+    if (!settings.allowReverseDnsLookup) {
+      return this.#decide(socket, `${refusal} (allowReverseDnsLookup=false)`);
+    }
     // The limits for handshakes still apply during the lookup.
     void fitsNameOf(address, certificate, acceptedHosts()).then((fits) => {
-      if (!socket.destroyed) this.#decide(socket, fits ? judged : `${refusal} or a name of this address`);
+      if (!socket.destroyed) {
+        this.#decide(socket, fits ? judged : `${refusal} or a name of this address`);
+      }
     });
   }
 
@@ -262,10 +302,15 @@ class Handshakes {
     const { clientAuth } = this.#options.settings;
     if (clientAuth === "none") return { certificate: null };
     const certificate = socket.getPeerCertificate();
-    if (certificate?.raw === undefined)
-      return clientAuth === "want" ? { certificate: null } : "it showed no certificate (clientAuth=need)";
+    if (certificate?.raw === undefined) {
+      return clientAuth === "want"
+        ? { certificate: null }
+        : "it showed no certificate (clientAuth=need)";
+    }
     const refusal = refusalOf(socket, this.#options.context.options, "client");
-    return refusal === null ? { certificate: certificate.raw } : `${subjectOf(certificate)} is refused: ${refusal}`;
+    return refusal === null
+      ? { certificate: certificate.raw }
+      : `${subjectOf(certificate)} is refused: ${refusal}`;
   }
 
   #refuse(socket: Socket, reason: string): void {

@@ -1,14 +1,26 @@
 /**
- * Answers are compared with recordings of Apache ZooKeeper 3.8.0: they must have the same fields in the same format.
+ * Answers are compared with recordings of Apache ZooKeeper 3.8.0: they must have the same fields in
+ * the same format.
  */
 import { describe, expect, test } from "vitest";
-import { exampleServer, memberConfig, standaloneConfig } from "../../testing/support/example-server-view.ts";
+import {
+  exampleServer,
+  memberConfig,
+  standaloneConfig,
+} from "../../testing/support/example-server-view.ts";
 import { ADMIN_COMMAND_NAMES, answerCommand } from "./admin-commands.ts";
 import { question } from "./command.ts";
 import type { ServingMode } from "./view.ts";
 
-function ask(name: string, mode: ServingMode | null = "standalone", query: Record<string, string> = {}): string {
-  const server = exampleServer(mode, mode === "standalone" || mode === null ? undefined : memberConfig);
+function ask(
+  name: string,
+  mode: ServingMode | null = "standalone",
+  query: Record<string, string> = {},
+): string {
+  const server = exampleServer(
+    mode,
+    mode === "standalone" || mode === null ? undefined : memberConfig,
+  );
   return [...answerCommand(server, name, (key) => query[key])].join("");
 }
 
@@ -33,18 +45,26 @@ describe("the form", () => {
   });
 
   test("errors are returned as answers", () => {
-    expect(ask("nosuch")).toBe('{\n  "command" : "nosuch",\n  "error" : "Unknown command: nosuch"\n}');
+    expect(ask("nosuch")).toBe(
+      '{\n  "command" : "nosuch",\n  "error" : "Unknown command: nosuch"\n}',
+    );
     expect(JSON.parse(ask("SRVR"))).toEqual({ command: "SRVR", error: "Unknown command: SRVR" });
-    expect(ask("leader")).toBe('{\n  "error" : "server is not initialized",\n  "command" : "leader"\n}');
+    expect(ask("leader")).toBe(
+      '{\n  "error" : "server is not initialized",\n  "command" : "leader"\n}',
+    );
     expect(JSON.parse(ask("stmk")).error).toBe("setTraceMask requires long traceMask argument");
-    expect(JSON.parse(ask("stmk", "standalone", { traceMask: "306" }))).toMatchObject({ tracemask: 306, error: null });
+    expect(JSON.parse(ask("stmk", "standalone", { traceMask: "306" }))).toMatchObject({
+      tracemask: 306,
+      error: null,
+    });
   });
 });
 
 test("a server that does not serve returns an error, except for commands that need no data", () => {
   const error = "This ZooKeeper instance is not currently serving requests";
   for (const name of ADMIN_COMMAND_NAMES) {
-    const always = /^(charts|environment|messages|[gs]et_trace_mask|system_properties|zabstate)$/.test(name);
+    const always =
+      /^(charts|environment|messages|[gs]et_trace_mask|system_properties|zabstate)$/.test(name);
     const answer = JSON.parse(ask(name, null, { traceMask: "1" }));
     expect([name, answer.error]).toEqual([name, always ? null : error]);
   }
@@ -78,7 +98,11 @@ test("a command that only reads cannot change the counters (type error)", () => 
 test("the messages command returns elections' messages, and what a leader's broadcast has reached", () => {
   const answer = JSON.parse(ask("messages", "leader"));
   expect(answer.messages).toEqual([[2400.1, "to", 2, "votes for 1", 5, 1]]);
-  expect(answer).toMatchObject({ messages_written: 7, last_proposed: 2 ** 32 + 0x12, last_committed: 2 ** 32 + 0x12 });
+  expect(answer).toMatchObject({
+    messages_written: 7,
+    last_proposed: 2 ** 32 + 0x12,
+    last_committed: 2 ** 32 + 0x12,
+  });
   expect(answer.learners).toEqual([{ id: 2, kind: "observer", unacked_txns: 0, requests: 4 }]);
   expect(JSON.parse(ask("messages", "follower", { after: "7" }))).toMatchObject({
     messages: [],
@@ -89,7 +113,12 @@ test("the messages command returns elections' messages, and what a leader's broa
 
 test("the charts command returns only new steps", () => {
   const after = (count: number) => JSON.parse(ask("charts", "leader", { after: String(count) }));
-  expect(after(0)).toMatchObject({ server: 1, mode: "leader", steps_written: 2000, packets_received: 16 });
+  expect(after(0)).toMatchObject({
+    server: 1,
+    mode: "leader",
+    steps_written: 2000,
+    packets_received: 16,
+  });
   expect(after(0).steps).toHaveLength(2);
   expect(after(1999).steps).toEqual([
     [2500, "peer", "leading.synchronization", "NEWLEADER_ACKED", "leading.broadcast"],
@@ -109,7 +138,10 @@ test.each([
   "dataLogDir=/log\\\nssl.keyStore.password=hunter2",
   "zookeeper.DigestAuthenticationProvider.superDigest\tsuper:hunter2",
 ])("icfg does not show the secret in %j", (line) => {
-  const server = exampleServer("standalone", { ...standaloneConfig, text: `tickTime=2000\n${line}\n` });
+  const server = exampleServer("standalone", {
+    ...standaloneConfig,
+    text: `tickTime=2000\n${line}\n`,
+  });
   const answer = [...answerCommand(server, "icfg", () => undefined)].join("");
   expect(answer).toContain("tickTime=2000");
   expect(answer).not.toContain("hunter2");

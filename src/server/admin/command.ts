@@ -1,7 +1,7 @@
 /**
- * A command for operators. It computes a record, and each output format (four-letter word, JSON of the AdminServer) is
- * a function of that record. A `question` receives only the server's read-only view; an `order` also receives the
- * actions that change the server.
+ * A command for operators. It computes a record, and each output format (four-letter word, JSON of
+ * the AdminServer) is a function of that record. A `question` receives only the server's read-only
+ * view; an `order` also receives the actions that change the server.
  */
 import type { JsonObject } from "./json.ts";
 import type { OperatedServer, ServerActions, ServerView } from "./view.ts";
@@ -16,13 +16,15 @@ export class CommandError extends Error {
 
 interface Renderings<R> {
   /**
-   * Names at the AdminServer: the long one, which the answer contains, then the short ones. Without names, there is
-   * only a four-letter word.
+   * Names at the AdminServer: the long one, which the answer contains, then the short ones. Without
+   * names, there is only a four-letter word.
    */
   readonly names?: readonly string[];
   readonly json?: (record: R) => JsonObject;
   readonly word?: string;
-  /** A text that can be long is given in short pieces, between which the server may do other work. */
+  /**
+   * A text that can be long is given in short pieces, between which the server may do other work.
+   */
   readonly text?: (record: R) => string | Iterable<string>;
   /** Which formats are available while the server does not serve clients; by default none. */
   readonly whileNotServing?: "words" | "all";

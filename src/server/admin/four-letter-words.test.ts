@@ -1,4 +1,7 @@
-/** Answers are compared with recordings of Apache ZooKeeper 3.8.0 in the same situation, line by line. */
+/**
+ * Answers are compared with recordings of Apache ZooKeeper 3.8.0 in the same situation, line by
+ * line.
+ */
 import { Buffer } from "node:buffer";
 import { describe, expect, test } from "vitest";
 import { FULL_VERSION } from "../../common/version.ts";
@@ -127,7 +130,8 @@ Connections Sets (1)/(3):
 
   test("dump of a follower lists the global sessions with their timeouts", () => {
     expect(ask("dump", "follower", memberConfig)).toContain(
-      "SessionTracker dump:\nGlobal Sessions(2):\n0x1000012dbfc0000\t10000ms\n0x1000012dbfc0001\t10000ms\nephemeral nodes dump:\n",
+      "SessionTracker dump:\nGlobal Sessions(2):\n0x1000012dbfc0000\t10000ms\n" +
+        "0x1000012dbfc0001\t10000ms\nephemeral nodes dump:\n",
     );
   });
 
@@ -162,19 +166,29 @@ Connections Sets (1)/(3):
 
   test("a read-only server says so", () => {
     expect(ask("isro", "read-only")).toBe("ro");
-    expect(ask("srvr", "read-only")).toContain("\nREAD-ONLY mode; serving only read-only clients\nLatency");
+    expect(ask("srvr", "read-only")).toContain(
+      "\nREAD-ONLY mode; serving only read-only clients\nLatency",
+    );
   });
 });
 
 describe("the whitelist", () => {
   const words = (line: string) =>
-    new FourLetterWords(exampleServer("standalone", parseConfig(`dataDir=/d\nclientPort=1\n${line}`, "f").config));
+    new FourLetterWords(
+      exampleServer("standalone", parseConfig(`dataDir=/d\nclientPort=1\n${line}`, "f").config),
+    );
   test("allows only srvr by default", () => {
     expect(words("").answer("srvr", NOTHING)).toContain("Mode: standalone");
-    expect(words("").answer("ruok", NOTHING)).toBe("ruok is not executed because it is not in the whitelist.\n");
+    expect(words("").answer("ruok", NOTHING)).toBe(
+      "ruok is not executed because it is not in the whitelist.\n",
+    );
     expect(words("4lw.commands.whitelist=ruok,mntr").answer("ruok", NOTHING)).toBe("imok");
-    expect(words("4lw.commands.whitelist=ruok,mntr").answer("stat", NOTHING)).toContain("not in the whitelist");
-    expect(words("4lw.commands.whitelist=ruok,mntr").answer("srvr", NOTHING)).toContain("Mode: standalone");
+    expect(words("4lw.commands.whitelist=ruok,mntr").answer("stat", NOTHING)).toContain(
+      "not in the whitelist",
+    );
+    expect(words("4lw.commands.whitelist=ruok,mntr").answer("srvr", NOTHING)).toContain(
+      "Mode: standalone",
+    );
   });
   test("allows isro if read-only mode is enabled", () => {
     expect(words("readonlymode.enabled=true").answer("isro", NOTHING)).toBe("rw");
@@ -189,12 +203,22 @@ describe("the whitelist", () => {
 });
 
 describe("a server that does not serve", () => {
-  test.each(["srvr", "stat", "mntr", "conf", "cons", "crst", "srst", "dirs", "dump", "wchs", "wchc", "wchp"])(
-    "answers %s with an error message",
-    (word) => {
-      expect(ask(word, null)).toBe("This ZooKeeper instance is not currently serving requests\n");
-    },
-  );
+  test.each([
+    "srvr",
+    "stat",
+    "mntr",
+    "conf",
+    "cons",
+    "crst",
+    "srst",
+    "dirs",
+    "dump",
+    "wchs",
+    "wchc",
+    "wchp",
+  ])("answers %s with an error message", (word) => {
+    expect(ask(word, null)).toBe("This ZooKeeper instance is not currently serving requests\n");
+  });
   test("answers words that do not need its data", () => {
     expect(ask("ruok", null)).toBe("imok");
     expect(ask("isro", null)).toBe("null");
@@ -208,7 +232,9 @@ describe("words that change something", () => {
     const words = new FourLetterWords(server);
     words.answer("srst", NOTHING);
     words.answer("crst", NOTHING);
-    expect(words.answer("srvr", NOTHING)).toContain("Latency min/avg/max: 0/0.0/0\nReceived: 0\nSent: 0\n");
+    expect(words.answer("srvr", NOTHING)).toContain(
+      "Latency min/avg/max: 0/0.0/0\nReceived: 0\nSent: 0\n",
+    );
     expect(words.answer("stat", NOTHING)).toContain("34700[1](queued=0,recved=0,sent=0)");
   });
   test("stmk sets the trace mask that gtmk returns", () => {
@@ -235,10 +261,17 @@ test("names with control characters are escaped, in words and in JSON", () => {
 test("cons shows the memory of a connection if it is large", () => {
   const { view, acts } = exampleServer("standalone");
   const [first] = view.connections();
-  const clientMemory = { ...view.clientMemory, of: (each: unknown) => (each === first ? 300_000 : 128) };
+  const clientMemory = {
+    ...view.clientMemory,
+    of: (each: unknown) => (each === first ? 300_000 : 128),
+  };
   const lines = new FourLetterWords({ view: { ...view, clientMemory }, acts })
     .answer("cons", NOTHING)!
     .trim()
     .split("\n");
-  expect(lines.map((line) => /mem=\d+/.exec(line)?.[0])).toEqual(["mem=300000", undefined, undefined]);
+  expect(lines.map((line) => /mem=\d+/.exec(line)?.[0])).toEqual([
+    "mem=300000",
+    undefined,
+    undefined,
+  ]);
 });

@@ -1,6 +1,7 @@
 /**
- * Four-letter words: the operator's commands as text. The first four bytes of a new client connection select the
- * command; the connection is closed after the answer (Apache ZooKeeper's server.command.*).
+ * Four-letter words: the operator's commands as text. The first four bytes of a new client
+ * connection select the command; the connection is closed after the answer (Apache ZooKeeper's
+ * server.command.*).
  */
 import type { Buffer } from "node:buffer";
 import type { Arguments, Command } from "./command.ts";
@@ -32,14 +33,16 @@ export class FourLetterWords {
   /**
    * @param word the first four bytes as latin1
    * @param rest the bytes after them
-   * @returns the answer, which is computed while it is read; null if the bytes are no such word, but the length of a
-   * frame
+   * @returns the answer, which is computed while it is read; null if the bytes are no such word,
+   * but the length of a frame
    */
   pieces(word: string, rest: Buffer): Iterable<string> | null {
     if (word === TELNET_CLOSE) return [];
     const command = WORDS.get(word);
     if (command === undefined) return null;
-    if (!this.#enabled.has(word)) return [`${word} is not executed because it is not in the whitelist.\n`];
+    if (!this.#enabled.has(word)) {
+      return [`${word} is not executed because it is not in the whitelist.\n`];
+    }
     return this.#run(command, argumentsIn(rest));
   }
 

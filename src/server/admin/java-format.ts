@@ -1,6 +1,6 @@
 /**
- * Formats numbers, dates and connections like the toString methods of Java and ZooKeeper, because monitoring scripts
- * parse them.
+ * Formats numbers, dates and connections like the toString methods of Java and ZooKeeper, because
+ * monitoring scripts parse them.
  */
 
 import { formatSessionId, type SessionId } from "../../../spec/vocabulary.ts";
@@ -8,7 +8,10 @@ import { escapeControls } from "../../common/untrusted-text.ts";
 import { bracketed } from "../config/ensemble/server-address.ts";
 import type { ConnectionView } from "./view.ts";
 
-/** A double: `2.0`, `1.5575`, `0.0002`. Java writes the last one as `2.0E-4`, which few monitoring tools can parse. */
+/**
+ * A double: `2.0`, `1.5575`, `0.0002`. Java writes the last one as `2.0E-4`, which few monitoring
+ * tools can parse.
+ */
 export function javaDouble(value: number): string {
   if (Number.isNaN(value)) return "NaN";
   return Number.isInteger(value) ? `${value}.0` : String(value);
@@ -17,7 +20,10 @@ export function javaDouble(value: number): string {
 /** java.util.Date.toString in UTC: `Sun Nov 22 19:52:29 UTC 2026`. */
 export function javaDate(wallMs: number): string {
   // toUTCString: `Sun, 22 Nov 2026 19:52:29 GMT`
-  const [weekday, day, month, year, time] = new Date(wallMs).toUTCString().replace(",", "").split(" ");
+  const [weekday, day, month, year, time] = new Date(wallMs)
+    .toUTCString()
+    .replace(",", "")
+    .split(" ");
   return `${weekday} ${month} ${day} ${time} UTC ${year}`;
 }
 
@@ -63,22 +69,34 @@ export function lastOperation(opCode: number): string {
   return LAST_OP_NAMES.get(opCode) ?? "NA";
 }
 
-/** The interest set of Java NIO: 1 if the connection is being read, plus 4 if output waits for the socket. */
+/**
+ * The interest set of Java NIO: 1 if the connection is being read, plus 4 if output waits for the
+ * socket.
+ */
 export function interestOps({ reading, writing }: ConnectionView): number {
   return (reading ? 1 : 0) | (writing ? 4 : 0);
 }
 
 /** Average of a Java long, rounded towards zero. */
-export function wholeAverage({ count, sum }: { readonly count: number; readonly sum: number }): number {
+export function wholeAverage({
+  count,
+  sum,
+}: {
+  readonly count: number;
+  readonly sum: number;
+}): number {
   return count === 0 ? 0 : Math.trunc(sum / count);
 }
 
-/** `cons` shows the memory of a connection from this size in bytes on; below it, the line is the same as Apache's. */
+/**
+ * `cons` shows the memory of a connection from this size in bytes on; below it, the line is the
+ * same as Apache's.
+ */
 export const NOTABLE_MEMORY_BYTES = 65_536;
 
 /**
- * One line of stat (brief) or cons (full); see NIOServerCnxn.dumpConnectionInfo. The number in brackets is the interest
- * set. `memoryBytes`: memory used for this client.
+ * One line of stat (brief) or cons (full); see NIOServerCnxn.dumpConnectionInfo. The number in
+ * brackets is the interest set. `memoryBytes`: memory used for this client.
  */
 export function connectionLine(connection: ConnectionView, full: boolean, memoryBytes = 0): string {
   const { remote, sessionId, counters, timeoutMs } = connection;
@@ -96,8 +114,8 @@ export function connectionLine(connection: ConnectionView, full: boolean, memory
 }
 
 /**
- * Yields a heading and further lines, which are indented by a tab. Control characters are escaped, because the lines may
- * contain paths that clients have chosen.
+ * Yields a heading and further lines, which are indented by a tab. Control characters are escaped,
+ * because the lines may contain paths that clients have chosen.
  */
 export function* indented(head: string, lines: Iterable<string>): Generator<string> {
   yield* escaped("", head, "\n");
@@ -109,7 +127,9 @@ const PIECE_CHARACTERS = 8192;
 
 /** Yields `text` in pieces with its control characters escaped, between `before` and `after`. */
 export function escaped(before: string, text: string, after: string): Iterable<string> {
-  return text.length <= PIECE_CHARACTERS ? [before + escapeControls(text) + after] : escapedLong(before, text, after);
+  return text.length <= PIECE_CHARACTERS
+    ? [before + escapeControls(text) + after]
+    : escapedLong(before, text, after);
 }
 
 function* escapedLong(before: string, text: string, after: string): Generator<string> {

@@ -1,7 +1,7 @@
 /**
- * JSON as printed by Apache's AdminServer (Jackson's DefaultPrettyPrinter): blanks around colons, arrays on one line.
- * JSON.stringify is not sufficient, because session ids and zxids need all 64 bits and Java prints whole doubles with a
- * decimal point.
+ * JSON as printed by Apache's AdminServer (Jackson's DefaultPrettyPrinter): blanks around colons,
+ * arrays on one line. JSON.stringify is not sufficient, because session ids and zxids need all 64
+ * bits and Java prints whole doubles with a decimal point.
  */
 import { escaped, javaDouble } from "./java-format.ts";
 
@@ -27,16 +27,34 @@ export interface JsonObject {
   readonly [key: string]: Json;
 }
 /** An iterable is printed as an array, whose elements are computed while it is printed. */
-export type Json = string | number | bigint | boolean | null | Double | Members | Iterable<Json> | JsonObject;
+export type Json =
+  | string
+  | number
+  | bigint
+  | boolean
+  | null
+  | Double
+  | Members
+  | Iterable<Json>
+  | JsonObject;
 
-/** Yields short strings, so that the sender of a long answer can pause in between. There is no newline at the end. */
+/**
+ * Yields short strings, so that the sender of a long answer can pause in between. There is no
+ * newline at the end.
+ */
 export function* printJson(value: Json, indent = "\n"): Generator<string> {
   // JSON does not escape some control characters that terminals interpret.
-  if (typeof value === "string") yield* escaped("", JSON.stringify(value), "");
-  else if (value === null || typeof value !== "object") yield `${value}`;
-  else if (value instanceof Double) yield javaDouble(value.value);
-  else if (isArray(value)) yield* printArray(value, indent);
-  else yield* printObject(value instanceof Members ? value.entries : Object.entries(value), indent);
+  if (typeof value === "string") {
+    yield* escaped("", JSON.stringify(value), "");
+  } else if (value === null || typeof value !== "object") {
+    yield `${value}`;
+  } else if (value instanceof Double) {
+    yield javaDouble(value.value);
+  } else if (isArray(value)) {
+    yield* printArray(value, indent);
+  } else {
+    yield* printObject(value instanceof Members ? value.entries : Object.entries(value), indent);
+  }
 }
 
 function isArray(value: object): value is Iterable<Json> {
@@ -54,7 +72,10 @@ function* printArray(elements: Iterable<Json>, indent: string): Generator<string
   yield first ? "]" : " ]";
 }
 
-function* printObject(entries: Iterable<readonly [string, Json]>, indent: string): Generator<string> {
+function* printObject(
+  entries: Iterable<readonly [string, Json]>,
+  indent: string,
+): Generator<string> {
   const deeper = `${indent}  `;
   let first = true;
   for (const [key, value] of entries) {

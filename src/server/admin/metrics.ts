@@ -1,7 +1,7 @@
 /**
- * The metrics of this server, with Apache ZooKeeper's names and types (ServerMetrics, ZooKeeperServer.registerMetrics).
- * mntr, the AdminServer's monitor and the Prometheus endpoint all print this list. Metrics that are not measured here
- * are omitted rather than reported as 0.
+ * The metrics of this server, with Apache ZooKeeper's names and types (ServerMetrics,
+ * ZooKeeperServer.registerMetrics). mntr, the AdminServer's monitor and the Prometheus endpoint all
+ * print this list. Metrics that are not measured here are omitted rather than reported as 0.
  */
 
 import { OpCode } from "../../common/protocol/opcodes.ts";
@@ -41,7 +41,10 @@ interface HistogramMetric extends Named {
 
 export type Metric = NumberMetric | SummaryMetric | HistogramMetric;
 
-type Series = Pick<Observed<Distribution>, "count" | "sum" | "min" | "max" | "average" | "quantile">;
+type Series = Pick<
+  Observed<Distribution>,
+  "count" | "sum" | "min" | "max" | "average" | "quantile"
+>;
 
 const MEDIAN = [0.5];
 const QUANTILES = [0.5, 0.9, 0.99];
@@ -57,7 +60,9 @@ function counter(name: string, value: number): NumberMetric {
 }
 
 export function gauge(name: string, value: number, labels?: Labels): NumberMetric {
-  return labels === undefined ? { type: "gauge", name, value } : { type: "gauge", name, value, labels };
+  return labels === undefined
+    ? { type: "gauge", name, value }
+    : { type: "gauge", name, value, labels };
 }
 
 function serverGauges(view: ServerView): NumberMetric[] {
@@ -98,7 +103,9 @@ function ensembleGauges(view: ServerView): NumberMetric[] {
   const leader = view.leader();
   if (leader === null) {
     const observers = view.observers();
-    return observers === null ? [quorumSize] : [quorumSize, gauge("synced_observers", observers.length)];
+    return observers === null
+      ? [quorumSize]
+      : [quorumSize, gauge("synced_observers", observers.length)];
   }
   const { proposalSize } = view.counters;
   return [
@@ -161,7 +168,10 @@ function summariesOf({ counters, config }: ServerView): SummaryMetric[] {
     summary("proposal_latency", counters.proposalMs),
     summary("quorum_ack_latency", counters.quorumAckMs),
     summary("local_write_committed_time_ms", withinOneStep(own)),
-    summary("server_write_committed_time_ms", withinOneStep(Math.max(0, counters.txnsApplied - own))),
+    summary(
+      "server_write_committed_time_ms",
+      withinOneStep(Math.max(0, counters.txnsApplied - own)),
+    ),
     summary("fsynctime", counters.fsyncMs, MEDIAN),
     // A group of txns is written and synced in one operation.
     summary("sync_processor_queue_flush_time_ms", counters.fsyncMs),
@@ -185,13 +195,23 @@ function summariesOf({ counters, config }: ServerView): SummaryMetric[] {
   ];
 }
 
-/** Time from a commit to its application. Both happen in the same step, so it is always below a millisecond. */
+/**
+ * Time from a commit to its application. Both happen in the same step, so it is always below a
+ * millisecond.
+ */
 function withinOneStep(count: number): Series {
-  return { count, sum: 0, min: 0, max: 0, average: () => 0, quantile: () => (count === 0 ? Number.NaN : 0) };
+  return {
+    count,
+    sum: 0,
+    min: 0,
+    max: 0,
+    average: () => 0,
+    quantile: () => (count === 0 ? Number.NaN : 0),
+  };
 }
 
-// Metrics that Apache ZooKeeper does not have: latency by operation, the state of each chart, and the lag of each
-// learner.
+// Metrics that Apache ZooKeeper does not have: latency by operation, the state of each chart, and
+// the lag of each learner.
 
 const BOUNDS_SECONDS = BOUNDS_MS.map((ms) => ms / 1000);
 
@@ -234,7 +254,9 @@ function* operationTimes({ counters: { operations } }: ServerView): Generator<Me
 
 /** One series with value 1 for the present state of each chart. */
 function* chartStates(view: ServerView): Generator<Metric> {
-  for (const { name, state } of view.charts()) yield gauge("zoetrope_chart_state", 1, { chart: name, state });
+  for (const { name, state } of view.charts()) {
+    yield gauge("zoetrope_chart_state", 1, { chart: name, state });
+  }
 }
 
 function* learnerLags(view: ServerView): Generator<Metric> {

@@ -1,6 +1,10 @@
 import { expect, test } from "vitest";
 import { World } from "../../../model-tests/simulator/world.ts";
-import { MOST_NAMESPACES, NamespaceSizes, OTHER_NAMESPACES } from "../../common/telemetry/counters.ts";
+import {
+  MOST_NAMESPACES,
+  NamespaceSizes,
+  OTHER_NAMESPACES,
+} from "../../common/telemetry/counters.ts";
 import { exposition } from "./exposition.ts";
 import { FourLetterWords } from "./four-letter-words.ts";
 import { metricsOf } from "./metrics.ts";
@@ -23,12 +27,16 @@ test("write sizes are counted by the first element of the path", async () => {
     "zk_cnt_application_write_per_namespace\t1",
     "zk_sum_application_write_per_namespace\t12",
   ]);
-  expect([...exposition(metricsOf(server!.view))]).toContain('write_per_namespace_count{key="application",} 1.0\n');
+  expect([...exposition(metricsOf(server!.view))]).toContain(
+    'write_per_namespace_count{key="application",} 1.0\n',
+  );
 });
 
 test("the number of namespaces is limited", () => {
   const sizes = new NamespaceSizes();
-  for (let round = 0; round < 2; round++) for (let i = 0; i < 3 * MOST_NAMESPACES; i++) sizes.add(`/n${i}/a`, i);
+  for (let round = 0; round < 2; round++) {
+    for (let i = 0; i < 3 * MOST_NAMESPACES; i++) sizes.add(`/n${i}/a`, i);
+  }
   const counts = Array.from(sizes.entries(), ([name, { count }]) => [name, count]);
   expect(counts.length).toBe(MOST_NAMESPACES + 1);
   expect(counts.slice(0, 2)).toEqual([
@@ -41,5 +49,8 @@ test("the number of namespaces is limited", () => {
 test("a very long name is counted with the others", () => {
   const sizes = new NamespaceSizes();
   for (const length of [255, 256]) sizes.add(`/${"x".repeat(length)}/a`, 1);
-  expect(Array.from(sizes.entries(), ([name]) => name)).toEqual(["x".repeat(255), OTHER_NAMESPACES]);
+  expect(Array.from(sizes.entries(), ([name]) => name)).toEqual([
+    "x".repeat(255),
+    OTHER_NAMESPACES,
+  ]);
 });

@@ -1,13 +1,18 @@
 /**
- * What operator commands can read of a server (ServerView) and do to it (ServerActions). The view is read-only and
- * computed on demand, so a command that receives only the view cannot change anything.
+ * What operator commands can read of a server (ServerView) and do to it (ServerActions). The view
+ * is read-only and computed on demand, so a command that receives only the view cannot change
+ * anything.
  */
 
 import type { TransferContext } from "../../../spec/ensemble/leadership-transfer.machine.ts";
 import type { ServerId, SessionId, Zxid } from "../../../spec/vocabulary.ts";
 import type { ChartContent, ChartWatcher, TraceLine } from "../../common/charts/chart-trace.ts";
 import type { RemoteAddress } from "../../common/io/inputs-and-effects.ts";
-import type { ConnectionCounters, Observed, ServerCounters } from "../../common/telemetry/counters.ts";
+import type {
+  ConnectionCounters,
+  Observed,
+  ServerCounters,
+} from "../../common/telemetry/counters.ts";
 import type { ServerMessage } from "../../common/telemetry/message-log.ts";
 import type { Authentication } from "../auth/authentication.ts";
 import type { ServerConfig } from "../config/config.ts";
@@ -24,7 +29,8 @@ export interface ServerView {
   /** null while the server does not serve clients (looking, synchronizing, recovering). */
   mode(): ServingMode | null;
   /**
-   * State in QuorumPeer's words: `leading - broadcast`, `following - synchronization`, `looking`. Only in ensembles.
+   * State in QuorumPeer's words: `leading - broadcast`, `following - synchronization`, `looking`.
+   * Only in ensembles.
    */
   peerState(): string;
   peerChart(): ChartView;
@@ -32,7 +38,10 @@ export interface ServerView {
   readonly authentication: Pick<Authentication, "prove" | "admits" | "enforcedSchemes">;
   /** Whether the disk is full and writes are waiting. */
   diskIsFull(): boolean;
-  /** What is wrong with this server's history, until it has been repaired (decision 14); otherwise null. */
+  /**
+   * What is wrong with this server's history, until it has been repaired (decision 14); otherwise
+   * null.
+   */
   damage(): string | null;
   /** Lasting faults under which the server goes on, as sentences. */
   troubles(): readonly string[];
@@ -48,21 +57,34 @@ export interface ServerView {
   charts(): Iterable<{ readonly name: string; readonly state: string }>;
   /** Number of steps of all charts since the start, and the latest ones, oldest first. */
   chartSteps(): { readonly written: number; readonly lines: readonly TraceLine[] };
-  /** The running charts with their content. `stepped` is called for each of their steps until `end` is called. */
+  /**
+   * The running charts with their content. `stepped` is called for each of their steps until `end`
+   * is called.
+   */
   watchCharts(stepped: ChartWatcher): {
-    readonly running: readonly { readonly name: string; readonly state: string; readonly content: ChartContent }[];
+    readonly running: readonly {
+      readonly name: string;
+      readonly state: string;
+      readonly content: ChartContent;
+    }[];
     end(): void;
   };
   /**
-   * Number of messages of elections and synchronizations since the start, and those after the given number, oldest
-   * first, as far as they are kept. All, if the number is from before a restart.
+   * Number of messages of elections and synchronizations since the start, and those after the given
+   * number, oldest first, as far as they are kept. All, if the number is from before a restart.
    */
-  messages(after: number): { readonly written: number; readonly messages: readonly ServerMessage[] };
+  messages(after: number): {
+    readonly written: number;
+    readonly messages: readonly ServerMessage[];
+  };
   /** Present time in monotonic ms and in ms since 1970. */
   monotonicMs(): number;
   wallMs(): number;
   lastProcessedZxid(): Zxid;
-  /** The same, but at least the beginning of a leader's epoch, as Apache's commands show it (Leader.startZkServer). */
+  /**
+   * The same, but at least the beginning of a leader's epoch, as Apache's commands show it
+   * (Leader.startZkServer).
+   */
   shownZxid(): Zxid;
   /** Number of nodes as counted by Apache: the root counts twice, so a new tree has 5. */
   nodeCount(): number;
@@ -90,7 +112,10 @@ export interface ServerView {
   observers(): readonly SyncedLearnerView[] | null;
   /** Members in the present configuration; none on a standalone server. */
   members(): readonly ServerSpec[];
-  /** Where this server listens for clients without TLS; `host` is null for all addresses. null: it does not. */
+  /**
+   * Where this server listens for clients without TLS; `host` is null for all addresses. null: it
+   * does not.
+   */
   clientAddress(): { readonly host: string | null; readonly port: number } | null;
   /** Voters that this server has no connection to. */
   unreachable(): readonly ServerSpec[];
@@ -100,11 +125,15 @@ export interface ServerView {
   leadershipTransfer(): LeadershipTransferView;
   /** For an observer, the id of the server it learns from; null otherwise. */
   observedServerId(): number | null;
-  /** The mask of ZooTrace. It has no effect here, and is kept so that `gtmk` returns what `stmk` has set. */
+  /**
+   * The mask of ZooTrace. It has no effect here, and is kept so that `gtmk` returns what `stmk` has
+   * set.
+   */
   traceMask(): bigint;
 }
 
-export interface LeadershipTransferView extends Pick<TransferContext, "successor" | "refusal" | "elected"> {
+export interface LeadershipTransferView
+  extends Pick<TransferContext, "successor" | "refusal" | "elected"> {
   readonly isUnderWay: boolean;
 }
 
@@ -165,7 +194,10 @@ export interface SessionsView {
   all(): Iterable<readonly [SessionId, number]>;
   count(): number;
   /** Buckets of the expiry queue, earliest first, in monotonic ms; null on learners. */
-  buckets(): Iterable<{ readonly expiresAtMs: number; readonly sessions: Iterable<SessionId> }> | null;
+  buckets(): Iterable<{
+    readonly expiresAtMs: number;
+    readonly sessions: Iterable<SessionId>;
+  }> | null;
 }
 
 /** `data…`: watches set by getData and exists, which are listed by wchs, wchc and wchp. */

@@ -1,9 +1,9 @@
 import type { Id } from "../../../spec/vocabulary.ts";
 
 /**
- * A login in as many steps as its mechanism needs: each token from the client gets an answer until the login is
- * decided. There is one object per login, so its state belongs to a single connection (in Apache up to 3.9.2
- * connections share it, ZOOKEEPER-4839).
+ * A login in as many steps as its mechanism needs: each token from the client gets an answer until
+ * the login is decided. There is one object per login, so its state belongs to a single connection
+ * (in Apache up to 3.9.2 connections share it, ZOOKEEPER-4839).
  */
 export interface AuthExchange {
   step(token: Buffer): AuthStep;

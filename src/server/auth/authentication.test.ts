@@ -33,7 +33,9 @@ describe("authentication", () => {
   });
 
   test("as the super user also gives the id that bypasses ACLs", () => {
-    expect(authentication({ superDigest }).prove("digest", Buffer.from("super:test"), remote)).toEqual([
+    expect(
+      authentication({ superDigest }).prove("digest", Buffer.from("super:test"), remote),
+    ).toEqual([
       { scheme: "super", id: "" },
       { scheme: "digest", id: superDigest },
     ]);
@@ -49,7 +51,9 @@ describe("authentication", () => {
   });
 
   test("by address is refused, as are unknown schemes; the address is always an identity", () => {
-    expect(authentication().prove("ip", Buffer.alloc(0), remote)).toEqual([{ scheme: "ip", id: "10.1.2.3" }]);
+    expect(authentication().prove("ip", Buffer.alloc(0), remote)).toEqual([
+      { scheme: "ip", id: "10.1.2.3" },
+    ]);
     expect(authentication().prove("world", Buffer.from("anyone"), remote)).toBeNull();
   });
 
@@ -57,9 +61,11 @@ describe("authentication", () => {
     const ip = authentication().identitiesOf(remote, null);
     expect(authentication().admits(ip)).toBe(true);
     expect(authentication({ enforcedAuthSchemes: ["sasl", "x509"] }).admits(ip)).toBe(false);
-    expect(authentication({ enforcedAuthSchemes: ["sasl", "x509"] }).admits([{ scheme: "x509", id: "CN=ann" }])).toBe(
-      true,
-    );
+    expect(
+      authentication({ enforcedAuthSchemes: ["sasl", "x509"] }).admits([
+        { scheme: "x509", id: "CN=ann" },
+      ]),
+    ).toBe(true);
   });
 
   test("uses the configured hash algorithm, and no digest if it is disabled", () => {

@@ -14,8 +14,8 @@ import { subjectOf } from "./x509-subject.ts";
 
 export interface AuthConfig extends DigestConfig {
   /**
-   * Subject of the certificate whose owner bypasses all ACLs (`X509AuthenticationProvider.superUser`); null if there is
-   * none.
+   * Subject of the certificate whose owner bypasses all ACLs
+   * (`X509AuthenticationProvider.superUser`); null if there is none.
    */
   readonly x509SuperUser: string | null;
   /** Passwords by name of the SASL users; null: SASL logins are disabled. */
@@ -25,23 +25,26 @@ export interface AuthConfig extends DigestConfig {
   /** SASL users that bypass all ACLs (`superUser`). */
   readonly saslSuperUsers: readonly string[];
   /**
-   * Clients are served only after they have proved an identity of one of these schemes; empty: no login is required
-   * (`enforce.auth.schemes`).
+   * Clients are served only after they have proved an identity of one of these schemes; empty: no
+   * login is required (`enforce.auth.schemes`).
    */
   readonly enforcedAuthSchemes: readonly string[];
-  /** Whether a client whose SASL login failed may continue without that identity (`allowSaslFailedClients`). */
+  /**
+   * Whether a client whose SASL login failed may continue without that identity
+   * (`allowSaslFailedClients`).
+   */
   readonly allowSaslFailedClients: boolean;
   /**
-   * Accepted names of this ensemble, for clients that state which ensemble they expect (`ensembleAuthName`). Empty: any
-   * name is accepted; null: the scheme "ensemble" is disabled.
+   * Accepted names of this ensemble, for clients that state which ensemble they expect
+   * (`ensembleAuthName`). Empty: any name is accepted; null: the scheme "ensemble" is disabled.
    */
   readonly ensembleNames: readonly string[] | null;
   readonly authProviders: ReadonlyMap<string, AuthProvider>;
 }
 
 /**
- * Determines the identities of a connection: those known from its address and certificate, and those that its client
- * proves.
+ * Determines the identities of a connection: those known from its address and certificate, and
+ * those that its client proves.
  */
 export class Authentication {
   readonly #config: AuthConfig;
@@ -49,14 +52,18 @@ export class Authentication {
   readonly #clock: Pick<Environment, "wallMs">;
   readonly #kerberos: KerberosService | null;
 
-  /** Identities of the last connection. Consecutive connections often come from one host and share this list. */
+  /**
+   * Identities of the last connection. Consecutive connections often come from one host and share
+   * this list.
+   */
   #lastIds: readonly Id[] = [];
 
   constructor(config: AuthConfig, cryptography: Cryptography, clock: Pick<Environment, "wallMs">) {
     this.#config = config;
     this.#cryptography = cryptography;
     this.#clock = clock;
-    this.#kerberos = config.kerberos === null ? null : new KerberosService(config.kerberos, cryptography);
+    this.#kerberos =
+      config.kerberos === null ? null : new KerberosService(config.kerberos, cryptography);
   }
 
   get enforcedSchemes(): readonly string[] {
@@ -74,7 +81,9 @@ export class Authentication {
   /** Whether a client with these identities is served. */
   admits(ids: readonly Id[]): boolean {
     const { enforcedSchemes } = this;
-    return enforcedSchemes.length === 0 || ids.some(({ scheme }) => enforcedSchemes.includes(scheme));
+    return (
+      enforcedSchemes.length === 0 || ids.some(({ scheme }) => enforcedSchemes.includes(scheme))
+    );
   }
 
   /** The identities of a new connection, before its client has sent anything. */
@@ -87,10 +96,15 @@ export class Authentication {
   }
 
   /**
-   * The identities that an auth request (opcode 100) adds. null: AUTHFAILED. "elsewhere": the client expects another
-   * ensemble; it is disconnected without an answer, so that it tries its next server instead of giving up.
+   * The identities that an auth request (opcode 100) adds. null: AUTHFAILED. "elsewhere": the
+   * client expects another ensemble; it is disconnected without an answer, so that it tries its
+   * next server instead of giving up.
    */
-  prove(scheme: string, credentials: Buffer, remote: RemoteAddress): readonly Id[] | null | "elsewhere" {
+  prove(
+    scheme: string,
+    credentials: Buffer,
+    remote: RemoteAddress,
+  ): readonly Id[] | null | "elsewhere" {
     switch (scheme) {
       case "ip":
         return [{ scheme, id: remote.host }];
@@ -106,10 +120,15 @@ export class Authentication {
   #askProvider(scheme: string, credentials: Buffer, { host }: RemoteAddress): readonly Id[] | null {
     try {
       // The bytes belong to a buffer that is reused.
-      const ids: unknown = this.#config.authProviders.get(scheme)?.authenticate(Buffer.from(credentials), { host });
+      const ids: unknown = this.#config.authProviders
+        .get(scheme)
+        ?.authenticate(Buffer.from(credentials), { host });
       // A rejection that nobody handles would end the process.
       if (ids instanceof Promise) ids.catch(() => {});
-      const areValid = Array.isArray(ids) && ids.length > 0 && ids.every((id) => typeof id === "string" && id !== "");
+      const areValid =
+        Array.isArray(ids) &&
+        ids.length > 0 &&
+        ids.every((id) => typeof id === "string" && id !== "");
       return areValid ? ids.map((id) => ({ scheme, id })) : null;
     } catch {
       return null;
@@ -119,28 +138,44 @@ export class Authentication {
   #isMeant(name: string): readonly Id[] | null | "elsewhere" {
     const { ensembleNames } = this.#config;
     if (ensembleNames === null) return null;
-    return name === "" || ensembleNames.length === 0 || ensembleNames.includes(name) ? [] : "elsewhere";
+    return name === "" || ensembleNames.length === 0 || ensembleNames.includes(name)
+      ? []
+      : "elsewhere";
   }
 
   /**
-   * Starts a login by SASL tokens (opcode 102), of which this is the first. Clients do not name a mechanism, but the
-   * tokens differ. Returns the reason if this server has no such login.
+   * Starts a login by SASL tokens (opcode 102), of which this is the first. Clients do not name a
+   * mechanism, but the tokens differ. Returns the reason if this server has no such login.
    */
   startSasl(token: Buffer): AuthExchange | string {
     const { saslUsers, kerberos } = this.#config;
     if (GssapiLogin.isMeant(token)) {
-      if (this.#kerberos === null || kerberos === null)
-        return "it logs in with Kerberos, and this server has no key for that (Krb5LoginModule in a JAAS file)";
-      const identitiesOf = (principal: string): readonly Id[] => this.#saslIdentities(userName(principal, kerberos));
+      if (this.#kerberos === null || kerberos === null) {
+        return (
+          "it logs in with Kerberos, " +
+          "and this server has no key for that (Krb5LoginModule in a JAAS file)"
+        );
+      }
+      const identitiesOf = (principal: string): readonly Id[] =>
+        this.#saslIdentities(userName(principal, kerberos));
       return new GssapiLogin(this.#kerberos, this.#cryptography, this.#clock, identitiesOf);
     }
-    if (saslUsers === null) return "it logs in with a SASL password, and this server has no users with passwords";
-    return new DigestMd5Login(CLIENT_LOGIN, saslUsers, (user) => this.#saslIdentities(user), this.#cryptography);
+    if (saslUsers === null) {
+      return "it logs in with a SASL password, and this server has no users with passwords";
+    }
+    return new DigestMd5Login(
+      CLIENT_LOGIN,
+      saslUsers,
+      (user) => this.#saslIdentities(user),
+      this.#cryptography,
+    );
   }
 
   #saslIdentities(user: string): readonly Id[] {
     const identity: Id = { scheme: "sasl", id: user };
-    return this.#config.saslSuperUsers.includes(user) ? [identity, { scheme: "super", id: "" }] : [identity];
+    return this.#config.saslSuperUsers.includes(user)
+      ? [identity, { scheme: "super", id: "" }]
+      : [identity];
   }
 }
 
@@ -155,7 +190,10 @@ function digestIdentities(
   cryptography: Cryptography,
 ): readonly Id[] | null {
   if (!digestLogins) return null;
-  const identity: Id = { scheme: "digest", id: digestId(credentials, digestAlgorithm, cryptography) };
+  const identity: Id = {
+    scheme: "digest",
+    id: digestId(credentials, digestAlgorithm, cryptography),
+  };
   const isSuper = superDigest?.split(",").includes(identity.id) === true;
   return isSuper ? [{ scheme: "super", id: "" }, identity] : [identity];
 }

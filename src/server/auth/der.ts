@@ -1,4 +1,6 @@
-/** The subset of ASN.1's DER that certificates, key stores and Kerberos need: nested values (X.690). */
+/**
+ * The subset of ASN.1's DER that certificates, key stores and Kerberos need: nested values (X.690).
+ */
 
 export interface DerValue {
   readonly tag: number;
@@ -28,10 +30,14 @@ export function readDer(bytes: Buffer, at = 0): DerValue {
   const tag = bytes[at];
   let length = bytes[at + 1];
   let start = at + 2;
-  if (tag === undefined || length === undefined) throw new DerError("The bytes end before a value does.");
+  if (tag === undefined || length === undefined) {
+    throw new DerError("The bytes end before a value does.");
+  }
   if (length >= 0x80) {
     const size = length - 0x80;
-    if (size < 1 || size > 4 || start + size > bytes.length) throw new DerError("A length that cannot be.");
+    if (size < 1 || size > 4 || start + size > bytes.length) {
+      throw new DerError("A length that cannot be.");
+    }
     length = bytes.readUIntBE(start, size);
     start += size;
   }
@@ -40,7 +46,10 @@ export function readDer(bytes: Buffer, at = 0): DerValue {
   return { tag, content: bytes.subarray(start, end), encoded: bytes.subarray(at, end) };
 }
 
-/** The values inside a SEQUENCE, a SET or a tagged value. @throws DerError if there are more than `most` */
+/**
+ * The values inside a SEQUENCE, a SET or a tagged value.
+ * @throws DerError if there are more than `most`
+ */
 export function derChildren({ content }: DerValue, most = Number.POSITIVE_INFINITY): DerValue[] {
   const children: DerValue[] = [];
   for (let at = 0; at < content.length; at += (children.at(-1) as DerValue).encoded.length) {
@@ -53,8 +62,9 @@ export function derChildren({ content }: DerValue, most = Number.POSITIVE_INFINI
 /** The child at `index`. @throws DerError if it does not exist or has another tag than expected */
 export function derChild(parent: DerValue, index: number, tag?: number): DerValue {
   const child = derChildren(parent)[index];
-  if (child === undefined || (tag !== undefined && child.tag !== tag))
+  if (child === undefined || (tag !== undefined && child.tag !== tag)) {
     throw new DerError(`There is no such value at place ${index}.`);
+  }
   return child;
 }
 
@@ -68,7 +78,9 @@ export function oidText({ content }: DerValue): string {
     if (parts.length === 0) {
       const first = Math.min(2, Math.floor(value / 40));
       parts.push(first, value - first * 40);
-    } else parts.push(value);
+    } else {
+      parts.push(value);
+    }
     value = 0;
   }
   return parts.join(".");

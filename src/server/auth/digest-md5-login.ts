@@ -15,8 +15,9 @@ const NONCE_BYTES = 30;
 const OVER: AuthStep = { state: "refused", reason: "a SASL token after the login" };
 
 /**
- * The server's side of one DIGEST-MD5 login: challenge, then verification (SaslServerCallbackHandler,
- * com.sun.security.sasl.digest). The content of the client's first token is ignored.
+ * The server's side of one DIGEST-MD5 login: challenge, then verification
+ * (SaslServerCallbackHandler, com.sun.security.sasl.digest). The content of the client's first
+ * token is ignored.
  */
 export class DigestMd5Login implements AuthExchange {
   readonly #target: DigestTarget;
@@ -66,27 +67,50 @@ export class DigestMd5Login implements AuthExchange {
     const refused = (reason: string): AuthStep => ({ state: "refused", reason });
     if (username === "") return refused("a SASL token that is not a DIGEST-MD5 response");
     const who = `SASL user ${JSON.stringify(username)}`;
-    if (fields.nonce !== nonce || fields.nc !== "00000001") return refused(`${who} answered a different challenge`);
-    if (fields.realm !== realm || fields.uri.toLowerCase() !== uri || fields.qop !== "auth")
-      return refused(`${who} requested another service (${fields.uri} in realm ${JSON.stringify(fields.realm)})`);
+    if (fields.nonce !== nonce || fields.nc !== "00000001") {
+      return refused(`${who} answered a different challenge`);
+    }
+    if (fields.realm !== realm || fields.uri.toLowerCase() !== uri || fields.qop !== "auth") {
+      return refused(
+        `${who} requested another service (${fields.uri} in realm ${JSON.stringify(fields.realm)})`,
+      );
+    }
     const password = this.#users.get(username);
     if (password === undefined) return refused(`there is no ${who}`);
     const encoding = this.#encodingThatFits(fields, password, value("response"));
     if (encoding === null) return refused(`${who} has a wrong password`);
     const { hash } = this.#cryptography;
-    const confirmation = digestResponse(fields, password, "", (bytes) => hash("md5", bytes), encoding);
-    return { state: "done", reply: Buffer.from(`rspauth=${confirmation}`), identities: this.#identitiesOf(username) };
+    const confirmation = digestResponse(
+      fields,
+      password,
+      "",
+      (bytes) => hash("md5", bytes),
+      encoding,
+    );
+    return {
+      state: "done",
+      reply: Buffer.from(`rspauth=${confirmation}`),
+      identities: this.#identitiesOf(username),
+    };
   }
 
   /**
-   * The encoding with which the response is correct; null if the password is wrong. The RFC requires ISO 8859-1 for
-   * names and passwords that can be represented in it, but not every client follows that.
+   * The encoding with which the response is correct; null if the password is wrong. The RFC
+   * requires ISO 8859-1 for names and passwords that can be represented in it, but not every client
+   * follows that.
    */
-  #encodingThatFits(fields: DigestFields, password: string, response: string): BufferEncoding | null {
+  #encodingThatFits(
+    fields: DigestFields,
+    password: string,
+    response: string,
+  ): BufferEncoding | null {
     const { hash } = this.#cryptography;
     const md5 = (bytes: Uint8Array) => hash("md5", bytes);
-    for (const encoding of ["utf8", "latin1"] as const)
-      if (isSame(response, digestResponse(fields, password, "AUTHENTICATE", md5, encoding))) return encoding;
+    for (const encoding of ["utf8", "latin1"] as const) {
+      if (isSame(response, digestResponse(fields, password, "AUTHENTICATE", md5, encoding))) {
+        return encoding;
+      }
+    }
     return null;
   }
 }

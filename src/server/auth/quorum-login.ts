@@ -1,4 +1,7 @@
-/** One end of a login between servers, controlled by the login chart: bytes and events in, effects out. */
+/**
+ * One end of a login between servers, controlled by the login chart: bytes and events in, effects
+ * out.
+ */
 import {
   type LoginEffect,
   type LoginEvent,
@@ -76,16 +79,25 @@ export class QuorumLogin {
     });
   }
 
-  /** Start the chart first. The effects are to be performed in order, and may cause further steps. */
+  /**
+   * Start the chart first. The effects are to be performed in order, and may cause further steps.
+   */
   step(input: LoginInput): LoginOutput[] {
     const { chart } = this;
     if (input.type === "RECEIVED") {
       this.#received = Buffer.concat([this.#received, input.bytes]);
-      for (let event = chart.hot.RECEIVED?.(); event; event = chart.hot.RECEIVED?.()) chart.send(event);
-    } else if (input.type === "WRITE") chart.hot.WRITE?.(Buffer.from(input.bytes));
-    else if (input.type === "FINISH") chart.hot.FINISH?.();
-    else if (input.type === "TIMER_FIRED") chart.fire(input.id);
-    else chart.send({ type: input.type });
+      for (let event = chart.hot.RECEIVED?.(); event; event = chart.hot.RECEIVED?.()) {
+        chart.send(event);
+      }
+    } else if (input.type === "WRITE") {
+      chart.hot.WRITE?.(Buffer.from(input.bytes));
+    } else if (input.type === "FINISH") {
+      chart.hot.FINISH?.();
+    } else if (input.type === "TIMER_FIRED") {
+      chart.fire(input.id);
+    } else {
+      chart.send({ type: input.type });
+    }
     return this.#outputs.splice(0);
   }
 
@@ -94,7 +106,9 @@ export class QuorumLogin {
     return {
       "login.readIntroduction": () => {
         const received = this.#received;
-        const length = INTRODUCTION_BYTES + (received.length < INTRODUCTION_BYTES ? 0 : received.readUInt32BE(16));
+        const length =
+          INTRODUCTION_BYTES +
+          (received.length < INTRODUCTION_BYTES ? 0 : received.readUInt32BE(16));
         if (length > MOST_INTRODUCTION_BYTES) return { type: "BAD_INTRODUCTION" };
         if (received.length < length) return null;
         this.#introduction = received.subarray(0, length);
@@ -113,14 +127,17 @@ export class QuorumLogin {
       "login.readAnswer": () => {
         const packet = this.#nextPacket();
         if (packet === null) return null;
-        if (packet === "other" || packet.status === QuorumAuthStatus.error) return { type: "REFUSAL" };
+        if (packet === "other" || packet.status === QuorumAuthStatus.error) {
+          return { type: "REFUSAL" };
+        }
         if (packet.status !== QuorumAuthStatus.inProgress) {
           const fits = this.#proof !== null && isSameSecret(packet.token, this.#proof);
           return { type: "SUCCESS", proved: fits && packet.status === QuorumAuthStatus.success };
         }
         const cnonce = cryptography.randomBytes(30).toString("base64");
         const md5 = (bytes: Uint8Array) => cryptography.hash("md5", bytes);
-        const answer = auth.login && answerChallenge(packet.token, auth.login, QUORUM_LOGIN, cnonce, md5);
+        const answer =
+          auth.login && answerChallenge(packet.token, auth.login, QUORUM_LOGIN, cnonce, md5);
         if (answer === null) return { type: "CHALLENGE", wellFormed: false };
         this.#token = answer.token;
         this.#proof = Buffer.from(answer.confirmation);
@@ -137,7 +154,9 @@ export class QuorumLogin {
 
   #nextPacket(): QuorumAuthPacket | "other" | null {
     const packet = readQuorumAuthPacket(this.#received);
-    if (packet !== null && packet !== "other") this.#received = this.#received.subarray(packet.length);
+    if (packet !== null && packet !== "other") {
+      this.#received = this.#received.subarray(packet.length);
+    }
     return packet;
   }
 
@@ -158,7 +177,10 @@ export class QuorumLogin {
       case "output.release":
         return void outputs.push({ type: effect.type }, ...this.#held);
       case "input.release":
-        return void outputs.push({ type: effect.type, bytes: Buffer.concat([this.#introduction, this.#received]) });
+        return void outputs.push({
+          type: effect.type,
+          bytes: Buffer.concat([this.#introduction, this.#received]),
+        });
       default:
         outputs.push(effect as LoginOutput);
     }

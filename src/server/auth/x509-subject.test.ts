@@ -2,7 +2,9 @@ import { expect, test } from "vitest";
 import { DerError } from "./der.ts";
 import { subjectOf } from "./x509-subject.ts";
 
-/** Certificates made by openssl, with their names as Java 17's X500Principal.getName prints them. */
+/**
+ * Certificates made by openssl, with their names as Java 17's X500Principal.getName prints them.
+ */
 const CERTIFICATES: readonly (readonly [name: string, base64: string])[] = [
   [
     String.raw`1.2.840.113549.1.9.1=#16056140622e63,CN=a\=b \#c\; \<d\> \"e\" \\f é\ ,OU=eng+UID=u1,O=Org\, Inc,ST=CA,C=US`,
@@ -29,11 +31,14 @@ const CERTIFICATES: readonly (readonly [name: string, base64: string])[] = [
 ];
 
 test("a certificate's subject has the same text as in Java, because ACLs are compared as text", () => {
-  for (const [name, base64] of CERTIFICATES) expect(subjectOf(Buffer.from(base64, "base64"))).toBe(name);
+  for (const [name, base64] of CERTIFICATES) {
+    expect(subjectOf(Buffer.from(base64, "base64"))).toBe(name);
+  }
 });
 
 test("bytes that are not a certificate cause an error", () => {
   const whole = Buffer.from(CERTIFICATES[0]![1], "base64");
-  for (const bytes of [Buffer.alloc(0), whole.subarray(0, 100), Buffer.from("3003020101", "hex")])
+  for (const bytes of [Buffer.alloc(0), whole.subarray(0, 100), Buffer.from("3003020101", "hex")]) {
     expect(() => subjectOf(bytes)).toThrow(DerError);
+  }
 });

@@ -1,6 +1,6 @@
 /**
- * The subject of a certificate as ACLs contain it: RFC 2253 in Java's form (X500Principal.getName), last part first.
- * ACLs compare it as text, so blanks and escapes must be identical.
+ * The subject of a certificate as ACLs contain it: RFC 2253 in Java's form (X500Principal.getName),
+ * last part first. ACLs compare it as text, so blanks and escapes must be identical.
  */
 import { DerTag, type DerValue, derChild, derChildren, oidText, readDer } from "./der.ts";
 
@@ -36,11 +36,15 @@ function attribute(pair: DerValue): string {
   const type = oidText(derChild(pair, 0, DerTag.oid));
   const value = derChild(pair, 1);
   const keyword = KEYWORDS[type];
-  return keyword === undefined ? `${type}=#${value.encoded.toString("hex")}` : `${keyword}=${escaped(textOf(value))}`;
+  return keyword === undefined
+    ? `${type}=#${value.encoded.toString("hex")}`
+    : `${keyword}=${escaped(textOf(value))}`;
 }
 
 function textOf({ tag, content }: DerValue): string {
-  return tag === BMP_STRING ? Buffer.from(content).swap16().toString("utf16le") : content.toString("utf8");
+  return tag === BMP_STRING
+    ? Buffer.from(content).swap16().toString("utf16le")
+    : content.toString("utf8");
 }
 
 function escaped(text: string): string {

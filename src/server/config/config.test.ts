@@ -1,6 +1,10 @@
 import { describe, expect, test } from "vitest";
 import { ConfigError, parseConfig, withMyId } from "./config.ts";
-import { ensembleConfigText, formatServerSpec, parseServerSpec } from "./ensemble/server-address.ts";
+import {
+  ensembleConfigText,
+  formatServerSpec,
+  parseServerSpec,
+} from "./ensemble/server-address.ts";
 
 const ensemble = `
 tickTime=2000
@@ -67,7 +71,9 @@ describe("a standard zoo.cfg", () => {
   });
 
   test("can contain Java's system properties with or without their prefix", () => {
-    const text = `${ensemble}snapCount=77\nzookeeper.forceSync=no\nzookeeper.4lw.commands.whitelist=stat, ruok\njute.maxbuffer=0x1fffff\n`;
+    const text =
+      `${ensemble}snapCount=77\nzookeeper.forceSync=no\n` +
+      "zookeeper.4lw.commands.whitelist=stat, ruok\njute.maxbuffer=0x1fffff\n";
     expect(parseConfig(text, "zoo.cfg")).toMatchObject({
       config: {
         snapCount: 77,
@@ -80,7 +86,10 @@ describe("a standard zoo.cfg", () => {
   });
 
   test("can say whether a server without data counts as a new one", () => {
-    expect(parseConfig(ensemble, "zoo.cfg").config).toMatchObject({ autoCreate: true, trustEmptySnapshot: false });
+    expect(parseConfig(ensemble, "zoo.cfg").config).toMatchObject({
+      autoCreate: true,
+      trustEmptySnapshot: false,
+    });
     const text = `${ensemble}db.autocreate=false\nzookeeper.snapshot.trust.empty=true\n`;
     expect(parseConfig(text, "zoo.cfg")).toMatchObject({
       config: { autoCreate: false, trustEmptySnapshot: true },
@@ -90,13 +99,19 @@ describe("a standard zoo.cfg", () => {
 
   test("can enable a trace, which is off by default", () => {
     expect(parseConfig(ensemble, "zoo.cfg").config.traceFile).toBeNull();
-    const { config, warnings } = parseConfig(`${ensemble}zoetrope.traceFile=/tmp/s1.trace\n`, "zoo.cfg");
+    const { config, warnings } = parseConfig(
+      `${ensemble}zoetrope.traceFile=/tmp/s1.trace\n`,
+      "zoo.cfg",
+    );
     expect([config.traceFile, warnings]).toEqual(["/tmp/s1.trace", []]);
   });
 
   test("has the syntax of Java properties: comments, blanks, colons, continued lines", () => {
     const text = "# a comment\n! another\n dataDir : /d\\u0061ta \\\n   dir\r\nclientPort 2181\n";
-    expect(parseConfig(text, "zoo.cfg").config).toMatchObject({ dataDir: "/data dir", clientPort: 2181 });
+    expect(parseConfig(text, "zoo.cfg").config).toMatchObject({
+      dataDir: "/data dir",
+      clientPort: 2181,
+    });
   });
 
   test("uses the client address of its own server line", () => {
@@ -115,10 +130,16 @@ describe("a standard zoo.cfg", () => {
 describe("server addresses", () => {
   const one = 1 as Parameters<typeof parseServerSpec>[0];
   test.each([
-    ["host:2888:3888", { host: "host", quorumPort: 2888, electionPort: 3888, kind: "participant", client: null }],
+    [
+      "host:2888:3888",
+      { host: "host", quorumPort: 2888, electionPort: 3888, kind: "participant", client: null },
+    ],
     ["[2001:db8::1]:2888:3888:observer", { host: "2001:db8::1", kind: "observer" }],
     ["h:2888:3888;2181", { client: { host: null, port: 2181 } }],
-    ["h:2888:3888:PARTICIPANT;10.0.0.1:2181", { kind: "participant", client: { host: "10.0.0.1", port: 2181 } }],
+    [
+      "h:2888:3888:PARTICIPANT;10.0.0.1:2181",
+      { kind: "participant", client: { host: "10.0.0.1", port: 2181 } },
+    ],
     ["h:2888:3888;[::]:2181", { client: { host: null, port: 2181 } }],
   ])("%s", (text, spec) => {
     expect(parseServerSpec(one, text)).toMatchObject(spec);
@@ -141,9 +162,13 @@ describe("server addresses", () => {
   });
 
   test("are converted to the text of /zookeeper/config", () => {
-    const { config } = parseConfig(ensemble.replace("zoo2:2888:3888", "[::1]:2888:3888:observer;2182"), "zoo.cfg");
+    const { config } = parseConfig(
+      ensemble.replace("zoo2:2888:3888", "[::1]:2888:3888:observer;2182"),
+      "zoo.cfg",
+    );
     expect(ensembleConfigText(config.servers, config.groups, config.weights, 0x1f)).toBe(
-      "server.1=zoo1:2888:3888:participant\nserver.2=[::1]:2888:3888:observer;0.0.0.0:2182\nserver.3=zoo3:2888:3888:participant\nversion=1f",
+      "server.1=zoo1:2888:3888:participant\nserver.2=[::1]:2888:3888:observer;0.0.0.0:2182\n" +
+        "server.3=zoo3:2888:3888:participant\nversion=1f",
     );
   });
 });
@@ -159,14 +184,16 @@ describe("a wrong value prevents the start and is reported with key, line and ex
     [
       "server.4=zoo4:2888",
       "server.4",
-      "host:quorumPort:electionPort[:participant|observer][;[clientHost:]clientPort], IPv6 addresses in brackets",
+      "host:quorumPort:electionPort[:participant|observer][;[clientHost:]clientPort], " +
+        "IPv6 addresses in brackets",
     ],
     ["server.x=zoo4:2888:3888", "server.x", "server.N with N a whole number from 0 to 2147483647"],
     ["server.4=zoo4:2888:2888", "server.4", "two different ports for the quorum and the election"],
     [
       "server.257=zoo4:2888:3888",
       "server.257",
-      "numbers that differ by no multiple of 256, because 1 and 257 would give out the same session ids",
+      "numbers that differ by no multiple of 256, " +
+        "because 1 and 257 would give out the same session ids",
     ],
     ["weight.9=2", "weight.9", "the id of a server.N line"],
     ["group.1=1:9", "group.1", "ids of server.N lines; there is no server.9"],
@@ -190,7 +217,10 @@ describe("a wrong value prevents the start and is reported with key, line and ex
   });
 
   test("a minimum session timeout above the maximum", () => {
-    expect(failure(`${ensemble}minSessionTimeout=50000`)).toMatchObject({ key: "minSessionTimeout", line: 10 });
+    expect(failure(`${ensemble}minSessionTimeout=50000`)).toMatchObject({
+      key: "minSessionTimeout",
+      line: 10,
+    });
   });
 
   test("a server that belongs to no group", () => {
@@ -198,24 +228,37 @@ describe("a wrong value prevents the start and is reported with key, line and ex
   });
 
   test("a server id that would make session ids look like owners of TTL znodes", () => {
-    expect(failure(`${ensemble}server.511=z:1:2\nextendedTypesEnabled=true`)).toMatchObject({ key: "server.511" });
+    expect(failure(`${ensemble}server.511=z:1:2\nextendedTypesEnabled=true`)).toMatchObject({
+      key: "server.511",
+    });
   });
 
   test("observers without participants, or on a standalone server", () => {
-    expect(failure("dataDir=/d\nserver.1=a:1:2:observer")).toMatchObject({ key: "server.1", line: 2 });
-    expect(failure("dataDir=/d\nserver.1=a:1:2\nserver.2=b:1:2:observer")).toMatchObject({ key: "server.2", line: 3 });
+    expect(failure("dataDir=/d\nserver.1=a:1:2:observer")).toMatchObject({
+      key: "server.1",
+      line: 2,
+    });
+    expect(failure("dataDir=/d\nserver.1=a:1:2\nserver.2=b:1:2:observer")).toMatchObject({
+      key: "server.2",
+      line: 3,
+    });
   });
 });
 
 describe("myid", () => {
   test("missing", () => {
     expect(failure(ensemble, null).message).toBe(
-      "/var/lib/zoetrope/myid: myid is missing; expected a file with this server's number, one of 1, 2, 3.",
+      "/var/lib/zoetrope/myid: myid is missing; " +
+        "expected a file with this server's number, one of 1, 2, 3.",
     );
   });
   test("not a number, or not in the configuration", () => {
-    expect(failure(ensemble, "one").message).toContain("myid=one is wrong; expected the id of a server.N line");
-    expect(failure(ensemble, "4").message).toContain("myid=4 is wrong; expected the id of a server.N line: 1, 2, 3");
+    expect(failure(ensemble, "one").message).toContain(
+      "myid=one is wrong; expected the id of a server.N line",
+    );
+    expect(failure(ensemble, "4").message).toContain(
+      "myid=4 is wrong; expected the id of a server.N line: 1, 2, 3",
+    );
   });
   test("a server line that contradicts the client port", () => {
     expect(failure(ensemble.replace("zoo1:2888:3888", "zoo1:2888:3888;2199"), "1")).toMatchObject({
@@ -228,10 +271,13 @@ describe("myid", () => {
 });
 
 describe("warnings are given for", () => {
-  const warnings = (line: string, myid = "1") => withMyId(parseConfig(`${ensemble}${line}`, "zoo.cfg"), myid).warnings;
+  const warnings = (line: string, myid = "1") =>
+    withMyId(parseConfig(`${ensemble}${line}`, "zoo.cfg"), myid).warnings;
   test("unknown keys, those of Apache that have no effect here, and repeated ones", () => {
     expect(warnings("tickTimes=3")).toEqual(["zoo.cfg line 10: unknown key tickTimes is ignored."]);
-    expect(warnings("zookeeper.tickTime=3")).toEqual(["zoo.cfg line 10: unknown key zookeeper.tickTime is ignored."]);
+    expect(warnings("zookeeper.tickTime=3")).toEqual([
+      "zoo.cfg line 10: unknown key zookeeper.tickTime is ignored.",
+    ]);
     expect(warnings("watchManagerName=x")).toEqual([
       "zoo.cfg line 10: watchManagerName is a setting of Apache ZooKeeper that has no effect here.",
     ]);
@@ -244,26 +290,45 @@ describe("warnings are given for", () => {
   });
   test("several addresses of one server, which are ignored", () => {
     const text = `${ensemble}server.4=a:1:2|[::1]:3:4:observer;2181`;
-    expect(() => parseConfig(text, "zoo.cfg")).toThrow("true, because server.4 has several addresses");
+    expect(() => parseConfig(text, "zoo.cfg")).toThrow(
+      "true, because server.4 has several addresses",
+    );
     const server = parseConfig(`${text}\nmultiAddress.enabled=true`, "zoo.cfg").config.servers[3]!;
     const others = [{ host: "::1", quorumPort: 3, electionPort: 4 }];
-    expect(server).toMatchObject({ host: "a", quorumPort: 1, others, kind: "observer", client: { port: 2181 } });
+    expect(server).toMatchObject({
+      host: "a",
+      quorumPort: 1,
+      others,
+      kind: "observer",
+      client: { port: 2181 },
+    });
     expect(formatServerSpec(server)).toBe("a:1:2|[::1]:3:4:observer;0.0.0.0:2181");
   });
   test("two servers at one address", () => {
     expect(warnings("server.4=zoo1:3888:4888")[0]).toBe(
-      "zoo.cfg line 10: zoo1:3888 is the quorum port of server.4, but also the election port of server.1.",
+      "zoo.cfg line 10: zoo1:3888 is the quorum port of server.4, " +
+        "but also the election port of server.1.",
     );
   });
   test("an observer with syncEnabled=false that may get a vote", () => {
-    const observers = parseConfig(`${ensemble}syncEnabled=false\nserver.4=zoo4:2888:3888:observer`, "zoo.cfg");
+    const observers = parseConfig(
+      `${ensemble}syncEnabled=false\nserver.4=zoo4:2888:3888:observer`,
+      "zoo.cfg",
+    );
     expect(observers.warnings).toEqual([]);
-    expect(["1", "4"].map((id) => withMyId(observers, id).config.syncEnabled)).toEqual([true, false]);
-    const both = parseConfig(`${ensemble}zookeeper.observer.syncEnabled=false\nreconfigEnabled=true`, "zoo.cfg");
+    expect(["1", "4"].map((id) => withMyId(observers, id).config.syncEnabled)).toEqual([
+      true,
+      false,
+    ]);
+    const both = parseConfig(
+      `${ensemble}zookeeper.observer.syncEnabled=false\nreconfigEnabled=true`,
+      "zoo.cfg",
+    );
     expect(both).toMatchObject({
       config: { syncEnabled: true },
       warnings: [
-        "zoo.cfg: syncEnabled=false has no effect with reconfigEnabled=true, because an observer may get a vote at any time.",
+        "zoo.cfg: syncEnabled=false has no effect with reconfigEnabled=true, " +
+          "because an observer may get a vote at any time.",
       ],
     });
   });
@@ -294,10 +359,20 @@ describe("a wrong value with which Apache ZooKeeper starts", () => {
     ["forceSync=NO", { forceSync: true }, "yes or no", "the default"],
     ["enforceQuota=yes", { enforceQuota: false }, "true or false", "false"],
     ["digest.enabled=1", { digestEnabled: false }, "true or false", "false"],
-    ["maxClientCnxns=-1", { maxClientCnxns: 0 }, "a whole number of at least 0 (0 = no limit)", "0"],
+    [
+      "maxClientCnxns=-1",
+      { maxClientCnxns: 0 },
+      "a whole number of at least 0 (0 = no limit)",
+      "0",
+    ],
     ["tickTime=-5", { tickTimeMs: 3000 }, "a whole number of at least 1 (ms)", "the default"],
     ["snapCount=many", { snapCount: null }, "a whole number of at least 2 (txns)", "the default"],
-    ["preAllocSize=8", { preAllocSizeBytes: 65_536 }, "a whole number of KiB from 64 to 2097151", "64"],
+    [
+      "preAllocSize=8",
+      { preAllocSizeBytes: 65_536 },
+      "a whole number of KiB from 64 to 2097151",
+      "64",
+    ],
     [
       "jute.maxbuffer=1M",
       { juteMaxBuffer: 0xfffff },
@@ -314,7 +389,8 @@ describe("a wrong value with which Apache ZooKeeper starts", () => {
     const { config, warnings } = parsed(line);
     expect(config).toMatchObject(settings);
     expect(warnings.at(-1)).toBe(
-      `zoo.cfg line 10: ${line} is wrong; expected ${expected}. As with Apache ZooKeeper, ${instead} is used.`,
+      `zoo.cfg line 10: ${line} is wrong; expected ${expected}. ` +
+        `As with Apache ZooKeeper, ${instead} is used.`,
     );
   });
 
@@ -332,7 +408,9 @@ test("local sessions are only for ensembles, because a standalone server's sessi
   expect(parseConfig(`${ensemble}${line}`, "zoo.cfg").config.localSessionsEnabled).toBe(true);
   const { config, warnings } = parseConfig(`dataDir=/d\nclientPort=2181\n${line}`, "zoo.cfg");
   expect(config.localSessionsEnabled).toBe(false);
-  expect(warnings).toEqual(["zoo.cfg: localSessionsEnabled has no effect, because this server is standalone."]);
+  expect(warnings).toEqual([
+    "zoo.cfg: localSessionsEnabled has no effect, because this server is standalone.",
+  ]);
 });
 
 test("the super user may have any name", () => {
@@ -349,22 +427,38 @@ test.each([
   ["metricsProvider.ssl.need.client.auth=true", "false"],
   ["ssl.authProvider=own", "x509"],
   ["ssl.quorum.context.supplier.class=com.example.Context", ""],
-] as const)("%s requests unsupported protection, so the server does not start", (line, harmless) => {
-  expect(failure(`${ensemble}${line}`).message).toMatch(/^zoo.cfg line 10: .* is not supported yet, and without it /);
-  expect(parseConfig(`${ensemble}${line.replace(/=.*/, `=${harmless}`)}`, "zoo.cfg").config.serverId).toBe(0);
-});
+] as const)(
+  "%s requests unsupported protection, so the server does not start",
+  (line, harmless) => {
+    expect(failure(`${ensemble}${line}`).message).toMatch(
+      /^zoo.cfg line 10: .* is not supported yet, and without it /,
+    );
+    expect(
+      parseConfig(`${ensemble}${line.replace(/=.*/, `=${harmless}`)}`, "zoo.cfg").config.serverId,
+    ).toBe(0);
+  },
+);
 
 describe("incomplete protection prevents the start", () => {
   test.each([
     ["secureClientPort=2281", "ssl.keyStore.location is missing"],
-    ["sslQuorum=true\nssl.quorum.keyStore.location=k.pem", "ssl.quorum.trustStore.location is missing"],
+    [
+      "sslQuorum=true\nssl.quorum.keyStore.location=k.pem",
+      "ssl.quorum.trustStore.location is missing",
+    ],
     ["enforce.auth.enabled=true", "enforce.auth.schemes is missing"],
     [
       "enforce.auth.enabled=true\nenforce.auth.schemes=kerberos",
       'an authProvider for "kerberos" in enforce.auth.schemes is missing',
     ],
-    ["admin.needClientAuth=true\nadmin.forceHttps=true", "ssl.quorum.trustStore.location is missing"],
-    ["admin.needClientAuth=true\nssl.quorum.trustStore.location=t.pem", "admin.forceHttps=true is missing"],
+    [
+      "admin.needClientAuth=true\nadmin.forceHttps=true",
+      "ssl.quorum.trustStore.location is missing",
+    ],
+    [
+      "admin.needClientAuth=true\nssl.quorum.trustStore.location=t.pem",
+      "admin.forceHttps=true is missing",
+    ],
     ["admin.serverAddress=127.0.0.1 # local", "admin.serverAddress=127.0.0.1 # local is wrong"],
     ["zoetrope.ssl.crl.location=l.crl", "ssl.crl=true is missing"],
     ["zoetrope.ssl.quorum.crl.location=l.crl\nssl.crl=true", "ssl.quorum.crl=true is missing"],
@@ -388,7 +482,9 @@ describe("incomplete protection prevents the start", () => {
   });
 
   test("admin.enableServer=no opens no port", () => {
-    expect(parseConfig(`${ensemble}admin.enableServer=no`, "zoo.cfg").config.adminEnabled).toBe(false);
+    expect(parseConfig(`${ensemble}admin.enableServer=no`, "zoo.cfg").config.adminEnabled).toBe(
+      false,
+    );
   });
 
   test("schemes that are not enforced cause a warning", () => {
@@ -400,13 +496,19 @@ describe("incomplete protection prevents the start", () => {
     const module = "org.apache.zookeeper.server.auth.DigestLoginModule required";
     const jaas = `QuorumServer { ${module} user_zk="pw"; }; QuorumLearner { ${module} username="zk"; };`;
     const lines =
-      "quorum.auth.enableSasl=true\nquorum.auth.learnerRequireSasl=true\njava.security.auth.login.config=jaas";
-    expect(() => parseConfig(ensemble + lines, "zoo.cfg", () => jaas)).toThrow("jaas: password is missing");
+      "quorum.auth.enableSasl=true\nquorum.auth.learnerRequireSasl=true\n" +
+      "java.security.auth.login.config=jaas";
+    expect(() => parseConfig(ensemble + lines, "zoo.cfg", () => jaas)).toThrow(
+      "jaas: password is missing",
+    );
   });
 
   test("protection that has no effect in Apache either causes a warning", () => {
-    const lines = "admin.needClientAuth=true\nadmin.portUnification=true\nssl.quorum.trustStore.location=t.pem";
-    const properties = new Map(Object.entries({ "zookeeper.sslQuorum": "true", "zookeeper.ssl.CRL": "true" }));
+    const lines =
+      "admin.needClientAuth=true\nadmin.portUnification=true\nssl.quorum.trustStore.location=t.pem";
+    const properties = new Map(
+      Object.entries({ "zookeeper.sslQuorum": "true", "zookeeper.ssl.CRL": "true" }),
+    );
     expect(parseConfig(ensemble + lines, "zoo.cfg", undefined, properties).warnings).toEqual([
       expect.stringContaining("zookeeper.sslQuorum is ignored"),
       expect.stringContaining("zookeeper.ssl.CRL"),
@@ -415,20 +517,30 @@ describe("incomplete protection prevents the start", () => {
   });
 
   test("any word but true turns snapshot and restore off, as in Apache", () => {
-    const { config } = parseConfig(`${ensemble}admin.snapshot.enabled=no\nadmin.restore.enabled=off`, "zoo.cfg");
+    const { config } = parseConfig(
+      `${ensemble}admin.snapshot.enabled=no\nadmin.restore.enabled=off`,
+      "zoo.cfg",
+    );
     expect(config).toMatchObject({ adminSnapshotEnabled: false, adminRestoreEnabled: false });
   });
 
   // As Apache's, which its clients' suites rely on.
   test("a server that no client can log in to starts with a warning", () => {
-    const { config, warnings } = parseConfig(`${ensemble}sessionRequireClientSASLAuth=true`, "zoo.cfg");
+    const { config, warnings } = parseConfig(
+      `${ensemble}sessionRequireClientSASLAuth=true`,
+      "zoo.cfg",
+    );
     expect(config.enforcedAuthSchemes).toEqual(["sasl"]);
-    expect(warnings).toEqual([expect.stringContaining("clients have to log in by SASL, and none can")]);
+    expect(warnings).toEqual([
+      expect.stringContaining("clients have to log in by SASL, and none can"),
+    ]);
   });
 
   test("users are read from a JAAS file or a list", () => {
     const files: Record<string, string> = {
-      jaas: 'Server { org.apache.zookeeper.server.auth.DigestLoginModule required user_bob="secret"; };',
+      jaas:
+        "Server { org.apache.zookeeper.server.auth.DigestLoginModule required " +
+        'user_bob="secret"; };',
       users: "ann=known\nbob=other",
       nobody: "# ann=known",
     };
@@ -450,7 +562,8 @@ describe("incomplete protection prevents the start", () => {
 
 describe("a separate file with the dynamic configuration", () => {
   const servers =
-    "server.1=a:2888:3888:participant;2181\nserver.2=b:2888:3888;2182\nserver.3=c:2888:3888:observer;2183\n";
+    "server.1=a:2888:3888:participant;2181\nserver.2=b:2888:3888;2182\n" +
+    "server.3=c:2888:3888:observer;2183\n";
   const main = (file: string) =>
     `dataDir=/d\ninitLimit=5\nsyncLimit=2\nreconfigEnabled=true\ndynamicConfigFile=${file}`;
 
@@ -460,30 +573,41 @@ describe("a separate file with the dynamic configuration", () => {
       asked.push(file);
       return servers;
     };
-    const { config } = withMyId(parseConfig(main("/conf/zoo.cfg.dynamic.100000003"), "zoo.cfg", read), "2");
+    const { config } = withMyId(
+      parseConfig(main("/conf/zoo.cfg.dynamic.100000003"), "zoo.cfg", read),
+      "2",
+    );
     expect(asked).toEqual(["/conf/zoo.cfg.dynamic.100000003"]);
-    expect(config).toMatchObject({ standalone: false, membershipVersion: 0x100000003, clientPort: 2182 });
+    expect(config).toMatchObject({
+      standalone: false,
+      membershipVersion: 0x100000003,
+      clientPort: 2182,
+    });
     expect(config.servers.map(({ id, kind }) => [id, kind])).toEqual([
       [1, "participant"],
       [2, "participant"],
       [3, "observer"],
     ]);
-    expect(parseConfig(main("/conf/dynamic"), "zoo.cfg", () => `${servers}version=1a`).config.membershipVersion).toBe(
-      26,
-    );
+    expect(
+      parseConfig(main("/conf/dynamic"), "zoo.cfg", () => `${servers}version=1a`).config
+        .membershipVersion,
+    ).toBe(26);
   });
 
   test("is refused if it names no server, for example because it was emptied", () => {
-    for (const text of ["", "version=100000003\n"])
+    for (const text of ["", "version=100000003\n"]) {
       expect(() => parseConfig(`${main("dyn")}\nclientPort=2181`, "zoo.cfg", () => text)).toThrow(
-        "zoo.cfg line 5: dynamicConfigFile=dyn is wrong; expected a file with the server.N lines, and there are none in it.",
+        "zoo.cfg line 5: dynamicConfigFile=dyn is wrong; " +
+          "expected a file with the server.N lines, and there are none in it.",
       );
+    }
   });
 
   test("must contain nothing else, and there can be only one", () => {
     const read = () => `${servers}clientPort=2181`;
     expect(() => parseConfig(main("dyn"), "zoo.cfg", read)).toThrow(
-      "dyn line 4: clientPort=2181 is wrong; expected nothing but server.N, group.N, weight.N and version=<hex>.",
+      "dyn line 4: clientPort=2181 is wrong; " +
+        "expected nothing but server.N, group.N, weight.N and version=<hex>.",
     );
     expect(() => parseConfig(`${main("dyn")}\n${servers}`, "zoo.cfg", () => servers)).toThrow(
       "zoo.cfg line 6: server.1=… is wrong; expected it in dyn.",
@@ -495,13 +619,18 @@ test.for([
   [256, 176, [72, 54, 64]],
   [1024, 560, [360, 270, 256]],
   [65_536, 4144, [2000, 1500, 512]],
-] as const)("the limits follow a memory of %i MiB and a heap of %i MiB, unless they are set", ([all, heap, limits]) => {
-  const memory = { processBytes: all * 2 ** 20, heapBytes: heap * 2 ** 20 };
-  const limitsOf = (lines: string) => {
-    const text = `dataDir=/d\nclientPort=1\n${lines}`;
-    const { config } = parseConfig(text, "zoo.cfg", undefined, undefined, undefined, memory);
-    return [config.clientMemoryBytes, config.watchMemoryBytes, config.learnerMemoryBytes].map((it) => it / 2 ** 20);
-  };
-  expect(limitsOf("")).toEqual(limits);
-  expect(limitsOf("zoetrope.clientMemory=2097152")[0]).toBe(2);
-});
+] as const)(
+  "the limits follow a memory of %i MiB and a heap of %i MiB, unless they are set",
+  ([all, heap, limits]) => {
+    const memory = { processBytes: all * 2 ** 20, heapBytes: heap * 2 ** 20 };
+    const limitsOf = (lines: string) => {
+      const text = `dataDir=/d\nclientPort=1\n${lines}`;
+      const { config } = parseConfig(text, "zoo.cfg", undefined, undefined, undefined, memory);
+      return [config.clientMemoryBytes, config.watchMemoryBytes, config.learnerMemoryBytes].map(
+        (it) => it / 2 ** 20,
+      );
+    };
+    expect(limitsOf("")).toEqual(limits);
+    expect(limitsOf("zoetrope.clientMemory=2097152")[0]).toBe(2);
+  },
+);

@@ -1,6 +1,7 @@
 /**
- * Parser for Java's `.properties` syntax (java.util.Properties), the syntax of zoo.cfg, with the line of every entry:
- * `key=value`, `key: value` or `key value`, comments with `#` or `!`, continuation lines and escapes with a backslash.
+ * Parser for Java's `.properties` syntax (java.util.Properties), the syntax of zoo.cfg, with the
+ * line of every entry: `key=value`, `key: value` or `key value`, comments with `#` or `!`,
+ * continuation lines and escapes with a backslash.
  */
 
 export interface PropertyEntry {
@@ -24,12 +25,19 @@ export function parseProperties(text: string): PropertyEntry[] {
     }
     const cut = separator(logical);
     const value = logical.slice(cut).replace(/^[ \t\f]*[=:]?[ \t\f]*/, "");
-    entries.push({ key: unescaped(logical.slice(0, cut)).trim(), value: unescaped(value).trim(), line });
+    entries.push({
+      key: unescaped(logical.slice(0, cut)).trim(),
+      value: unescaped(value).trim(),
+      line,
+    });
   }
   return entries;
 }
 
-/** Whether the line ends with an odd number of backslashes; an even number consists of escaped backslashes. */
+/**
+ * Whether the line ends with an odd number of backslashes; an even number consists of escaped
+ * backslashes.
+ */
 function endsWithContinuation(line: string): boolean {
   let backslashes = 0;
   while (backslashes < line.length && line[line.length - 1 - backslashes] === "\\") backslashes++;
@@ -40,8 +48,11 @@ function endsWithContinuation(line: string): boolean {
 function separator(line: string): number {
   for (let i = 0; i < line.length; i++) {
     const character = line[i]!;
-    if (character === "\\") i++;
-    else if ("=: \t\f".includes(character)) return i;
+    if (character === "\\") {
+      i++;
+    } else if ("=: \t\f".includes(character)) {
+      return i;
+    }
   }
   return line.length;
 }
@@ -50,7 +61,9 @@ const ESCAPES: Readonly<Record<string, string>> = { t: "\t", n: "\n", r: "\r", f
 
 function unescaped(text: string): string {
   return text.replace(/\\(u[0-9a-fA-F]{4}|[\s\S]?)/g, (_, code: string) =>
-    code.length === 5 ? String.fromCharCode(Number.parseInt(code.slice(1), 16)) : (ESCAPES[code] ?? code),
+    code.length === 5
+      ? String.fromCharCode(Number.parseInt(code.slice(1), 16))
+      : (ESCAPES[code] ?? code),
   );
 }
 
@@ -64,5 +77,7 @@ export function systemProperties(args: readonly string[]): ReadonlyMap<string, s
   );
 }
 
-/** Reads a file named by a setting; `what` describes it for error messages. Default encoding: UTF-8. */
+/**
+ * Reads a file named by a setting; `what` describes it for error messages. Default encoding: UTF-8.
+ */
 export type ReadFile = (file: string, what: string, encoding?: "utf8" | "latin1") => string;

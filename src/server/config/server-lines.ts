@@ -1,11 +1,16 @@
 /**
- * The lines of the configuration: `server.N`, `group.N`, `weight.N` and `version`, in zoo.cfg or in its
- * `dynamicConfigFile` (QuorumPeerConfig.parseDynamicConfig, QuorumHierarchical).
+ * The lines of the configuration: `server.N`, `group.N`, `weight.N` and `version`, in zoo.cfg or in
+ * its `dynamicConfigFile` (QuorumPeerConfig.parseDynamicConfig, QuorumHierarchical).
  */
 
 import { MAX_SERVER_ID, parseServerId, type ServerId } from "../../../spec/vocabulary.ts";
 import { ConfigError, type Place, placeText } from "./config-error.ts";
-import { endpointsOf, parseServerSpec, SERVER_SPEC_SHAPE, type ServerSpec } from "./ensemble/server-address.ts";
+import {
+  endpointsOf,
+  parseServerSpec,
+  SERVER_SPEC_SHAPE,
+  type ServerSpec,
+} from "./ensemble/server-address.ts";
 import type { PropertyEntry } from "./properties.ts";
 
 /** Reads the lines of one configuration and remembers their locations for messages. */
@@ -27,7 +32,10 @@ export class ServerLines {
     return this.#places.get(key);
   }
 
-  /** Reads a line if it belongs to the configuration; returns whether it does. @throws ConfigError */
+  /**
+   * Reads a line if it belongs to the configuration; returns whether it does.
+   * @throws ConfigError
+   */
   take(file: string, { key, value, line }: PropertyEntry): boolean {
     const [, kind, number] = /^(server|group|weight)\.(.*)$/.exec(key) ?? [];
     if (kind === undefined) return false;
@@ -36,21 +44,26 @@ export class ServerLines {
     this.#places.set(key, place);
     if (kind === "group") {
       const members = value.split(":").map((part) => parseServerId(part.trim()));
-      if (!/^\d+$/.test(number!) || members.includes(null)) throw fail("group.N=id:id:…, such as group.1=1:2:3");
+      if (!/^\d+$/.test(number!) || members.includes(null)) {
+        throw fail("group.N=id:id:…, such as group.1=1:2:3");
+      }
       this.groups.set(Number(number), members as ServerId[]);
       return true;
     }
     const id = parseServerId(number!);
     if (kind === "weight") {
-      if (id === null || !/^\d{1,9}$/.test(value)) throw fail("weight.N=W with W a whole number of at least 0");
+      if (id === null || !/^\d{1,9}$/.test(value)) {
+        throw fail("weight.N=W with W a whole number of at least 0");
+      }
       this.weights.set(id, Number(value));
       return true;
     }
     if (id === null) throw fail(`server.N with N a whole number from 0 to ${MAX_SERVER_ID}`);
     const spec = parseServerSpec(id, value);
     if (spec === null) throw fail(SERVER_SPEC_SHAPE);
-    if (endpointsOf(spec).some(({ quorumPort, electionPort }) => quorumPort === electionPort))
+    if (endpointsOf(spec).some(({ quorumPort, electionPort }) => quorumPort === electionPort)) {
       throw fail("two different ports for the quorum and the election");
+    }
     this.#specs.set(id, spec);
     return true;
   }
@@ -63,21 +76,27 @@ export class ServerLines {
   }
 
   /**
-   * A session id begins with the lowest byte of its server's id, so two servers with the same byte could issue the same
-   * session id. With `extendedTypes`, the byte 0xff marks the owners of TTL znodes (EphemeralType).
+   * A session id begins with the lowest byte of its server's id, so two servers with the same byte
+   * could issue the same session id. With `extendedTypes`, the byte 0xff marks the owners of TTL
+   * znodes (EphemeralType).
    */
   #checkSessionBytes(extendedTypes: boolean): void {
     const taken = new Map<number, ServerId>();
     for (const { id } of this.servers) {
       const byte = id & 0xff;
       const fail = (expected: string) => this.#wrong(`server.${id}`, "…", expected);
-      if (extendedTypes && byte === 0xff)
-        throw fail("with extendedTypesEnabled no number whose lowest byte is 255, because TTL znodes use it");
-      const other = taken.get(byte);
-      if (other !== undefined)
+      if (extendedTypes && byte === 0xff) {
         throw fail(
-          `numbers that differ by no multiple of 256, because ${other} and ${id} would give out the same session ids`,
+          "with extendedTypesEnabled no number whose lowest byte is 255, because TTL znodes use it",
         );
+      }
+      const other = taken.get(byte);
+      if (other !== undefined) {
+        throw fail(
+          "numbers that differ by no multiple of 256, " +
+            `because ${other} and ${id} would give out the same session ids`,
+        );
+      }
       taken.set(byte, id);
     }
   }
@@ -87,29 +106,48 @@ export class ServerLines {
     const known = new Set(this.servers.map((server) => server.id));
     for (const [group, members] of this.groups) {
       for (const id of members) {
-        const fail = (expected: string) => this.#wrong(`group.${group}`, members.join(":"), expected);
+        const fail = (expected: string) =>
+          this.#wrong(`group.${group}`, members.join(":"), expected);
         if (!known.has(id)) throw fail(`ids of server.N lines; there is no server.${id}`);
-        if (groupOf.has(id)) throw fail(`each server in one group; server ${id} is in group.${groupOf.get(id)} too`);
+        if (groupOf.has(id)) {
+          throw fail(`each server in one group; server ${id} is in group.${groupOf.get(id)} too`);
+        }
         groupOf.set(id, group);
       }
     }
-    for (const [id, weight] of this.weights)
-      if (!known.has(id)) throw this.#wrong(`weight.${id}`, String(weight), "the id of a server.N line");
+    for (const [id, weight] of this.weights) {
+      if (!known.has(id)) {
+        throw this.#wrong(`weight.${id}`, String(weight), "the id of a server.N line");
+      }
+    }
     if (this.groups.size === 0) return;
-    for (const server of this.servers)
-      if (server.kind === "participant" && !groupOf.has(server.id))
-        throw this.#wrong(`server.${server.id}`, "…", "every participant in a group when there are groups");
+    for (const server of this.servers) {
+      if (server.kind === "participant" && !groupOf.has(server.id)) {
+        throw this.#wrong(
+          `server.${server.id}`,
+          "…",
+          "every participant in a group when there are groups",
+        );
+      }
+    }
   }
 
-  /** Warns about ports that two servers on the same host share, since only one of them can listen. */
+  /**
+   * Warns about ports that two servers on the same host share, since only one of them can listen.
+   */
   #sharedPorts(): string[] {
     const taken = new Map<string, string>();
     const warnings: string[] = [];
     const claim = (host: string, port: number, key: string, role: string) => {
       const use = `the ${role} port of ${key}`;
       const other = taken.get(`${host} ${port}`);
-      if (other === undefined) taken.set(`${host} ${port}`, use);
-      else warnings.push(`${placeText(this.#places.get(key)!)}: ${host}:${port} is ${use}, but also ${other}.`);
+      if (other === undefined) {
+        taken.set(`${host} ${port}`, use);
+      } else {
+        warnings.push(
+          `${placeText(this.#places.get(key)!)}: ${host}:${port} is ${use}, but also ${other}.`,
+        );
+      }
     };
     for (const server of this.servers) {
       const key = `server.${server.id}`;
@@ -117,7 +155,9 @@ export class ServerLines {
         claim(host, quorumPort, key, "quorum");
         claim(host, electionPort, key, "election");
       }
-      if (server.client !== null) claim(server.client.host ?? server.host, server.client.port, key, "client");
+      if (server.client !== null) {
+        claim(server.client.host ?? server.host, server.client.port, key, "client");
+      }
     }
     return warnings;
   }
@@ -128,8 +168,8 @@ export class ServerLines {
 }
 
 /**
- * The version at the end of a dynamic file's name: `zoo.cfg.dynamic.100000003` has version 0x100000003. 0 for other
- * names (QuorumPeerConfig.getVersionFromFilename).
+ * The version at the end of a dynamic file's name: `zoo.cfg.dynamic.100000003` has version
+ * 0x100000003. 0 for other names (QuorumPeerConfig.getVersionFromFilename).
  */
 export function versionInName(file: string): number {
   return parseVersion(file.slice(file.lastIndexOf(".") + 1)) ?? 0;

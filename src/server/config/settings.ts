@@ -4,8 +4,8 @@ import type { HashAlgorithm } from "../../common/io/cryptography.ts";
 import type { NameRules } from "./keys/auth-to-local.ts";
 
 /**
- * Settings with a single key each; config.ts adds the server.N, group.N and weight.N lines. Times in ms, sizes in
- * bytes.
+ * Settings with a single key each; config.ts adds the server.N, group.N and weight.N lines. Times
+ * in ms, sizes in bytes.
  */
 export interface Settings
   extends AdminSettings,
@@ -35,17 +35,29 @@ export interface Settings
   readonly electionAlg: number;
   readonly electionPortBindRetry: number;
   readonly cnxTimeoutMs: number;
-  /** The least time for which a leader is silent before it is suspected (decision 13). 0: only syncLimit counts. */
+  /**
+   * The least time for which a leader is silent before it is suspected (decision 13). 0: only
+   * syncLimit counts.
+   */
   readonly suspectAfterMs: number;
   readonly quorumListenOnAllIps: boolean;
   /** Whether server lines may have several addresses. */
   readonly multiAddressEnabled: boolean;
-  /** Port on which followers serve observers, the same on all servers; null: observers learn from the leader. */
+  /**
+   * Port on which followers serve observers, the same on all servers; null: observers learn from
+   * the leader.
+   */
   readonly observerMasterPort: number | null;
-  /** An observer waits for random times up to these before it looks for a leader again, and before it connects. */
+  /**
+   * An observer waits for random times up to these before it looks for a leader again, and before
+   * it connects.
+   */
   readonly observerElectionDelayMs: number;
   readonly observerReconnectDelayMs: number;
-  /** Whether an address that does not answer within the time below is given up if the server has others. */
+  /**
+   * Whether an address that does not answer within the time below is given up if the server has
+   * others.
+   */
   readonly addressCheckEnabled: boolean;
   readonly addressCheckTimeoutMs: number;
   readonly standaloneEnabled: boolean;
@@ -65,12 +77,16 @@ export interface Settings
   readonly fsyncWarningThresholdMs: number;
   readonly snapRetainCountSet: number;
   /**
-   * Whether empty directories start with an empty tree at zxid 0; otherwise they do only beside a file `initialize`.
+   * Whether empty directories start with an empty tree at zxid 0; otherwise they do only beside a
+   * file `initialize`.
    */
   readonly autoCreate: boolean;
   /** Whether missing data directories are created. */
   readonly createsDirectories: boolean;
-  /** Whether logs without any snapshot are replayed onto an empty tree, as after an upgrade from ZooKeeper 3.4. */
+  /**
+   * Whether logs without any snapshot are replayed onto an empty tree, as after an upgrade from
+   * ZooKeeper 3.4.
+   */
   readonly trustEmptySnapshot: boolean;
   /** 0 = no automatic purge. */
   readonly purgeIntervalHours: number;
@@ -100,7 +116,10 @@ export interface AdminSettings {
   /** Prefix of the commands' URLs, without a slash at the end. */
   readonly adminCommandUrl: string;
   readonly adminIdleTimeoutMs: number;
-  /** Whether the port accepts HTTPS in addition to HTTP, or alone, with the certificates of `ssl.quorum.*`. */
+  /**
+   * Whether the port accepts HTTPS in addition to HTTP, or alone, with the certificates of
+   * `ssl.quorum.*`.
+   */
   readonly adminPortUnification: boolean;
   readonly adminForceHttps: boolean;
   readonly adminNeedClientAuth: boolean;
@@ -110,11 +129,20 @@ export interface AdminSettings {
   readonly adminRestoreEnabled: boolean;
   /** Minimum time in ms between two restores. */
   readonly restoreIntervalMs: number;
-  /** Browsers that may connect as clients through the live page. "local": only those on this machine. */
+  /**
+   * Browsers that may connect as clients through the live page. "local": only those on this
+   * machine.
+   */
   readonly adminClients: "local" | "all" | "none";
-  /** URLs of the ensemble's AdminServers: their host names are accepted, and their pages may use this server. */
+  /**
+   * URLs of the ensemble's AdminServers: their host names are accepted, and their pages may use
+   * this server.
+   */
   readonly adminOrigins: readonly string[];
-  /** Java class name, as in Apache's configurations. The name of a Prometheus provider enables the exporter. */
+  /**
+   * Java class name, as in Apache's configurations. The name of a Prometheus provider enables the
+   * exporter.
+   */
   readonly metricsProviderClass: string | null;
   readonly metricsHttpPort: number;
   readonly metricsHttpHost: string | null;
@@ -131,14 +159,20 @@ export interface AuditSettings {
 }
 
 export interface AuthSettings {
-  /** Whether clients can log in with a user name and a password (`DigestAuthenticationProvider.enabled`). */
+  /**
+   * Whether clients can log in with a user name and a password
+   * (`DigestAuthenticationProvider.enabled`).
+   */
   readonly digestLogins: boolean;
   /**
    * Hash of user and password. It must be the same on all servers, because ACLs contain the result
    * (`DigestAuthenticationProvider.digestAlg`).
    */
   readonly digestAlgorithm: HashAlgorithm;
-  /** Ids (`user:<base64 of the hash of user:password>`) that bypass all ACLs, separated by commas; null: none. */
+  /**
+   * Ids (`user:<base64 of the hash of user:password>`) that bypass all ACLs, separated by commas;
+   * null: none.
+   */
   readonly superDigest: string | null;
   /** `ensembleAuthName`; null if neither it nor its provider is set. */
   readonly ensembleNames: readonly string[] | null;
@@ -146,13 +180,19 @@ export interface AuthSettings {
   readonly authModules: readonly string[];
   /** Certificate subject of the client that bypasses all ACLs; null: none. */
   readonly x509SuperUser: string | null;
-  /** `enforce.auth.enabled` and `enforce.auth.schemes`; ServerConfig has the resulting `enforcedAuthSchemes`. */
+  /**
+   * `enforce.auth.enabled` and `enforce.auth.schemes`; ServerConfig has the resulting
+   * `enforcedAuthSchemes`.
+   */
   readonly enforceAuth: boolean;
   readonly enforceAuthSchemes: readonly string[];
   readonly sessionRequireClientSaslAuth: boolean;
   /** Whether a client whose SASL login failed may continue without that identity. */
   readonly allowSaslFailedClients: boolean;
-  /** File named by Java's `java.security.auth.login.config`: users for SASL logins, and this server's own login. */
+  /**
+   * File named by Java's `java.security.auth.login.config`: users for SASL logins, and this
+   * server's own login.
+   */
   readonly jaasFile: string | null;
   /** Section of that file with the client users. */
   readonly saslServerSection: string;
@@ -182,19 +222,33 @@ export interface AuthSettings {
 /** Sizes in bytes. */
 export interface BudgetSettings {
   /**
-   * Unread answers and events, unfinished requests, identities and watches of all clients together. At the limit, the client that
-   * uses most is disconnected.
+   * Unread answers and events, unfinished requests, identities and watches of all clients together.
+   * At the limit, the client that uses most is disconnected.
    */
   readonly clientMemoryBytes: number;
-  /** Watches of one connection, including their paths. A client that registers more is disconnected. */
+  /**
+   * Watches of one connection, including their paths. A client that registers more is disconnected.
+   */
   readonly watchMemoryBytes: number;
-  /** Number of identities that one connection can add by authenticating, with 256 bytes each on average. */
+  /**
+   * Number of identities that one connection can add by authenticating, with 256 bytes each on
+   * average.
+   */
   readonly maxIdentities: number;
-  /** The longest list of children, or answer to a multiRead, that is sent to a client. A request for a longer one is refused. */
+  /**
+   * The longest list of children, or answer to a multiRead, that is sent to a client. A request for
+   * a longer one is refused.
+   */
   readonly maxListBytes: number;
-  /** The paths of one session's ephemeral nodes, which its end deletes in one txn. Further ones are refused. */
+  /**
+   * The paths of one session's ephemeral nodes, which its end deletes in one txn. Further ones are
+   * refused.
+   */
   readonly maxEphemeralBytes: number;
-  /** Packets that one learner has not received yet. At the limit it is disconnected and must synchronize again. */
+  /**
+   * Packets that one learner has not received yet. At the limit it is disconnected and must
+   * synchronize again.
+   */
   readonly learnerMemoryBytes: number;
 }
 
@@ -206,7 +260,8 @@ export interface LimitSettings extends ConnectionThrottleSettings {
   /** Time in ms after which a connection without a session is closed. */
   readonly sessionlessTimeoutMs: number;
   /**
-   * Above this number of requests in progress, the server stops reading from connections that have some in progress.
+   * Above this number of requests in progress, the server stops reading from connections that have
+   * some in progress.
    */
   readonly globalOutstandingLimit: number;
   /** From this number of requests in progress, the server stops reading from all connections. */
@@ -261,13 +316,21 @@ export interface TlsSettings {
   /** JSSE or OpenSSL names; null: Node's default. */
   readonly cipherSuites: readonly string[] | null;
   readonly clientAuth: ClientAuth;
-  /** Whether the connecting side checks that the certificate belongs to the host it connected to. */
+  /**
+   * Whether the connecting side checks that the certificate belongs to the host it connected to.
+   */
   readonly hostnameVerification: boolean;
   /** Whether the accepting side checks it as well; null: only between servers. */
   readonly clientHostnameVerification: boolean | null;
-  /** Whether the accepting side may ask DNS for that check; otherwise the certificate must name the peer's address. */
+  /**
+   * Whether the accepting side may ask DNS for that check; otherwise the certificate must name the
+   * peer's address.
+   */
   readonly allowReverseDnsLookup: boolean;
-  /** Whether to check certificates against the revocation lists in the trust store's file and in `crlLocation`. */
+  /**
+   * Whether to check certificates against the revocation lists in the trust store's file and in
+   * `crlLocation`.
+   */
   readonly crl: boolean;
   readonly crlLocation: string | null;
   /** Time in ms that a port for both TLS and plain connections waits for the first bytes. */
@@ -280,7 +343,10 @@ export interface TransportSettings {
   readonly secureClientPortAddress: string | null;
   /** Whether `clientPort` accepts both TLS and plain connections. */
   readonly clientPortUnification: boolean;
-  /** Whether servers connect to each other with TLS. They accept nothing else unless `portUnification` is set. */
+  /**
+   * Whether servers connect to each other with TLS. They accept nothing else unless
+   * `portUnification` is set.
+   */
   readonly sslQuorum: boolean;
   /** Whether the ports between servers accept both TLS and plain connections. */
   readonly portUnification: boolean;

@@ -1,6 +1,7 @@
 /**
- * Adler-32 with vector instructions, which JavaScript offers only through WebAssembly: 1 KB takes 0.1 µs instead of
- * 0.9. The function is assembled here by hand, which is shorter than adding a compiler to the build:
+ * Adler-32 with vector instructions, which JavaScript offers only through WebAssembly: 1 KB takes
+ * 0.1 µs instead of 0.9. The function is assembled here by hand, which is shorter than adding a
+ * compiler to the build:
  *
  * ```wat
  * (func (param $adler i32) (param $length i32) (result i32) ;; of the bytes at 0; $length is a multiple of 16
@@ -33,7 +34,8 @@ export interface VectorAdler {
   /** The input buffer: write the bytes here before calling `extend`. */
   readonly memory: Uint8Array;
   /**
-   * The checksum `adler` extended by the first `length` bytes of `memory`, a multiple of 16. Returns a signed integer.
+   * The checksum `adler` extended by the first `length` bytes of `memory`, a multiple of 16.
+   * Returns a signed integer.
    */
   readonly extend: (adler: number, length: number) => number;
 }
@@ -84,7 +86,8 @@ const set = (local: number): number[] => [0x21, local];
 const int = (value: number): number[] => [0x41, ...signed(value)];
 const vector = (instruction: number): number[] => [0xfd, ...unsigned(instruction)];
 const constants = (bytes: readonly number[]): number[] => [...vector(0x0c), ...bytes];
-const shorts = (first: number): number[] => constants([0, 1, 2, 3, 4, 5, 6, 7].flatMap((i) => [first - i, 0]));
+const shorts = (first: number): number[] =>
+  constants([0, 1, 2, 3, 4, 5, 6, 7].flatMap((i) => [first - i, 0]));
 const loadVector = [...vector(0x00), 0, 0];
 const addPairsOfBytes = vector(0x7d);
 const addPairsOfShorts = vector(0x7f);
@@ -220,7 +223,11 @@ function module(): Uint8Array {
   const locals = [2, 4, I32, 4, V128];
   const code = [...locals, ...body()];
   const text = (name: string): number[] => [name.length, ...Buffer.from(name)];
-  const section = (id: number, content: readonly number[]): number[] => [id, ...unsigned(content.length), ...content];
+  const section = (id: number, content: readonly number[]): number[] => [
+    id,
+    ...unsigned(content.length),
+    ...content,
+  ];
   return Uint8Array.from([
     0x00,
     0x61,

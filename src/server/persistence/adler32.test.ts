@@ -18,7 +18,9 @@ test("the checksum equals zlib's, however the bytes are divided and aligned", ()
       fc.nat(7),
       (data, cuts, shift) => {
         const bytes = Buffer.concat([Buffer.alloc(shift), data]).subarray(shift);
-        const ends = [...cuts.filter((cut) => cut < data.length), data.length].sort((x, y) => x - y);
+        const ends = [...cuts.filter((cut) => cut < data.length), data.length].sort(
+          (x, y) => x - y,
+        );
         let sum = ADLER_START;
         let from = 0;
         for (const to of ends) {
@@ -36,7 +38,9 @@ test("no sum overflows on the largest bytes", () => {
   const bytes = Buffer.alloc(1_000_003, 0xff);
   expect(adler32(ADLER_START, bytes, 0, bytes.length)).toBe(zlibAdler(bytes));
   expect(adler32(ADLER_START, bytes, 0, 511)).toBe(zlibAdler(bytes.subarray(0, 511)));
-  expect(adler32(0xfff0fff0, bytes, 0, 100_000)).toBe(adler32(adler32(0xfff0fff0, bytes, 0, 500), bytes, 500, 100_000));
+  expect(adler32(0xfff0fff0, bytes, 0, 100_000)).toBe(
+    adler32(adler32(0xfff0fff0, bytes, 0, 500), bytes, 500, 100_000),
+  );
 });
 
 test("the vector version is used and gives the same result as plain JavaScript", () => {
@@ -45,10 +49,14 @@ test("the vector version is used and gives the same result as plain JavaScript",
   fc.assert(
     fc.property(fc.nat(4096), fc.nat(65_520), fc.nat(65_520), fc.nat(255), (units, a, b, seed) => {
       const bytes = Buffer.alloc(units * 16, seed);
-      for (let i = 0; i < bytes.length && seed < 250; i++) bytes[i] = (i * 7919 + (i >> 7) * seed) & 0xff;
+      for (let i = 0; i < bytes.length && seed < 250; i++) {
+        bytes[i] = (i * 7919 + (i >> 7) * seed) & 0xff;
+      }
       vectors?.memory.set(bytes);
       const start = ((b << 16) | a) >>> 0;
-      expect((vectors?.extend(start, bytes.length) ?? 0) >>> 0).toBe(adler32Plain(start, bytes, 0, bytes.length));
+      expect((vectors?.extend(start, bytes.length) ?? 0) >>> 0).toBe(
+        adler32Plain(start, bytes, 0, bytes.length),
+      );
     }),
     { numRuns: 200 },
   );

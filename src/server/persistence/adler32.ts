@@ -1,6 +1,7 @@
 /**
- * Adler-32 (RFC 1950), incremental. It covers every logged txn and every byte of a snapshot, and node:zlib does not
- * export it. With a library, a write of 1 KB would cost 13 % more CPU time (docs/evidence/benchmarks.md).
+ * Adler-32 (RFC 1950), incremental. It covers every logged txn and every byte of a snapshot, and
+ * node:zlib does not export it. With a library, a write of 1 KB would cost 13 % more CPU time
+ * (docs/evidence/benchmarks.md).
  *
  * ```ts
  * let sum = ADLER_START;
@@ -16,11 +17,15 @@ export const ADLER_START = 1;
 const MODULUS = 65_521;
 
 /**
- * Number of bytes that can be added before the sums must be reduced: 255·n·(n+1)/2 + (n+1)·65520 < 2^32 (zlib's NMAX).
+ * Number of bytes that can be added before the sums must be reduced: 255·n·(n+1)/2 + (n+1)·65520 <
+ * 2^32 (zlib's NMAX).
  */
 const REDUCE_EVERY = 5552;
 
-/** For shorter input, copying it into the WebAssembly memory costs more than the vector instructions save. */
+/**
+ * For shorter input, copying it into the WebAssembly memory costs more than the vector instructions
+ * save.
+ */
 const VECTORS_FROM = 256;
 const VECTOR_BYTES = 16;
 
@@ -38,7 +43,8 @@ export function adler32(adler: number, bytes: Buffer, from: number, to: number):
   while (to - at >= VECTOR_BYTES) {
     const all = at === 0 && to === bytes.length && to <= memory.length;
     const length = Math.min(to - at, memory.length) & -VECTOR_BYTES;
-    // A log entry is usually a whole buffer; creating a view of it would cost as much as the checksum.
+    // A log entry is usually a whole buffer; creating a view of it would cost as much as the
+    // checksum.
     memory.set(all ? bytes : bytes.subarray(at, at + length));
     sum = extend(sum, length);
     at += length;

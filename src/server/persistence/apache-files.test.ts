@@ -1,7 +1,8 @@
 /**
- * Starts with files that Apache ZooKeeper 3.8.0 wrote (apache-3.8.0/; the padding of its logs is reduced to 64 bytes).
- * They contain sessions, ACLs, ephemeral nodes, containers, TTLs, successful and failed multis, and deletes. Apache
- * reported 15 nodes, one of them ephemeral, and recovery compares its digest after every txn.
+ * Starts with files that Apache ZooKeeper 3.8.0 wrote (apache-3.8.0/; the padding of its logs is
+ * reduced to 64 bytes). They contain sessions, ACLs, ephemeral nodes, containers, TTLs, successful
+ * and failed multis, and deletes. Apache reported 15 nodes, one of them ephemeral, and recovery
+ * compares its digest after every txn.
  */
 import { readdirSync, readFileSync } from "node:fs";
 import { join } from "node:path";
@@ -34,17 +35,18 @@ test("snapshot and log give the same tree as in Apache ZooKeeper", () => {
   expect(server.told).toEqual(["REPLAYED"]);
   expect(server.replayed).toHaveLength(9);
   expect(server.database.nodeCount).toBe(15);
-  // Without extendedTypesEnabled, the owner of the TTL node is read as a session, as in Apache ZooKeeper.
+  // Without extendedTypesEnabled, the owner of the TTL node is read as a session, as in Apache
+  // ZooKeeper.
   expect(server.database.ephemeralCount).toBe(2);
   expect(text(server, "/a")).toBe("three");
   expect(text(server, "/ünï")).toBe("dätä");
   expect(text(server, "/cont/child")).toBe("x");
-  expect([text(server, "/tx"), text(server, "/ty"), text(server, "/e"), text(server, "/a/s-0000000000")]).toEqual([
-    null,
-    null,
-    null,
-    null,
-  ]);
+  expect([
+    text(server, "/tx"),
+    text(server, "/ty"),
+    text(server, "/e"),
+    text(server, "/a/s-0000000000"),
+  ]).toEqual([null, null, null, null]);
 });
 
 test("replaying all logs after the first snapshot gives the same tree", () => {

@@ -1,7 +1,8 @@
 /**
- * The last txn that is known to be committed and durable in this server's log. No leader truncates it, so a log that
- * ends earlier is damaged, even if its end looks like an incomplete write (decision 14). A server that restarts without
- * a quorum shows no later txns to read-only clients. If the mark is old, lost or damaged, less is known.
+ * The last txn that is known to be committed and durable in this server's log. No leader truncates
+ * it, so a log that ends earlier is damaged, even if its end looks like an incomplete write
+ * (decision 14). A server that restarts without a quorum shows no later txns to read-only clients.
+ * If the mark is old, lost or damaged, less is known.
  */
 import { NO_ZXID, type Zxid } from "../../../spec/vocabulary.ts";
 import type { Environment } from "../../common/io/environment.ts";
@@ -11,8 +12,9 @@ import { type Job, remove, wait, write } from "./job.ts";
 export const COMMIT_MARK_FILE = "lastCommitted";
 const BYTES = 34;
 /**
- * A write for every group would cost a busy ensemble a third more CPU time, and one with light load a tenth. So a token
- * bucket of size `burst` allows one in `everyMs`. While later txns are under way, writes are `apartMs` apart.
+ * A write for every group would cost a busy ensemble a third more CPU time, and one with light load
+ * a tenth. So a token bucket of size `burst` allows one in `everyMs`. While later txns are under
+ * way, writes are `apartMs` apart.
  */
 const IN_ENSEMBLE = { everyMs: 100, burst: 500, apartMs: 10 };
 /** A standalone server only needs the mark to tell damage from a torn write. */
@@ -48,7 +50,10 @@ export class CommitMark {
     this.#allowedFromMs = Math.min(this.#allowedFromMs, nowMs);
   }
 
-  /** Not synced. It may do nothing, so it must be called again later. `isLast`: no later txn is under way. */
+  /**
+   * Not synced. It may do nothing, so it must be called again later. `isLast`: no later txn is
+   * under way.
+   */
   write(zxid: Zxid, isLast: boolean, clock: Pick<Environment, "monotonicMs">): void {
     if (this.#busy || zxid <= this.#written) return;
     const { everyMs, burst, apartMs } = this.#rate;
@@ -66,9 +71,14 @@ export class CommitMark {
     });
   }
 
-  /** The mark may be the only sign of damage, which a power failure must not erase once it has been seen. */
+  /**
+   * The mark may be the only sign of damage, which a power failure must not erase once it has been
+   * seen.
+   */
   *sync(): Job {
-    if (this.zxid !== NO_ZXID) yield* write(this.#disk, "snap", COMMIT_MARK_FILE, 0, [], { sync: true, patient: true });
+    if (this.zxid !== NO_ZXID) {
+      yield* write(this.#disk, "snap", COMMIT_MARK_FILE, 0, [], { sync: true, patient: true });
+    }
   }
 
   /** The file is set aside or removed. */
@@ -77,7 +87,10 @@ export class CommitMark {
     this.#written = NO_ZXID;
   }
 
-  /** To be run before the log is cut after `zxid`. A master that lags behind this server may ask for that. */
+  /**
+   * To be run before the log is cut after `zxid`. A master that lags behind this server may ask for
+   * that.
+   */
   *lowerTo(zxid: Zxid): Job {
     if (this.zxid <= zxid) return;
     this.forget();

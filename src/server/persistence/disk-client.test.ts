@@ -6,11 +6,16 @@ test("a write that found the disk full is retried one attempt at a time, however
   const attempts: DiskEffect[] = [];
   const outcomes: unknown[] = [];
   let nowMs = 0;
-  const disk = new DiskClient(() => attempts, { report: () => {}, environment: { monotonicMs: () => nowMs } });
+  const disk = new DiskClient(() => attempts, {
+    report: () => {},
+    environment: { monotonicMs: () => nowMs },
+  });
   const waitTenSeconds = (): void => {
     for (const endMs = nowMs + 10_000; nowMs < endMs; nowMs += 100) disk.retry();
   };
-  disk.write("log", "log.1", 0, [Buffer.from("txn")], { sync: true, patient: true }, (it) => outcomes.push(it));
+  disk.write("log", "log.1", 0, [Buffer.from("txn")], { sync: true, patient: true }, (it) =>
+    outcomes.push(it),
+  );
   const { id } = attempts[0]!;
   for (const [failures, code] of ["ENOSPC", "EDQUOT", "ENOSPC"].entries()) {
     disk.input({ type: "DISK_FAILED", id, code, message: "full" });

@@ -23,8 +23,8 @@ interface Waiting {
   readonly file: string;
   readonly offset: number;
   /**
-   * The write to retry when the disk is full. Repeating it is safe: it writes the same bytes to the same place and was
-   * not acknowledged.
+   * The write to retry when the disk is full. Repeating it is safe: it writes the same bytes to the
+   * same place and was not acknowledged.
    */
   readonly repeatable: DiskEffect | null;
 }
@@ -43,8 +43,8 @@ export interface DiskClientOptions {
 }
 
 /**
- * Sends file operations as effects and passes their results to callbacks. There is one operation per group or chunk,
- * never one per txn.
+ * Sends file operations as effects and passes their results to callbacks. There is one operation
+ * per group or chunk, never one per txn.
  */
 export class DiskClient {
   readonly #effects: () => { push(effect: DiskEffect): unknown };
@@ -53,8 +53,9 @@ export class DiskClient {
   /** Writes that found the disk full and have not ended since. */
   readonly #withoutRoom = new Set<DiskEffect>();
   /**
-   * Those of them that the disk is not working on. Only these may be retried: the first attempt that succeeds returns the
-   * bytes to their owner, so a second one would write whatever the owner puts there next.
+   * Those of them that the disk is not working on. Only these may be retried: the first attempt
+   * that succeeds returns the bytes to their owner, so a second one would write whatever the owner
+   * puts there next.
    */
   readonly #toRetry: DiskEffect[] = [];
   #fullSinceMs = 0;
@@ -79,15 +80,21 @@ export class DiskClient {
     for (const effect of this.#toRetry.splice(0)) this.#effects().push(effect);
   }
 
-  /** Receives the result of an effect. Ignores those of effects that others sent (with ids below zero) or that were abandoned. */
+  /**
+   * Receives the result of an effect. Ignores those of effects that others sent (with ids below
+   * zero) or that were abandoned.
+   */
   input(input: DiskInput): void {
     const waiting = this.#waiting.get(input.id);
     if (waiting === undefined) return;
     const { repeatable } = waiting;
-    if (input.type === "DISK_FAILED" && repeatable !== null && isFull(input.code))
+    if (input.type === "DISK_FAILED" && repeatable !== null && isFull(input.code)) {
       return this.#awaitRoom(repeatable, waiting.file);
+    }
     this.#waiting.delete(input.id);
-    if (repeatable !== null && this.#withoutRoom.delete(repeatable) && !this.isFull) this.#tellRoom();
+    if (repeatable !== null && this.#withoutRoom.delete(repeatable) && !this.isFull) {
+      this.#tellRoom();
+    }
     if (input.type === "DISK_DONE") return waiting.done(null, input);
     const { code, message } = input;
     const { what, file, offset } = waiting;
@@ -95,9 +102,14 @@ export class DiskClient {
     waiting.done({ code, message: text, file, offset }, NO_RESULT);
   }
 
-  /** Calls back when the changes to files that are under way now have ended, also those of cancelled jobs. */
+  /**
+   * Calls back when the changes to files that are under way now have ended, also those of cancelled
+   * jobs.
+   */
   whenSettled(settled: () => void): void {
-    const changes = [...this.#waiting.values()].filter(({ what }) => what !== "read" && what !== "list");
+    const changes = [...this.#waiting.values()].filter(
+      ({ what }) => what !== "read" && what !== "list",
+    );
     let left = changes.length;
     if (left === 0) settled();
     for (const change of changes) {
@@ -116,7 +128,10 @@ export class DiskClient {
     this.#toRetry.length = 0;
   }
 
-  list(area: DiskArea, done: (failure: StorageFailure | null, files: readonly StoredFile[]) => void): void {
+  list(
+    area: DiskArea,
+    done: (failure: StorageFailure | null, files: readonly StoredFile[]) => void,
+  ): void {
     const id = this.#wait("list", area, null, 0, (failure, { files = [] }) => done(failure, files));
     this.#effects().push({ type: "disk.list", id, area });
   }
@@ -131,8 +146,18 @@ export class DiskClient {
     gunzip = false,
   ): void {
     assert(offset >= 0 && length > 0, "A read names bytes.");
-    const id = this.#wait("read", area, file, offset, (failure, { bytes = EMPTY }) => done(failure, bytes));
-    this.#effects().push({ type: "disk.read", id, area, file, offset, length, ...(gunzip && { gunzip }) });
+    const id = this.#wait("read", area, file, offset, (failure, { bytes = EMPTY }) =>
+      done(failure, bytes),
+    );
+    this.#effects().push({
+      type: "disk.read",
+      id,
+      area,
+      file,
+      offset,
+      length,
+      ...(gunzip && { gunzip }),
+    });
   }
 
   deflate(
@@ -142,7 +167,9 @@ export class DiskClient {
     level: number,
     done: (failure: StorageFailure | null, bytes: Buffer) => void,
   ): void {
-    const id = this.#wait("compress", area, file, 0, (failure, { bytes = EMPTY }) => done(failure, bytes));
+    const id = this.#wait("compress", area, file, 0, (failure, { bytes = EMPTY }) =>
+      done(failure, bytes),
+    );
     this.#effects().push({ type: "disk.deflate", id, area, file, bytes: plain, level });
   }
 
@@ -185,7 +212,13 @@ export class DiskClient {
     repeatable: DiskEffect | null = null,
   ): number {
     const id = ++this.#lastId;
-    this.#waiting.set(id, { what, file: name === null ? area : `${area}/${name}`, offset, done, repeatable });
+    this.#waiting.set(id, {
+      what,
+      file: name === null ? area : `${area}/${name}`,
+      offset,
+      done,
+      repeatable,
+    });
     return id;
   }
 
@@ -204,7 +237,11 @@ export class DiskClient {
   #tellRoom(): void {
     const { environment, report } = this.#options;
     const tookMs = Math.round(environment.monotonicMs() - this.#fullSinceMs);
-    report({ level: "info", message: "There is room on the disk again: writes continue.", data: { tookMs } });
+    report({
+      level: "info",
+      message: "There is room on the disk again: writes continue.",
+      data: { tookMs },
+    });
   }
 }
 

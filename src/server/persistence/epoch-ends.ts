@@ -1,7 +1,8 @@
 /**
- * The file that keeps `Lineage.epochEnds` for the last snapshot, so that a leader can tell a learner which of its txns the
- * ensemble lacks (decision 14). If it is old, lost or damaged, less is known. Content: int Adler-32 of the rest, int length
- * of the ends, long zxid of the snapshot, the ends.
+ * The file that keeps `Lineage.epochEnds` for the last snapshot, so that a leader can tell a
+ * learner which of its txns the ensemble lacks (decision 14). If it is old, lost or damaged, less
+ * is known. Content: int Adler-32 of the rest, int length of the ends, long zxid of the snapshot,
+ * the ends.
  */
 import type { Zxid } from "../../../spec/vocabulary.ts";
 import { MOST_EPOCH_ENDS_BYTES } from "../tree/lineage.ts";
@@ -25,10 +26,18 @@ export function writeEpochEnds(disk: DiskClient, snapshot: Zxid, ends: Buffer): 
   disk.write("snap", EPOCH_ENDS_FILE, 0, [bytes], { sync: false }, () => {});
 }
 
-/** @returns null unless the file is whole and belongs to one of these snapshots; otherwise it may be of another history */
-export function* readEpochEnds(disk: DiskClient, snapshots: readonly SnapshotFile[]): Job<Buffer | null> {
+/**
+ * @returns null unless the file is whole and belongs to one of these snapshots; otherwise it may be
+ * of another history
+ */
+export function* readEpochEnds(
+  disk: DiskClient,
+  snapshots: readonly SnapshotFile[],
+): Job<Buffer | null> {
   const found = yield* wait<Buffer>((resume) =>
-    disk.read("snap", EPOCH_ENDS_FILE, 0, HEAD_BYTES + MOST_EPOCH_ENDS_BYTES, (_, bytes) => resume(null, bytes)),
+    disk.read("snap", EPOCH_ENDS_FILE, 0, HEAD_BYTES + MOST_EPOCH_ENDS_BYTES, (_, bytes) =>
+      resume(null, bytes),
+    ),
   );
   if (found.length < HEAD_BYTES) return null;
   const bytes = found.subarray(0, HEAD_BYTES + found.readUInt32BE(4));

@@ -1,13 +1,16 @@
 /**
- * acceptedEpoch and currentEpoch: one decimal number each, replaced atomically (AtomicFileOutputStream). Durable means:
- * content synced before the rename, directory synced after it. The second line of currentEpoch is our own extension,
- * which Apache ZooKeeper does not read and removes with its next write: the configurations that decided the epoch
+ * acceptedEpoch and currentEpoch: one decimal number each, replaced atomically
+ * (AtomicFileOutputStream). Durable means: content synced before the rename, directory synced after
+ * it. The second line of currentEpoch is our own extension, which Apache ZooKeeper does not read
+ * and removes with its next write: the configurations that decided the epoch
  * (src/server/replication/membership/joint-configuration.ts).
  *
- * acceptedEpoch has a copy, which is written at the same time: no other server could tell what this one has promised.
+ * acceptedEpoch has a copy, which is written at the same time: no other server could tell what this
+ * one has promised.
  *
- * The next epoch nearly always differs in one digit. A single byte is either old or new after a crash, so this digit is
- * overwritten in place with one sync. This matters because an election waits for these writes.
+ * The next epoch nearly always differs in one digit. A single byte is either old or new after a
+ * crash, so this digit is overwritten in place with one sync. This matters because an election
+ * waits for these writes.
  */
 
 import type { Identity } from "../../../spec/ensemble/identity.ts";
@@ -30,7 +33,10 @@ export interface EpochRead {
 
 const NO_FILE: EpochRead = { epoch: null, note: null, unreadable: null };
 
-/** The number in the file's first line, or NO_EPOCH (-1); null for empty, truncated or invalid content. */
+/**
+ * The number in the file's first line, or NO_EPOCH (-1); null for empty, truncated or invalid
+ * content.
+ */
 function parseEpoch(bytes: Buffer): Epoch | null {
   const text = bytes.toString("latin1").split(/\r?\n/, 1)[0] ?? "";
   if (text === String(NO_EPOCH)) return NO_EPOCH;
@@ -53,7 +59,8 @@ interface EpochWrite {
 }
 
 const WAY_OUT =
-  "If the other servers have a leader, move this server's version-2 directories aside and start it. Otherwise see `zoetrope salvage`.";
+  "If the other servers have a leader, move this server's version-2 directories aside and " +
+  "start it. Otherwise see `zoetrope salvage`.";
 
 export class EpochFiles {
   readonly #disk: DiskClient;
@@ -77,10 +84,16 @@ export class EpochFiles {
   }
 
   /**
-   * Writes one file at a time, in the order of the calls. `failed` is told first about a failure; nothing is written
-   * after one.
+   * Writes one file at a time, in the order of the calls. `failed` is told first about a failure;
+   * nothing is written after one.
    */
-  write(kind: EpochKind, epoch: Epoch, note: string | null, done: () => void, failed = this.#failed): void {
+  write(
+    kind: EpochKind,
+    epoch: Epoch,
+    note: string | null,
+    done: () => void,
+    failed = this.#failed,
+  ): void {
     const bytes = Buffer.from(note === null ? String(epoch) : `${epoch}\n${note}\n`, "utf8");
     this.#enqueue({ files: filesOf(kind), bytes, done, failed });
   }
@@ -88,7 +101,12 @@ export class EpochFiles {
   /** It is durable before any epoch that is written later. */
   writeIdentity(identity: Identity, done: () => void): void {
     this.identity = identity;
-    this.#enqueue({ files: [IDENTITY_FILE], bytes: encodeIdentity(identity), done, failed: this.#failed });
+    this.#enqueue({
+      files: [IDENTITY_FILE],
+      bytes: encodeIdentity(identity),
+      done,
+      failed: this.#failed,
+    });
   }
 
   /** Sets `identity`, unless it is known. */
@@ -107,8 +125,11 @@ export class EpochFiles {
 
   /** Calls back when no write is under way, at once if there is none. Never after a failure. */
   whenQuiet(callback: () => void): void {
-    if (this.#queue.length === 0) callback();
-    else this.#whenQuiet.push(callback);
+    if (this.#queue.length === 0) {
+      callback();
+    } else {
+      this.#whenQuiet.push(callback);
+    }
   }
 
   /** `listed`: whether the directory contains the file. A missing file is not a failure. */
@@ -129,21 +150,28 @@ export class EpochFiles {
     const message =
       named > MAX_EPOCH
         ? `snap/${file} names epoch ${named}, which no ensemble can have reached.`
-        : `snap/${file} does not hold a number: ${JSON.stringify(bytes.toString("latin1", 0, 64))}.`;
+        : `snap/${file} does not hold a number: ` +
+          `${JSON.stringify(bytes.toString("latin1", 0, 64))}.`;
     return {
       ...NO_FILE,
-      unreadable: { code: "BAD_EPOCH_FILE", message, advice: WAY_OUT, file: `snap/${file}`, offset: 0 },
+      unreadable: {
+        code: "BAD_EPOCH_FILE",
+        message,
+        advice: WAY_OUT,
+        file: `snap/${file}`,
+        offset: 0,
+      },
     };
   }
 
   /**
-   * Like `read`, but the content is synced before it is returned, because this server's promises to others depend on
-   * it.
+   * Like `read`, but the content is synced before it is returned, because this server's promises to
+   * others depend on it.
    */
   *readDurable(file: string, listed: boolean): Job<EpochRead> {
     const found = yield* this.read(file, listed);
-    // A process that was killed while overwriting a digit may have left the new digit only in the page cache. This
-    // writes no data, so it also succeeds on a full disk.
+    // A process that was killed while overwriting a digit may have left the new digit only in the
+    // page cache. This writes no data, so it also succeeds on a full disk.
     if (found.epoch !== null) yield* write(this.#disk, "snap", file, 0, [], DURABLY);
     return found;
   }
@@ -161,8 +189,8 @@ export class EpochFiles {
   }
 
   /**
-   * Reads the files again, and writes those anew that have changed without this server's doing. `listed`: the names in
-   * the directory. `restored` is called for each when it is durable.
+   * Reads the files again, and writes those anew that have changed without this server's doing.
+   * `listed`: the names in the directory. `restored` is called for each when it is durable.
    */
   verify(listed: ReadonlySet<string>, restored: (file: string) => void): void {
     const { written } = this;
@@ -171,9 +199,17 @@ export class EpochFiles {
       const epoch = due === undefined ? null : parseEpoch(due);
       if (due === undefined || epoch === null) continue;
       this.#disk.read("snap", file, 0, MAX_FILE_BYTES, (_failure, bytes) => {
-        if (this.underWay > 0 || this.written !== written || (listed.has(file) && bytes.equals(due))) return;
+        if (
+          this.underWay > 0 ||
+          this.written !== written ||
+          (listed.has(file) && bytes.equals(due))
+        ) {
+          return;
+        }
         this.#contents.delete(file);
-        this.write(file === "currentEpoch" ? file : "acceptedEpoch", epoch, parseNote(due), () => restored(file));
+        this.write(file === "currentEpoch" ? file : "acceptedEpoch", epoch, parseNote(due), () =>
+          restored(file),
+        );
       });
     }
   }
@@ -193,14 +229,17 @@ export class EpochFiles {
     const { files, bytes, failed } = next;
     let left = files.length;
     const stored = () => --left === 0 && this.#written();
-    for (const file of files) run(this.#overwrite(file, bytes), stored, ({ failure }) => failed(failure));
+    for (const file of files) {
+      run(this.#overwrite(file, bytes), stored, ({ failure }) => failed(failure));
+    }
   }
 
   *#overwrite(file: string, bytes: Buffer): Job {
     const disk = this.#disk;
     const at = onlyDifference(this.#contents.get(file), bytes);
-    if (at !== null) yield* write(disk, "snap", file, at, [bytes.subarray(at, at + 1)], DURABLY);
-    else {
+    if (at !== null) {
+      yield* write(disk, "snap", file, at, [bytes.subarray(at, at + 1)], DURABLY);
+    } else {
       // An interrupted write may have left a longer number, whose last digits would remain.
       if (!this.#clean.has(file)) yield* remove(disk, "snap", temporary(file));
       this.#clean.add(file);
@@ -211,7 +250,8 @@ export class EpochFiles {
   }
 
   #written(): void {
-    // The write stays in the queue until `done` returns, so that a write requested by `done` does not start twice.
+    // The write stays in the queue until `done` returns, so that a write requested by `done` does
+    // not start twice.
     this.underWay--;
     this.written++;
     this.#queue[0]?.done();
@@ -226,7 +266,9 @@ export function filesOf(kind: EpochKind): readonly string[] {
   return kind === "acceptedEpoch" ? [kind, ACCEPTED_COPY] : [kind];
 }
 
-/** Position of the only byte in which the two differ; null if several bytes or the lengths differ. */
+/**
+ * Position of the only byte in which the two differ; null if several bytes or the lengths differ.
+ */
 function onlyDifference(before: Buffer | undefined, after: Buffer): number | null {
   if (before === undefined || before.length !== after.length) return null;
   let at = 0;

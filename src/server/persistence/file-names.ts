@@ -1,6 +1,6 @@
 /**
- * File names below version-2 (org.apache.zookeeper.server.persistence.Util, SnapStream). Recovery uses the zxid in the
- * name, never the order of names or file times.
+ * File names below version-2 (org.apache.zookeeper.server.persistence.Util, SnapStream). Recovery
+ * uses the zxid in the name, never the order of names or file times.
  */
 import { ZERO_ZXID, type Zxid } from "../../../spec/vocabulary.ts";
 
@@ -36,12 +36,18 @@ export function snapshotName(zxid: Zxid, compression: SnapshotCompression = "non
   return `snapshot.${zxid.toString(16)}${SUFFIXES[compression]}`;
 }
 
-/** Not `snapshot.N.tmp`: Apache ZooKeeper would accept that as a snapshot if its last bytes look right. */
+/**
+ * Not `snapshot.N.tmp`: Apache ZooKeeper would accept that as a snapshot if its last bytes look
+ * right.
+ */
 export function unfinishedSnapshotName(zxid: Zxid): string {
   return `snapshot-${zxid.toString(16)}.tmp`;
 }
 
-/** Whether the file was left by an interrupted write. Such files are never read, except `currentEpoch.tmp`. */
+/**
+ * Whether the file was left by an interrupted write. Such files are never read, except
+ * `currentEpoch.tmp`.
+ */
 export function isTemporary(name: string): boolean {
   return TEMPORARY.test(name);
 }
@@ -57,7 +63,11 @@ export function parseSnapshotName(file: StoredFile): SnapshotFile | null {
   const zxid = match === null ? null : parseZxid(match[1]!);
   if (match === null || zxid === null) return null;
   const suffix = match[2]?.toLowerCase();
-  return { ...file, zxid, compression: suffix === "gz" ? "gzip" : suffix === "snappy" ? "snappy" : "none" };
+  return {
+    ...file,
+    zxid,
+    compression: suffix === "gz" ? "gzip" : suffix === "snappy" ? "snappy" : "none",
+  };
 }
 
 /** The logs in a directory listing, oldest first. */
@@ -76,7 +86,10 @@ export function snapshotsOf(files: readonly StoredFile[]): SnapshotFile[] {
     .sort((a, b) => b.zxid - a.zxid);
 }
 
-/** The logs that can contain `zxid` or later txns: the newest one that starts at or before it, and all later ones. */
+/**
+ * The logs that can contain `zxid` or later txns: the newest one that starts at or before it, and
+ * all later ones.
+ */
 export function logsFrom(logs: readonly LogFile[], zxid: Zxid): LogFile[] {
   const first = logs.findLastIndex((log) => log.zxid <= zxid);
   return logs.slice(Math.max(first, 0));

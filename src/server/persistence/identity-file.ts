@@ -1,6 +1,7 @@
 /**
- * The file with the id of the ensemble (decision 16). It has one line: the id, "decided" or the epoch of the proposal, and
- * their Adler-32. A damaged file counts as missing, because a wrong id would lock its server out.
+ * The file with the id of the ensemble (decision 16). It has one line: the id, "decided" or the
+ * epoch of the proposal, and their Adler-32. A damaged file counts as missing, because a wrong id
+ * would lock its server out.
  */
 import type { Identity } from "../../../spec/ensemble/identity.ts";
 import type { Epoch } from "../../../spec/vocabulary.ts";
@@ -10,7 +11,9 @@ export const IDENTITY_FILE = "ensembleId";
 
 export function encodeIdentity({ id, proposedIn }: Identity): Buffer {
   const text = Buffer.from(`${id} ${proposedIn ?? "decided"}`);
-  return Buffer.from(`${text} ${(adler32(ADLER_START, text, 0, text.length) >>> 0).toString(16)}\n`);
+  return Buffer.from(
+    `${text} ${(adler32(ADLER_START, text, 0, text.length) >>> 0).toString(16)}\n`,
+  );
 }
 
 export function decodeIdentity(bytes: Buffer): Identity | null {

@@ -1,6 +1,7 @@
 /**
- * Disk procedures are generators: they read from top to bottom, and stay synchronous and deterministic. `yield*` waits for
- * an operation, which throws a StorageError if it fails. A job that is cancelled runs only its `finally` blocks.
+ * Disk procedures are generators: they read from top to bottom, and stay synchronous and
+ * deterministic. `yield*` waits for an operation, which throws a StorageError if it fails. A job
+ * that is cancelled runs only its `finally` blocks.
  */
 import type { DiskArea } from "../../common/io/disk-io.ts";
 import type { DiskClient, WriteOptions } from "./disk-client.ts";
@@ -26,7 +27,11 @@ export class DamageError extends StorageError {
 }
 
 /** Starts a job. @returns a function that cancels it, after which neither callback is called */
-export function run<T>(job: Job<T>, done: (value: T) => void, failed: (error: StorageError) => void): () => void {
+export function run<T>(
+  job: Job<T>,
+  done: (value: T) => void,
+  failed: (error: StorageError) => void,
+): () => void {
   let isCancelled = false;
   /** What the job waits for; null while it runs, and after its end. */
   let awaited: Resume<unknown> | null = null;
@@ -45,8 +50,9 @@ export function run<T>(job: Job<T>, done: (value: T) => void, failed: (error: St
     }
     if (next.done) return isCancelled ? undefined : done(next.value);
     const resume: Resume<unknown> = (failure, value) => {
-      if (awaited === resume)
+      if (awaited === resume) {
         advance(() => (failure === null ? job.next(value) : job.throw(new StorageError(failure))));
+      }
     };
     awaited = resume;
     next.value(resume);
@@ -65,7 +71,8 @@ export function* wait<T = void>(start: (resume: Resume<T>) => void): Job<T> {
 }
 
 /** Waits for something that cannot fail. */
-export const until = (start: (resume: () => void) => void): Job => wait((resume) => start(() => resume(null)));
+export const until = (start: (resume: () => void) => void): Job =>
+  wait((resume) => start(() => resume(null)));
 
 /** Runs a job whose failure the caller deals with. @returns null if it succeeds */
 export function* failureOf(job: Job<unknown>): Job<StorageFailure | null> {
@@ -85,8 +92,13 @@ export type Reader = Pick<DiskClient, "read">;
 export const list = (disk: DiskClient, area: DiskArea): Job<readonly StoredFile[]> =>
   wait((resume) => disk.list(area, resume));
 
-export const read = (disk: Reader, area: DiskArea, file: string, offset: number, length: number): Job<Buffer> =>
-  wait((resume) => disk.read(area, file, offset, length, resume));
+export const read = (
+  disk: Reader,
+  area: DiskArea,
+  file: string,
+  offset: number,
+  length: number,
+): Job<Buffer> => wait((resume) => disk.read(area, file, offset, length, resume));
 
 export const write = (
   disk: DiskClient,

@@ -1,4 +1,7 @@
-/** A server that lost its disk, with db.autocreate=false, until it has acknowledged a leader's history. */
+/**
+ * A server that lost its disk, with db.autocreate=false, until it has acknowledged a leader's
+ * history.
+ */
 import { describe, expect, test } from "vitest";
 import { FakeDisk } from "../../testing/host/fake-disk.ts";
 import { Random } from "../../testing/random.ts";
@@ -14,7 +17,11 @@ describe("a server that lost its history and received a leader's snapshot", () =
     server.database.apply(createTxn(SYNCED).txn);
     server.storage.snapshot("sync");
     server.settle();
-    expect(server.last("SNAPSHOT_TAKEN")).toEqual({ type: "SNAPSHOT_TAKEN", reason: "sync", zxid: SYNCED });
+    expect(server.last("SNAPSHOT_TAKEN")).toEqual({
+      type: "SNAPSHOT_TAKEN",
+      reason: "sync",
+      zxid: SYNCED,
+    });
     return server;
   }
 
@@ -62,7 +69,11 @@ test("continues in a directory that Apache ZooKeeper had found empty", () => {
     const server = StorageHarness.started(disk, { autoCreate });
     expect(server.failure).toBeUndefined();
     const epoch = autoCreate ? 0 : -1;
-    expect(server.last("RECOVERED")).toMatchObject({ lastZxid: epoch, currentEpoch: epoch, acceptedEpoch: 0 });
+    expect(server.last("RECOVERED")).toMatchObject({
+      lastZxid: epoch,
+      currentEpoch: epoch,
+      acceptedEpoch: 0,
+    });
   }
 });
 

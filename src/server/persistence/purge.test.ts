@@ -8,16 +8,14 @@ import type { LogReadingEnd } from "./storage-facts.ts";
 const files = (...names: string[]) => names.map((name) => ({ name, size: 100 }));
 const snapshots = (...zxids: string[]): SnapshotFile[] =>
   snapshotsOf(files(...zxids.map((zxid) => `snapshot.${zxid}`)));
-const logs = (...zxids: string[]): LogFile[] => logsOf(files(...zxids.map((zxid) => `log.${zxid}`)));
+const logs = (...zxids: string[]): LogFile[] =>
+  logsOf(files(...zxids.map((zxid) => `log.${zxid}`)));
 
 describe("file names", () => {
   test("are sorted by zxid, not as text", () => {
-    expect(logsOf(files("log.100000001", "log.9", "log.10", "log.2")).map((log) => log.name)).toEqual([
-      "log.2",
-      "log.9",
-      "log.10",
-      "log.100000001",
-    ]);
+    expect(
+      logsOf(files("log.100000001", "log.9", "log.10", "log.2")).map((log) => log.name),
+    ).toEqual(["log.2", "log.9", "log.10", "log.100000001"]);
     expect(snapshots("9", "a", "10").map((file) => file.zxid)).toEqual([16, 10, 9]);
   });
 
@@ -33,12 +31,16 @@ describe("file names", () => {
       "myid",
     );
     expect(logsOf(strange)).toEqual([]);
-    expect(snapshotsOf([...strange, ...files("snapshot.1.zip", "snapshot.1.tmp", "snapshot.")])).toEqual([]);
+    expect(
+      snapshotsOf([...strange, ...files("snapshot.1.zip", "snapshot.1.tmp", "snapshot.")]),
+    ).toEqual([]);
   });
 
   test("show the compression", () => {
     expect(
-      snapshotsOf(files("snapshot.3.gz", "snapshot.2.snappy", "snapshot.1")).map((file) => file.compression),
+      snapshotsOf(files("snapshot.3.gz", "snapshot.2.snappy", "snapshot.1")).map(
+        (file) => file.compression,
+      ),
     ).toEqual(["gzip", "snappy", "none"]);
   });
 
@@ -69,7 +71,10 @@ describe("the plan of a purge", () => {
 
   test("keeps later logs if none begins before the oldest kept snapshot", () => {
     const all = snapshots("64", "c8", "12c", "1");
-    expect(planPurge(all, all.slice(0, 3), logs("65", "c9"), 3)).toEqual({ snapshots: ["snapshot.1"], logs: [] });
+    expect(planPurge(all, all.slice(0, 3), logs("65", "c9"), 3)).toEqual({
+      snapshots: ["snapshot.1"],
+      logs: [],
+    });
   });
 });
 
@@ -135,7 +140,9 @@ describe("a purge", () => {
       server.logDurably(1, 10);
       server.database.lastProcessedZxid = makeZxid(1, 9);
       server.storage.snapshot("sync");
-      for (const kind of ["acceptedEpoch", "currentEpoch"] as const) server.storage.writeEpoch(kind, 2 as Epoch);
+      for (const kind of ["acceptedEpoch", "currentEpoch"] as const) {
+        server.storage.writeEpoch(kind, 2 as Epoch);
+      }
       server.settle();
       for (let round = 0; round < 3; round++) {
         server.logDurably(makeZxid(2, round * 10 + 1), makeZxid(2, round * 10 + 10));
@@ -170,7 +177,9 @@ describe("a purge", () => {
     expect(server.lastZxid).toBe(62);
     expect(server.names("log")).toHaveLength(4);
     const at = (type: string, file: string) =>
-      server.effects.findIndex((effect) => effect.type === type && "file" in effect && effect.file === file);
+      server.effects.findIndex(
+        (effect) => effect.type === type && "file" in effect && effect.file === file,
+      );
     expect(at("disk.remove", "log.1")).toBeGreaterThan(at("disk.truncate", "log.3d"));
   });
 

@@ -5,14 +5,19 @@ import { failureOf, type Job, list, remove } from "./job.ts";
 import { inspectSnapshot } from "./snapshot/snapshot-reader.ts";
 
 /**
- * Removes old logs, then old snapshots, oldest first and one at a time. A snapshot from a leader is the only sign that
- * txns are missing in the log before it, so it must outlive that log, even if a crash interrupts the purge. Disk errors
- * are only reported, since no needed file is lost.
+ * Removes old logs, then old snapshots, oldest first and one at a time. A snapshot from a leader is
+ * the only sign that txns are missing in the log before it, so it must outlive that log, even if a
+ * crash interrupts the purge. Disk errors are only reported, since no needed file is lost.
  */
 export function* purge(disk: DiskClient, retain: number, report: Reporter): Job {
   const failure = yield* failureOf(removeOldFiles(disk, retain, report));
-  if (failure !== null)
-    report({ level: "warn", message: `Purge stopped: ${failure.message}`, data: { code: failure.code } });
+  if (failure !== null) {
+    report({
+      level: "warn",
+      message: `Purge stopped: ${failure.message}`,
+      data: { code: failure.code },
+    });
+  }
 }
 
 /** The same, but a disk error is thrown. */
@@ -20,8 +25,11 @@ export function* removeOldFiles(disk: DiskClient, retain: number, report: Report
   const snapshots = snapshotsOf(yield* list(disk, "snap"));
   const logs = logsOf(yield* list(disk, "log"));
   const valid: SnapshotFile[] = [];
-  for (const file of snapshots)
-    if (valid.length < retain && (yield* inspectSnapshot(disk, file)).type === "whole") valid.push(file);
+  for (const file of snapshots) {
+    if (valid.length < retain && (yield* inspectSnapshot(disk, file)).type === "whole") {
+      valid.push(file);
+    }
+  }
   const plan = planPurge(snapshots, valid, logs, retain);
   const files = [
     ...plan.logs.map((file) => ({ area: "log", file }) as const),
@@ -33,7 +41,8 @@ export function* removeOldFiles(disk: DiskClient, retain: number, report: Report
   for (const { area, file } of files) yield* remove(disk, area, file);
 }
 
-// Determines the files that no recovery needs any more (PurgeTxnLog), by the zxids in their names, never by their age.
+// Determines the files that no recovery needs any more (PurgeTxnLog), by the zxids in their names,
+// never by their age.
 
 export interface PurgePlan {
   readonly snapshots: readonly string[];
@@ -43,11 +52,12 @@ export interface PurgePlan {
 const NOTHING: PurgePlan = { snapshots: [], logs: [] };
 
 /**
- * Keeps the `retain` newest valid snapshots, and every log from the newest one that starts at or before the oldest of
- * these snapshots, since that log may contain the txns right after it. Removes nothing if there are fewer valid
- * snapshots.
+ * Keeps the `retain` newest valid snapshots, and every log from the newest one that starts at or
+ * before the oldest of these snapshots, since that log may contain the txns right after it. Removes
+ * nothing if there are fewer valid snapshots.
  *
- * @param valid snapshots whose last bytes are valid, newest first; at least the `retain` newest of them
+ * @param valid snapshots whose last bytes are valid, newest first; at least the `retain` newest of
+ * them
  */
 export function planPurge(
   all: readonly SnapshotFile[],

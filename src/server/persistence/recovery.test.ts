@@ -7,7 +7,8 @@ import { createTxn, StorageHarness, treeAfter } from "../../testing/support/stor
 import { logHeader } from "./log/log-format.ts";
 
 const txns = (...zxids: number[]) => zxids.map((zxid) => createTxn(zxid).txn);
-const range = (from: number, to: number) => Array.from({ length: to - from + 1 }, (_, i) => from + i);
+const range = (from: number, to: number) =>
+  Array.from({ length: to - from + 1 }, (_, i) => from + i);
 
 /** A server with txns 1 to 5 in log.1, whose disk is then changed while it is stopped. */
 function damaged(change: (log: Buffer, disk: FakeDisk) => void): StorageHarness {
@@ -48,7 +49,12 @@ describe("a start", () => {
     expect(server.facts).toEqual([
       { type: "RECOVERED", lastZxid: 0, currentEpoch: 0, acceptedEpoch: 0, truncatedTo: null },
     ]);
-    expect(server.names("snap")).toEqual(["acceptedEpoch", "acceptedEpoch.copy", "currentEpoch", "snapshot.0"]);
+    expect(server.names("snap")).toEqual([
+      "acceptedEpoch",
+      "acceptedEpoch.copy",
+      "currentEpoch",
+      "snapshot.0",
+    ]);
     expect(server.names("log")).toEqual([]);
   });
 
@@ -127,11 +133,15 @@ describe("an incomplete record at the end is removed and reported:", () => {
       expect(server.treeState).toBe(treeAfter(txns(1, 2, 3, 4)));
       expect(server.disk.files("log").get("log.1")!.length).toBe(recordAt(5));
       // A cut within the leading zeros of the checksum cannot be distinguished from padding.
-      if (cut > 4) expect(server.reports).toContainEqual(expect.objectContaining({ data: torn(recordAt(5)) }));
+      if (cut > 4) {
+        expect(server.reports).toContainEqual(expect.objectContaining({ data: torn(recordAt(5)) }));
+      }
     });
 
     test(`${cut} bytes of the last record, then the end of the file`, () => {
-      const server = broken((log, disk) => disk.put("log", "log.1", log.subarray(0, recordAt(5) + cut)));
+      const server = broken((log, disk) =>
+        disk.put("log", "log.1", log.subarray(0, recordAt(5) + cut)),
+      );
       expect(server.lastZxid).toBe(4);
       expect(server.disk.files("log").get("log.1")!.length).toBe(recordAt(5));
     });
@@ -140,7 +150,8 @@ describe("an incomplete record at the end is removed and reported:", () => {
   test("the record remains if the file is read-only, and the server starts anyway", () => {
     const server = broken((log, disk) => {
       disk.put("log", "log.1", log.subarray(0, recordAt(5) + 20));
-      disk.fault = (effect) => (effect.type !== "disk.read" && laneOf(effect) === "log.1" ? { code: "EACCES" } : null);
+      disk.fault = (effect) =>
+        effect.type !== "disk.read" && laneOf(effect) === "log.1" ? { code: "EACCES" } : null;
     });
     expect([server.lastZxid, server.failure]).toEqual([4, undefined]);
     expect(server.told).toContain("LOG_NOT_WRITABLE");
@@ -162,7 +173,8 @@ describe("an incomplete record at the end is removed and reported:", () => {
     expect(server.names("log")).toEqual([]);
   });
 
-  const torn = (offset: number) => expect.objectContaining({ code: "TORN_RECORD", file: "log/log.1", offset });
+  const torn = (offset: number) =>
+    expect.objectContaining({ code: "TORN_RECORD", file: "log/log.1", offset });
 });
 
 describe("a last log without txns is removed:", () => {
@@ -198,11 +210,15 @@ describe("the start is refused without changing the disk if", () => {
     );
 
   test("a record in the middle is damaged", () => {
-    expect(refused((log) => flipBit(log, recordAt(3) + 30))).toBe(`CORRUPT_RECORD log/log.1 ${recordAt(3)}`);
+    expect(refused((log) => flipBit(log, recordAt(3) + 30))).toBe(
+      `CORRUPT_RECORD log/log.1 ${recordAt(3)}`,
+    );
   });
 
   test("the last record is damaged although it was written completely", () => {
-    expect(refused((log) => flipBit(log, recordAt(5) + 30))).toBe(`CORRUPT_RECORD log/log.1 ${recordAt(5)}`);
+    expect(refused((log) => flipBit(log, recordAt(5) + 30))).toBe(
+      `CORRUPT_RECORD log/log.1 ${recordAt(5)}`,
+    );
   });
 
   test("a wrong length makes valid records look like part of an incomplete one", () => {
@@ -212,7 +228,9 @@ describe("the start is refused without changing the disk if", () => {
   });
 
   test("zeros replace some records before valid ones", () => {
-    expect(refused((log) => log.fill(0, recordAt(2), recordAt(4)))).toBe(`CORRUPT_RECORD log/log.1 ${recordAt(2)}`);
+    expect(refused((log) => log.fill(0, recordAt(2), recordAt(4)))).toBe(
+      `CORRUPT_RECORD log/log.1 ${recordAt(2)}`,
+    );
   });
 
   test("a sector of zeros precedes whole records in a log of Apache's", () => {
@@ -232,7 +250,11 @@ describe("the start is refused without changing the disk if", () => {
       refused((log, disk) => {
         disk.put("snap", "lastCommitted", Buffer.from("0000000000000003 0000000000000003\n"));
         const zeros = Buffer.alloc(megabytes * 2 ** 20);
-        disk.put("log", "log.1", Buffer.concat([log.subarray(0, recordAt(3)), zeros, log.subarray(recordAt(3))]));
+        disk.put(
+          "log",
+          "log.1",
+          Buffer.concat([log.subarray(0, recordAt(3)), zeros, log.subarray(recordAt(3))]),
+        );
       }),
     ).toBe(`CORRUPT_RECORD log/log.1 ${recordAt(3)}`);
   });
@@ -257,7 +279,11 @@ describe("the start is refused without changing the disk if", () => {
   test("txns are missing inside an epoch", () => {
     expect(
       refused((log, disk) => {
-        disk.put("log", "log.1", Buffer.concat([log.subarray(0, recordAt(3)), log.subarray(recordAt(4), recordAt(6))]));
+        disk.put(
+          "log",
+          "log.1",
+          Buffer.concat([log.subarray(0, recordAt(3)), log.subarray(recordAt(4), recordAt(6))]),
+        );
       }),
     ).toBe(`LOG_GAP log/log.1 ${recordAt(3)}`);
   });
@@ -269,7 +295,9 @@ describe("the start is refused without changing the disk if", () => {
     expect(server.restarted({ epochFiles: false }).failure).toMatch(/^LOG_GAP/);
   });
 
-  /** Txns 1 to 5, then a leader's tree at 9 with a damaged snapshot, then txns of a later leader. */
+  /**
+   * Txns 1 to 5, then a leader's tree at 9 with a damaged snapshot, then txns of a later leader.
+   */
   function withLostSnapshot(logged: boolean): StorageHarness {
     const server = StorageHarness.fresh({ epochFiles: false });
     server.logDurably(1, 5);
@@ -290,16 +318,22 @@ describe("the start is refused without changing the disk if", () => {
   });
 
   test("there are logs but no snapshot", () => {
-    expect(refused((_log, disk) => disk.remove("snap", "snapshot.0"))).toBe("LOG_WITHOUT_SNAPSHOT log/log.1 0");
+    expect(refused((_log, disk) => disk.remove("snap", "snapshot.0"))).toBe(
+      "LOG_WITHOUT_SNAPSHOT log/log.1 0",
+    );
   });
 
   test("no snapshot is valid", () => {
-    expect(refused((_log, disk) => disk.put("snap", "snapshot.0", Buffer.alloc(100)))).toBe("NO_VALID_SNAPSHOT snap 0");
+    expect(refused((_log, disk) => disk.put("snap", "snapshot.0", Buffer.alloc(100)))).toBe(
+      "NO_VALID_SNAPSHOT snap 0",
+    );
   });
 
   test("an epoch file is invalid", () => {
     const both = refused((_log, disk) => {
-      for (const file of ["acceptedEpoch", "acceptedEpoch.copy"]) disk.put("snap", file, Buffer.from("x"));
+      for (const file of ["acceptedEpoch", "acceptedEpoch.copy"]) {
+        disk.put("snap", file, Buffer.from("x"));
+      }
     });
     expect(both).toBe("BAD_EPOCH_FILE snap/acceptedEpoch 0");
     expect(refused((_log, disk) => disk.put("snap", "currentEpoch", Buffer.alloc(0)))).toBe(
@@ -314,7 +348,9 @@ describe("the start is refused without changing the disk if", () => {
     const server = StorageHarness.fresh();
     server.disk.put("snap", "acceptedEpoch", Buffer.from(text));
     server.disk.remove("snap", "acceptedEpoch.copy");
-    expect(server.restarted().last("STORAGE_FAILED")?.message.includes("no ensemble can have reached")).toBe(isAdvised);
+    expect(
+      server.restarted().last("STORAGE_FAILED")?.message.includes("no ensemble can have reached"),
+    ).toBe(isAdvised);
   });
 
   test("acceptedEpoch is older than currentEpoch", () => {
@@ -326,7 +362,9 @@ describe("the start is refused without changing the disk if", () => {
   test("snapshots and logs are in each other's directory", () => {
     const server = StorageHarness.fresh();
     server.disk.put("log", "snapshot.0", Buffer.alloc(0));
-    expect(server.restarted({ separateLogDir: true }).failure).toBe("MISPLACED_FILE log/snapshot.0 0");
+    expect(server.restarted({ separateLogDir: true }).failure).toBe(
+      "MISPLACED_FILE log/snapshot.0 0",
+    );
   });
 
   test("the disk fails", () => {
@@ -349,7 +387,9 @@ describe("snapshots:", () => {
   }
 
   test("if the newest one is truncated, an older one and more of the log are used", () => {
-    const server = withTwo((newest, disk) => disk.put("snap", "snapshot.5", newest.subarray(0, 200)));
+    const server = withTwo((newest, disk) =>
+      disk.put("snap", "snapshot.5", newest.subarray(0, 200)),
+    );
     expect(server.told).toContain("SNAPSHOT_SKIPPED");
     expect(server.replayed).toEqual(range(1, 7));
   });
@@ -366,7 +406,9 @@ describe("snapshots:", () => {
       disk.put("snap", "acceptedEpoch.tmp", Buffer.from("1"));
       disk.put("snap", "currentEpoch.tmp", Buffer.alloc(0));
     });
-    expect(server.names("snap").filter((name) => name.endsWith(".tmp"))).toEqual(["currentEpoch.tmp"]);
+    expect(server.names("snap").filter((name) => name.endsWith(".tmp"))).toEqual([
+      "currentEpoch.tmp",
+    ]);
     server.storage.writeEpoch("currentEpoch", 10 as never);
     server.settle();
     expect(server.names("snap").filter((name) => name.endsWith(".tmp"))).toEqual([]);
@@ -387,7 +429,9 @@ describe("snapshots:", () => {
 
 describe("epoch files:", () => {
   const epochs = (server: StorageHarness) =>
-    ["currentEpoch", "acceptedEpoch"].map((name) => server.disk.files("snap").get(name)?.toString());
+    ["currentEpoch", "acceptedEpoch"].map((name) =>
+      server.disk.files("snap").get(name)?.toString(),
+    );
 
   test("a former standalone server derives them from its last txn", () => {
     const server = StorageHarness.fresh({ epochFiles: false });
@@ -399,12 +443,18 @@ describe("epoch files:", () => {
   });
 
   /** Epoch 2 was accepted and its txns were synced; then the power failed. */
-  function between(files: { currentEpoch: string; acceptedEpoch: string; tmp?: string }): StorageHarness {
+  function between(files: {
+    currentEpoch: string;
+    acceptedEpoch: string;
+    tmp?: string;
+  }): StorageHarness {
     const server = StorageHarness.fresh();
     server.logDurably(makeZxid(2, 1), makeZxid(2, 2));
     server.disk.put("snap", "currentEpoch", Buffer.from(files.currentEpoch));
     server.disk.put("snap", "acceptedEpoch", Buffer.from(files.acceptedEpoch));
-    if (files.tmp !== undefined) server.disk.put("snap", "currentEpoch.tmp", Buffer.from(files.tmp));
+    if (files.tmp !== undefined) {
+      server.disk.put("snap", "currentEpoch.tmp", Buffer.from(files.tmp));
+    }
     return server.restarted();
   }
 
@@ -428,11 +478,15 @@ describe("epoch files:", () => {
   });
 
   test("a log that is ahead of both epochs is refused", () => {
-    expect(between({ currentEpoch: "1", acceptedEpoch: "1" }).failure).toBe("EPOCH_BEHIND_LOG snap/currentEpoch 0");
+    expect(between({ currentEpoch: "1", acceptedEpoch: "1" }).failure).toBe(
+      "EPOCH_BEHIND_LOG snap/currentEpoch 0",
+    );
   });
 
   test("a line end after the number is accepted", () => {
-    expect(between({ currentEpoch: "2\n", acceptedEpoch: "7\r\n" }).last("RECOVERED")).toMatchObject({
+    expect(
+      between({ currentEpoch: "2\n", acceptedEpoch: "7\r\n" }).last("RECOVERED"),
+    ).toMatchObject({
       currentEpoch: 2,
       acceptedEpoch: 7,
     });
@@ -444,7 +498,8 @@ describe("epoch files:", () => {
       server.logDurably(makeZxid(4, 1), makeZxid(4, 3));
       server.disk.kill();
       server.disk.fault = (effect) => {
-        const file = effect.type === "disk.rename" ? effect.from : "file" in effect ? effect.file : "";
+        const file =
+          effect.type === "disk.rename" ? effect.from : "file" in effect ? effect.file : "";
         return effect.type === fails && file === "currentEpoch.tmp" ? { code: "EIO" } : null;
       };
       const again = StorageHarness.started(server.disk);

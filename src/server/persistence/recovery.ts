@@ -1,7 +1,22 @@
-/** Runs the recovery chart: performs its effects on the disk and the database, and reports the results to it. */
+/**
+ * Runs the recovery chart: performs its effects on the disk and the database, and reports the
+ * results to it.
+ */
 import { recoveryMachine } from "../../../spec/storage/recovery.machine.ts";
-import type { Cut, RecoveryEffect, RecoveryEvent, RecoveryInput } from "../../../spec/storage/recovery-setup.ts";
-import { type Epoch, epochOf, formatZxid, NO_EPOCH, NO_ZXID, type Zxid } from "../../../spec/vocabulary.ts";
+import type {
+  Cut,
+  RecoveryEffect,
+  RecoveryEvent,
+  RecoveryInput,
+} from "../../../spec/storage/recovery-setup.ts";
+import {
+  type Epoch,
+  epochOf,
+  formatZxid,
+  NO_EPOCH,
+  NO_ZXID,
+  type Zxid,
+} from "../../../spec/vocabulary.ts";
 import { assert } from "../../common/assert.ts";
 import { ChartRunner } from "../../common/charts/chart-runner.ts";
 import type { ChartSteps } from "../../common/charts/chart-trace.ts";
@@ -11,9 +26,26 @@ import { COMMIT_MARK_FILE, type CommitMark } from "./commit-mark.ts";
 import type { DiskClient } from "./disk-client.ts";
 import { EPOCH_ENDS_FILE, readEpochEnds } from "./epoch-ends.ts";
 import { ACCEPTED_COPY, type EpochFiles, type EpochRead, filesOf } from "./epoch-files.ts";
-import { isTemporary, type LogFile, logsOf, type SnapshotFile, type StoredFile, snapshotsOf } from "./file-names.ts";
+import {
+  isTemporary,
+  type LogFile,
+  logsOf,
+  type SnapshotFile,
+  type StoredFile,
+  snapshotsOf,
+} from "./file-names.ts";
 import { IDENTITY_FILE } from "./identity-file.ts";
-import { DamageError, failureOf, type Job, list, remove, run, StorageError, truncate, write } from "./job.ts";
+import {
+  DamageError,
+  failureOf,
+  type Job,
+  list,
+  remove,
+  run,
+  StorageError,
+  truncate,
+  write,
+} from "./job.ts";
 import { LogCursor } from "./log/log-cursor.ts";
 import { LogReplay, type Replayed } from "./log/log-replay.ts";
 import { asidePrefix, type PlacedFile, placed, setAside } from "./set-aside.ts";
@@ -35,11 +67,19 @@ const MAX_SNAPSHOTS = 100;
 const INITIALIZE = "initialize";
 /** Errors that occur if the log belongs to another user or its file system is read-only. */
 const NOT_WRITABLE: ReadonlySet<string> = new Set(["EACCES", "EPERM", "EROFS"]);
-const AREA_OF = { removeSnapshot: "snap", removeLeftover: "snap", removeLog: "log", removeMarker: "data" } as const;
+const AREA_OF = {
+  removeSnapshot: "snap",
+  removeLeftover: "snap",
+  removeLog: "log",
+  removeMarker: "data",
+} as const;
 const UNFINISHED_EPOCH = "currentEpoch.tmp";
 
 /** What this run is for. */
-export type RecoveryTask = Pick<RecoveryInput, "truncateTo" | "observes" | "mayRepair" | "damage" | "setsAside">;
+export type RecoveryTask = Pick<
+  RecoveryInput,
+  "truncateTo" | "observes" | "mayRepair" | "damage" | "setsAside"
+>;
 
 export interface RecoveryOptions {
   readonly disk: DiskClient;
@@ -68,7 +108,9 @@ export class Recovery {
   readonly #truncateTo: Zxid | null;
   #snapshots: readonly SnapshotFile[] = [];
   #logs: readonly LogFile[] = [];
-  /** Names in the snapshot directory, including epoch files and the remains of interrupted writes. */
+  /**
+   * Names in the snapshot directory, including epoch files and the remains of interrupted writes.
+   */
   #snapFiles: ReadonlySet<string> = new Set();
   #leftovers: readonly Cut[] = [];
   #digest: SnapshotDigest | null = null;
@@ -94,8 +136,10 @@ export class Recovery {
       unexpected: (state, event) => assert(false, `Recovery does not expect ${event} in ${state}.`),
     });
     const { stepped } = options;
-    if (stepped !== undefined)
-      this.#chart.onTransition = (from, event, to) => stepped("recovery", from, event, to, this.#chart);
+    if (stepped !== undefined) {
+      this.#chart.onTransition = (from, event, to) =>
+        stepped("recovery", from, event, to, this.#chart);
+    }
   }
 
   start(): void {
@@ -107,11 +151,16 @@ export class Recovery {
     const chart = this.#chart;
     // A log that vanishes after it was listed is as lost as one that was missing before.
     const isDamage = (error: StorageError): boolean =>
-      error instanceof DamageError || (effect.type === "recovery.replay" && error.failure.code === "ENOENT");
+      error instanceof DamageError ||
+      (effect.type === "recovery.replay" && error.failure.code === "ENOENT");
     run(
       this.#jobOf(effect),
       (event) => event !== null && chart.send(event),
-      (error) => chart.send({ type: isDamage(error) ? "DATA_REFUSED" : "DISK_FAILED", failure: error.failure }),
+      (error) =>
+        chart.send({
+          type: isDamage(error) ? "DATA_REFUSED" : "DISK_FAILED",
+          failure: error.failure,
+        }),
     );
   }
 
@@ -125,7 +174,9 @@ export class Recovery {
         return yield* this.#list();
       case "recovery.inspectSnapshot": {
         const verdict = yield* inspectSnapshot(disk, this.#snapshot(effect.file));
-        return verdict.type === "whole" ? { type: "SNAPSHOT_WHOLE" } : this.#skip(effect.file, verdict.reason);
+        return verdict.type === "whole"
+          ? { type: "SNAPSHOT_WHOLE" }
+          : this.#skip(effect.file, verdict.reason);
       }
       case "recovery.loadSnapshot":
         return yield* this.#load(this.#snapshot(effect.file));
@@ -173,7 +224,10 @@ export class Recovery {
       const message = `${stray} is in the wrong directory: dataDir holds snapshots, dataLogDir holds logs.`;
       throw new DamageError({ code: "MISPLACED_FILE", message, file: stray, offset: 0 });
     }
-    const { limit, keep } = { limit: this.#truncateTo, keep: this.#truncateTo ?? Number.POSITIVE_INFINITY };
+    const { limit, keep } = {
+      limit: this.#truncateTo,
+      keep: this.#truncateTo ?? Number.POSITIVE_INFINITY,
+    };
     this.#snapshots = snapshots.filter((file) => file.zxid <= keep).slice(0, MAX_SNAPSHOTS);
     const initialize = dataFiles.some((file) => file.name === INITIALIZE);
     this.#leftovers = [
@@ -196,7 +250,11 @@ export class Recovery {
 
   #skip(file: string, reason: string): RecoveryEvent {
     const message = `snap/${file} is not a usable snapshot: ${reason}. The next older one is tried.`;
-    this.#options.report({ level: "warn", message, data: { code: "SNAPSHOT_SKIPPED", file: `snap/${file}` } });
+    this.#options.report({
+      level: "warn",
+      message,
+      data: { code: "SNAPSHOT_SKIPPED", file: `snap/${file}` },
+    });
     return { type: "SNAPSHOT_UNUSABLE" };
   }
 
@@ -206,22 +264,33 @@ export class Recovery {
     if (verdict.type === "unusable") return this.#skip(file.name, verdict.reason);
     const { digest } = verdict;
     if (this.#truncateTo !== null && digest !== null && digest.zxid > this.#truncateTo) {
-      // The snapshot was written while those txns were applied and may contain parts of them, which replay cannot undo.
+      // The snapshot was written while those txns were applied and may contain parts of them, which
+      // replay cannot undo.
       this.#leftovers = [removeSnapshot(file), ...this.#leftovers];
-      return this.#skip(file.name, `it contains changes up to ${formatZxid(digest.zxid)}, which must be discarded`);
+      return this.#skip(
+        file.name,
+        `it contains changes up to ${formatZxid(digest.zxid)}, which must be discarded`,
+      );
     }
     database.lastProcessedZxid = file.zxid;
-    const ends = this.#snapFiles.has(EPOCH_ENDS_FILE) ? yield* readEpochEnds(disk, this.#snapshots) : null;
+    const ends = this.#snapFiles.has(EPOCH_ENDS_FILE)
+      ? yield* readEpochEnds(disk, this.#snapshots)
+      : null;
     if (ends !== null) database.lineage.inherit(ends, file.zxid);
     this.#digest = digest;
     return { type: "SNAPSHOT_LOADED" };
   }
 
-  /** Checks whether logs without a snapshot contain any txn, by reading up to the first complete record. */
+  /**
+   * Checks whether logs without a snapshot contain any txn, by reading up to the first complete
+   * record.
+   */
   *#probe(): Job<RecoveryEvent> {
     for (const file of this.#logs) {
       const log = new LogCursor(this.#options.disk, file);
-      while (yield* log.read()) if (log.next()) return { type: "LOGS_HOLD_TXNS", file: `log/${file.name}` };
+      while (yield* log.read()) {
+        if (log.next()) return { type: "LOGS_HOLD_TXNS", file: `log/${file.name}` };
+      }
     }
     return { type: "LOGS_EMPTY" };
   }
@@ -249,7 +318,9 @@ export class Recovery {
     if (upTo !== null) this.#commits = { upTo, beyond };
     this.#torn = torn;
     const data = { code: "REPLAYED", txns, lastZxid: formatZxid(lastZxid) };
-    if (lastZxid !== NO_ZXID) report({ level: "info", message: "Snapshot and log are loaded.", data });
+    if (lastZxid !== NO_ZXID) {
+      report({ level: "info", message: "Snapshot and log are loaded.", data });
+    }
     const isWhole = (beyond.at(-1)?.zxid ?? database.lastProcessedZxid) === lastZxid;
     assert(isWhole, "The database stands where the log ends, but for what is kept apart.");
     // Without fsync, a power failure shortens the logs of all servers.
@@ -260,8 +331,9 @@ export class Recovery {
   *#revokeVote(): Job<RecoveryEvent> {
     const { config, disk } = this.#options;
     // Unfinished snapshots of an earlier attempt may have filled the disk.
-    for (const name of this.#snapFiles)
+    for (const name of this.#snapFiles) {
       if (isLeftover(name) && name.startsWith("snapshot")) yield* remove(disk, "snap", name);
+    }
     // A server that keeps no log never writes currentEpoch again, and has no vote anyway.
     this.#note = config.logsTxns ? REPAIR_NOTE : null;
     this.#keptEpochs.add("currentEpoch");
@@ -272,7 +344,8 @@ export class Recovery {
     const { disk, mark, report } = this.#options;
     mark.forget();
     yield* setAside(disk, this.#history, this.#asidePrefix);
-    const message = "The damaged history is set aside. This server gets its leader's, and then votes again.";
+    const message =
+      "The damaged history is set aside. This server gets its leader's, and then votes again.";
     const data = { code: "SET_ASIDE", files: this.#history.length, as: `${this.#asidePrefix}*` };
     report({ level: "warn", message, data });
     return { type: "FILES_SET_ASIDE" };
@@ -282,15 +355,21 @@ export class Recovery {
     const { disk, mark, report } = this.#options;
     if (this.#truncateTo !== null) yield* mark.lowerTo(this.#truncateTo);
     // The copy is a precaution, so a full disk does not stop the start.
-    if (this.#torn !== null)
+    if (this.#torn !== null) {
       yield* failureOf(write(disk, "log", this.#torn.name, 0, [this.#torn.bytes], { sync: true }));
+    }
     this.#torn = null;
     if (cut.kind !== "truncateLog") return yield* remove(disk, AREA_OF[cut.kind], cut.file);
     const failure = yield* failureOf(truncate(disk, "log", cut.file, cut.length));
     if (failure === null) return;
-    if (this.#truncateTo !== null || !NOT_WRITABLE.has(failure.code)) throw new StorageError(failure);
-    // After the last txn there is only padding or an unacknowledged partial write, which the next start ignores again.
-    const message = `log/${cut.file} cannot be written to (${failure.code}) and is left as it is; new txns go to another file.`;
+    if (this.#truncateTo !== null || !NOT_WRITABLE.has(failure.code)) {
+      throw new StorageError(failure);
+    }
+    // After the last txn there is only padding or an unacknowledged partial write, which the next
+    // start ignores again.
+    const message =
+      `log/${cut.file} cannot be written to (${failure.code}) and is left as it is; ` +
+      "new txns go to another file.";
     report({ level: "warn", message, data: { code: "LOG_NOT_WRITABLE", file: `log/${cut.file}` } });
   }
 
@@ -298,27 +377,44 @@ export class Recovery {
     const { disk, epochs } = this.#options;
     for (const file of filesOf(kind)) {
       const content = this.#keptEpochs.delete(file) ? epochs.contentOf(file) : undefined;
-      if (content !== undefined)
-        yield* write(disk, "snap", this.#asidePrefix + file, 0, [content], { sync: true, patient: true });
+      if (content !== undefined) {
+        yield* write(disk, "snap", this.#asidePrefix + file, 0, [content], {
+          sync: true,
+          patient: true,
+        });
+      }
     }
-    yield* epochs.store(kind, epoch, kind === "currentEpoch" ? (this.#note ?? this.#standaloneNote()) : null);
+    yield* epochs.store(
+      kind,
+      epoch,
+      kind === "currentEpoch" ? (this.#note ?? this.#standaloneNote()) : null,
+    );
     return { type: "EPOCH_WRITTEN" };
   }
 
-  /** A history without epochs belongs to a standalone server, so no other server has acknowledged it. */
+  /**
+   * A history without epochs belongs to a standalone server, so no other server has acknowledged
+   * it.
+   */
   #standaloneNote(): string | null {
     const { lastProcessedZxid } = this.#options.database;
     const standalone =
-      !this.#snapFiles.has("currentEpoch") && lastProcessedZxid > 0 && epochOf(lastProcessedZxid) === 0;
+      !this.#snapFiles.has("currentEpoch") &&
+      lastProcessedZxid > 0 &&
+      epochOf(lastProcessedZxid) === 0;
     if (standalone) this.#note = STANDALONE_NOTE;
     return this.#note;
   }
 
-  /** A standalone server ignores the epochs from an earlier ensemble, but not the note beside them. */
+  /**
+   * A standalone server ignores the epochs from an earlier ensemble, but not the note beside them.
+   */
   *#recovered(end: Extract<RecoveryEffect, { type: "recovery.recovered" }>): Job {
     const { epochs, config, recovered } = this.#options;
     if (end.damage !== null) this.#tellDamage(end.damage);
-    if (config.epochFiles) return recovered(end, this.#note, end.lastZxid === NO_ZXID ? null : this.#commits);
+    if (config.epochFiles) {
+      return recovered(end, this.#note, end.lastZxid === NO_ZXID ? null : this.#commits);
+    }
     yield* failureOf(epochs.read("currentEpoch", this.#snapFiles.has("currentEpoch")));
     recovered(end, epochs.note, null);
   }
@@ -327,7 +423,9 @@ export class Recovery {
     const { zxid } = this.#options.mark;
     const had = zxid === NO_ZXID ? "" : ` It had the txns up to at least ${formatZxid(zxid)}.`;
     const plan =
-      "This server has no vote and serves nobody until it has been repaired. That needs a quorum of other servers that are intact; until then its snapshots and logs stay as they are. If there is no such quorum, see `zoetrope salvage`.";
+      "This server has no vote and serves nobody until it has been repaired. " +
+      "That needs a quorum of other servers that are intact; until then its snapshots and logs " +
+      "stay as they are. If there is no such quorum, see `zoetrope salvage`.";
     const data = { code: "DAMAGED", cause: code, file, offset };
     this.#options.report({ level: "error", message: `${message}${had} ${plan}`, data });
   }
@@ -338,8 +436,12 @@ export class Recovery {
     this.#note = note;
     const origin = note === STANDALONE_NOTE || note === REPAIR_NOTE ? note : "ensemble";
     const promise = yield* this.#readPromise();
-    // If it holds no number, the write was interrupted, so this epoch was never promised to anybody.
-    const unfinished = yield* this.#options.epochs.read(UNFINISHED_EPOCH, this.#snapFiles.has(UNFINISHED_EPOCH));
+    // If it holds no number, the write was interrupted, so this epoch was never promised to
+    // anybody.
+    const unfinished = yield* this.#options.epochs.read(
+      UNFINISHED_EPOCH,
+      this.#snapFiles.has(UNFINISHED_EPOCH),
+    );
     if (this.#chart.context.damage !== null) yield* this.#options.mark.sync();
     return {
       type: "EPOCHS_READ",
@@ -352,10 +454,16 @@ export class Recovery {
     const first = yield* this.#readEpoch("acceptedEpoch");
     const copy = yield* this.#readEpoch(ACCEPTED_COPY);
     const unreadable = first.unreadable ?? copy.unreadable;
-    if (unreadable !== null && first.epoch === null && copy.epoch === null) throw new DamageError(unreadable);
+    if (unreadable !== null && first.epoch === null && copy.epoch === null) {
+      throw new DamageError(unreadable);
+    }
     if (unreadable !== null) {
       const message = `${unreadable.message} It is written again from its twin.`;
-      this.#options.report({ level: "warn", message, data: { code: "EPOCH_RESTORED", file: unreadable.file } });
+      this.#options.report({
+        level: "warn",
+        message,
+        data: { code: "EPOCH_RESTORED", file: unreadable.file },
+      });
     }
     // Apache ZooKeeper also writes -1 if no epoch was ever accepted.
     const known = ({ epoch }: EpochRead): Epoch | null => (epoch === NO_EPOCH ? null : epoch);
@@ -373,14 +481,17 @@ const removeSnapshot = (file: SnapshotFile): Cut => ({ kind: "removeSnapshot", f
 const removeLeftover = (file: string): Cut => ({ kind: "removeLeftover", file });
 
 /**
- * `currentEpoch.tmp` is not removed here: it can explain why the log is ahead of currentEpoch. The chart decides about
- * it later.
+ * `currentEpoch.tmp` is not removed here: it can explain why the log is ahead of currentEpoch. The
+ * chart decides about it later.
  */
 function isLeftover(name: string): boolean {
   return isTemporary(name) && name !== UNFINISHED_EPOCH;
 }
 
-function strayFile(snapFiles: readonly StoredFile[], logFiles: readonly StoredFile[]): string | null {
+function strayFile(
+  snapFiles: readonly StoredFile[],
+  logFiles: readonly StoredFile[],
+): string | null {
   const log = logsOf(snapFiles)[0];
   if (log !== undefined) return `snap/${log.name}`;
   const snapshot = snapshotsOf(logFiles)[0];

@@ -1,4 +1,7 @@
-/** The scrubber among random appends, commits, snapshots and purges, with one disk operation at a time. */
+/**
+ * The scrubber among random appends, commits, snapshots and purges, with one disk operation at a
+ * time.
+ */
 import { expect, test } from "vitest";
 import { Random } from "../../testing/random.ts";
 import { createTxn, StorageHarness, treeAfter } from "../../testing/support/storage-harness.ts";
@@ -24,7 +27,9 @@ class Run {
     const { random, server } = this;
     const { storage, database, disk } = server;
     if (random.chance(0.1)) this.#append();
-    if (random.chance(0.1) && this.#applied < this.#appended) database.apply(createTxn(++this.#applied).txn);
+    if (random.chance(0.1) && this.#applied < this.#appended) {
+      database.apply(createTxn(++this.#applied).txn);
+    }
     if (random.chance(0.01)) storage.snapshot("count");
     if (random.chance(0.02)) storage.snapshotIfDue();
     if (random.chance(0.05)) server.resumeSnapshot();
@@ -56,8 +61,11 @@ class Run {
     );
     const [name, content] = random.pick(files.slice(-3));
     const at = random.below(content.findLastIndex((byte) => byte !== 0));
-    if (random.chance(0.3)) server.disk.remove(area, name);
-    else server.disk.put(area, name, Buffer.from(content).fill(content[at]! ^ 4, at, at + 1));
+    if (random.chance(0.3)) {
+      server.disk.remove(area, name);
+    } else {
+      server.disk.put(area, name, Buffer.from(content).fill(content[at]! ^ 4, at, at + 1));
+    }
   }
 
   #append(): void {
@@ -129,7 +137,8 @@ test("a recovery waits for the file that is being set aside", () => {
   const server = StorageHarness.fresh(CONFIG);
   server.logDurably(1, 3);
   server.disk.remove("snap", "snapshot.0");
-  const isRenaming = () => server.effects.some((it) => it.type === "disk.rename" && it.to.startsWith("damaged-"));
+  const isRenaming = () =>
+    server.effects.some((it) => it.type === "disk.rename" && it.to.startsWith("damaged-"));
   while (!isRenaming()) if (!server.disk.step()) server.storage.scrub();
   const effects = server.effects.length;
   server.storage.recover();
@@ -143,11 +152,17 @@ test("a damaged snapshot is set aside also if the new one of the same txn is com
   first.logDurably(1, 10);
   first.takeSnapshot();
   const server = first.restarted({ compression: "gzip" });
-  server.disk.put("snap", "snapshot.a", Buffer.from(server.disk.files("snap").get("snapshot.a")!).fill(7, 99, 100));
+  server.disk.put(
+    "snap",
+    "snapshot.a",
+    Buffer.from(server.disk.files("snap").get("snapshot.a")!).fill(7, 99, 100),
+  );
   for (let steps = 0; steps < 200; steps++) {
     server.storage.scrub();
     server.settle();
   }
   expect(server.told.filter((code) => code === "SCRUB_REPAIRED")).toHaveLength(1);
-  expect(server.names("snap").filter((name) => name.startsWith("snapshot"))).toEqual(["snapshot.a.gz"]);
+  expect(server.names("snap").filter((name) => name.startsWith("snapshot"))).toEqual([
+    "snapshot.a.gz",
+  ]);
 });

@@ -1,10 +1,19 @@
-/** The jobs of the storage chart's `scrub` region: they verify the files, and replace damaged ones by a new snapshot. */
+/**
+ * The jobs of the storage chart's `scrub` region: they verify the files, and replace damaged ones
+ * by a new snapshot.
+ */
 import type { StorageEvent } from "../../../spec/storage/storage.machine.ts";
 import { counterOf, formatZxid, NO_ZXID, type Zxid } from "../../../spec/vocabulary.ts";
 import type { Environment, Reporter } from "../../common/io/environment.ts";
 import type { Database } from "../tree/database.ts";
 import type { DiskClient } from "./disk-client.ts";
-import { type LogFile, logsOf, type SnapshotCompression, type SnapshotFile, snapshotsOf } from "./file-names.ts";
+import {
+  type LogFile,
+  logsOf,
+  type SnapshotCompression,
+  type SnapshotFile,
+  snapshotsOf,
+} from "./file-names.ts";
 import { failureOf, type Job, list, type Reader, StorageError, until } from "./job.ts";
 import { LogCursor } from "./log/log-cursor.ts";
 import type { LogWriter } from "./log/log-writer.ts";
@@ -47,7 +56,10 @@ export class Scrubber {
     this.#options = options;
   }
 
-  /** Reads a megabyte at most. To be called every half tick while everything in the tree is committed. */
+  /**
+   * Reads a megabyte at most. To be called every half tick while everything in the tree is
+   * committed.
+   */
   step(): void {
     const next = this.#next;
     this.#next = null;
@@ -92,7 +104,9 @@ export class Scrubber {
       if (failure !== null && snapshot && this.#taken === file.zxid) return { type: "SCRUB_ENDED" };
       if (failure !== null && !DAMAGE.has(failure.code)) throw new StorageError(failure);
       if (failure !== null) return { type: "DAMAGE_FOUND", damage: failure };
-      if (!snapshot) needed = counterOf(file.zxid) > 1 ? ((file.zxid - 1) as Zxid) : cursor.previous;
+      if (!snapshot) {
+        needed = counterOf(file.zxid) > 1 ? ((file.zxid - 1) as Zxid) : cursor.previous;
+      }
       if (snapshot && file.zxid >= needed) needed = NO_ZXID;
     }
     const [newest] = snapshots;
@@ -114,8 +128,9 @@ export class Scrubber {
     log.roll();
     const needed = log.lastAppended;
     const nextStep = () => until((resume) => this.#later(resume));
-    do yield* nextStep();
-    while (writesSnapshot() || database.lastProcessedZxid < needed);
+    do {
+      yield* nextStep();
+    } while (writesSnapshot() || database.lastProcessedZxid < needed);
     this.#taken = NO_ZXID;
     takeSnapshot();
     while (writesSnapshot() && this.#taken < needed) yield* nextStep();
@@ -127,16 +142,24 @@ export class Scrubber {
     const { disk, environment, report, compression } = this.#options;
     const covering = this.#taken;
     const isOld = ({ zxid }: LogFile): boolean => zxid <= this.#at;
-    const isNew = (file: SnapshotFile): boolean => file.zxid >= covering && file.compression === compression;
-    const snapshots = snapshotsOf(yield* list(disk, "snap")).filter((file) => isOld(file) && !isNew(file));
+    const isNew = (file: SnapshotFile): boolean =>
+      file.zxid >= covering && file.compression === compression;
+    const snapshots = snapshotsOf(yield* list(disk, "snap")).filter(
+      (file) => isOld(file) && !isNew(file),
+    );
     const files = [
       ...placed("log", logsOf(yield* list(disk, "log")).filter(isOld)),
       ...placed("snap", snapshots.reverse()),
     ];
     const prefix = asidePrefix(environment.wallMs());
     yield* setAside(disk, files, prefix);
-    const message = "A new snapshot has replaced the damaged file, which is set aside with the older ones.";
-    report({ level: "warn", message, data: { code: "SCRUB_REPAIRED", files: files.length, as: `${prefix}*` } });
+    const message =
+      "A new snapshot has replaced the damaged file, which is set aside with the older ones.";
+    report({
+      level: "warn",
+      message,
+      data: { code: "SCRUB_REPAIRED", files: files.length, as: `${prefix}*` },
+    });
     return { type: "SCRUB_ENDED" };
   }
 

@@ -1,4 +1,7 @@
-/** Renames files so that no recovery, purge or Apache ZooKeeper uses them. Only an operator deletes them. */
+/**
+ * Renames files so that no recovery, purge or Apache ZooKeeper uses them. Only an operator deletes
+ * them.
+ */
 import type { DiskArea } from "../../common/io/disk-io.ts";
 import type { DiskClient } from "./disk-client.ts";
 import { type Job, rename } from "./job.ts";

@@ -1,6 +1,6 @@
 /**
- * Power failures at every disk operation: everything that was acknowledged survives, nothing that was never appended
- * appears, and the tree is exactly that of the surviving txns.
+ * Power failures at every disk operation: everything that was acknowledged survives, nothing that
+ * was never appended appears, and the tree is exactly that of the surviving txns.
  */
 import fc from "fast-check";
 import { expect, test } from "vitest";
@@ -19,12 +19,23 @@ import type { EpochKind } from "./storage-facts.ts";
 
 type Op =
   | { readonly op: "create" | "setData"; readonly count: number; readonly bytes: number }
-  | { readonly op: "flush" | "snapshot" | "purge" | "newEpoch" | "currentEpoch" | "crash" | "kill" | "fullDisk" }
+  | {
+      readonly op:
+        | "flush"
+        | "snapshot"
+        | "purge"
+        | "newEpoch"
+        | "currentEpoch"
+        | "crash"
+        | "kill"
+        | "fullDisk";
+    }
   | { readonly op: "disk"; readonly steps: number }
   | { readonly op: "truncate"; readonly back: number };
 
-const plain = (op: "flush" | "snapshot" | "purge" | "newEpoch" | "currentEpoch" | "crash" | "kill" | "fullDisk") =>
-  fc.constant<Op>({ op });
+const plain = (
+  op: "flush" | "snapshot" | "purge" | "newEpoch" | "currentEpoch" | "crash" | "kill" | "fullDisk",
+) => fc.constant<Op>({ op });
 const anyOp: fc.Arbitrary<Op> = fc.oneof(
   {
     weight: 8,
@@ -35,7 +46,13 @@ const anyOp: fc.Arbitrary<Op> = fc.oneof(
     }),
   },
   { weight: 6, arbitrary: plain("flush") },
-  { weight: 8, arbitrary: fc.record({ op: fc.constant("disk" as const), steps: fc.integer({ min: 1, max: 20 }) }) },
+  {
+    weight: 8,
+    arbitrary: fc.record({
+      op: fc.constant("disk" as const),
+      steps: fc.integer({ min: 1, max: 20 }),
+    }),
+  },
   { weight: 4, arbitrary: plain("snapshot") },
   { weight: 1, arbitrary: plain("purge") },
   { weight: 1, arbitrary: plain("newEpoch") },
@@ -43,7 +60,13 @@ const anyOp: fc.Arbitrary<Op> = fc.oneof(
   { weight: 2, arbitrary: plain("crash") },
   { weight: 1, arbitrary: plain("kill") },
   { weight: 1, arbitrary: plain("fullDisk") },
-  { weight: 2, arbitrary: fc.record({ op: fc.constant("truncate" as const), back: fc.integer({ min: 0, max: 25 }) }) },
+  {
+    weight: 2,
+    arbitrary: fc.record({
+      op: fc.constant("truncate" as const),
+      back: fc.integer({ min: 0, max: 25 }),
+    }),
+  },
 );
 
 const NODES_AT_FIRST = 100;
@@ -117,7 +140,8 @@ class Run {
         this.#truncate(op.back);
         break;
       case "fullDisk":
-        this.disk.fault = (effect) => (effect.type === "disk.write" ? { code: "ENOSPC", torn: true } : null);
+        this.disk.fault = (effect) =>
+          effect.type === "disk.write" ? { code: "ENOSPC", torn: true } : null;
         break;
       case "crash":
         this.disk.crash();
@@ -141,11 +165,18 @@ class Run {
 
   get #ready(): boolean {
     const { facts } = this.#server;
-    return facts.some((fact) => fact.type === "RECOVERED") && !this.#recovering && this.#server.failure === undefined;
+    return (
+      facts.some((fact) => fact.type === "RECOVERED") &&
+      !this.#recovering &&
+      this.#server.failure === undefined
+    );
   }
 
   #recovering = true;
-  /** Whether a TRUNC goes back so far that a purge may have removed what it needs. It must then fail, and not guess. */
+  /**
+   * Whether a TRUNC goes back so far that a purge may have removed what it needs. It must then
+   * fail, and not guess.
+   */
   #truncatesPurged = false;
   /** The last txn that the oldest snapshot which a purge has kept may contain. */
   #purgedUpTo = 0;
@@ -178,7 +209,10 @@ class Run {
     const epoch = epochs.acceptedEpoch.acked;
     const zxid = makeZxid(epoch, 0) > last ? makeZxid(epoch, 1) : ((last + 1) as Zxid);
     // Changes nodes that were created early, some of which a running snapshot has not reached yet.
-    const txn = op === "create" ? createTxn(zxid, bytes) : setDataTxn(zxid, 1 + (zxid % NODES_AT_FIRST), bytes);
+    const txn =
+      op === "create"
+        ? createTxn(zxid, bytes)
+        : setDataTxn(zxid, 1 + (zxid % NODES_AT_FIRST), bytes);
     this.expected.history.push(txn);
     this.#server.storage.append(zxid, txn.entry);
     this.#server.database.apply(txn.txn);
@@ -203,7 +237,9 @@ class Run {
   #hear(): void {
     const { facts, reports } = this.#server;
     if (reports.splice(0).some(({ data }) => data?.["code"] === "PURGE")) {
-      const [, secondNewest] = snapshotsOf([...this.disk.files("snap").keys()].map((name) => ({ name, size: 0 })));
+      const [, secondNewest] = snapshotsOf(
+        [...this.disk.files("snap").keys()].map((name) => ({ name, size: 0 })),
+      );
       this.#purgedUpTo = secondNewest!.zxid;
     }
     for (; this.#heard < facts.length; this.#heard++) {
@@ -221,8 +257,11 @@ class Run {
           this.#recovered(fact);
           break;
         case "STORAGE_FAILED":
-          if (fact.code === "ENOSPC") expect(this.disk.fault).not.toBeNull();
-          else expect(this.#truncatesPurged, fact.message).toBe(true);
+          if (fact.code === "ENOSPC") {
+            expect(this.disk.fault).not.toBeNull();
+          } else {
+            expect(this.#truncatesPurged, fact.message).toBe(true);
+          }
           // Nothing is acknowledged after a failure.
           expect(this.#heard).toBe(facts.length - 1);
           break;
@@ -244,7 +283,9 @@ class Run {
     for (const kind of ["acceptedEpoch", "currentEpoch"] as const) {
       const epoch = expected.epochs[kind];
       expect(fact[kind]).toBeGreaterThanOrEqual(epoch.acked);
-      expect(fact[kind]).toBeLessThanOrEqual(Math.max(epoch.asked, expected.epochs.acceptedEpoch.asked));
+      expect(fact[kind]).toBeLessThanOrEqual(
+        Math.max(epoch.asked, expected.epochs.acceptedEpoch.asked),
+      );
       epoch.acked = epoch.asked = fact[kind];
     }
   }
@@ -274,7 +315,9 @@ test("a txn is never on disk without the note that was written before it", () =>
   for (let seed = 1; seed <= 60; seed++) {
     const disk = new FakeDisk({ random: new Random(seed) });
     const server = StorageHarness.started(disk);
-    for (const kind of ["acceptedEpoch", "currentEpoch"] as const) server.storage.writeEpoch(kind, 1 as Epoch);
+    for (const kind of ["acceptedEpoch", "currentEpoch"] as const) {
+      server.storage.writeEpoch(kind, 1 as Epoch);
+    }
     server.logDurably(1, 1);
     server.storage.writeNote(1 as Epoch, "later");
     server.log(2, 2);

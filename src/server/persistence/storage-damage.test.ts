@@ -16,7 +16,12 @@ function small(snapshotAt: number): StorageHarness {
   return server;
 }
 
-function restartedWith(server: StorageHarness, area: DiskArea, file: string, content: Buffer): StorageHarness {
+function restartedWith(
+  server: StorageHarness,
+  area: DiskArea,
+  file: string,
+  content: Buffer,
+): StorageHarness {
   const disk = server.disk.clone();
   disk.put(area, file, content);
   return StorageHarness.started(disk, { epochFiles: false });
@@ -29,24 +34,32 @@ function flipped(bytes: Buffer, bit: number): Buffer {
 }
 
 /**
- * Restarts the server once for each byte of the file, with one bit of that byte flipped. Returns how many of these
- * changes stopped the start.
+ * Restarts the server once for each byte of the file, with one bit of that byte flipped. Returns
+ * how many of these changes stopped the start.
  */
-function flipInEveryByte(server: StorageHarness, area: DiskArea, file: string): { detected: number; bytes: number } {
+function flipInEveryByte(
+  server: StorageHarness,
+  area: DiskArea,
+  file: string,
+): { detected: number; bytes: number } {
   const whole = server.disk.files(area).get(file)!;
   let detected = 0;
   for (let byte = 0; byte < whole.length; byte++) {
     const bit = (byte * 5) % 8;
     const again = restartedWith(server, area, file, flipped(whole, byte * 8 + bit));
-    if (again.failure !== undefined) detected++;
-    else expect(again.treeState, `bit ${bit} of byte ${byte}`).toBe(server.treeState);
+    if (again.failure !== undefined) {
+      detected++;
+    } else {
+      expect(again.treeState, `bit ${bit} of byte ${byte}`).toBe(server.treeState);
+    }
   }
   return { detected, bytes: whole.length };
 }
 
 test("a flipped bit in a log prevents the start or changes nothing", () => {
   const { detected, bytes } = flipInEveryByte(small(0), "log", "log.1");
-  // Version and dbid are not used, and padding that looks like the beginning of a record is cut off.
+  // Version and dbid are not used, and padding that looks like the beginning of a record is cut
+  // off.
   const harmless = 4 + 8 + 12;
   expect(bytes - detected).toBe(harmless);
 });
@@ -54,11 +67,15 @@ test("a flipped bit in a log prevents the start or changes nothing", () => {
 test("a flipped bit in a length never makes a complete record look incomplete", () => {
   const server = small(0);
   const whole = server.disk.files("log").get("log.1")!;
-  for (const at of [16, 16 + (whole.length - 64 - 16) / 3, 16 + (2 * (whole.length - 64 - 16)) / 3]) {
+  for (const at of [
+    16,
+    16 + (whole.length - 64 - 16) / 3,
+    16 + (2 * (whole.length - 64 - 16)) / 3,
+  ]) {
     for (let bit = 0; bit < 32; bit++) {
-      expect(restartedWith(server, "log", "log.1", flipped(whole, (at + 8) * 8 + bit)).failure).toBe(
-        `CORRUPT_RECORD log/log.1 ${at}`,
-      );
+      expect(
+        restartedWith(server, "log", "log.1", flipped(whole, (at + 8) * 8 + bit)).failure,
+      ).toBe(`CORRUPT_RECORD log/log.1 ${at}`);
     }
   }
 });
@@ -93,8 +110,11 @@ test("a truncated snapshot is skipped", () => {
     const again = restartedWith(server, "snap", "snapshot.2", whole.subarray(0, length));
     expect(again.treeState, `${length} bytes`).toBe(server.treeState);
     // A file that ends right after a seal is a valid snapshot without the later sections.
-    if (again.told.includes("SNAPSHOT_SKIPPED")) expect(again.replayed).toEqual([1, 2, 3]);
-    else accepted++;
+    if (again.told.includes("SNAPSHOT_SKIPPED")) {
+      expect(again.replayed).toEqual([1, 2, 3]);
+    } else {
+      accepted++;
+    }
   }
   expect(accepted).toBeLessThanOrEqual(2);
 });
@@ -104,13 +124,17 @@ test("a file of random bytes never leads to other data", () => {
   const server = small(2);
   for (let round = 0; round < 300; round++) {
     // Not the last record: with a damaged length it can look like an unfinished write.
-    const [area, file] = (["log log.1", "snap snapshot.2", "snap snapshot.0"][round % 3] as string).split(" ");
+    const [area, file] = (
+      ["log log.1", "snap snapshot.2", "snap snapshot.0"][round % 3] as string
+    ).split(" ");
     const content = Buffer.from(server.disk.files(area as DiskArea).get(file!)!);
     const from = random.below(content.length);
     const to = Math.min(content.length, from + 1 + random.below(40));
     for (let at = from; at < to; at++) content[at] = random.below(256);
     const again = restartedWith(server, area as DiskArea, file!, content);
-    if (again.failure === undefined) expect(again.treeState, `${file} ${from}-${to}`).toBe(server.treeState);
+    if (again.failure === undefined) {
+      expect(again.treeState, `${file} ${from}-${to}`).toBe(server.treeState);
+    }
   }
 });
 
@@ -170,8 +194,9 @@ test("the beginning of a record that no server would write is damage, not an unf
   const torn = whole.subarray(0, last + 40);
   expect(restartedWith(server, "log", "log.1", torn).lastZxid).toBe(2);
   // The upper half of a checksum is zero, and a length is positive.
-  for (const bit of [0, 31, 8 * 8 + 7])
+  for (const bit of [0, 31, 8 * 8 + 7]) {
     expect(restartedWith(server, "log", "log.1", flipped(torn, last * 8 + bit)).failure).toBe(
       `CORRUPT_RECORD log/log.1 ${last}`,
     );
+  }
 });

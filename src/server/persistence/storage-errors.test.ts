@@ -1,4 +1,7 @@
-/** Whichever disk operation of a task fails, the task says so or is complete, and the next start has all that it must. */
+/**
+ * Whichever disk operation of a task fails, the task says so or is complete, and the next start has
+ * all that it must.
+ */
 import { expect, test } from "vitest";
 import type { Epoch, Zxid } from "../../../spec/vocabulary.ts";
 import { createTxn, StorageHarness, treeAfter } from "../../testing/support/storage-harness.ts";
@@ -35,7 +38,12 @@ const TASKS: readonly Task[] = [
     fact: "LOG_APPENDED",
   },
   ...upTo(LAST).flatMap((last): Task[] => [
-    { name: `TRUNC to ${last}`, begin: ({ storage }) => storage.truncate(last as Zxid), last, fact: "RECOVERED" },
+    {
+      name: `TRUNC to ${last}`,
+      begin: ({ storage }) => storage.truncate(last as Zxid),
+      last,
+      fact: "RECOVERED",
+    },
     {
       name: `SNAP at ${last}`,
       begin: ({ storage, database }) => {
@@ -74,7 +82,9 @@ test.each(TASKS)("$name", ({ begin, last, fact }) => {
     const story = `operation ${failing} of ${operations} fails`;
     const isComplete = fact === undefined || server.last(fact) !== undefined;
     expect(isComplete, story).toBe(server.failure === undefined);
-    if (failing >= operations) expect([server.failure, server.storage.isQuiet]).toEqual([undefined, true]);
+    if (failing >= operations) {
+      expect([server.failure, server.storage.isQuiet]).toEqual([undefined, true]);
+    }
     if (!isComplete) {
       const effects = server.effects.length;
       begin(server);

@@ -12,15 +12,16 @@ export type EpochKind = "acceptedEpoch" | "currentEpoch";
 export type { StorageFailure };
 
 /**
- * count: enough txns were logged since the last snapshot. sync: the tree came from a leader and replaces the history on
- * disk.
+ * count: enough txns were logged since the last snapshot. sync: the tree came from a leader and
+ * replaces the history on disk.
  */
 export type SnapshotReason = "count" | "sync";
 
 export type StorageFact =
   /**
-   * The database has been loaded from snapshot and log. `lastZxid` is NO_ZXID for an empty directory that is not
-   * trusted. Epochs are those of `lastZxid` if the server keeps no epoch files (standalone).
+   * The database has been loaded from snapshot and log. `lastZxid` is NO_ZXID for an empty
+   * directory that is not trusted. Epochs are those of `lastZxid` if the server keeps no epoch
+   * files (standalone).
    */
   | {
       readonly type: "RECOVERED";
@@ -28,17 +29,20 @@ export type StorageFact =
       readonly currentEpoch: Epoch;
       readonly acceptedEpoch: Epoch;
       /**
-       * The zxid passed to `truncate`; null after `recover`. `lastZxid` can be smaller: then this server never had the
-       * txns in between, and a DIFF is not sufficient.
+       * The zxid passed to `truncate`; null after `recover`. `lastZxid` can be smaller: then this
+       * server never had the txns in between, and a DIFF is not sufficient.
        */
       readonly truncatedTo: Zxid | null;
-      /** The files are damaged and unchanged. The server has no history until `repair` and a leader's snapshot. */
+      /**
+       * The files are damaged and unchanged. The server has no history until `repair` and a
+       * leader's snapshot.
+       */
       readonly damaged?: true;
       /** The second line of currentEpoch, if any; also set for a standalone server. */
       readonly note?: string;
       /**
-       * Only with `appliesOnlyCommitted`: the last zxid that is known to be committed, and the later txns of the log, which are
-       * not in the database.
+       * Only with `appliesOnlyCommitted`: the last zxid that is known to be committed, and the
+       * later txns of the log, which are not in the database.
        */
       readonly commits?: KnownCommits;
     }
@@ -49,22 +53,37 @@ export type StorageFact =
   | { readonly type: "NOTE_WRITTEN" }
   /** The snapshot is complete, durable, and has its final name. */
   | { readonly type: "SNAPSHOT_TAKEN"; readonly reason: SnapshotReason; readonly zxid: Zxid }
-  /** Final: storage writes and acknowledges nothing more, and only a new process may read the disk again. */
+  /**
+   * Final: storage writes and acknowledges nothing more, and only a new process may read the disk
+   * again.
+   */
   | ({ readonly type: "STORAGE_FAILED" } & StorageFailure);
 
 /** All facts but the one that every write waits for. */
 export type RareFact = Exclude<StorageFact, { type: "LOG_APPENDED" }>;
 
-/** Note in currentEpoch: this server acknowledged its whole history alone, before it joined an ensemble. */
+/**
+ * Note in currentEpoch: this server acknowledged its whole history alone, before it joined an
+ * ensemble.
+ */
 export const STANDALONE_NOTE = "standalone";
 
-/** Note in currentEpoch: damaged files have been set aside, and no leader's history was acknowledged since. */
+/**
+ * Note in currentEpoch: damaged files have been set aside, and no leader's history was acknowledged
+ * since.
+ */
 export const REPAIR_NOTE = "repair";
 
-/** The host has found the log directory empty, although there was a log. The snapshots alone would look like a history. */
+/**
+ * The host has found the log directory empty, although there was a log. The snapshots alone would
+ * look like a history.
+ */
 export interface LostLog {
   readonly damage: StorageFailure;
-  /** Called when the server has durably given up its vote and its snapshots, so that a new log may begin. */
+  /**
+   * Called when the server has durably given up its vote and its snapshots, so that a new log may
+   * begin.
+   */
   givenUp(): void;
 }
 
@@ -79,16 +98,20 @@ export interface KnownCommits {
 }
 
 export interface StorageConfig {
-  /** Whether to keep acceptedEpoch and currentEpoch, as quorum peers do; a standalone server ignores them. */
+  /**
+   * Whether to keep acceptedEpoch and currentEpoch, as quorum peers do; a standalone server ignores
+   * them.
+   */
   readonly epochFiles: boolean;
   /**
-   * Whether dataLogDir differs from dataDir. If so, a snapshot among the logs or a log among the snapshots stops the
-   * start.
+   * Whether dataLogDir differs from dataDir. If so, a snapshot among the logs or a log among the
+   * snapshots stops the start.
    */
   readonly separateLogDir: boolean;
   /**
-   * Txns after which a snapshot is due. The actual number is chosen at random between half and all of it, so that the
-   * servers of an ensemble do not all write at once. null: DEFAULT_SNAP_COUNT, and more if the log is still small beside the tree.
+   * Txns after which a snapshot is due. The actual number is chosen at random between half and all
+   * of it, so that the servers of an ensemble do not all write at once. null: DEFAULT_SNAP_COUNT,
+   * and more if the log is still small beside the tree.
    */
   readonly snapCount: number | null;
   /** Log size in bytes after which a snapshot is due, randomized in the same way. */
@@ -99,22 +122,27 @@ export interface StorageConfig {
   readonly preAllocSizeBytes: number;
   /** Number of snapshots that a purge keeps. */
   readonly snapRetainCount: number;
-  /** false = acknowledge without fsync (`forceSync=no`): a power failure may then lose acknowledged txns. */
+  /**
+   * false = acknowledge without fsync (`forceSync=no`): a power failure may then lose acknowledged
+   * txns.
+   */
   readonly forceSync: boolean;
   /** Log writes that take longer are reported. */
   readonly fsyncWarningThresholdMs: number;
-  /** Whether to write the digest section into snapshots and to expect it there (`digest.enabled`). */
+  /**
+   * Whether to write the digest section into snapshots and to expect it there (`digest.enabled`).
+   */
   readonly digestEnabled: boolean;
   /**
-   * Whether empty directories start with an empty tree at zxid 0 (`db.autocreate`); otherwise they do only if the file
-   * `initialize` exists.
+   * Whether empty directories start with an empty tree at zxid 0 (`db.autocreate`); otherwise they
+   * do only if the file `initialize` exists.
    */
   readonly autoCreate: boolean;
   /** Whether to start from logs without any snapshot (`snapshot.trust.empty`). */
   readonly trustEmptySnapshot: boolean;
   /**
-   * false: nothing is written except acceptedEpoch, and the history continues only in memory (`syncEnabled=false`).
-   * Only for observers, whose acks are not counted.
+   * false: nothing is written except acceptedEpoch, and the history continues only in memory
+   * (`syncEnabled=false`). Only for observers, whose acks are not counted.
    */
   readonly logsTxns: boolean;
   /** Whether a start applies only txns that are known to be committed (`readonlymode.enabled`). */
@@ -156,21 +184,22 @@ export type StorageCounters = Pick<
 >;
 
 /**
- * Receives each txn that recovery replays, oldest first. `entry` stays valid; it is a view into the chunk that was
- * read.
+ * Receives each txn that recovery replays, oldest first. `entry` stays valid; it is a view into the
+ * chunk that was read.
  */
 export type ReplayedTxn = (txn: Txn, entry: Buffer) => void;
 
 /**
- * Why reading the log for a learner ended. All but `complete` mean that a snapshot must be sent; only `failed` can
- * occur after entries were returned.
+ * Why reading the log for a learner ended. All but `complete` mean that a snapshot must be sent;
+ * only `failed` can occur after entries were returned.
  */
 export type LogReadingEnd = "complete" | "missing" | "gap" | "tooLarge" | "failed";
 
 /** Receives the entries of the log, oldest first. */
 export interface LogVisitor {
   /**
-   * The first entry is the newest one with a zxid <= `from`. The view stays valid. Return false to pause until `resume`.
+   * The first entry is the newest one with a zxid <= `from`. The view stays valid. Return false to
+   * pause until `resume`.
    */
   entry(zxid: Zxid, entry: Buffer): boolean;
   end(outcome: LogReadingEnd): void;
@@ -196,11 +225,16 @@ export function traceFact(tracer: Tracer, fact: RareFact): void {
   }
 }
 
-/** Writes the disk writes and renames among a turn's effects to the trace; later facts depend on them. */
+/**
+ * Writes the disk writes and renames among a turn's effects to the trace; later facts depend on
+ * them.
+ */
 export function traceWrites(tracer: Tracer, effects: Effects): void {
   for (const effect of effects) {
-    if (effect.type === "disk.write")
+    if (effect.type === "disk.write") {
       tracer.asked(effect.id, effect.type, `${effect.area}/${effect.file}`, effect.sync);
-    else if (effect.type === "disk.rename") tracer.asked(effect.id, effect.type, `${effect.area}/${effect.to}`, true);
+    } else if (effect.type === "disk.rename") {
+      tracer.asked(effect.id, effect.type, `${effect.area}/${effect.to}`, true);
+    }
   }
 }

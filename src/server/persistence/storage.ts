@@ -1,9 +1,10 @@
 /**
- * Everything that a server keeps on disk: txn log, snapshots, epoch files. It does no I/O itself: it emits effects,
- * receives their results, and reports facts to the rest of the server.
+ * Everything that a server keeps on disk: txn log, snapshots, epoch files. It does no I/O itself:
+ * it emits effects, receives their results, and reports facts to the rest of the server.
  *
- * After STORAGE_FAILED, nothing is written or acknowledged any more: after a failed write or sync the content of the
- * disk is unknown, and a gap in the log is worse than a stopped server (ZOOKEEPER-4882).
+ * After STORAGE_FAILED, nothing is written or acknowledged any more: after a failed write or sync
+ * the content of the disk is unknown, and a gap in the log is worse than a stopped server
+ * (ZOOKEEPER-4882).
  */
 
 import type { Identity } from "../../../spec/ensemble/identity.ts";
@@ -16,7 +17,14 @@ import {
   type StorageJob,
   storageMachine,
 } from "../../../spec/storage/storage.machine.ts";
-import { type Epoch, formatZxid, NO_EPOCH, NO_ZXID, ZERO_ZXID, type Zxid } from "../../../spec/vocabulary.ts";
+import {
+  type Epoch,
+  formatZxid,
+  NO_EPOCH,
+  NO_ZXID,
+  ZERO_ZXID,
+  type Zxid,
+} from "../../../spec/vocabulary.ts";
 import { assert } from "../../common/assert.ts";
 import { ChartRunner } from "../../common/charts/chart-runner.ts";
 import type { ChartSteps } from "../../common/charts/chart-trace.ts";
@@ -69,11 +77,15 @@ export interface StorageOptions {
   readonly report: Reporter;
   readonly environment: Environment;
   /**
-   * Earliest monotonic time in ms at which the present disk result can have been ready; default: now. See StepClock.
+   * Earliest monotonic time in ms at which the present disk result can have been ready; default:
+   * now. See StepClock.
    */
   readonly earliestMs?: () => number;
   readonly config: StorageConfig;
-  /** Whether other servers can have a quorum without this one, and replace damaged files; default: no. */
+  /**
+   * Whether other servers can have a quorum without this one, and replace damaged files; default:
+   * no.
+   */
   readonly mayRepair?: () => boolean;
   readonly lostLog?: LostLog | undefined;
   readonly stepped?: ChartSteps;
@@ -91,7 +103,9 @@ export interface StorageListener {
 }
 
 export class Storage {
-  /** Whether appended txns and received snapshots are written. If not, `append` is never answered. */
+  /**
+   * Whether appended txns and received snapshots are written. If not, `append` is never answered.
+   */
   readonly logsTxns: boolean;
   /** Receives the results of disk effects. */
   readonly disk: DiskClient;
@@ -161,45 +175,65 @@ export class Storage {
       timer: () => assert(false, "The storage chart sets no timers."),
       unexpected: (state, event) => assert(false, `Storage does not expect ${event} in ${state}.`),
     });
-    if (stepped !== undefined)
-      this.#chart.onTransition = (from, event, to) => stepped("storage", from, event, to, this.#chart);
+    if (stepped !== undefined) {
+      this.#chart.onTransition = (from, event, to) =>
+        stepped("storage", from, event, to, this.#chart);
+    }
   }
 
   /**
-   * Empties the database and loads snapshot and log into it, once pending writes are done. Ends with RECOVERED or
-   * STORAGE_FAILED.
+   * Empties the database and loads snapshot and log into it, once pending writes are done. Ends
+   * with RECOVERED or STORAGE_FAILED.
    */
   recover(): void {
     this.#send({ type: "RECOVER", truncateTo: null, setsAside: false });
   }
 
-  /** The next recovery takes the files for damaged, because the tree in them differs from a quorum's after this txn. */
+  /**
+   * The next recovery takes the files for damaged, because the tree in them differs from a quorum's
+   * after this txn.
+   */
   distrust(zxid: Zxid): void {
     const damage = treeDiffers(zxid);
     this.#send({ type: "DISTRUSTED", damage });
     if (!this.logsTxns || this.#hasEnded) return;
     // No checksum would tell the next process that these files are wrong.
     this.#epochs.write("currentEpoch", NO_EPOCH, REPAIR_NOTE, () => {
-      if ((this.#options.counters?.repairs ?? 0) < MOST_REPAIRS) return this.#fact({ type: "NOTE_WRITTEN" });
-      this.#fail({ ...damage, advice: `${MOST_REPAIRS} repairs have not helped. Check this machine's memory.` });
+      if ((this.#options.counters?.repairs ?? 0) < MOST_REPAIRS) {
+        return this.#fact({ type: "NOTE_WRITTEN" });
+      }
+      this.#fail({
+        ...damage,
+        advice: `${MOST_REPAIRS} repairs have not helped. Check this machine's memory.`,
+      });
     });
   }
 
-  /** After a recovery that has found damage: revokes this server's vote and sets the files aside. Ends like `recover`. */
+  /**
+   * After a recovery that has found damage: revokes this server's vote and sets the files aside.
+   * Ends like `recover`.
+   */
   repair(): void {
     this.#send({ type: "RECOVER", truncateTo: null, setsAside: true });
   }
 
   /** What is wrong with the history, until a leader's has been acknowledged; otherwise null. */
   get damage(): string | null {
-    return this.#context?.damage?.message ?? (this.#isUnderRepair ? "Its damaged files are set aside." : null);
+    return (
+      this.#context?.damage?.message ??
+      (this.#isUnderRepair ? "Its damaged files are set aside." : null)
+    );
   }
 
   /** Lasting faults of the disk under which the server goes on, as sentences. */
   get troubles(): string[] {
     const found =
-      this.#snapshotFailure === null ? [] : [`Its last snapshot has failed: ${this.#snapshotFailure.message}.`];
-    if ((this.#context?.badRounds ?? 0) > MOST_REPAIRS) found.push("Its disk damages every new copy of its data.");
+      this.#snapshotFailure === null
+        ? []
+        : [`Its last snapshot has failed: ${this.#snapshotFailure.message}.`];
+    if ((this.#context?.badRounds ?? 0) > MOST_REPAIRS) {
+      found.push("Its disk damages every new copy of its data.");
+    }
     return found;
   }
 
@@ -207,29 +241,48 @@ export class Storage {
     return this.logsTxns && this.#epochs.note === REPAIR_NOTE;
   }
 
-  /** Verifies a little of the files. To be called every half tick while everything in the tree is committed. */
+  /**
+   * Verifies a little of the files. To be called every half tick while everything in the tree is
+   * committed.
+   */
   scrub(): void {
     if (!this.logsTxns || !this.#chart.matches("open.ready")) return;
-    if (!this.#chart.matches("open.ready.scrub.resting")) this.#scrubber.step();
-    else if (this.#scrubber.rest()) this.#send({ type: "RESTED" });
-  }
-
-  /** TRUNC: like `recover`, but also removes all log records and snapshots after `zxid` from the disk. */
-  truncate(zxid: Zxid, { observes = false } = {}): void {
-    this.#send({ type: "RECOVER", truncateTo: zxid, setsAside: false, ...(observes && { observes }) });
+    if (!this.#chart.matches("open.ready.scrub.resting")) {
+      this.#scrubber.step();
+    } else if (this.#scrubber.rest()) {
+      this.#send({ type: "RESTED" });
+    }
   }
 
   /**
-   * Queues an encoded txn (header, record and digest, as in a PROPOSAL). It is durable when LOG_APPENDED reaches its
-   * zxid.
+   * TRUNC: like `recover`, but also removes all log records and snapshots after `zxid` from the
+   * disk.
+   */
+  truncate(zxid: Zxid, { observes = false } = {}): void {
+    this.#send({
+      type: "RECOVER",
+      truncateTo: zxid,
+      setsAside: false,
+      ...(observes && { observes }),
+    });
+  }
+
+  /**
+   * Queues an encoded txn (header, record and digest, as in a PROPOSAL). It is durable when
+   * LOG_APPENDED reaches its zxid.
    */
   append(zxid: Zxid, entry: Buffer): void {
-    if (!this.#chart.hasTag("takesTxns")) return assert(this.#hasEnded, "Txns are logged only after recovery.");
+    if (!this.#chart.hasTag("takesTxns")) {
+      return assert(this.#hasEnded, "Txns are logged only after recovery.");
+    }
     if (this.#tracer !== null) this.#tracer.logged(zxid);
     if (this.logsTxns) this.#log.append(zxid, entry);
   }
 
-  /** Called at the end of a turn: writes the collected txns, or does so right after the group that is under way. */
+  /**
+   * Called at the end of a turn: writes the collected txns, or does so right after the group that
+   * is under way.
+   */
   flush(): void {
     if (this.disk.isFull) this.disk.retry();
     if (this.#log.unwritten > 0) this.#log.flush();
@@ -248,14 +301,21 @@ export class Storage {
     return this.#log.durable;
   }
 
-  /** The last txn in the log that is known to be committed, also from before a restart; NO_ZXID if there is none. */
+  /**
+   * The last txn in the log that is known to be committed, also from before a restart; NO_ZXID if
+   * there is none.
+   */
   get committed(): Zxid {
-    // Without fsync, the others may lose a committed txn in a power failure, and the operator has accepted that.
+    // Without fsync, the others may lose a committed txn in a power failure, and the operator has
+    // accepted that.
     if (!this.#options.config.forceSync) return NO_ZXID;
     return Math.min(Math.max(this.#committed, this.#mark.zxid), this.#log.lastAppended) as Zxid;
   }
 
-  /** About how many bytes wait in memory for this disk, of the txns that other servers have committed without it. */
+  /**
+   * About how many bytes wait in memory for this disk, of the txns that other servers have
+   * committed without it.
+   */
   get backlogBytes(): number {
     return this.#log.unwrittenUpTo(this.#committed);
   }
@@ -264,11 +324,15 @@ export class Storage {
   writeEpoch(kind: EpochKind, epoch: Epoch, note: string | null = null): void {
     if (this.#hasEnded) return;
     // currentEpoch says how recent the history on the disk is. That history does not change.
-    if (kind === "currentEpoch" && !this.logsTxns) return this.#fact({ type: "EPOCH_WRITTEN", kind, epoch });
+    if (kind === "currentEpoch" && !this.logsTxns) {
+      return this.#fact({ type: "EPOCH_WRITTEN", kind, epoch });
+    }
     this.#epochs.write(kind, epoch, note, () => this.#fact({ type: "EPOCH_WRITTEN", kind, epoch }));
   }
 
-  /** The id of the ensemble, or a proposal for it; null before the recovery, or if there is none. */
+  /**
+   * The id of the ensemble, or a proposal for it; null before the recovery, or if there is none.
+   */
   get identity(): Identity | null {
     return this.#epochs.identity;
   }
@@ -279,22 +343,31 @@ export class Storage {
 
   /** NOTE_WRITTEN reports that it is durable. */
   writeIdentity(identity: Identity): void {
-    if (!this.#hasEnded) this.#epochs.writeIdentity(identity, () => this.#fact({ type: "NOTE_WRITTEN" }));
+    if (!this.#hasEnded) {
+      this.#epochs.writeIdentity(identity, () => this.#fact({ type: "NOTE_WRITTEN" }));
+    }
   }
 
-  /** Records that a quorum has everything up to this zxid. `flush` writes it, and nothing waits for that. */
+  /**
+   * Records that a quorum has everything up to this zxid. `flush` writes it, and nothing waits for
+   * that.
+   */
   markCommitted(zxid: Zxid): void {
     if (this.logsTxns) this.#committed = zxid;
   }
 
-  /** The next `flush` writes the mark even if it has been written often. This limits how far it lags. */
+  /**
+   * The next `flush` writes the mark even if it has been written often. This limits how far it
+   * lags.
+   */
   catchUpMark(): void {
     this.#mark.allow(this.#options.environment.monotonicMs());
   }
 
   /**
-   * Changes the note in currentEpoch. NOTE_WRITTEN reports that it is durable. Txns that are appended later are written
-   * after it: the next change of the configuration must not be found beside a note that does not know of this one.
+   * Changes the note in currentEpoch. NOTE_WRITTEN reports that it is durable. Txns that are
+   * appended later are written after it: the next change of the configuration must not be found
+   * beside a note that does not know of this one.
    */
   writeNote(currentEpoch: Epoch, note: string | null): void {
     if (this.#hasEnded || !this.logsTxns) return;
@@ -307,9 +380,10 @@ export class Storage {
   }
 
   /**
-   * Whether no recovery, log write or epoch write is under way, so that the disk has everything that memory has. Running
-   * snapshots are ignored, because they add nothing to the log. The exception is a snapshot from a leader: until
-   * SNAPSHOT_TAKEN the disk may still hold the old history.
+   * Whether no recovery, log write or epoch write is under way, so that the disk has everything
+   * that memory has. Running snapshots are ignored, because they add nothing to the log. The
+   * exception is a snapshot from a leader: until SNAPSHOT_TAKEN the disk may still hold the old
+   * history.
    */
   get isQuiet(): boolean {
     return (
@@ -319,7 +393,10 @@ export class Storage {
     );
   }
 
-  /** Null if no txn or epoch waits for the disk. Otherwise a number that stays the same until one of them is written. */
+  /**
+   * Null if no txn or epoch waits for the disk. Otherwise a number that stays the same until one of
+   * them is written.
+   */
   get awaitedWrite(): number | null {
     const isWaiting =
       this.#epochs.underWay > 0 ||
@@ -348,21 +425,30 @@ export class Storage {
 
   /**
    * Writes a fuzzy snapshot of the database at full speed, and starts a new log file.
-   * - count: cancels a throttled snapshot; ignored if an unthrottled one is running, or if there is no history.
-   * - sync: the database came from a leader (SNAP) and replaces the history on disk. Txns in the log after the
-   *   database's zxid are removed, and later appends are written after that.
+   * - count: cancels a throttled snapshot; ignored if an unthrottled one is running, or if there is
+   *   no history.
+   * - sync: the database came from a leader (SNAP) and replaces the history on disk. Txns in the
+   *   log after the database's zxid are removed, and later appends are written after that.
    */
   snapshot(reason: SnapshotReason): void {
     const zxid = this.#options.database.lastProcessedZxid;
     if (reason === "count") {
-      if (this.logsTxns && zxid >= ZERO_ZXID && this.#chart.matches("open.ready"))
+      if (this.logsTxns && zxid >= ZERO_ZXID && this.#chart.matches("open.ready")) {
         this.#send({ type: "SNAPSHOT_REQUESTED" });
-    } else if (this.logsTxns) this.#send({ type: "TREE_RECEIVED" });
+      }
+    } else if (this.logsTxns) {
+      this.#send({ type: "TREE_RECEIVED" });
+    }
     // A snapshot that is written while the tree changes is useless without the log.
-    else this.#fact({ type: "SNAPSHOT_TAKEN", reason, zxid });
+    else {
+      this.#fact({ type: "SNAPSHOT_TAKEN", reason, zxid });
+    }
   }
 
-  /** Empties the database, and returns the loader for a leader's tree. `snapshot("sync")` or `recover` must follow. */
+  /**
+   * Empties the database, and returns the loader for a leader's tree. `snapshot("sync")` or
+   * `recover` must follow.
+   */
   receive(zxid: Zxid): ReceivedTree {
     this.#received = new ReceivedTree(this.#options.database, zxid, (type) => this.#send({ type }));
     if (!this.logsTxns) this.#received.close();
@@ -377,10 +463,11 @@ export class Storage {
   }
 
   /**
-   * Reads the txn log from the newest entry <= `from` up to `to`. `maxBytes`: ends with `tooLarge` if the log files are
-   * larger (snapshotSizeFactor); 0 = no limit. Waits for pending appends, because a quorum of other servers may have
-   * committed a txn that is not yet in this log. It fails at once if an earlier reader was cancelled during the write
-   * that is still under way: the disk may hang, and a learner can get the tree from memory instead.
+   * Reads the txn log from the newest entry <= `from` up to `to`. `maxBytes`: ends with `tooLarge`
+   * if the log files are larger (snapshotSizeFactor); 0 = no limit. Waits for pending appends,
+   * because a quorum of other servers may have committed a txn that is not yet in this log. It
+   * fails at once if an earlier reader was cancelled during the write that is still under way: the
+   * disk may hang, and a learner can get the tree from memory instead.
    */
   readLog(from: Zxid, to: Zxid, visitor: LogVisitor, maxBytes = 0): LogReading {
     let resume = (): void => {};
@@ -397,7 +484,11 @@ export class Storage {
       });
     };
     this.#readers.add(fail);
-    stop = run(this.#readLog({ disk: this.disk, from, to, maxBytes, active: () => this.#log.active, take }), end, fail);
+    stop = run(
+      this.#readLog({ disk: this.disk, from, to, maxBytes, active: () => this.#log.active, take }),
+      end,
+      fail,
+    );
     const cancel = (): void => {
       stop();
       if (this.#readers.delete(fail)) this.#writeAtCancel = this.awaitedWrite;
@@ -406,8 +497,8 @@ export class Storage {
   }
 
   /**
-   * Removes the files that no recovery needs any more: all but the newest valid snapshots, and the logs before the
-   * oldest of these.
+   * Removes the files that no recovery needs any more: all but the newest valid snapshots, and the
+   * logs before the oldest of these.
    */
   purge(): void {
     this.#send({ type: "PURGE_DUE" });
@@ -428,7 +519,9 @@ export class Storage {
     return this.#chart.state === "" ? null : this.#chart.context;
   }
 
-  /** The chart starts with the first event, which comes after the beginning of the server's trace. */
+  /**
+   * The chart starts with the first event, which comes after the beginning of the server's trace.
+   */
   #send(event: StorageEvent): void {
     if (this.#chart.state === "") this.#chart.start();
     if (!this.#hasEnded) this.#chart.send(event);
@@ -456,7 +549,10 @@ export class Storage {
         return this.#startSnapshot("count", effect.isThrottled);
       case "purge.start": {
         const ended = (): void => this.#send({ type: "PURGE_ENDED" });
-        return void this.#jobs.set("purge", run(purge(this.disk, config.snapRetainCount, report), ended, ended));
+        return void this.#jobs.set(
+          "purge",
+          run(purge(this.disk, config.snapRetainCount, report), ended, ended),
+        );
       }
       case "scrub.verify":
         return this.#startScrub(this.#scrubber.verify());
@@ -465,7 +561,10 @@ export class Storage {
       case "scrub.setAside":
         return this.#startScrub(this.#scrubber.setAside());
       case "scrub.giveUp":
-        return this.#scrubber.report(effect.damage, `${MOST_REPAIRS} new snapshots have not helped. Replace the disk.`);
+        return this.#scrubber.report(
+          effect.damage,
+          `${MOST_REPAIRS} new snapshots have not helped. Replace the disk.`,
+        );
       case "job.cancel":
         return this.#jobs.get(effect.job)?.();
       case "readers.fail":
@@ -489,7 +588,8 @@ export class Storage {
 
   #recover(order: RecoveryOrder): void {
     const { truncateTo, setsAside } = order;
-    const { database, config, environment, report, replayed, stepped, counters, mayRepair } = this.#options;
+    const { database, config, environment, report, replayed, stepped, counters, mayRepair } =
+      this.#options;
     const sinceMs = environment.monotonicMs();
     this.#committed = NO_ZXID;
     let txns = 0;
@@ -517,7 +617,8 @@ export class Storage {
           this.#lostLog?.givenUp();
           this.#lostLog = undefined;
         }
-        // Replayed txns count towards the next snapshot; otherwise starts would take longer and longer.
+        // Replayed txns count towards the next snapshot; otherwise starts would take longer and
+        // longer.
         this.#log.start(lastZxid, txns, bytes);
         this.#send({ type: "RECOVERY_ENDED", damage });
         this.#fact({
@@ -564,7 +665,11 @@ export class Storage {
     yield* until((settled) => this.disk.whenSettled(settled));
     if (!isAhead || this.#chart.done) return;
     const data = { code: "LOG_REPLACED", zxid: formatZxid(zxid) };
-    this.#options.report({ level: "warn", message: "The leader's history ends before this server's log.", data });
+    this.#options.report({
+      level: "warn",
+      message: "The leader's history ends before this server's log.",
+      data,
+    });
     yield* this.#mark.lowerTo(zxid);
     yield* cutLogAfter(this.disk, zxid);
   }
@@ -574,11 +679,15 @@ export class Storage {
     this.#schedule.draw();
     let sinceMs = environment.monotonicMs();
     const pause = (resume: () => void): void => {
-      const pauseMs = isThrottled && pacing !== undefined ? this.#schedule.pauseMs(pacing.turn()) : 0;
+      const pauseMs =
+        isThrottled && pacing !== undefined ? this.#schedule.pauseMs(pacing.turn()) : 0;
       // Operators take a long snapshottime for a slow disk, so pauses do not count.
       sinceMs += pauseMs;
-      if (pauseMs === 0) resume();
-      else pacing?.timers.set("snapshot", pauseMs, resume);
+      if (pauseMs === 0) {
+        resume();
+      } else {
+        pacing?.timers.set("snapshot", pauseMs, resume);
+      }
     };
     const job = writeSnapshot({
       disk: this.disk,
@@ -588,7 +697,8 @@ export class Storage {
       compression: config.compression,
       // The leader waits for it, and only for initLimit.
       isUrgent: reason === "sync",
-      // The leader's tree changed while it was sent, and the last zxid that it may contain is unknown here.
+      // The leader's tree changed while it was sent, and the last zxid that it may contain is
+      // unknown here.
       digestEnabled: config.digestEnabled && reason !== "sync",
       pause: () => until(pause),
       logDurable: () => this.#logDurable(),
@@ -604,7 +714,9 @@ export class Storage {
     };
     this.#jobs.set(
       "snapshot",
-      reason === "sync" ? run(this.#asNewest(job), ended, this.#failed) : run(job, ended, this.#snapshotFailed),
+      reason === "sync"
+        ? run(this.#asNewest(job), ended, this.#failed)
+        : run(job, ended, this.#snapshotFailed),
     );
   }
 
@@ -617,8 +729,13 @@ export class Storage {
   #startScrub(job: Job<StorageEvent>): void {
     const failed = ({ failure: { code, message } }: StorageError): void => {
       // A purge may remove a file before it is set aside.
-      if (code !== "ENOENT")
-        this.#options.report({ level: "warn", message: `The files are not verified: ${message}`, data: { code } });
+      if (code !== "ENOENT") {
+        this.#options.report({
+          level: "warn",
+          message: `The files are not verified: ${message}`,
+          data: { code },
+        });
+      }
       this.#send({ type: "SCRUB_ENDED" });
     };
     this.#jobs.set(

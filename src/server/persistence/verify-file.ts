@@ -26,7 +26,12 @@ export function* isSealed(disk: Reader, file: SnapshotFile): Job<boolean> {
     end = both.subarray(sealAt);
   });
   try {
-    yield* readChunks(disk, file, file.compression === "snappy" ? SNAPPY_CHUNK_BYTES : CHUNK_BYTES.value, input);
+    yield* readChunks(
+      disk,
+      file,
+      file.compression === "snappy" ? SNAPPY_CHUNK_BYTES : CHUNK_BYTES.value,
+      input,
+    );
     input.end();
   } catch (error) {
     if (error instanceof SnapshotError) return false;
@@ -51,7 +56,8 @@ export function* verifyLog(log: LogCursor, durable: Zxid, reaches: Zxid): Job {
   while (yield* log.read()) while (log.next()) if (log.zxid >= durable) return;
   const { file, length, lastZxid, headless } = log.end;
   const tail = yield* log.tail();
-  const isCorrupt = tail === null || (headless ? !isTornHeader(tail) : judgeTail(tail, lastZxid) === "corrupt");
+  const isCorrupt =
+    tail === null || (headless ? !isTornHeader(tail) : judgeTail(tail, lastZxid) === "corrupt");
   if (!isCorrupt && lastZxid >= reaches) return;
   const after = lastZxid < 0 ? "" : `, after ${formatZxid(lastZxid)}`;
   const message = `log/${file.name} ${isCorrupt ? "is damaged" : "ends too early"} at offset ${length}${after}.`;

@@ -6,8 +6,8 @@ import { CommittedLog } from "./committed-log.ts";
 import { EntryMemory } from "./entry-memory.ts";
 
 /**
- * `propose`: stored and logged, but not committed yet. `repeat`: a proposal that arrives twice, which is possible for a
- * learner.
+ * `propose`: stored and logged, but not committed yet. `repeat`: a proposal that arrives twice,
+ * which is possible for a learner.
  */
 type Step = "propose" | "commit" | "commit all" | "repeat" | "clear" | "replay";
 

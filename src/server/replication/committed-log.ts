@@ -1,7 +1,8 @@
 /**
- * The latest committed txns of this server as log entries, from which a leader synchronizes learners that are slightly
- * behind (ZKDatabase.committedLog). Every txn that is applied to the tree is added, also during synchronization: a gap
- * here would become a gap in a learner's log (ZOOKEEPER-4925).
+ * The latest committed txns of this server as log entries, from which a leader synchronizes
+ * learners that are slightly behind (ZKDatabase.committedLog). Every txn that is applied to the
+ * tree is added, also during synchronization: a gap here would become a gap in a learner's log
+ * (ZOOKEEPER-4925).
  */
 import type { Zxid } from "../../../spec/vocabulary.ts";
 import { assert } from "../../common/assert.ts";
@@ -16,7 +17,10 @@ export interface CommittedTxn {
 /** The value of ZKDatabase.DEFAULT_COMMIT_LOG_COUNT. */
 const COMMIT_LOG_COUNT = 500;
 
-/** Five hundred large txns would be half a gigabyte. A learner that is further behind gets them from the log's files. */
+/**
+ * Five hundred large txns would be half a gigabyte. A learner that is further behind gets them from
+ * the log's files.
+ */
 const MOST_BYTES = 64 * 2 ** 20;
 
 export class CommittedLog {
@@ -27,21 +31,31 @@ export class CommittedLog {
   /** Two arrays, so that adding a txn creates no object. */
   #zxids: Zxid[] = [];
   #entries: Buffer[] = [];
-  /** Size in bytes of the entries in the list, and of the removed entries that have not been compacted away yet. */
+  /**
+   * Size in bytes of the entries in the list, and of the removed entries that have not been
+   * compacted away yet.
+   */
   #bytes = 0;
   #forgottenBytes = 0;
-  /** Txns before this index have been removed; the arrays are compacted now and then instead of shifted each time. */
+  /**
+   * Txns before this index have been removed; the arrays are compacted now and then instead of
+   * shifted each time.
+   */
   #start = 0;
 
   constructor(limit = COMMIT_LOG_COUNT, learnerMemoryBytes = Number.POSITIVE_INFINITY) {
     this.#limit = limit;
-    // A learner may get the whole list at once. If that exceeded its limit, it would be disconnected at each attempt.
+    // A learner may get the whole list at once. If that exceeded its limit, it would be
+    // disconnected at each attempt.
     this.#mostBytes = Math.min(MOST_BYTES, learnerMemoryBytes / 4);
   }
 
   add(zxid: Zxid, entry: Buffer): void {
     const zxids = this.#zxids;
-    assert(zxids.length === 0 || zxid > (zxids[zxids.length - 1] as Zxid), "The committed log only grows.");
+    assert(
+      zxids.length === 0 || zxid > (zxids[zxids.length - 1] as Zxid),
+      "The committed log only grows.",
+    );
     zxids.push(zxid);
     this.#entries.push(entry);
     this.#bytes += entry.length;

@@ -1,4 +1,7 @@
-/** The cores can be stored as plain data and restored at any moment without a difference in behaviour. */
+/**
+ * The cores can be stored as plain data and restored at any moment without a difference in
+ * behaviour.
+ */
 import fc from "fast-check";
 import { expect, test } from "vitest";
 import { makeZxid, NO_ZXID, type ServerId, type Zxid } from "../../../spec/vocabulary.ts";
@@ -15,7 +18,10 @@ type Step = readonly [name: string, counter: number];
 const steps = (...names: string[]) =>
   fc.array(fc.tuple(fc.constantFrom(...names), fc.integer({ min: 1, max: 6 })), { maxLength: 20 });
 
-/** Runs the script twice, the second time with a new object before every step, restored from the state. */
+/**
+ * Runs the script twice, the second time with a new object before every step, restored from the
+ * state.
+ */
 function compare<T>(
   script: readonly Step[],
   core: (said: string[]) => T,
@@ -54,19 +60,28 @@ test("the leader's bookkeeping", () => {
       compare(
         script,
         (said) => {
-          const core = new LeaderBroadcast(1 as ServerId, { voters: [1, 2, 3] as ServerId[] }, zxid(0), {
-            log: { append: (at) => void said.push(`log ${at}`) },
-            deliver: (proposal) => void said.push(`deliver ${proposal.zxid}`),
-          });
+          const core = new LeaderBroadcast(
+            1 as ServerId,
+            { voters: [1, 2, 3] as ServerId[] },
+            zxid(0),
+            {
+              log: { append: (at) => void said.push(`log ${at}`) },
+              deliver: (proposal) => void said.push(`deliver ${proposal.zxid}`),
+            },
+          );
           for (const one of linksOf(said)) core.forward(one);
           saidBy.set(core, said);
           return core;
         },
         (old, fresh) => fresh.resume(old.state, linksOf(saidBy.get(old) as string[])),
         (core, [name, counter]) => {
-          if (name === "propose") core.propose({ zxid: core.nextZxid(), txn, entry: entry(counter), proposedAtMs: 0 });
-          else if (name === "appended") core.appended(zxid(counter));
-          else core.ack((name === "ack2" ? 2 : 3) as ServerId, zxid(counter));
+          if (name === "propose") {
+            core.propose({ zxid: core.nextZxid(), txn, entry: entry(counter), proposedAtMs: 0 });
+          } else if (name === "appended") {
+            core.appended(zxid(counter));
+          } else {
+            core.ack((name === "ack2" ? 2 : 3) as ServerId, zxid(counter));
+          }
         },
       );
     }),
@@ -88,10 +103,15 @@ test("a learner's history", () => {
           }),
         (old, fresh) => fresh.resume(old.state),
         (core, [name, counter]) => {
-          if (name === "proposal") core.proposal(zxid(counter), entry(counter));
-          else if (name === "commit") core.commit(zxid(counter));
-          else if (name === "appended") core.appended(zxid(counter));
-          else core.logCommitted();
+          if (name === "proposal") {
+            core.proposal(zxid(counter), entry(counter));
+          } else if (name === "commit") {
+            core.commit(zxid(counter));
+          } else if (name === "appended") {
+            core.appended(zxid(counter));
+          } else {
+            core.logCommitted();
+          }
         },
       );
     }),
@@ -113,9 +133,13 @@ test("a learner's side of the broadcast", () => {
           }),
         (old, fresh) => fresh.resume(old.state),
         (core, [name, counter]) => {
-          if (name === "proposal") core.proposal(zxid(counter), entry(counter));
-          else if (name === "commit") core.commit(zxid(counter));
-          else core.appended(zxid(counter));
+          if (name === "proposal") {
+            core.proposal(zxid(counter), entry(counter));
+          } else if (name === "commit") {
+            core.commit(zxid(counter));
+          } else {
+            core.appended(zxid(counter));
+          }
         },
       );
     }),

@@ -1,6 +1,6 @@
 /**
- * Implements `RoleWorld` for the peer's roles with the server's storage, tree, clients, timers and connections to other
- * servers. Passes received data and the passing of time to the roles.
+ * Implements `RoleWorld` for the peer's roles with the server's storage, tree, clients, timers and
+ * connections to other servers. Passes received data and the passing of time to the roles.
  */
 import { canLead, type QuorumConfig } from "../../../spec/quorum.ts";
 import type { Epoch, ServerId, Zxid } from "../../../spec/vocabulary.ts";
@@ -23,7 +23,11 @@ import type { LoggedTxn } from "../persistence/storage-facts.ts";
 import type { ClientService } from "../requests/client-service.ts";
 import { Prepare } from "../requests/write/prepare.ts";
 import { maxLearnerPacketBytes } from "../requests/write/txn-size.ts";
-import { connectTimeoutMs, ElectionPort, type ElectionPortOptions } from "./election/election-port.ts";
+import {
+  connectTimeoutMs,
+  ElectionPort,
+  type ElectionPortOptions,
+} from "./election/election-port.ts";
 import { ElectionRole } from "./election/election-role.ts";
 import { EarlyLearners } from "./leader/early-learners.ts";
 import type { LeaderRole } from "./leader/leader-role.ts";
@@ -82,7 +86,10 @@ export class EnsembleMember {
   readonly #reconfiguration: LiveReconfiguration;
   readonly observed: ObservedServer;
   readonly suspicion: Suspicion;
-  /** The server that this learner has connected to: its leader, or for an observer perhaps a follower. */
+  /**
+   * The server that this learner has connected to: its leader, or for an observer perhaps a
+   * follower.
+   */
   learnsFrom: ServerId | null = null;
   #ticks = 0;
 
@@ -95,7 +102,9 @@ export class EnsembleMember {
       (quorum) => this.#reconfiguration.decidedBy(quorum),
       () => this.#reconfiguration.next,
     );
-    if (options.configurationHistory !== undefined) this.membership.remember(options.configurationHistory);
+    if (options.configurationHistory !== undefined) {
+      this.membership.remember(options.configurationHistory);
+    }
     this.identity = new EnsembleIdentity({ ...options, membership: this.membership });
     this.ports = new OwnPorts({ ...options, membership: this.membership });
     this.#earlyLearners = new EarlyLearners({ ...options, ports: this.ports });
@@ -224,15 +233,21 @@ export class EnsembleMember {
 
   // --- sockets
 
-  accepted(socket: number, port: ListenPort, remote: { readonly host: string; readonly port: number }): void {
+  accepted(
+    socket: number,
+    port: ListenPort,
+    remote: { readonly host: string; readonly port: number },
+  ): void {
     const from = `${bracketed(remote.host)}:${remote.port}`;
-    if (port === "election") this.#electionPort.channels.accepted(socket, from);
-    else if (this.learnerMaster !== null) {
+    if (port === "election") {
+      this.#electionPort.channels.accepted(socket, from);
+    } else if (this.learnerMaster !== null) {
       const master = this.learnerMaster;
       const link = this.#link(socket, `learner.${socket}`, () => master.handler(socket)?.sid ?? -1);
       master.accepted(link, from);
-    } else if (port !== "quorum" || !this.#earlyLearners.accepted(socket, remote))
+    } else if (port !== "quorum" || !this.#earlyLearners.accepted(socket, remote)) {
       this.#options.effects().push({ type: "socket.destroy", socket });
+    }
   }
 
   connected(socket: number, owner: "election" | "leader"): void {
@@ -244,24 +259,37 @@ export class EnsembleMember {
   }
 
   data(socket: number, owner: "election" | "leader" | "learner", chunk: Buffer): void {
-    if (owner === "election") this.#electionPort.channels.data(socket, chunk);
-    else if (owner === "learner") {
+    if (owner === "election") {
+      this.#electionPort.channels.data(socket, chunk);
+    } else if (owner === "learner") {
       const { learnerMaster } = this;
-      if (learnerMaster === null) this.#earlyLearners.data(socket, chunk);
-      else learnerMaster.handler(socket)?.data(chunk);
-    } else if (this.#linkToLeader(socket) !== null) this.roles.learner?.connection.data(chunk);
-    else this.observed.data(socket, chunk);
+      if (learnerMaster === null) {
+        this.#earlyLearners.data(socket, chunk);
+      } else {
+        learnerMaster.handler(socket)?.data(chunk);
+      }
+    } else if (this.#linkToLeader(socket) !== null) {
+      this.roles.learner?.connection.data(chunk);
+    } else {
+      this.observed.data(socket, chunk);
+    }
   }
 
   drained(socket: number, owner: "leader" | "learner", effects: Effects): void {
-    const link = owner === "learner" ? this.learnerMaster?.handler(socket)?.link : this.#linkToLeader(socket);
+    const link =
+      owner === "learner" ? this.learnerMaster?.handler(socket)?.link : this.#linkToLeader(socket);
     link?.drained(effects);
     if (owner === "learner") this.learnerMaster?.drained(socket);
   }
 
-  closed(socket: number, owner: "election" | "leader" | "learner", error: string | undefined): void {
-    if (owner === "election") this.#electionPort.channels.closed(socket);
-    else if (owner === "learner") {
+  closed(
+    socket: number,
+    owner: "election" | "leader" | "learner",
+    error: string | undefined,
+  ): void {
+    if (owner === "election") {
+      this.#electionPort.channels.closed(socket);
+    } else if (owner === "learner") {
       this.#earlyLearners.closed(socket);
       this.learnerMaster?.handler(socket)?.closed(error ?? "the learner closed its connection");
     } else if (this.#linkToLeader(socket) !== null) {
@@ -269,7 +297,9 @@ export class EnsembleMember {
       const other = learnsFrom === this.peer.context.leader ? "the leader" : `server ${learnsFrom}`;
       const wasOpen = this.#peer.leaderClosed(error ?? `${other} closed the connection`);
       if (!wasOpen && learnsFrom !== null) this.membership.addresses.failed(learnsFrom);
-    } else this.observed.closed(socket);
+    } else {
+      this.observed.closed(socket);
+    }
   }
 
   listenFailed(message: string): void {
@@ -311,7 +341,8 @@ export class EnsembleMember {
   // --- the roles' world
 
   #world(): RoleWorld<typeof ROLE_PARTS> & ElectionWorld {
-    const { config, storage, replica, environment, counters, report, tracer, effects } = this.#options;
+    const { config, storage, replica, environment, counters, report, tracer, effects } =
+      this.#options;
     const { tickTimeMs, initLimitTicks, syncLimitTicks } = config;
     const member = this;
     return {
@@ -327,7 +358,9 @@ export class EnsembleMember {
         syncLimitMs: syncLimitTicks * tickTimeMs,
         maxPacketBytes: maxLearnerPacketBytes(config),
         learnerMemoryBytes: config.learnerMemoryBytes,
-        readOnlyAfterMs: config.readOnlyModeEnabled ? Math.max(READ_ONLY_AFTER_MS, tickTimeMs) : null,
+        readOnlyAfterMs: config.readOnlyModeEnabled
+          ? Math.max(READ_ONLY_AFTER_MS, tickTimeMs)
+          : null,
       },
       get quorum() {
         return member.quorum;
@@ -344,7 +377,10 @@ export class EnsembleMember {
       election: {
         look: (zxid: Zxid, currentEpoch: Epoch) => {
           if (canLead(this.quorum, config.serverId)) this.#earlyLearners.open();
-          (this.#reconfiguration.kind === "observer" ? this.observed : this.election)?.look(zxid, currentEpoch);
+          (this.#reconfiguration.kind === "observer" ? this.observed : this.election)?.look(
+            zxid,
+            currentEpoch,
+          );
         },
         established: (epoch: Epoch) => this.election?.established(epoch),
       },
@@ -352,7 +388,8 @@ export class EnsembleMember {
       elected: (leader) => {
         counters.elections++;
         if (leader !== config.serverId) this.#earlyLearners.close();
-        // Only with reconfigEnabled does every observer keep a log, and return to its role afterwards.
+        // Only with reconfigEnabled does every observer keep a log, and return to its role
+        // afterwards.
         const countsOnSelf = config.reconfigEnabled && this.#electionPort.countsOnSelf(leader);
         this.peer.send({ type: "ELECTED", leader, ...(countsOnSelf && { countsOnSelf }) });
       },
@@ -372,13 +409,19 @@ export class EnsembleMember {
       nowMs: () => environment.monotonicMs(),
       treeReplaced: () => this.#reconfiguration.treeReplaced(),
       exit: (code, reason) => {
-        report({ level: "error", message: `the server stops: ${reason}`, data: whereFilesAre(config) });
+        report({
+          level: "error",
+          message: `the server stops: ${reason}`,
+          data: whereFilesAre(config),
+        });
         effects().push({ type: "process.exit", code, reason });
       },
     };
   }
 
-  /** `port`: null: the one for a leader's learners. Returns null if the server's address is unknown. */
+  /**
+   * `port`: null: the one for a leader's learners. Returns null if the server's address is unknown.
+   */
   #connect(to: ServerId, port: number | null): number | null {
     const { config, effects, newSocket } = this.#options;
     const address = this.membership.addresses.of(to);
@@ -387,7 +430,14 @@ export class EnsembleMember {
     const socket = newSocket("leader");
     const mostMs = connectTimeoutMs(config, address.others.length);
     const timeoutMs = Math.min(mostMs, config.connectToLearnerMasterLimitTicks * config.tickTimeMs);
-    effects().push({ type: "socket.connect", socket, host: address.host, port: at, to: "quorum", timeoutMs });
+    effects().push({
+      type: "socket.connect",
+      socket,
+      host: address.host,
+      port: at,
+      to: "quorum",
+      timeoutMs,
+    });
     return socket;
   }
 
@@ -415,13 +465,31 @@ export class EnsembleMember {
   }
 
   #clients(): RoleClients {
-    const { config, replica, service, environment, counters, report, unexpected, effects } = this.#options;
+    const { config, replica, service, environment, counters, report, unexpected, effects } =
+      this.#options;
     const { serverId: self, tickTimeMs } = config;
     const times = { tickTimeMs, containers: config };
     const reconfig = this.#reconfiguration;
-    const given = { self, ...times, replica, service, environment, counters, report, unexpected, reconfig };
+    const given = {
+      self,
+      ...times,
+      replica,
+      service,
+      environment,
+      counters,
+      report,
+      unexpected,
+      reconfig,
+    };
     const prepare: PrimaryOptions["prepare"] = (tracker) =>
-      new Prepare(replica.database, tracker, config, environment, replica.committedLog.memory, reconfig.reconfigure);
+      new Prepare(
+        replica.database,
+        tracker,
+        config,
+        environment,
+        replica.committedLog.memory,
+        reconfig.reconfigure,
+      );
     return {
       open: (upstream, epoch, proposedUpTo) => service.open(upstream, epoch, proposedUpTo),
       suspend: (keepMs) => service.suspend(keepMs),
@@ -444,5 +512,10 @@ function lastConfigurationIn(txns: readonly LoggedTxn[]): string | null {
 
 /** Full paths for the names that storage uses in its failures: `snap/…`, `log/…` and `data/…`. */
 function whereFilesAre({ file, dataDir, dataLogDir }: ServerConfig): Record<string, string> {
-  return { config: file, data: dataDir, snap: `${dataDir}/version-2`, log: `${dataLogDir}/version-2` };
+  return {
+    config: file,
+    data: dataDir,
+    snap: `${dataDir}/version-2`,
+    log: `${dataLogDir}/version-2`,
+  };
 }

@@ -6,7 +6,9 @@ const ENTRY_BYTES = 8192;
 const PER_SLAB = 8;
 
 function kept(memory: EntryMemory, from: number, count: number): Buffer[] {
-  return Array.from({ length: count }, (_, i) => memory.keep((from + i) as Zxid, Buffer.alloc(ENTRY_BYTES, from + i)));
+  return Array.from({ length: count }, (_, i) =>
+    memory.keep((from + i) as Zxid, Buffer.alloc(ENTRY_BYTES, from + i)),
+  );
 }
 
 function slabsOf(entries: readonly Buffer[]): number {
@@ -52,7 +54,9 @@ test("the memory of a discarded history is not reused", () => {
   memory.abandon();
   memory.forget(1000 as Zxid);
   kept(memory, 1001, 5 * PER_SLAB);
-  for (const [i, entry] of old.entries()) expect(entry.equals(Buffer.alloc(ENTRY_BYTES, 1 + i))).toBe(true);
+  for (const [i, entry] of old.entries()) {
+    expect(entry.equals(Buffer.alloc(ENTRY_BYTES, 1 + i))).toBe(true);
+  }
 });
 
 test("a large entry has its own memory", () => {

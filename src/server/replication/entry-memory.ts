@@ -1,7 +1,7 @@
 /**
- * Memory for log entries from their proposal until the committed log removes them. Entries are added and removed in the
- * order of their zxids, so a slab can be reused as soon as its last entry is removed. Allocating memory for each entry
- * would cause frequent full garbage collections.
+ * Memory for log entries from their proposal until the committed log removes them. Entries are
+ * added and removed in the order of their zxids, so a slab can be reused as soon as its last entry
+ * is removed. Allocating memory for each entry would cause frequent full garbage collections.
  */
 import { NO_ZXID, type Zxid } from "../../../spec/vocabulary.ts";
 import { unpooledCopy } from "../../common/io/slab.ts";
@@ -56,8 +56,8 @@ export class EntryMemory {
   }
 
   /**
-   * Called when the history was replaced. Existing references to entries remain valid, because their memory is not
-   * reused.
+   * Called when the history was replaced. Existing references to entries remain valid, because
+   * their memory is not reused.
    */
   abandon(): void {
     this.#full = [];

@@ -1,11 +1,18 @@
 /**
- * A learner's end of the connection to its leader: sends and receives packets, and the raw stream of a snapshot
- * (Learner.java).
+ * A learner's end of the connection to its leader: sends and receives packets, and the raw stream
+ * of a snapshot (Learner.java).
  */
 
 import type { Identity } from "../../../spec/ensemble/identity.ts";
 import type { PeerEvent } from "../../../spec/peer/setup.ts";
-import { type Epoch, epochOf, type Id, makeZxid, type ServerId, type Zxid } from "../../../spec/vocabulary.ts";
+import {
+  type Epoch,
+  epochOf,
+  type Id,
+  makeZxid,
+  type ServerId,
+  type Zxid,
+} from "../../../spec/vocabulary.ts";
 import { OperatingError } from "../../common/errors.ts";
 import { JuteError } from "../../common/protocol/jute/jute-reader.ts";
 import { JuteWriter } from "../../common/protocol/jute/jute-writer.ts";
@@ -62,7 +69,10 @@ export class LeaderConnection {
   readonly #options: LeaderConnectionOptions;
   #snapshot: { readonly sink: SnapshotSink; readonly zxid: Zxid; trailer: Buffer } | null = null;
   #lost = false;
-  /** The first zxid after the leader's epoch. This server may lead that one, and must not have its zxids before. */
+  /**
+   * The first zxid after the leader's epoch. This server may lead that one, and must not have its
+   * zxids before.
+   */
   #nextEpochsZxid = Number.POSITIVE_INFINITY;
   /** The leader under the configuration of the last reconfig, as named by the present one. */
   designatedLeader: ServerId | null = null;
@@ -160,18 +170,21 @@ export class LeaderConnection {
   packet(packet: QuorumPacket): void {
     const { traced } = this.link;
     if (traced !== null) traced.received(packetName(packet.type), packet.zxid);
-    if (packet.zxid >= this.#nextEpochsZxid && WITH_TXNS.includes(packet.type))
+    if (packet.zxid >= this.#nextEpochsZxid && WITH_TXNS.includes(packet.type)) {
       return this.lost(`the leader sent ${packetName(packet.type)} with a zxid of a later epoch`);
+    }
     const hot = HOT[packet.type];
     if (hot !== undefined) return this.#options.hot(hot, packet);
     if (packet.type === PacketType.INFORMANDACTIVATE) {
-      // The data starts with the id of the leader under the new configuration. It is ignored, because a normal election
-      // elects that server too.
+      // The data starts with the id of the leader under the new configuration. It is ignored,
+      // because a normal election elects that server too.
       return this.#options.hot("INFORM", { ...packet, data: packet.data?.subarray(8) ?? null });
     }
     switch (packet.type) {
       case PacketType.COMMITANDACTIVATE:
-        if (packet.data?.length === 8) this.designatedLeader = Number(packet.data.readBigInt64BE()) as ServerId;
+        if (packet.data?.length === 8) {
+          this.designatedLeader = Number(packet.data.readBigInt64BE()) as ServerId;
+        }
         return this.#options.hot("COMMIT", packet);
       case PacketType.LEADERINFO:
         this.#nextEpochsZxid = Math.min(this.#nextEpochsZxid, (epochOf(packet.zxid) + 1) * 2 ** 32);
@@ -181,7 +194,9 @@ export class LeaderConnection {
       case PacketType.TRUNC:
       case PacketType.SNAP: {
         const type = packet.type === PacketType.TRUNC ? "TRUNC" : "SNAP";
-        if (packet.zxid < 0) return this.lost(`the leader sent ${type} with the zxid ${packet.zxid}`);
+        if (packet.zxid < 0) {
+          return this.lost(`the leader sent ${type} with the zxid ${packet.zxid}`);
+        }
         if (packet.data !== null && packet.data.length >= 8) this.#toldOfHistory(packet.data);
         return this.#options.event({ type, zxid: packet.zxid });
       }

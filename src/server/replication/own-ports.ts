@@ -1,12 +1,18 @@
 /**
- * This server's listening ports. A reconfig can change their addresses while the server runs (QuorumPeer.processReconfig):
- * the port is then opened at the new address. Existing connections stay.
+ * This server's listening ports. A reconfig can change their addresses while the server runs
+ * (QuorumPeer.processReconfig): the port is then opened at the new address. Existing connections
+ * stay.
  */
 import type { Reporter } from "../../common/io/environment.ts";
 import type { Effect, Effects } from "../../common/io/inputs-and-effects.ts";
 import type { ServerConfig } from "../config/config.ts";
 import { withOwnWildcard } from "../config/ensemble/membership.ts";
-import { bracketed, type Endpoint, endpointsOf, type ServerSpec } from "../config/ensemble/server-address.ts";
+import {
+  bracketed,
+  type Endpoint,
+  endpointsOf,
+  type ServerSpec,
+} from "../config/ensemble/server-address.ts";
 import type { EnsembleMembership } from "./membership/ensemble-membership.ts";
 import type { LearnerPort } from "./role-world.ts";
 
@@ -22,7 +28,9 @@ export interface OwnPortsOptions {
 
 interface OpenPort {
   readonly at: readonly Listen[];
-  /** Where it was open before a reconfig moved it; none: it cannot go back. null: it was not moved. */
+  /**
+   * Where it was open before a reconfig moved it; none: it cannot go back. null: it was not moved.
+   */
   readonly before: readonly Listen[] | null;
 }
 
@@ -50,22 +58,30 @@ export class OwnPorts {
     for (const [port, { at }] of [...this.#open]) {
       const wanted = this.#wanted(port);
       if (JSON.stringify(wanted) === JSON.stringify(at)) continue;
-      this.#options.report({ level: "info", message: `the ${port} port moves to ${textOf(wanted)}` });
+      this.#options.report({
+        level: "info",
+        message: `the ${port} port moves to ${textOf(wanted)}`,
+      });
       this.#move(port, wanted, at);
     }
   }
 
   /**
-   * The port could not be opened. If a reconfig has moved it, its former address is used again: the operator can correct
-   * the configuration while the server runs. @returns false if the port was not moved
+   * The port could not be opened. If a reconfig has moved it, its former address is used again: the
+   * operator can correct the configuration while the server runs.
+   * @returns false if the port was not moved
    */
   failed(port: OwnPort, error: string): boolean {
     const { at, before } = this.#open.get(port) ?? { at: [], before: null };
     if (before === null) return false;
     const message = `cannot open the ${port} port at its new address ${textOf(at)}: ${error}`;
-    if (before.length === 0) this.#options.report({ level: "error", message });
-    else {
-      this.#options.report({ level: "error", message: `${message}. It stays at ${textOf(before)}` });
+    if (before.length === 0) {
+      this.#options.report({ level: "error", message });
+    } else {
+      this.#options.report({
+        level: "error",
+        message: `${message}. It stays at ${textOf(before)}`,
+      });
       this.#move(port, before, []);
     }
     return true;
@@ -94,16 +110,32 @@ export class OwnPorts {
     if (port === "client") {
       const { clientPort, clientPortAddress } = config;
       // A line without a client address leaves it to clientPort.
-      const at = own?.client ?? (clientPort === null ? null : { host: clientPortAddress, port: clientPort });
+      const at =
+        own?.client ?? (clientPort === null ? null : { host: clientPortAddress, port: clientPort });
       return at === null ? [] : [{ type: "listen", port, host: at.host, number: at.port }];
     }
     if (own === undefined) return [];
     const numberOf = ({ electionPort, quorumPort }: Endpoint): number =>
-      ({ election: electionPort, quorum: quorumPort, observerMaster: config.observerMasterPort ?? 0 })[port];
+      ({
+        election: electionPort,
+        quorum: quorumPort,
+        observerMaster: config.observerMasterPort ?? 0,
+      })[port];
     const endpoints = endpointsOf(withOwnWildcard(own, config));
-    if (!config.quorumListenOnAllIps)
-      return endpoints.map((endpoint) => ({ type: "listen", port, host: endpoint.host, number: numberOf(endpoint) }));
-    return [...new Set(endpoints.map(numberOf))].map((number) => ({ type: "listen", port, host: null, number }));
+    if (!config.quorumListenOnAllIps) {
+      return endpoints.map((endpoint) => ({
+        type: "listen",
+        port,
+        host: endpoint.host,
+        number: numberOf(endpoint),
+      }));
+    }
+    return [...new Set(endpoints.map(numberOf))].map((number) => ({
+      type: "listen",
+      port,
+      host: null,
+      number,
+    }));
   }
 }
 

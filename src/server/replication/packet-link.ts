@@ -1,6 +1,6 @@
 /**
- * One end of a learner connection, which sends and receives quorum packets. Packets are collected during a turn of the
- * event loop and sent with one write.
+ * One end of a learner connection, which sends and receives quorum packets. Packets are collected
+ * during a turn of the event loop and sent with one write.
  */
 import type { Id } from "../../../spec/vocabulary.ts";
 import { type Slab, SlabPool } from "../../common/io/slab.ts";
@@ -16,7 +16,10 @@ import {
 import type { LinkTrace } from "../../common/telemetry/tracer.ts";
 import { threshold } from "../../common/threshold.ts";
 
-/** Above this number of unsent bytes, bulk transfers (a snapshot, a range of the txn log) wait for the peer. */
+/**
+ * Above this number of unsent bytes, bulk transfers (a snapshot, a range of the txn log) wait for
+ * the peer.
+ */
 const BULK_HIGH_WATER = threshold("link backlog", 4 * 1024 * 1024, 600);
 
 const drainAskedBytes = (): number => BULK_HIGH_WATER.value / 16;
@@ -29,7 +32,12 @@ const HEAD_BYTES = 256;
 type Effects = {
   push(
     effect:
-      | { readonly type: "socket.write"; readonly socket: number; readonly bytes: Buffer; readonly slab: Slab | null }
+      | {
+          readonly type: "socket.write";
+          readonly socket: number;
+          readonly bytes: Buffer;
+          readonly slab: Slab | null;
+        }
       | { readonly type: "socket.drain"; readonly socket: number },
   ): unknown;
 };
@@ -40,8 +48,8 @@ export class PacketLink {
   /** Monotonic time in ms at which data last arrived. */
   lastHeardMs: number;
   /**
-   * Trace of the sent packets; the owner of the link records the received ones. null: no trace. It can be replaced at
-   * any time.
+   * Trace of the sent packets; the owner of the link records the received ones. null: no trace. It
+   * can be replaced at any time.
    */
   traced: LinkTrace | null;
   /** Monotonic time in ms. */
@@ -57,7 +65,9 @@ export class PacketLink {
   #held: JuteWriter | null = null;
   /** Bytes passed to the socket that may not have been sent yet. */
   #unsent = 0;
-  /** Number of bytes that the answer to the last `socket.drain` will cover; 0 if none is pending. */
+  /**
+   * Number of bytes that the answer to the last `socket.drain` will cover; 0 if none is pending.
+   */
   #drainCovers = 0;
 
   constructor(socket: number, nowMs: number, traced: LinkTrace | null = null) {
@@ -68,7 +78,12 @@ export class PacketLink {
   }
 
   /** Sends a live packet, in order with all other live packets. */
-  send(type: number, zxid: number, data: Buffer | null = null, authinfo: readonly Id[] | null = null): void {
+  send(
+    type: number,
+    zxid: number,
+    data: Buffer | null = null,
+    authinfo: readonly Id[] | null = null,
+  ): void {
     if (this.traced !== null) this.traced.sent(packetName(type), zxid);
     this.traffic.sent++;
     if (this.#held !== null) return writeQuorumPacket(this.#held, type, zxid, data, authinfo);
@@ -123,7 +138,8 @@ export class PacketLink {
   }
 
   /**
-   * Passes the packets of this turn to the socket, and occasionally asks for a notification when they have been sent.
+   * Passes the packets of this turn to the socket, and occasionally asks for a notification when
+   * they have been sent.
    */
   flush(effects: Effects): void {
     const { socket } = this;
@@ -152,8 +168,8 @@ export class PacketLink {
   }
 
   /**
-   * Starts a new slab if the packet does not fit into the present one, because the writer would otherwise grow and
-   * copy.
+   * Starts a new slab if the packet does not fit into the present one, because the writer would
+   * otherwise grow and copy.
    */
   #makeRoom(data: Buffer | null): void {
     const size = HEAD_BYTES + (data === null ? 0 : data.length);

@@ -1,13 +1,20 @@
 /**
- * One server's part in its ensemble: runs the peer chart and performs its effects with the roles and the disk. It has
- * no phase of its own: a role exists between the chart's effects that open and close it. Production and the model
- * checker use this same class, each with its own `RoleWorld`.
+ * One server's part in its ensemble: runs the peer chart and performs its effects with the roles
+ * and the disk. It has no phase of its own: a role exists between the chart's effects that open and
+ * close it. Production and the model checker use this same class, each with its own `RoleWorld`.
  */
 
 import { refusalToReplace } from "../../../spec/ensemble/committed-txns.ts";
 import { type PeerHot, peerMachine } from "../../../spec/peer/peer.machine.ts";
 import type { PeerEffect } from "../../../spec/peer/setup.ts";
-import { formatZxid, makeZxid, NO_EPOCH, NO_ZXID, type ServerId, type Zxid } from "../../../spec/vocabulary.ts";
+import {
+  formatZxid,
+  makeZxid,
+  NO_EPOCH,
+  NO_ZXID,
+  type ServerId,
+  type Zxid,
+} from "../../../spec/vocabulary.ts";
 import { assert, required } from "../../common/assert.ts";
 import type { HandlersOf } from "../../common/charts/hot-handlers.ts";
 import type { LoggedTxn, RareFact } from "../persistence/storage-facts.ts";
@@ -40,8 +47,8 @@ type Recovered = Extract<RareFact, { type: "RECOVERED" }>;
 
 const LAST_OF_EPOCH_0 = makeZxid(0, 0xffffffff);
 /**
- * How long clients stay connected to a server without a leader. An election among servers that reach each other takes much
- * less. An observer may then need another second to find a master.
+ * How long clients stay connected to a server without a leader. An election among servers that
+ * reach each other takes much less. An observer may then need another second to find a master.
  */
 const KEEP_CLIENTS_MS = { participant: 1000, observer: 2000 } as const;
 
@@ -49,15 +56,22 @@ export class Peer {
   readonly chart: PeerChart;
   readonly roles: Roles = { standalone: null, leader: null, learner: null };
   readonly world: RoleWorld<RoleParts>;
-  /** Txns that the last role has logged but not committed. They are applied when the next role begins. */
+  /**
+   * Txns that the last role has logged but not committed. They are applied when the next role
+   * begins.
+   */
   uncommitted: readonly LoggedTxn[] = [];
   /**
-   * The last zxid that is known to be committed. Txns of epoch 0 come from a standalone server, which needs no quorum.
+   * The last zxid that is known to be committed. Txns of epoch 0 come from a standalone server,
+   * which needs no quorum.
    */
   #committed: Zxid = LAST_OF_EPOCH_0;
   #doubtTold = false;
   #electionStartedMs = 0;
-  /** Time at which this server began to connect to its leader, whose first packet must arrive within initLimit. */
+  /**
+   * Time at which this server began to connect to its leader, whose first packet must arrive within
+   * initLimit.
+   */
   #leaderSoughtMs = 0;
 
   constructor(world: RoleWorld<RoleParts>) {
@@ -88,7 +102,8 @@ export class Peer {
         break;
       case "EPOCH_WRITTEN": {
         const { epoch } = fact;
-        const type = fact.kind === "acceptedEpoch" ? "ACCEPTED_EPOCH_WRITTEN" : "CURRENT_EPOCH_WRITTEN";
+        const type =
+          fact.kind === "acceptedEpoch" ? "ACCEPTED_EPOCH_WRITTEN" : "CURRENT_EPOCH_WRITTEN";
         chart.send({ type, epoch });
         break;
       }
@@ -99,22 +114,35 @@ export class Peer {
       case "STORAGE_FAILED": {
         const { code, file, offset, advice } = fact;
         const message = advice === undefined ? fact.message : `${fact.message} ${advice}`;
-        chart.send({ type: "STORAGE_FAILED", code, message: `${message} (${file}, byte ${offset})` });
+        chart.send({
+          type: "STORAGE_FAILED",
+          code,
+          message: `${message} (${file}, byte ${offset})`,
+        });
         return;
       }
     }
     this.#settleIfQuiet();
   }
 
-  /** The connection to the leader has ended, or could not be opened. @returns whether it had been open */
+  /**
+   * The connection to the leader has ended, or could not be opened.
+   * @returns whether it had been open
+   */
   leaderClosed(reason: string): boolean {
     const connecting = this.chart.hasTag("dialing");
-    if (connecting) this.chart.send({ type: "LEADER_CONNECT_FAILED" });
-    else learnerOf(this.roles).connection.lost(reason);
+    if (connecting) {
+      this.chart.send({ type: "LEADER_CONNECT_FAILED" });
+    } else {
+      learnerOf(this.roles).connection.lost(reason);
+    }
     return !connecting;
   }
 
-  /** Called every half tick. Lets read-only clients connect if there has been no leader for `readOnlyAfterMs`. */
+  /**
+   * Called every half tick. Lets read-only clients connect if there has been no leader for
+   * `readOnlyAfterMs`.
+   */
   tick(): void {
     const { chart, world } = this;
     const { readOnlyAfterMs } = world.limits;
@@ -123,19 +151,29 @@ export class Peer {
     if (world.nowMs() - this.#electionStartedMs < readOnlyAfterMs) return;
     // A server that has lost its history would show an empty tree.
     const hasHistory = chart.context.currentEpoch !== NO_EPOCH;
-    if (hasHistory && world.state.lastProcessed <= this.#committed) return chart.send({ type: "LEADER_MISSED" });
+    if (hasHistory && world.state.lastProcessed <= this.#committed) {
+      return chart.send({ type: "LEADER_MISSED" });
+    }
     if (this.#doubtTold) return;
     this.#doubtTold = true;
-    const reason = hasHistory ? "this server's last txns may not be committed" : "this server has lost its history";
+    const reason = hasHistory
+      ? "this server's last txns may not be committed"
+      : "this server has lost its history";
     const message = `read-only clients are not served yet: ${reason}`;
     world.report({ level: "warn", message, data: { last: formatZxid(world.state.lastProcessed) } });
   }
 
-  /** The leader that this server has elected will not be established, because it or a quorum votes for another one. */
+  /**
+   * The leader that this server has elected will not be established, because it or a quorum votes
+   * for another one.
+   */
   outvoted(): void {
     const { chart, roles } = this;
-    if (roles.leader !== null) chart.send({ type: "QUORUM_LOST" });
-    else chart.send({ type: "LEADER_LOST", reason: "a quorum votes for another leader" });
+    if (roles.leader !== null) {
+      chart.send({ type: "QUORUM_LOST" });
+    } else {
+      chart.send({ type: "LEADER_LOST", reason: "a quorum votes for another leader" });
+    }
   }
 
   protected perform(effect: PeerEffect): void {
@@ -154,12 +192,26 @@ export class Peer {
       case "acceptedEpoch.write":
         return log.writeEpoch("acceptedEpoch", effect.epoch);
       case "currentEpoch.write":
-        if (roles.leader === null) world.identity?.told(learnerOf(roles).connection.identity);
-        else world.identity?.propose(effect.epoch, roles.leader.identitiesOf(this.chart.context.epochAcked));
-        return log.writeEpoch("currentEpoch", effect.epoch, membership.noteFor(roles.leader ? "leader" : "learner"));
+        if (roles.leader === null) {
+          world.identity?.told(learnerOf(roles).connection.identity);
+        } else {
+          world.identity?.propose(
+            effect.epoch,
+            roles.leader.identitiesOf(this.chart.context.epochAcked),
+          );
+        }
+        return log.writeEpoch(
+          "currentEpoch",
+          effect.epoch,
+          membership.noteFor(roles.leader ? "leader" : "learner"),
+        );
       case "log.truncate":
         if (this.#keepsHistory(effect.zxid)) return;
-        world.report({ level: "warn", message: "truncating the log", data: { to: formatZxid(effect.zxid) } });
+        world.report({
+          level: "warn",
+          message: "truncating the log",
+          data: { to: formatZxid(effect.zxid) },
+        });
         state.committedLog.clear();
         // The new tree may not contain what clients have read, or the nodes they watch.
         clients.close();
@@ -211,9 +263,13 @@ export class Peer {
         election.established(effect.epoch);
         return learnerOf(roles).open();
       case "learner.close":
-        // If moves are not in the history, this server cannot know which of its clients have left for another server.
-        if (learnerOf(roles).connection.recordsMoves) this.#keepClients();
-        else clients.close();
+        // If moves are not in the history, this server cannot know which of its clients have left
+        // for another server.
+        if (learnerOf(roles).connection.recordsMoves) {
+          this.#keepClients();
+        } else {
+          clients.close();
+        }
         this.uncommitted = learnerOf(roles).close();
         this.#committed = state.lastProcessed;
         return;
@@ -233,13 +289,19 @@ export class Peer {
       case "broadcast.open":
         this.#told("leading", { epoch: effect.epoch });
         membership.established(effect.epoch);
-        world.identity?.established(effect.epoch, leaderOf(roles).identitiesOf(this.chart.context.synced));
+        world.identity?.established(
+          effect.epoch,
+          leaderOf(roles).identitiesOf(this.chart.context.synced),
+        );
         election.established(effect.epoch);
         return leaderOf(roles).open(effect.epoch);
       case "broadcast.close":
         // Without a quorum, clients are disconnected, because other servers may have one.
-        if (effect.followed) this.#keepClients();
-        else clients.close();
+        if (effect.followed) {
+          this.#keepClients();
+        } else {
+          clients.close();
+        }
         this.uncommitted = leaderOf(roles).close();
         this.#committed = state.lastProcessed;
         return;
@@ -268,14 +330,22 @@ export class Peer {
     const { chart, world } = this;
     if (!world.log.isQuiet || !chart.matches("settling")) return;
     const lastLogged = this.uncommitted.at(-1)?.zxid ?? NO_ZXID;
-    chart.send({ type: "SETTLED", lastZxid: Math.max(lastLogged, world.state.lastProcessed) as Zxid });
+    chart.send({
+      type: "SETTLED",
+      lastZxid: Math.max(lastLogged, world.state.lastProcessed) as Zxid,
+    });
   }
 
-  /** Logged txns are part of this server's history, just as after a restart that replays the log (ZOOKEEPER-2845). */
+  /**
+   * Logged txns are part of this server's history, just as after a restart that replays the log
+   * (ZOOKEEPER-2845).
+   */
   protected applyUncommitted(): void {
     const { state } = this.world;
     state.exact(false);
-    for (const { zxid, entry } of this.uncommitted) if (zxid > state.lastProcessed) state.deliver(zxid, entry);
+    for (const { zxid, entry } of this.uncommitted) {
+      if (zxid > state.lastProcessed) state.deliver(zxid, entry);
+    }
     this.uncommitted = [];
   }
 
@@ -295,7 +365,15 @@ export class Peer {
     return message !== null;
   }
 
-  #recovered({ lastZxid, acceptedEpoch, currentEpoch, truncatedTo, note, commits, damaged }: Recovered): void {
+  #recovered({
+    lastZxid,
+    acceptedEpoch,
+    currentEpoch,
+    truncatedTo,
+    note,
+    commits,
+    damaged,
+  }: Recovered): void {
     const { chart, world, roles } = this;
     if (commits !== undefined) {
       this.uncommitted = commits.beyond;
@@ -304,12 +382,26 @@ export class Peer {
     if (damaged) world.state.committedLog.clear();
     world.treeReplaced();
     const refusal = world.membership.recovered(note ?? null);
-    if (refusal !== null) return chart.send({ type: "STORAGE_FAILED", code: "OTHER_ENSEMBLE", message: refusal });
-    if (truncatedTo === null)
-      return chart.send({ type: "RECOVERED", lastZxid, acceptedEpoch, currentEpoch, ...(damaged && { damaged }) });
-    if (lastZxid === truncatedTo) return chart.send({ type: "LOG_TRUNCATED", lastZxid, currentEpoch });
-    // The leader refers to a txn that this server never had. Reporting the true last zxid leads to a better plan.
-    const reason = `asked to truncate to ${formatZxid(truncatedTo)}, but the log ends at ${formatZxid(lastZxid)}`;
+    if (refusal !== null) {
+      return chart.send({ type: "STORAGE_FAILED", code: "OTHER_ENSEMBLE", message: refusal });
+    }
+    if (truncatedTo === null) {
+      return chart.send({
+        type: "RECOVERED",
+        lastZxid,
+        acceptedEpoch,
+        currentEpoch,
+        ...(damaged && { damaged }),
+      });
+    }
+    if (lastZxid === truncatedTo) {
+      return chart.send({ type: "LOG_TRUNCATED", lastZxid, currentEpoch });
+    }
+    // The leader refers to a txn that this server never had. Reporting the true last zxid leads to
+    // a better plan.
+    const reason =
+      `asked to truncate to ${formatZxid(truncatedTo)}, ` +
+      `but the log ends at ${formatZxid(lastZxid)}`;
     // The role may have ended while the log was truncated.
     roles.learner?.connection.lost(reason);
   }
@@ -322,8 +414,8 @@ export class Peer {
     // That leader is only in other servers' configurations, which do not contain its address.
     if (link === null) return chart.send({ type: "LEADER_CONNECT_FAILED" });
     if (chart.context.connectAttempts === 0) this.#leaderSoughtMs = world.nowMs();
-    // The time limit counts from the election: a host that does not answer connection attempts must not delay the next
-    // election, however many attempts there are.
+    // The time limit counts from the election: a host that does not answer connection attempts must
+    // not delay the next election, however many attempts there are.
     link.lastHeardMs = this.#leaderSoughtMs;
     roles.learner = new world.parts.LearnerRole(link, world, chart);
   }
@@ -342,7 +434,12 @@ export class Peer {
     switch (effect.packet) {
       case "FOLLOWERINFO":
       case "OBSERVERINFO":
-        return learner.connection.introduce(effect.packet, effect.epoch, 0, this.world.identity?.stored);
+        return learner.connection.introduce(
+          effect.packet,
+          effect.epoch,
+          0,
+          this.world.identity?.stored,
+        );
       case "ACKEPOCH":
         return learner.connection.ackEpoch(effect.epoch, effect.zxid);
       case "ACK":
@@ -381,14 +478,19 @@ export interface Roles {
   learner: LearnerRole | null;
 }
 
-const leaderOf = ({ leader }: Roles): LeaderRole => required(leader, "The peer chart has opened the leader's role.");
-const learnerOf = ({ learner }: Roles): LearnerRole => required(learner, "The peer chart has opened a learner's role.");
+const leaderOf = ({ leader }: Roles): LeaderRole =>
+  required(leader, "The peer chart has opened the leader's role.");
+const learnerOf = ({ learner }: Roles): LearnerRole =>
+  required(learner, "The peer chart has opened a learner's role.");
 
 /** A state names the handlers of a role only while that role exists. */
 function peerHandlers(roles: Roles): HandlersOf<PeerHot, PeerFunctions> {
   return {
     "standalone.appended": (upTo) =>
-      required(roles.standalone, "The peer chart has opened the standalone role.").broadcast.commitUpTo(upTo),
+      required(
+        roles.standalone,
+        "The peer chart has opened the standalone role.",
+      ).broadcast.commitUpTo(upTo),
     "leader.appended": (upTo) => leaderOf(roles).serving.broadcast.appended(upTo),
     "leader.ack": (learner, zxid) => leaderOf(roles).ack(learner, zxid),
     "leader.caughtUp": (learner) => leaderOf(roles).ack(learner, learner.highestAck),
@@ -399,11 +501,14 @@ function peerHandlers(roles: Roles): HandlersOf<PeerHot, PeerFunctions> {
     "history.proposal": (packet) =>
       learnerOf(roles).synchronizing.proposal(packet.zxid, learnerOf(roles).entryOf(packet)),
     "history.commit": (packet) => learnerOf(roles).synchronizing.commit(packet.zxid),
-    "history.inform": (packet) => learnerOf(roles).synchronizing.inform(packet.zxid, learnerOf(roles).entryOf(packet)),
+    "history.inform": (packet) =>
+      learnerOf(roles).synchronizing.inform(packet.zxid, learnerOf(roles).entryOf(packet)),
     "learner.appended": (upTo) => learnerOf(roles).serving.appended(upTo),
-    "learner.proposal": (packet) => learnerOf(roles).serving.proposal(packet.zxid, learnerOf(roles).entryOf(packet)),
+    "learner.proposal": (packet) =>
+      learnerOf(roles).serving.proposal(packet.zxid, learnerOf(roles).entryOf(packet)),
     "learner.commit": (packet) => learnerOf(roles).serving.commit(packet.zxid),
-    "learner.inform": (packet) => learnerOf(roles).serving.inform(packet.zxid, learnerOf(roles).entryOf(packet)),
+    "learner.inform": (packet) =>
+      learnerOf(roles).serving.inform(packet.zxid, learnerOf(roles).entryOf(packet)),
     "learner.ping": (packet) => learnerOf(roles).pinged(packet),
     "learner.sync": () => learnerOf(roles).synced(),
     "learner.revalidate": (packet) => learnerOf(roles).revalidated(packet),

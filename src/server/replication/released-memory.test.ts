@@ -1,6 +1,15 @@
-/** Queues release what has left them at once: a txn may be as large as a megabyte, and thousands may follow each other. */
+/**
+ * Queues release what has left them at once: a txn may be as large as a megabyte, and thousands may
+ * follow each other.
+ */
 import { expect, test } from "vitest";
-import { NO_ZXID, type ServerId, type SessionId, ZERO_ZXID, type Zxid } from "../../../spec/vocabulary.ts";
+import {
+  NO_ZXID,
+  type ServerId,
+  type SessionId,
+  ZERO_ZXID,
+  type Zxid,
+} from "../../../spec/vocabulary.ts";
 import { OpCode } from "../../common/protocol/opcodes.ts";
 import { makeTxn } from "../../common/protocol/txn.ts";
 import { areCollected } from "../../testing/support/are-collected.ts";
@@ -48,7 +57,10 @@ test("a learner keeps no committed proposal", async () => {
 
 test("an answered request does not refer to later ones", () => {
   const queue = new RequestQueue();
-  const requests = Array.from({ length: COUNT }, (_, xid) => new PendingRequest(xid, OpCode.setData, 0));
+  const requests = Array.from(
+    { length: COUNT },
+    (_, xid) => new PendingRequest(xid, OpCode.setData, 0),
+  );
   for (const request of requests) queue.push(request);
   queue.shift();
   expect(requests[0]?.next).toBeNull();

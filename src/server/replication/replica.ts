@@ -1,6 +1,6 @@
 /**
- * This server's copy of the replicated state. Every committed txn passes through it to the tree, the committed log and
- * the clients. The roles decide when a txn is committed.
+ * This server's copy of the replicated state. Every committed txn passes through it to the tree,
+ * the committed log and the clients. The roles decide when a txn is committed.
  */
 import type { OwnComparison } from "../../../spec/suspicion/divergence.ts";
 import { formatZxid, type Zxid } from "../../../spec/vocabulary.ts";
@@ -27,13 +27,17 @@ export interface RoleState {
   /** Log size in bytes above which a learner gets a snapshot instead of txns from the log. */
   readonly mostLogBytes: number;
   /**
-   * Copies an entry that is valid only during the call; the copy is valid until the committed log removes the txn.
+   * Copies an entry that is valid only during the call; the copy is valid until the committed log
+   * removes the txn.
    * @throws JuteError if it is not a txn with this zxid
    */
   keep(zxid: Zxid, entry: Buffer): Buffer;
   /** Applies a committed txn and answers its client. Called in zxid order, once for each txn. */
   deliver(zxid: Zxid, entry: Buffer): void;
-  /** False until an epoch is established: the tree may contain later txns too, and those that are applied may be lost. */
+  /**
+   * False until an epoch is established: the tree may contain later txns too, and those that are
+   * applied may be lost.
+   */
   exact(exact: boolean): void;
   /** The last txn before `zxid` if this history is known to lack that one; otherwise `zxid`. */
   lastUpTo(zxid: Zxid): Zxid;
@@ -57,8 +61,8 @@ export interface ReplicaOptions {
 }
 
 /**
- * zookeeper.snapshotSizeFactor: if the range of the log is longer than this fraction of the snapshot, a snapshot is
- * sent instead.
+ * zookeeper.snapshotSizeFactor: if the range of the log is longer than this fraction of the
+ * snapshot, a snapshot is sent instead.
  */
 const SNAPSHOT_SIZE_FACTOR = 0.33;
 
@@ -75,7 +79,9 @@ export class Replica implements RoleState {
   readonly #report: Reporter;
   readonly #tracer: Tracer | null;
   /** Received txns that wait for their commit, by the low bits of their zxids. */
-  readonly #decoded = new Array<{ readonly entry: Buffer; readonly txn: Txn } | null>(DECODED_TXNS.value).fill(null);
+  readonly #decoded = new Array<{ readonly entry: Buffer; readonly txn: Txn } | null>(
+    DECODED_TXNS.value,
+  ).fill(null);
   #digestMismatchTold = false;
   /** Called for a txn that changes the members of the ensemble. */
   reconfigured: (configuration: string) => void = () => {};
@@ -99,12 +105,20 @@ export class Replica implements RoleState {
     return Math.max(1 << 20, this.database.approximateDataSize * SNAPSHOT_SIZE_FACTOR);
   }
 
-  /** The entry is decoded now: once logged, one that cannot be read would keep this server from starting. */
+  /**
+   * The entry is decoded now: once logged, one that cannot be read would keep this server from
+   * starting.
+   */
   keep(zxid: Zxid, received: Buffer): Buffer {
     const entry = this.committedLog.memory.keep(zxid, received);
     const txn = decodeTxn(entry);
-    if (txn.zxid !== zxid)
-      throw new JuteError("OUT_OF_RANGE", `txn ${formatZxid(txn.zxid)} is sent as ${formatZxid(zxid)}`, 0);
+    if (txn.zxid !== zxid) {
+      throw new JuteError(
+        "OUT_OF_RANGE",
+        `txn ${formatZxid(txn.zxid)} is sent as ${formatZxid(zxid)}`,
+        0,
+      );
+    }
     this.#counters.proposalMs.add(Math.max(0, this.#environment.wallMs() - txn.time));
     this.#decoded[zxid & (DECODED_TXNS.value - 1)] = { entry, txn };
     return entry;
@@ -162,12 +176,19 @@ export class Replica implements RoleState {
     if (database.exact) this.#storage.markCommitted(txn.zxid);
     if (txn.digest !== null && database.lineage.dissents) this.#reportMismatch(txn);
     this.#service.committed(txn, result);
-    // The txn may be truncated later, but nothing could remove its parts from a snapshot with an earlier zxid.
-    if (!database.exact) this.#storage.postponeSnapshot();
-    else this.#storage.snapshotIfDue();
+    // The txn may be truncated later, but nothing could remove its parts from a snapshot with an
+    // earlier zxid.
+    if (!database.exact) {
+      this.#storage.postponeSnapshot();
+    } else {
+      this.#storage.snapshotIfDue();
+    }
   }
 
-  /** A mismatch alone is only reported, once: the leader may be the one that is wrong (spec/suspicion/divergence.ts). */
+  /**
+   * A mismatch alone is only reported, once: the leader may be the one that is wrong
+   * (spec/suspicion/divergence.ts).
+   */
   #reportMismatch({ zxid, type }: Txn): void {
     this.#counters.digestMismatches++;
     if (this.#digestMismatchTold) return;
@@ -182,10 +203,13 @@ export class Replica implements RoleState {
 
 /** Path and data of each node that is created, changed or deleted. */
 function countWrites(sizes: NamespaceSizes, body: TxnBody): void {
-  if (body.type === OpCode.multi) for (const part of body.txns) countWrites(sizes, part);
-  else if (body.type === OpCode.closeSession)
+  if (body.type === OpCode.multi) {
+    for (const part of body.txns) countWrites(sizes, part);
+  } else if (body.type === OpCode.closeSession) {
     for (const path of body.paths ?? []) sizes.add(path ?? "", path?.length ?? 0);
-  else if ("data" in body) sizes.add(body.path ?? "", (body.path?.length ?? 0) + (body.data?.length ?? 0));
-  else if (body.type === OpCode.delete || body.type === OpCode.deleteContainer)
+  } else if ("data" in body) {
+    sizes.add(body.path ?? "", (body.path?.length ?? 0) + (body.data?.length ?? 0));
+  } else if (body.type === OpCode.delete || body.type === OpCode.deleteContainer) {
     sizes.add(body.path ?? "", body.path?.length ?? 0);
+  }
 }

@@ -1,12 +1,20 @@
 /**
- * Everything that a server's roles need from their environment. `EnsembleMember` implements it with storage, tree,
- * clients and sockets; the model checker with plain data (model-tests/models/zab), so that the exhaustive search
- * executes the same roles.
+ * Everything that a server's roles need from their environment. `EnsembleMember` implements it with
+ * storage, tree, clients and sockets; the model checker with plain data (model-tests/models/zab),
+ * so that the exhaustive search executes the same roles.
  */
 
 import type { Identity, Promises } from "../../../spec/ensemble/identity.ts";
 import type { QuorumConfig } from "../../../spec/quorum.ts";
-import type { Epoch, LearnerKind, PeerState, ServerId, SessionId, Vote, Zxid } from "../../../spec/vocabulary.ts";
+import type {
+  Epoch,
+  LearnerKind,
+  PeerState,
+  ServerId,
+  SessionId,
+  Vote,
+  Zxid,
+} from "../../../spec/vocabulary.ts";
 import type { Charts } from "../../common/charts/chart-runners.ts";
 import type { Reporter } from "../../common/io/environment.ts";
 import type { ServerCounters } from "../../common/telemetry/counters.ts";
@@ -26,7 +34,10 @@ export interface RoleWorld<Parts = unknown> {
   /** Whether observers may learn from this server while it follows (`observerMasterPort`). */
   readonly servesObservers: boolean;
   readonly limits: RoleLimits;
-  /** The quorum rule, and the text of NEWLEADER. Both must be read each time, since they can change during a role. */
+  /**
+   * The quorum rule, and the text of NEWLEADER. Both must be read each time, since they can change
+   * during a role.
+   */
   readonly quorum: QuorumConfig;
   readonly configText: string;
   readonly membership: RoleMembership;
@@ -45,19 +56,27 @@ export interface RoleWorld<Parts = unknown> {
   /** Monotonic time in ms. */
   nowMs(): number;
   /**
-   * Recovery or a leader's snapshot has replaced the tree: nodes that were not created by a txn must be written again.
+   * Recovery or a leader's snapshot has replaced the tree: nodes that were not created by a txn
+   * must be written again.
    */
   treeReplaced(): void;
   /** Ends the server's process. */
   exit(code: number, reason: string): void;
 }
 
-/** The configurations that have decided epochs: see src/server/replication/membership/joint-configuration.ts. */
+/**
+ * The configurations that have decided epochs: see
+ * src/server/replication/membership/joint-configuration.ts.
+ */
 export interface RoleMembership {
-  /** Version of the present configuration: zxid of the txn that established it, 0 for a configuration from a file. */
+  /**
+   * Version of the present configuration: zxid of the txn that established it, 0 for a
+   * configuration from a file.
+   */
   readonly version: number;
   /**
-   * `note`: the second line of `currentEpoch`. @returns why this server must not continue with this directory, or null
+   * `note`: the second line of `currentEpoch`.
+   * @returns why this server must not continue with this directory, or null
    */
   recovered(note: string | null): string | null;
   /** The new note for `currentEpoch`, when this server leads or has its leader's whole history. */
@@ -92,11 +111,16 @@ export interface RoleIdentity {
   propose(epoch: Epoch, followers: Promises): void;
   /** This server leads, and these `followers` have acknowledged NEWLEADER. */
   established(epoch: Epoch, followers: Promises): void;
-  /** This server leads these `followers`. If its election has decided no id, that is tried again. */
+  /**
+   * This server leads these `followers`. If its election has decided no id, that is tried again.
+   */
   catchUp(epoch: Epoch, followers: Promises): void;
   /** Stores what the leader has sent. */
   told(identity: Identity | null): void;
-  /** Whether that server belongs to another ensemble, which is reported. `ours`: by default the decided id. */
+  /**
+   * Whether that server belongs to another ensemble, which is reported. `ours`: by default the
+   * decided id.
+   */
   refuses(sid: ServerId, address: string, theirs: string | null, ours?: string | null): boolean;
 }
 
@@ -135,8 +159,8 @@ export type LearnerPort = "quorum" | "observerMaster";
 
 export interface RoleLinks {
   /**
-   * Opens a connection to the leader, or to a follower that serves observers in its place; null if the address is
-   * unknown.
+   * Opens a connection to the leader, or to a follower that serves observers in its place; null if
+   * the address is unknown.
    */
   connect(leader: ServerId): PacketLink | null;
   close(link: PacketLink): void;
@@ -147,13 +171,16 @@ export interface RoleLinks {
 
 export interface RoleClients {
   /**
-   * From now on, requests of this server's clients are passed to `upstream`. Everything applied so far is committed.
-   * `proposedUpTo`: the last txn that is known and not applied yet, if there is one.
+   * From now on, requests of this server's clients are passed to `upstream`. Everything applied so
+   * far is committed. `proposedUpTo`: the last txn that is known and not applied yet, if there is
+   * one.
    */
   open(upstream: Upstream, epoch: Epoch, proposedUpTo?: Zxid): void;
   /** Clients that allow read-only servers read this server's tree; no client can write. */
   openReadOnly(): void;
-  /** The role ends: clients keep their connections until the next `open`, at most for so many ms. */
+  /**
+   * The role ends: clients keep their connections until the next `open`, at most for so many ms.
+   */
   suspend(keepMs: number): void;
   /** Disconnects all clients. */
   close(): void;
@@ -179,11 +206,16 @@ export interface ElectionWorld extends Pick<RoleWorld, "self" | "quorum" | "char
   elected(leader: ServerId): void;
   /** The elected leader will not be established, so this server must start a new election. */
   outvoted(): void;
-  /** Whether the role from the last election has ended, and the next election waits for the disk. */
+  /**
+   * Whether the role from the last election has ended, and the next election waits for the disk.
+   */
   isBetweenRoles?(): boolean;
 }
 
-/** Notifications between servers in elections. Only the latest one to each server matters and replaces earlier ones. */
+/**
+ * Notifications between servers in elections. Only the latest one to each server matters and
+ * replaces earlier ones.
+ */
 export interface RoleNotifications {
   /** Opens a channel if there is none. */
   connect(to: ServerId): void;

@@ -1,4 +1,6 @@
-/** The lines are those of Apache ZooKeeper 3.8.0 for the same requests, except for the session id. */
+/**
+ * The lines are those of Apache ZooKeeper 3.8.0 for the same requests, except for the session id.
+ */
 import { expect, test } from "vitest";
 import { OpCode } from "../../common/protocol/opcodes.ts";
 import { decodeTxn } from "../../common/protocol/txn.ts";
@@ -8,7 +10,10 @@ import { Audit, auditLine } from "./audit.ts";
 
 function audited(): { server: StandaloneServer; lines: string[] } {
   const lines: string[] = [];
-  const audit = new Audit((event) => lines.push(auditLine(event).replace(/^session=0x[0-9a-f]+\t/, "")), "root");
+  const audit = new Audit(
+    (event) => lines.push(auditLine(event).replace(/^session=0x[0-9a-f]+\t/, "")),
+    "root",
+  );
   return { server: new StandaloneServer({}, audit), lines };
 }
 
@@ -58,9 +63,9 @@ test("a very long user name is shown completely only in the first line of a mult
 });
 
 test("controls beyond ASCII are escaped too", () => {
-  expect(auditLine({ user: "é\u009b\u2028\u202e", operation: "create", result: "failure" })).toContain(
-    "user=é\\u009b\\u2028\\u202e\t",
-  );
+  expect(
+    auditLine({ user: "é\u009b\u2028\u202e", operation: "create", result: "failure" }),
+  ).toContain("user=é\\u009b\\u2028\\u202e\t");
 });
 
 test("a write is logged although its client has left, with the identities that it was sent with", () => {
@@ -85,7 +90,9 @@ test("a write whose outcome was lost with a leader is logged as invoked", () => 
   server.immediate = false;
   client.ask(...op.remove("/a"));
   server.restartRole();
-  expect(lines).toEqual(["user=127.0.0.1\tip=127.0.0.1\toperation=delete\tznode=/a\tresult=invoked"]);
+  expect(lines).toEqual([
+    "user=127.0.0.1\tip=127.0.0.1\toperation=delete\tznode=/a\tresult=invoked",
+  ]);
 });
 
 test("a write that the leader has dropped is logged as invoked when the session's next one is applied", () => {

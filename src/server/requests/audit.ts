@@ -1,6 +1,7 @@
 /**
- * Audit events: one for each write of this server's clients after it was applied or refused, with the fields of Apache
- * ZooKeeper's audit log (org.apache.zookeeper.audit.AuditHelper). Reads, logins and connections are not audited.
+ * Audit events: one for each write of this server's clients after it was applied or refused, with
+ * the fields of Apache ZooKeeper's audit log (org.apache.zookeeper.audit.AuditHelper). Reads,
+ * logins and connections are not audited.
  */
 
 import { type Acl, formatSessionId, type Id, type SessionId } from "../../../spec/vocabulary.ts";
@@ -24,7 +25,10 @@ export interface AuditEvent {
   readonly result: "success" | "failure" | "invoked";
 }
 
-/** Information from a request that its txn may lack: a failed txn has no path, and a sequential node no flag. */
+/**
+ * Information from a request that its txn may lack: a failed txn has no path, and a sequential node
+ * no flag.
+ */
 interface AskedWrite {
   readonly caller: AuditedCaller;
   readonly cxid: number;
@@ -57,14 +61,20 @@ const ZNODE_TYPES = [
   "persistent_sequential_with_ttl",
 ];
 
-/** A multi may have tens of thousands of lines. Only the first one shows a longer list of users completely. */
+/**
+ * A multi may have tens of thousands of lines. Only the first one shows a longer list of users
+ * completely.
+ */
 const LONGEST_REPEATED_USER = 256;
 
 export class Audit {
   readonly #sink: (event: AuditEvent) => void;
   /** The user that runs this server, for events without a client. */
   readonly #self: string;
-  /** Writes without a txn yet, oldest first. They are kept here because their connection may end before. */
+  /**
+   * Writes without a txn yet, oldest first. They are kept here because their connection may end
+   * before.
+   */
   readonly #asked = new Map<SessionId, AskedWrite[]>();
 
   constructor(sink: (event: AuditEvent) => void, self: string) {
@@ -84,16 +94,26 @@ export class Audit {
     // The flags are at the end, before the TTL if there is one.
     const at = body.length - (op === OpCode.createTTL ? 12 : 4);
     const type = operation === "create" && at > 0 ? ZNODE_TYPES[body.readInt32BE(at)] : undefined;
-    const write = { caller: callerOf(connection, authInfo), cxid, operation, path: pathIn(op, body), type };
+    const write = {
+      caller: callerOf(connection, authInfo),
+      cxid,
+      operation,
+      path: pathIn(op, body),
+      type,
+    };
     const writes = this.#asked.get(sessionId);
-    if (writes === undefined) this.#asked.set(sessionId, [write]);
-    else writes.push(write);
+    if (writes === undefined) {
+      this.#asked.set(sessionId, [write]);
+    } else {
+      writes.push(write);
+    }
   }
 
   /** Called for applied txns, of whichever server's client. */
   applied(txn: Txn, result: ApplyResult): void {
     const writes = this.#asked.get(txn.sessionId);
-    // A write that the session left behind on another server may have the cxid of one that it has sent here.
+    // A write that the session left behind on another server may have the cxid of one that it has
+    // sent here.
     if (writes === undefined || txn.type === OpCode.closeSession || saysSessionMoved(txn)) return;
     const index = writes.findIndex(({ cxid }) => cxid === txn.cxid);
     if (index === -1) return;
@@ -102,7 +122,10 @@ export class Audit {
     if (writes.length === 0) this.#asked.delete(txn.sessionId);
   }
 
-  /** Logs the waiting writes as `invoked`: this server will not learn their outcome, which may be part of a snapshot. */
+  /**
+   * Logs the waiting writes as `invoked`: this server will not learn their outcome, which may be
+   * part of a snapshot.
+   */
   abandon(sessions: Iterable<SessionId> = this.#asked.keys()): void {
     for (const session of sessions) {
       for (const write of this.#asked.get(session) ?? []) this.#unwritten(write, "invoked");
@@ -120,22 +143,42 @@ export class Audit {
   #written(asked: AskedWrite, txn: Txn, result: ApplyResult): void {
     const { body } = txn;
     const { session, user, ip } = asked.caller;
-    const failed = body.type === OpCode.error || result.err !== 0 || result.results?.some(({ err }) => err !== 0);
-    if (failed === true) this.#unwritten(asked, "failure");
-    else if (result.results !== null) {
+    const failed =
+      body.type === OpCode.error ||
+      result.err !== 0 ||
+      result.results?.some(({ err }) => err !== 0);
+    if (failed === true) {
+      this.#unwritten(asked, "failure");
+    } else if (result.results !== null) {
       const repeated = shorten(user, LONGEST_REPEATED_USER);
       let shown = user;
       for (const each of result.results) {
         const part = OPERATIONS.get(each.type);
         if (part === undefined) continue;
-        this.#sink({ session, user: shown, ip, operation: part, znode: each.path ?? undefined, result: "success" });
+        this.#sink({
+          session,
+          user: shown,
+          ip,
+          operation: part,
+          znode: each.path ?? undefined,
+          result: "success",
+        });
         shown = repeated;
       }
     } else {
       const acl = body.type === OpCode.setACL ? body.acl.map(aclText).join(",") : undefined;
       const operation = OPERATIONS.get(body.type) ?? asked.operation;
       const znode = "path" in body ? body.path : asked.path;
-      this.#sink({ session, user, ip, operation, znode, znode_type: asked.type, acl, result: "success" });
+      this.#sink({
+        session,
+        user,
+        ip,
+        operation,
+        znode,
+        znode_type: asked.type,
+        acl,
+        result: "success",
+      });
     }
   }
 
@@ -143,8 +186,15 @@ export class Audit {
   sessionClosed(session: SessionId, paths: readonly string[]): void {
     this.abandon([session]);
     const operation = "ephemeralZNodeDeletionOnSessionCloseOrExpire";
-    for (const znode of paths)
-      this.#sink({ session: formatSessionId(session), user: this.#self, operation, znode, result: "success" });
+    for (const znode of paths) {
+      this.#sink({
+        session: formatSessionId(session),
+        user: this.#self,
+        operation,
+        znode,
+        result: "success",
+      });
+    }
   }
 }
 
@@ -155,13 +205,15 @@ function pathIn(op: number, body: Buffer): string | undefined {
   return end > 4 && end <= body.length ? body.toString("utf8", 4, end) : undefined;
 }
 
-/** Caches the beginning of the last line, because the writes of one client often follow each other. */
+/**
+ * Caches the beginning of the last line, because the writes of one client often follow each other.
+ */
 let lastCaller: Pick<AuditEvent, "session" | "user" | "ip"> | null = null;
 let lastBeginning = "";
 
 /**
- * Formats a line like Apache: fields joined by tabs. This runs for every write, so it joins few strings and escapes
- * values only if necessary.
+ * Formats a line like Apache: fields joined by tabs. This runs for every write, so it joins few
+ * strings and escapes values only if necessary.
  */
 export function auditLine(event: AuditEvent): string {
   const { znode, znode_type: type, acl } = event;
@@ -172,10 +224,16 @@ export function auditLine(event: AuditEvent): string {
 }
 
 function beginningOf({ session, user, ip }: AuditEvent): string {
-  if (lastCaller?.user === user && lastCaller.session === session && lastCaller.ip === ip) return lastBeginning;
+  if (lastCaller?.user === user && lastCaller.session === session && lastCaller.ip === ip) {
+    return lastBeginning;
+  }
   const from = session === undefined ? "" : `session=${session}\t`;
   lastBeginning = `${from}user=${oneField(user)}${ip === undefined ? "" : `\tip=${ip}`}\toperation=`;
-  lastCaller = { ...(session === undefined ? {} : { session }), user, ...(ip === undefined ? {} : { ip }) };
+  lastCaller = {
+    ...(session === undefined ? {} : { session }),
+    user,
+    ...(ip === undefined ? {} : { ip }),
+  };
   return lastBeginning;
 }
 
@@ -203,8 +261,12 @@ function callerOf(connection: ClientConnection, ids: readonly Id[]): AuditedCall
 
 /** Names from digest logins without their hashes, then the address. */
 export function usersOf(ids: readonly Id[]): string {
-  const name = ({ scheme, id }: Id): string => (scheme === "digest" ? (id.split(":")[0] ?? id) : id);
-  return [...ids.filter(({ scheme }) => scheme !== "ip"), ...ids.filter(({ scheme }) => scheme === "ip")]
+  const name = ({ scheme, id }: Id): string =>
+    scheme === "digest" ? (id.split(":")[0] ?? id) : id;
+  return [
+    ...ids.filter(({ scheme }) => scheme !== "ip"),
+    ...ids.filter(({ scheme }) => scheme === "ip"),
+  ]
     .map(name)
     .filter((user) => user !== "")
     .join(",");

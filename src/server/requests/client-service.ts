@@ -1,10 +1,19 @@
-import { type ServingEffect, type ServingHot, servingMachine } from "../../../spec/serving/serving.machine.ts";
+import {
+  type ServingEffect,
+  type ServingHot,
+  servingMachine,
+} from "../../../spec/serving/serving.machine.ts";
 import { type ServerId, type SessionId, ZERO_ZXID, type Zxid } from "../../../spec/vocabulary.ts";
 import { required } from "../../common/assert.ts";
 import type { Charts, RunningChart } from "../../common/charts/chart-runners.ts";
 import type { HandlersOf } from "../../common/charts/hot-handlers.ts";
 import type { Cryptography } from "../../common/io/cryptography.ts";
-import type { Effects, RemoteAddress, SocketId, TlsPeer } from "../../common/io/inputs-and-effects.ts";
+import type {
+  Effects,
+  RemoteAddress,
+  SocketId,
+  TlsPeer,
+} from "../../common/io/inputs-and-effects.ts";
 import { ErrorCode } from "../../common/protocol/error-codes.ts";
 import { OpCode } from "../../common/protocol/opcodes.ts";
 import type { Txn } from "../../common/protocol/txn.ts";
@@ -13,7 +22,13 @@ import { Authentication } from "../auth/authentication.ts";
 import type { ApplyResult } from "../tree/database.ts";
 import { WatchTable } from "../tree/watches/watch-table.ts";
 import { ClientConnection } from "./connection/client-connection.ts";
-import { awaitsFirstFrame, awaitsSession, isClosed, isDraining, isServed } from "./connection/connection-table.ts";
+import {
+  awaitsFirstFrame,
+  awaitsSession,
+  isClosed,
+  isDraining,
+  isServed,
+} from "./connection/connection-table.ts";
 import { Connections } from "./connection/connections.ts";
 import { Leases } from "./connection/leases.ts";
 import { Logins } from "./connection/logins.ts";
@@ -43,9 +58,10 @@ interface ServingFunctions {
 }
 
 /**
- * All client connections of one server: reads requests, writes replies and watch events (NIOServerCnxn,
- * ZooKeeperServer). It consists of `Connections` (all connections and their chart steps), `SessionOpening` (until a session
- * is established), and `Requests` (afterwards). The serving chart decides what they do between two roles.
+ * All client connections of one server: reads requests, writes replies and watch events
+ * (NIOServerCnxn, ZooKeeperServer). It consists of `Connections` (all connections and their chart
+ * steps), `SessionOpening` (until a session is established), and `Requests` (afterwards). The
+ * serving chart decides what they do between two roles.
  */
 export class ClientService {
   /** The watches of this server's clients, which the database triggers. */
@@ -64,8 +80,8 @@ export class ClientService {
   /** Sessions that only this server knows (`localSessionsEnabled`); null if the setting is off. */
   readonly #keptLocals: LocalSessions | null;
   /**
-   * Local sessions of the present role: the same as above, or those of read-only mode, which last until this server has
-   * a leader.
+   * Local sessions of the present role: the same as above, or those of read-only mode, which last
+   * until this server has a leader.
    */
   #locals: LocalSessions | null;
   /** The last role that has started, and what the requests are passed to while it lasts. */
@@ -81,28 +97,43 @@ export class ClientService {
       this.watches.removeWatcher(watcher),
     );
     this.#notifications = notifications;
-    this.watches = new WatchTable((watchers, ...event) => notifications.changed(watchers, ...event));
+    this.watches = new WatchTable((watchers, ...event) =>
+      notifications.changed(watchers, ...event),
+    );
     database.watches = this.watches;
     const reads = new Reads(database, this.watches, config, counters, {
       event: (watcher, type, path) => notifications.missed(watcher, type, path),
       watchesTooMuch: (watcher) =>
-        void notifications.overflowed.set(watcher, "its watches take too much memory (zoetrope.watchMemory)"),
+        void notifications.overflowed.set(
+          watcher,
+          "its watches take too much memory (zoetrope.watchMemory)",
+        ),
       watchesMuch: (watcher, bytes) =>
-        this.#connections.warn(watcher, "A client's watches take most of zoetrope.watchMemory", bytes),
+        this.#connections.warn(
+          watcher,
+          "A client's watches take most of zoetrope.watchMemory",
+          bytes,
+        ),
       refused: (connection, reason, bytes) =>
         this.#connections.warn(connection, `A request is refused: ${reason}`, bytes),
     });
     this.#authentication = new Authentication(config, options.cryptography, options.environment);
-    this.#connections = new Connections(counters, report, config.sessionlessTimeoutMs, (connection) => {
-      this.watches.removeWatcher(connection);
-      this.#requests.forget(connection);
-    });
+    this.#connections = new Connections(
+      counters,
+      report,
+      config.sessionlessTimeoutMs,
+      (connection) => {
+        this.watches.removeWatcher(connection);
+        this.#requests.forget(connection);
+      },
+    );
     this.memory = new ClientMemory({
       limitBytes: config.clientMemoryBytes,
       report,
       connections: () => this.#connections.all.values(),
       watchBytes: (connection) => this.watches.bytesOf(connection),
-      disconnect: (connection, reason, bytes) => this.#connections.disconnect(connection, reason, bytes),
+      disconnect: (connection, reason, bytes) =>
+        this.#connections.disconnect(connection, reason, bytes),
     });
     this.#logins = new Logins({
       authentication: this.#authentication,
@@ -129,14 +160,17 @@ export class ClientService {
     );
     this.#keptLocals = config.localSessionsEnabled ? this.#localSessions() : null;
     this.#locals = this.#keptLocals;
-    this.chart = options.charts.run<typeof servingMachine, ServingEffect, ServingFunctions>(servingMachine, {
-      name: "serving",
-      input: () => ({ leaderServes: config.leaderServes }),
-      perform: (effect) => this.#perform(effect),
-      handlers: (): HandlersOf<ServingHot, ServingFunctions> => ({
-        "clients.committed": (txn, result) => this.#committed(txn, result),
-      }),
-    });
+    this.chart = options.charts.run<typeof servingMachine, ServingEffect, ServingFunctions>(
+      servingMachine,
+      {
+        name: "serving",
+        input: () => ({ leaderServes: config.leaderServes }),
+        perform: (effect) => this.#perform(effect),
+        handlers: (): HandlersOf<ServingHot, ServingFunctions> => ({
+          "clients.committed": (txn, result) => this.#committed(txn, result),
+        }),
+      },
+    );
   }
 
   // ---- sockets
@@ -148,28 +182,42 @@ export class ClientService {
     const others = connections.countFrom(remote.host);
     const { outbox } = connections;
     const ids = this.#authentication.identitiesOf(remote, tls);
-    const connection = new ClientConnection(socket, remote, ids, MAX_FIRST_FRAME_BYTES, outbox, environment);
+    const connection = new ClientConnection(
+      socket,
+      remote,
+      ids,
+      MAX_FIRST_FRAME_BYTES,
+      outbox,
+      environment,
+    );
     connections.add(connection);
     counters.connectionsAccepted++;
     const { maxClientCnxns, maxCnxns } = config;
-    if (maxCnxns > 0 && connections.all.size > maxCnxns) this.#reject(connection, `more than ${maxCnxns} (maxCnxns)`);
-    else if (maxClientCnxns > 0 && others >= maxClientCnxns)
+    if (maxCnxns > 0 && connections.all.size > maxCnxns) {
+      this.#reject(connection, `more than ${maxCnxns} (maxCnxns)`);
+    } else if (maxClientCnxns > 0 && others >= maxClientCnxns) {
       this.#reject(connection, `more than ${maxClientCnxns} from ${remote.host} (maxClientCnxns)`);
+    }
     connections.takeEffects(effects);
   }
 
   /** `chunk` is valid only during this call. */
   data(socket: SocketId, chunk: Buffer, effects: Effects): void {
     const connection = this.#connections.all.get(socket);
-    if (connection === undefined || isDraining[connection.state] || isClosed[connection.state]) return;
+    if (connection === undefined || isDraining[connection.state] || isClosed[connection.state]) {
+      return;
+    }
     const nowMs = this.#options.environment.monotonicMs();
     this.#requests.nowMs = nowMs;
     // For a connection without a session, the time limit applies however often it sends data.
     if (!awaitsFirstFrame[connection.state]) connection.heardMs = nowMs;
     this.memory.traffic += chunk.length;
     this.#options.counters.bytesReceived += chunk.length;
-    if (connection.handshake.greeted) connection.decoder.push(chunk);
-    else this.#openings.greet(connection, chunk);
+    if (connection.handshake.greeted) {
+      connection.decoder.push(chunk);
+    } else {
+      this.#openings.greet(connection, chunk);
+    }
     if (awaitsFirstFrame[connection.state]) this.#openings.takeFirstFrame(connection);
     if (isServed[connection.state]) {
       this.#touch(connection);
@@ -200,21 +248,28 @@ export class ClientService {
   }
 
   /**
-   * Called at TURN_ENDED, before the upstream sends what it collected, because paused connections may now submit
-   * requests. Writes the turn's output (one socket.write per connection up to 60 KB), then closes connections that were
-   * waiting for that.
+   * Called at TURN_ENDED, before the upstream sends what it collected, because paused connections
+   * may now submit requests. Writes the turn's output (one socket.write per connection up to 60
+   * KB), then closes connections that were waiting for that.
    */
   flush(effects: Effects): void {
     const nowMs = this.#options.environment.monotonicMs();
     const hasSlices = this.#openings.words.endTurn(nowMs, effects);
     this.#requests.nowMs = this.#options.environment.monotonicMs();
-    // Nothing else may cause another turn: a client with many requests is not read, and waits for its answers.
+    // Nothing else may cause another turn: a client with many requests is not read, and waits for
+    // its answers.
     const again = this.#requests.scheduler.endTurn(this.#heard) || hasSlices;
     // No output may be sent to a client after an event for it was left out.
     this.#notifications.endTurn(this.#overflowed);
-    if (this.watches.sweep() || again) effects.push({ type: "timer.set", id: NEXT_TURN, delayMs: 0 });
-    this.leases.send({ type: "TURN_ENDED", minTimeoutMs: this.#options.config.minSessionTimeoutMs });
-    this.memory.traffic += this.#connections.flush(effects, this.#holds) + this.watches.takeGrowth();
+    if (this.watches.sweep() || again) {
+      effects.push({ type: "timer.set", id: NEXT_TURN, delayMs: 0 });
+    }
+    this.leases.send({
+      type: "TURN_ENDED",
+      minTimeoutMs: this.#options.config.minSessionTimeoutMs,
+    });
+    this.memory.traffic +=
+      this.#connections.flush(effects, this.#holds) + this.watches.takeGrowth();
     this.memory.check(nowMs);
     if (nowMs >= this.#connections.nextSweepMs) this.#connections.sweep(nowMs);
     this.#locals?.expire(nowMs);
@@ -224,8 +279,8 @@ export class ClientService {
   // ---- the ensemble
 
   /**
-   * Serving starts: the peer chart calls this on entering broadcast or standalone. Everything applied so far is
-   * committed.
+   * Serving starts: the peer chart calls this on entering broadcast or standalone. Everything
+   * applied so far is committed.
    */
   open(role: Upstream, epoch = 0, proposedUpTo: Zxid = ZERO_ZXID): void {
     this.#role = role;
@@ -233,20 +288,30 @@ export class ClientService {
     this.chart.send({ type: "ROLE_STARTED", mode: role.mode, epoch });
   }
 
-  /** The role has ended, and another may soon start: established sessions remain connected for so many ms. */
+  /**
+   * The role has ended, and another may soon start: established sessions remain connected for so
+   * many ms.
+   */
   suspend(keepMs: number): void {
     this.chart.send({ type: "LEADER_LOST", keepMs });
   }
 
-  /** The role will end as soon as all requests are `answered`: until the next one, new writes and new clients wait. */
+  /**
+   * The role will end as soon as all requests are `answered`: until the next one, new writes and
+   * new clients wait.
+   */
   pauseRequests(): void {
     this.chart.send({ type: "ROLE_ENDING" });
   }
 
-  /** Whether the ensemble has answered every write and every request for a session that was sent to it. */
+  /**
+   * Whether the ensemble has answered every write and every request for a session that was sent to
+   * it.
+   */
   get answered(): boolean {
-    for (const connection of this.#connections.all.values())
+    for (const connection of this.#connections.all.values()) {
       if (connection.isOpening || connection.queue.hasForwardedWrite) return false;
+    }
     return this.#requests.orphans.size === 0;
   }
 
@@ -257,7 +322,9 @@ export class ClientService {
       new ReadOnlyUpstream(serverId, {
         refused: ({ sessionId, op }) => {
           const connection = bySession.get(sessionId);
-          if (connection !== undefined) this.#requests.answerHere(connection, op, ErrorCode.NOTREADONLY);
+          if (connection !== undefined) {
+            this.#requests.answerHere(connection, op, ErrorCode.NOTREADONLY);
+          }
         },
         unknown: (sessionId) => {
           if (!this.#openings.isLastAnswer(sessionId)) return;
@@ -269,8 +336,8 @@ export class ClientService {
   }
 
   /**
-   * The server will stop: closes each connection as soon as the requests that were read from it are answered, and reads no more.
-   * Returns whether all are closed.
+   * The server will stop: closes each connection as soon as the requests that were read from it are
+   * answered, and reads no more. Returns whether all are closed.
    */
   disconnectAnswered(effects: Effects): boolean {
     this.#connections.endAnswered();
@@ -294,23 +361,33 @@ export class ClientService {
 
   #committed(txn: Txn, result: ApplyResult): void {
     if (isSessionMove(txn)) {
-      // A later connection is answered only after its own move, which follows every write that this server has passed on.
+      // A later connection is answered only after its own move, which follows every write that this
+      // server has passed on.
       this.#requests.orphans.delete(txn.sessionId);
       return this.#openings.moved(txn.sessionId, txn.zxid);
     }
     const connection = this.#connections.bySession.get(txn.sessionId);
     this.#requests.scheduler.applied(connection);
-    if (txn.type === OpCode.createSession || txn.type === OpCode.closeSession) this.#locals?.applied(txn.sessionId);
+    if (txn.type === OpCode.createSession || txn.type === OpCode.closeSession) {
+      this.#locals?.applied(txn.sessionId);
+    }
     if (txn.type === OpCode.createSession) return this.#sessionCreated(connection);
-    // A request of an ended connection, which this leader had already received, may have the xid of a new one.
-    if (this.#upstream === null || txn.zxid > this.#proposedUpTo) this.#requests.committed(connection, txn, result);
+    // A request of an ended connection, which this leader had already received, may have the xid of
+    // a new one.
+    if (this.#upstream === null || txn.zxid > this.#proposedUpTo) {
+      this.#requests.committed(connection, txn, result);
+    }
     const { audit } = this.#options;
-    if (audit !== null && txn.body.type === OpCode.closeSession)
+    if (audit !== null && txn.body.type === OpCode.closeSession) {
       audit.sessionClosed(txn.sessionId, txn.body.paths ?? []);
+    }
     if (txn.type === OpCode.closeSession) this.#openings.sessionClosed(txn.sessionId);
     if (connection === undefined) return;
-    if (txn.type === OpCode.closeSession) this.#sessionClosed(connection);
-    else if (connection.isOpening) this.#openings.written(connection);
+    if (txn.type === OpCode.closeSession) {
+      this.#sessionClosed(connection);
+    } else if (connection.isOpening) {
+      this.#openings.written(connection);
+    }
   }
 
   /** The answer to `Upstream.revalidate`. */
@@ -321,8 +398,11 @@ export class ClientService {
     if (connection === undefined || !connection.isOpening) return;
     if (!valid && !this.#locals?.has(sessionId)) return this.#sessionClosed(connection);
     this.#options.counters.sessionsRevalidated++;
-    if (connection.queue.awaitsMove) this.#requests.moved(connection);
-    else this.#confirmed(connection);
+    if (connection.queue.awaitsMove) {
+      this.#requests.moved(connection);
+    } else {
+      this.#confirmed(connection);
+    }
   }
 
   /** The oldest pending sync is complete. */
@@ -362,7 +442,9 @@ export class ClientService {
       confirmed: (id) => this.revalidated(id, true),
       closed: ({ sessionId, op }) => {
         const connection = bySession.get(sessionId);
-        if (connection === undefined || !this.#requests.answerHere(connection, op, ErrorCode.OK)) return false;
+        if (connection === undefined || !this.#requests.answerHere(connection, op, ErrorCode.OK)) {
+          return false;
+        }
         this.#connections.end(connection);
         return true;
       },
@@ -376,7 +458,10 @@ export class ClientService {
   #perform(effect: ServingEffect): void {
     switch (effect.type) {
       case "requests.open":
-        return this.#serve(required(this.#role, "Requests go to a role that has started."), effect.newEpoch);
+        return this.#serve(
+          required(this.#role, "Requests go to a role that has started."),
+          effect.newEpoch,
+        );
       case "requests.pause":
         this.#openings.suspend();
         return this.#requests.suspend();
@@ -423,7 +508,13 @@ export class ClientService {
   }
 
   #sessionCreated(connection: ClientConnection | undefined): void {
-    if (connection === undefined || !awaitsSession[connection.state] || !connection.handshake.createsSession) return;
+    if (
+      connection === undefined ||
+      !awaitsSession[connection.state] ||
+      !connection.handshake.createsSession
+    ) {
+      return;
+    }
     this.#options.counters.sessionsCreated++;
     this.#confirmed(connection);
   }
@@ -433,7 +524,8 @@ export class ClientService {
     this.#logins.established(connection);
     // The client could not ping while it waited, so its first lease may have run out.
     const mustWait =
-      this.#holds(connection) || !this.leases.isFresh(connection, this.#options.environment.monotonicMs());
+      this.#holds(connection) ||
+      !this.leases.isFresh(connection, this.#options.environment.monotonicMs());
     if (connection.heardMs > connection.lease.fromMs || mustWait) this.#heard(connection);
     // A client may have sent requests before its session was established.
     this.#requests.nowMs = this.#options.environment.monotonicMs();
@@ -442,8 +534,11 @@ export class ClientService {
 
   /** The session was closed by its client, whose answer has been written, or has expired. */
   #sessionClosed(connection: ClientConnection): void {
-    if (awaitsSession[connection.state]) this.#openings.refuse(connection);
-    else if (isServed[connection.state]) this.#connections.end(connection);
+    if (awaitsSession[connection.state]) {
+      this.#openings.refuse(connection);
+    } else if (isServed[connection.state]) {
+      this.#connections.end(connection);
+    }
   }
 
   readonly #heard = (connection: ClientConnection): void => {
@@ -458,7 +553,8 @@ export class ClientService {
   }
 
   readonly #holds = (connection: ClientConnection): boolean =>
-    this.chart.hasTag("holdsOutput") || this.leases.holdsOutput(connection, this.#options.environment.monotonicMs());
+    this.chart.hasTag("holdsOutput") ||
+    this.leases.holdsOutput(connection, this.#options.environment.monotonicMs());
 
   readonly #overflowed = (connection: ClientConnection, reason: string): void => {
     this.#connections.disconnect(connection, reason, this.memory.of(connection));

@@ -2,7 +2,10 @@ import { OpCode } from "../../common/protocol/opcodes.ts";
 
 /** How a server processes a request. */
 export const RequestKind = {
-  /** Unknown, or only allowed between servers: answered with UNIMPLEMENTED, then the connection is closed. */
+  /**
+   * Unknown, or only allowed between servers: answered with UNIMPLEMENTED, then the connection is
+   * closed.
+   */
   unknown: 0,
   /** Answered from this server's tree, in the order of its session. */
   read: 1,
@@ -58,17 +61,21 @@ const kinds: readonly (readonly [number, readonly number[]])[] = [
 for (const [kind, ops] of kinds) for (const op of ops) KINDS[op] = kind;
 
 /**
- * One of RequestKind. check outside a multi, createSession and deleteContainer are unknown here. Apache 3.8.0 accepts
- * them from clients, but cannot read its log after a top-level check.
+ * One of RequestKind. check outside a multi, createSession and deleteContainer are unknown here.
+ * Apache 3.8.0 accepts them from clients, but cannot read its log after a top-level check.
  */
 export function kindOf(op: number): number {
   if (op >= 0 && op < KINDS.length) return KINDS[op] as number;
   return op === OpCode.closeSession ? RequestKind.write : RequestKind.unknown;
 }
 
-/** Whether a request is refused if it had to wait too long (Request.isThrottlable). Logins never wait. */
+/**
+ * Whether a request is refused if it had to wait too long (Request.isThrottlable). Logins never
+ * wait.
+ */
 export function isThrottlable(op: number): boolean {
   const kind = kindOf(op);
-  const waits = kind === RequestKind.read || kind === RequestKind.write || kind === RequestKind.sync;
+  const waits =
+    kind === RequestKind.read || kind === RequestKind.write || kind === RequestKind.sync;
   return waits && op !== OpCode.ping && op !== OpCode.closeSession;
 }

@@ -19,8 +19,11 @@ function pair(): { server: StandaloneServer; client: StandaloneClient } {
   return { server, client };
 }
 
-const pipeline = (client: StandaloneClient, requests: readonly op.RawRequest[], firstXid = 100): Reply[] =>
-  client.pipeline(requests, firstXid).replies();
+const pipeline = (
+  client: StandaloneClient,
+  requests: readonly op.RawRequest[],
+  firstXid = 100,
+): Reply[] => client.pipeline(requests, firstXid).replies();
 const commitOne = (server: StandaloneServer, client: StandaloneClient): Reply[] => {
   server.commit(1);
   server.endTurn();
@@ -81,7 +84,13 @@ test("a sync is answered in order with its path, and later reads wait for it", (
 
 test("a write after a sync is submitted only when the sync is complete, so that a read in between cannot see it", () => {
   const { server, client } = pair();
-  pipeline(client, [op.sync("/"), op.getData("/n"), op.setData("/n", "later"), op.getData("/n"), op.closeSession]);
+  pipeline(client, [
+    op.sync("/"),
+    op.getData("/n"),
+    op.setData("/n", "later"),
+    op.getData("/n"),
+    op.closeSession,
+  ]);
   const submitted = server.entries.length;
   expect(client.paused).toBe(true);
   const first = commitOne(server, client);
@@ -159,7 +168,11 @@ test.each([
 
 test("requests after closeSession are not read", () => {
   const { server, client } = pair();
-  pipeline(client, [op.create("/e1", { flags: 1 }), op.closeSession, op.create("/e2", { flags: 1 })]);
+  pipeline(client, [
+    op.create("/e1", { flags: 1 }),
+    op.closeSession,
+    op.create("/e2", { flags: 1 }),
+  ]);
   server.commit();
   server.endTurn();
   expect(xids(client.replies())).toEqual([100, 101]);
@@ -219,8 +232,8 @@ test("pending requests are discarded at the end of a role", () => {
   expect(server.service.connectionCount).toBe(1);
 });
 
-// A sync that is never answered must not receive the answer of the next one, and a lost write not that of a later one
-// with the same xid.
+// A sync that is never answered must not receive the answer of the next one, and a lost write not
+// that of a later one with the same xid.
 test("after a change of role, requests with reused xids get their own answers", () => {
   const { server, client } = pair();
   pipeline(client, [op.setData("/n", "1"), op.sync("/n")], 1);
@@ -284,9 +297,17 @@ test("a learner reports each active session to its leader once", () => {
 test.each([1, 2, 3, 5, 7, 11, 64])("requests can be divided into chunks of %i bytes", (size) => {
   const { server, client } = pair();
   server.immediate = true;
-  const requests = [op.setData("/n", "1"), op.getData("/n"), op.ping, op.exists("/n"), op.multi([op.create("/x")])];
+  const requests = [
+    op.setData("/n", "1"),
+    op.getData("/n"),
+    op.ping,
+    op.exists("/n"),
+    op.multi([op.create("/x")]),
+  ];
   const bytes = Buffer.concat(requests.map(([type, write], at) => request(100 + at, type, write)));
-  for (let at = 0; at < bytes.length; at += size) client.send(Buffer.from(bytes.subarray(at, at + size)));
+  for (let at = 0; at < bytes.length; at += size) {
+    client.send(Buffer.from(bytes.subarray(at, at + size)));
+  }
   expect(xids(client.replies())).toEqual([100, 101, -2, 103, 104]);
 });
 
@@ -307,7 +328,9 @@ test("a txn that was proposed before this server served again does not answer a 
   again.ask(...op.create("/new"), 1);
   server.commit();
   server.endTurn();
-  expect(again.replies().map(({ xid, body }) => [xid, body.toString("utf8", 4)])).toEqual([[1, "/new"]]);
+  expect(again.replies().map(({ xid, body }) => [xid, body.toString("utf8", 4)])).toEqual([
+    [1, "/new"],
+  ]);
 });
 
 test("writes that waited for a leader are all submitted, even if each is answered at once", () => {

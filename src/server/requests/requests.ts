@@ -30,12 +30,16 @@ interface ConnectionFunctions {
 }
 
 /**
- * Keeps the order of each session's requests (CommitProcessor, FinalRequestProcessor). A read is executed at once unless
- * a write or sync of its own session precedes it; replies are sent in the order of the requests. The scheduler decides
- * whose turn it is, and the forwarded-write chart what becomes of a write or a sync.
+ * Keeps the order of each session's requests (CommitProcessor, FinalRequestProcessor). A read is
+ * executed at once unless a write or sync of its own session precedes it; replies are sent in the
+ * order of the requests. The scheduler decides whose turn it is, and the forwarded-write chart what
+ * becomes of a write or a sync.
  */
 export class Requests implements Executor {
-  /** Monotonic time, read once per chunk or txn, because reading the clock for each request would be noticeable. */
+  /**
+   * Monotonic time, read once per chunk or txn, because reading the clock for each request would be
+   * noticeable.
+   */
   nowMs = 0;
   readonly orphans = new OrphanedWrites();
   readonly scheduler: Scheduler;
@@ -47,7 +51,10 @@ export class Requests implements Executor {
   /** By state of a connection; undefined if it accepts no requests. */
   readonly #onRequest: readonly (ConnectionFunctions["REQUEST"] | undefined)[];
   #upstream: Upstream | null = null;
-  /** Whether writes are kept until they are answered, because a leader may die before it has executed them. */
+  /**
+   * Whether writes are kept until they are answered, because a leader may die before it has
+   * executed them.
+   */
   #keepsWrites = false;
   /** Syncs that wait for the ensemble; their connections may have ended. */
   #syncs: { readonly connection: ClientConnection; readonly request: PendingRequest }[] = [];
@@ -62,10 +69,15 @@ export class Requests implements Executor {
       "connection.request": this.#request,
       "connection.credentials": this.#login,
     };
-    this.#onRequest = connectionTable.functions<ConnectionFunctions, "REQUEST">("REQUEST", handlers);
+    this.#onRequest = connectionTable.functions<ConnectionFunctions, "REQUEST">(
+      "REQUEST",
+      handlers,
+    );
   }
 
-  /** A role starts, which ends the last one. `newEpoch`: whether the last one had another leader. */
+  /**
+   * A role starts, which ends the last one. `newEpoch`: whether the last one had another leader.
+   */
   open(upstream: Upstream, newEpoch: boolean): void {
     this.#options.audit?.abandon();
     this.suspend();
@@ -97,19 +109,28 @@ export class Requests implements Executor {
   }
 
   received(connection: ClientConnection, bytes: Buffer, start: number, end: number): void {
-    const handle = required(this.#onRequest[connection.state], "Requests are read only while they are accepted.");
+    const handle = required(
+      this.#onRequest[connection.state],
+      "Requests are read only while they are accepted.",
+    );
     handle.call(this, connection, bytes, start, end);
   }
 
-  /** A write waits for earlier syncs. Its commit could overtake them, and a read between the two would then see it. */
+  /**
+   * A write waits for earlier syncs. Its commit could overtake them, and a read between the two
+   * would then see it.
+   */
   isBlocked(connection: ClientConnection): boolean {
     return connection.queue.syncs > 0;
   }
 
   execute(connection: ClientConnection, request: PendingRequest): void {
     const { xid, op, bytes, start, end, receivedMs } = request;
-    if (kindOf(op) === RequestKind.write) this.#submit(connection, request);
-    else this.#answer(connection, xid, op, bytes, start, end, receivedMs);
+    if (kindOf(op) === RequestKind.write) {
+      this.#submit(connection, request);
+    } else {
+      this.#answer(connection, xid, op, bytes, start, end, receivedMs);
+    }
   }
 
   throttle(connection: ClientConnection, xid: number, op: number): void {
@@ -117,7 +138,9 @@ export class Requests implements Executor {
     this.#refuse(connection, xid, op, ErrorCode.THROTTLEDOP);
   }
 
-  /** Answers requests at the head of the queue, up to the next one that the ensemble must answer. */
+  /**
+   * Answers requests at the head of the queue, up to the next one that the ensemble must answer.
+   */
   advance(connection: ClientConnection): void {
     const { queue } = connection;
     for (let head = queue.head; head !== null; head = queue.head) {
@@ -132,9 +155,22 @@ export class Requests implements Executor {
         this.#answerCode(connection, head, ErrorCode.UNIMPLEMENTED, -1);
         return this.#connections.end(connection);
       }
-      this.#answer(connection, head.xid, head.op, head.bytes, head.start, head.end, head.receivedMs);
-      if (connection.overflows)
-        return this.#connections.disconnect(connection, "it does not read its answers", connection.unsent);
+      this.#answer(
+        connection,
+        head.xid,
+        head.op,
+        head.bytes,
+        head.start,
+        head.end,
+        head.receivedMs,
+      );
+      if (connection.overflows) {
+        return this.#connections.disconnect(
+          connection,
+          "it does not read its answers",
+          connection.unsent,
+        );
+      }
     }
   }
 
@@ -151,23 +187,37 @@ export class Requests implements Executor {
   moved(connection: ClientConnection): void {
     this.nowMs = this.#options.environment.monotonicMs();
     connection.handshake.heldUntilMs = this.nowMs;
-    this.#step(connection, required(connection.queue.head, "A move precedes all requests."), events.MOVE_CONFIRMED);
+    this.#step(
+      connection,
+      required(connection.queue.head, "A move precedes all requests."),
+      events.MOVE_CONFIRMED,
+    );
     this.#shift(connection);
     this.advance(connection);
-    for (const request of connection.queue.requests())
+    for (const request of connection.queue.requests()) {
       if (this.#upstream !== null) this.#step(connection, request, events.LEADER_PRESENT);
+    }
   }
 
-  /** A write of the session was applied: replies if it came from this connection, then executes waiting reads. */
+  /**
+   * A write of the session was applied: replies if it came from this connection, then executes
+   * waiting reads.
+   */
   committed(connection: ClientConnection | undefined, txn: Txn, result: ApplyResult): void {
     this.#options.audit?.applied(txn, result);
     const isOrphan = this.orphans.size > 0 && this.orphans.take(txn);
     const head = connection?.queue.head;
     if (connection === undefined || head === undefined || head === null) return;
-    if (head.xid !== txn.cxid || (txn.type === OpCode.closeSession && head.op !== OpCode.closeSession)) return;
+    if (
+      head.xid !== txn.cxid ||
+      (txn.type === OpCode.closeSession && head.op !== OpCode.closeSession)
+    ) {
+      return;
+    }
     // An observer master may have dropped the orphan, so nobody knows whose txn this is.
     if (isOrphan) return this.#connections.end(connection);
-    // If the chart expects no txn, the write was sent through another server, before the client moved here.
+    // If the chart expects no txn, the write was sent through another server, before the client
+    // moved here.
     if (!this.#step(connection, head, events.COMMITTED)) return;
     this.nowMs = this.#options.environment.monotonicMs();
     this.scheduler.committed(head);
@@ -180,7 +230,10 @@ export class Requests implements Executor {
     this.advance(connection);
   }
 
-  /** Answers the last submitted request with an error, without a txn. False: earlier answers must go first. */
+  /**
+   * Answers the last submitted request with an error, without a txn. False: earlier answers must go
+   * first.
+   */
   answerHere(connection: ClientConnection, op: number, error: number): boolean {
     const { queue } = connection;
     const { head } = queue;
@@ -207,11 +260,15 @@ export class Requests implements Executor {
     this.advance(connection);
   }
 
-  /** The connection no longer represents its session: discards its requests, but remembers the writes in progress. */
+  /**
+   * The connection no longer represents its session: discards its requests, but remembers the
+   * writes in progress.
+   */
   forget(connection: ClientConnection): void {
     const { queue } = connection;
-    for (let request = queue.head; request !== null; request = request.next)
+    for (let request = queue.head; request !== null; request = request.next) {
       this.#step(connection, request, events.CONNECTION_ENDED);
+    }
     this.scheduler.forget(connection);
     this.#options.counters.outstanding -= queue.length;
     connection.counters.outstanding = 0;
@@ -230,7 +287,10 @@ export class Requests implements Executor {
       case RequestKind.write:
         return this.#write(connection, new PendingRequest(xid, op, this.nowMs, bytes, at, end));
       case RequestKind.sync:
-        return this.#submit(connection, this.#kept.keep(new PendingRequest(xid, op, this.nowMs, bytes, at, end)));
+        return this.#submit(
+          connection,
+          this.#kept.keep(new PendingRequest(xid, op, this.nowMs, bytes, at, end)),
+        );
       case RequestKind.auth:
       case RequestKind.sasl:
         return this.#login(connection, bytes, start, end);
@@ -242,30 +302,47 @@ export class Requests implements Executor {
     }
   }
 
-  #read(connection: ClientConnection, xid: number, op: number, bytes: Buffer, at: number, end: number): void {
-    // Pings are answered before requests that wait for a leader, or have waited for a move: this server runs.
+  #read(
+    connection: ClientConnection,
+    xid: number,
+    op: number,
+    bytes: Buffer,
+    at: number,
+    end: number,
+  ): void {
+    // Pings are answered before requests that wait for a leader, or have waited for a move: this
+    // server runs.
     const { head } = connection.queue;
     const ahead =
       head === null ||
-      (op === OpCode.ping && (this.#upstream === null || head.receivedMs <= connection.handshake.heldUntilMs));
-    if (ahead && this.scheduler.admitsRead(op, bytes, at, end))
+      (op === OpCode.ping &&
+        (this.#upstream === null || head.receivedMs <= connection.handshake.heldUntilMs));
+    if (ahead && this.scheduler.admitsRead(op, bytes, at, end)) {
       return this.#answer(connection, xid, op, bytes, at, end, this.nowMs);
+    }
     const request = this.#kept.keep(new PendingRequest(xid, op, this.nowMs, bytes, at, end));
     this.scheduler.estimateRead(request);
-    if (ahead) this.scheduler.defer(connection, request);
-    else this.#push(connection, request);
+    if (ahead) {
+      this.scheduler.defer(connection, request);
+    } else {
+      this.#push(connection, request);
+    }
   }
 
   #write(connection: ClientConnection, request: PendingRequest): void {
     if (connection.handshake.isSuperseded) return this.#connections.end(connection);
     if (connection.handshake.mayBeAbandoned || connection.handshake.isOvertaken) {
-      // A client that is still there learns the present zxid from the answer, so its next connection is not in doubt.
+      // A client that is still there learns the present zxid from the answer, so its next
+      // connection is not in doubt.
       this.#connections.step(connection, "LAST_REQUEST");
       return this.#refuse(connection, request.xid, request.op, ErrorCode.CONNECTIONLOSS);
     }
-    if (!this.scheduler.admitsWrite(connection, request) || this.isBlocked(connection))
+    if (!this.scheduler.admitsWrite(connection, request) || this.isBlocked(connection)) {
       return this.scheduler.defer(connection, this.#kept.keep(request));
-    if (this.#keepsWrites || connection.queue.awaitsMove) return this.#submit(connection, this.#kept.keep(request));
+    }
+    if (this.#keepsWrites || connection.queue.awaitsMove) {
+      return this.#submit(connection, this.#kept.keep(request));
+    }
     this.#submit(connection, request);
     request.dropRecord();
   }
@@ -276,7 +353,9 @@ export class Requests implements Executor {
     this.#logins.request(connection, bytes, start, end);
   }
 
-  /** Answers with an error instead of executing the request. Earlier requests are answered first. */
+  /**
+   * Answers with an error instead of executing the request. Earlier requests are answered first.
+   */
   #refuse(connection: ClientConnection, xid: number, op: number, code: number): void {
     const request = new PendingRequest(xid, op, this.nowMs);
     request.refusal = code;
@@ -295,23 +374,48 @@ export class Requests implements Executor {
     end: number,
     receivedMs: number,
   ): void {
-    const size = this.#reads.answer(connection, op === OpCode.ping ? Xid.ping : xid, op, bytes, at, end);
+    const size = this.#reads.answer(
+      connection,
+      op === OpCode.ping ? Xid.ping : xid,
+      op,
+      bytes,
+      at,
+      end,
+    );
     this.#options.counters.reads++;
     connection.answeredWith(size);
     this.scheduler.answered(connection, op, end - at, size);
     this.replied(connection, op, xid, this.#options.database.lastProcessedZxid, size, receivedMs);
   }
 
-  #answerCode(connection: ClientConnection, { op, xid, receivedMs }: PendingRequest, code: number, zxid: number): void {
+  #answerCode(
+    connection: ClientConnection,
+    { op, xid, receivedMs }: PendingRequest,
+    code: number,
+    zxid: number,
+  ): void {
     const writer = connection.output();
     const size = endReply(writer, beginReply(writer, xid, zxid), code);
     this.replied(connection, op, xid, zxid, size, receivedMs);
   }
 
   /** Called after an answer of `size` bytes was written to the connection's output. */
-  replied(connection: ClientConnection, op: number, xid: number, zxid: number, size: number, receivedMs: number): void {
+  replied(
+    connection: ClientConnection,
+    op: number,
+    xid: number,
+    zxid: number,
+    size: number,
+    receivedMs: number,
+  ): void {
     const { nowMs } = this;
-    const latencyMs = this.#options.counters.answered(op, kindOf(op) === RequestKind.write, size, receivedMs, nowMs);
+    const latencyMs = this.#options.counters.answered(
+      op,
+      kindOf(op) === RequestKind.write,
+      size,
+      receivedMs,
+      nowMs,
+    );
     connection.counters.sent++;
     connection.counters.answered(op, xid, zxid, nowMs, latencyMs);
     connection.written();
@@ -333,14 +437,23 @@ export class Requests implements Executor {
 
   /** Adds a write or a sync, which the ensemble will answer. */
   #submit(connection: ClientConnection, request: PendingRequest): void {
-    if (request.op === OpCode.sync) connection.queue.syncs++;
-    else this.#options.counters.writes++;
+    if (request.op === OpCode.sync) {
+      connection.queue.syncs++;
+    } else {
+      this.#options.counters.writes++;
+    }
     this.scheduler.submitted(connection, request);
     if (request.op === OpCode.closeSession) this.#connections.step(connection, "LAST_REQUEST");
     request.authInfo = connection.login.authInfo;
     this.#push(connection, request);
-    this.#step(connection, request, request.op === OpCode.sync ? events.SYNC_QUEUED : events.WRITE_QUEUED);
-    if (this.#upstream !== null && !connection.queue.awaitsMove) this.#step(connection, request, events.LEADER_PRESENT);
+    this.#step(
+      connection,
+      request,
+      request.op === OpCode.sync ? events.SYNC_QUEUED : events.WRITE_QUEUED,
+    );
+    if (this.#upstream !== null && !connection.queue.awaitsMove) {
+      this.#step(connection, request, events.LEADER_PRESENT);
+    }
   }
 
   /** Returns false if the event does not concern the request in its present state. */
@@ -349,21 +462,33 @@ export class Requests implements Executor {
     const next = writeTable.next(from, event);
     if (next === UNEXPECTED) return false;
     request.state = next;
-    for (const effect of writeTable.effects(from, event)) this.#perform(connection, request, effect);
+    for (const effect of writeTable.effects(from, event)) {
+      this.#perform(connection, request, effect);
+    }
     return true;
   }
 
   #stepAll(event: number): void {
     // A step may remove requests from the queue, so the loop needs a copy.
-    for (const connection of this.#connections.all.values())
-      if (!connection.queue.awaitsMove)
+    for (const connection of this.#connections.all.values()) {
+      if (!connection.queue.awaitsMove) {
         for (const request of connection.queue.requests()) this.#step(connection, request, event);
+      }
+    }
   }
 
-  #perform(connection: ClientConnection, request: PendingRequest, effect: ForwardedWriteEffect): void {
+  #perform(
+    connection: ClientConnection,
+    request: PendingRequest,
+    effect: ForwardedWriteEffect,
+  ): void {
     switch (effect.type) {
       case "request.submit":
-        return this.#forward(connection, request, required(this.#upstream, "Requests are forwarded only to a role."));
+        return this.#forward(
+          connection,
+          request,
+          required(this.#upstream, "Requests are forwarded only to a role."),
+        );
       case "connection.end":
         return this.#connections.end(connection);
       case "orphan.remember":
@@ -376,7 +501,14 @@ export class Requests implements Executor {
   #forward(connection: ClientConnection, request: PendingRequest, upstream: Upstream): void {
     const { xid: cxid, op, authInfo, bytes, start, end } = request;
     const { sessionId } = connection;
-    const ask = { sessionId, cxid, op, body: bytes.subarray(start, end), authInfo, owner: upstream.serverId };
+    const ask = {
+      sessionId,
+      cxid,
+      op,
+      body: bytes.subarray(start, end),
+      authInfo,
+      owner: upstream.serverId,
+    };
     if (upstream.mode !== "read-only") this.#options.audit?.asked(connection, ask);
     if (op !== OpCode.sync) return upstream.submit(ask);
     this.#syncs.push({ connection, request });

@@ -15,12 +15,36 @@ const path = fc.constantFrom("/", "/a", "/b", "/a/x", "a", "", "/a//x", "/zookee
 const int32 = fc.integer({ min: -0x80000000, max: 0x7fffffff });
 
 const sane: fc.Arbitrary<op.RawRequest> = fc.oneof(
-  path.chain((p) => fc.constantFrom(op.getData(p, true), op.exists(p, true), op.getChildren(p, true), op.getAcl(p))),
-  path.chain((p) => fc.constantFrom(op.create(p), op.create(p, { flags: 1 }), op.create(p, { flags: 3 }))),
-  path.chain((p) => fc.constantFrom(op.setData(p, "x"), op.setData(p, null, 1), op.remove(p), op.setAcl(p, op.OPEN))),
-  path.chain((p) => fc.constantFrom(op.sync(p), op.addWatch(p, 1), op.removeWatches(p, 3), op.multi([op.create(p)]))),
-  path.chain((p) => fc.constantFrom(op.setWatches(0, [p], [p], [p]), op.plain(OpCode.getEphemerals, p), op.ping)),
-  fc.constantFrom(op.whoAmI, op.auth("digest", "u:p"), op.multi([op.getData("/a")], OpCode.multiRead)),
+  path.chain((p) =>
+    fc.constantFrom(op.getData(p, true), op.exists(p, true), op.getChildren(p, true), op.getAcl(p)),
+  ),
+  path.chain((p) =>
+    fc.constantFrom(op.create(p), op.create(p, { flags: 1 }), op.create(p, { flags: 3 })),
+  ),
+  path.chain((p) =>
+    fc.constantFrom(
+      op.setData(p, "x"),
+      op.setData(p, null, 1),
+      op.remove(p),
+      op.setAcl(p, op.OPEN),
+    ),
+  ),
+  path.chain((p) =>
+    fc.constantFrom(
+      op.sync(p),
+      op.addWatch(p, 1),
+      op.removeWatches(p, 3),
+      op.multi([op.create(p)]),
+    ),
+  ),
+  path.chain((p) =>
+    fc.constantFrom(op.setWatches(0, [p], [p], [p]), op.plain(OpCode.getEphemerals, p), op.ping),
+  ),
+  fc.constantFrom(
+    op.whoAmI,
+    op.auth("digest", "u:p"),
+    op.multi([op.getData("/a")], OpCode.multiRead),
+  ),
 );
 const rude: fc.Arbitrary<op.RawRequest> = fc.oneof(
   fc.tuple(sane, fc.integer({ min: 1, max: 9 })).map(([good, by]) => op.cut(good, by)),
@@ -35,16 +59,27 @@ const client = fc.nat({ max: 3 });
 const event = fc.oneof(
   {
     weight: 12,
-    arbitrary: fc.record({ client, asks: fc.array(sane, { minLength: 1, maxLength: 8 }), cut: fc.nat(60) }),
+    arbitrary: fc.record({
+      client,
+      asks: fc.array(sane, { minLength: 1, maxLength: 8 }),
+      cut: fc.nat(60),
+    }),
   },
   {
     weight: 2,
-    arbitrary: fc.record({ client, asks: fc.array(rude, { minLength: 1, maxLength: 3 }), cut: fc.nat(60) }),
+    arbitrary: fc.record({
+      client,
+      asks: fc.array(rude, { minLength: 1, maxLength: 3 }),
+      cut: fc.nat(60),
+    }),
   },
   { weight: 6, arbitrary: fc.record({ commits: fc.integer({ min: 1, max: 9 }) }) },
   { weight: 2, arbitrary: fc.record({ client, hangsUp: fc.constant(true) }) },
   { weight: 2, arbitrary: fc.record({ client, comesBack: fc.boolean() }) },
-  { weight: 1, arbitrary: fc.record({ client, garbage: fc.uint8Array({ minLength: 1, maxLength: 12 }) }) },
+  {
+    weight: 1,
+    arbitrary: fc.record({ client, garbage: fc.uint8Array({ minLength: 1, maxLength: 12 }) }),
+  },
   { weight: 2, arbitrary: fc.record({ passes: fc.integer({ min: 1, max: 9000 }) }) },
   { weight: 1, arbitrary: fc.constant({ roleEnds: true }) },
 );
@@ -68,7 +103,9 @@ class Player {
     const frames = requests.map(([type, write]) => {
       this.#xid++;
       // Logins are answered before waiting requests.
-      if (type !== OpCode.auth && type !== OpCode.sasl) this.#asked.push(type === OpCode.ping ? Xid.ping : this.#xid);
+      if (type !== OpCode.auth && type !== OpCode.sasl) {
+        this.#asked.push(type === OpCode.ping ? Xid.ping : this.#xid);
+      }
       return request(this.#xid, type, write);
     });
     const bytes = Buffer.concat(frames);
@@ -102,8 +139,11 @@ class Player {
     for (const { xid } of this.#raw.replies()) {
       if (xid === Xid.notification || this.#wild) continue;
       this.answered++;
-      if (this.#asked[0] === xid) this.#asked.shift();
-      else expect(this.#asked, `${xid} comes out of its turn`).not.toContain(xid);
+      if (this.#asked[0] === xid) {
+        this.#asked.shift();
+      } else {
+        expect(this.#asked, `${xid} comes out of its turn`).not.toContain(xid);
+      }
     }
   }
 }
@@ -116,13 +156,21 @@ test("random requests, chunk sizes and times of commits violate no rule", () => 
       const players = Array.from({ length: 4 }, () => new Player(server));
       server.immediate = false;
       for (const happens of events) {
-        if ("asks" in happens) players[happens.client]?.ask(happens.asks, happens.cut);
-        else if ("hangsUp" in happens) players[happens.client]?.hangUp();
-        else if ("comesBack" in happens) players[happens.client]?.comeBack(happens.comesBack);
-        else if ("garbage" in happens) players[happens.client]?.garbage(happens.garbage);
-        else if ("commits" in happens) server.commit(happens.commits);
-        else if ("passes" in happens) server.pass(happens.passes);
-        else server.restartRole();
+        if ("asks" in happens) {
+          players[happens.client]?.ask(happens.asks, happens.cut);
+        } else if ("hangsUp" in happens) {
+          players[happens.client]?.hangUp();
+        } else if ("comesBack" in happens) {
+          players[happens.client]?.comeBack(happens.comesBack);
+        } else if ("garbage" in happens) {
+          players[happens.client]?.garbage(happens.garbage);
+        } else if ("commits" in happens) {
+          server.commit(happens.commits);
+        } else if ("passes" in happens) {
+          server.pass(happens.passes);
+        } else {
+          server.restartRole();
+        }
         server.endTurn();
         for (const player of players) player.listen();
       }

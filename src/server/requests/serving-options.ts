@@ -16,19 +16,29 @@ export interface ServingOptions {
   readonly audit: Audit | null;
 }
 
-/** The settings that serving clients depends on; ServerConfig contains them with the same names. Sizes in bytes. */
+/**
+ * The settings that serving clients depends on; ServerConfig contains them with the same names.
+ * Sizes in bytes.
+ */
 export interface ServingConfig extends AuthConfig, BudgetSettings, LimitSettings {
-  /** Schemes that ACLs may contain besides world and auth: those by which a client can be identified here. */
+  /**
+   * Schemes that ACLs may contain besides world and auth: those by which a client can be identified
+   * here.
+   */
   readonly aclSchemes: readonly string[];
   /** Whether this server accepts client sessions while it leads. */
   readonly leaderServes: boolean;
   readonly tickTimeMs: number;
   /**
-   * Whether sessions stay local to the server that accepted them; with upgrading, until they create an ephemeral znode.
+   * Whether sessions stay local to the server that accepted them; with upgrading, until they create
+   * an ephemeral znode.
    */
   readonly localSessionsEnabled: boolean;
   readonly localSessionsUpgradingEnabled: boolean;
-  /** What the passwords of new sessions depend on besides their ids; null: nothing, as in Apache ZooKeeper. */
+  /**
+   * What the passwords of new sessions depend on besides their ids; null: nothing, as in Apache
+   * ZooKeeper.
+   */
   readonly sessionSecret: string | null;
   readonly minSessionTimeoutMs: number;
   readonly maxSessionTimeoutMs: number;

@@ -4,14 +4,17 @@ import { assert } from "../../common/assert.ts";
 export interface Expiring {
   /** When the member expires if it is not touched again: a multiple of the tick. */
   deadlineMs: number;
-  /** The bucket that contains the member, and its index there; -1 if it is in none. Written only by the queue. */
+  /**
+   * The bucket that contains the member, and its index there; -1 if it is in none. Written only by
+   * the queue.
+   */
   bucketMs: number;
   slot: number;
 }
 
 /**
- * Deadlines in buckets of one tick (ZooKeeper's ExpiryQueue). A touch only changes a number; the member is moved when
- * its old bucket is due, so once per timeout instead of once per touch.
+ * Deadlines in buckets of one tick (ZooKeeper's ExpiryQueue). A touch only changes a number; the
+ * member is moved when its old bucket is due, so once per timeout instead of once per touch.
  */
 export class ExpiryQueue<T extends Expiring> {
   readonly #tickMs: number;
@@ -24,12 +27,15 @@ export class ExpiryQueue<T extends Expiring> {
     this.#tickMs = tickMs;
   }
 
-  /** Sets the deadline to the first tick after `nowMs + timeoutMs`, never earlier than the timeout. O(1). */
+  /**
+   * Sets the deadline to the first tick after `nowMs + timeoutMs`, never earlier than the timeout.
+   * O(1).
+   */
   touch(member: T, timeoutMs: number, nowMs: number): void {
     const deadline = this.#after(nowMs + timeoutMs);
     member.deadlineMs = deadline;
-    // A later deadline is handled when the bucket is due. An earlier one, after a shorter timeout was negotiated,
-    // requires a move.
+    // A later deadline is handled when the bucket is due. An earlier one, after a shorter timeout
+    // was negotiated, requires a move.
     if (member.bucketMs >= 0 && member.bucketMs <= deadline) return;
     this.remove(member);
     if (this.#buckets.size === 0) this.#nextMs = this.#after(nowMs);
@@ -38,7 +44,10 @@ export class ExpiryQueue<T extends Expiring> {
 
   /** Moves the deadline by whole ticks, but not beyond the one that `touch` would set now. */
   postpone(member: T, byMs: number, timeoutMs: number, nowMs: number): void {
-    member.deadlineMs = Math.max(member.deadlineMs, Math.min(member.deadlineMs + byMs, this.#after(nowMs + timeoutMs)));
+    member.deadlineMs = Math.max(
+      member.deadlineMs,
+      Math.min(member.deadlineMs + byMs, this.#after(nowMs + timeoutMs)),
+    );
   }
 
   remove(member: T): void {
@@ -62,8 +71,11 @@ export class ExpiryQueue<T extends Expiring> {
       for (const member of bucket) {
         member.bucketMs = -1;
         // After a long pause of the process, the new bucket may be due in this same loop.
-        if (member.deadlineMs > this.#nextMs) this.#insert(member);
-        else expired(member);
+        if (member.deadlineMs > this.#nextMs) {
+          this.#insert(member);
+        } else {
+          expired(member);
+        }
       }
     }
   }

@@ -6,8 +6,9 @@ import { PASSWORD_LENGTH, sessionPassword } from "../../common/protocol/session-
 const MIN_INT64 = -0x8000000000000000n;
 
 /**
- * The highest four bits of the clock in an id have this value if the session's password depends on a secret. Apache's clock
- * counts from the start of the machine, and would reach it after eleven years.
+ * The highest four bits of the clock in an id have this value if the session's password depends on
+ * a secret. Apache's clock counts from the start of the machine, and would reach it after eleven
+ * years.
  */
 const MARK = 0x5n << 52n;
 const MARK_BITS = 0xfn << 52n;
@@ -18,8 +19,8 @@ function hasSecretPassword(id: bigint): boolean {
 
 /**
  * Session ids of one server: its id in the top byte, then 40 bits of clock, then a counter
- * (SessionTrackerImpl.initializeNextSessionId). They use the wall clock, because a monotonic clock may restart at the
- * same value.
+ * (SessionTrackerImpl.initializeNextSessionId). They use the wall clock, because a monotonic clock
+ * may restart at the same value.
  */
 export class SessionIds {
   readonly #secret: boolean;
@@ -36,11 +37,17 @@ export class SessionIds {
     this.#next = start === MIN_INT64 ? start + 1n : start;
   }
 
-  /** Returns a new id that `taken` does not contain; the clock may have been set back since earlier ids were issued. */
+  /**
+   * Returns a new id that `taken` does not contain; the clock may have been set back since earlier
+   * ids were issued.
+   */
   next(taken: { has(id: SessionId): boolean }): SessionId {
     for (;;) {
-      if (this.#secret) this.#next = (this.#next & ~MARK_BITS) | MARK;
-      else if (hasSecretPassword(this.#next)) this.#next |= MARK_BITS;
+      if (this.#secret) {
+        this.#next = (this.#next & ~MARK_BITS) | MARK;
+      } else if (hasSecretPassword(this.#next)) {
+        this.#next |= MARK_BITS;
+      }
       const id = this.#next as SessionId;
       this.#next = BigInt.asIntN(64, this.#next + 1n);
       if (id !== 0n && !taken.has(id)) return id;
@@ -48,9 +55,10 @@ export class SessionIds {
   }
 }
 
-// Whoever has a session's id and password can take it over or close it. Apache ZooKeeper's password is a function of the
-// id, which is public. With `zoetrope.sessionSecretFile`, the password of a new session is an HMAC of its id instead. The id
-// says which of the two it has, so that older sessions stay valid and no server needs to store anything.
+// Whoever has a session's id and password can take it over or close it. Apache ZooKeeper's password
+// is a function of the id, which is public. With `zoetrope.sessionSecretFile`, the password of a
+// new session is an HMAC of its id instead. The id says which of the two it has, so that older
+// sessions stay valid and no server needs to store anything.
 
 export class SessionPasswords {
   readonly #secret: Buffer | null;

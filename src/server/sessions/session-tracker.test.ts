@@ -109,7 +109,9 @@ test("only the server to which a session moved can write; a late request through
   expect(sessions.check(id(1), B)).toBe(ErrorCode.OK);
   expect(sessions.revalidate(id(1), 4000, A, 200)).toBe(true);
   expect(sessions.check(id(1), B)).toBe(ErrorCode.SESSIONMOVED);
-  expect([...sessions.views()]).toMatchObject([{ state: "alive.moved", owner: A, timeoutMs: 4000 }]);
+  expect([...sessions.views()]).toMatchObject([
+    { state: "alive.moved", owner: A, timeoutMs: 4000 },
+  ]);
 });
 
 test("a new leader gives every session its full timeout, and no owner", () => {
@@ -155,7 +157,9 @@ test("100 000 sessions expire once each, at most one tick after their timeout", 
   for (let now = 1000; now <= 30_000; now += 1000) {
     // A seventh of the sessions stop sending half-way.
     for (let n = 0; n < count; n++) {
-      if (n % 7 !== 0 || now <= 15_000) if (sessions.touch(ids[n]!, timeoutOf(n), now)) lastTouch[n] = now;
+      if (n % 7 !== 0 || now <= 15_000) {
+        if (sessions.touch(ids[n]!, timeoutOf(n), now)) lastTouch[n] = now;
+      }
     }
     if (now % TICK === 0) expire(now);
   }

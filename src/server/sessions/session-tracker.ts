@@ -44,7 +44,12 @@ class TrackedSession implements Expiring {
 
 /** The chart's hot events. */
 interface SessionFunctions {
-  TOUCHED(session: TrackedSession, queue: ExpiryQueue<TrackedSession>, timeoutMs: number, nowMs: number): void;
+  TOUCHED(
+    session: TrackedSession,
+    queue: ExpiryQueue<TrackedSession>,
+    timeoutMs: number,
+    nowMs: number,
+  ): void;
   /** Returns OK or SESSIONMOVED. */
   WRITE(session: TrackedSession, owner: ServerId): ErrorCode;
 }
@@ -54,8 +59,11 @@ const withMargin = (timeoutMs: number): number => timeoutMs * (1 + EXPIRY_MARGIN
 const handlers: HandlersOf<SessionHot, SessionFunctions> = {
   "session.touch": (session, queue, timeoutMs, nowMs) => {
     session.timeoutMs = timeoutMs;
-    // A late report about an earlier connection may name a shorter timeout than the one that the client relies on.
-    if (nowMs + withMargin(timeoutMs) >= session.deadlineMs) queue.touch(session, withMargin(timeoutMs), nowMs);
+    // A late report about an earlier connection may name a shorter timeout than the one that the
+    // client relies on.
+    if (nowMs + withMargin(timeoutMs) >= session.deadlineMs) {
+      queue.touch(session, withMargin(timeoutMs), nowMs);
+    }
   },
   "session.write": (session, owner) => {
     if (session.owner === NOBODY) session.owner = owner;
@@ -85,8 +93,8 @@ export interface SessionTrackerOptions {
 }
 
 /**
- * The sessions of the whole ensemble, as kept by the leader or a standalone server: which are alive, and which server
- * owns each (SessionTrackerImpl). Callers pass times in monotonic ms.
+ * The sessions of the whole ensemble, as kept by the leader or a standalone server: which are
+ * alive, and which server owns each (SessionTrackerImpl). Callers pass times in monotonic ms.
  */
 export class SessionTracker {
   readonly #sessions = new Map<SessionId, TrackedSession>();
@@ -108,12 +116,17 @@ export class SessionTracker {
     return this.#sessions.size;
   }
 
-  /** Called when a leader starts: every committed session gets its full timeout again and has no owner yet (S7). */
+  /**
+   * Called when a leader starts: every committed session gets its full timeout again and has no
+   * owner yet (S7).
+   */
   restart(sessions: Iterable<readonly [bigint, number]>, nowMs: number): void {
     this.#sessions.clear();
     this.#queue.clear();
     this.#due = [];
-    for (const [id, timeoutMs] of sessions) this.#track(id as SessionId, OPEN, timeoutMs, NOBODY, nowMs);
+    for (const [id, timeoutMs] of sessions) {
+      this.#track(id as SessionId, OPEN, timeoutMs, NOBODY, nowMs);
+    }
   }
 
   /** Called when a createSession is prepared. */
@@ -132,7 +145,10 @@ export class SessionTracker {
     return this.#sessions.get(id)?.state === LOCAL;
   }
 
-  /** Called when the createSession of a local session is proposed. Returns the session's timeout in ms. */
+  /**
+   * Called when the createSession of a local session is proposed. Returns the session's timeout in
+   * ms.
+   */
   upgrade(id: SessionId): number {
     const session = this.#sessions.get(id);
     assert(session?.state === LOCAL, "Only a local session becomes one of the ensemble.");
@@ -150,7 +166,10 @@ export class SessionTracker {
     return this.#sessions.has(id);
   }
 
-  /** Called for each applied txn: createSession opens its session, closeSession removes it, others are ignored. */
+  /**
+   * Called for each applied txn: createSession opens its session, closeSession removes it, others
+   * are ignored.
+   */
   applied(txn: Txn): void {
     if (txn.type !== OpCode.createSession && txn.type !== OpCode.closeSession) return;
     const session = this.#sessions.get(txn.sessionId);
@@ -159,7 +178,10 @@ export class SessionTracker {
     this.#step(session, txn.type === OpCode.createSession ? "SESSION_OPENED" : "SESSION_CLOSED");
   }
 
-  /** Called for each sign of life of the client. Returns false if the session does not exist or is closing. O(1). */
+  /**
+   * Called for each sign of life of the client. Returns false if the session does not exist or is
+   * closing. O(1).
+   */
   touch(id: SessionId, timeoutMs: number, nowMs: number): boolean {
     const session = this.#sessions.get(id);
     const touch = session && onTouched[session.state];
@@ -176,15 +198,18 @@ export class SessionTracker {
   }
 
   /**
-   * Called when a client reconnects through `owner`, which owns the session from now on. Returns false if the session
-   * does not exist or is closing.
+   * Called when a client reconnects through `owner`, which owns the session from now on. Returns
+   * false if the session does not exist or is closing.
    */
   revalidate(id: SessionId, timeoutMs: number, owner: ServerId, nowMs: number): boolean {
     if (!this.touch(id, timeoutMs, nowMs)) return false;
     const session = this.#sessions.get(id);
     assert(session !== undefined, "What was touched is there.");
     this.#queue.touch(session, withMargin(timeoutMs), nowMs);
-    this.#step(session, session.owner === owner || session.owner === NOBODY ? "REATTACHED" : "MOVED");
+    this.#step(
+      session,
+      session.owner === owner || session.owner === NOBODY ? "REATTACHED" : "MOVED",
+    );
     session.owner = owner;
     return true;
   }
@@ -196,9 +221,9 @@ export class SessionTracker {
   }
 
   /**
-   * The owner with which to check a request that came through `sender`. The sender alone says too little: an observer can
-   * change its master, and shares it with others. But if the request's server had `applied` the session's last move, it had
-   * closed all older connections.
+   * The owner with which to check a request that came through `sender`. The sender alone says too
+   * little: an observer can change its master, and shares it with others. But if the request's
+   * server had `applied` the session's last move, it had closed all older connections.
    */
   ownerAt(id: SessionId, sender: ServerId, applied: Zxid): ServerId {
     const session = this.#sessions.get(id);
@@ -214,18 +239,32 @@ export class SessionTracker {
     if (session !== undefined) this.#step(session, "CLOSE_PREPARED");
   }
 
-  /** No lease was renewed for so long. The sessions whose clients may have been sent away get this time back. */
+  /**
+   * No lease was renewed for so long. The sessions whose clients may have been sent away get this
+   * time back.
+   */
   postpone(unheardMs: number, nowMs: number): void {
     if (unheardMs <= 0) return;
-    // Deadlines are whole ticks. If each delay were rounded up, a slow network would keep all sessions for ever.
+    // Deadlines are whole ticks. If each delay were rounded up, a slow network would keep all
+    // sessions for ever.
     const owedMs = this.#unheardMs + unheardMs;
     this.#unheardMs = owedMs % this.#tickTimeMs;
-    for (const session of this.#sessions.values())
-      if (session.timeoutMs * CONFIRM_WITHIN < unheardMs + this.#tickTimeMs)
-        this.#queue.postpone(session, owedMs - this.#unheardMs, withMargin(session.timeoutMs), nowMs);
+    for (const session of this.#sessions.values()) {
+      if (session.timeoutMs * CONFIRM_WITHIN < unheardMs + this.#tickTimeMs) {
+        this.#queue.postpone(
+          session,
+          owedMs - this.#unheardMs,
+          withMargin(session.timeoutMs),
+          nowMs,
+        );
+      }
+    }
   }
 
-  /** Returns each session whose deadline has passed, once. The caller submits closeSession with cxid 0 for each. */
+  /**
+   * Returns each session whose deadline has passed, once. The caller submits closeSession with cxid
+   * 0 for each.
+   */
   expire(nowMs: number): readonly SessionId[] {
     this.#queue.expire(nowMs, this.#deadlinePassed);
     const due = this.#due;
@@ -240,7 +279,8 @@ export class SessionTracker {
     }
   }
 
-  readonly #deadlinePassed = (session: TrackedSession): void => this.#step(session, "DEADLINE_PASSED");
+  readonly #deadlinePassed = (session: TrackedSession): void =>
+    this.#step(session, "DEADLINE_PASSED");
 
   #track(id: SessionId, state: number, timeoutMs: number, owner: number, nowMs: number): void {
     const session = new TrackedSession(id, state, timeoutMs, owner);

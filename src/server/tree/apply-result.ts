@@ -24,7 +24,10 @@ export class ApplyResult {
     this.#tree = tree;
   }
 
-  /** Writes the Stat (68 bytes) that the node had right after this txn or sub-txn. For creates, setData and setACL. */
+  /**
+   * Writes the Stat (68 bytes) that the node had right after this txn or sub-txn. For creates,
+   * setData and setACL.
+   */
   writeStat(writer: JuteWriter): void {
     if (this.#isCaptured) return writeWords(writer, this.#captured!);
     assert(this.node !== undefined, "There is a Stat where a node was created or changed.");
@@ -51,7 +54,10 @@ export class ApplyResult {
   }
 }
 
-/** The digests listed by the `hash` command: every 128th zxid, the last 1024 of them (DataTree.logZxidDigest). */
+/**
+ * The digests listed by the `hash` command: every 128th zxid, the last 1024 of them
+ * (DataTree.logZxidDigest).
+ */
 export class DigestHistory {
   readonly #entries: { readonly zxid: Zxid; readonly hi: number; readonly lo: number }[] = [];
 

@@ -59,7 +59,9 @@ test("nodes are found while many others are created and deleted", () => {
   for (const name of names.filter((_, i) => i % 3 !== 0)) database.apply(txns.delete(`/d/${name}`));
   const left = names.filter((_, i) => i % 3 === 0);
   expect(tree.childNames(tree.get("/d")!).sort()).toEqual(left.sort());
-  expect(left.filter((name) => tree.data(tree.get(`/d/${name}`)!)!.toString() !== name)).toEqual([]);
+  expect(left.filter((name) => tree.data(tree.get(`/d/${name}`)!)!.toString() !== name)).toEqual(
+    [],
+  );
   expect(tree.get("/d/child-1")).toBeUndefined();
 });
 
@@ -90,7 +92,9 @@ describe("what a client reads", () => {
     expect([read("/null"), read("/empty")]).toEqual([null, Buffer.alloc(0)]);
     database.apply(txns.setData("/null", "now", 1));
     expect(read("/null")!.toString()).toBe("now");
-    expect([tree.dataLength(tree.get("/null")!), tree.dataLength(tree.get("/empty")!)]).toEqual([3, 0]);
+    expect([tree.dataLength(tree.get("/null")!), tree.dataLength(tree.get("/empty")!)]).toEqual([
+      3, 0,
+    ]);
   });
 
   test("data of any size, increased and decreased alternately", () => {

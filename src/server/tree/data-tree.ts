@@ -33,7 +33,10 @@ import type { ZnodeStore } from "./store/znode-store.ts";
 
 export type { EphemeralKind } from "./ephemeral-owner.ts";
 
-/** The stored stat (StatPersisted); clients see `cversion` as 2 * stored - numChildren. Times are in ms since 1970. */
+/**
+ * The stored stat (StatPersisted); clients see `cversion` as 2 * stored - numChildren. Times are in
+ * ms since 1970.
+ */
 export interface StoredStat {
   readonly czxid: number;
   readonly mzxid: number;
@@ -93,7 +96,9 @@ export class DataTree {
     return orUndefined(this.#store.find(this.#path.bytes, 0, this.#path.length));
   }
 
-  /** Looks up a path in the bytes of a request without creating a string. "" and "/" are the root. */
+  /**
+   * Looks up a path in the bytes of a request without creating a string. "" and "/" are the root.
+   */
   getByBytes(bytes: Buffer, start: number, end: number): Znode | undefined {
     return orUndefined(this.#store.find(bytes, start, end));
   }
@@ -250,7 +255,9 @@ export class DataTree {
 
   forEachChild(node: Znode, visit: (child: Znode) => void): void {
     const store = this.#store;
-    for (let child = store.firstChild(node); child !== NO_NODE; child = store.nextSibling(child)) visit(child);
+    for (let child = store.firstChild(node); child !== NO_NODE; child = store.nextSibling(child)) {
+      visit(child);
+    }
   }
 
   childNames(node: Znode): string[] {
@@ -278,7 +285,9 @@ export class DataTree {
     writeWords(writer, this.#stat);
   }
 
-  /** Stores the Stat that clients see as big-endian words. Containers and TTL nodes show no owner. */
+  /**
+   * Stores the Stat that clients see as big-endian words. Containers and TTL nodes show no owner.
+   */
   fillStat(node: Znode, words: Int32Array): void {
     const page = this.#store.page(node);
     const at = this.#store.at(node);
@@ -286,7 +295,8 @@ export class DataTree {
     const ownerHigh = page[at + OWNER]!;
     const ownerLow = page[at + OWNER + 1]!;
     const hasOwner = (ownerHigh | ownerLow) !== 0;
-    const isSession = hasOwner && kindOfOwner(ownerHigh, ownerLow, this.#extendedTypes) === "ephemeral";
+    const isSession =
+      hasOwner && kindOfOwner(ownerHigh, ownerLow, this.#extendedTypes) === "ephemeral";
     const length = page[at + DATA_LENGTH]!;
     words[0] = page[at + CZXID]!;
     words[1] = page[at + CZXID + 1]!;
@@ -327,8 +337,8 @@ export class DataTree {
   }
 
   /**
-   * The vector of the children's names, which must not be changed: clients that list the same children get the same
-   * memory.
+   * The vector of the children's names, which must not be changed: clients that list the same
+   * children get the same memory.
    */
   childList(node: Znode): Buffer {
     const known = this.#store.childLists.listed === node ? this.#list?.deref() : undefined;
@@ -369,7 +379,10 @@ function orUndefined(node: Znode): Znode | undefined {
 
 // Visits all nodes at once, which takes too long for the tree of a server that serves.
 
-/** The node and everything below it, parents before their children. The tree must not change in the meantime. */
+/**
+ * The node and everything below it, parents before their children. The tree must not change in the
+ * meantime.
+ */
 export function* nodesBelow(tree: DataTree, top: Znode): Generator<Znode> {
   const waiting = [top];
   for (let node = waiting.pop(); node !== undefined; node = waiting.pop()) {
@@ -378,9 +391,14 @@ export function* nodesBelow(tree: DataTree, top: Znode): Generator<Znode> {
   }
 }
 
-/** The last zxid in any node. Snapshots from before 3.6, and those received from a leader, contain no other. */
+/**
+ * The last zxid in any node. Snapshots from before 3.6, and those received from a leader, contain
+ * no other.
+ */
 export function newestChange(tree: DataTree): Zxid {
   let newest = 0;
-  for (const node of nodesBelow(tree, tree.root)) newest = Math.max(newest, tree.mzxid(node), tree.pzxid(node));
+  for (const node of nodesBelow(tree, tree.root)) {
+    newest = Math.max(newest, tree.mzxid(node), tree.pzxid(node));
+  }
   return newest as Zxid;
 }

@@ -3,7 +3,13 @@ import type { SessionId, Zxid } from "../../../spec/vocabulary.ts";
 import { ErrorCode } from "../../common/protocol/error-codes.ts";
 import { JuteWriter } from "../../common/protocol/jute/jute-writer.ts";
 import { OpCode, Perms } from "../../common/protocol/opcodes.ts";
-import { createBody, deleteBody, SESSION, setDataBody, Txns } from "../../testing/support/tree-txns.ts";
+import {
+  createBody,
+  deleteBody,
+  SESSION,
+  setDataBody,
+  Txns,
+} from "../../testing/support/tree-txns.ts";
 import { OPEN_ACL } from "./acl/acl.ts";
 import { Database } from "./database.ts";
 import { nodeDigest, pathCrc } from "./digest.ts";
@@ -36,7 +42,9 @@ describe("a fresh database", () => {
       tree.writeStat(writer, tree.get(path)!);
       return writer.take().readInt32BE(36);
     };
-    expect([cversionOf("/"), cversionOf("/zookeeper"), cversionOf("/zookeeper/quota")]).toEqual([-1, -2, 0]);
+    expect([cversionOf("/"), cversionOf("/zookeeper"), cversionOf("/zookeeper/quota")]).toEqual([
+      -1, -2, 0,
+    ]);
   });
 
   test("is also the result of `clear`", () => {
@@ -136,7 +144,9 @@ describe("a txn that is replayed over its own result", () => {
 
   test("delete of a node with children removes them too, because the snapshot contains a later node of that name", () => {
     const { database, tree, txns } = fresh();
-    for (const path of ["/a", "/a/b", "/a/b/c", "/a/d"]) database.apply(txns.create(path, "x", { ephemeral: true }));
+    for (const path of ["/a", "/a/b", "/a/b/c", "/a/d"]) {
+      database.apply(txns.create(path, "x", { ephemeral: true }));
+    }
     expect(database.apply(txns.delete("/a")).err).toBe(ErrorCode.OK);
     expect([database.nodeCount, database.ephemeralCount]).toEqual([5, 0]);
     database.apply(txns.create("/a"));
@@ -155,12 +165,15 @@ describe("a txn that is replayed over its own result", () => {
 });
 
 describe("txns that no leader should write", () => {
-  test.each(["", "a", "/", "/zookeeper/", "//", "\0"])("create and delete of %j are errors, not crashes", (path) => {
-    const { database, txns } = fresh();
-    expect(database.apply(txns.create(path)).err).not.toBe(ErrorCode.OK);
-    expect(database.apply(txns.delete(path)).err).not.toBe(ErrorCode.OK);
-    expect(database.nodeCount).toBe(5);
-  });
+  test.each(["", "a", "/", "/zookeeper/", "//", "\0"])(
+    "create and delete of %j are errors, not crashes",
+    (path) => {
+      const { database, txns } = fresh();
+      expect(database.apply(txns.create(path)).err).not.toBe(ErrorCode.OK);
+      expect(database.apply(txns.delete(path)).err).not.toBe(ErrorCode.OK);
+      expect(database.nodeCount).toBe(5);
+    },
+  );
 
   test("a TTL out of range, with which an Apache server cannot start again", () => {
     const { database, txns } = fresh();
@@ -178,7 +191,9 @@ describe("sessions", () => {
     const { database, tree, txns } = fresh();
     database.apply(txns.of({ type: OpCode.createSession, timeOut: 4000 }));
     expect(database.sessions.get(SESSION)).toBe(4000);
-    for (const path of ["/a", "/b", "/c"]) database.apply(txns.create(path, "", { ephemeral: true }));
+    for (const path of ["/a", "/b", "/c"]) {
+      database.apply(txns.create(path, "", { ephemeral: true }));
+    }
     database.apply(txns.create("/stays"));
     expect(database.ephemeralsOf(SESSION).sort()).toEqual(["/a", "/b", "/c"]);
     expect([...database.ephemeralOwners()]).toEqual([SESSION]);
@@ -256,7 +271,10 @@ describe("containers and TTL nodes", () => {
     database.forEachContainer((node) => found.push(tree.path(node)));
     database.forEachTtl((node, ttlMs) => found.push(`${tree.path(node)} ${ttlMs}`));
     expect(found).toEqual(["/c", "/t 1099511627775"]);
-    expect([tree.ephemeralKind(tree.get("/c")!), tree.ephemeralKind(tree.get("/t")!)]).toEqual(["container", "ttl"]);
+    expect([tree.ephemeralKind(tree.get("/c")!), tree.ephemeralKind(tree.get("/t")!)]).toEqual([
+      "container",
+      "ttl",
+    ]);
     for (const path of ["/c", "/t"]) {
       const writer = new JuteWriter();
       tree.writeStat(writer, tree.get(path)!);
@@ -283,7 +301,9 @@ test("the configuration is in /zookeeper/config, which is not part of the digest
   database.setConfigText("server.1=a:1:2\nversion=0", 0x2a as Zxid, 77);
   const node = tree.get("/zookeeper/config")!;
   expect(tree.data(node)!.toString()).toBe("server.1=a:1:2\nversion=0");
-  expect([tree.version(node), tree.mzxid(node), tree.mtime(node), tree.czxid(node)]).toEqual([-1, 0x2a, 77, 0]);
+  expect([tree.version(node), tree.mzxid(node), tree.mtime(node), tree.czxid(node)]).toEqual([
+    -1, 0x2a, 77, 0,
+  ]);
   expect(database.digest!.lo).toBe(0x51c6d660);
 });
 

@@ -1,5 +1,14 @@
-/** The replicated state: znodes, sessions, and the last applied zxid (ZKDatabase, DataTree.processTxn). */
-import { type Acl, type Id, type SessionId, ZERO_ZXID, type Zxid } from "../../../spec/vocabulary.ts";
+/**
+ * The replicated state: znodes, sessions, and the last applied zxid (ZKDatabase,
+ * DataTree.processTxn).
+ */
+import {
+  type Acl,
+  type Id,
+  type SessionId,
+  ZERO_ZXID,
+  type Zxid,
+} from "../../../spec/vocabulary.ts";
 import { ErrorCode } from "../../common/protocol/error-codes.ts";
 import type { JuteWriter } from "../../common/protocol/jute/jute-writer.ts";
 import { OpCode, Perms } from "../../common/protocol/opcodes.ts";
@@ -35,7 +44,10 @@ const CONFIG_ACL: readonly Acl[] = [{ perms: Perms.READ, scheme: "world", id: "a
 const EMPTY = Buffer.alloc(0);
 
 export class Database {
-  /** Operations applied since the tree was loaded or a snapshot began: the work of a replay. A multi has many. */
+  /**
+   * Operations applied since the tree was loaded or a snapshot began: the work of a replay. A multi
+   * has many.
+   */
   operations = 0;
   readonly tree: DataTree;
   /** Committed sessions and their timeouts in ms. */
@@ -49,11 +61,14 @@ export class Database {
   readonly owned: OwnedNodes;
   readonly edits: TreeEdits;
   /**
-   * Whether the tree is exactly the result of the txns up to `lastProcessedZxid`. False while the log is replayed over
-   * a fuzzy snapshot; digests are not recorded then.
+   * Whether the tree is exactly the result of the txns up to `lastProcessedZxid`. False while the
+   * log is replayed over a fuzzy snapshot; digests are not recorded then.
    */
   exact = true;
-  /** A snapshot lets txns pass after so many bytes. The simulator lowers this, so that its small trees change meanwhile. */
+  /**
+   * A snapshot lets txns pass after so many bytes. The simulator lowers this, so that its small
+   * trees change meanwhile.
+   */
   sliceBytes = 2 ** 20;
   readonly #quotas: Quotas;
   readonly #digest: TreeDigest | null;
@@ -76,34 +91,47 @@ export class Database {
   }
 
   /**
-   * Applies a txn. Deterministic, never throws, and idempotent when a log is replayed over a fuzzy snapshot. If the txn
-   * cannot be applied (replay may find a node already deleted), the result has an `err`.
+   * Applies a txn. Deterministic, never throws, and idempotent when a log is replayed over a fuzzy
+   * snapshot. If the txn cannot be applied (replay may find a node already deleted), the result has
+   * an `err`.
    */
   apply(txn: Txn): ApplyResult {
     const body = txn.body;
     const result = this.#result;
-    if (body.type === OpCode.multi) this.#applyMulti(txn, body.txns, result);
-    else this.#applyOne(txn, body, result);
-    if (txn.zxid > this.lastProcessedZxid + 1) this.lineage.epochBegins(this.lastProcessedZxid, txn.zxid);
-    // Updated only after the whole txn, so that a snapshot that starts here contains all of a multi or nothing of it.
+    if (body.type === OpCode.multi) {
+      this.#applyMulti(txn, body.txns, result);
+    } else {
+      this.#applyOne(txn, body, result);
+    }
+    if (txn.zxid > this.lastProcessedZxid + 1) {
+      this.lineage.epochBegins(this.lastProcessedZxid, txn.zxid);
+    }
+    // Updated only after the whole txn, so that a snapshot that starts here contains all of a multi
+    // or nothing of it.
     if (txn.zxid > this.lastProcessedZxid) this.lastProcessedZxid = txn.zxid;
     const digest = this.#digest;
     if (digest !== null && this.exact) this.#history.record(txn.zxid, digest.hi, digest.lo);
     if (digest === null || txn.digest === null) return result;
-    if (this.agreesWith(txn.digest)) this.lineage.agrees(txn.zxid);
-    else this.lineage.differs(txn.zxid, this.exact ? digest : null);
+    if (this.agreesWith(txn.digest)) {
+      this.lineage.agrees(txn.zxid);
+    } else {
+      this.lineage.differs(txn.zxid, this.exact ? digest : null);
+    }
     return result;
   }
 
-  /** Whether somebody with these ids has any of the permissions `perms` (bits of `Perms`) for this node. */
+  /**
+   * Whether somebody with these ids has any of the permissions `perms` (bits of `Perms`) for this
+   * node.
+   */
   allows(node: Znode, perms: number, ids: readonly Id[]): boolean {
     const key = this.tree.aclKey(node);
     return key === OPEN_ACL_KEY || checkAcl(this.acls.list(key), perms, ids);
   }
 
   /**
-   * ACL of the node that an event is about. To be called while the event is delivered: the ACL of a deleted node is not
-   * kept longer.
+   * ACL of the node that an event is about. To be called while the event is delivered: the ACL of a
+   * deleted node is not kept longer.
    */
   aclOfEvent(type: EventType, path: string): readonly Acl[] {
     if (type === EventType.deleted) return this.edits.deletedAcl;
@@ -117,20 +145,32 @@ export class Database {
     return this.#quotas.of(path);
   }
 
-  /** Whether a write below this quota would exceed a hard limit (QUOTAEXCEEDED). See `Quotas.exceeds`. */
-  exceedsQuota(quota: Znode, bytes: number, count: number, pending: { bytes: number; count: number }): boolean {
+  /**
+   * Whether a write below this quota would exceed a hard limit (QUOTAEXCEEDED). See
+   * `Quotas.exceeds`.
+   */
+  exceedsQuota(
+    quota: Znode,
+    bytes: number,
+    count: number,
+    pending: { bytes: number; count: number },
+  ): boolean {
     return this.#quotas.exceeds(quota, bytes, count, pending);
   }
 
   /** Paths of the session's ephemeral nodes, in no particular order. */
   ephemeralsOf(session: SessionId): string[] {
     const paths: string[] = [];
-    for (let node = this.owned.firstOf(session); node !== NO_NODE; node = this.owned.next(node))
+    for (let node = this.owned.firstOf(session); node !== NO_NODE; node = this.owned.next(node)) {
       paths.push(this.tree.path(node));
+    }
     return paths;
   }
 
-  /** Writes the vector of the paths of the session's ephemeral nodes that start with `prefix`, in no particular order. */
+  /**
+   * Writes the vector of the paths of the session's ephemeral nodes that start with `prefix`, in no
+   * particular order.
+   */
   writeEphemerals(writer: JuteWriter, session: SessionId, prefix: string): void {
     const wanted = Buffer.from(prefix);
     const at = writer.offset;
@@ -187,7 +227,10 @@ export class Database {
     return digest === null ? null : { version: DIGEST_VERSION, hi: digest.hi, lo: digest.lo };
   }
 
-  /** False if `digest` is of version 2 and differs from the tree's. True if there is nothing to compare. */
+  /**
+   * False if `digest` is of version 2 and differs from the tree's. True if there is nothing to
+   * compare.
+   */
   agreesWith(digest: TxnDigest | null): boolean {
     const own = this.#digest;
     if (digest === null || own === null || digest.version !== DIGEST_VERSION) return true;
@@ -200,8 +243,8 @@ export class Database {
   }
 
   /**
-   * Sets /zookeeper/config of an ensemble. `version`: version of the config, becomes mzxid; `timeMs`: the present time,
-   * becomes mtime.
+   * Sets /zookeeper/config of an ensemble. `version`: version of the config, becomes mzxid;
+   * `timeMs`: the present time, becomes mtime.
    */
   setConfigText(text: string, version: Zxid, timeMs: number): void {
     this.edits.setData(CONFIG_PATH, Buffer.from(text), -1, version, timeMs);
@@ -214,7 +257,10 @@ export class Database {
     return data === null || data.length === 0 ? null : data.toString("utf8");
   }
 
-  /** Resets the database to that of a new server, without sessions, at zxid 0. Running snapshots are abandoned. */
+  /**
+   * Resets the database to that of a new server, without sessions, at zxid 0. Running snapshots are
+   * abandoned.
+   */
   clear(): void {
     this.empty();
     this.#plant();
@@ -258,13 +304,25 @@ export class Database {
         return;
       case OpCode.setData:
       case OpCode.reconfig: {
-        const err = this.edits.setData(body.path, body.data, body.version, txn.zxid, txn.time, txn.contentCrc);
+        const err = this.edits.setData(
+          body.path,
+          body.data,
+          body.version,
+          txn.zxid,
+          txn.time,
+          txn.contentCrc,
+        );
         this.#finish(result, body.type, err, body.path);
         if (err === ErrorCode.OK) this.watches?.nodeDataChanged(body.path, txn.zxid);
         return;
       }
       case OpCode.setACL:
-        this.#finish(result, body.type, this.edits.setAcl(body.path, body.acl, body.version), body.path);
+        this.#finish(
+          result,
+          body.type,
+          this.edits.setAcl(body.path, body.acl, body.version),
+          body.path,
+        );
         return;
       case OpCode.check:
         // The version was checked when the multi was prepared.
@@ -289,7 +347,16 @@ export class Database {
 
   #create(txn: Txn, body: CreateBody, owner: bigint, result: ApplyResult): void {
     const { path, data, acl, parentCVersion } = body;
-    const err = this.edits.create(path, data, acl, owner, parentCVersion, txn.zxid, txn.time, txn.contentCrc);
+    const err = this.edits.create(
+      path,
+      data,
+      acl,
+      owner,
+      parentCVersion,
+      txn.zxid,
+      txn.time,
+      txn.contentCrc,
+    );
     this.#finish(result, body.type, err, path);
     if (err === ErrorCode.OK) this.watches?.nodeCreated(path, txn.zxid);
   }
@@ -305,8 +372,8 @@ export class Database {
   }
 
   /**
-   * Deletes the listed paths in their order, and then what else the session owns. When a log is replayed over a fuzzy
-   * snapshot, listed paths may be missing or belong to somebody else.
+   * Deletes the listed paths in their order, and then what else the session owns. When a log is
+   * replayed over a fuzzy snapshot, listed paths may be missing or belong to somebody else.
    */
   #closeSession(txn: Txn, paths: readonly string[] | null): void {
     const { owned } = this;
@@ -315,7 +382,8 @@ export class Database {
       for (const path of paths) this.#delete(path, zxid);
     }
     for (let node = owned.firstOf(sessionId); node !== NO_NODE; ) {
-      // Only during replay can the node have children, which are deleted with it and may be next in the list.
+      // Only during replay can the node have children, which are deleted with it and may be next in
+      // the list.
       const next = this.tree.numChildren(node) === 0 ? owned.next(node) : null;
       this.#deleteNode(node, zxid);
       node = next ?? owned.firstOf(sessionId);
@@ -332,8 +400,8 @@ export class Database {
   }
 
   /**
-   * All sub-txns have the same zxid. A failed multi was logged with errors only: 0 before the op that failed, -2 after
-   * it.
+   * All sub-txns have the same zxid. A failed multi was logged with errors only: 0 before the op
+   * that failed, -2 after it.
    */
   #applyMulti(txn: Txn, subs: readonly TxnBody[], result: ApplyResult): void {
     const failed = subs.some((sub) => sub.type === OpCode.error);
@@ -343,7 +411,12 @@ export class Database {
       const sub = subs[i]!;
       const own = this.#subResult(i);
       if (failed && sub.type !== OpCode.error) {
-        own.set(OpCode.error, culpritSeen ? ErrorCode.RUNTIMEINCONSISTENCY : ErrorCode.OK, null, undefined);
+        own.set(
+          OpCode.error,
+          culpritSeen ? ErrorCode.RUNTIMEINCONSISTENCY : ErrorCode.OK,
+          null,
+          undefined,
+        );
       } else {
         culpritSeen ||= sub.type === OpCode.error;
         this.#applyOne(txn, sub, own);
@@ -364,7 +437,10 @@ export class Database {
     return added;
   }
 
-  /** Creates the nodes that every tree has. After loading an old snapshot, /zookeeper/config may be missing. */
+  /**
+   * Creates the nodes that every tree has. After loading an old snapshot, /zookeeper/config may be
+   * missing.
+   */
   #plant(): void {
     if (this.store.count === 1) this.edits.redigest(ROOT);
     this.#plantNode("/zookeeper", OPEN_ACL);
@@ -374,7 +450,8 @@ export class Database {
 
   #plantNode(path: string, acl: readonly Acl[]): boolean {
     if (this.tree.get(path) !== undefined) return false;
-    // These nodes were not created by a txn: their stat is all zeros, and their parents' cversion does not count them.
+    // These nodes were not created by a txn: their stat is all zeros, and their parents' cversion
+    // does not count them.
     return this.edits.create(path, EMPTY, acl, 0n, 0, 0, 0) === ErrorCode.OK;
   }
 }

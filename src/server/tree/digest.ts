@@ -1,6 +1,7 @@
 /**
- * Digest of the tree, version 2 (DigestCalculator, AdHash): the sum modulo 2^64 of one CRC-32 per node over path, data
- * and stored stat. Servers that applied the same txns have the same sum, so a divergence is noticed at the next txn.
+ * Digest of the tree, version 2 (DigestCalculator, AdHash): the sum modulo 2^64 of one CRC-32 per
+ * node over path, data and stored stat. Servers that applied the same txns have the same sum, so a
+ * divergence is noticed at the next txn.
  */
 import { isSystemPath } from "../../common/protocol/path.ts";
 import type { StoredStat } from "./data-tree.ts";

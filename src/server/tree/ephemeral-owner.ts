@@ -1,6 +1,6 @@
 /**
- * Meaning of a stored owner (EphemeralType): none (0), a session, a container, or a TTL. The tree stores the 64 bits as
- * two signed words; other code uses a signed bigint.
+ * Meaning of a stored owner (EphemeralType): none (0), a session, a container, or a TTL. The tree
+ * stores the 64 bits as two signed words; other code uses a signed bigint.
  */
 
 export type EphemeralKind = "persistent" | "ephemeral" | "container" | "ttl";

@@ -1,4 +1,7 @@
-/** Servers apply txns, lag, lead and copy each other in any order, while the tree of one of them goes wrong. */
+/**
+ * Servers apply txns, lag, lead and copy each other in any order, while the tree of one of them
+ * goes wrong.
+ */
 import { expect, test } from "vitest";
 import { divergenceOf } from "../../../spec/suspicion/divergence.ts";
 import { epochOf, makeZxid, type ServerId, type Zxid } from "../../../spec/vocabulary.ts";
@@ -9,14 +12,23 @@ const RIGHT = 0;
 
 class Ensemble {
   /** `tree` stands for the difference from the right one. `applied` counts txns. */
-  readonly servers = [1, 2, 3].map((id) => ({ id: id as ServerId, tree: RIGHT, applied: 0, lineage: new Lineage() }));
+  readonly servers = [1, 2, 3].map((id) => ({
+    id: id as ServerId,
+    tree: RIGHT,
+    applied: 0,
+    lineage: new Lineage(),
+  }));
   readonly #txns: { readonly zxid: Zxid; readonly digest: number }[] = [];
   #leader = this.servers[0]!;
   #zxid = makeZxid(1, 0);
 
   write(absent?: number): void {
-    const present = this.servers.filter((server, index) => index !== absent || server === this.#leader);
-    for (const { id } of present) if (this.servers[id - 1]!.applied < this.#txns.length) this.diff(id - 1);
+    const present = this.servers.filter(
+      (server, index) => index !== absent || server === this.#leader,
+    );
+    for (const { id } of present) {
+      if (this.servers[id - 1]!.applied < this.#txns.length) this.diff(id - 1);
+    }
     this.#txns.push({ zxid: ++this.#zxid as Zxid, digest: this.#leader.tree });
     for (const { id } of present) this.#apply(id - 1, true);
   }
@@ -45,14 +57,19 @@ class Ensemble {
   get outvoted() {
     const all = this.servers.map(({ id, lineage }) => ({ id, ...lineage.comparison }));
     const quorum = { voters: all.map(({ id }) => id) };
-    return this.servers.filter((_, index) => divergenceOf(quorum, all[index]!, all.toSpliced(index, 1)) !== null);
+    return this.servers.filter(
+      (_, index) => divergenceOf(quorum, all[index]!, all.toSpliced(index, 1)) !== null,
+    );
   }
 
   #apply(index: number, isExact: boolean): void {
     const server = this.servers[index]!;
     for (const { zxid, digest } of this.#txns.slice(server.applied)) {
-      if (digest === server.tree) server.lineage.agrees(zxid);
-      else server.lineage.differs(zxid, isExact ? { hi: 0, lo: server.tree } : null);
+      if (digest === server.tree) {
+        server.lineage.agrees(zxid);
+      } else {
+        server.lineage.differs(zxid, isExact ? { hi: 0, lo: server.tree } : null);
+      }
     }
     server.applied = this.#txns.length;
   }
@@ -66,8 +83,11 @@ test("a wrong tree and its copies never outvote a right one", () => {
     const faultAt = random.below(6);
     for (let step = 0; step < 14; step++) {
       if (step === faultAt) random.pick(ensemble.servers).tree = 1;
-      if (random.chance(0.3)) ensemble.write();
-      else ensemble[random.pick(["write", "diff", "snap", "elect"] as const)](random.below(3));
+      if (random.chance(0.3)) {
+        ensemble.write();
+      } else {
+        ensemble[random.pick(["write", "diff", "snap", "elect"] as const)](random.below(3));
+      }
       const { outvoted } = ensemble;
       verdicts += outvoted.length;
       if (outvoted.some(({ tree }) => tree === RIGHT)) expect.fail(`seed ${seed}, step ${step}`);

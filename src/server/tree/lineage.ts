@@ -18,7 +18,10 @@ export class Lineage {
     if (this.#epochs.push({ after, first }) > MOST_EPOCHS) this.#epochs.shift();
   }
 
-  /** Where the epochs have ended, as pairs of longs. A snapshot does not show that, so these bytes go with it. */
+  /**
+   * Where the epochs have ended, as pairs of longs. A snapshot does not show that, so these bytes
+   * go with it.
+   */
   get epochEnds(): Buffer {
     const longs = this.#epochs.flatMap(({ after, first }) => [BigInt(after), BigInt(first)]);
     const bytes = Buffer.alloc(8 * longs.length);
@@ -36,7 +39,9 @@ export class Lineage {
     }
   }
 
-  /** The last txn before `zxid` if this history is known to have skipped that one; otherwise `zxid`. */
+  /**
+   * The last txn before `zxid` if this history is known to have skipped that one; otherwise `zxid`.
+   */
   lastUpTo(zxid: Zxid): Zxid {
     return this.#epochs.find(({ after, first }) => after < zxid && zxid < first)?.after ?? zxid;
   }
@@ -53,8 +58,14 @@ export class Lineage {
 
   /** `own`: the tree's digest; null if it may be fuzzy, or have been sent a history with a hole. */
   differs(zxid: Zxid, own: { readonly hi: number; readonly lo: number } | null): void {
-    if (own === null) this.#since = NO_ZXID;
-    else this.#dissent ??= { zxid, digest: BigInt.asIntN(64, (BigInt(own.hi) << 32n) + BigInt(own.lo)) };
+    if (own === null) {
+      this.#since = NO_ZXID;
+    } else {
+      this.#dissent ??= {
+        zxid,
+        digest: BigInt.asIntN(64, (BigInt(own.hi) << 32n) + BigInt(own.lo)),
+      };
+    }
   }
 
   /** The next leader may have another tree. */
@@ -68,6 +79,11 @@ export class Lineage {
   }
 
   get comparison(): OwnComparison {
-    return { since: this.#since, agreed: this.#agreed, agreedBefore: this.#agreedBefore, dissent: this.#dissent };
+    return {
+      since: this.#since,
+      agreed: this.#agreed,
+      agreedBefore: this.#agreedBefore,
+      dissent: this.#dissent,
+    };
   }
 }

@@ -1,4 +1,7 @@
-/** Lists of ephemeral nodes by session, of container nodes and of TTL nodes, linked through the nodes' own records. */
+/**
+ * Lists of ephemeral nodes by session, of container nodes and of TTL nodes, linked through the
+ * nodes' own records.
+ */
 import type { SessionId } from "../../../spec/vocabulary.ts";
 import { joinHalves, kindOfOwner, ttlOf } from "./ephemeral-owner.ts";
 import { NEXT_OWNED, NO_NODE, OWNER, PREVIOUS_OWNED, type Znode } from "./store/znode-records.ts";
@@ -53,7 +56,9 @@ export class OwnedNodes {
     return this.#store.word(node, NEXT_OWNED) as Znode;
   }
 
-  /** The tree may change between two nodes. An iteration that has begun must be finished or closed. */
+  /**
+   * The tree may change between two nodes. An iteration that has begun must be finished or closed.
+   */
   *nodesOf(session: bigint): Generator<Znode> {
     const cursor = { node: this.firstOf(session) };
     this.#cursors.add(cursor);
@@ -95,14 +100,20 @@ export class OwnedNodes {
     if (kind === "persistent") return;
     if (kind === "ephemeral") this.#count(this.#listOf(high, low), node, -1);
     const next = this.next(node);
-    if (this.#cursors.size > 0) for (const cursor of this.#cursors) if (cursor.node === node) cursor.node = next;
+    if (this.#cursors.size > 0) {
+      for (const cursor of this.#cursors) if (cursor.node === node) cursor.node = next;
+    }
     const previous = this.#store.word(node, PREVIOUS_OWNED) as Znode;
     if (next !== NO_NODE) this.#store.setWord(next, PREVIOUS_OWNED, previous);
-    if (previous !== NO_NODE) this.#store.setWord(previous, NEXT_OWNED, next);
-    else if (kind === "container") this.#firstContainer = next;
-    else if (kind === "ttl") this.#firstTtl = next;
-    else if (next !== NO_NODE) this.#listOf(high, low).first = next;
-    else {
+    if (previous !== NO_NODE) {
+      this.#store.setWord(previous, NEXT_OWNED, next);
+    } else if (kind === "container") {
+      this.#firstContainer = next;
+    } else if (kind === "ttl") {
+      this.#firstTtl = next;
+    } else if (next !== NO_NODE) {
+      this.#listOf(high, low).first = next;
+    } else {
       this.#bySession.delete(joinHalves(high, low));
       this.#recent = null;
     }

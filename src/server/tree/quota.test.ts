@@ -66,7 +66,9 @@ describe("usage", () => {
 
   test("is correct after a closed session and in a multi", () => {
     const { database, txns, usage } = withQuota("count=9,bytes=9");
-    database.apply(txns.multi(createBody("/a/e", "12", { ephemeral: true }), createBody("/a/f", "1")));
+    database.apply(
+      txns.multi(createBody("/a/e", "12", { ephemeral: true }), createBody("/a/f", "1")),
+    );
     expect(usage()).toBe("count=4,bytes=11");
     database.apply(txns.closeSession(database.ephemeralsOf(SESSION)));
     expect(usage()).toBe("count=3,bytes=9");
@@ -78,13 +80,20 @@ describe("usage", () => {
     const loaded = new Database();
     const loader = new TreeLoader(loaded);
     const snapshotter = new TreeSnapshotter(database);
-    for (let part = snapshotter.next(9); part !== null; part = snapshotter.next(9)) loader.push(part);
+    for (let part = snapshotter.next(9); part !== null; part = snapshotter.next(9)) {
+      loader.push(part);
+    }
     expect(usageOf(loaded)).toBe("count=2,bytes=8");
   });
 });
 
-const exceeds = (database: Database, path: string, bytes: number, count: number, pending = { bytes: 0, count: 0 }) =>
-  database.exceedsQuota(database.quotaOf(path), bytes, count, pending);
+const exceeds = (
+  database: Database,
+  path: string,
+  bytes: number,
+  count: number,
+  pending = { bytes: 0, count: 0 },
+) => database.exceedsQuota(database.quotaOf(path), bytes, count, pending);
 
 describe("hard limits", () => {
   const HARD = "count=1,bytes=1=;byteHardLimit=10;countHardLimit=3";
@@ -114,20 +123,34 @@ test("limits are parsed as in Apache, and invalid ones mean no limit", () => {
     byteHardLimit: 10,
     countHardLimit: 5,
   });
-  expect(parseStats("count=,bytes=x")).toEqual({ count: -1, bytes: -1, byteHardLimit: -1, countHardLimit: -1 });
+  expect(parseStats("count=,bytes=x")).toEqual({
+    count: -1,
+    bytes: -1,
+    byteHardLimit: -1,
+    countHardLimit: -1,
+  });
   expect(parseStats("")).toEqual({ count: -1, bytes: -1, byteHardLimit: -1, countHardLimit: -1 });
 });
 
 test("text that is not a valid limit is detected", () => {
-  const readable = ["", "count=3,bytes=-1", "count=3,bytes=-1=;byteHardLimit=10;countHardLimit=5", "count=,bytes=7"];
+  const readable = [
+    "",
+    "count=3,bytes=-1",
+    "count=3,bytes=-1=;byteHardLimit=10;countHardLimit=5",
+    "count=,bytes=7",
+  ];
   expect(readable.filter((text) => !areLimits(Buffer.from(text)))).toEqual([]);
-  expect(["10", "count=ten", "count", "count=1 bytes=2"].filter((text) => areLimits(Buffer.from(text)))).toEqual([]);
+  expect(
+    ["10", "count=ten", "count", "count=1 bytes=2"].filter((text) => areLimits(Buffer.from(text))),
+  ).toEqual([]);
 });
 
 test("limits on /zookeeper/quota itself, with which an Apache server cannot start, have no effect", () => {
   const database = new Database();
   const txns = new Txns();
-  database.apply(txns.create(`${QUOTA}/zookeeper_limits`, "count=1,bytes=1=;byteHardLimit=0;countHardLimit=0"));
+  database.apply(
+    txns.create(`${QUOTA}/zookeeper_limits`, "count=1,bytes=1=;byteHardLimit=0;countHardLimit=0"),
+  );
   database.apply(txns.create(`${QUOTA}/zookeeper_stats`, "count=0,bytes=0"));
   expect(exceeds(database, "/a", 9, 9)).toBe(false);
 });

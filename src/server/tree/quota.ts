@@ -1,7 +1,8 @@
 /**
- * Quotas limit the number of nodes and bytes below a path. Limits and usage are stored as znodes below
- * /zookeeper/quota<path>, so the quota of a path is found by walking that subtree. (Apache keeps a separate trie of the
- * same shape.) Usage is not part of any txn: each server counts it while applying.
+ * Quotas limit the number of nodes and bytes below a path. Limits and usage are stored as znodes
+ * below /zookeeper/quota<path>, so the quota of a path is found by walking that subtree. (Apache
+ * keeps a separate trie of the same shape.) Usage is not part of any txn: each server counts it
+ * while applying.
  */
 import { crc32 } from "./store/crc32.ts";
 import { PathBytes } from "./store/path-bytes.ts";
@@ -15,7 +16,10 @@ const LIMITS = Buffer.from("/zookeeper_limits");
 export const STATS_NAME = "/zookeeper_stats";
 const STATS = Buffer.from(STATS_NAME);
 const SLASH = 0x2f;
-/** Limits and usage are parsed for each write below the quota. All four numbers take less than half of this. */
+/**
+ * Limits and usage are parsed for each write below the quota. All four numbers take less than half
+ * of this.
+ */
 const LONGEST_TEXT_BYTES = 256;
 
 /** Content of `zookeeper_limits` and `zookeeper_stats` (StatsTrack). -1: no limit. */
@@ -27,8 +31,8 @@ export interface StatsTrack {
 }
 
 /**
- * `count=N,bytes=N`, optionally followed by `=;byteHardLimit=N;countHardLimit=N`. A number that cannot be parsed means
- * no limit.
+ * `count=N,bytes=N`, optionally followed by `=;byteHardLimit=N;countHardLimit=N`. A number that
+ * cannot be parsed means no limit.
  */
 export function parseStats(text: string): StatsTrack {
   const values = new Map<string, number>();
@@ -44,10 +48,16 @@ export function parseStats(text: string): StatsTrack {
   };
 }
 
-/** Whether the data can be parsed as limits. Unknown keys are allowed, as in Apache; empty text means no limits. */
+/**
+ * Whether the data can be parsed as limits. Unknown keys are allowed, as in Apache; empty text
+ * means no limits.
+ */
 export function areLimits(data: Buffer | null): boolean {
   if (data === null) return true;
-  return data.length <= LONGEST_TEXT_BYTES && /^(\w+=[+-]?\d*=?([,;]+|$))*$/.test(data.toString("latin1"));
+  return (
+    data.length <= LONGEST_TEXT_BYTES &&
+    /^(\w+=[+-]?\d*=?([,;]+|$))*$/.test(data.toString("latin1"))
+  );
 }
 
 /** Text of `zookeeper_stats`. */
@@ -86,19 +96,33 @@ export class Quotas {
    * @param bytes and `count`: increase of the usage by this write
    * @param pending increase by earlier writes that have not been applied yet
    */
-  exceeds(quota: Znode, bytes: number, count: number, pending: { bytes: number; count: number }): boolean {
+  exceeds(
+    quota: Znode,
+    bytes: number,
+    count: number,
+    pending: { bytes: number; count: number },
+  ): boolean {
     if (quota === NO_NODE) return false;
     const limits = this.#read(quota, LIMITS);
     const usage = this.#read(quota, STATS);
     if (limits === null || usage === null) return false;
-    if (count !== 0 && limits.countHardLimit > -1 && usage.count + pending.count + count > limits.countHardLimit)
+    if (
+      count !== 0 &&
+      limits.countHardLimit > -1 &&
+      usage.count + pending.count + count > limits.countHardLimit
+    ) {
       return true;
-    return bytes !== 0 && limits.byteHardLimit > -1 && usage.bytes + pending.bytes + bytes > limits.byteHardLimit;
+    }
+    return (
+      bytes !== 0 &&
+      limits.byteHardLimit > -1 &&
+      usage.bytes + pending.bytes + bytes > limits.byteHardLimit
+    );
   }
 
   /**
-   * Called when a node was created (count 1), deleted (-1) or changed (0). Only the quota with the longest matching
-   * path counts it.
+   * Called when a node was created (count 1), deleted (-1) or changed (0). Only the quota with the
+   * longest matching path counts it.
    */
   used(path: Uint8Array, length: number, bytes: number, count: number): void {
     const quota = this.#find(path, length);
@@ -108,8 +132,8 @@ export class Quotas {
   }
 
   /**
-   * Called for new nodes below /zookeeper. If the node is the `zookeeper_stats` of a quota, counts the nodes that
-   * exist.
+   * Called for new nodes below /zookeeper. If the node is the `zookeeper_stats` of a quota, counts
+   * the nodes that exist.
    */
   created(node: Znode): void {
     const quota = this.#store.parent(node);
@@ -130,7 +154,9 @@ export class Quotas {
     }
   }
 
-  /** /zookeeper/quota, which every write needs: cached as long as its record still belongs to it. */
+  /**
+   * /zookeeper/quota, which every write needs: cached as long as its record still belongs to it.
+   */
   #findTop(): Znode {
     const store = this.#store;
     if (this.#top === NO_NODE || store.pathCrc(this.#top) !== QUOTA_ROOT_CRC) {

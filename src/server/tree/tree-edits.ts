@@ -1,7 +1,7 @@
 /**
- * The four ways in which a txn changes the tree. Each never throws and is idempotent under replay over a fuzzy snapshot
- * (one whose nodes are of different ages). They keep digest, ACL use counts, owners and quota usage consistent, and
- * return ErrorCodes.
+ * The four ways in which a txn changes the tree. Each never throws and is idempotent under replay
+ * over a fuzzy snapshot (one whose nodes are of different ages). They keep digest, ACL use counts,
+ * owners and quota usage consistent, and return ErrorCodes.
  */
 import type { Acl } from "../../../spec/vocabulary.ts";
 import { ErrorCode } from "../../common/protocol/error-codes.ts";
@@ -44,7 +44,13 @@ export class TreeEdits {
   readonly #digest: TreeDigest | null;
   readonly #path = new PathBytes();
 
-  constructor(store: ZnodeStore, acls: AclCache, owned: OwnedNodes, quotas: Quotas, digest: TreeDigest | null) {
+  constructor(
+    store: ZnodeStore,
+    acls: AclCache,
+    owned: OwnedNodes,
+    quotas: Quotas,
+    digest: TreeDigest | null,
+  ) {
     this.#store = store;
     this.#acls = acls;
     this.#owned = owned;
@@ -52,7 +58,10 @@ export class TreeEdits {
     this.#digest = digest;
   }
 
-  /** `parentCVersion`: the parent's cversion after this create; -1 = the present one plus 1. `contentCrc`: see Txn. */
+  /**
+   * `parentCVersion`: the parent's cversion after this create; -1 = the present one plus 1.
+   * `contentCrc`: see Txn.
+   */
   create(
     path: string,
     data: Buffer | null,
@@ -68,13 +77,14 @@ export class TreeEdits {
     const parent = this.#parent(bytes, slash);
     if (parent === NO_NODE) return ErrorCode.NONODE;
     if (slash === length - 1) return length === 1 ? ErrorCode.NODEEXISTS : ErrorCode.BADARGUMENTS;
-    // A replayed create must not undo the effect of a later one, already in the snapshot, on the parent.
+    // A replayed create must not undo the effect of a later one, already in the snapshot, on the
+    // parent.
     const cversion = store.word(parent, CVERSION);
     const reached = parentCVersion === -1 ? cversion + 1 : parentCVersion;
     const existing = store.findChild(parent, bytes, slash, length);
     if (existing !== NO_NODE) {
-      // During replay, the snapshot contains the node, but possibly not the change of its parent nor (from an older
-      // server) its ACL.
+      // During replay, the snapshot contains the node, but possibly not the change of its parent
+      // nor (from an older server) its ACL.
       this.#raiseParent(parent, reached, zxid);
       this.#replaceAcl(existing, acl);
       return ErrorCode.NODEEXISTS;
@@ -105,7 +115,8 @@ export class TreeEdits {
     const parent = this.#parent(bytes, slash);
     if (parent === NO_NODE) return ErrorCode.NONODE;
     if (slash === length - 1) return ErrorCode.BADARGUMENTS;
-    // Also if the snapshot no longer contains the node: it may still contain the parent as it was before.
+    // Also if the snapshot no longer contains the node: it may still contain the parent as it was
+    // before.
     this.#changeChildren(parent, zxid);
     const node = store.findChild(parent, bytes, slash, length);
     if (node === NO_NODE) return ErrorCode.NONODE;
@@ -125,7 +136,14 @@ export class TreeEdits {
   }
 
   /** `version`: the version after the change. */
-  setData(path: string, data: Buffer | null, version: number, zxid: number, time: number, contentCrc = 0): number {
+  setData(
+    path: string,
+    data: Buffer | null,
+    version: number,
+    zxid: number,
+    time: number,
+    contentCrc = 0,
+  ): number {
     const store = this.#store;
     const { bytes, length } = this.#path.set(path);
     const node = store.find(bytes, 0, length);
@@ -208,8 +226,8 @@ export class TreeEdits {
   }
 
   /**
-   * Needed only in replay: the snapshot contains children of a later node with the same name. The following txns create
-   * that node and its children again.
+   * Needed only in replay: the snapshot contains children of a later node with the same name. The
+   * following txns create that node and its children again.
    */
   #removeBelow(top: Znode): void {
     const store = this.#store;

@@ -66,12 +66,16 @@ describe("an invalid body is refused with the location:", () => {
   });
 
   test("a duplicate node", () => {
-    expect(failureOf(() => load(new Body().node("").node("/a").node("/a").end())).data).toMatchObject({ path: "/a" });
+    expect(
+      failureOf(() => load(new Body().node("").node("/a").node("/a").end())).data,
+    ).toMatchObject({ path: "/a" });
     expect(failureOf(() => load(new Body().node("").node("").end())).code).toBe("DUPLICATE_NODE");
   });
 
   test.each(["a", "/a/", "//"])("the path %j", (path) => {
-    expect(failureOf(() => load(new Body().node("").node("/a").node(path).end())).code).toBe("BAD_PATH");
+    expect(failureOf(() => load(new Body().node("").node("/a").node(path).end())).code).toBe(
+      "BAD_PATH",
+    );
   });
 
   test("impossible lengths and counts", () => {
@@ -107,7 +111,9 @@ describe("an invalid body is refused with the location:", () => {
 
 describe("valid content written by other servers", () => {
   test("nodes whose ACL is missing are inaccessible until replay sets it", () => {
-    const { loader, tree } = load(new Body().node("").node("/a", { acl: 7 }).node("/b", { acl: 7 }).end());
+    const { loader, tree } = load(
+      new Body().node("").node("/a", { acl: 7 }).node("/b", { acl: 7 }).end(),
+    );
     expect(loader.missingAcls).toBe(1);
     expect(tree.acl(tree.get("/a")!)).toEqual([{ perms: 0, scheme: "world", id: "anyone" }]);
   });
@@ -168,7 +174,9 @@ test("a large node in a thousand chunks is joined only once", () => {
 
 test("the result is the same wherever the body is divided, and whatever size is announced", () => {
   const body = new Body().node("").node("/ä");
-  for (let i = 0; i < 600; i++) body.node(`/ä/${i}`, { data: i % 7 === 0 ? null : "d".repeat((i * 37) % 400) });
+  for (let i = 0; i < 600; i++) {
+    body.node(`/ä/${i}`, { data: i % 7 === 0 ? null : "d".repeat((i * 37) % 400) });
+  }
   const bytes = body.end();
   const behind = Buffer.from("what follows");
   const wanted = load(bytes).database;
@@ -194,18 +202,26 @@ test("the result is the same wherever the body is divided, and whatever size is 
 });
 
 test("an ACL of any length can be read, because it was acknowledged", () => {
-  const acl = Array.from({ length: 150_000 }, (_, i) => ({ perms: 31, scheme: "digest", id: `${i}:x` }));
+  const acl = Array.from({ length: 150_000 }, (_, i) => ({
+    perms: 31,
+    scheme: "digest",
+    id: `${i}:x`,
+  }));
   const written = new Database();
   written.edits.create("/x", null, acl, 0n, 0, 1, 0);
   const snapshot = new TreeSnapshotter(written);
   const database = new Database();
   const loader = new TreeLoader(database);
-  for (let slice = snapshot.next(100); slice !== null; slice = snapshot.next(100)) loader.push(slice);
+  for (let slice = snapshot.next(100); slice !== null; slice = snapshot.next(100)) {
+    loader.push(slice);
+  }
   expect(database.tree.acl(database.tree.get("/x")!)).toEqual(acl);
 });
 
 test("nodes may come in any order in which parents precede their children, and each only once", () => {
-  const steps = fc.array(fc.tuple(fc.nat(), fc.constantFrom("a", "b", "ab", "ä")), { maxLength: 30 });
+  const steps = fc.array(fc.tuple(fc.nat(), fc.constantFrom("a", "b", "ab", "ä")), {
+    maxLength: 30,
+  });
   fc.assert(
     fc.property(steps, (chosen) => {
       const paths = [""];
@@ -215,7 +231,9 @@ test("nodes may come in any order in which parents precede their children, and e
       const distinct = [...new Set(paths)];
       const { tree } = load(bodyOf(distinct));
       for (const path of distinct.slice(1)) expect(String(tree.data(tree.get(path)!))).toBe(path);
-      if (distinct.length < paths.length) expect(failureOf(() => load(bodyOf(paths))).code).toBe("DUPLICATE_NODE");
+      if (distinct.length < paths.length) {
+        expect(failureOf(() => load(bodyOf(paths))).code).toBe("DUPLICATE_NODE");
+      }
     }),
   );
 });
@@ -230,8 +248,11 @@ test("a tree replaces one of any size", () => {
     fc.property(count, fc.option(count), (before, after) => {
       const { database } = load(bodyOf(before));
       const fresh = after === null ? new Database() : load(bodyOf(after)).database;
-      if (after === null) database.clear();
-      else new TreeLoader(database).push(bodyOf(after));
+      if (after === null) {
+        database.clear();
+      } else {
+        new TreeLoader(database).push(bodyOf(after));
+      }
       for (const each of [database, fresh]) each.edits.create("/x", null, OPEN_ACL, 0n, 0, 1, 0);
       expect([database.nodeCount, database.digest]).toEqual([fresh.nodeCount, fresh.digest]);
     }),

@@ -1,4 +1,7 @@
-/** Reads the body of a snapshot, from a file or from a leader, into a database (SerializeUtils.deserializeSnapshot). */
+/**
+ * Reads the body of a snapshot, from a file or from a leader, into a database
+ * (SerializeUtils.deserializeSnapshot).
+ */
 import type { Acl, SessionId } from "../../../spec/vocabulary.ts";
 import { assert } from "../../common/assert.ts";
 import { OperatingError } from "../../common/errors.ts";
@@ -38,14 +41,15 @@ const BRIDGE_BYTES = 1024;
 const SESSION_BYTES = 12;
 const STAT_BYTES = 60;
 /**
- * Longer than any server's data, path or ACL can be. Acknowledged data must be readable whatever this server's settings
- * are.
+ * Longer than any server's data, path or ACL can be. Acknowledged data must be readable whatever
+ * this server's settings are.
  */
 const DEFAULT_MAX_FIELD_BYTES = 2 ** 30;
 /** Encoded size of an ACL entry with empty texts: permissions and two lengths. */
 const LEAST_ACL_BYTES = 12;
 /**
- * ACL of nodes whose ACL is missing in the file (older fuzzy snapshots): nobody has access until replay sets the ACL.
+ * ACL of nodes whose ACL is missing in the file (older fuzzy snapshots): nobody has access until
+ * replay sets the ACL.
  */
 const LOCKED_ACL: readonly Acl[] = [{ perms: 0, scheme: "world", id: "anyone" }];
 /** If the upper half of a long is at least this, the number may not be a safe integer. */
@@ -84,16 +88,16 @@ export class TreeLoader {
   }
 
   /**
-   * Throws TreeLoadError; the database must then be cleared before it is used. Does not refer to the chunk after
-   * returning.
+   * Throws TreeLoadError; the database must then be cleared before it is used. Does not refer to
+   * the chunk after returning.
    */
   push(chunk: Buffer): void {
     assert(this.#part !== "done", "What follows the end marker is not the loader's.");
     const waited = this.#waitingBytes;
     this.#waiting.push(chunk);
     this.#waitingBytes += chunk.length;
-    // An incomplete entry is parsed again only when enough bytes have arrived, so that small chunks of a large node are
-    // not copied repeatedly.
+    // An incomplete entry is parsed again only when enough bytes have arrived, so that small chunks
+    // of a large node are not copied repeatedly.
     if (this.#waitingBytes < this.#needed) return;
     const from = waited === 0 ? 0 : this.#bridge(chunk, waited);
     if (from >= 0) {
@@ -107,15 +111,18 @@ export class TreeLoader {
   }
 
   /**
-   * Parses the entry that began in earlier chunks, joined with only as much of this chunk as needed. Returns where the
-   * rest of the chunk starts; -1 if the whole chunk was not enough.
+   * Parses the entry that began in earlier chunks, joined with only as much of this chunk as
+   * needed. Returns where the rest of the chunk starts; -1 if the whole chunk was not enough.
    */
   #bridge(chunk: Buffer, waited: number): number {
     const before = this.#waiting.slice(0, -1);
     let borrowed = 0;
     let at = 0;
     while (borrowed < chunk.length) {
-      borrowed = Math.min(chunk.length, Math.max(borrowed * 4, at + this.#needed - waited, BRIDGE_BYTES));
+      borrowed = Math.min(
+        chunk.length,
+        Math.max(borrowed * 4, at + this.#needed - waited, BRIDGE_BYTES),
+      );
       this.#lookAt(Buffer.concat([...before, chunk.subarray(0, borrowed)], waited + borrowed));
       this.#at = at;
       this.#readEntries(waited);
@@ -146,8 +153,8 @@ export class TreeLoader {
   }
 
   /**
-   * Number of ACLs that nodes refer to but the file does not contain. Their nodes are locked until replay sets other
-   * ACLs.
+   * Number of ACLs that nodes refer to but the file does not contain. Their nodes are locked until
+   * replay sets other ACLs.
    */
   get missingAcls(): number {
     return this.#missingAcls;
@@ -203,8 +210,9 @@ export class TreeLoader {
   #readAcl(): boolean {
     if (!this.#has(12)) return false;
     const entries = this.#bytes.readInt32BE(this.#at + 8);
-    if (entries < -1 || entries > this.#maxFieldBytes / LEAST_ACL_BYTES)
+    if (entries < -1 || entries > this.#maxFieldBytes / LEAST_ACL_BYTES) {
       throw this.#error("BAD_LENGTH", { length: entries });
+    }
     let end = 12;
     for (let i = 0; i < entries; i++) {
       end = this.#endOfField(end + 4, -1);
@@ -270,8 +278,8 @@ export class TreeLoader {
   }
 
   /**
-   * Adds the node. Its path ends at `pathEnd`, relative to `#at`; its data is from `dataFrom` to `dataEnd`, which is -1
-   * for null.
+   * Adds the node. Its path ends at `pathEnd`, relative to `#at`; its data is from `dataFrom` to
+   * `dataEnd`, which is -1 for null.
    */
   #place(pathEnd: number, dataFrom: number, dataEnd: number): Znode {
     const { store } = this.#database;
@@ -285,7 +293,8 @@ export class TreeLoader {
     }
     let path = this.#bytes;
     if (!isAscii(path, start, end)) {
-      // Text written by Java may be malformed UTF-8. Decoding and encoding it again gives a valid name.
+      // Text written by Java may be malformed UTF-8. Decoding and encoding it again gives a valid
+      // name.
       path = Buffer.from(path.toString("utf8", start, end));
       start = 0;
       end = path.length;
@@ -307,7 +316,9 @@ export class TreeLoader {
   #index(): void {
     const { store, tree } = this.#database;
     const twice = store.indexAppended();
-    if (twice !== NO_NODE) throw new TreeLoadError({ code: "DUPLICATE_NODE", path: tree.path(twice) });
+    if (twice !== NO_NODE) {
+      throw new TreeLoadError({ code: "DUPLICATE_NODE", path: tree.path(twice) });
+    }
   }
 
   #keyOf(fileKey: number): number {
@@ -330,13 +341,15 @@ export class TreeLoader {
   }
 
   /**
-   * End, relative to `#at`, of the length-prefixed field that starts at `start`; -1 if it is incomplete. `pathEnd`: end
-   * of the path if known, else -1.
+   * End, relative to `#at`, of the length-prefixed field that starts at `start`; -1 if it is
+   * incomplete. `pathEnd`: end of the path if known, else -1.
    */
   #endOfField(start: number, pathEnd: number): number {
     if (!this.#has(start + 4)) return -1;
     const length = this.#view.getInt32(this.#at + start);
-    if (length < -1 || length > this.#maxFieldBytes) throw this.#error("BAD_LENGTH", { pathEnd, length });
+    if (length < -1 || length > this.#maxFieldBytes) {
+      throw this.#error("BAD_LENGTH", { pathEnd, length });
+    }
     const end = start + 4 + Math.max(0, length);
     return this.#has(end) ? end : -1;
   }
@@ -374,7 +387,8 @@ export class TreeLoader {
     facts: { readonly pathEnd?: number; readonly length?: number; readonly value?: number },
   ): TreeLoadError {
     const { pathEnd = -1, ...others } = facts;
-    const path = pathEnd < 0 ? {} : { path: this.#bytes.toString("utf8", this.#at + 4, this.#at + pathEnd) };
+    const path =
+      pathEnd < 0 ? {} : { path: this.#bytes.toString("utf8", this.#at + 4, this.#at + pathEnd) };
     return new TreeLoadError({ code, offset: this.#consumed, ...path, ...others });
   }
 }

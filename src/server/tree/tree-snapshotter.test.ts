@@ -13,7 +13,9 @@ function fresh() {
 
 /** The rest of the snapshot. */
 function finish(snapshotter: TreeSnapshotter, parts: Buffer[] = []): Buffer {
-  for (let part = snapshotter.next(100); part !== null; part = snapshotter.next(100)) parts.push(part);
+  for (let part = snapshotter.next(100); part !== null; part = snapshotter.next(100)) {
+    parts.push(part);
+  }
   return Buffer.concat(parts);
 }
 
@@ -29,7 +31,9 @@ test("the snapshot of a new database contains sessions, ACLs, four nodes and the
   const { database, txns } = fresh();
   database.apply(txns.of({ type: OpCode.createSession, timeOut: 4000 }));
   const body = finish(new TreeSnapshotter(database));
-  expect(body.subarray(0, 16).toString("hex")).toBe(`00000001${SESSION.toString(16).padStart(16, "0")}00000fa0`);
+  expect(body.subarray(0, 16).toString("hex")).toBe(
+    `00000001${SESSION.toString(16).padStart(16, "0")}00000fa0`,
+  );
   expect(body.subarray(16, 32).toString("hex")).toBe("00000001000000000000000100000001");
   const root = body.indexOf(Buffer.from("anyone")) + 6;
   // Path "", empty data, ACL -1, sixty bytes of stat.
@@ -81,8 +85,8 @@ describe("while the tree changes", () => {
     const second = new TreeSnapshotter(database);
     const secondParts = [second.next(1)!, second.next(5)!];
     for (let i = 0; i < 20; i++) database.apply(txns.delete(`/n${i}`));
-    const names = [load(finish(first, firstParts)), load(finish(second, secondParts))].map(({ database: loaded }) =>
-      loaded.tree.childNames(loaded.tree.root),
+    const names = [load(finish(first, firstParts)), load(finish(second, secondParts))].map(
+      ({ database: loaded }) => loaded.tree.childNames(loaded.tree.root),
     );
     expect(names[0]).not.toContain("between");
     expect(names[1]).toContain("between");
@@ -95,7 +99,9 @@ test("a slice has at most one mebibyte", () => {
   for (let i = 0; i < 10; i++) database.apply(txns.create(`/n${i}`, "x".repeat(400_000)));
   const snapshotter = new TreeSnapshotter(database);
   const sizes: number[] = [];
-  for (let part = snapshotter.next(100); part !== null; part = snapshotter.next(100)) sizes.push(part.length);
+  for (let part = snapshotter.next(100); part !== null; part = snapshotter.next(100)) {
+    sizes.push(part.length);
+  }
   expect(sizes.length).toBeGreaterThanOrEqual(4);
   expect(Math.max(...sizes)).toBeLessThan(1.5 * 1024 * 1024);
 });

@@ -1,7 +1,8 @@
 /**
- * The body of a snapshot, which a leader also streams to a learner that is too far behind: sessions, ACL map, nodes,
- * end marker (SerializeUtils.serializeSnapshot). It is taken in slices while txns are applied, so it is fuzzy: each
- * node has the state in which it was written. Replaying the txns after `zxid` makes it consistent.
+ * The body of a snapshot, which a leader also streams to a learner that is too far behind:
+ * sessions, ACL map, nodes, end marker (SerializeUtils.serializeSnapshot). It is taken in slices
+ * while txns are applied, so it is fuzzy: each node has the state in which it was written.
+ * Replaying the txns after `zxid` makes it consistent.
  */
 import type { Zxid } from "../../../spec/vocabulary.ts";
 import { assert } from "../../common/assert.ts";
@@ -73,8 +74,8 @@ export class TreeSnapshotter implements TreeCursor {
   #next: Znode = ROOT;
   #state: "running" | "ended" | "closed" | "abandoned" = "running";
   /**
-   * Original ACL keys of nodes whose ACL was replaced since the start: the map that was written does not contain newer
-   * keys.
+   * Original ACL keys of nodes whose ACL was replaced since the start: the map that was written
+   * does not contain newer keys.
    */
   readonly #aclAtStart = new Map<Znode, number>();
   #out = Buffer.alloc(0);
@@ -93,9 +94,15 @@ export class TreeSnapshotter implements TreeCursor {
     database.store.cursors.push(this);
   }
 
-  /** Returns the next bytes: about `budgetNodes` nodes or `sliceBytes`, whichever comes first; null after the end marker. */
+  /**
+   * Returns the next bytes: about `budgetNodes` nodes or `sliceBytes`, whichever comes first; null
+   * after the end marker.
+   */
   next(budgetNodes: number): Buffer | null {
-    assert(this.#state === "running" || this.#state === "ended", "A snapshot that was given up has no next bytes.");
+    assert(
+      this.#state === "running" || this.#state === "ended",
+      "A snapshot that was given up has no next bytes.",
+    );
     const head = this.#head;
     if (head !== null) {
       this.#head = null;
@@ -121,14 +128,20 @@ export class TreeSnapshotter implements TreeCursor {
     return slice;
   }
 
-  /** Ends the snapshot early. It must be called, or the tree would notify this snapshot of changes forever. */
+  /**
+   * Ends the snapshot early. It must be called, or the tree would notify this snapshot of changes
+   * forever.
+   */
   close(): void {
     const at = this.#store.cursors.indexOf(this);
     if (at >= 0) this.#store.cursors.splice(at, 1);
     this.#state = "closed";
   }
 
-  /** Whether the end marker was returned. Then no node in the snapshot is newer than the present tree. */
+  /**
+   * Whether the end marker was returned. Then no node in the snapshot is newer than the present
+   * tree.
+   */
   get ended(): boolean {
     return this.#state === "ended";
   }
@@ -184,14 +197,19 @@ export class TreeSnapshotter implements TreeCursor {
     view.setInt32(at, acl < 0 ? -1 : 0);
     view.setInt32(at + 4, acl);
     at += 8;
-    for (let i = 0; i < STAT_ORDER.length; i++, at += 4) view.setInt32(at, page[words + STAT_ORDER[i]!]!);
+    for (let i = 0; i < STAT_ORDER.length; i++, at += 4) {
+      view.setInt32(at, page[words + STAT_ORDER[i]!]!);
+    }
     this.#used = at;
   }
 
   #reserve(bytes: number): void {
     if (this.#used + bytes <= this.#out.length) return;
     const begun = this.#used - this.#from;
-    const usual = Math.min(Math.max(this.#out.length * 2, FIRST_BLOCK_BYTES.value), LAST_BLOCK_BYTES);
+    const usual = Math.min(
+      Math.max(this.#out.length * 2, FIRST_BLOCK_BYTES.value),
+      LAST_BLOCK_BYTES,
+    );
     const block = Buffer.allocUnsafeSlow(Math.max(begun * 2 + bytes, usual));
     this.#out.copy(block, 0, this.#from, this.#used);
     this.#out = block;

@@ -1,6 +1,7 @@
 /**
- * The clock of an in-memory ensemble. Events that need no time (messages, replies, watch events) happen at once. Time
- * advances when a test asks for it, and otherwise only while the application waits for a client.
+ * The clock of an in-memory ensemble. Events that need no time (messages, replies, watch events)
+ * happen at once. Time advances when a test asks for it, and otherwise only while the application
+ * waits for a client.
  */
 
 import { soon } from "../../client/connection/completions.ts";
@@ -31,7 +32,10 @@ export class AutoAdvancingClock extends VirtualClock {
   #patienceEndsMs = 0;
   readonly #servesWaits: boolean;
   #stopped = false;
-  /** The waits of the clients since the test last did something, and how far time may advance for them. */
+  /**
+   * The waits of the clients since the test last did something, and how far time may advance for
+   * them.
+   */
   #waits: readonly object[] = [];
   #idleUntilMs: number | null = null;
   #stopIdleTimer = (): void => {};
@@ -112,7 +116,8 @@ export class AutoAdvancingClock extends VirtualClock {
         this.next(untilMs);
       }
     } catch (error) {
-      // An assertion in a server failed: reject the promises of all waiting callers, or throw if there are none.
+      // An assertion in a server failed: reject the promises of all waiting callers, or throw if
+      // there are none.
       const wishes = [...this.#wishes];
       this.#wishes.clear();
       if (wishes.length === 0) throw error;
@@ -125,7 +130,9 @@ export class AutoAdvancingClock extends VirtualClock {
   /** Runs all events that are due now. */
   #atOnce(): void {
     for (let count = 0; this.next(this.nowMs); count++) {
-      if (count > MOST_AT_ONCE) throw new Error("The ensemble is busy for ever without time passing.");
+      if (count > MOST_AT_ONCE) {
+        throw new Error("The ensemble is busy for ever without time passing.");
+      }
     }
   }
 
@@ -145,14 +152,20 @@ export class AutoAdvancingClock extends VirtualClock {
   #awaitedUntilMs(): number {
     const clients = [...this.#clients];
     if (clients.some(({ pending }) => pending)) return this.#patienceEndsMs;
-    const waits = this.#servesWaits && !this.#stopped ? clients.flatMap((client) => [...client.waits]) : [];
+    const waits =
+      this.#servesWaits && !this.#stopped ? clients.flatMap((client) => [...client.waits]) : [];
     const sleep = waits.find(({ isSleep }) => isSleep);
     // A timer that is due has a moment to fire, even if rounding has put it just after its wait.
     if (sleep !== undefined) return Math.max(sleep.untilMs, this.nowMs) + 1e-6;
-    if (waits.length !== this.#waits.length || waits.some((wait, index) => wait !== this.#waits[index])) {
+    if (
+      waits.length !== this.#waits.length ||
+      waits.some((wait, index) => wait !== this.#waits[index])
+    ) {
       this.disturb();
       this.#waits = waits;
-      const endsMs = waits.map(({ untilMs }) => (Number.isFinite(untilMs) ? untilMs : this.nowMs + PATIENCE_MS));
+      const endsMs = waits.map(({ untilMs }) =>
+        Number.isFinite(untilMs) ? untilMs : this.nowMs + PATIENCE_MS,
+      );
       const idle = (): void => {
         this.#idleUntilMs = endsMs.reduce((a, b) => Math.max(a, b));
         this.#wake();

@@ -1,4 +1,7 @@
-/** The environment of clients in a simulated ensemble, with its network and clock instead of sockets and timers. */
+/**
+ * The environment of clients in a simulated ensemble, with its network and clock instead of sockets
+ * and timers.
+ */
 import type { ClientInputs, ClientIoEffect, ClientWorld } from "../../client/io.ts";
 import type { Random } from "../random.ts";
 import type { Happening, VirtualClock } from "./clock.ts";
@@ -21,7 +24,11 @@ export interface SimClientOptions {
 export function clientWorld(options: SimClientOptions): ClientWorld {
   const { clock, random } = options;
   return {
-    environment: { monotonicMs: () => clock.nowMs, wallMs: () => clock.wallMs, random: random.next },
+    environment: {
+      monotonicMs: () => clock.nowMs,
+      wallMs: () => clock.wallMs,
+      random: random.next,
+    },
     open: (client) => {
       const io = new SimClientIo(options, options.host(client), client);
       return (effect) => io.perform(effect);
@@ -92,8 +99,11 @@ class SimClientIo {
   #live(): void {
     const { living } = this.#options;
     if (living === undefined) return;
-    if (this.#streams.size + this.#timers.size > 0) living.add(this.#client);
-    else living.delete(this.#client);
+    if (this.#streams.size + this.#timers.size > 0) {
+      living.add(this.#client);
+    } else {
+      living.delete(this.#client);
+    }
   }
 
   #setTimer(id: string, delayMs: number): void {

@@ -22,7 +22,12 @@ export class VirtualClock {
   }
 
   after(delayMs: number, run: () => void): Happening {
-    const happening = { atMs: this.nowMs + Math.max(0, delayMs), order: this.#order++, run, cancelled: false };
+    const happening = {
+      atMs: this.nowMs + Math.max(0, delayMs),
+      order: this.#order++,
+      run,
+      cancelled: false,
+    };
     this.#push(happening);
     return happening;
   }
@@ -60,7 +65,11 @@ export class VirtualClock {
   #push(happening: Happening): void {
     const heap = this.#heap;
     let at = heap.length;
-    for (let parent = (at - 1) >> 1; at > 0 && before(happening, heap[parent]!); parent = (at - 1) >> 1) {
+    for (
+      let parent = (at - 1) >> 1;
+      at > 0 && before(happening, heap[parent]!);
+      parent = (at - 1) >> 1
+    ) {
       heap[at] = heap[parent]!;
       at = parent;
     }

@@ -1,9 +1,9 @@
 /**
- * An in-memory disk that simulates failures of real ones. Effects on one file are performed in order, effects on
- * different files in any order, and only when `step` is called. After a crash, each file contains what was synced, and either
- * any subset of the sectors that were written later (Pillai et al., OSDI 2014), or a prefix of these writes that ends at any
- * byte. Files that were created but never
- * synced may be missing.
+ * An in-memory disk that simulates failures of real ones. Effects on one file are performed in
+ * order, effects on different files in any order, and only when `step` is called. After a crash,
+ * each file contains what was synced, and either any subset of the sectors that were written later
+ * (Pillai et al., OSDI 2014), or a prefix of these writes that ends at any byte. Files that were
+ * created but never synced may be missing.
  *
  * ```ts
  * const disk = new FakeDisk({ random });
@@ -29,7 +29,10 @@ export interface FakeDiskOptions {
   readonly random: DiskChoices;
 }
 
-/** An error to return for an effect. `torn`: part of the write remains in the file, as on a full disk. */
+/**
+ * An error to return for an effect. `torn`: part of the write remains in the file, as on a full
+ * disk.
+ */
 export interface DiskFault {
   readonly code: string;
   readonly torn?: boolean;
@@ -51,7 +54,10 @@ interface FakeFile {
   named: boolean;
 }
 
-/** A kernel writes old changes back by itself, so a file that is never synced does not use ever more memory. */
+/**
+ * A kernel writes old changes back by itself, so a file that is never synced does not use ever more
+ * memory.
+ */
 const MOST_UNSYNCED = 1000;
 const Z_SYNC_FLUSH = 2;
 const SECTOR_BYTES = 512;
@@ -62,12 +68,19 @@ export class FakeDisk {
   fault: ((effect: DiskEffect) => DiskFault | null) | null = null;
   /** Writes that would make the total size of all files larger than this fail with ENOSPC. */
   capacityBytes = Number.POSITIVE_INFINITY;
-  /** Called when an effect or a crash may have changed what is durable of a file; not for `put` and `remove`. */
+  /**
+   * Called when an effect or a crash may have changed what is durable of a file; not for `put` and
+   * `remove`.
+   */
   changed: ((area: DiskArea, name: string) => void) | null = null;
 
   readonly #random: DiskChoices;
   #deliver: (input: DiskInput) => void = () => {};
-  readonly #areas: Record<DiskArea, Map<string, FakeFile>> = { log: new Map(), snap: new Map(), data: new Map() };
+  readonly #areas: Record<DiskArea, Map<string, FakeFile>> = {
+    log: new Map(),
+    snap: new Map(),
+    data: new Map(),
+  };
   /** Pending effects by file. */
   readonly #lanes = new Map<string, DiskEffect[]>();
 
@@ -83,8 +96,11 @@ export class FakeDisk {
   perform(effect: DiskEffect): void {
     const lane = laneOf(effect);
     const queue = this.#lanes.get(lane);
-    if (queue === undefined) this.#lanes.set(lane, [effect]);
-    else queue.push(effect);
+    if (queue === undefined) {
+      this.#lanes.set(lane, [effect]);
+    } else {
+      queue.push(effect);
+    }
   }
 
   /** Number of pending effects. */
@@ -107,16 +123,17 @@ export class FakeDisk {
   }
 
   /**
-   * Simulates a power failure. Pending effects may have been performed in any way that their order allows. No further
-   * results are delivered.
+   * Simulates a power failure. Pending effects may have been performed in any way that their order
+   * allows. No further results are delivered.
    */
   crash(): void {
     this.interrupt();
     this.kill();
     for (const area of AREAS) {
       for (const [name, file] of [...this.#areas[area]]) {
-        if (!file.named && this.#random.chance(0.5)) this.#areas[area].delete(name);
-        else {
+        if (!file.named && this.#random.chance(0.5)) {
+          this.#areas[area].delete(name);
+        } else {
           const hadChanges = file.changes.length > 0;
           this.#settle(file);
           if (hadChanges) this.changed?.(area, name);
@@ -125,7 +142,10 @@ export class FakeDisk {
     }
   }
 
-  /** Performs a random part of the pending effects, without their syncs, as a process may have done before it died. */
+  /**
+   * Performs a random part of the pending effects, without their syncs, as a process may have done
+   * before it died.
+   */
   interrupt(): void {
     for (const queue of this.#lanes.values()) {
       const performed = this.#random.below(queue.length + 1);
@@ -136,7 +156,10 @@ export class FakeDisk {
     }
   }
 
-  /** Simulates the death of the process, not of the machine: written data remains, pending effects are dropped. */
+  /**
+   * Simulates the death of the process, not of the machine: written data remains, pending effects
+   * are dropped.
+   */
   kill(): void {
     this.#lanes.clear();
     this.#deliver = () => {};
@@ -181,8 +204,9 @@ export class FakeDisk {
     this.capacityBytes = Number.POSITIVE_INFINITY;
     for (const area of AREAS) {
       this.#areas[area].clear();
-      for (const [name, file] of from.#areas[area])
+      for (const [name, file] of from.#areas[area]) {
         this.#areas[area].set(name, { ...file, changes: [...file.changes] });
+      }
     }
   }
 
@@ -194,10 +218,21 @@ export class FakeDisk {
     if (fault === null && effect.type === "disk.read" && effect.gunzip) return this.#gunzip(effect);
     if (fault === null) return { type: "DISK_DONE", id: effect.id, ...this.#perform(effect) };
     if (fault.torn === true && effect.type === "disk.write") this.#perform(this.#torn(effect));
-    return { type: "DISK_FAILED", id: effect.id, code: fault.code, message: `injected ${fault.code}` };
+    return {
+      type: "DISK_FAILED",
+      id: effect.id,
+      code: fault.code,
+      message: `injected ${fault.code}`,
+    };
   }
 
-  #gunzip({ id, area, file, offset, length }: Extract<DiskEffect, { type: "disk.read" }>): DiskInput {
+  #gunzip({
+    id,
+    area,
+    file,
+    offset,
+    length,
+  }: Extract<DiskEffect, { type: "disk.read" }>): DiskInput {
     try {
       const bytes = gunzipSync(this.#fileFor(area, file).content.whole());
       return { type: "DISK_DONE", id, bytes: bytes.subarray(offset, offset + length) };
@@ -211,14 +246,20 @@ export class FakeDisk {
   #misses(effect: DiskEffect): boolean {
     const files = this.#areas[effect.area];
     if (effect.type === "disk.rename") return !files.has(effect.from);
-    return (effect.type === "disk.read" || effect.type === "disk.truncate") && !files.has(effect.file);
+    return (
+      (effect.type === "disk.read" || effect.type === "disk.truncate") && !files.has(effect.file)
+    );
   }
 
   #spaceLeftFor(effect: DiskEffect): DiskFault | null {
-    if (effect.type !== "disk.write" || this.capacityBytes === Number.POSITIVE_INFINITY) return null;
+    if (effect.type !== "disk.write" || this.capacityBytes === Number.POSITIVE_INFINITY) {
+      return null;
+    }
     let used = sizeOf(effect.bytes);
     if (used === 0) return null;
-    for (const area of AREAS) for (const file of this.#areas[area].values()) used += file.content.length;
+    for (const area of AREAS) {
+      for (const file of this.#areas[area].values()) used += file.content.length;
+    }
     return used > this.capacityBytes ? { code: "ENOSPC", torn: true } : null;
   }
 
@@ -226,7 +267,11 @@ export class FakeDisk {
   #torn(effect: Extract<DiskEffect, { type: "disk.write" }>): DiskEffect {
     const whole = Buffer.concat(effect.bytes);
     const { size: _, ...rest } = effect;
-    return { ...rest, bytes: [whole.subarray(0, this.#random.below(whole.length + 1))], sync: false };
+    return {
+      ...rest,
+      bytes: [whole.subarray(0, this.#random.below(whole.length + 1))],
+      sync: false,
+    };
   }
 
   #perform(effect: DiskEffect): { bytes?: Buffer; files?: { name: string; size: number }[] } {
@@ -239,7 +284,9 @@ export class FakeDisk {
         return { bytes: content.read(effect.offset, effect.length) };
       }
       case "disk.deflate":
-        return { bytes: deflateRawSync(effect.bytes, { level: effect.level, finishFlush: Z_SYNC_FLUSH }) };
+        return {
+          bytes: deflateRawSync(effect.bytes, { level: effect.level, finishFlush: Z_SYNC_FLUSH }),
+        };
       case "disk.write":
         this.#write(effect);
         if (effect.sync) this.changed?.(effect.area, effect.file);
@@ -299,14 +346,19 @@ export class FakeDisk {
     let cached = durable;
     for (const made of changes) {
       cached = applied(cached, made);
-      if (made.type === "resize") stored = applied(stored, made);
-      else
+      if (made.type === "resize") {
+        stored = applied(stored, made);
+      } else {
         for (
           let at = made.offset - (made.offset % SECTOR_BYTES);
           at < made.offset + made.bytes.length;
           at += SECTOR_BYTES
-        )
-          if (!this.#random.chance(lostShare)) stored = stored.write(at, cached.read(at, SECTOR_BYTES));
+        ) {
+          if (!this.#random.chance(lostShare)) {
+            stored = stored.write(at, cached.read(at, SECTOR_BYTES));
+          }
+        }
+      }
     }
     return stored;
   }
@@ -340,7 +392,9 @@ function sizeOf(bytes: readonly Buffer[]): number {
 function change(file: FakeFile, made: Change): void {
   file.changes.push(made);
   file.content = applied(file.content, made);
-  if (file.changes.length > MOST_UNSYNCED) file.durable = applied(file.durable, file.changes.shift()!);
+  if (file.changes.length > MOST_UNSYNCED) {
+    file.durable = applied(file.durable, file.changes.shift()!);
+  }
 }
 
 function sync(file: FakeFile): void {
@@ -350,5 +404,7 @@ function sync(file: FakeFile): void {
 }
 
 function applied(content: PagedBytes, made: Change): PagedBytes {
-  return made.type === "resize" ? content.resize(made.length) : content.write(made.offset, made.bytes);
+  return made.type === "resize"
+    ? content.resize(made.length)
+    : content.write(made.offset, made.bytes);
 }

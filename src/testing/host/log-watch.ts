@@ -4,8 +4,8 @@ import { LOG_HEADER_BYTES, RecordScanner } from "../../server/persistence/log/lo
 import type { SimServer } from "./sim-server.ts";
 
 /**
- * "applied": committed, but not in this log, because the disk is slow or the txn came in a snapshot.
- * "replaced": still in a file, but the leader's snapshot has replaced that history.
+ * "applied": committed, but not in this log, because the disk is slow or the txn came in a
+ * snapshot. "replaced": still in a file, but the leader's snapshot has replaced that history.
  */
 export type TxnState = "logged" | "committed" | "applied" | "truncated" | "replaced";
 
@@ -36,7 +36,10 @@ export class LogWatch {
     };
   }
 
-  /** A server applies its whole log for an election, so only the tree of one that serves tells what is committed. */
+  /**
+   * A server applies its whole log for an election, so only the tree of one that serves tells what
+   * is committed.
+   */
   noteCommits(among: readonly Zxid[]): void {
     const { server } = this.#machine;
     if (server === null || server.view.mode() === null) return;

@@ -1,5 +1,16 @@
-/** The simulated network: TCP between named hosts, with its faults. Delays and the division into chunks depend on the seed. */
-import { type Accept, Connection, type Direction, type Medium, type Path, type Stream, type StreamEnd } from "./tcp.ts";
+/**
+ * The simulated network: TCP between named hosts, with its faults. Delays and the division into
+ * chunks depend on the seed.
+ */
+import {
+  type Accept,
+  Connection,
+  type Direction,
+  type Medium,
+  type Path,
+  type Stream,
+  type StreamEnd,
+} from "./tcp.ts";
 import { Wire } from "./wire.ts";
 
 export type { Stream, StreamEnd, Transmission } from "./tcp.ts";
@@ -13,7 +24,8 @@ export interface Sockets {
   crash(host: string): void;
 }
 
-export interface NetworkOptions extends Pick<Medium, "clock" | "random" | "torn" | "lingers" | "observed"> {
+export interface NetworkOptions
+  extends Pick<Medium, "clock" | "random" | "torn" | "lingers" | "observed"> {
   /** One-way delay in ms. */
   readonly minDelayMs: number;
   readonly maxDelayMs: number;
@@ -61,8 +73,9 @@ export class SimNetwork implements Sockets {
 
   /** Both ends of each connection to this port. */
   *endsAt(port: number): Generator<Connection["near"]> {
-    for (const path of this.#paths.values())
+    for (const path of this.#paths.values()) {
       if (path.port === port) for (const { near, far } of path.open) yield* [near, far];
+    }
   }
 
   /** Its wires take the faults that concern one port. */
@@ -71,17 +84,20 @@ export class SimNetwork implements Sockets {
     const known = this.#paths.get(key);
     if (known !== undefined) return known;
     const path: Path = { toHost, port, forth: new Wire(), back: new Wire(), open: new Set() };
-    for (const wire of [path.forth, path.back])
+    for (const wire of [path.forth, path.back]) {
       wire.watch(() => {
         for (const connection of path.open) connection.wiresChanged();
       });
+    }
     this.#paths.set(key, path);
     return path;
   }
 
   /** The host's kernel closes its connections, unless `powerOff` came first. */
   crash(host: string): void {
-    for (const [address, listener] of this.#listeners) if (listener.host === host) this.#listeners.delete(address);
+    for (const [address, listener] of this.#listeners) {
+      if (listener.host === host) this.#listeners.delete(address);
+    }
     for (const connection of this.#between(host)) connection.crash(host);
   }
 
@@ -90,12 +106,18 @@ export class SimNetwork implements Sockets {
     this.#medium.dark.add(host);
   }
 
-  /** Blocks traffic from `a` to `b` until `heal`. Streams stay open, since TCP would notice only after minutes. */
+  /**
+   * Blocks traffic from `a` to `b` until `heal`. Streams stay open, since TCP would notice only
+   * after minutes.
+   */
   cut(a: string, b: string): void {
     this.#direction(a, b).isCut = true;
   }
 
-  /** Unblocks traffic between two hosts in both directions. Connections that have missed something break. */
+  /**
+   * Unblocks traffic between two hosts in both directions. Connections that have missed something
+   * break.
+   */
   join(a: string, b: string): void {
     this.#unblock(this.#between(a, b), [this.#direction(a, b), this.#direction(b, a)]);
   }
@@ -120,14 +142,20 @@ export class SimNetwork implements Sockets {
     for (const { near, far } of this.#between(a, b)) (near.host === a ? near : far).abandon(forMs);
   }
 
-  /** Like a firewall that has lost its state: the open connections to this port, or those of one host, carry nothing more. */
+  /**
+   * Like a firewall that has lost its state: the open connections to this port, or those of one
+   * host, carry nothing more.
+   */
   forget(port: number, ...host: [string] | []): void {
-    for (const connection of this.#between(...host)) if (connection.path.port === port) connection.isForgotten = true;
+    for (const connection of this.#between(...host)) {
+      if (connection.path.port === port) connection.isForgotten = true;
+    }
   }
 
   #unblock(connections: readonly Connection[], directions: Iterable<Direction>): void {
-    for (const connection of connections)
+    for (const connection of connections) {
       if (connection.near.isInterrupted || connection.far.isInterrupted) connection.reset();
+    }
     for (const direction of directions) direction.isCut = false;
     for (const connection of connections) connection.wiresChanged();
   }

@@ -21,7 +21,10 @@ test("writes and resizes give the same bytes as a plain buffer, and do not chang
           paged = paged.resize(step.size);
         } else if (step.length > 0) {
           const bytes = Buffer.alloc(step.length, step.byte);
-          plain = Buffer.concat([plain, Buffer.alloc(Math.max(0, step.offset + step.length - plain.length))]);
+          plain = Buffer.concat([
+            plain,
+            Buffer.alloc(Math.max(0, step.offset + step.length - plain.length)),
+          ]);
           bytes.copy(plain, step.offset);
           paged = paged.write(step.offset, bytes);
         }

@@ -1,7 +1,10 @@
 /** Bytes per page. */
 const PAGE = 16_384;
 
-/** The content of a file as an immutable list of pages. A write copies only the pages that it changes. */
+/**
+ * The content of a file as an immutable list of pages. A write copies only the pages that it
+ * changes.
+ */
 export class PagedBytes {
   static readonly EMPTY = new PagedBytes([], 0);
 

@@ -1,4 +1,7 @@
-/** Simulated servers with one clock, network and seed: the basis of the test ensemble, the simulator and the lab. */
+/**
+ * Simulated servers with one clock, network and seed: the basis of the test ensemble, the simulator
+ * and the lab.
+ */
 import type { ClientWorld } from "../../client/io.ts";
 import type { Report } from "../../common/io/environment.ts";
 import { CLIENT_PORT } from "../ensemble-config.ts";
@@ -15,7 +18,8 @@ export class SimEnsemble {
   readonly random: Random;
   readonly network: SimNetwork;
   readonly servers: SimServer[] = [];
-  readonly reports: { readonly atMs: number; readonly server: number; readonly report: Report }[] = [];
+  readonly reports: { readonly atMs: number; readonly server: number; readonly report: Report }[] =
+    [];
 
   constructor(seed: number, network: Omit<NetworkOptions, Shared>, clock = new VirtualClock()) {
     this.clock = clock;
@@ -28,7 +32,9 @@ export class SimEnsemble {
     const { clock, network, random } = this;
     const id = this.servers.length + 1;
     const report = (report: Report) => this.reports.push({ atMs: clock.nowMs, server: id, report });
-    this.servers.push(new SimServer({ name: `s${id}`, clock, network, random, report, ...options }));
+    this.servers.push(
+      new SimServer({ name: `s${id}`, clock, network, random, report, ...options }),
+    );
   }
 
   /** `s1:2181,s2:2181,…` */
@@ -43,7 +49,9 @@ export class SimEnsemble {
 
   server(id: number): SimServer {
     const server = this.servers[id - 1];
-    if (server === undefined) throw new RangeError(`There is no server ${id}; they are 1 to ${this.servers.length}.`);
+    if (server === undefined) {
+      throw new RangeError(`There is no server ${id}; they are 1 to ${this.servers.length}.`);
+    }
     return server;
   }
 
@@ -51,8 +59,12 @@ export class SimEnsemble {
     return this.servers.filter(({ server }) => server !== null && server.view.mode() !== null);
   }
 
-  /** Of the servers that lead, by default in the broadcast phase, the one with the highest epoch. */
-  leader(leads = ({ server }: SimServer) => server?.member.peer.matches("leading.broadcast")): SimServer | undefined {
+  /**
+   * Of the servers that lead, by default in the broadcast phase, the one with the highest epoch.
+   */
+  leader(
+    leads = ({ server }: SimServer) => server?.member.peer.matches("leading.broadcast"),
+  ): SimServer | undefined {
     const epochOf = ({ server }: SimServer) => server?.member.peer.context.newEpoch ?? 0;
     return this.servers.filter(leads).sort((a, b) => epochOf(b) - epochOf(a))[0];
   }

@@ -1,6 +1,6 @@
 /**
- * The simulated counterpart of src/host: one process that runs the production `Server` and performs its effects on a
- * virtual clock and a simulated network.
+ * The simulated counterpart of src/host: one process that runs the production `Server` and performs
+ * its effects on a virtual clock and a simulated network.
  */
 import type { DiskEffect } from "../../common/io/disk-io.ts";
 import type { Report } from "../../common/io/environment.ts";
@@ -14,9 +14,9 @@ import type { Sockets, Stream, StreamEnd } from "./network.ts";
 import { simCryptography } from "./sim-cryptography.ts";
 
 /**
- * Hooks for memory that a server borrows or gives away. By default, the memory remains readable for longer than
- * guaranteed; the simulator's checks overwrite it at once to find code that still reads it
- * (src/testing/support/poisoned-memory.ts).
+ * Hooks for memory that a server borrows or gives away. By default, the memory remains readable for
+ * longer than guaranteed; the simulator's checks overwrite it at once to find code that still reads
+ * it (src/testing/support/poisoned-memory.ts).
  */
 export interface MemoryRules {
   created(server: Server): void;
@@ -106,7 +106,10 @@ export class SimHost {
     this.#missed ??= [];
   }
 
-  /** `reorder`: the order in which the process finds what it has missed; default: that of the arrival. */
+  /**
+   * `reorder`: the order in which the process finds what it has missed; default: that of the
+   * arrival.
+   */
   resume(reorder = (missed: Input[]) => missed): void {
     const missed = reorder(this.#missed ?? []);
     this.#missed = null;
@@ -142,7 +145,13 @@ export class SimHost {
     this.#nextAccepted += 2;
     if (stream !== null) this.#streams.set(socket, stream);
     this.peers.set(socket, peer);
-    this.input({ type: "SOCKET_ACCEPTED", socket, port, remote: { host: "127.0.0.1", port: socket }, tls: null });
+    this.input({
+      type: "SOCKET_ACCEPTED",
+      socket,
+      port,
+      remote: { host: "127.0.0.1", port: socket },
+      tls: null,
+    });
     return socket;
   }
 
@@ -153,7 +162,9 @@ export class SimHost {
       const lent = memory.lend(input.chunk);
       this.server.step({ ...input, chunk: lent }, this.#effects);
       memory.takeBack(lent);
-    } else this.server.step(input, this.#effects);
+    } else {
+      this.server.step(input, this.#effects);
+    }
     observed?.(input, this.#effects.slice(before));
   }
 
@@ -239,8 +250,11 @@ export class SimHost {
       this.input({ type: "SOCKET_DRAINED", socket });
     };
     const stream = this.#streams.get(socket);
-    if (stream?.drain === undefined) this.#options.clock.after(1, drained);
-    else stream.drain(drained);
+    if (stream?.drain === undefined) {
+      this.#options.clock.after(1, drained);
+    } else {
+      stream.drain(drained);
+    }
   }
 
   #setTimer(id: string, delayMs: number): void {
@@ -262,8 +276,11 @@ export class SimHost {
       this.#end(this.accept(port, peer, stream), () => {}),
     );
     this.#listening.set(address, port);
-    if (listening) this.input({ type: "LISTENING", port });
-    else this.input({ type: "LISTEN_FAILED", port, error: "the port is in use" });
+    if (listening) {
+      this.input({ type: "LISTENING", port });
+    } else {
+      this.input({ type: "LISTEN_FAILED", port, error: "the port is in use" });
+    }
   }
 
   #end(socket: number, connected: () => void): StreamEnd {
@@ -279,7 +296,11 @@ export class SimHost {
       closed: (error) => {
         if (!this.#streams.delete(socket)) return;
         this.#writes.delete(socket);
-        this.input(error === undefined ? { type: "SOCKET_CLOSED", socket } : { type: "SOCKET_CLOSED", socket, error });
+        this.input(
+          error === undefined
+            ? { type: "SOCKET_CLOSED", socket }
+            : { type: "SOCKET_CLOSED", socket, error },
+        );
       },
     };
   }

@@ -1,4 +1,6 @@
-/** One machine of a simulated ensemble: a disk, and a server process that can crash and start again. */
+/**
+ * One machine of a simulated ensemble: a disk, and a server process that can crash and start again.
+ */
 import type { Report } from "../../common/io/environment.ts";
 import type { Effect, Input } from "../../common/io/inputs-and-effects.ts";
 import type { ServerConfig } from "../../server/config/config.ts";
@@ -7,18 +9,21 @@ import type { Random } from "../random.ts";
 import { FakeDisk } from "./fake-disk.ts";
 import { SimHost, type SimHostOptions } from "./sim-host.ts";
 
-export interface SimServerOptions extends Pick<SimHostOptions, "name" | "config" | "clock" | "network" | "memory"> {
+export interface SimServerOptions
+  extends Pick<SimHostOptions, "name" | "config" | "clock" | "network" | "memory"> {
   readonly random: Random;
   /**
-   * Time in ms by which each start of a server advances its wall clock. Session ids begin with the start time, so two
-   * starts at the same virtual time would issue the same ids. Default 0.
+   * Time in ms by which each start of a server advances its wall clock. Session ids begin with the
+   * start time, so two starts at the same virtual time would issue the same ids. Default 0.
    */
   readonly startMs?: number;
   /** Duration of one effect on this server's disk in ms. */
   diskDelayMs(): number;
   report(report: Report): void;
   /** Receives all inputs and effects of a server, for transcripts and determinism checks. */
-  readonly observed?: ((server: SimServer, input: Input, effects: readonly Effect[]) => void) | undefined;
+  readonly observed?:
+    | ((server: SimServer, input: Input, effects: readonly Effect[]) => void)
+    | undefined;
   /** Receives the lines of the server's trace. */
   readonly traced?: ((server: number, line: string) => void) | undefined;
 }
@@ -31,7 +36,10 @@ export class SimServer {
   exit: { readonly code: number; readonly reason: string } | null = null;
   /** While this is true, the disk completes nothing. */
   isDiskStalled = false;
-  /** So much longer takes each sync that begins now, in ms. Unlike in `diskDelayMs`, other files do not wait for it. */
+  /**
+   * So much longer takes each sync that begins now, in ms. Unlike in `diskDelayMs`, other files do
+   * not wait for it.
+   */
   syncDelayMs = 0;
   readonly #options: SimServerOptions;
   #config: ServerConfig;
@@ -80,7 +88,8 @@ export class SimServer {
       random: random.next,
       aheadMs: ++this.#starts * startMs,
       disk: (effect) => {
-        const syncs = effect.type === "disk.rename" || (effect.type === "disk.write" && effect.sync);
+        const syncs =
+          effect.type === "disk.rename" || (effect.type === "disk.write" && effect.sync);
         if (syncs && this.syncDelayMs > 0) syncDelays.set(effect.id, this.syncDelayMs);
         this.disk.perform(effect);
         this.#driveDisk();
@@ -108,18 +117,27 @@ export class SimServer {
     host.input({ type: "STARTED" });
   }
 
-  /** Like kill -9. With `power`, the machine fails too, and unsynced data is lost from a random position on. */
+  /**
+   * Like kill -9. With `power`, the machine fails too, and unsynced data is lost from a random
+   * position on.
+   */
   crash(power: boolean): void {
     if (this.#host === null) return;
-    if (power) this.disk.crash();
-    else this.disk.kill();
+    if (power) {
+      this.disk.crash();
+    } else {
+      this.disk.kill();
+    }
     this.#host.kill();
     this.#host = null;
     this.#diskBusy = false;
     this.#paused = false;
   }
 
-  /** Like SIGSTOP and SIGCONT: the server does nothing in between, and receives all pending inputs afterwards. */
+  /**
+   * Like SIGSTOP and SIGCONT: the server does nothing in between, and receives all pending inputs
+   * afterwards.
+   */
   pause(): void {
     this.#paused = true;
     this.#host?.pause();

@@ -1,4 +1,7 @@
-/** One TCP connection in virtual time. Its end travels behind its bytes, so a partition or a paused socket hides that too. */
+/**
+ * One TCP connection in virtual time. Its end travels behind its bytes, so a partition or a paused
+ * socket hides that too.
+ */
 import type { Random } from "../random.ts";
 import type { Happening, VirtualClock } from "./clock.ts";
 import type { Wire } from "./wire.ts";
@@ -90,8 +93,20 @@ export class Connection {
     this.#medium = medium;
     this.path = path;
     this.#listener = listener;
-    this.near = new Socket(medium, this, end.host, path.back, medium.direction(path.toHost, end.host));
-    this.far = new Socket(medium, this, path.toHost, path.forth, medium.direction(end.host, path.toHost));
+    this.near = new Socket(
+      medium,
+      this,
+      end.host,
+      path.back,
+      medium.direction(path.toHost, end.host),
+    );
+    this.far = new Socket(
+      medium,
+      this,
+      path.toHost,
+      path.forth,
+      medium.direction(end.host, path.toHost),
+    );
     this.near.owner = end;
     path.open.add(this);
     medium.clock.after(medium.delayMs() + path.forth.delayMs, () => this.#handshake(end));
@@ -114,7 +129,9 @@ export class Connection {
   }
 
   crash(host: string): void {
-    for (const socket of [this.near, this.far]) if (socket.host === host && socket.owner !== null) socket.crash();
+    for (const socket of [this.near, this.far]) {
+      if (socket.host === host && socket.owner !== null) socket.crash();
+    }
   }
 
   /** One of the sockets has lost its owner. */
@@ -126,12 +143,17 @@ export class Connection {
     const { clock, dark } = this.#medium;
     const { forth, back } = this.path;
     if (this.near.owner === null || this.near.isEnding) return;
-    if (this.near.isCutOff || this.far.isCutOff || dark.has(this.far.host))
+    if (this.near.isCutOff || this.far.isCutOff || dark.has(this.far.host)) {
       return void clock.after(RETRANSMIT_MS, () => this.#handshake(end));
+    }
     const accept = this.#listener();
-    if (forth.halfOpen || back.halfOpen) this.#isHalfOpen = true;
-    else if (accept === undefined || forth.refuse || back.refuse) return this.near.expect("connection refused");
-    else this.far.owner = accept(end.host, this.far);
+    if (forth.halfOpen || back.halfOpen) {
+      this.#isHalfOpen = true;
+    } else if (accept === undefined || forth.refuse || back.refuse) {
+      return this.near.expect("connection refused");
+    } else {
+      this.far.owner = accept(end.host, this.far);
+    }
     this.near.expect(CONNECTED);
   }
 }
@@ -165,7 +187,13 @@ class Socket implements Stream {
   /** The writer waits for room. */
   #onRoom: (() => void)[] = [];
 
-  constructor(medium: Medium, connection: Connection, host: string, wire: Wire, direction: Direction) {
+  constructor(
+    medium: Medium,
+    connection: Connection,
+    host: string,
+    wire: Wire,
+    direction: Direction,
+  ) {
     this.#direction = direction;
     this.#medium = medium;
     this.#connection = connection;
@@ -235,7 +263,10 @@ class Socket implements Stream {
     this.#isReset = true;
     this.#loseSome();
     if (this.isCutOff || this.#connection.isForgotten) this.#segments = [];
-    this.#segments = this.#segments.map(({ segment }) => ({ segment, dueMs: this.#medium.clock.nowMs }));
+    this.#segments = this.#segments.map(({ segment }) => ({
+      segment,
+      dueMs: this.#medium.clock.nowMs,
+    }));
     if (this.#arrival !== null) this.#arrival.cancelled = true;
     this.#arrival = null;
     this.isEnding = false;
@@ -249,13 +280,14 @@ class Socket implements Stream {
     const { clock, random, delayMs } = this.#medium;
     const { delayMs: moreMs, jitterMs, bytesPerSecond } = this.#wire;
     const bytes = Buffer.isBuffer(segment) ? segment.length : 0;
-    const arrivesMs = clock.nowMs + delayMs() + moreMs + (jitterMs > 0 ? random.next() * jitterMs : 0);
+    const arrivesMs =
+      clock.nowMs + delayMs() + moreMs + (jitterMs > 0 ? random.next() * jitterMs : 0);
     this.#lastDueMs =
       Math.max(this.#lastDueMs, arrivesMs, bytes > 0 ? this.#direction.stalledUntilMs : 0) +
       (bytesPerSecond > 0 ? (bytes / bytesPerSecond) * 1000 : 0);
     this.#segments.push({ segment, dueMs: this.#lastDueMs });
     this.#queuedBytes += bytes;
-    if (Buffer.isBuffer(segment))
+    if (Buffer.isBuffer(segment)) {
       this.#medium.observed?.({
         from: this.#connection.peerOf(this).host,
         to: this.host,
@@ -264,6 +296,7 @@ class Socket implements Stream {
         sentMs: clock.nowMs,
         arrivesMs: this.#lastDueMs,
       });
+    }
     this.isEnding = segment === FIN || typeof segment === "string";
     // A write that waits for room fails, so even an owner that reads nothing learns of the end.
     if (this.isEnding && this.#isPaused && this.#connection.peerOf(this).#onRoom.length > 0) {
@@ -286,15 +319,21 @@ class Socket implements Stream {
 
   readonly #arrive = (): void => {
     const untilMs = this.#segments[0]?.dueMs ?? 0;
-    while (this.owner !== null && !this.#isHeld && (this.#segments[0]?.dueMs ?? Number.NaN) <= untilMs)
+    while (
+      this.owner !== null &&
+      !this.#isHeld &&
+      (this.#segments[0]?.dueMs ?? Number.NaN) <= untilMs
+    ) {
       this.#deliver(this.owner, this.#segments.shift()!.segment);
+    }
     this.#arrival = null;
     this.receive();
   };
 
   #deliver(owner: StreamEnd, segment: Segment): void {
-    if (segment === CONNECTED) owner.connected();
-    else if (Buffer.isBuffer(segment)) {
+    if (segment === CONNECTED) {
+      owner.connected();
+    } else if (Buffer.isBuffer(segment)) {
       this.#queuedBytes -= segment.length;
       owner.data(segment);
       this.#offerRoom();
@@ -310,12 +349,23 @@ class Socket implements Stream {
     if (this.#hasLostPower) return this.#refuseWhenBack();
     const { random } = this.#medium;
     const { sliceBytes, cutAfterBytes, generation } = this.#wire;
-    if (cutAfterBytes !== null && this.#cut.generation !== generation)
+    if (cutAfterBytes !== null && this.#cut.generation !== generation) {
       this.#cut = { generation, afterBytes: cutAfterBytes() };
-    let rest = cutAfterBytes === null ? whole : whole.subarray(0, Math.max(0, this.#cut.afterBytes));
+    }
+    let rest =
+      cutAfterBytes === null ? whole : whole.subarray(0, Math.max(0, this.#cut.afterBytes));
     this.#cut.afterBytes -= rest.length;
-    const size = sliceBytes > 0 ? sliceBytes : random.chance(SPLIT) ? 1 + random.below(rest.length) : rest.length;
-    for (let slices = sliceBytes > 0 ? MOST_SLICES : 1; slices > 0 && rest.length > size; slices--) {
+    const size =
+      sliceBytes > 0
+        ? sliceBytes
+        : random.chance(SPLIT)
+          ? 1 + random.below(rest.length)
+          : rest.length;
+    for (
+      let slices = sliceBytes > 0 ? MOST_SLICES : 1;
+      slices > 0 && rest.length > size;
+      slices--
+    ) {
       this.expect(rest.subarray(0, size));
       rest = rest.subarray(size);
     }
@@ -323,13 +373,19 @@ class Socket implements Stream {
     if (cutAfterBytes !== null && this.#cut.afterBytes <= 0) this.expect(RESET);
   }
 
-  /** A machine that has started again answers the bytes of a connection that it does not know with a reset. */
+  /**
+   * A machine that has started again answers the bytes of a connection that it does not know with a
+   * reset.
+   */
   #refuseWhenBack(): void {
     const { clock, dark } = this.#medium;
     this.#hasLostPower = false;
     const retransmit = (): void => {
-      if (dark.has(this.host) || this.isCutOff) clock.after(RETRANSMIT_MS, retransmit);
-      else this.#connection.peerOf(this).expect(RESET);
+      if (dark.has(this.host) || this.isCutOff) {
+        clock.after(RETRANSMIT_MS, retransmit);
+      } else {
+        this.#connection.peerOf(this).expect(RESET);
+      }
     };
     retransmit();
   }
@@ -364,6 +420,8 @@ class Socket implements Stream {
   }
 
   #offerRoom(): void {
-    if (this.#onRoom.length > 0 && this.#queuedBytes < WINDOW_BYTES) for (const then of this.#onRoom.splice(0)) then();
+    if (this.#onRoom.length > 0 && this.#queuedBytes < WINDOW_BYTES) {
+      for (const then of this.#onRoom.splice(0)) then();
+    }
   }
 }

@@ -1,8 +1,14 @@
 /** What a wire does to the bytes that run through it in one direction. */
 
-/** A fault on one direction of a link. Several can be active at once; each is removed by the code that added it. */
+/**
+ * A fault on one direction of a link. Several can be active at once; each is removed by the code
+ * that added it.
+ */
 export interface Disturbance {
-  /** Holds back bytes and new connections, like a router that drops packets; they arrive when the fault is removed. */
+  /**
+   * Holds back bytes and new connections, like a router that drops packets; they arrive when the
+   * fault is removed.
+   */
   readonly hold?: boolean;
   /** Resets new connections. */
   readonly refuse?: boolean;
@@ -14,7 +20,10 @@ export interface Disturbance {
   readonly bytesPerSecond?: number;
   /** Maximum size of a segment in bytes. */
   readonly sliceBytes?: number;
-  /** Number of further bytes after which a connection is reset, chosen separately for each connection. */
+  /**
+   * Number of further bytes after which a connection is reset, chosen separately for each
+   * connection.
+   */
   readonly cutAfterBytes?: () => number;
 }
 

@@ -4,15 +4,21 @@ import type { SessionId, Zxid } from "../../../spec/vocabulary.ts";
 import type { Field } from "../../common/protocol/jute/fields.ts";
 import type { RecordType } from "../../common/protocol/jute/record.ts";
 import { OpCode } from "../../common/protocol/opcodes.ts";
-import { DIGEST_VERSION, makeTxn, type Txn, type TxnBody, txnTypes } from "../../common/protocol/txn.ts";
+import {
+  DIGEST_VERSION,
+  makeTxn,
+  type Txn,
+  type TxnBody,
+  txnTypes,
+} from "../../common/protocol/txn.ts";
 
 const int32 = fc.integer({ min: -(2 ** 31), max: 2 ** 31 - 1 });
 const uint32 = fc.integer({ min: 0, max: 2 ** 32 - 1 });
 const int64 = fc.bigInt({ min: -(2n ** 63n), max: 2n ** 63n - 1n });
 const bytes = fc.uint8Array({ maxLength: 40 }).map((array) => Buffer.from(array));
 /**
- * ASCII text shorter and longer than the writer's limit for its fast path, and all other code points that can be
- * encoded in UTF-8.
+ * ASCII text shorter and longer than the writer's limit for its fast path, and all other code
+ * points that can be encoded in UTF-8.
  */
 const text = fc.oneof(fc.string({ maxLength: 30 }), fc.string({ unit: "binary", maxLength: 12 }));
 
@@ -41,7 +47,10 @@ function hasPaths(body: TxnBody): boolean {
 }
 
 /** Sizes of the chunks into which a stream is cut, used in turn. */
-export const cutsArbitrary = fc.array(fc.integer({ min: 1, max: 40 }), { minLength: 1, maxLength: 20 });
+export const cutsArbitrary = fc.array(fc.integer({ min: 1, max: 40 }), {
+  minLength: 1,
+  maxLength: 20,
+});
 
 export function cut(stream: Buffer, sizes: readonly number[]): Buffer[] {
   const chunks: Buffer[] = [];

@@ -1,11 +1,16 @@
-/** Locates files of the checkout, for tests that run from the sources and commands that run from `build/`. */
+/**
+ * Locates files of the checkout, for tests that run from the sources and commands that run from
+ * `build/`.
+ */
 import { existsSync } from "node:fs";
 import { fileURLToPath } from "node:url";
 
 function root(): URL {
   let directory = new URL("./", import.meta.url);
   while (!existsSync(new URL("bin/build.js", directory))) {
-    if (directory.pathname === "/") throw new Error(`${fileURLToPath(import.meta.url)} is not in a checkout.`);
+    if (directory.pathname === "/") {
+      throw new Error(`${fileURLToPath(import.meta.url)} is not in a checkout.`);
+    }
     directory = new URL("../", directory);
   }
   return directory;

@@ -4,9 +4,9 @@ import { crc32 } from "../../server/tree/store/crc32.ts";
 const LETTERS = 48;
 
 /**
- * Different names with the same CRC-32. CRC-32 is linear: the effect of changing a letter from "a" to "c" does not
- * depend on the other letters. Sets of changes that cancel out are found by elimination, and every combination of them
- * cancels out too.
+ * Different names with the same CRC-32. CRC-32 is linear: the effect of changing a letter from "a"
+ * to "c" does not depend on the other letters. Sets of changes that cancel out are found by
+ * elimination, and every combination of them cancels out too.
  */
 export function collidingNames(count: number): string[] {
   const crcOf = (name: string) => crc32(Buffer.from(name), 0, name.length, 0);
@@ -22,17 +22,28 @@ export function collidingNames(count: number): string[] {
         letters ^= known.letters;
       }
     }
-    if (crc === 0) neutral.push(letters);
-    else basis.push({ crc, letters });
+    if (crc === 0) {
+      neutral.push(letters);
+    } else {
+      basis.push({ crc, letters });
+    }
     basis.sort((a, b) => b.crc - a.crc);
   }
   return Array.from({ length: count }, (_, number) => {
-    const letters = neutral.reduce((sum, change, bit) => ((number >> bit) & 1 ? sum ^ change : sum), 0n);
-    return Array.from({ length: LETTERS }, (__, at) => ((letters >> BigInt(at)) & 1n ? "c" : "a")).join("");
+    const letters = neutral.reduce(
+      (sum, change, bit) => ((number >> bit) & 1 ? sum ^ change : sum),
+      0n,
+    );
+    return Array.from({ length: LETTERS }, (__, at) =>
+      (letters >> BigInt(at)) & 1n ? "c" : "a",
+    ).join("");
   });
 }
 
-/** Texts of equal length that differ only at the end. They are so long that V8 uses their length as their hash. */
+/**
+ * Texts of equal length that differ only at the end. They are so long that V8 uses their length as
+ * their hash.
+ */
 export function similarText(number: number): string {
   return String(number).padStart(17_000, "x");
 }

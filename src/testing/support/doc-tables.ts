@@ -10,7 +10,10 @@ export function markdownTable(rows: readonly (readonly string[])[]): string {
     .join("");
 }
 
-/** Replaces what stands between `<!-- generated … -->` and `<!-- end -->`. @throws Error if the page lacks them */
+/**
+ * Replaces what stands between `<!-- generated … -->` and `<!-- end -->`.
+ * @throws Error if the page lacks them
+ */
 export function withGenerated(page: string, text: string): string {
   const part = /(?<=<!-- generated[^>]*-->\n).*?(?=<!-- end -->)/s;
   if (!part.test(page)) throw new Error("The page has no generated part.");

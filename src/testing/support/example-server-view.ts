@@ -1,7 +1,12 @@
 /** A server view with constant values, for the tests of this folder. */
 import { makeZxid, type ServerId, type SessionId, type Zxid } from "../../../spec/vocabulary.ts";
 import { ConnectionCounters, ServerCounters } from "../../common/telemetry/counters.ts";
-import type { ConnectionView, OperatedServer, ServerView, ServingMode } from "../../server/admin/view.ts";
+import type {
+  ConnectionView,
+  OperatedServer,
+  ServerView,
+  ServingMode,
+} from "../../server/admin/view.ts";
 import { parseConfig, type ServerConfig, withMyId } from "../../server/config/config.ts";
 import type { SyncedLearnerView } from "../../server/replication/leader/leader-view.ts";
 
@@ -16,7 +21,8 @@ export const standaloneConfig = parseConfig(
 ).config;
 export const memberConfig = withMyId(
   parseConfig(
-    "dataDir=/data\nclientPort=21821\ntickTime=2000\ninitLimit=10\nsyncLimit=5\n4lw.commands.whitelist=*\n" +
+    "dataDir=/data\nclientPort=21821\ntickTime=2000\ninitLimit=10\nsyncLimit=5\n" +
+      "4lw.commands.whitelist=*\n" +
       "server.1=127.0.0.1:21831:21841\nserver.2=127.0.0.1:21832:21842",
     "zoo.cfg",
   ),
@@ -32,7 +38,10 @@ function connection(
   change(counters);
   const established = sessionId !== 0n;
   const remote = { host: "127.0.0.1", port };
-  return { view: { remote, sessionId, timeoutMs: 10_000, counters, reading: established, writing: false }, counters };
+  return {
+    view: { remote, sessionId, timeoutMs: 10_000, counters, reading: established, writing: false },
+    counters,
+  };
 }
 
 const OBSERVER: SyncedLearnerView = {
@@ -46,8 +55,14 @@ const OBSERVER: SyncedLearnerView = {
   unsentBytes: 0,
 };
 
-/** A server in the state of the recordings: three connections, two sessions, a few watches and ephemeral znodes. */
-export function exampleServer(mode: ServingMode | null, config: ServerConfig = standaloneConfig): OperatedServer {
+/**
+ * A server in the state of the recordings: three connections, two sessions, a few watches and
+ * ephemeral znodes.
+ */
+export function exampleServer(
+  mode: ServingMode | null,
+  config: ServerConfig = standaloneConfig,
+): OperatedServer {
   const zxid = () => (mode === "leader" ? makeZxid(1, 0x12) : (6 as Zxid));
   const counters = new ServerCounters(1000);
   Object.assign(counters, { packetsReceived: 16, packetsSent: 15 });
@@ -111,7 +126,10 @@ export function exampleServer(mode: ServingMode | null, config: ServerConfig = s
     watchCharts: () => ({ running: [], end: () => {} }),
     messages: (after) => ({
       written: 7,
-      messages: after >= 7 ? [] : [{ atMs: 2400.123, sent: true, peer: 2, name: "votes for 1", zxid: 5, count: 1 }],
+      messages:
+        after >= 7
+          ? []
+          : [{ atMs: 2400.123, sent: true, peer: 2, name: "votes for 1", zxid: 5, count: 1 }],
     }),
     peerState: () => "leading - broadcast",
     monotonicMs: () => 6000,
@@ -183,7 +201,12 @@ export function exampleServer(mode: ServingMode | null, config: ServerConfig = s
     clientAddress: () => ({ host: config.clientPortAddress, port: config.clientPort! }),
     unreachable: () => [],
     leaderId: () => (config.standalone ? null : (1 as ServerId)),
-    leadershipTransfer: () => ({ successor: null, refusal: null, elected: null, isUnderWay: false }),
+    leadershipTransfer: () => ({
+      successor: null,
+      refusal: null,
+      elected: null,
+      isUnderWay: false,
+    }),
     traceMask: () => traceMask,
   };
   return {

@@ -1,7 +1,10 @@
 /** Invalid messages for the ports between servers. */
 import { type Epoch, makeZxid, type ServerId } from "../../../spec/vocabulary.ts";
 import { JuteWriter } from "../../common/protocol/jute/jute-writer.ts";
-import { writeInitialMessage, writeNotification } from "../../common/protocol/quorum/notification.ts";
+import {
+  writeInitialMessage,
+  writeNotification,
+} from "../../common/protocol/quorum/notification.ts";
 import { PacketType, writeQuorumPacket } from "../../common/protocol/quorum/quorum-packet.ts";
 import { LearnerInfo } from "../../common/protocol/records.ts";
 import type { Random } from "../random.ts";
@@ -12,7 +15,11 @@ export const ABSURD_EPOCH = 2 ** 21 - 2;
 /** For the quorum port: server `sid` claims to have promised `acceptedEpoch`. */
 export function followerInfo(sid: number, acceptedEpoch: number): Buffer {
   const info = new JuteWriter();
-  LearnerInfo.write(info, { serverid: sid as ServerId, protocolVersion: 0x10000, configVersion: 0 });
+  LearnerInfo.write(info, {
+    serverid: sid as ServerId,
+    protocolVersion: 0x10000,
+    configVersion: 0,
+  });
   const packet = new JuteWriter();
   writeQuorumPacket(packet, PacketType.FOLLOWERINFO, makeZxid(acceptedEpoch, 0), info.take());
   return packet.take();
@@ -33,7 +40,11 @@ export function absurdVote(sid: number): Buffer {
 }
 
 /** A random one of these for either port. `voters`: ids that may be claimed. */
-export function invalidMessage(port: "quorum" | "election", voters: readonly number[], random: Random): Buffer {
+export function invalidMessage(
+  port: "quorum" | "election",
+  voters: readonly number[],
+  random: Random,
+): Buffer {
   // An id from the ensemble, or an unknown one.
   const sid = random.chance(0.7) ? random.pick(voters) : 99;
   if (random.chance(0.3)) return random.bytes(random.int(1, 200));

@@ -1,4 +1,7 @@
-/** A Kerberos client that makes its own tickets, for tests: every part can be changed before it is encrypted. */
+/**
+ * A Kerberos client that makes its own tickets, for tests: every part can be changed before it is
+ * encrypted.
+ */
 import { DerTag, writeDer } from "../../server/auth/der.ts";
 import { type EncryptionKey, UsageKey } from "../../server/auth/kerberos/encryption.ts";
 import type { ServiceKey } from "../../server/config/security/keytab.ts";
@@ -95,7 +98,9 @@ export class KerberosClient {
   lastToken(layer = 1, identity = ""): Buffer {
     const message = Buffer.from([layer, 0, 0, 0, ...Buffer.from(identity)]);
     const header = Buffer.from([5, 4, 0, 0xff, 0, 0, 0, 0, 0, 0, 0, 0, 0, 0, 0, 77]);
-    const checksum = new UsageKey(simCryptography, SUBKEY, 24).checksum(Buffer.concat([message, header]));
+    const checksum = new UsageKey(simCryptography, SUBKEY, 24).checksum(
+      Buffer.concat([message, header]),
+    );
     header[5] = checksum.length;
     return Buffer.concat([header, message, checksum]);
   }
@@ -133,7 +138,10 @@ function text(value: string | Buffer): DerNode {
 }
 
 function time(ms: number): DerNode {
-  return node(DerTag.generalizedTime, Buffer.from(new Date(ms).toISOString().replace(/[-:T]|\.\d+/g, "")));
+  return node(
+    DerTag.generalizedTime,
+    Buffer.from(new Date(ms).toISOString().replace(/[-:T]|\.\d+/g, "")),
+  );
 }
 
 function principalName(parts: readonly (string | Buffer)[]): DerNode {
@@ -144,8 +152,16 @@ function keyOf({ type, value }: EncryptionKey): DerNode {
   return fields([0, integer(type)], [1, node(DerTag.octetString, value)]);
 }
 
-function encrypted(key: EncryptionKey, usage: number, version: number | null, content: DerNode): DerNode {
-  const cipher = node(DerTag.octetString, new UsageKey(simCryptography, key, usage).encrypt(encode(content)));
+function encrypted(
+  key: EncryptionKey,
+  usage: number,
+  version: number | null,
+  content: DerNode,
+): DerNode {
+  const cipher = node(
+    DerTag.octetString,
+    new UsageKey(simCryptography, key, usage).encrypt(encode(content)),
+  );
   const versions: Field[] = version === null ? [] : [[1, integer(version)]];
   return fields([0, integer(key.type)], ...versions, [2, cipher]);
 }

@@ -9,12 +9,17 @@ export interface TxnFacts {
   /** The ephemeral nodes that a close lists; null: without a list (before 3.6). */
   readonly owned: readonly string[] | null;
   /**
-   * The parent's cversion after each create, one number per op of a multi. Default: computed when the txn is applied.
+   * The parent's cversion after each create, one number per op of a multi. Default: computed when
+   * the txn is applied.
    */
   readonly parentCVersions?: readonly number[];
 }
 
-export function txnBodyOf(write: Write, outcome: Outcome, { owned, parentCVersions = [] }: TxnFacts): TxnBody {
+export function txnBodyOf(
+  write: Write,
+  outcome: Outcome,
+  { owned, parentCVersions = [] }: TxnFacts,
+): TxnBody {
   if (outcome.err !== null) return { type: OpCode.error, err: codeOf(outcome.err) };
   switch (write.op) {
     case "multi": {
@@ -22,12 +27,19 @@ export function txnBodyOf(write: Write, outcome: Outcome, { owned, parentCVersio
       const failed = results.some(({ err }) => err !== null);
       const txns = write.ops.map((sub, i): SubTxn => {
         const result = results[i]!;
-        return failed ? { type: OpCode.error, err: codeOf(result.err) } : subBodyOf(sub, result, parentCVersions[i]);
+        return failed
+          ? { type: OpCode.error, err: codeOf(result.err) }
+          : subBodyOf(sub, result, parentCVersions[i]);
       });
       return { type: OpCode.multi, txns };
     }
     case "setACL":
-      return { type: OpCode.setACL, path: write.path, acl: write.acl, version: outcome.stat!.aversion };
+      return {
+        type: OpCode.setACL,
+        path: write.path,
+        acl: write.acl,
+        version: outcome.stat!.aversion,
+      };
     case "createSession":
       return { type: OpCode.createSession, timeOut: write.timeoutMs };
     case "closeSession":
@@ -40,15 +52,27 @@ export function txnBodyOf(write: Write, outcome: Outcome, { owned, parentCVersio
 function subBodyOf(sub: SubWrite, outcome: Outcome, parentCVersion = -1): SubTxn {
   switch (sub.op) {
     case "create": {
-      const fields = { path: outcome.path!, data: bytesOf(sub.data), acl: sub.acl as Acl[], parentCVersion };
-      if (typeof sub.mode === "object") return { type: OpCode.createTTL, ...fields, ttl: sub.mode.ttlMs };
+      const fields = {
+        path: outcome.path!,
+        data: bytesOf(sub.data),
+        acl: sub.acl as Acl[],
+        parentCVersion,
+      };
+      if (typeof sub.mode === "object") {
+        return { type: OpCode.createTTL, ...fields, ttl: sub.mode.ttlMs };
+      }
       if (sub.mode === "container") return { type: OpCode.createContainer, ...fields };
       return { type: OpCode.create2, ...fields, ephemeral: sub.mode.startsWith("ephemeral") };
     }
     case "delete":
       return { type: OpCode.delete, path: sub.path };
     case "setData":
-      return { type: OpCode.setData, path: sub.path, data: bytesOf(sub.data), version: outcome.stat!.version };
+      return {
+        type: OpCode.setData,
+        path: sub.path,
+        data: bytesOf(sub.data),
+        version: outcome.stat!.version,
+      };
     case "check":
       return { type: OpCode.check, path: sub.path, version: sub.version };
   }

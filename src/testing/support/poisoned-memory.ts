@@ -1,6 +1,6 @@
 /**
- * Overwrites memory as soon as it must not be read any more, so that code that still reads it gets invalid data.
- * Production reuses the same memory, but only later, which could hide such errors.
+ * Overwrites memory as soon as it must not be read any more, so that code that still reads it gets
+ * invalid data. Production reuses the same memory, but only later, which could hide such errors.
  */
 import type { Zxid } from "../../../spec/vocabulary.ts";
 import type { Slab } from "../../common/io/slab.ts";
@@ -39,8 +39,8 @@ interface Write {
 }
 
 /**
- * Bytes written to a socket that the kernel has not accepted yet; they are read at that time, not when they were
- * written.
+ * Bytes written to a socket that the kernel has not accepted yet; they are read at that time, not
+ * when they were written.
  */
 class LateWrites implements SocketWrites {
   readonly #taken: (bytes: Buffer) => void;
@@ -57,8 +57,11 @@ class LateWrites implements SocketWrites {
   write(bytes: Buffer, slab: Slab | null): void {
     this.#waiting.push({ bytes, slab });
     const delayMs = this.#delayMs();
-    if (delayMs !== null) this.#clock.after(delayMs, () => this.flush());
-    else if (this.#waiting.length === 1) this.flush();
+    if (delayMs !== null) {
+      this.#clock.after(delayMs, () => this.flush());
+    } else if (this.#waiting.length === 1) {
+      this.flush();
+    }
   }
 
   flush(): void {
@@ -77,10 +80,13 @@ const LATE_MS = 5;
 /** `late`: whether the kernel accepts some writes only after a delay. */
 export function poisonedMemory(clock: VirtualClock, random: Random, late: boolean): MemoryRules {
   return {
-    created: (server) => void Object.assign(server.replica.committedLog, { memory: new PoisonedEntryMemory() }),
+    created: (server) =>
+      void Object.assign(server.replica.committedLog, { memory: new PoisonedEntryMemory() }),
     lend: (chunk) => Buffer.from(chunk),
     takeBack: (chunk) => void chunk.fill(SPOILT),
     writes: (taken) =>
-      new LateWrites(taken, clock, () => (late && random.chance(LATE_SHARE) ? random.next() * LATE_MS : null)),
+      new LateWrites(taken, clock, () =>
+        late && random.chance(LATE_SHARE) ? random.next() * LATE_MS : null,
+      ),
   };
 }

@@ -1,4 +1,7 @@
-/** A client at the protocol level, for tests and benchmarks. It sends any bytes, and shows every frame that arrives. */
+/**
+ * A client at the protocol level, for tests and benchmarks. It sends any bytes, and shows every
+ * frame that arrives.
+ */
 
 import type { SessionId } from "../../../spec/vocabulary.ts";
 import { frame } from "../../client/connection/request.ts";
@@ -82,7 +85,9 @@ export class RawClient {
   /** Sends requests with consecutive xids in one chunk. */
   pipeline(requests: readonly RawRequest[], firstXid = this.nextXid): this {
     this.nextXid = firstXid + requests.length;
-    return this.send(Buffer.concat(requests.map(([type, write], at) => request(firstXid + at, type, write))));
+    return this.send(
+      Buffer.concat(requests.map(([type, write], at) => request(firstXid + at, type, write))),
+    );
   }
 
   /** Sends the same request several times, in chunks of about 64 KB. Its bytes are encoded once. */
@@ -91,7 +96,9 @@ export class RawClient {
     const atOnce = Math.ceil(CHUNK_BYTES / bytes.length);
     for (let left = times; left > 0; left -= atOnce) {
       const chunk = Buffer.alloc(bytes.length * Math.min(left, atOnce), bytes);
-      for (let at = 4; at < chunk.length; at += bytes.length) chunk.writeInt32BE(this.nextXid++, at);
+      for (let at = 4; at < chunk.length; at += bytes.length) {
+        chunk.writeInt32BE(this.nextXid++, at);
+      }
       this.send(chunk);
     }
   }
@@ -135,7 +142,8 @@ export function request(xid: number, type: number, write?: (writer: JuteWriter) 
 /** Written field by field, because the record of production refuses a zxid beyond 2^53. */
 export function connectFrame(fields: ConnectFields = {}): Buffer {
   const { lastZxidSeen = 0, timeOut = 10_000, sessionId = 0n, readOnly = false } = fields;
-  const { passwd = sessionId === 0n ? Buffer.alloc(16) : sessionPassword(sessionId as SessionId) } = fields;
+  const { passwd = sessionId === 0n ? Buffer.alloc(16) : sessionPassword(sessionId as SessionId) } =
+    fields;
   return frame((writer) => {
     writer.int(0);
     writer.int64(BigInt(lastZxidSeen));

@@ -83,16 +83,26 @@ export const getData = (path: string, watch = false): RawRequest => [
   (w) => GetDataRequest.write(w, { path, watch }),
 ];
 
-export const getChildren = (path: string, watch = false, type: number = OpCode.getChildren): RawRequest => [
-  type,
-  (w) => GetChildrenRequest.write(w, { path, watch }),
+export const getChildren = (
+  path: string,
+  watch = false,
+  type: number = OpCode.getChildren,
+): RawRequest => [type, (w) => GetChildrenRequest.write(w, { path, watch })];
+
+export const getAcl = (path: string): RawRequest => [
+  OpCode.getACL,
+  (w) => GetACLRequest.write(w, { path }),
 ];
 
-export const getAcl = (path: string): RawRequest => [OpCode.getACL, (w) => GetACLRequest.write(w, { path })];
+export const sync = (path: string): RawRequest => [
+  OpCode.sync,
+  (w) => SyncRequest.write(w, { path }),
+];
 
-export const sync = (path: string): RawRequest => [OpCode.sync, (w) => SyncRequest.write(w, { path })];
-
-export const plain = (type: number, path: string | null): RawRequest => [type, (w) => w.ustring(path)];
+export const plain = (type: number, path: string | null): RawRequest => [
+  type,
+  (w) => w.ustring(path),
+];
 
 export const empty = (type: number): RawRequest => [type, () => {}];
 
@@ -122,7 +132,12 @@ export const removeWatches = (path: string, type: number): RawRequest => [
 
 type Paths = readonly string[];
 
-export const setWatches = (relativeZxid: number, data: Paths, exist: Paths, child: Paths): RawRequest => [
+export const setWatches = (
+  relativeZxid: number,
+  data: Paths,
+  exist: Paths,
+  child: Paths,
+): RawRequest => [
   OpCode.setWatches,
   (w) => {
     SetWatches.write(w, {
@@ -134,7 +149,10 @@ export const setWatches = (relativeZxid: number, data: Paths, exist: Paths, chil
   },
 ];
 
-export const setWatches2 = (relativeZxid: number, lists: readonly [Paths, Paths, Paths, Paths, Paths]): RawRequest => [
+export const setWatches2 = (
+  relativeZxid: number,
+  lists: readonly [Paths, Paths, Paths, Paths, Paths],
+): RawRequest => [
   OpCode.setWatches2,
   (w) => {
     SetWatches2.write(w, {
@@ -150,7 +168,13 @@ export const setWatches2 = (relativeZxid: number, lists: readonly [Paths, Paths,
 
 export const reconfig = (joiningServers: string): RawRequest => [
   OpCode.reconfig,
-  (w) => ReconfigRequest.write(w, { joiningServers, leavingServers: null, newMembers: null, curConfigId: -1 }),
+  (w) =>
+    ReconfigRequest.write(w, {
+      joiningServers,
+      leavingServers: null,
+      newMembers: null,
+      curConfigId: -1,
+    }),
 ];
 
 /** A multi (or a multiRead, by `type`) of any requests. */

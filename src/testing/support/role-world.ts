@@ -1,5 +1,6 @@
 /**
- * A `RoleWorld` for tests of single roles: a real tree and committed log, a clock, and parts that the test can replace.
+ * A `RoleWorld` for tests of single roles: a real tree and committed log, a clock, and parts that
+ * the test can replace.
  */
 
 import { type PeerStateName, peerStates } from "../../../spec/peer/peer.machine.ts";
@@ -62,7 +63,11 @@ export class TestRoleWorld {
         listen: nothing,
         unlisten: nothing,
       },
-      charts: new ChartRunners({ timers: new Timers(nothing), unexpected: nothing, stepped: nothing }),
+      charts: new ChartRunners({
+        timers: new Timers(nothing),
+        unexpected: nothing,
+        stepped: nothing,
+      }),
       parts: ROLE_PARTS,
       counters,
       report,
@@ -78,7 +83,8 @@ export class TestRoleWorld {
 }
 
 /**
- * Replaces the peer chart: remains in one of a leader's states, has the hot events `hot`, and only records its inputs.
+ * Replaces the peer chart: remains in one of a leader's states, has the hot events `hot`, and only
+ * records its inputs.
  */
 export function restingPeer(
   state: PeerStateName,

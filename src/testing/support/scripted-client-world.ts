@@ -23,7 +23,12 @@ import { FrameDecoder } from "../../common/protocol/jute/frame-decoder.ts";
 import { JuteReader } from "../../common/protocol/jute/jute-reader.ts";
 import type { JuteWriter } from "../../common/protocol/jute/jute-writer.ts";
 import { OpCode, Xid } from "../../common/protocol/opcodes.ts";
-import { ConnectRequest, ConnectResponse, GetDataResponse, type RecordOf } from "../../common/protocol/records.ts";
+import {
+  ConnectRequest,
+  ConnectResponse,
+  GetDataResponse,
+  type RecordOf,
+} from "../../common/protocol/records.ts";
 
 /** One frame that the client wrote after the handshake. */
 export interface SentRequest {
@@ -89,7 +94,11 @@ export class ScriptedClientWorld {
         maxFrameBytes: options.maxFrameBytes ?? 1_000_000,
         backoff: options.backoff ?? { firstMs: 100, longestMs: 1000 },
         session: options.session,
-        environment: { monotonicMs: () => this.nowMs, wallMs: () => this.nowMs, random: () => this.random },
+        environment: {
+          monotonicMs: () => this.nowMs,
+          wallMs: () => this.nowMs,
+          random: () => this.random,
+        },
         perform: (effect) => this.#perform(effect),
         observer: options.observer,
         report: (report) => {
@@ -175,7 +184,9 @@ export class ScriptedClientWorld {
     const requests: SentRequest[] = [];
     while (received.next()) {
       // Copied, because the reader must outlive the chunk.
-      const record = new JuteReader(Buffer.from(received.bytes.subarray(received.start, received.end)));
+      const record = new JuteReader(
+        Buffer.from(received.bytes.subarray(received.start, received.end)),
+      );
       requests.push({ xid: record.int(), op: record.int(), record });
     }
     return requests;
@@ -233,7 +244,13 @@ export class ScriptedClientWorld {
       case "socket.connect": {
         const { socket: id, address } = effect;
         const received = new FrameDecoder(100_000_000);
-        this.sockets.push({ id, server: formatAddress(address), state: "connecting", received, writes: 0 });
+        this.sockets.push({
+          id,
+          server: formatAddress(address),
+          state: "connecting",
+          received,
+          writes: 0,
+        });
         break;
       }
       case "socket.write": {
@@ -277,7 +294,10 @@ export function outcomes(...promises: readonly Promise<unknown>[]): string[] {
 }
 
 /** A simulated environment with an established connection. */
-export function connected(connectString = "a:1,b:2,c:3", options: ClientOptions = {}): ScriptedClientWorld {
+export function connected(
+  connectString = "a:1,b:2,c:3",
+  options: ClientOptions = {},
+): ScriptedClientWorld {
   const world = new ScriptedClientWorld(connectString, options);
   world.serve();
   return world;

@@ -1,6 +1,6 @@
 /**
- * A standalone server without I/O for tests: the real ClientService, Prepare, SessionTracker and Database. Writes are
- * applied at once or on request. Clients send raw bytes.
+ * A standalone server without I/O for tests: the real ClientService, Prepare, SessionTracker and
+ * Database. Writes are applied at once or on request. Clients send raw bytes.
  */
 import { type ServerId, type SessionId, ZERO_ZXID, type Zxid } from "../../../spec/vocabulary.ts";
 import { assert } from "../../common/assert.ts";
@@ -71,7 +71,8 @@ export const chartsWithoutTimers = (): Charts =>
   new ChartRunners({
     timers: new Timers(() => {}),
     stepped: () => {},
-    unexpected: (chart, state, event) => assert(false, `${chart} does not expect ${event} in ${state}.`),
+    unexpected: (chart, state, event) =>
+      assert(false, `${chart} does not expect ${event} in ${state}.`),
   });
 
 interface Waiting {
@@ -92,7 +93,10 @@ export class StandaloneServer implements Upstream {
   mode: Upstream["mode"] = "standalone";
   /** Whether to apply each txn as soon as it is prepared; otherwise `commit` applies them. */
   immediate = true;
-  /** Whether questions about sessions are answered automatically; otherwise the test calls `service.revalidated`. */
+  /**
+   * Whether questions about sessions are answered automatically; otherwise the test calls
+   * `service.revalidated`.
+   */
   revalidates = true;
   zxid = ZERO_ZXID;
   /** Entries that a log would contain. */
@@ -108,8 +112,12 @@ export class StandaloneServer implements Upstream {
     opens = true,
   ) {
     const full = { ...CONFIG, ...config };
-    this.database = new Database({ digest: full.digestEnabled, extendedTypes: full.extendedTypesEnabled });
-    const unexpected = (state: string, event: string): void => void this.unexpected.push(`${event} in ${state}`);
+    this.database = new Database({
+      digest: full.digestEnabled,
+      extendedTypes: full.extendedTypesEnabled,
+    });
+    const unexpected = (state: string, event: string): void =>
+      void this.unexpected.push(`${event} in ${state}`);
     this.tracker = new SessionTracker({ tickTimeMs: 2000, unexpected });
     this.prepare = new Prepare(this.database, this.tracker, full, this.time);
     this.service = new ClientService({
@@ -171,14 +179,20 @@ export class StandaloneServer implements Upstream {
     for (let done = 0; done < count; done++) {
       const next = this.#waiting.shift();
       if (next === undefined) return;
-      if (next.txn === null) this.service.synced();
-      else this.apply(next.txn);
+      if (next.txn === null) {
+        this.service.synced();
+      } else {
+        this.apply(next.txn);
+      }
     }
   }
 
   apply(txn: Txn): void {
     const result = this.database.apply(txn);
-    assert(this.database.agreesWith(txn.digest), `The digest that zxid ${txn.zxid} was prepared with is the tree's.`);
+    assert(
+      this.database.agreesWith(txn.digest),
+      `The digest that zxid ${txn.zxid} was prepared with is the tree's.`,
+    );
     this.prepare.records.applied(txn.zxid);
     this.tracker.applied(txn);
     this.service.committed(txn, result);
@@ -200,7 +214,9 @@ export class StandaloneServer implements Upstream {
     this.endTurn();
   }
 
-  /** Serving ends and starts again: submitted writes are committed, but their clients get no answer. */
+  /**
+   * Serving ends and starts again: submitted writes are committed, but their clients get no answer.
+   */
   restartRole(): void {
     const effects: Effects = [];
     this.service.close(effects);
@@ -248,7 +264,9 @@ export class StandaloneServer implements Upstream {
   }
 
   perform(effects: Effects): void {
-    for (const effect of effects) if ("socket" in effect) this.#clients.get(effect.socket)?.perform(effect);
+    for (const effect of effects) {
+      if ("socket" in effect) this.#clients.get(effect.socket)?.perform(effect);
+    }
   }
 }
 

@@ -23,7 +23,11 @@ const OPEN = [{ perms: 31, scheme: "world", id: "anyone" }];
 const BEGINNING_MS = 1_577_836_800_000;
 
 /** Small values, so that a few txns reach every limit. */
-export const SMALL_STORAGE: StorageConfig = { ...DEFAULT_STORAGE_CONFIG, preAllocSizeBytes: 512, snapCount: 1000 };
+export const SMALL_STORAGE: StorageConfig = {
+  ...DEFAULT_STORAGE_CONFIG,
+  preAllocSizeBytes: 512,
+  snapCount: 1000,
+};
 
 export interface TestTxn {
   readonly zxid: Zxid;
@@ -31,7 +35,10 @@ export interface TestTxn {
   readonly txn: Txn;
 }
 
-/** Creates /n<zxid in hex> with `bytes` bytes of data. With `parentCVersion`, it can be replayed over a fuzzy snapshot. */
+/**
+ * Creates /n<zxid in hex> with `bytes` bytes of data. With `parentCVersion`, it can be replayed
+ * over a fuzzy snapshot.
+ */
 export function createTxn(zxid: number, bytes = 8, parentCVersion = -1): TestTxn {
   return testTxn(zxid, {
     type: OpCode.create,
@@ -44,16 +51,28 @@ export function createTxn(zxid: number, bytes = 8, parentCVersion = -1): TestTxn
 }
 
 /**
- * Sets the data of the node that txn `created` created. The version is the zxid, since any distinct number is
- * sufficient.
+ * Sets the data of the node that txn `created` created. The version is the zxid, since any distinct
+ * number is sufficient.
  */
 export function setDataTxn(zxid: number, created: number, bytes = 8): TestTxn {
   const path = `/n${created.toString(16)}`;
-  return testTxn(zxid, { type: OpCode.setData, path, data: Buffer.alloc(bytes, zxid % 251), version: zxid % 2 ** 20 });
+  return testTxn(zxid, {
+    type: OpCode.setData,
+    path,
+    data: Buffer.alloc(bytes, zxid % 251),
+    version: zxid % 2 ** 20,
+  });
 }
 
 function testTxn(zxid: number, body: TxnBody): TestTxn {
-  const txn = makeTxn(7n as SessionId, zxid % 1000, zxid as Zxid, BEGINNING_MS + (zxid % 2 ** 20), body, null);
+  const txn = makeTxn(
+    7n as SessionId,
+    zxid % 1000,
+    zxid as Zxid,
+    BEGINNING_MS + (zxid % 2 ** 20),
+    body,
+    null,
+  );
   return { zxid: zxid as Zxid, entry: entryOf(txn), txn };
 }
 
@@ -161,7 +180,9 @@ export class StorageHarness {
   }
 
   last<T extends StorageFact["type"]>(type: T): Extract<StorageFact, { type: T }> | undefined {
-    return this.facts.findLast((fact): fact is Extract<StorageFact, { type: T }> => fact.type === type);
+    return this.facts.findLast(
+      (fact): fact is Extract<StorageFact, { type: T }> => fact.type === type,
+    );
   }
 
   get lastZxid(): number | undefined {
@@ -190,7 +211,12 @@ export class StorageHarness {
 
 export function fingerprint(database: Database): string {
   const { digest, lastProcessedZxid, nodeCount, sessions } = database;
-  return JSON.stringify({ digest, lastProcessedZxid, nodeCount, sessions: [...sessions].map(String) });
+  return JSON.stringify({
+    digest,
+    lastProcessedZxid,
+    nodeCount,
+    sessions: [...sessions].map(String),
+  });
 }
 
 /** The tree after these txns of `createTxn`. */

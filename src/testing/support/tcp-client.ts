@@ -28,7 +28,12 @@ export class TcpClient extends RawClient {
   #answered = 0;
 
   constructor(port: number, localAddress?: string) {
-    const socket = connect({ host: "127.0.0.1", port, noDelay: true, ...(localAddress && { localAddress }) });
+    const socket = connect({
+      host: "127.0.0.1",
+      port,
+      noDelay: true,
+      ...(localAddress && { localAddress }),
+    });
     super((bytes) => void socket.write(bytes));
     this.socket = socket;
     socket.on("error", () => {});
@@ -45,7 +50,12 @@ export class TcpClient extends RawClient {
   }
 
   /** @throws Error if the server cannot be reached, does not answer, or refuses the session */
-  static async open({ port, localAddress, patienceMs, ...fields }: SessionOptions): Promise<TcpClient> {
+  static async open({
+    port,
+    localAddress,
+    patienceMs,
+    ...fields
+  }: SessionOptions): Promise<TcpClient> {
     const client = new TcpClient(port, localAddress);
     if (await client.openSession(fields, patienceMs)) return client;
     client.drop();
@@ -58,7 +68,9 @@ export class TcpClient extends RawClient {
     await this.until(() => {
       const greeting = this.greeting();
       // Copied, because a view would keep the whole chunk in memory.
-      if (greeting !== null && greeting.timeOut > 0) this.passwd = Buffer.from(greeting.passwd ?? []);
+      if (greeting !== null && greeting.timeOut > 0) {
+        this.passwd = Buffer.from(greeting.passwd ?? []);
+      }
       return greeting !== null;
     }, patienceMs);
     return this.passwd !== null;
@@ -111,8 +123,9 @@ export class TcpClient extends RawClient {
 
   #dispatch(): void {
     for (const reply of this.replies()) {
-      if (reply.xid === Xid.notification) this.onNotification();
-      else if (reply.xid !== Xid.ping) {
+      if (reply.xid === Xid.notification) {
+        this.onNotification();
+      } else if (reply.xid !== Xid.ping) {
         this.#answered++;
         this.onReply(reply);
       }
@@ -120,8 +133,15 @@ export class TcpClient extends RawClient {
   }
 }
 
-/** Sends bytes and returns all that arrives until the server closes the connection; null if it does not in time. */
-export async function exchange(port: number, chunks: readonly Buffer[], patienceMs = 3000): Promise<Buffer | null> {
+/**
+ * Sends bytes and returns all that arrives until the server closes the connection; null if it does
+ * not in time.
+ */
+export async function exchange(
+  port: number,
+  chunks: readonly Buffer[],
+  patienceMs = 3000,
+): Promise<Buffer | null> {
   const client = new TcpClient(port);
   for (const chunk of chunks) client.send(chunk);
   await client.until(() => false, patienceMs);

@@ -15,13 +15,25 @@ interface CreateOptions {
 export function createBody(path: string, data: string | null = "", options: CreateOptions = {}) {
   const { acl = OPEN_ACL, ephemeral = false, parentCVersion = -1 } = options;
   const bytes = data === null ? null : Buffer.from(data);
-  return { type: OpCode.create2, path, data: bytes, acl, ephemeral, parentCVersion } satisfies TxnBody;
+  return {
+    type: OpCode.create2,
+    path,
+    data: bytes,
+    acl,
+    ephemeral,
+    parentCVersion,
+  } satisfies TxnBody;
 }
 
 export const deleteBody = (path: string) => ({ type: OpCode.delete, path }) satisfies TxnBody;
 
 export const setDataBody = (path: string, data: string | null, version: number) =>
-  ({ type: OpCode.setData, path, data: data === null ? null : Buffer.from(data), version }) satisfies TxnBody;
+  ({
+    type: OpCode.setData,
+    path,
+    data: data === null ? null : Buffer.from(data),
+    version,
+  }) satisfies TxnBody;
 
 const setAclBody = (path: string, acl: readonly Acl[], version: number) =>
   ({ type: OpCode.setACL, path, acl, version }) satisfies TxnBody;

@@ -1,13 +1,16 @@
 /**
- * Every way in which a write can fail, in the order of ZooKeeper's checks: a request that violates two of them gets the
- * first error. Unit tests use the table with our server, and the differential test with Apache's.
+ * Every way in which a write can fail, in the order of ZooKeeper's checks: a request that violates
+ * two of them gets the first error. Unit tests use the table with our server, and the differential
+ * test with Apache's.
  */
 import type { Acl } from "../../../spec/vocabulary.ts";
 import type { ErrorCode } from "../../common/protocol/error-codes.ts";
 import { OpCode, Perms } from "../../common/protocol/opcodes.ts";
 import * as op from "./raw-requests.ts";
 
-export const onlyPerms = (perms: number): readonly Acl[] => [{ perms, scheme: "world", id: "anyone" }];
+export const onlyPerms = (perms: number): readonly Acl[] => [
+  { perms, scheme: "world", id: "anyone" },
+];
 export const READ_ONLY = onlyPerms(Perms.READ);
 
 /** One node of each kind that the tables refer to. */
@@ -22,7 +25,11 @@ export const STAGE: readonly op.RawRequest[] = [
   op.create("/noRead", { acl: onlyPerms(Perms.ALL & ~Perms.READ) }),
 ];
 
-export type WriteError = readonly [what: string, request: op.RawRequest, err: keyof typeof ErrorCode];
+export type WriteError = readonly [
+  what: string,
+  request: op.RawRequest,
+  err: keyof typeof ErrorCode,
+];
 
 /** Requests that damage Apache 3.8.0, and are therefore not sent to it. */
 export const CONTRADICTIONS: readonly WriteError[] = [
@@ -43,11 +50,31 @@ export const WRITE_ERRORS: readonly WriteError[] = [
   ["bad flags before a bad path", op.create("x", { flags: 9 }), "BADARGUMENTS"],
   ["create with an empty ACL", op.create("/x", { acl: [] }), "INVALIDACL"],
   ["a bad ACL before a missing parent", op.create("/no/x", { acl: [] }), "INVALIDACL"],
-  ["an unknown scheme", op.create("/x", { acl: [{ perms: 31, scheme: "nope", id: "x" }] }), "INVALIDACL"],
-  ["world but not anyone", op.create("/x", { acl: [{ perms: 31, scheme: "world", id: "me" }] }), "INVALIDACL"],
-  ["auth without being authenticated", op.create("/x", { acl: [{ perms: 31, scheme: "auth", id: "" }] }), "INVALIDACL"],
-  ["a digest without a colon", op.create("/x", { acl: [{ perms: 31, scheme: "digest", id: "u" }] }), "INVALIDACL"],
-  ["an ip that is none", op.create("/x", { acl: [{ perms: 31, scheme: "ip", id: "1.2.3" }] }), "INVALIDACL"],
+  [
+    "an unknown scheme",
+    op.create("/x", { acl: [{ perms: 31, scheme: "nope", id: "x" }] }),
+    "INVALIDACL",
+  ],
+  [
+    "world but not anyone",
+    op.create("/x", { acl: [{ perms: 31, scheme: "world", id: "me" }] }),
+    "INVALIDACL",
+  ],
+  [
+    "auth without being authenticated",
+    op.create("/x", { acl: [{ perms: 31, scheme: "auth", id: "" }] }),
+    "INVALIDACL",
+  ],
+  [
+    "a digest without a colon",
+    op.create("/x", { acl: [{ perms: 31, scheme: "digest", id: "u" }] }),
+    "INVALIDACL",
+  ],
+  [
+    "an ip that is none",
+    op.create("/x", { acl: [{ perms: 31, scheme: "ip", id: "1.2.3" }] }),
+    "INVALIDACL",
+  ],
   ["create below nothing", op.create("/no/x"), "NONODE"],
   ["an empty component: the parent is looked up first", op.create("/a//b"), "NONODE"],
   ["create without CREATE on the parent", op.create("/noCreate/x"), "NOAUTH"],

@@ -1,6 +1,6 @@
 /**
- * Real ports for an in-memory ensemble, for clients of other libraries. Bytes are forwarded between the real sockets
- * and the simulated network.
+ * Real ports for an in-memory ensemble, for clients of other libraries. Bytes are forwarded between
+ * the real sockets and the simulated network.
  */
 import { createServer, type Server, type Socket } from "node:net";
 import type { VirtualClock } from "../host/clock.ts";
@@ -18,9 +18,13 @@ export interface Gateway {
 }
 
 /**
- * @param ports one for each server; empty: free ones. @throws Error with the system's code if a port is not available
+ * @param ports one for each server; empty: free ones.
+ * @throws Error with the system's code if a port is not available
  */
-export async function openGateways(servers: number, ports: readonly number[]): Promise<readonly Gateway[]> {
+export async function openGateways(
+  servers: number,
+  ports: readonly number[],
+): Promise<readonly Gateway[]> {
   const opened: Gateway[] = [];
   try {
     for (let index = 0; index < servers; index++) opened.push(await openGateway(ports[index] ?? 0));
@@ -95,8 +99,9 @@ const PING_EVERY_MS = 333;
 const PING = Buffer.from([0, 0, 0, 8, 0xff, 0xff, 0xff, 0xfe, 0, 0, 0, 11]);
 
 /**
- * A client in another process sends pings by its own clock, not by the ensemble's. While it is connected, pings are
- * sent on its behalf as the ensemble's clock advances; clients ignore the answers.
+ * A client in another process sends pings by its own clock, not by the ensemble's. While it is
+ * connected, pings are sent on its behalf as the ensemble's clock advances; clients ignore the
+ * answers.
  */
 class KeptAlive {
   readonly #clock: VirtualClock;

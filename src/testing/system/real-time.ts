@@ -2,7 +2,8 @@
 import { performance } from "node:perf_hooks";
 import timers from "node:timers";
 
-// Saved when this module is loaded, so that tests that replace the process's timers do not stop an ensemble.
+// Saved when this module is loaded, so that tests that replace the process's timers do not stop an
+// ensemble.
 const { setImmediate, setTimeout, clearTimeout } = timers;
 
 /** Resolves at the end of this turn of the event loop, after all promise callbacks. */

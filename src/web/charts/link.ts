@@ -1,4 +1,7 @@
-/** The part of the page's address after "#": `follower`, `follower/following.broadcast`, `side-by-side/1/streaming`. */
+/**
+ * The part of the page's address after "#": `follower`, `follower/following.broadcast`,
+ * `side-by-side/1/streaming`.
+ */
 import type { Atlas, Chart, View } from "../viewer/atlas.ts";
 import type { Subject } from "../viewer/pane.tsx";
 import type { Selection } from "../viewer/viewer.tsx";
@@ -15,7 +18,9 @@ export interface Shown {
 }
 
 export function viewsOf({ views }: Atlas, name: string): View[] {
-  return (name === SIDE_BY_SIDE ? SIDES : [name]).flatMap((each) => views.filter((view) => view.name === each));
+  return (name === SIDE_BY_SIDE ? SIDES : [name]).flatMap((each) =>
+    views.filter((view) => view.name === each),
+  );
 }
 
 export function linkOf({ name, selection }: Shown): string {
@@ -39,6 +44,8 @@ export function shownBy(atlas: Atlas, link: string): Shown {
 function subjectOf(chart: Chart, text: string): Subject | null {
   if (chart.states.some(({ path }) => path === text)) return { state: text };
   const keys = text.split(",");
-  const transitions = keys.flatMap((it) => chart.transitions.filter(({ key }) => encodeURIComponent(key) === it));
+  const transitions = keys.flatMap((it) =>
+    chart.transitions.filter(({ key }) => encodeURIComponent(key) === it),
+  );
   return transitions.length === 0 ? null : { transitions };
 }

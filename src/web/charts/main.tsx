@@ -1,4 +1,6 @@
-/** build/charts/index.html: all charts in the viewer. Its address says what is shown and selected. */
+/**
+ * build/charts/index.html: all charts in the viewer. Its address says what is shown and selected.
+ */
 import { render } from "preact";
 import { useEffect, useState } from "preact/hooks";
 import { type Atlas, atlasOfPage, type View, viewShowing } from "../viewer/atlas.ts";
@@ -22,7 +24,10 @@ function Charts({ atlas }: { readonly atlas: Atlas }) {
   const first = views[0] as View;
   const select = (next: Selection | null): void => {
     const isAlone = next !== null && views.length === 1;
-    const shown = { name: isAlone ? viewShowing(atlas, first, focusOf(next.subject)).name : name, selection: next };
+    const shown = {
+      name: isAlone ? viewShowing(atlas, first, focusOf(next.subject)).name : name,
+      selection: next,
+    };
     // The browser's back button returns to the last view, not to each selection in it.
     history[shown.name === name ? "replaceState" : "pushState"](null, "", linkOf(shown));
     show(shown);
@@ -30,8 +35,9 @@ function Charts({ atlas }: { readonly atlas: Atlas }) {
   useEffect(() => {
     // The keys of the chart work before anything has the focus, too.
     const listen = (event: KeyboardEvent): void => {
-      if (event.target === document.body)
+      if (event.target === document.body) {
         document.querySelector(".overview")?.dispatchEvent(new KeyboardEvent("keydown", event));
+      }
     };
     addEventListener("keydown", listen);
     return () => removeEventListener("keydown", listen);
@@ -56,20 +62,34 @@ function Charts({ atlas }: { readonly atlas: Atlas }) {
           </option>
           {[...new Set(others.map(({ group }) => group))].map((group) => (
             <optgroup key={group} label={group}>
-              {others.map((view) => view.group === group && <option key={view.name}>{view.name}</option>)}
+              {others.map(
+                (view) => view.group === group && <option key={view.name}>{view.name}</option>,
+              )}
             </optgroup>
           ))}
         </select>
-        <p>{views.length > 1 ? "Select an arrow: green marks where its packet is taken." : first.title}</p>
+        <p>
+          {views.length > 1
+            ? "Select an arrow: green marks where its packet is taken."
+            : first.title}
+        </p>
         <Search atlas={atlas} near={name} />
-        <button type="button" aria-label="Light or dark" title="Light or dark" onClick={changeScheme}>
+        <button
+          type="button"
+          aria-label="Light or dark"
+          title="Light or dark"
+          onClick={changeScheme}
+        >
           ◐
         </button>
         <button type="button" aria-label="Help" popovertarget="help">
           ?
         </button>
       </nav>
-      <Viewer key={views.length > 1 ? name : first.chart} {...{ atlas, views, selection, select }} />
+      <Viewer
+        key={views.length > 1 ? name : first.chart}
+        {...{ atlas, views, selection, select }}
+      />
       <Help view={first} />
     </>
   );
@@ -78,32 +98,40 @@ function Charts({ atlas }: { readonly atlas: Atlas }) {
 function changeScheme(): void {
   const { style } = document.documentElement;
   const isDark =
-    style.colorScheme === "" ? matchMedia("(prefers-color-scheme: dark)").matches : style.colorScheme === "dark";
+    style.colorScheme === ""
+      ? matchMedia("(prefers-color-scheme: dark)").matches
+      : style.colorScheme === "dark";
   style.colorScheme = isDark ? "light" : "dark";
 }
 
 function Help({ view }: { readonly view: View }) {
-  const files = Object.entries(FORMATS).map(([ending, tool]) => [", ", <a href={`${view.chart}.${ending}`}>{tool}</a>]);
+  const files = Object.entries(FORMATS).map(([ending, tool]) => [
+    ", ",
+    <a href={`${view.chart}.${ending}`}>{tool}</a>,
+  ]);
   return (
     <div id="help" popover="auto">
       <p>
-        These charts are drawn from <code>spec/</code>. The same charts run in production, are searched by the model
-        checker, and replay traces. Select a state or an arrow to see its details and to fire events.
+        These charts are drawn from <code>spec/</code>. The same charts run in production, are
+        searched by the model checker, and replay traces. Select a state or an arrow to see its
+        details and to fire events.
       </p>
       <p>
-        Events are blue if they come from the network, purple from the disk, and red from a clock. [Guards] are brown. A
-        stacked box has states inside; dashed boxes are active together. An arrow that begins at the border of a box
-        holds in all of its states, unless its label says [in …]. Most events that change no state are listed in the
-        details.
+        Events are blue if they come from the network, purple from the disk, and red from a clock.
+        [Guards] are brown. A stacked box has states inside; dashed boxes are active together. An
+        arrow that begins at the border of a box holds in all of its states, unless its label says
+        [in …]. Most events that change no state are listed in the details.
       </p>
       <p>
-        Drag or use the wheel to pan. With Ctrl, the wheel zooms. Keys: Tab goes to the next arrow or state, Enter
-        selects it, the space bar opens or closes it, Escape closes the details. Arrow keys pan, + and − zoom, 0 shows
-        all, / searches. The page's address is a link to the selection.
+        Drag or use the wheel to pan. With Ctrl, the wheel zooms. Keys: Tab goes to the next arrow
+        or state, Enter selects it, the space bar opens or closes it, Escape closes the details.
+        Arrow keys pan, + and − zoom, 0 shows all, / searches. The page's address is a link to the
+        selection.
       </p>
       <p>
         Files of {view.name}: <a href={`${view.name}.svg`}>overview</a>,{" "}
-        <a href={`${view.name}.detail.svg`}>with everything</a> (<a href="how-to-read.svg">legend</a>){files}.
+        <a href={`${view.name}.detail.svg`}>with everything</a> (
+        <a href="how-to-read.svg">legend</a>){files}.
       </p>
     </div>
   );

@@ -15,25 +15,48 @@ interface Hit {
   readonly rank: number;
 }
 
-/** All words must occur. Matches of the name come first, and among equals those in the view `near`. */
+/**
+ * All words must occur. Matches of the name come first, and among equals those in the view `near`.
+ */
 function search(atlas: Atlas, query: string, near: string): Hit[] {
   const words = query.toLowerCase().split(" ").filter(Boolean);
   const hits: Hit[] = [];
   for (const { id, states, transitions } of words.length === 0 ? [] : atlas.charts) {
-    const consider = (subject: Subject, name: string, where: string, more: readonly (string | undefined)[]): void => {
-      const view = viewShowing(atlas, atlas.views.find((it) => it.name === id) as View, focusOf(subject));
+    const consider = (
+      subject: Subject,
+      name: string,
+      where: string,
+      more: readonly (string | undefined)[],
+    ): void => {
+      const view = viewShowing(
+        atlas,
+        atlas.views.find((it) => it.name === id) as View,
+        focusOf(subject),
+      );
       const own = name.toLowerCase();
       const text = [own, view.name, where, ...more].join(" ").toLowerCase();
       if (!words.every((word) => text.includes(word))) return;
-      const quality = [words.includes(own), words.some((word) => own.includes(word)), true].indexOf(true);
+      const quality = [words.includes(own), words.some((word) => own.includes(word)), true].indexOf(
+        true,
+      );
       const link = linkOf({ name: view.name, selection: { pane: 0, subject } });
-      hits.push({ link, name, where: `${view.name}: ${where}`, rank: 2 * quality + Number(view.name !== near) });
+      hits.push({
+        link,
+        name,
+        where: `${view.name}: ${where}`,
+        rank: 2 * quality + Number(view.name !== near),
+      });
     };
-    for (const { path, description, entry = [], exit = [] } of states.slice(1))
+    for (const { path, description, entry = [], exit = [] } of states.slice(1)) {
       consider({ state: path }, nameOf(path), path, [description, ...entry, ...exit]);
+    }
     for (const it of transitions.filter((each) => !isIgnored(each))) {
       const where = `${nameOf(it.from) || "any state"}${it.guard ? ` [${it.guard}]` : ""}${it.to ? ` → ${nameOf(it.to)}` : ""}`;
-      consider({ transitions: [it] }, it.event, where, [it.description, it.handler, ...(it.effects ?? [])]);
+      consider({ transitions: [it] }, it.event, where, [
+        it.description,
+        it.handler,
+        ...(it.effects ?? []),
+      ]);
     }
   }
   return hits.sort((a, b) => a.rank - b.rank);
@@ -93,7 +116,9 @@ export function Search({ atlas, near }: { readonly atlas: Atlas; readonly near: 
             </a>
           ))}
           {all.length === 0 && <p>No state, event, guard or effect has these words.</p>}
-          {all.length > hits.length && <p>And {all.length - hits.length} more. Another word narrows the search.</p>}
+          {all.length > hits.length && (
+            <p>And {all.length - hits.length} more. Another word narrows the search.</p>
+          )}
         </div>
       )}
     </search>

@@ -1,4 +1,7 @@
-/** Steps through a counterexample of the model checker, with the charts of its parts above its sequence diagram. */
+/**
+ * Steps through a counterexample of the model checker, with the charts of its parts above its
+ * sequence diagram.
+ */
 import { render } from "preact";
 import { useEffect, useState } from "preact/hooks";
 import { type Atlas, atlasOfPage } from "../viewer/atlas.ts";

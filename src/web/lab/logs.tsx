@@ -1,4 +1,7 @@
-/** The ends of all logs: a row for each server, and a column for each txn that any of them has logged. */
+/**
+ * The ends of all logs: a row for each server, and a column for each txn that any of them has
+ * logged.
+ */
 import { counterOf, epochOf } from "../../../spec/vocabulary.ts";
 import type { TxnState } from "../../testing/host/log-watch.ts";
 import type { LabWorld } from "./world.ts";
@@ -33,7 +36,10 @@ export function Logs({ world }: { readonly world: LabWorld }) {
             const epoch = epochOf(zxid);
             const counter = counterOf(zxid);
             return (
-              <td class={`${state} epoch-${epoch % 2}`} title={`epoch ${epoch}, txn ${counter}: ${MEANINGS[state]}`}>
+              <td
+                class={`${state} epoch-${epoch % 2}`}
+                title={`epoch ${epoch}, txn ${counter}: ${MEANINGS[state]}`}
+              >
                 {epoch}.{counter}
               </td>
             );

@@ -1,4 +1,6 @@
-/** An ensemble in a browser tab: production's servers with a simulated network, disks and clocks. */
+/**
+ * An ensemble in a browser tab: production's servers with a simulated network, disks and clocks.
+ */
 
 import { render } from "preact";
 import { useEffect, useReducer, useRef, useState } from "preact/hooks";
@@ -27,7 +29,9 @@ const READABLE = 0.06;
 const LANES_MS = 160;
 
 function Lab({ atlas }: { readonly atlas: Atlas }) {
-  const [session, setSession] = useState(() => new LabSession(scenarioOf(location.hash) ?? undefined));
+  const [session, setSession] = useState(
+    () => new LabSession(scenarioOf(location.hash) ?? undefined),
+  );
   const [scene, setScene] = useState<Scene | null>(null);
   const [selected, select] = useState(1);
   const [view, setView] = useState<"server" | "messages">("server");
@@ -68,7 +72,8 @@ function Lab({ atlas }: { readonly atlas: Atlas }) {
     const actions = isWhole
       ? allCables(world, leader!.id, "cut")
       : [...world.cuts].map(
-          (cable) => ({ do: "join", between: cable.split("-").map(Number) as [number, number] }) as const,
+          (cable) =>
+            ({ do: "join", between: cable.split("-").map(Number) as [number, number] }) as const,
         );
     for (const action of actions) session.act(action);
   };
@@ -79,8 +84,8 @@ function Lab({ atlas }: { readonly atlas: Atlas }) {
       <header>
         <h1>Zoetrope</h1>
         <p>
-          {session.servers} servers run in this page, with the code of production. Kill one, cut a connection or slow
-          down a disk, and watch how they recover.
+          {session.servers} servers run in this page, with the code of production. Kill one, cut a
+          connection or slow down a disk, and watch how they recover.
         </p>
       </header>
       <nav class="controls" aria-label="Controls">
@@ -117,7 +122,12 @@ function Lab({ atlas }: { readonly atlas: Atlas }) {
         >
           Kill the leader
         </button>
-        <button type="button" class="danger" disabled={isWhole && leader === undefined} onClick={switchCables}>
+        <button
+          type="button"
+          class="danger"
+          disabled={isWhole && leader === undefined}
+          onClick={switchCables}
+        >
           {isWhole ? "Cut off the leader" : "Mend all cables"}
         </button>
         <label>
@@ -140,7 +150,9 @@ function Lab({ atlas }: { readonly atlas: Atlas }) {
           act={(action) => session.act(action)}
           choose={(chosen) => {
             setScene(chosen);
-            if (chosen !== null) begin(new LabSession({ seed: 1, servers: chosen.servers, actions: [] }));
+            if (chosen !== null) {
+              begin(new LabSession({ seed: 1, servers: chosen.servers, actions: [] }));
+            }
           }}
         />
       </nav>
@@ -162,15 +174,30 @@ function Lab({ atlas }: { readonly atlas: Atlas }) {
         </div>
         <div>
           <div class="tabs views" role="tablist">
-            <button type="button" role="tab" aria-selected={view === "server"} onClick={() => setView("server")}>
+            <button
+              type="button"
+              role="tab"
+              aria-selected={view === "server"}
+              onClick={() => setView("server")}
+            >
               Server {selected}
             </button>
-            <button type="button" role="tab" aria-selected={view === "messages"} onClick={() => setView("messages")}>
+            <button
+              type="button"
+              role="tab"
+              aria-selected={view === "messages"}
+              onClick={() => setView("messages")}
+            >
               Messages
             </button>
           </div>
           {view === "server" ? (
-            <ServerPanel world={world} server={selected} atlas={atlas} act={(action) => session.act(action)} />
+            <ServerPanel
+              world={world}
+              server={selected}
+              atlas={atlas}
+              act={(action) => session.act(action)}
+            />
           ) : (
             <Lanes
               lanes={hosts}
@@ -178,7 +205,10 @@ function Lab({ atlas }: { readonly atlas: Atlas }) {
                 .filter((message) => !message.routine && message.protocol !== "client")
                 .map((message) => ({ ...message, kind: message.protocol }))}
               marks={world.servers.flatMap(({ id, name }) =>
-                phasesOf(world.film.story(id)?.steps ?? []).map((phase) => ({ lane: name, ...phase })),
+                phasesOf(world.film.story(id)?.steps ?? []).map((phase) => ({
+                  lane: name,
+                  ...phase,
+                })),
               )}
               nowMs={world.clock.nowMs}
               windowMs={LANES_MS}

@@ -25,39 +25,61 @@ export interface Message {
 export function messageOf(transmission: Transmission): Message | null {
   const { from, to, port, bytes, sentMs, arrivesMs } = transmission;
   const isFromServer = /^s\d/.test(from);
-  const told = namesIn(port, bytes).map((name) => (name === "request" && isFromServer ? "reply" : name));
+  const told = namesIn(port, bytes).map((name) =>
+    name === "request" && isFromServer ? "reply" : name,
+  );
   if (told.length === 0) return null;
   const counts = new Map<string, number>();
   for (const name of told) counts.set(name, (counts.get(name) ?? 0) + 1);
-  const name = [...counts].map(([one, count]) => (count === 1 ? one : `${one} ×${count}`)).join(", ");
+  const name = [...counts]
+    .map(([one, count]) => (count === 1 ? one : `${one} ×${count}`))
+    .join(", ");
   const protocol = port === QUORUM_PORT ? "zab" : port === ELECTION_PORT ? "election" : "client";
-  return { from, to, protocol, name, routine: told.every((one) => one === "PING"), sentMs, arrivesMs };
+  return {
+    from,
+    to,
+    protocol,
+    name,
+    routine: told.every((one) => one === "PING"),
+    sentMs,
+    arrivesMs,
+  };
 }
 
 function namesIn(port: number, bytes: Buffer): string[] {
   if (port === QUORUM_PORT) return packetNames(bytes);
   const names: string[] = [];
   for (const frame of framesOf(bytes)) {
-    if (port === ELECTION_PORT) names.push(...vote(frame));
-    else names.push(clientName(frame));
+    if (port === ELECTION_PORT) {
+      names.push(...vote(frame));
+    } else {
+      names.push(clientName(frame));
+    }
   }
   return names;
 }
 
-/** Quorum packets have no length prefix: type, zxid, data, ids. The stream of a snapshot has no names. */
+/**
+ * Quorum packets have no length prefix: type, zxid, data, ids. The stream of a snapshot has no
+ * names.
+ */
 function packetNames(bytes: Buffer): string[] {
   const names: string[] = [];
   let at = 0;
   while (at + PACKET_HEADER_BYTES + 4 <= bytes.length) {
     const type = bytes.readInt32BE(at);
-    const name = isHeartbeat({ type, data: bytes.subarray(at + PACKET_HEADER_BYTES) }) ? "PING" : packetName(type);
+    const name = isHeartbeat({ type, data: bytes.subarray(at + PACKET_HEADER_BYTES) })
+      ? "PING"
+      : packetName(type);
     if (name.startsWith("UNKNOWN")) break;
     names.push(name);
     at += PACKET_HEADER_BYTES + Math.max(0, bytes.readInt32BE(at + PACKET_HEADER_BYTES - 4));
     const ids = at + 4 <= bytes.length ? bytes.readInt32BE(at) : -1;
     at += 4;
     // Scheme and id are two texts each.
-    for (let text = 0; text < 2 * ids && at + 4 <= bytes.length; text++) at += 4 + Math.max(0, bytes.readInt32BE(at));
+    for (let text = 0; text < 2 * ids && at + 4 <= bytes.length; text++) {
+      at += 4 + Math.max(0, bytes.readInt32BE(at));
+    }
   }
   return names;
 }

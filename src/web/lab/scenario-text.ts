@@ -1,5 +1,6 @@
 /**
- * A scenario as text: the seed, the number of servers, and all actions with their times. It is short enough for a link.
+ * A scenario as text: the seed, the number of servers, and all actions with their times. It is
+ * short enough for a link.
  */
 import type { Action } from "./world.ts";
 

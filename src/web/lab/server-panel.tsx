@@ -31,10 +31,17 @@ export function ServerPanel({ world, server, atlas, act }: ServerPanelProps) {
             Start
           </button>
         )}
-        <button type="button" disabled={!running} onClick={() => act({ do: paused ? "resume" : "pause", server })}>
+        <button
+          type="button"
+          disabled={!running}
+          onClick={() => act({ do: paused ? "resume" : "pause", server })}
+        >
           {paused ? "Go on" : "Pause"}
         </button>
-        <button type="button" onClick={() => act({ do: "slowDisk", server, ms: slow ? 0 : SLOW_DISK_MS })}>
+        <button
+          type="button"
+          onClick={() => act({ do: "slowDisk", server, ms: slow ? 0 : SLOW_DISK_MS })}
+        >
           {slow ? "Disk as usual" : "Slow disk"}
         </button>
       </div>

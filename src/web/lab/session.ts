@@ -32,7 +32,11 @@ export class LabSession {
   }
 
   get scenario(): Scenario {
-    return { seed: this.world.seed, servers: this.servers, actions: [...this.actions, ...this.#ahead] };
+    return {
+      seed: this.world.seed,
+      servers: this.servers,
+      actions: [...this.actions, ...this.#ahead],
+    };
   }
 
   get prompt(): string {
@@ -48,11 +52,16 @@ export class LabSession {
 
   act(action: Action): void {
     this.actions.push({ atMs: this.world.clock.nowMs, action });
-    if (action.do === "type") this.#type(action.line);
-    else this.world.act(action);
+    if (action.do === "type") {
+      this.#type(action.line);
+    } else {
+      this.world.act(action);
+    }
   }
 
-  /** Advances the ensemble by one animation frame; `passedMs` is the real time since the last one. */
+  /**
+   * Advances the ensemble by one animation frame; `passedMs` is the real time since the last one.
+   */
   async frame(passedMs: number): Promise<void> {
     if (!this.playing || this.#running) return;
     const passes = Math.min(passedMs, LONGEST_FRAME_MS) * this.rate;
@@ -99,8 +108,8 @@ export class LabSession {
       printError: (text) => this.lines.push({ kind: "error", text }),
     });
     const shell = this.#shell;
-    // A command waits for the previous one, except for `connect`, which must work even if the previous command waits
-    // for a server.
+    // A command waits for the previous one, except for `connect`, which must work even if the
+    // previous command waits for a server.
     const before = line.startsWith("connect") ? Promise.resolve() : this.#typed;
     this.#typed = before.then(() => shell.line(line));
   }

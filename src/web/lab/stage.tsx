@@ -16,7 +16,10 @@ const WIDTH = 540;
 const HEIGHT = 390;
 const CENTER: Point = { x: 270, y: 200 };
 const RADIUS: Point = { x: 205, y: 145 };
-const CLIENTS: Readonly<Record<string, Point>> = { [WRITER]: { x: 40, y: 30 }, [SHELL]: { x: 40, y: 365 } };
+const CLIENTS: Readonly<Record<string, Point>> = {
+  [WRITER]: { x: 40, y: 30 },
+  [SHELL]: { x: 40, y: 365 },
+};
 
 /** Server 1 is at the top, the others follow clockwise. */
 function placeOf(server: number, servers: number): Point {
@@ -28,7 +31,9 @@ export function Stage({ world, selected, named, select, toggleCable }: StageProp
   const ids = world.servers.map(({ id }) => id);
   const at = (host: string): Point => CLIENTS[host] ?? placeOf(Number(host.slice(1)), ids.length);
   const { nowMs } = world.clock;
-  const flying = world.messages.filter((message) => message.sentMs <= nowMs && message.arrivesMs > nowMs);
+  const flying = world.messages.filter(
+    (message) => message.sentMs <= nowMs && message.arrivesMs > nowMs,
+  );
   const pairs = ids.flatMap((a) => ids.filter((b) => b > a).map((b): [number, number] => [a, b]));
   return (
     <svg class="stage" viewBox={`0 0 ${WIDTH} ${HEIGHT}`}>
@@ -80,7 +85,15 @@ export function Stage({ world, selected, named, select, toggleCable }: StageProp
   );
 }
 
-function Line({ from, to, ...rest }: { readonly from: Point; readonly to: Point; readonly class: string }) {
+function Line({
+  from,
+  to,
+  ...rest
+}: {
+  readonly from: Point;
+  readonly to: Point;
+  readonly class: string;
+}) {
   return <line x1={from.x} y1={from.y} x2={to.x} y2={to.y} {...rest} />;
 }
 
@@ -160,7 +173,9 @@ interface CableProps {
 
 function Cable({ between, from, to, isCut, toggle }: CableProps) {
   const ends = { x1: from.x, y1: from.y, x2: to.x, y2: to.y };
-  const name = `Cable between servers ${between[0]} and ${between[1]}: ${isCut ? "cut, plug it in" : "pull it"}`;
+  const name =
+    `Cable between servers ${between[0]} and ${between[1]}: ` +
+    `${isCut ? "cut, plug it in" : "pull it"}`;
   const switchOver = (): void => toggle(between, !isCut);
   return (
     // biome-ignore lint/a11y/useSemanticElements: there is no button inside an SVG

@@ -1,6 +1,7 @@
 /**
- * An ensemble of production servers in this page, with network, disks and clock in memory. Everything that happens
- * follows from the seed and the actions, so a scenario can be written as a short text.
+ * An ensemble of production servers in this page, with network, disks and clock in memory.
+ * Everything that happens follows from the seed and the actions, so a scenario can be written as a
+ * short text.
  */
 
 import type { Zxid } from "../../../spec/vocabulary.ts";
@@ -105,27 +106,34 @@ export class LabWorld extends SimEnsemble {
         this.paused.delete(action.server);
         return;
       case "slowDisk":
-        if (action.ms === 0) this.slow.delete(action.server);
-        else this.slow.set(action.server, action.ms);
+        if (action.ms === 0) {
+          this.slow.delete(action.server);
+        } else {
+          this.slow.set(action.server, action.ms);
+        }
         return;
       case "cut":
       case "join": {
         const [a, b] = action.between.map((id) => this.server(id).name) as [string, string];
-        if (action.do === "join") this.network.join(a, b);
-        else {
+        if (action.do === "join") {
+          this.network.join(a, b);
+        } else {
           this.network.cut(a, b);
           this.network.cut(b, a);
         }
         const cable = cableOf(action.between);
-        if (action.do === "join") this.cuts.delete(cable);
-        else this.cuts.add(cable);
+        if (action.do === "join") {
+          this.cuts.delete(cable);
+        } else {
+          this.cuts.add(cable);
+        }
       }
     }
   }
 
   /**
-   * Advances time to the given moment, or until `enough` returns true. Applications react to each message before the
-   * next event, so a run is the same at any pace.
+   * Advances time to the given moment, or until `enough` returns true. Applications react to each
+   * message before the next event, so a run is the same at any pace.
    */
   async run(untilMs: number, enough: () => boolean = () => false): Promise<void> {
     await reactions();
@@ -139,16 +147,23 @@ export class LabWorld extends SimEnsemble {
     }
   }
 
-  /** Whether something is in progress that should be shown slowly: an election, a synchronization, or a write. */
+  /**
+   * Whether something is in progress that should be shown slowly: an election, a synchronization,
+   * or a write.
+   */
   busy(): boolean {
     const { nowMs } = this.clock;
     if (this.messages.some((message) => !message.routine && message.arrivesMs > nowMs)) return true;
     return this.film.lastStepMs > nowMs - LINGER_MS;
   }
 
-  /** At most so many txns, in order. Up to a third are older ones that no server has committed, so that their end is seen. */
+  /**
+   * At most so many txns, in order. Up to a third are older ones that no server has committed, so
+   * that their end is seen.
+   */
   lastTxns(count: number): Zxid[] {
-    const isOpen = (zxid: Zxid): boolean => this.logs.every((log) => log.stateOf(zxid) !== "committed");
+    const isOpen = (zxid: Zxid): boolean =>
+      this.logs.every((log) => log.stateOf(zxid) !== "committed");
     const open = this.#txns.filter(isOpen).slice(-count / 3);
     const others = this.#txns.filter((zxid) => !open.includes(zxid)).slice(open.length - count);
     return [...open, ...others].sort((a, b) => a - b);
@@ -175,12 +190,18 @@ export class LabWorld extends SimEnsemble {
   }
 }
 
-/** Upper limit for the number of promises through which an answer passes before the shell receives it. */
+/**
+ * Upper limit for the number of promises through which an answer passes before the shell receives
+ * it.
+ */
 const REACTION_ROUNDS = 30;
 /** Time in ms after a chart's last step during which the page stays slow. */
 const LINGER_MS = 15;
 
-/** Sessions and links time out within seconds, as with ZooKeeper's usual tick. A log file stays short enough to read often. */
+/**
+ * Sessions and links time out within seconds, as with ZooKeeper's usual tick. A log file stays
+ * short enough to read often.
+ */
 const CONFIG = "tickTime=1000\ninitLimit=10\nsyncLimit=5\nsnapCount=1000";
 
 async function reactions(): Promise<void> {
@@ -189,7 +210,9 @@ async function reactions(): Promise<void> {
 
 /** Cuts or joins all cables of a server. */
 export function allCables(world: LabWorld, server: number, verb: "cut" | "join"): Action[] {
-  return world.servers.filter(({ id }) => id !== server).map(({ id }) => ({ do: verb, between: [server, id] }));
+  return world.servers
+    .filter(({ id }) => id !== server)
+    .map(({ id }) => ({ do: verb, between: [server, id] }));
 }
 
 /** Key of the link between two servers: "1-3", the smaller id first. */

@@ -1,4 +1,7 @@
-/** A client that writes twice a second. It moves to each new leader, so one that is cut off gets writes that it cannot commit. */
+/**
+ * A client that writes twice a second. It moves to each new leader, so one that is cut off gets
+ * writes that it cannot commit.
+ */
 import { connect, type ZooKeeper } from "../../client/index.ts";
 import type { ClientWorld } from "../../client/io.ts";
 import { CLIENT_PORT } from "../../testing/ensemble-config.ts";
@@ -29,7 +32,11 @@ export class Writer {
     const epoch = leader.server!.member.peer.context.currentEpoch;
     if (this.#client?.epoch !== epoch) {
       this.#client?.zk.close().catch(ignore);
-      this.#client = { zk: connect(`${leader.name}:${CLIENT_PORT}`, { world: this.#world }), epoch, unanswered: 0 };
+      this.#client = {
+        zk: connect(`${leader.name}:${CLIENT_PORT}`, { world: this.#world }),
+        epoch,
+        unanswered: 0,
+      };
     }
     const client = this.#client;
     if (client.unanswered === MOST_UNANSWERED) return;

@@ -30,19 +30,30 @@ function isOnScreen(element: Element | null): boolean {
 }
 
 function ClientTable({ source }: { readonly source: Source }) {
-  const [chosen, choose] = useState<{ readonly sessionId: string; readonly has: SessionDetails } | null>(null);
+  const [chosen, choose] = useState<{
+    readonly sessionId: string;
+    readonly has: SessionDetails;
+  } | null>(null);
   const { clients, silence } = source;
   if (silence !== null) return <p>{silence}</p>;
   if (clients.length === 0) return <p>No client is connected.</p>;
   const show = async (sessionId: string): Promise<void> => {
-    if (chosen?.sessionId === sessionId) choose(null);
-    else choose({ sessionId, has: await source.belongings(sessionId) });
+    if (chosen?.sessionId === sessionId) {
+      choose(null);
+    } else {
+      choose({ sessionId, has: await source.belongings(sessionId) });
+    }
   };
   const sessionCell = (id: string | undefined) =>
     id === undefined ? (
       "none yet"
     ) : (
-      <button type="button" class="session" aria-expanded={id === chosen?.sessionId} onClick={() => void show(id)}>
+      <button
+        type="button"
+        class="session"
+        aria-expanded={id === chosen?.sessionId}
+        onClick={() => void show(id)}
+      >
         {`0x${BigInt.asUintN(64, BigInt(id)).toString(16)}`}
       </button>
     );
@@ -63,7 +74,9 @@ function ClientTable({ source }: { readonly source: Source }) {
               <td>{client.remote_socket_address}</td>
               <td>{client.packets_received}</td>
               <td>{client.outstanding_requests}</td>
-              <td>{client.avg_latency === undefined ? "" : Math.round(client.avg_latency * 100) / 100}</td>
+              <td>
+                {client.avg_latency === undefined ? "" : Math.round(client.avg_latency * 100) / 100}
+              </td>
               <td>{client.last_operation}</td>
             </tr>
           ))}

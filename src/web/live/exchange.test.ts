@@ -10,7 +10,14 @@ import {
 } from "./exchange.ts";
 
 const EPOCH = 2 ** 32;
-const end = (self: number, way: "to" | "from", peer: number, name: string, atMs: number, zxid = 5): Heard => ({
+const end = (
+  self: number,
+  way: "to" | "from",
+  peer: number,
+  name: string,
+  atMs: number,
+  zxid = 5,
+): Heard => ({
   self,
   peer,
   sent: way === "to",
@@ -22,9 +29,12 @@ const end = (self: number, way: "to" | "from", peer: number, name: string, atMs:
 const arrowsOf = (heard: readonly Heard[]): readonly Arrow[] => exchangeOf(heard, []).arrows;
 const brief = (arrows: readonly Arrow[]): string[] =>
   arrows.map(({ from, to, name, sentMs, arrivesMs, isUnconfirmed }) =>
-    [`${from.at(-1)}→${to.at(-1)}`, name, `${sentMs}-${arrivesMs}`, ...(isUnconfirmed ? ["unconfirmed"] : [])].join(
-      " ",
-    ),
+    [
+      `${from.at(-1)}→${to.at(-1)}`,
+      name,
+      `${sentMs}-${arrivesMs}`,
+      ...(isUnconfirmed ? ["unconfirmed"] : []),
+    ].join(" "),
   );
 
 test("both ends of a message are one arrow", () => {
@@ -71,7 +81,12 @@ test("a message is unconfirmed if its receiver is read and does not know it", ()
   ]);
 });
 
-const answer = (atMs: number, counter: number, unacked: number, requests: number): MessagesAnswer => ({
+const answer = (
+  atMs: number,
+  counter: number,
+  unacked: number,
+  requests: number,
+): MessagesAnswer => ({
   server: 1,
   monotonic_ms: atMs,
   messages_written: 0,
@@ -85,8 +100,16 @@ const answer = (atMs: number, counter: number, unacked: number, requests: number
 });
 
 test("proposals, acks and commits between two answers of the leader are counted", () => {
-  const arrows = broadcastBetween(answer(1000, 10, 0, 3), answer(2000, 10_010, 10, 8), (atMs) => atMs);
-  expect(arrows.map(({ from, to, name, detail }) => `${from.at(-1)}→${to.at(-1)} ${name} ${detail ?? ""}`)).toEqual([
+  const arrows = broadcastBetween(
+    answer(1000, 10, 0, 3),
+    answer(2000, 10_010, 10, 8),
+    (atMs) => atMs,
+  );
+  expect(
+    arrows.map(
+      ({ from, to, name, detail }) => `${from.at(-1)}→${to.at(-1)} ${name} ${detail ?? ""}`,
+    ),
+  ).toEqual([
     "2→1 REQUEST ×5 ",
     "1→2 PROPOSAL ×10,000 0x10000271a",
     "2→1 ACK ×9,990 0x100002710",
@@ -94,7 +117,9 @@ test("proposals, acks and commits between two answers of the leader are counted"
     "1→3 INFORM ×9,990 0x100002710",
   ]);
   expect(arrows.every(({ sentMs }) => sentMs > 1000 && sentMs < 2000)).toBe(true);
-  expect(broadcastBetween(answer(1000, 10, 0, 3), answer(2000, 10, 0, 3), (atMs) => atMs)).toEqual([]);
+  expect(broadcastBetween(answer(1000, 10, 0, 3), answer(2000, 10, 0, 3), (atMs) => atMs)).toEqual(
+    [],
+  );
 });
 
 test("the last election reaches from the votes to the end of the synchronization", () => {
@@ -113,8 +138,18 @@ test("the last election reaches from the votes to the end of the synchronization
     { lane: "Server 1", atMs: 48_001, text: "broadcast" },
   ];
   const election = lastElection(arrowsOf(heard), marks);
-  expect(election).toMatchObject({ epoch: 2, fromMs: 50_000, toMs: 50_020, marks: [{ atMs: 50_021 }] });
-  expect(election?.messages.map(({ name }) => name)).toEqual(["votes for 1", "votes for 3", "LEADERINFO", "UPTODATE"]);
+  expect(election).toMatchObject({
+    epoch: 2,
+    fromMs: 50_000,
+    toMs: 50_020,
+    marks: [{ atMs: 50_021 }],
+  });
+  expect(election?.messages.map(({ name }) => name)).toEqual([
+    "votes for 1",
+    "votes for 3",
+    "LEADERINFO",
+    "UPTODATE",
+  ]);
   expect(lastElection([], marks)).toBeNull();
 });
 
@@ -139,7 +174,9 @@ test("in rows, no two messages are at the same height", () => {
   const election = lastElection(arrowsOf(heard), [{ lane: "Server 2", atMs: 10, text: "voting" }]);
   const { messages, marks, ticks, count } = inRows(election!);
   expect(count).toBe(4);
-  expect([...messages.map(({ sentMs }) => sentMs), ...marks.map(({ atMs }) => atMs)].sort()).toEqual([0, 1, 2, 3]);
+  expect(
+    [...messages.map(({ sentMs }) => sentMs), ...marks.map(({ atMs }) => atMs)].sort(),
+  ).toEqual([0, 1, 2, 3]);
   // The message to server 3 arrived after the leader's.
   expect(messages.find(({ to }) => to === "Server 3")?.arrivesMs).toBe(3);
   expect(ticks).toEqual([

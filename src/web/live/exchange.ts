@@ -1,4 +1,7 @@
-/** Messages between servers, from what each of them tells (src/server/admin/commands/inspection.ts), as arrows of a diagram. */
+/**
+ * Messages between servers, from what each of them tells (src/server/admin/commands/inspection.ts),
+ * as arrows of a diagram.
+ */
 import type { LaneMark, LaneMessage } from "../player/lanes.tsx";
 
 export interface MessagesAnswer {
@@ -38,7 +41,10 @@ export function laneOf(server: number): string {
   return `Server ${server}`;
 }
 
-/** A message that seems to have taken longer than this is another one; the latest vote is repeated when a connection opens. */
+/**
+ * A message that seems to have taken longer than this is another one; the latest vote is repeated
+ * when a connection opens.
+ */
 const LONGEST_WAY_MS = 10_000;
 /** How far the clocks of two servers may differ, since each is read over the network. */
 const CLOCK_ERROR_MS = 100;
@@ -50,8 +56,8 @@ interface Joined {
 }
 
 /**
- * Joins both ends of each message, and corrects the clocks of the servers, also for the marks. If the page reads only
- * one end, both get the same time.
+ * Joins both ends of each message, and corrects the clocks of the servers, also for the marks. If
+ * the page reads only one end, both get the same time.
  */
 export function exchangeOf(
   heard: readonly Heard[],
@@ -82,22 +88,28 @@ function join(heard: readonly Heard[]): Joined[] {
   for (const each of byTime) {
     if (!each.sent) continue;
     const same = starts.get(keyOf(each));
-    if (same === undefined) starts.set(keyOf(each), [each]);
-    else same.push(each);
+    if (same === undefined) {
+      starts.set(keyOf(each), [each]);
+    } else {
+      same.push(each);
+    }
   }
   const ends = byTime
     .filter(({ sent }) => !sent)
     .map((end): Joined => {
       const same = starts.get(keyOf(end)) ?? [];
-      const at = same.findIndex(({ atMs }) => atMs <= end.atMs + CLOCK_ERROR_MS && atMs > end.atMs - LONGEST_WAY_MS);
+      const at = same.findIndex(
+        ({ atMs }) => atMs <= end.atMs + CLOCK_ERROR_MS && atMs > end.atMs - LONGEST_WAY_MS,
+      );
       return { start: at === -1 ? null : (same.splice(at, 1)[0] as Heard), end };
     });
   return [...ends, ...[...starts.values()].flat().map((start): Joined => ({ start, end: null }))];
 }
 
 /**
- * How far each server's clock is ahead of the first server's, in ms. The fastest messages in both directions take about
- * equally long, so half of the difference that the clocks show is their error.
+ * How far each server's clock is ahead of the first server's, in ms. The fastest messages in both
+ * directions take about equally long, so half of the difference that the clocks show is their
+ * error.
  */
 function clockErrors(joined: readonly Joined[]): ReadonlyMap<string, number> {
   const fastest = new Map<string, number>();
@@ -120,7 +132,13 @@ function clockErrors(joined: readonly Joined[]): ReadonlyMap<string, number> {
 
 type Said = Pick<Heard, "name" | "zxid" | "count">;
 
-function arrow({ name, zxid, count }: Said, from: number, to: number, sentMs: number, arrivesMs: number): Arrow {
+function arrow(
+  { name, zxid, count }: Said,
+  from: number,
+  to: number,
+  sentMs: number,
+  arrivesMs: number,
+): Arrow {
   // Names of packets are in capitals.
   const isVote = /^[a-z]/.test(name);
   return {
@@ -135,27 +153,46 @@ function arrow({ name, zxid, count }: Said, from: number, to: number, sentMs: nu
   };
 }
 
-/** What a leader and its learners told each other about txns between two answers of the leader, one arrow for each type. */
+/**
+ * What a leader and its learners told each other about txns between two answers of the leader, one
+ * arrow for each type.
+ */
 export function broadcastBetween(
   before: MessagesAnswer,
-  { server, monotonic_ms: nowMs, last_proposed: proposed, last_committed: committed, learners }: MessagesAnswer,
+  {
+    server,
+    monotonic_ms: nowMs,
+    last_proposed: proposed,
+    last_committed: committed,
+    learners,
+  }: MessagesAnswer,
   wallMs: (atMs: number) => number,
 ): Arrow[] {
-  const { last_proposed: proposedBefore, last_committed: committedBefore, monotonic_ms: beforeMs } = before;
+  const {
+    last_proposed: proposedBefore,
+    last_committed: committedBefore,
+    monotonic_ms: beforeMs,
+  } = before;
   // Another process, epoch or role.
   if (
     nowMs <= beforeMs ||
     proposed === null ||
     proposedBefore === null ||
     epochOf(proposed) !== epochOf(proposedBefore)
-  )
+  ) {
     return [];
+  }
   return learners.flatMap((learner) => {
     const was = before.learners.find(({ id }) => id === learner.id);
     if (was === undefined) return [];
     const isObserver = learner.kind === "observer";
     const acked = proposed - learner.unacked_txns;
-    const types: readonly (readonly [name: string, isToLeader: boolean, count: number, zxid: number])[] = [
+    const types: readonly (readonly [
+      name: string,
+      isToLeader: boolean,
+      count: number,
+      zxid: number,
+    ])[] = [
       ["REQUEST", true, learner.requests - was.requests, -1],
       ["PROPOSAL", false, isObserver ? 0 : proposed - proposedBefore, proposed],
       ["ACK", true, isObserver ? 0 : acked - (proposedBefore - was.unacked_txns), acked],
@@ -184,30 +221,53 @@ export interface Election {
 
 /** A pause of this length separates an election from what happened before and after it. */
 const PAUSE_MS = 3000;
-/** Other packets with earlier zxids belong to the epoch before. By its sender's clock, an answer can precede LEADERINFO. */
-const BEFORE_LEADERINFO: ReadonlySet<string> = new Set(["FOLLOWERINFO", "OBSERVERINFO", "ACKEPOCH"]);
+/**
+ * Other packets with earlier zxids belong to the epoch before. By its sender's clock, an answer can
+ * precede LEADERINFO.
+ */
+const BEFORE_LEADERINFO: ReadonlySet<string> = new Set([
+  "FOLLOWERINFO",
+  "OBSERVERINFO",
+  "ACKEPOCH",
+]);
 /** Limit for an election in which servers voted for a long time. */
 const MOST_MESSAGES = 200;
 
-/** The messages by which the present epoch's leader was elected and its learners were synchronized. */
-export function lastElection(arrows: readonly Arrow[], marks: readonly LaneMark[]): Election | null {
+/**
+ * The messages by which the present epoch's leader was elected and its learners were synchronized.
+ */
+export function lastElection(
+  arrows: readonly Arrow[],
+  marks: readonly LaneMark[],
+): Election | null {
   const announcements = arrows.filter(({ name }) => name === "LEADERINFO");
   const epoch = Math.max(...announcements.map(({ zxid }) => epochOf(zxid)));
-  const middle = arrows.findIndex(({ name, zxid }) => name === "LEADERINFO" && epochOf(zxid) === epoch);
+  const middle = arrows.findIndex(
+    ({ name, zxid }) => name === "LEADERINFO" && epochOf(zxid) === epoch,
+  );
   if (middle === -1) return null;
-  const isPause = (at: number): boolean => (arrows[at + 1]?.sentMs ?? Infinity) - (arrows[at]?.sentMs ?? 0) > PAUSE_MS;
+  const isPause = (at: number): boolean =>
+    (arrows[at + 1]?.sentMs ?? Infinity) - (arrows[at]?.sentMs ?? 0) > PAUSE_MS;
   const isBefore = ({ kind, name, zxid }: Arrow): boolean =>
     kind === "election" || BEFORE_LEADERINFO.has(name) || epochOf(zxid) === epoch;
   let first = middle;
-  while (first > 0 && !isPause(first - 1) && isBefore(arrows[first - 1] as Arrow) && middle - first < MOST_MESSAGES / 2)
+  while (
+    first > 0 &&
+    !isPause(first - 1) &&
+    isBefore(arrows[first - 1] as Arrow) &&
+    middle - first < MOST_MESSAGES / 2
+  ) {
     first--;
+  }
   let last = middle;
   while (!isPause(last) && last - first < MOST_MESSAGES) last++;
   const messages = arrows.slice(first, last + 1);
   const fromMs = messages[0]?.sentMs ?? 0;
   const toMs = Math.max(...messages.map(({ arrivesMs }) => arrivesMs));
   // The leader has served since shortly after the last message.
-  const within = marks.filter(({ atMs }) => atMs >= fromMs - CLOCK_ERROR_MS && atMs <= toMs + CLOCK_ERROR_MS);
+  const within = marks.filter(
+    ({ atMs }) => atMs >= fromMs - CLOCK_ERROR_MS && atMs <= toMs + CLOCK_ERROR_MS,
+  );
   return { epoch, fromMs, toMs, messages, marks: within };
 }
 
@@ -219,11 +279,13 @@ export interface Rows {
 }
 
 /**
- * Gives each message and mark a row of its own in the order of time, because most of an election happens within a few
- * ms. Times in the result are row numbers.
+ * Gives each message and mark a row of its own in the order of time, because most of an election
+ * happens within a few ms. Times in the result are row numbers.
  */
 export function inRows({ messages, marks, fromMs }: Election): Rows {
-  const times = [...messages.map(({ sentMs }) => sentMs), ...marks.map(({ atMs }) => atMs)].sort((a, b) => a - b);
+  const times = [...messages.map(({ sentMs }) => sentMs), ...marks.map(({ atMs }) => atMs)].sort(
+    (a, b) => a - b,
+  );
   const taken = new Map<number, number>();
   const rowOf = (atMs: number): number => {
     const row = times.indexOf(atMs) + (taken.get(atMs) ?? 0);

@@ -4,7 +4,9 @@ import type { Heard } from "./exchange.ts";
 import { headlineOf } from "./headline.ts";
 import { NOT_ASKED, REFUSES, type Status } from "./source.ts";
 
-/** A server whose clock began at `beganMs`, and the times at which it took steps of its peer chart. */
+/**
+ * A server whose clock began at `beganMs`, and the times at which it took steps of its peer chart.
+ */
 function source(
   server: number,
   mode: string,
@@ -18,7 +20,8 @@ function source(
     film.step({ atMs: atMs - beganMs, server, chart: "peer", from, to, event: { type, reason } });
     from = to;
   }
-  const heard = () => messages.map(([atMs, name, peer]) => ({ atMs, name, peer, sent: false }) as Heard);
+  const heard = () =>
+    messages.map(([atMs, name, peer]) => ({ atMs, name, peer, sent: false }) as Heard);
   const wallMs = (ms: number): number => beganMs + ms;
   return {
     film,
@@ -42,10 +45,13 @@ test("if a leader transferred the leadership, it is named as the cause, whatever
   for (const sources of [
     [former, other, leader],
     [leader, other, former],
-  ])
+  ]) {
     expect(headlineOf(sources)).toBe(
-      "Server 3 has led since 5040. The last election took place because server 1 began to look for a leader at 5005: it transferred the leadership, as an operator had ordered or because it was stopped.",
+      "Server 3 has led since 5040. " +
+        "The last election took place because server 1 began to look for a leader at 5005: " +
+        "it transferred the leadership, as an operator had ordered or because it was stopped.",
     );
+  }
 });
 
 test("a server that started later is not named as the cause of the election", () => {
@@ -65,7 +71,8 @@ test("a leader that was stopped is named as the cause, although it does not answ
     [5006, "votes for 3", 4],
   ]);
   expect(headlineOf([follower, leader])).toContain(
-    "The last election took place because server 4, the leader, was stopped or stepped down at 5003.",
+    "The last election took place because server 4, the leader, " +
+      "was stopped or stepped down at 5003.",
   );
 });
 
@@ -80,19 +87,31 @@ test("a leader that was killed is named as the cause: before and after its resta
   expect(headlineOf([follower, leader, restarted])).toContain(killed);
   const survivor = source(2, "follower", 0, LOST, [[1000, "UPTODATE", 4]]);
   const down = { ...source(4, "leader", 0, []), silence: REFUSES };
-  for (const former of [down, { ...down, status: null }])
+  for (const former of [down, { ...down, status: null }]) {
     expect(headlineOf([survivor, leader, former])).toContain(killed);
+  }
   const looking = { ...survivor, status: { server: 2, mode: null } as Status };
-  expect(headlineOf([looking, down])).toBe(`Nobody leads: no writes are accepted. The election began ${killed}`);
+  expect(headlineOf([looking, down])).toBe(
+    `Nobody leads: no writes are accepted. The election began ${killed}`,
+  );
   // Without a word from its machine, the page does not know that its process has ended.
-  expect(headlineOf([survivor, leader])).toContain("server 4, the leader, lost its connections at 5003, as if");
+  expect(headlineOf([survivor, leader])).toContain(
+    "server 4, the leader, lost its connections at 5003, as if",
+  );
 });
 
 test("a leader that fell silent is not said to be killed", () => {
-  const lost = [5001, "LEADER_LOST", "settling", "nothing heard from the leader for 4000 ms"] as const;
+  const lost = [
+    5001,
+    "LEADER_LOST",
+    "settling",
+    "nothing heard from the leader for 4000 ms",
+  ] as const;
   const follower = source(2, "follower", 0, [lost], [[900, "UPTODATE", 4]]);
   const down = { ...source(4, "leader", 0, []), silence: REFUSES };
-  expect(headlineOf([follower, leader, down])).toContain("server 4, the leader, was silent until 5001: it was paused");
+  expect(headlineOf([follower, leader, down])).toContain(
+    "server 4, the leader, was silent until 5001: it was paused",
+  );
 });
 
 test("a leader that does not answer any more is not called the leader", () => {
@@ -104,7 +123,8 @@ test("a leader that does not answer any more is not called the leader", () => {
   expect(headlineOf([stopped])).toBe("No server answers.");
   const notAsked = { ...stopped, status: null, silence: NOT_ASKED };
   expect(headlineOf([notAsked])).toBe("Asking the servers …");
-  // Another question was answered before that for the state, or the leader may be the one that has not answered yet.
+  // Another question was answered before that for the state, or the leader may be the one that has
+  // not answered yet.
   expect(headlineOf([{ ...notAsked, silence: null }])).toBe("Asking the servers …");
   const looking = { ...leader, status: { server: 3, mode: null } as Status };
   expect(headlineOf([looking, notAsked])).toBe("Asking the servers …");
@@ -117,7 +137,8 @@ test("the followers that a leader has lost are named", () => {
   const alone = source(3, "", 0, [[9000, "QUORUM_LOST", "settling"]]);
   const down = [1, 2].map((id) => ({ ...source(id, "follower", 0, []), silence: REFUSES }));
   expect(headlineOf([...down, alone])).toContain(
-    "because servers 1 and 2 were stopped, killed or crashed, and server 3 lost its quorum at 9000.",
+    "because servers 1 and 2 were stopped, killed or crashed, " +
+      "and server 3 lost its quorum at 9000.",
   );
 });
 
@@ -127,7 +148,10 @@ test("what a silent server has said about an earlier election is no cause, and a
   expect(headlineOf([dead, started])).toBe("Nobody leads: no writes are accepted.");
   const frozen = source(1, "leader", 0, [[100, "NEWLEADER_ACKED", "leading.broadcast"]]);
   expect(headlineOf([frozen, leader])).toMatch(/^Server 3 has led/);
-  const follower = { ...source(2, "follower", 0, []), status: { server: 2, mode: "follower", leader: 1 } as Status };
+  const follower = {
+    ...source(2, "follower", 0, []),
+    status: { server: 2, mode: "follower", leader: 1 } as Status,
+  };
   expect(headlineOf([{ ...frozen, silence: "hangs" }, follower])).toBe(
     "Server 1 has led, and does not answer this page.",
   );

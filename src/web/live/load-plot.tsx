@@ -28,7 +28,8 @@ export function LoadPlot({ name, unit, source, of }: LoadPlotProps) {
   return (
     <figure>
       <figcaption>
-        {name}: <b>{silence === null && latest ? `${NUMBER.format(of(latest))}${unit}` : "unknown"}</b>
+        {name}:{" "}
+        <b>{silence === null && latest ? `${NUMBER.format(of(latest))}${unit}` : "unknown"}</b>
       </figcaption>
       <svg viewBox={`0 0 ${LEFT + WIDTH + 16} ${TOP + HEIGHT + 20}`} role="img" aria-label={name}>
         {ticks(0, most, 2).map((value) => (

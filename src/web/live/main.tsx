@@ -1,4 +1,7 @@
-/** Live view of a running ensemble, served by the AdminServer; `?with=host:port,…` adds other servers. */
+/**
+ * Live view of a running ensemble, served by the AdminServer; `?with=host:port,…` adds other
+ * servers.
+ */
 
 import { render } from "preact";
 import { useReducer, useState } from "preact/hooks";
@@ -18,14 +21,18 @@ import { ZnodeBrowser } from "./znode-browser.tsx";
 
 const REFRESH_MS = 1000;
 const COUNTER_SPAN = 2 ** 32;
-/** Messages are those of all servers, the others belong to the selected one. The last two make the page a client of it. */
+/**
+ * Messages are those of all servers, the others belong to the selected one. The last two make the
+ * page a client of it.
+ */
 const VIEWS = ["Charts", "Messages", "Data", "Shell"] as const;
 
 function sourcesOfPage(): readonly Source[] {
   const others = new URL(location.href).searchParams.get("with")?.split(",") ?? [];
-  return [location.origin, ...others.filter((it) => it !== "").map((address) => `http://${address}`)].map(
-    (url) => new Source(url),
-  );
+  return [
+    location.origin,
+    ...others.filter((it) => it !== "").map((address) => `http://${address}`),
+  ].map((url) => new Source(url));
 }
 
 function Live({ atlas }: { readonly atlas: Atlas }) {
@@ -48,21 +55,38 @@ function Live({ atlas }: { readonly atlas: Atlas }) {
       </header>
       <div class="servers">
         {sources.map((each, index) => (
-          <Card key={each.url} atlas={atlas} source={each} selected={index === selected} select={() => select(index)} />
+          <Card
+            key={each.url}
+            atlas={atlas}
+            source={each}
+            selected={index === selected}
+            select={() => select(index)}
+          />
         ))}
       </div>
       <div class={view === "Charts" ? "columns wide" : "columns"}>
         <section aria-label={view}>
           <div class="tabs" role="tablist">
             {VIEWS.map((name) => (
-              <button key={name} type="button" role="tab" aria-selected={name === view} onClick={() => setView(name)}>
+              <button
+                key={name}
+                type="button"
+                role="tab"
+                aria-selected={name === view}
+                onClick={() => setView(name)}
+              >
                 {name}
               </button>
             ))}
           </div>
           {view === "Charts" && story === null && <p>{silence ?? NOT_ASKED}</p>}
           {view === "Charts" && story !== null && (
-            <ServerStory key={source.url} story={story} atlas={atlas} momentText={source.momentText} />
+            <ServerStory
+              key={source.url}
+              story={story}
+              atlas={atlas}
+              momentText={source.momentText}
+            />
           )}
           {view === "Messages" && <Messages sources={sources} />}
           {view === "Data" && <ZnodeBrowser key={source.url} url={source.url} />}
@@ -71,7 +95,12 @@ function Live({ atlas }: { readonly atlas: Atlas }) {
         <section aria-label="Load and clients">
           <h2>Load</h2>
           <LoadPlot name="requests" unit="/s" source={source} of={(it) => it.requests} />
-          <LoadPlot name="mean latency since the start" unit=" ms" source={source} of={(it) => it.latencyMs} />
+          <LoadPlot
+            name="mean latency since the start"
+            unit=" ms"
+            source={source}
+            of={(it) => it.latencyMs}
+          />
           <h2>Clients</h2>
           <Clients key={source.url} source={source} />
         </section>
@@ -91,11 +120,13 @@ function Card({ atlas, source, selected, select }: CardProps) {
   const { status, silence } = source;
   const peer = status === null ? undefined : source.film.story(status.server)?.charts.get("peer");
   const kind = silence !== null ? "down" : (status?.mode ?? "joining");
-  const mode = silence === null ? (status?.mode ?? peer?.state) : silence === NOT_ASKED ? "" : "silent";
+  const mode =
+    silence === null ? (status?.mode ?? peer?.state) : silence === NOT_ASKED ? "" : "silent";
   const zxid = status?.last_zxid ?? 0;
   return (
     <button type="button" class={`card ${kind}`} aria-pressed={selected} onClick={select}>
-      <b>{status === null ? source.url : `Server ${status.server}`}</b> <span class="mode">{mode}</span>
+      <b>{status === null ? source.url : `Server ${status.server}`}</b>{" "}
+      <span class="mode">{mode}</span>
       <br />
       {silence ?? `last txn: ${zxid % COUNTER_SPAN} of epoch ${Math.floor(zxid / COUNTER_SPAN)}`}
       {silence === null && status?.mode === null && peer !== undefined && (

@@ -45,8 +45,8 @@ export function Messages({ sources }: { readonly sources: readonly Source[] }) {
       {!isPast && (
         <>
           <p>
-            The last {WINDOW_MS / 1000} seconds. Messages about transactions are counted by second. Idle servers
-            exchange only pings, which are not shown.
+            The last {WINDOW_MS / 1000} seconds. Messages about transactions are counted by second.
+            Idle servers exchange only pings, which are not shown.
           </p>
           <Lanes
             lanes={lanes}
@@ -58,12 +58,14 @@ export function Messages({ sources }: { readonly sources: readonly Source[] }) {
           />
         </>
       )}
-      {isPast && election === null && <p>These servers no longer have the messages of the last election.</p>}
+      {isPast && election === null && (
+        <p>These servers no longer have the messages of the last election.</p>
+      )}
       {election !== null && rows !== null && (
         <>
           <p>
-            Epoch {election.epoch}, {timeText(election.fromMs)}: {election.messages.length} messages within{" "}
-            {Math.round(election.toMs - election.fromMs)} ms, in their order.
+            Epoch {election.epoch}, {timeText(election.fromMs)}: {election.messages.length} messages
+            within {Math.round(election.toMs - election.fromMs)} ms, in their order.
             {hasUnconfirmed && " Dashed ones may not have arrived."}
           </p>
           <Lanes
@@ -85,5 +87,9 @@ export function Messages({ sources }: { readonly sources: readonly Source[] }) {
 function marksOf({ status, film, wallMs }: Source): LaneMark[] {
   if (status === null) return [];
   const phases = phasesOf(film.story(status.server)?.steps ?? []);
-  return phases.map(({ atMs, text }) => ({ lane: laneOf(status.server), atMs: wallMs(atMs), text }));
+  return phases.map(({ atMs, text }) => ({
+    lane: laneOf(status.server),
+    atMs: wallMs(atMs),
+    text,
+  }));
 }

@@ -14,13 +14,22 @@ const FRAME_MS = 50;
 const SPEEDS = [0.05, 0.25, 1, 10] as const;
 const WINDOWS_MS = [2000, 10_000, 60_000] as const;
 
-export function Recorded({ atlas, recording }: { readonly atlas: Atlas; readonly recording: Recording }) {
+export function Recorded({
+  atlas,
+  recording,
+}: {
+  readonly atlas: Atlas;
+  readonly recording: Recording;
+}) {
   const { incidents, lives } = recording;
   const times = useMemo(() => {
     const steps = lives.flatMap((life) => life.steps.map(({ atMs }) => atMs));
     return [...new Set(steps)].sort((a, b) => a - b);
   }, [lives]);
-  const servers = useMemo(() => [...new Set(lives.map(({ server }) => server))].sort((a, b) => a - b), [lives]);
+  const servers = useMemo(
+    () => [...new Set(lives.map(({ server }) => server))].sort((a, b) => a - b),
+    [lives],
+  );
   const firstMs = times[0] ?? 0;
   const lastMs = times.at(-1) ?? 0;
   const [nowMs, setNow] = useState(incidents[0]?.fromMs ?? firstMs);
@@ -29,7 +38,10 @@ export function Recorded({ atlas, recording }: { readonly atlas: Atlas; readonly
   const [windowMs, setWindow] = useState<number>(WINDOWS_MS[0]);
   useEffect(() => {
     if (speed === 0) return;
-    const timer = setInterval(() => setNow((ms) => Math.min(lastMs, ms + FRAME_MS * speed)), FRAME_MS);
+    const timer = setInterval(
+      () => setNow((ms) => Math.min(lastMs, ms + FRAME_MS * speed)),
+      FRAME_MS,
+    );
     return () => clearInterval(timer);
   }, [speed, lastMs]);
   const film = filmAt(recording, nowMs);
@@ -135,6 +147,8 @@ export function Recorded({ atlas, recording }: { readonly atlas: Atlas; readonly
 /** Class of a card, by the peer chart's state. */
 function kindOf(state: string | undefined): string {
   if (state === undefined) return "down";
-  if (peerStates.matches(state, "leading.broadcast") || peerStates.matches(state, "standalone")) return "leader";
+  if (peerStates.matches(state, "leading.broadcast") || peerStates.matches(state, "standalone")) {
+    return "leader";
+  }
   return peerStates.hasTag(state, "established") ? "follower" : "joining";
 }

@@ -1,9 +1,12 @@
-/** A client in this page whose connections are WebSockets to a server's AdminServer (src/host/http/web-clients.ts). */
+/**
+ * A client in this page whose connections are WebSockets to a server's AdminServer
+ * (src/host/http/web-clients.ts).
+ */
 import type { ClientSocketId, ClientWorld } from "../../client/io.ts";
 
 /**
- * The server accepts messages of up to 1 MiB. Smaller chunks keep the connection responsive while a large value is
- * sent.
+ * The server accepts messages of up to 1 MiB. Smaller chunks keep the connection responsive while a
+ * large value is sent.
  */
 const MESSAGE_BYTES = 65_536;
 
@@ -11,7 +14,11 @@ const MESSAGE_BYTES = 65_536;
 export function worldAt(url: string): ClientWorld {
   const address = `${url.replace(/^http/, "ws")}/client`;
   return {
-    environment: { monotonicMs: () => performance.now(), wallMs: () => Date.now(), random: Math.random },
+    environment: {
+      monotonicMs: () => performance.now(),
+      wallMs: () => Date.now(),
+      random: Math.random,
+    },
     open(client) {
       const sockets = new Map<ClientSocketId, WebSocket>();
       const timers = new Map<string, ReturnType<typeof setTimeout>>();
@@ -22,7 +29,9 @@ export function worldAt(url: string): ClientWorld {
         socket.onopen = () => client.socketConnected(id);
         socket.onmessage = ({ data }) => client.socketData(id, Buffer.from(data as ArrayBuffer));
         socket.onclose = () => {
-          if (sockets.delete(id)) client.socketClosed(id, "The server does not take clients from this page.");
+          if (sockets.delete(id)) {
+            client.socketClosed(id, "The server does not take clients from this page.");
+          }
         };
       };
       return (effect) => {
@@ -30,8 +39,11 @@ export function worldAt(url: string): ClientWorld {
           case "socket.connect":
             return connect(effect.socket);
           case "socket.write":
-            for (let at = 0; at < effect.bytes.length; at += MESSAGE_BYTES)
-              sockets.get(effect.socket)?.send(new Uint8Array(effect.bytes.subarray(at, at + MESSAGE_BYTES)));
+            for (let at = 0; at < effect.bytes.length; at += MESSAGE_BYTES) {
+              sockets
+                .get(effect.socket)
+                ?.send(new Uint8Array(effect.bytes.subarray(at, at + MESSAGE_BYTES)));
+            }
             return;
           case "socket.destroy": {
             const socket = sockets.get(effect.socket);

@@ -1,10 +1,15 @@
 import { useEffect } from "preact/hooks";
 import type { Source } from "./source.ts";
 
-/** A round that takes longer waits for a frozen server. The others are shown and asked meanwhile. */
+/**
+ * A round that takes longer waits for a frozen server. The others are shown and asked meanwhile.
+ */
 const ROUND_MS = 300;
 
-/** Asks all sources every `everyMs`, and calls `asked` after each round. A hidden tab sends no requests. */
+/**
+ * Asks all sources every `everyMs`, and calls `asked` after each round. A hidden tab sends no
+ * requests.
+ */
 export function useRepeated(
   sources: readonly Source[],
   everyMs: number,

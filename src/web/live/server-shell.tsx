@@ -27,7 +27,12 @@ export function ServerShell({ url }: { readonly url: string }) {
       lines.push({ kind, text });
       redraw(undefined);
     };
-    const options = { timeoutMs: SESSION_TIMEOUT_MS, readOnly: true, print: add("printed"), printError: add("error") };
+    const options = {
+      timeoutMs: SESSION_TIMEOUT_MS,
+      readOnly: true,
+      print: add("printed"),
+      printError: add("error"),
+    };
     const shell = new Shell({ server: name, ...options });
     setSession({ shell, lines, world });
     return () => {

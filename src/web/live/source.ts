@@ -9,7 +9,11 @@ export interface Status {
   readonly leader: number | null;
   readonly last_zxid: number;
   readonly monotonic_ms: number;
-  readonly members: readonly { readonly id: number; readonly host: string; readonly kind: string }[];
+  readonly members: readonly {
+    readonly id: number;
+    readonly host: string;
+    readonly kind: string;
+  }[];
 }
 
 interface ChartsAnswer extends Status {
@@ -24,7 +28,10 @@ export interface Client {
   readonly remote_socket_address: string;
   readonly packets_received: number;
   readonly outstanding_requests: number;
-  /** A 64-bit number in decimal. This field and the following ones are missing until the connection has a session. */
+  /**
+   * A 64-bit number in decimal. This field and the following ones are missing until the connection
+   * has a session.
+   */
   readonly session_id?: string;
   readonly avg_latency?: number;
   readonly last_operation?: string;
@@ -76,8 +83,8 @@ export class Source {
   #seen = 0;
   #received: number | null = null;
   /**
-   * The latest estimates of the wall clock in ms since 1970 at the server's monotonic time 0. Each is too large by the
-   * time that the answer took.
+   * The latest estimates of the wall clock in ms since 1970 at the server's monotonic time 0. Each
+   * is too large by the time that the answer took.
    */
   #began: number[] = [];
   #beganMs = 0;
@@ -141,8 +148,9 @@ export class Source {
     if (answer === null) return;
     const { server: self, messages, messages_written: written, monotonic_ms: nowMs } = answer;
     this.#heard = written;
-    for (const [atMs, way, peer, name, zxid, count] of messages)
+    for (const [atMs, way, peer, name, zxid, count] of messages) {
       this.#messages.push({ self, peer, sent: way === "to", name, zxid, count, atMs });
+    }
     this.#messages.splice(0, this.#messages.length - MOST_HEARD);
     const before = this.#reached;
     this.#reached = answer;
@@ -155,7 +163,10 @@ export class Source {
   /** Messages of elections and synchronizations, oldest first. */
   heard(): readonly Heard[] {
     // The later the times are converted, the better the estimate of the clock.
-    return [...this.#earlier, ...this.#messages.map((each) => ({ ...each, atMs: this.wallMs(each.atMs) }))];
+    return [
+      ...this.#earlier,
+      ...this.#messages.map((each) => ({ ...each, atMs: this.wallMs(each.atMs) })),
+    ];
   }
 
   /** Ephemeral znodes and watches of a session on this server; `sessionId` in decimal. */
@@ -187,7 +198,9 @@ export class Source {
   async #ask<T>(question: string): Promise<T | null> {
     const askedMs = Date.now();
     try {
-      const response = await fetch(`${this.url}/commands/${question}`, { signal: AbortSignal.timeout(PATIENCE_MS) });
+      const response = await fetch(`${this.url}/commands/${question}`, {
+        signal: AbortSignal.timeout(PATIENCE_MS),
+      });
       this.silence = null;
       // JavaScript numbers would round session ids.
       const text = (await response.text()).replace(/("session_id" : )(-?\d+)/g, '$1"$2"');

@@ -9,8 +9,18 @@ test.each([
   [Buffer.from('{"a": [1]}'), "JSON", '{"a": [1]}', true],
   [Buffer.from("{not json}"), "text", "{not json}", true],
   [gzipSync('{"a": 1}'), "gzip of JSON", '{"a": 1}', false],
-  [gzipSync("cut in the middle").subarray(0, 12), "bytes", expect.stringMatching(/^00000000 {2}1f 8b 08/), false],
-  [Buffer.from([0, 0, 0, 7, 0x6b]), "bytes", `00000000  00 00 00 07 6b${" ".repeat(33)}  ....k`, false],
+  [
+    gzipSync("cut in the middle").subarray(0, 12),
+    "bytes",
+    expect.stringMatching(/^00000000 {2}1f 8b 08/),
+    false,
+  ],
+  [
+    Buffer.from([0, 0, 0, 7, 0x6b]),
+    "bytes",
+    `00000000  00 00 00 07 6b${" ".repeat(33)}  ....k`,
+    false,
+  ],
   [Buffer.alloc(300_000, "a"), "text, cut off", "a".repeat(200_000), false],
 ])("%# is shown as %s", async (data, kind, text, isText) => {
   expect(await shownValue(data)).toEqual({ kind, text, isText });

@@ -23,13 +23,18 @@ export async function shownValue(data: Uint8Array | null): Promise<ShownValue> {
     }
   }
   const text = asText(data);
-  if (text === null) return { kind: "bytes", text: hexDump(data.subarray(0, MOST_BYTES_SHOWN)), isText: false };
-  if (text.length > MOST_CHARACTERS)
+  if (text === null) {
+    return { kind: "bytes", text: hexDump(data.subarray(0, MOST_BYTES_SHOWN)), isText: false };
+  }
+  if (text.length > MOST_CHARACTERS) {
     return { kind: "text, cut off", text: text.slice(0, MOST_CHARACTERS), isText: false };
+  }
   return { kind: isJson(text) ? "JSON" : "text", text, isText: true };
 }
 
-/** The data as UTF-8 text, or null if it contains control characters other than tabs and line ends. */
+/**
+ * The data as UTF-8 text, or null if it contains control characters other than tabs and line ends.
+ */
 function asText(data: Uint8Array): string | null {
   try {
     const text = new TextDecoder("utf-8", { fatal: true, ignoreBOM: true }).decode(data);
@@ -52,7 +57,10 @@ function isJson(text: string): boolean {
 
 /** Returns null if the data is not valid gzip. Stops when there is more than can be shown. */
 async function gunzipped(data: Uint8Array): Promise<Uint8Array | null> {
-  const reader = new Blob([new Uint8Array(data)]).stream().pipeThrough(new DecompressionStream("gzip")).getReader();
+  const reader = new Blob([new Uint8Array(data)])
+    .stream()
+    .pipeThrough(new DecompressionStream("gzip"))
+    .getReader();
   const parts: Uint8Array[] = [];
   let length = 0;
   try {
@@ -81,7 +89,9 @@ function hexDump(data: Uint8Array): string {
   for (let at = 0; at < data.length; at += 16) {
     const row = [...data.subarray(at, at + 16)];
     const hex = row.map((byte) => byte.toString(16).padStart(2, "0")).join(" ");
-    const text = row.map((byte) => (byte >= 0x20 && byte < 0x7f ? String.fromCharCode(byte) : ".")).join("");
+    const text = row
+      .map((byte) => (byte >= 0x20 && byte < 0x7f ? String.fromCharCode(byte) : "."))
+      .join("");
     lines.push(`${at.toString(16).padStart(8, "0")}  ${hex.padEnd(47)}  ${text}`);
   }
   return lines.join("\n");

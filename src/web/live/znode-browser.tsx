@@ -5,7 +5,8 @@ import { timeText } from "../player/state-texts.ts";
 import { childOf, type Selected, Znodes } from "./znodes.ts";
 
 const NOT_LET_IN =
-  "The server does not take this page as a client: see zoetrope.adminClients and zoetrope.adminOrigins in its zoo.cfg.";
+  "The server does not take this page as a client: " +
+  "see zoetrope.adminClients and zoetrope.adminOrigins in its zoo.cfg.";
 
 export function ZnodeBrowser({ url }: { readonly url: string }) {
   const [, redraw] = useReducer((count: number) => count + 1, 0);
@@ -31,7 +32,11 @@ export function ZnodeBrowser({ url }: { readonly url: string }) {
         <Login znodes={znodes} />
       </div>
       <div class="znode-columns">
-        {znodes.hits === null ? <Branch znodes={znodes} path="/" name="/" /> : <Hits znodes={znodes} />}
+        {znodes.hits === null ? (
+          <Branch znodes={znodes} path="/" name="/" />
+        ) : (
+          <Hits znodes={znodes} />
+        )}
         <section aria-label="Selected znode">
           {znodes.problem !== null && (
             <p class="problem" role="alert">
@@ -109,7 +114,9 @@ function Branch({ znodes, path, name }: BranchProps) {
           {children.slice(0, MOST_SHOWN).map((child) => (
             <Branch key={child} znodes={znodes} path={childOf(path, child)} name={child} />
           ))}
-          {children.length > MOST_SHOWN && <span>and {children.length - MOST_SHOWN} more: search for them</span>}
+          {children.length > MOST_SHOWN && (
+            <span>and {children.length - MOST_SHOWN} more: search for them</span>
+          )}
         </div>
       )}
     </div>
@@ -136,11 +143,15 @@ interface DetailsProps {
 
 function Details({ znodes, selected: { path, stat, value, acl } }: DetailsProps) {
   /** The user's edit and the version that it is based on; null if there is none. */
-  const [edit, setEdit] = useState<{ readonly text: string; readonly version: number } | null>(null);
+  const [edit, setEdit] = useState<{ readonly text: string; readonly version: number } | null>(
+    null,
+  );
   const [child, setChild] = useState("");
   const { zk } = znodes;
   const save = async (): Promise<void> => {
-    if (edit !== null && (await znodes.act(zk.setData(path, edit.text, edit.version)))) setEdit(null);
+    if (edit !== null && (await znodes.act(zk.setData(path, edit.text, edit.version)))) {
+      setEdit(null);
+    }
   };
   const add = async (): Promise<void> => {
     if (await znodes.act(zk.create(childOf(path, child), ""))) setChild("");
@@ -156,7 +167,9 @@ function Details({ znodes, selected: { path, stat, value, acl } }: DetailsProps)
         readOnly={!value.isText}
         spellcheck={false}
         value={edit?.text ?? value.text}
-        onInput={({ currentTarget }) => setEdit({ text: currentTarget.value, version: edit?.version ?? stat.version })}
+        onInput={({ currentTarget }) =>
+          setEdit({ text: currentTarget.value, version: edit?.version ?? stat.version })
+        }
       />
       <p class="znode-tools">
         <span>
@@ -193,14 +206,29 @@ function Details({ znodes, selected: { path, stat, value, acl } }: DetailsProps)
   );
 }
 
-function facts(stat: Selected["stat"], acl: readonly string[]): readonly (readonly [string, string])[] {
+function facts(
+  stat: Selected["stat"],
+  acl: readonly string[],
+): readonly (readonly [string, string])[] {
   const moment = (ms: number): string =>
     ms === 0 ? "at the beginning" : `${new Date(ms).toLocaleDateString()} ${timeText(ms)}`;
   return [
     ["created", `${moment(stat.ctime)}, zxid 0x${stat.czxid.toString(16)}`],
-    ["data changed", `${moment(stat.mtime)}, zxid 0x${stat.mzxid.toString(16)}, version ${stat.version}`],
-    ["children", `${stat.numChildren}, changed ${stat.cversion} times, last with zxid 0x${stat.pzxid.toString(16)}`],
-    ["owner", stat.ephemeralOwner === 0n ? "none: not ephemeral" : `session 0x${stat.ephemeralOwner.toString(16)}`],
+    [
+      "data changed",
+      `${moment(stat.mtime)}, zxid 0x${stat.mzxid.toString(16)}, version ${stat.version}`,
+    ],
+    [
+      "children",
+      `${stat.numChildren}, changed ${stat.cversion} times, ` +
+        `last with zxid 0x${stat.pzxid.toString(16)}`,
+    ],
+    [
+      "owner",
+      stat.ephemeralOwner === 0n
+        ? "none: not ephemeral"
+        : `session 0x${stat.ephemeralOwner.toString(16)}`,
+    ],
     ["ACL", `${acl.join(", ")}, version ${stat.aversion}`],
   ];
 }

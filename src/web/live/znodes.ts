@@ -1,4 +1,7 @@
-/** The data of the znode browser: the open parts of the tree, kept up to date by watches, and the selected node. */
+/**
+ * The data of the znode browser: the open parts of the tree, kept up to date by watches, and the
+ * selected node.
+ */
 import { connect, type Stat, type ZooKeeper, ZooKeeperError } from "../../client/index.ts";
 import { worldAt } from "./remote-world.ts";
 import { type ShownValue, shownValue } from "./value.ts";
@@ -78,7 +81,8 @@ export class Znodes {
       const [{ data, stat }, acl] = await Promise.all([
         this.zk.getData(path),
         this.zk.getAcl(path).then(
-          (result) => result.acl.map(({ scheme, id, perms }) => `${scheme}:${id}:${permissions(perms)}`),
+          (result) =>
+            result.acl.map(({ scheme, id, perms }) => `${scheme}:${id}:${permissions(perms)}`),
           () => ["may not be read"],
         ),
       ]);
@@ -111,10 +115,14 @@ export class Znodes {
     while (level.length > 0 && left > 0 && hits.length < MOST_HITS) {
       const asked = level.splice(0, Math.min(ASKED_AT_ONCE, left));
       left -= asked.length;
-      const lists = await Promise.all(asked.map((path) => this.zk.getChildren(path).catch(() => [])));
+      const lists = await Promise.all(
+        asked.map((path) => this.zk.getChildren(path).catch(() => [])),
+      );
       // The user has changed the search text in the meantime.
       if (search !== this.#searches) return;
-      const found = asked.flatMap((path, index) => [...(lists[index] ?? [])].sort().map((name) => childOf(path, name)));
+      const found = asked.flatMap((path, index) =>
+        [...(lists[index] ?? [])].sort().map((name) => childOf(path, name)),
+      );
       hits.push(...found.filter((path) => path.toLowerCase().includes(text.toLowerCase())));
       level = level.concat(found);
       this.hits = hits.slice(0, MOST_HITS);
@@ -122,8 +130,15 @@ export class Znodes {
     }
   }
 
-  /** Reads immediately and after each change, until the signal is aborted. @returns an error message */
-  async #follow(path: string, signal: AbortSignal, read: () => Promise<void>): Promise<string | null> {
+  /**
+   * Reads immediately and after each change, until the signal is aborted.
+   * @returns an error message
+   */
+  async #follow(
+    path: string,
+    signal: AbortSignal,
+    read: () => Promise<void>,
+  ): Promise<string | null> {
     try {
       for await (const _ of this.zk.watch(path, { signal })) {
         await read();

@@ -48,9 +48,18 @@ const LINE = 12;
 const CHARACTER = 5.8;
 const BOLD_CHARACTER = 6.8;
 
-export function Lanes({ lanes, messages, marks, nowMs, windowMs, height = HEIGHT, ...axis }: LanesProps) {
+export function Lanes({
+  lanes,
+  messages,
+  marks,
+  nowMs,
+  windowMs,
+  height = HEIGHT,
+  ...axis
+}: LanesProps) {
   const ticks =
-    axis.ticks ?? roundValues(nowMs - windowMs, nowMs, 6).map((atMs) => ({ atMs, text: axis.timeText?.(atMs) }));
+    axis.ticks ??
+    roundValues(nowMs - windowMs, nowMs, 6).map((atMs) => ({ atMs, text: axis.timeText?.(atMs) }));
   const place = useRef<SVGSVGElement>(null);
   const [available, setAvailable] = useState(0);
   useEffect(() => {
@@ -63,7 +72,8 @@ export function Lanes({ lanes, messages, marks, nowMs, windowMs, height = HEIGHT
   const lane = Math.max(LANE, (available - AXIS) / lanes.length);
   const width = AXIS + lane * lanes.length;
   const x = (name: string): number => AXIS + lane / 2 + lanes.indexOf(name) * lane;
-  const y = (atMs: number): number => TOP + ((atMs - (nowMs - windowMs)) / windowMs) * (height - TOP);
+  const y = (atMs: number): number =>
+    TOP + ((atMs - (nowMs - windowMs)) / windowMs) * (height - TOP);
   const seen = messages.filter(
     ({ from, to, sentMs, arrivesMs }) =>
       arrivesMs > nowMs - windowMs && sentMs <= nowMs && lanes.includes(from) && lanes.includes(to),
@@ -71,7 +81,9 @@ export function Lanes({ lanes, messages, marks, nowMs, windowMs, height = HEIGHT
   const hasRoom = texts();
   // Their texts have precedence over the names of messages, and are drawn above them.
   const phases = marks
-    .filter((mark) => mark.atMs > nowMs - windowMs && mark.atMs <= nowMs && lanes.includes(mark.lane))
+    .filter(
+      (mark) => mark.atMs > nowMs - windowMs && mark.atMs <= nowMs && lanes.includes(mark.lane),
+    )
     .map((mark) => {
       const at = { x: x(mark.lane), y: y(mark.atMs) };
       const length = mark.text.length * BOLD_CHARACTER;
@@ -80,7 +92,11 @@ export function Lanes({ lanes, messages, marks, nowMs, windowMs, height = HEIGHT
         <g key={`${mark.lane}${mark.atMs}${mark.text}`} class="mark">
           <circle cx={at.x} cy={at.y} r={4} />
           {hasRoom(isLeft ? at.x - 7 - length : at.x + 7, at.y, mark.text) && (
-            <text x={isLeft ? at.x - 7 : at.x + 7} y={at.y + 4} text-anchor={isLeft ? "end" : "start"}>
+            <text
+              x={isLeft ? at.x - 7 : at.x + 7}
+              y={at.y + 4}
+              text-anchor={isLeft ? "end" : "start"}
+            >
               {mark.text}
             </text>
           )}
@@ -121,7 +137,8 @@ export function Lanes({ lanes, messages, marks, nowMs, windowMs, height = HEIGHT
           const from = { x: x(message.from), y: y(message.sentMs) };
           const to = { x: x(message.to), y: y(message.arrivesMs) };
           const middle = { x: (from.x + to.x) / 2, y: (from.y + to.y) / 2 };
-          const full = message.detail === undefined ? message.name : `${message.name} ${message.detail}`;
+          const full =
+            message.detail === undefined ? message.name : `${message.name} ${message.detail}`;
           const text = lane < WIDE_LANE ? message.name : full;
           const left = middle.x - (text.length * CHARACTER) / 2;
           return (
@@ -129,7 +146,10 @@ export function Lanes({ lanes, messages, marks, nowMs, windowMs, height = HEIGHT
               key={`${message.from}${message.to}${message.sentMs}${message.name}`}
               class={`message ${message.kind} ${message.isUnconfirmed ? "unconfirmed" : ""}`}
             >
-              <title>{`${message.from} to ${message.to}: ${full}${message.isUnconfirmed ? "; it may not have arrived" : ""}`}</title>
+              <title>
+                {`${message.from} to ${message.to}: ` +
+                  `${full}${message.isUnconfirmed ? "; it may not have arrived" : ""}`}
+              </title>
               <line x1={from.x} y1={from.y} x2={to.x} y2={to.y} />
               {!message.isUnconfirmed && <circle cx={to.x} cy={to.y} r={2.5} />}
               {hasRoom(left, middle.y - 5, text) && (
@@ -146,12 +166,17 @@ export function Lanes({ lanes, messages, marks, nowMs, windowMs, height = HEIGHT
   );
 }
 
-/** @returns a function that tells whether a text fits at a place, and remembers it if so; others are omitted */
+/**
+ * @returns a function that tells whether a text fits at a place, and remembers it if so; others are
+ * omitted
+ */
 function texts(): (left: number, y: number, text: string) => boolean {
   const placed: { readonly left: number; readonly right: number; readonly y: number }[] = [];
   return (left, y, text) => {
     const right = left + text.length * CHARACTER;
-    if (placed.some((it) => Math.abs(it.y - y) < LINE && it.left < right && it.right > left)) return false;
+    if (placed.some((it) => Math.abs(it.y - y) < LINE && it.left < right && it.right > left)) {
+      return false;
+    }
     placed.push({ left, right, y });
     return true;
   };

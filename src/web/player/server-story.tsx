@@ -1,6 +1,6 @@
 /**
- * State of a server and the reason for it: a description, its charts with the active state highlighted, and its last
- * transitions, which can be selected.
+ * State of a server and the reason for it: a description, its charts with the active state
+ * highlighted, and its last transitions, which can be selected.
  */
 import type { ComponentChildren } from "preact";
 import { useState } from "preact/hooks";
@@ -21,24 +21,30 @@ export interface ServerStoryProps {
 
 const STEPS_SHOWN = 14;
 
-export function ServerStory({ story, atlas, momentText = secondsText, children }: ServerStoryProps) {
+export function ServerStory({
+  story,
+  atlas,
+  momentText = secondsText,
+  children,
+}: ServerStoryProps) {
   const [chart, setChart] = useState<string>("peer");
   const [past, setPast] = useState<Step | null>(null);
-  if (story === null)
+  if (story === null) {
     return (
       <>
         <p>This server is down. Its synced data is still on its disk.</p>
         {children}
       </>
     );
+  }
   const peer = story.charts.get("peer");
   const shown = past?.chart === chart ? past.to : (story.charts.get(chart)?.state ?? "");
   return (
     <>
       {peer !== undefined && (
         <p class="now">
-          <b>{peer.state}</b> since {momentText(peer.sinceMs)}, after <code>{triggerText(peer.because)}</code>.{" "}
-          {meaningOf(atlas, peer.state)}
+          <b>{peer.state}</b> since {momentText(peer.sinceMs)}, after{" "}
+          <code>{triggerText(peer.because)}</code>. {meaningOf(atlas, peer.state)}
         </p>
       )}
       <div class="tabs small" role="tablist">

@@ -60,8 +60,11 @@ export function ShellPanel({ lines, prompt, focused = false, typed }: ShellPanel
           placeholder="create /app hello"
           onInput={(event) => setLine(event.currentTarget.value)}
           onKeyDown={(event) => {
-            if (event.key === "ArrowUp") recall(1);
-            else if (event.key === "ArrowDown") recall(-1);
+            if (event.key === "ArrowUp") {
+              recall(1);
+            } else if (event.key === "ArrowDown") {
+              recall(-1);
+            }
           }}
         />
       </form>

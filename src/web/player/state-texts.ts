@@ -4,18 +4,26 @@ import { type Atlas, lineage } from "../viewer/atlas.ts";
 
 /** Description of a state of the peer chart. */
 export function meaningOf({ charts }: Atlas, state: string): string {
-  return charts.flatMap((chart) => (chart.id === "peer" ? lineage(chart, state) : []))[0]?.description ?? "";
+  return (
+    charts.flatMap((chart) => (chart.id === "peer" ? lineage(chart, state) : []))[0]?.description ??
+    ""
+  );
 }
 
 /** When the peer chart entered each phase: looking, discovery, synchronization, broadcast. */
-export function phasesOf(steps: readonly Step[]): { readonly atMs: number; readonly text: string }[] {
+export function phasesOf(
+  steps: readonly Step[],
+): { readonly atMs: number; readonly text: string }[] {
   const phaseOf = (state: string): string => state.split(".").slice(0, 2).join(".");
   return steps
     .filter(({ chart, from, to }) => chart === "peer" && phaseOf(from) !== phaseOf(to))
     .map(({ atMs, to }) => ({ atMs, text: to.split(".").slice(0, 2).at(-1) as string }));
 }
 
-/** What a transition was caused by, in the diagrams' words: an event, or `after connectRetry` when a delay has passed. */
+/**
+ * What a transition was caused by, in the diagrams' words: an event, or `after connectRetry` when a
+ * delay has passed.
+ */
 export function triggerText(eventType: string): string {
   return eventType.replace(/^xstate\.after\.(\w+)\..*/, "after $1");
 }

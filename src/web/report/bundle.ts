@@ -4,17 +4,28 @@ import { type InputOptions, rolldown } from "rolldown";
 import { inCheckout } from "../../testing/support/checkout.ts";
 
 /** Bundles a source file and its imports into a script for `htmlDocument`. */
-export async function bundle(input: string, options: InputOptions = {}): Promise<{ script: string; notices: string }> {
+export async function bundle(
+  input: string,
+  options: InputOptions = {},
+): Promise<{ script: string; notices: string }> {
   const project = { cwd: inCheckout("."), tsconfig: inCheckout("tsconfig.json") };
   const bundler = await rolldown({ input, platform: "browser", ...project, ...options });
   const { output } = await bundler.generate({ format: "iife", minify: true });
   await bundler.close();
-  return { script: output[0].code.replaceAll("</script", "<\\/script"), notices: licenceNotices(output[0].moduleIds) };
+  return {
+    script: output[0].code.replaceAll("</script", "<\\/script"),
+    notices: licenceNotices(output[0].moduleIds),
+  };
 }
 
-/** Name, version and licence text of each bundled package. They are part of the page, since pages are passed on alone. */
+/**
+ * Name, version and licence text of each bundled package. They are part of the page, since pages
+ * are passed on alone.
+ */
 function licenceNotices(modules: readonly string[]): string {
-  const folders = new Set(modules.flatMap((id) => /^.*\/node_modules\/(@[^/]+\/)?[^/]+/.exec(id)?.[0] ?? []));
+  const folders = new Set(
+    modules.flatMap((id) => /^.*\/node_modules\/(@[^/]+\/)?[^/]+/.exec(id)?.[0] ?? []),
+  );
   const notices = [...folders].sort().map((folder) => {
     const read = (file: string): string => readFileSync(join(folder, file), "utf8").trim();
     const { name, version, license } = JSON.parse(read("package.json"));

@@ -5,7 +5,10 @@ import { renderToString } from "preact-render-to-string";
 
 export interface DocumentParts {
   readonly title: string;
-  /** Style sheet and script are inserted as they are, so they must not contain data. Data belongs in the body. */
+  /**
+   * Style sheet and script are inserted as they are, so they must not contain data. Data belongs in
+   * the body.
+   */
   readonly style: string;
   readonly script?: string;
   /** The licences of the packages in the script. */
@@ -13,7 +16,10 @@ export interface DocumentParts {
 }
 
 /** A self-contained HTML file. */
-export function htmlDocument({ title, style, script, notices }: DocumentParts, body?: ComponentChildren): string {
+export function htmlDocument(
+  { title, style, script, notices }: DocumentParts,
+  body?: ComponentChildren,
+): string {
   const html = renderToString(
     <html lang="en">
       <head>
@@ -76,7 +82,11 @@ export function Swatch({ colour }: { colour: string }) {
   return <i class="swatch" style={{ background: colour }} />;
 }
 
-export function Legend({ entries }: { entries: readonly (readonly [name: string, colour: string])[] }) {
+export function Legend({
+  entries,
+}: {
+  entries: readonly (readonly [name: string, colour: string])[];
+}) {
   return (
     <div class="legend">
       {entries.map(([name, colour]) => (
@@ -104,7 +114,11 @@ export interface TableRow {
 }
 
 /** `numbersFrom`: this column and those after it are aligned to the right. */
-export function Table(props: { head?: readonly string[]; rows: readonly TableRow[]; numbersFrom?: number }) {
+export function Table(props: {
+  head?: readonly string[];
+  rows: readonly TableRow[];
+  numbersFrom?: number;
+}) {
   const { head = [], rows, numbersFrom = Number.POSITIVE_INFINITY } = props;
   const align = (column: number) => (column >= numbersFrom ? "number" : undefined);
   return (

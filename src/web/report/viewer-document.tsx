@@ -30,14 +30,22 @@ export function stylesOf(...files: readonly string[]): string {
 }
 
 /** A self-contained HTML file with the atlas and the sources that it refers to. */
-export function viewerDocument(parts: DocumentParts, atlas: StoredAtlas, body?: ComponentChildren): string {
+export function viewerDocument(
+  parts: DocumentParts,
+  atlas: StoredAtlas,
+  body?: ComponentChildren,
+): string {
   const places = atlas.charts.flatMap(({ states, transitions, guards }) => [
     ...[...states, ...transitions].map(({ place }) => place),
-    ...[...states, ...transitions].flatMap((it) => it.implements ?? []).map((name) => atlas.actions[name]!.place),
+    ...[...states, ...transitions]
+      .flatMap((it) => it.implements ?? [])
+      .map((name) => atlas.actions[name]!.place),
     ...Object.values(guards),
   ]);
   const names = [...new Set(places.map(([file]) => file))];
-  const files = Object.fromEntries(names.map((file) => [file, readFileSync(inCheckout(file), "utf8")]));
+  const files = Object.fromEntries(
+    names.map((file) => [file, readFileSync(inCheckout(file), "utf8")]),
+  );
   const style = parts.style + PICTURE_STYLE + stylesOf("viewer/style.css");
   const text = JSON.stringify({ ...atlas, files });
   const json = JSON.stringify(gzipSync(text).toString("base64"));
@@ -47,6 +55,10 @@ export function viewerDocument(parts: DocumentParts, atlas: StoredAtlas, body?: 
 /** Data for the page's script. */
 export function Data({ id, json }: { readonly id: string; readonly json: string }) {
   return (
-    <script type="application/json" id={id} dangerouslySetInnerHTML={{ __html: json.replaceAll("<", "\\u003c") }} />
+    <script
+      type="application/json"
+      id={id}
+      dangerouslySetInnerHTML={{ __html: json.replaceAll("<", "\\u003c") }}
+    />
   );
 }

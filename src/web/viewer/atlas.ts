@@ -1,6 +1,6 @@
 /**
- * All that the viewer knows about the charts, as plain data. `npm run diagrams` computes it from the running charts
- * (scripts/diagrams/atlas.ts), so a page needs no layout engine.
+ * All that the viewer knows about the charts, as plain data. `npm run diagrams` computes it from
+ * the running charts (scripts/diagrams/atlas.ts), so a page needs no layout engine.
  */
 
 export interface Atlas {
@@ -81,8 +81,9 @@ export interface Transition {
 export const AT_ONCE = "at once";
 
 /**
- * run: in a simulated ensemble of production servers, from its trace. path: in a generated test of a real object
- * (model-tests/conformance/paths). model: by the model checker. walk: in a random walk of the chart alone.
+ * run: in a simulated ensemble of production servers, from its trace. path: in a generated test of
+ * a real object (model-tests/conformance/paths). model: by the model checker. walk: in a random
+ * walk of the chart alone.
  */
 export const COVERAGE_SOURCES = ["run", "path", "model", "walk"] as const;
 export type CoverageSource = (typeof COVERAGE_SOURCES)[number];
@@ -96,7 +97,12 @@ export const SOURCE_WORDS: Readonly<Record<CoverageSource, string>> = {
 };
 
 /** An effect or a handler of one view, and the events that it causes in another. */
-export type Message = readonly [from: string, effect: string, to: string, events: readonly string[]];
+export type Message = readonly [
+  from: string,
+  effect: string,
+  to: string,
+  events: readonly string[],
+];
 
 /** A whole chart, or one role of the peer chart. */
 export interface View {
@@ -128,7 +134,10 @@ export interface Layout {
 
 export interface Box {
   readonly path: string;
-  /** "open" and "closed" have states inside; "parallel" is open, and all its children are active together. */
+  /**
+   * "open" and "closed" have states inside; "parallel" is open, and all its children are active
+   * together.
+   */
   readonly shape: "leaf" | "final" | "open" | "parallel" | "closed";
   readonly area: Area;
   readonly nameWidth: number;
@@ -144,7 +153,10 @@ export interface Arrow {
   readonly label?: { readonly area: Area; readonly lines: readonly LabelLine[] };
 }
 
-export type LabelLine = readonly [width: number, ...spans: (readonly [text: string, style: string])[]];
+export type LabelLine = readonly [
+  width: number,
+  ...spans: (readonly [text: string, style: string])[],
+];
 
 export function isWithin(path: string, ancestor: string): boolean {
   return ancestor === "" || path === ancestor || path.startsWith(`${ancestor}.`);
@@ -168,16 +180,21 @@ export function isIgnored({ to, effects, assigns, handler }: Transition): boolea
   return [to, effects, assigns, handler].every((part) => part === undefined);
 }
 
-/** `preferred` if it has a box for the state, otherwise the first view of its chart that has one. */
+/**
+ * `preferred` if it has a box for the state, otherwise the first view of its chart that has one.
+ */
 export function viewShowing({ views }: Atlas, preferred: View, path: string): View {
   const own = views.filter(({ chart }) => chart === preferred.chart);
-  const shows = ({ layouts }: View) => layouts.some(({ boxes }) => boxes.some((box) => box.path === path));
+  const shows = ({ layouts }: View) =>
+    layouts.some(({ boxes }) => boxes.some((box) => box.path === path));
   return [preferred, ...own].find(shows) ?? preferred;
 }
 
 /** The atlas in the page that runs this script (src/web/report/viewer-document.tsx). */
 export async function atlasOfPage(): Promise<Atlas> {
   const text = document.getElementById("atlas")?.textContent ?? "";
-  const compressed = new Blob([Uint8Array.from(atob(JSON.parse(text)), (byte) => byte.charCodeAt(0))]);
+  const compressed = new Blob([
+    Uint8Array.from(atob(JSON.parse(text)), (byte) => byte.charCodeAt(0)),
+  ]);
   return new Response(compressed.stream().pipeThrough(new DecompressionStream("gzip"))).json();
 }

@@ -1,4 +1,7 @@
-/** What a selected state or arrow means, where it is written, what has checked it, and where one can go from it. */
+/**
+ * What a selected state or arrow means, where it is written, what has checked it, and where one can
+ * go from it.
+ */
 import type { ComponentChildren } from "preact";
 import {
   type Atlas,
@@ -24,10 +27,21 @@ export interface Context {
 }
 
 /** `choices`: the transitions that can be fired from here. */
-export function StateDetails(props: Context & { readonly path: string; readonly choices: readonly Transition[] }) {
+export function StateDetails(
+  props: Context & { readonly path: string; readonly choices: readonly Transition[] },
+) {
   const { atlas, chart, path, choices } = props;
-  const { description, entry, exit, kind, place, implements: actions } = lineage(chart, path)[0] as State;
-  const touching = chart.transitions.filter(({ from, to }) => from === path || (to && isWithin(to, path)));
+  const {
+    description,
+    entry,
+    exit,
+    kind,
+    place,
+    implements: actions,
+  } = lineage(chart, path)[0] as State;
+  const touching = chart.transitions.filter(
+    ({ from, to }) => from === path || (to && isWithin(to, path)),
+  );
   const ignored = choices.filter(isIgnored);
   return (
     <>
@@ -52,7 +66,9 @@ export function StateDetails(props: Context & { readonly path: string; readonly 
         <h3>{choices.length === 0 ? "The chart has ended." : "Fire an event"}</h3>
         {choices.map((it) => !isIgnored(it) && <Choice key={it.key} {...props} transition={it} />)}
         {ignored.length > 0 && (
-          <p class="soft">Ignores {[...new Set(ignored.map((it) => labelOf(chart, it)))].join(", ")}.</p>
+          <p class="soft">
+            Ignores {[...new Set(ignored.map((it) => labelOf(chart, it)))].join(", ")}.
+          </p>
         )}
       </section>
     </>
@@ -61,7 +77,8 @@ export function StateDetails(props: Context & { readonly path: string; readonly 
 
 export function TransitionDetails(props: Context & { readonly transition: Transition }) {
   const { atlas, chart, transition, fire } = props;
-  const { event, source, from, to, guard, assigns, handler, description, place, untaken } = transition;
+  const { event, source, from, to, guard, assigns, handler, description, place, untaken } =
+    transition;
   const { always: effects, sometimes } = effectsOf(chart, transition);
   const earlier = alternativesBefore(chart, transition).flatMap((it) => it.guard ?? []);
   const names = (guard ?? earlier.join(" ")).split(" ").filter((name) => name in chart.guards);
@@ -77,7 +94,9 @@ export function TransitionDetails(props: Context & { readonly transition: Transi
       <dl>
         <Fact name="From">{from === "" ? "any state" : <Path {...props} path={from} />}</Fact>
         <Fact name="To">{to === undefined ? "no other state" : <Path {...props} path={to} />}</Fact>
-        <Fact name="Guard">{guard === undefined ? earlier.length === 0 ? "none" : "else" : <code>{guard}</code>}</Fact>
+        <Fact name="Guard">
+          {guard === undefined ? earlier.length === 0 ? "none" : "else" : <code>{guard}</code>}
+        </Fact>
         <Fact name="Tried before">
           {earlier.length > 0 && [
             <Names of={earlier} />,
@@ -87,7 +106,9 @@ export function TransitionDetails(props: Context & { readonly transition: Transi
         {[...new Set(names)].map((name) => (
           <Excerpt key={name} atlas={atlas} place={chart.guards[name]!} />
         ))}
-        <Fact name="Effects">{handler === undefined && (effects.length > 0 ? <Names of={effects} /> : "none")}</Fact>
+        <Fact name="Effects">
+          {handler === undefined && (effects.length > 0 ? <Names of={effects} /> : "none")}
+        </Fact>
         <Fact name="In some states">{sometimes.length > 0 && <Names of={sometimes} />}</Fact>
         <Fact name="Handler">{handler && <Names of={[handler]} />}</Fact>
         <Fact name="Assigns">{assigns && <Names of={assigns} />}</Fact>
@@ -130,7 +151,9 @@ function ActionDetails(props: Context & { readonly name: string }) {
         </Fact>
         <Fact name="In this chart">
           {chart.states.filter(names).map(({ path }) => link(short(path), { state: path }))}
-          {chart.transitions.filter(names).map((it) => link(`${short(it.from)}: ${it.event}`, { transitions: [it] }))}
+          {chart.transitions
+            .filter(names)
+            .map((it) => link(`${short(it.from)}: ${it.event}`, { transitions: [it] }))}
         </Fact>
       </dl>
     </details>
@@ -138,17 +161,24 @@ function ActionDetails(props: Context & { readonly name: string }) {
 }
 
 /** A button that fires the transition, and one that shows it. */
-export function Choice(props: Context & { readonly transition: Transition; readonly withState?: true }) {
+export function Choice(
+  props: Context & { readonly transition: Transition; readonly withState?: true },
+) {
   const { chart, transition, fire, choose, withState } = props;
   const { from, to, handler, source } = transition;
   const label = labelOf(chart, transition);
   return (
     <div class="choice">
       <button type="button" onClick={() => fire(transition)}>
-        <span class={source}>{label}</span> {to === undefined ? <i>{handler ?? "stays"}</i> : `→ ${nameOf(to)}`}
+        <span class={source}>{label}</span>{" "}
+        {to === undefined ? <i>{handler ?? "stays"}</i> : `→ ${nameOf(to)}`}
         {withState && <span class="soft"> in {nameOf(from) || "any state"}</span>}
       </button>
-      <button type="button" aria-label={`Details of ${label}`} onClick={() => choose({ transitions: [transition] })}>
+      <button
+        type="button"
+        aria-label={`Details of ${label}`}
+        onClick={() => choose({ transitions: [transition] })}
+      >
         …
       </button>
     </div>
@@ -181,7 +211,8 @@ function Fact({ name, children }: { readonly name: string; readonly children: Co
 }
 
 function labelOf(chart: Chart, transition: Transition): string {
-  const guard = transition.guard ?? (alternativesBefore(chart, transition).length > 0 ? "else" : undefined);
+  const guard =
+    transition.guard ?? (alternativesBefore(chart, transition).length > 0 ? "else" : undefined);
   return guard === undefined ? transition.event : `${transition.event} [${guard}]`;
 }
 
@@ -198,6 +229,8 @@ function originOf(chart: Chart, path: string): string | undefined {
 /** The checks that have taken at least one of the transitions. */
 function checksOf(transitions: readonly Transition[]): string {
   if (transitions.every(({ takenBy }) => takenBy === undefined)) return "";
-  const checks = COVERAGE_SOURCES.filter((check) => transitions.some(({ takenBy }) => takenBy?.includes(check)));
+  const checks = COVERAGE_SOURCES.filter((check) =>
+    transitions.some(({ takenBy }) => takenBy?.includes(check)),
+  );
   return checks.map((check) => SOURCE_WORDS[check]).join(", ") || "nothing";
 }

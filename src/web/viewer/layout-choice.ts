@@ -28,7 +28,9 @@ export function canOpen({ layouts }: View, path: string): boolean {
 }
 
 export function canClose({ layouts }: View, path: string): boolean {
-  return layouts.some(({ boxes }) => boxes.some((box) => box.path === path && box.shape === "closed"));
+  return layouts.some(({ boxes }) =>
+    boxes.some((box) => box.path === path && box.shape === "closed"),
+  );
 }
 
 export function closedIn({ boxes }: Layout): string[] {
@@ -40,16 +42,24 @@ export function revealing(closed: readonly string[], states: readonly string[]):
   return closed.filter((box) => !states.some((state) => state !== box && isWithin(state, box)));
 }
 
-/** The layout in which these boxes are closed and all others open. Of several, the first that is legible in `room`, if given. */
+/**
+ * The layout in which these boxes are closed and all others open. Of several, the first that is
+ * legible in `room`, if given.
+ */
 export function layoutWith(view: View, closed: readonly string[], room: Size | null): Layout {
   const agrees = ({ boxes }: Layout): boolean =>
-    boxes.every(({ path, shape }) => (shape === "closed") === closed.includes(path) || !canToggle(path));
+    boxes.every(
+      ({ path, shape }) => (shape === "closed") === closed.includes(path) || !canToggle(path),
+    );
   const canToggle = (path: string): boolean => canOpen(view, path) && canClose(view, path);
   const agreeing = view.layouts.filter(agrees);
   return room === null ? (agreeing[0] as Layout) : firstLegible(agreeing, room);
 }
 
-/** The legible layout with the most states that shows `states`. If none is legible, the one with the largest text. */
+/**
+ * The legible layout with the most states that shows `states`. If none is legible, the one with the
+ * largest text.
+ */
 export function layoutShowing(view: View, states: readonly string[], room: Size): Layout {
   const hides = (layout: Layout): boolean => {
     const closed = closedIn(layout).filter((path) => canOpen(view, path));
@@ -65,6 +75,8 @@ export function layoutShowing(view: View, states: readonly string[], room: Size)
 function firstLegible(layouts: readonly Layout[], room: Size): Layout {
   return (
     layouts.find((layout) => scaleToFit(layout, room) >= LEGIBLE) ??
-    layouts.reduce((best, layout) => (scaleToFit(layout, room) > scaleToFit(best, room) ? layout : best))
+    layouts.reduce((best, layout) =>
+      scaleToFit(layout, room) > scaleToFit(best, room) ? layout : best,
+    )
   );
 }

@@ -2,7 +2,15 @@
 import { select } from "d3-selection";
 import { zoom, zoomIdentity, zoomTransform } from "d3-zoom";
 import { useLayoutEffect, useMemo, useRef, useState } from "preact/hooks";
-import { type Area, type Arrow, type Box, type Chart, isWithin, type Transition, type View } from "./atlas.ts";
+import {
+  type Area,
+  type Arrow,
+  type Box,
+  type Chart,
+  isWithin,
+  type Transition,
+  type View,
+} from "./atlas.ts";
 import {
   canClose,
   canOpen,
@@ -28,7 +36,10 @@ export interface PaneProps {
   readonly selected: Subject | null;
   /** The transitions that take what another pane has sent. */
   readonly marked: readonly Transition[];
-  /** Whether it closes boxes by itself to keep the text legible. Otherwise it begins with the overview. */
+  /**
+   * Whether it closes boxes by itself to keep the text legible. Otherwise it begins with the
+   * overview.
+   */
   readonly isCramped: boolean;
   /** Whether the wheel scrolls the page instead of the chart. With Ctrl it zooms. */
   readonly scrolls: boolean;
@@ -38,26 +49,51 @@ export interface PaneProps {
 const ZOOM_STEP = 1.3;
 const PAN_PX = 60;
 
-export function Pane({ view, chart, active, walked, selected, marked, isCramped, scrolls, choose }: PaneProps) {
+export function Pane({
+  view,
+  chart,
+  active,
+  walked,
+  selected,
+  marked,
+  isCramped,
+  scrolls,
+  choose,
+}: PaneProps) {
   const svg = useRef<SVGSVGElement>(null);
   const room = useSize(svg);
   const chosen = selected !== null && "transitions" in selected ? selected.transitions : [];
   const chosenState = selected !== null && "state" in selected ? [selected.state] : [];
   const single = chosen.length === 1 ? chosen : [];
-  const wanted = [...active, ...walked, ...chosenState, ...[...single, ...marked].map(({ from }) => from)];
+  const wanted = [
+    ...active,
+    ...walked,
+    ...chosenState,
+    ...[...single, ...marked].map(({ from }) => from),
+  ];
   // A box that the reader has closed stays closed until something else in it must be seen.
-  const [byHand, setByHand] = useState<{ readonly closed: readonly string[]; readonly wanted: readonly string[] }>();
+  const [byHand, setByHand] = useState<{
+    readonly closed: readonly string[];
+    readonly wanted: readonly string[];
+  }>();
   const news = wanted.filter((path) => !byHand?.wanted.includes(path));
   const closed = revealing(byHand?.closed ?? closedIn(view.layouts[0]!), news);
   const layout =
-    isCramped && !byHand ? layoutShowing(view, wanted, room) : layoutWith(view, closed, isCramped ? room : null);
+    isCramped && !byHand
+      ? layoutShowing(view, wanted, room)
+      : layoutWith(view, closed, isCramped ? room : null);
 
-  const canToggle = (box: Box): boolean => box.shape === "closed" || (isOpen(box) && canClose(view, box.path));
+  const canToggle = (box: Box): boolean =>
+    box.shape === "closed" || (isOpen(box) && canClose(view, box.path));
   const toggle = ({ path, shape }: Box): void => {
     const others = closedIn(layout).filter((it) => it !== path);
-    if (canOpen(view, path)) setByHand({ closed: shape === "closed" ? others : [...others, path], wanted });
+    if (canOpen(view, path)) {
+      setByHand({ closed: shape === "closed" ? others : [...others, path], wanted });
+    }
     // The inside of a role has a view of its own.
-    else choose({ state: chart.states.find((state) => state.path === path)?.initial ?? path });
+    else {
+      choose({ state: chart.states.find((state) => state.path === path)?.initial ?? path });
+    }
   };
 
   const [transform, setTransform] = useState(zoomIdentity);
@@ -83,7 +119,10 @@ export function Pane({ view, chart, active, walked, selected, marked, isCramped,
     const before = zoomTransform(svg.current!);
     const spare = room.height - scale * layout.height;
     const y = spare >= 0 ? spare / 2 : Math.max(spare, Math.min(0, (before.y / before.k) * scale));
-    zoomer.transform(surface(), zoomIdentity.translate((room.width - scale * layout.width) / 2, y).scale(scale));
+    zoomer.transform(
+      surface(),
+      zoomIdentity.translate((room.width - scale * layout.width) / 2, y).scale(scale),
+    );
     scaling.current = scaleOf;
   };
   const showAll = () => show(scaleToFit);
@@ -102,7 +141,8 @@ export function Pane({ view, chart, active, walked, selected, marked, isCramped,
       shift(now.applyY(top), height, room.height),
     );
   };
-  const panBy = (x: number, y: number) => () => zoomer.translateBy(surface(), x / transform.k, y / transform.k);
+  const panBy = (x: number, y: number) => () =>
+    zoomer.translateBy(surface(), x / transform.k, y / transform.k);
   useLayoutEffect(() => void surface().call(zoomer).on("dblclick.zoom", null), [zoomer]);
   useLayoutEffect(() => show(scaling.current ?? firstScale), [layout]);
   // The details take room from the pane. A reader who has zoomed in keeps that place.
@@ -122,7 +162,9 @@ export function Pane({ view, chart, active, walked, selected, marked, isCramped,
   const boxOf = (path: string) => layout.boxes.findLast((box) => isWithin(path, box.path));
   const followed = boxOf(walked[0] ?? chosenState[0] ?? chosen[0]?.from ?? active[0] ?? "");
   useLayoutEffect(() => void (followed && reveal(followed.area)), [followed, room]);
-  const drawn = new Set(layout.arrows.flatMap(({ transitions }) => transitions.map((at) => chart.transitions[at])));
+  const drawn = new Set(
+    layout.arrows.flatMap(({ transitions }) => transitions.map((at) => chart.transitions[at])),
+  );
   const statesByClass = {
     active,
     walked,
@@ -132,7 +174,9 @@ export function Pane({ view, chart, active, walked, selected, marked, isCramped,
     marked: marked.filter((it) => !drawn.has(it) || it.from.includes(".")).map(({ from }) => from),
   };
   const box = (it: Box) => {
-    const classes = Object.entries(statesByClass).filter(([, paths]) => paths.some((path) => boxOf(path) === it));
+    const classes = Object.entries(statesByClass).filter(([, paths]) =>
+      paths.some((path) => boxOf(path) === it),
+    );
     const open = canToggle(it) ? () => toggle(it) : undefined;
     return {
       ...button(it.path, () => choose({ state: it.path }), open),
@@ -222,7 +266,9 @@ function useSize(element: { readonly current: Element | null }): Size {
     const observed = element.current as Element;
     const measure = (): void => {
       const { width, height } = observed.getBoundingClientRect();
-      setSize((known) => (known.width === width && known.height === height ? known : { width, height }));
+      setSize((known) =>
+        known.width === width && known.height === height ? known : { width, height },
+      );
     };
     measure();
     const observer = new ResizeObserver(measure);

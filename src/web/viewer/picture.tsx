@@ -38,13 +38,24 @@ export interface Controls {
 }
 
 /** The content of an SVG element of the class "overview". */
-export function Picture({ layout, controls }: { readonly layout: Layout; readonly controls?: Controls }) {
+export function Picture({
+  layout,
+  controls,
+}: {
+  readonly layout: Layout;
+  readonly controls?: Controls;
+}) {
   const { width, height, boxes, arrows, dots, anywhere } = layout;
   const open = boxes.filter(isOpen);
   const regions = open.filter(({ shape }) => shape === "parallel").map(({ path }) => path);
-  const isRegion = ({ path }: Box): boolean => regions.some((around) => path === `${around}.${nameOf(path)}`);
+  const isRegion = ({ path }: Box): boolean =>
+    regions.some((around) => path === `${around}.${nameOf(path)}`);
   const shadeAt = ([x, y]: Area): string =>
-    shadeOf(open.filter(({ area: [left, top, w, h] }) => x >= left && x < left + w && y >= top && y < top + h).length);
+    shadeOf(
+      open.filter(
+        ({ area: [left, top, w, h] }) => x >= left && x < left + w && y >= top && y < top + h,
+      ).length,
+    );
   return (
     <>
       <marker id="tip" viewBox="0 0 10 10" refX="9" refY="5" {...TIP}>
@@ -69,7 +80,10 @@ export function Picture({ layout, controls }: { readonly layout: Layout; readonl
       {dots.map(([x, y, size]) => (
         <circle class="dot" cx={x + size / 2} cy={y + size / 2} r={size / 2} />
       ))}
-      {anywhere.map((area) => [rect(area, "anywhere", 10), rows([[area[2] - 14, [ANYWHERE, "note"]]], area)])}
+      {anywhere.map((area) => [
+        rect(area, "anywhere", 10),
+        rows([[area[2] - 14, [ANYWHERE, "note"]]], area),
+      ])}
       {boxes.map((box) => (
         <g key={box.path} data-state={box.path} {...controls?.box(box)}>
           {state(box, shadeAt(box.area), isRegion(box))}
@@ -93,9 +107,14 @@ function shadeOf(depth: number): string {
 function state(box: Box, shade: string, isRegion: boolean): ComponentChild {
   const { path, shape, area, nameWidth } = box;
   const [x, y, width, height] = area;
-  const name = rows([[nameWidth, [nameOf(path), "name"]]], [x, y, nameWidth + 2 * NAME_PADDING, BOX_HEIGHT]);
+  const name = rows(
+    [[nameWidth, [nameOf(path), "name"]]],
+    [x, y, nameWidth + 2 * NAME_PADDING, BOX_HEIGHT],
+  );
   // An arrow to an inner state may cross the heading, behind its name.
-  if (isOpen(box)) return [rect([x + NAME_PADDING - 2, y + 4, nameWidth + 4, BOX_HEIGHT - 8], shade), name];
+  if (isOpen(box)) {
+    return [rect([x + NAME_PADDING - 2, y + 4, nameWidth + 4, BOX_HEIGHT - 8], shade), name];
+  }
   return [
     shape === "closed" && rect([x + 3, y + 3, width, height], "state", 8),
     rect(area, isRegion ? "state region" : "state", 8),
@@ -125,7 +144,16 @@ function rows(lines: readonly LabelLine[], [x, y, width, height]: Area): Compone
 }
 
 function rect([x, y, width, height]: Area, style: string, radius?: number): ComponentChild {
-  return <rect class={style} x={tenths(x)} y={tenths(y)} width={tenths(width)} height={tenths(height)} rx={radius} />;
+  return (
+    <rect
+      class={style}
+      x={tenths(x)}
+      y={tenths(y)}
+      width={tenths(width)}
+      height={tenths(height)}
+      rx={radius}
+    />
+  );
 }
 
 /** Keeps the files small and stable. */

@@ -1,4 +1,6 @@
-/** Shows lines of spec/. The page contains the files, so it needs neither a network nor a checkout. */
+/**
+ * Shows lines of spec/. The page contains the files, so it needs neither a network nor a checkout.
+ */
 import { useLayoutEffect, useRef, useState } from "preact/hooks";
 import type { Atlas, Place } from "./atlas.ts";
 
@@ -41,7 +43,12 @@ function File({ atlas, place: [file, first, last], closed }: SourceProps & { clo
   const lines = (atlas.files[file] ?? "").trimEnd().split("\n");
   return (
     // Escape closes only the dialog, and not the details behind it.
-    <dialog ref={dialog} aria-label={file} onClose={closed} onKeyDown={(event) => event.stopPropagation()}>
+    <dialog
+      ref={dialog}
+      aria-label={file}
+      onClose={closed}
+      onKeyDown={(event) => event.stopPropagation()}
+    >
       <form method="dialog">
         <b>{file}</b>
         <button type="submit">Close</button>

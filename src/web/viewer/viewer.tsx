@@ -1,6 +1,6 @@
 /**
- * The viewer of charts that all pages use: one or more panes, and the details of what is selected. The reader can fire
- * events and walk on, which never affects a running server.
+ * The viewer of charts that all pages use: one or more panes, and the details of what is selected.
+ * The reader can fire events and walk on, which never affects a running server.
  */
 import { useLayoutEffect, useRef, useState } from "preact/hooks";
 import {
@@ -25,11 +25,17 @@ export interface Selection {
 
 export interface ViewerProps {
   readonly atlas: Atlas;
-  /** The view of each pane. A pane changes to another view of its chart to show a state that this one does not have. */
+  /**
+   * The view of each pane. A pane changes to another view of its chart to show a state that this
+   * one does not have.
+   */
   readonly views: readonly View[];
   readonly selection: Selection | null;
   select(selection: Selection | null): void;
-  /** The innermost states of a running chart in the first pane. With this, the viewer is a part of a longer page. */
+  /**
+   * The innermost states of a running chart in the first pane. With this, the viewer is a part of a
+   * longer page.
+   */
   readonly active?: readonly string[];
 }
 
@@ -45,7 +51,8 @@ export function Viewer({ atlas, views, selection, select, active }: ViewerProps)
   const [steps, setSteps] = useState<readonly Walk[]>([]);
   const panel = useRef<HTMLElement>(null);
   const walk = selection === null ? undefined : steps.at(-1);
-  const chartOf = (pane: number): Chart => atlas.charts.find(({ id }) => id === views[pane]?.chart) as Chart;
+  const chartOf = (pane: number): Chart =>
+    atlas.charts.find(({ id }) => id === views[pane]?.chart) as Chart;
   /** Where the reader is in a pane if that is within `path`, otherwise where `path` begins. */
   const leavesIn = (pane: number, path: string): readonly string[] => {
     const leaves = walk?.leaves[pane] ?? active ?? [];
@@ -57,7 +64,10 @@ export function Viewer({ atlas, views, selection, select, active }: ViewerProps)
     setSteps(next);
     select({
       pane,
-      subject: { state: reached.find((it) => isWithin(it, transition.to ?? transition.from)) ?? reached[0] ?? "" },
+      subject: {
+        state:
+          reached.find((it) => isWithin(it, transition.to ?? transition.from)) ?? reached[0] ?? "",
+      },
     });
     // The button that had the focus is gone.
     panel.current?.focus({ preventScroll: true });
@@ -71,7 +81,12 @@ export function Viewer({ atlas, views, selection, select, active }: ViewerProps)
       const { leaves, effects } = fire(chartOf(pane), start, transition);
       go([
         ...steps,
-        { leaves: views.map((_, at) => (at === pane ? leaves : walk?.leaves[at])), pane, transition, effects },
+        {
+          leaves: views.map((_, at) => (at === pane ? leaves : walk?.leaves[at])),
+          pane,
+          transition,
+          effects,
+        },
       ]);
     },
   });
@@ -81,23 +96,30 @@ export function Viewer({ atlas, views, selection, select, active }: ViewerProps)
     selection?.pane === walk.pane &&
     "state" in selection.subject &&
     walk.leaves[walk.pane]?.includes(selection.subject.state);
-  const sent = isAtEnd ? walk.effects : selection === null ? [] : sentBy(chartOf(selection.pane), selection.subject);
+  const sent = isAtEnd
+    ? walk.effects
+    : selection === null
+      ? []
+      : sentBy(chartOf(selection.pane), selection.subject);
   const takers = views.map((view, pane) => {
     const events = atlas.messages
       .filter(
-        ([from, effect, to]) => from === views[selection?.pane ?? 0]?.name && to === view.name && sent.includes(effect),
+        ([from, effect, to]) =>
+          from === views[selection?.pane ?? 0]?.name && to === view.name && sent.includes(effect),
       )
       .flatMap(([, , , caused]) => caused);
     const all = chartOf(pane).transitions.filter(
       (it) => events.includes(it.event) && isWithin(it.from, view.role) && !isIgnored(it),
     );
     const leaves = walk?.leaves[pane];
-    const possible = leaves === undefined ? [] : choicesAt(chartOf(pane), leaves).filter((it) => all.includes(it));
+    const possible =
+      leaves === undefined ? [] : choicesAt(chartOf(pane), leaves).filter((it) => all.includes(it));
     return possible.length > 0 ? possible : all;
   });
   const isClosed = selection === null;
   useLayoutEffect(() => void (isClosed && setSteps([])), [isClosed]);
-  const title = selection && JSON.stringify([selection.pane, focusOf(selection.subject), steps.length]);
+  const title =
+    selection && JSON.stringify([selection.pane, focusOf(selection.subject), steps.length]);
   useLayoutEffect(() => panel.current?.scrollTo(0, 0), [title]);
 
   return (
@@ -118,7 +140,10 @@ export function Viewer({ atlas, views, selection, select, active }: ViewerProps)
               {...{ view, selected, walked }}
               chart={chartOf(pane)}
               active={active ?? []}
-              marked={(takers[pane] ?? []).flatMap((it) => [it, ...enabledBy(atlas, chartOf(pane), it)])}
+              marked={(takers[pane] ?? []).flatMap((it) => [
+                it,
+                ...enabledBy(atlas, chartOf(pane), it),
+              ])}
               isCramped={active !== undefined || views.length > 1}
               scrolls={active !== undefined}
               choose={contextOf(pane).choose}
@@ -163,7 +188,10 @@ export function Viewer({ atlas, views, selection, select, active }: ViewerProps)
             <StateDetails
               {...contextOf(selection.pane)}
               path={selection.subject.state}
-              choices={choicesAt(chartOf(selection.pane), leavesIn(selection.pane, selection.subject.state))}
+              choices={choicesAt(
+                chartOf(selection.pane),
+                leavesIn(selection.pane, selection.subject.state),
+              )}
             />
           ) : (
             selection.subject.transitions.map((it) => (
@@ -177,15 +205,19 @@ export function Viewer({ atlas, views, selection, select, active }: ViewerProps)
 
   function back(): void {
     const { pane, transition } = steps.at(-1) as Walk;
-    if (steps.length > 1) go(steps.slice(0, -1));
-    else {
+    if (steps.length > 1) {
+      go(steps.slice(0, -1));
+    } else {
       setSteps([]);
       select({ pane, subject: { state: transition.from } });
     }
   }
 }
 
-/** A viewer for a running chart. `state`: its innermost states, separated by commas; "" before its start. */
+/**
+ * A viewer for a running chart. `state`: its innermost states, separated by commas; "" before its
+ * start.
+ */
 export function RunningChart({
   atlas,
   chart,
@@ -200,10 +232,18 @@ export function RunningChart({
   // A selection keeps its view, in which the active state would not be seen any more.
   const shown = viewShowing(atlas, views[0] as View, state.split(",")[0] as string);
   useLayoutEffect(() => select(null), [shown]);
-  return <Viewer {...{ atlas, views, selection, select }} active={state === "" ? [] : state.split(",")} />;
+  return (
+    <Viewer
+      {...{ atlas, views, selection, select }}
+      active={state === "" ? [] : state.split(",")}
+    />
+  );
 }
 
-/** The state that a view must have to show the subject. An arrow into a role is seen in the role's view. */
+/**
+ * The state that a view must have to show the subject. An arrow into a role is seen in the role's
+ * view.
+ */
 export function focusOf(subject: Subject): string {
   if ("state" in subject) return subject.state;
   const { from, to = "" } = subject.transitions[0] as Transition;
@@ -220,11 +260,15 @@ function enabledBy({ files }: Atlas, chart: Chart, { assigns = [] }: Transition)
       .join("\n");
     return assigns.some((it) => new RegExp(`context\\.${it.split(" ")[0]}\\b`).test(code));
   };
-  return chart.transitions.filter(({ event, guard }) => event === AT_ONCE && guard !== undefined && reads(guard));
+  return chart.transitions.filter(
+    ({ event, guard }) => event === AT_ONCE && guard !== undefined && reads(guard),
+  );
 }
 
 /** What entering the state or taking one of the transitions asks for. */
 function sentBy(chart: Chart, subject: Subject): readonly string[] {
-  if ("state" in subject) return chart.states.find(({ path }) => path === subject.state)?.entry ?? [];
+  if ("state" in subject) {
+    return chart.states.find(({ path }) => path === subject.state)?.entry ?? [];
+  }
   return subject.transitions.flatMap((it) => effectsOf(chart, it).always);
 }

@@ -1,9 +1,24 @@
 /**
- * Walks through a chart by hand. The reader decides what guards would decide, and also takes eventless transitions
- * one by one. xstate does the rest: which transitions apply, what is left and entered, and what parallel states do.
+ * Walks through a chart by hand. The reader decides what guards would decide, and also takes
+ * eventless transitions one by one. xstate does the rest: which transitions apply, what is left and
+ * entered, and what parallel states do.
  */
-import { type AnyMachineSnapshot, type AnyStateMachine, createMachine, type StateValue, transition } from "xstate";
-import { AT_ONCE, type Chart, isWithin, nameOf, parentOf, type State, type Transition } from "./atlas.ts";
+import {
+  type AnyMachineSnapshot,
+  type AnyStateMachine,
+  createMachine,
+  type StateValue,
+  transition,
+} from "xstate";
+import {
+  AT_ONCE,
+  type Chart,
+  isWithin,
+  nameOf,
+  parentOf,
+  type State,
+  type Transition,
+} from "./atlas.ts";
 
 export interface Walked {
   /** The innermost active states: several within a parallel state. */
@@ -30,14 +45,31 @@ export function choicesAt(chart: Chart, leaves: readonly string[]): Transition[]
 }
 
 export function fire(chart: Chart, leaves: readonly string[], { event, key }: Transition): Walked {
-  const [next, actions] = transition(machineOf(chart), snapshotAt(chart, leaves), { type: event, key });
-  return { leaves: leavesOf(next.value), effects: actions.map(({ type }: { type: string }) => type) };
+  const [next, actions] = transition(machineOf(chart), snapshotAt(chart, leaves), {
+    type: event,
+    key,
+  });
+  return {
+    leaves: leavesOf(next.value),
+    effects: actions.map(({ type }: { type: string }) => type),
+  };
 }
 
-/** Where the transition can be taken: `preferred`, if possible. An inner state may take the same event itself. */
-export function startOf(chart: Chart, taken: Transition, preferred: readonly string[]): readonly string[] {
-  const inner = chart.states.filter(({ path }) => isWithin(path, taken.from)).map(({ path }) => [path]);
-  const start = [preferred, ...inner].find((paths) => choicesAt(chart, leavesAt(chart, paths)).includes(taken));
+/**
+ * Where the transition can be taken: `preferred`, if possible. An inner state may take the same
+ * event itself.
+ */
+export function startOf(
+  chart: Chart,
+  taken: Transition,
+  preferred: readonly string[],
+): readonly string[] {
+  const inner = chart.states
+    .filter(({ path }) => isWithin(path, taken.from))
+    .map(({ path }) => [path]);
+  const start = [preferred, ...inner].find((paths) =>
+    choicesAt(chart, leavesAt(chart, paths)).includes(taken),
+  );
   return leavesAt(chart, start ?? preferred);
 }
 
@@ -77,7 +109,16 @@ function machineOf(chart: Chart): AnyStateMachine {
 
 function configOf(chart: Chart, { path, kind, initial, entry, exit }: State): object {
   const on: Record<string, object[]> = {};
-  for (const { key, from, to, reenters, event, guard, effects = [], handler } of chart.transitions) {
+  for (const {
+    key,
+    from,
+    to,
+    reenters,
+    event,
+    guard,
+    effects = [],
+    handler,
+  } of chart.transitions) {
     if (from !== path) continue;
     const isCertain = guard === undefined && event !== AT_ONCE;
     on[event] ??= [];
@@ -89,9 +130,21 @@ function configOf(chart: Chart, { path, kind, initial, entry, exit }: State): ob
       actions: handler ?? effects,
     });
   }
-  const children = chart.states.filter((state) => state.path !== "" && parentOf(state.path) === path);
-  const states = Object.fromEntries(children.map((child) => [nameOf(child.path), configOf(chart, child)]));
-  return { id: idOf(path), type: kind, initial: initial && nameOf(initial), entry, exit, on, states };
+  const children = chart.states.filter(
+    (state) => state.path !== "" && parentOf(state.path) === path,
+  );
+  const states = Object.fromEntries(
+    children.map((child) => [nameOf(child.path), configOf(chart, child)]),
+  );
+  return {
+    id: idOf(path),
+    type: kind,
+    initial: initial && nameOf(initial),
+    entry,
+    exit,
+    on,
+    states,
+  };
 }
 
 /** xstate reads a dot in a target as a step down. */

@@ -11,7 +11,11 @@ spec:
         - image: zoetrope:bitnami
           securityContext: { runAsUser: 1001, runAsGroup: 1001, readOnlyRootFilesystem: true }
           command:
-            [bash, -ec, 'pod="$(hostname -s)"; export ZOO_SERVER_ID=$((${pod##*-} + 1)); exec /entrypoint.sh /run.sh']
+            [
+              bash,
+              -ec,
+              'pod="$(hostname -s)"; export ZOO_SERVER_ID=$((${pod##*-} + 1)); exec /entrypoint.sh /run.sh',
+            ]
           env:
             - { name: ZOO_DATA_LOG_DIR, value: "" }
             - { name: ZOO_PORT_NUMBER, value: "2181" }
@@ -25,6 +29,10 @@ spec:
             - { name: ZOOKEEPER_PORT_2181_TCP, value: "tcp://10.96.0.7:2181" }
             - { name: ZOOKEEPER_SERVICE_PORT_TCP_CLIENT_TLS, value: "3181" }
           readinessProbe:
-            exec: { command: [/bin/bash, -ec, ZOO_HC_TIMEOUT=3 /opt/bitnami/scripts/zookeeper/healthcheck.sh] }
+            exec:
+              {
+                command:
+                  [/bin/bash, -ec, ZOO_HC_TIMEOUT=3 /opt/bitnami/scripts/zookeeper/healthcheck.sh],
+              }
           volumeMounts:
             - { name: data, mountPath: /bitnami/zookeeper }

@@ -15,14 +15,29 @@ volumes: { one: {}, two: {}, three: {} }
 services:
   zk1:
     image: zoetrope:bitnami
-    environment: { <<: *variables, ZOO_SERVER_ID: 1, ZOO_SERVERS: "0.0.0.0:2888:3888,zk2:2888:3888,zk3:2888:3888" }
+    environment:
+      {
+        <<: *variables,
+        ZOO_SERVER_ID: 1,
+        ZOO_SERVERS: "0.0.0.0:2888:3888,zk2:2888:3888,zk3:2888:3888",
+      }
     volumes: ["one:/bitnami", "./passwords:/run/secrets/passwords:ro"]
   zk2:
     image: zoetrope:bitnami
-    environment: { <<: *variables, ZOO_SERVER_ID: 2, ZOO_SERVERS: "zk1:2888:3888,0.0.0.0:2888:3888,zk3:2888:3888" }
+    environment:
+      {
+        <<: *variables,
+        ZOO_SERVER_ID: 2,
+        ZOO_SERVERS: "zk1:2888:3888,0.0.0.0:2888:3888,zk3:2888:3888",
+      }
     volumes: ["two:/bitnami/zookeeper", "./passwords:/run/secrets/passwords:ro"]
   zk3:
     image: zoetrope:bitnami
     user: "1001"
-    environment: { <<: *variables, ZOO_SERVER_ID: 3, ZOO_SERVERS: "zk1:2888:3888,zk2:2888:3888,0.0.0.0:2888:3888" }
+    environment:
+      {
+        <<: *variables,
+        ZOO_SERVER_ID: 3,
+        ZOO_SERVERS: "zk1:2888:3888,zk2:2888:3888,0.0.0.0:2888:3888",
+      }
     volumes: ["three:/bitnami/zookeeper", "./passwords:/run/secrets/passwords:ro"]

@@ -9,4 +9,5 @@ x-variables: &variables
 services:
   zoo1: { <<: *server, environment: { <<: *variables, ZOO_MY_ID: 1001 } }
   zoo2: { <<: *server, environment: { <<: *variables, ZOO_MY_ID: 1002 } }
-  zoo3: { <<: *server, environment: { <<: *variables, ZOO_MY_ID: 1003 }, user: "4711", read_only: true }
+  zoo3:
+    { <<: *server, environment: { <<: *variables, ZOO_MY_ID: 1003 }, user: "4711", read_only: true }

@@ -116,7 +116,16 @@ const versions: Pair[] = [
       2 close
       1 create /q/n- 1 ephemeralSequential ! path=/q/n-0000000000`,
   },
-  ...["mzxid", "czxid", "pzxid", "cversion", "aversion", "numChildren", "dataLength", "version"].map(
+  ...[
+    "mzxid",
+    "czxid",
+    "pzxid",
+    "cversion",
+    "aversion",
+    "numChildren",
+    "dataLength",
+    "version",
+  ].map(
     (field): Pair => ({
       name: `a set answers a wrong ${field}`,
       property: "C10",
@@ -129,7 +138,18 @@ const versions: Pair[] = [
 ];
 
 const stats: Pair[] = READS.flatMap((read) =>
-  ["mzxid", "czxid", "pzxid", "version", "cversion", "aversion", "ctime", "mtime", "dataLength", "numChildren"].map(
+  [
+    "mzxid",
+    "czxid",
+    "pzxid",
+    "version",
+    "cversion",
+    "aversion",
+    "ctime",
+    "mtime",
+    "dataLength",
+    "numChildren",
+  ].map(
     (field): Pair => ({
       name: `${read} answers a wrong ${field}`,
       property: field === "mzxid" ? "C6" : "C10",
@@ -205,7 +225,11 @@ const values: Pair[] = [
       1 get /a ! data=old`,
   },
   ...each(
-    { create: "create /b 1", sequential: "create /n- 1 sequential", ephemeral: "create /b 1 ephemeral" },
+    {
+      create: "create /b 1",
+      sequential: "create /n- 1 sequential",
+      ephemeral: "create /b 1 ephemeral",
+    },
     (name, write): Pair => ({
       name: `a list of children lacks the newest: ${name}`,
       property: "C5",
@@ -359,4 +383,11 @@ const multis: Pair[] = [
   },
 ];
 
-export const ANSWERS: readonly Pair[] = [...errors, ...versions, ...stats, ...owners, ...values, ...multis];
+export const ANSWERS: readonly Pair[] = [
+  ...errors,
+  ...versions,
+  ...stats,
+  ...owners,
+  ...values,
+  ...multis,
+];

@@ -1,8 +1,15 @@
-/** C5, Z1–Z3, I8–I10: the servers' files, compared with each other and with the answers to clients. */
+/**
+ * C5, Z1–Z3, I8–I10: the servers' files, compared with each other and with the answers to clients.
+ */
 import { each, type Pair, REFUSED, WRITES } from "./pair.ts";
 
 const ALL = { ...WRITES, ...REFUSED };
-const DATA = { set: "set /a x", cas: "set /a x v0", create: "create /b x", ephemeral: "create /e x ephemeral" };
+const DATA = {
+  set: "set /a x",
+  cas: "set /a x v0",
+  create: "create /b x",
+  ephemeral: "create /e x ephemeral",
+};
 
 const lost: Pair[] = each(ALL, (name, write) => ({
   name: `an acknowledged write is in no log: ${name}`,

@@ -51,7 +51,9 @@ const sync: Pair[] = READS.flatMap((read) =>
 
 const syncMore: Pair[] = [
   {
-    name: "a sync is answered by a server that lacks a write acknowledged before it, and nothing is read after it",
+    name:
+      "a sync is answered by a server that lacks a write acknowledged before it, " +
+      "and nothing is read after it",
     property: "C9",
     script: `
       1 create /a 0
@@ -238,7 +240,9 @@ const acrossConnections: Pair[] = each(WRITES, (name, write) => ({
 }));
 
 const holes: Pair[] = each(WRITES, (name, write) => ({
-  name: `of two writes that were lost with a connection only the second took effect; the first was ${name}`,
+  name:
+    "of two writes that were lost with a connection only the second took effect; " +
+    `the first was ${name}`,
   property: "C2",
   black: null,
   script: `

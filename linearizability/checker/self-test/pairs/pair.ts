@@ -7,13 +7,20 @@ export interface Pair {
   readonly property: PropertyId;
   /** See script.ts. */
   readonly script: string;
-  /** The property that is violated without logs; default: the same. null: the violation is not visible then. */
+  /**
+   * The property that is violated without logs; default: the same. null: the violation is not
+   * visible then.
+   */
   readonly black?: PropertyId | null;
   /** Whether the search rejects the invalid history too. */
   readonly search?: boolean;
 }
 
-type PropertyId = Property extends infer P ? (P extends `${infer Id} ${string}` ? Id : never) : never;
+type PropertyId = Property extends infer P
+  ? P extends `${infer Id} ${string}`
+    ? Id
+    : never
+  : never;
 
 /** Writes that succeed after `create /a 0` by client 1, with reads that show their effect. */
 export const WRITES: Readonly<Record<string, string>> = {
@@ -48,6 +55,9 @@ export const SEEN: Readonly<Record<string, string>> = {
 export const READS: readonly string[] = ["get", "exists", "ls", "acl"];
 
 /** Creates one pair per entry. */
-export function each<T>(table: Readonly<Record<string, T>>, pair: (name: string, value: T) => Pair): Pair[] {
+export function each<T>(
+  table: Readonly<Record<string, T>>,
+  pair: (name: string, value: T) => Pair,
+): Pair[] {
   return Object.entries(table).map(([name, value]) => pair(name, value));
 }

@@ -132,11 +132,12 @@ const twoHolders: Pair[] = ["get /lock", "exists /zz"].flatMap((read) => [
   },
 ]);
 
-const returningWrites: Pair[] = ["set /a old", "create /b x", "multi set /a old; create /b y"].map((write) => ({
-  name: `a write of an older connection takes effect after an answer on the new one: ${write}`,
-  property: "P4",
-  black: null,
-  script: `
+const returningWrites: Pair[] = ["set /a old", "create /b x", "multi set /a old; create /b y"].map(
+  (write) => ({
+    name: `a write of an older connection takes effect after an answer on the new one: ${write}`,
+    property: "P4",
+    black: null,
+    script: `
     1 create /a 0
     1 ask ${write} as w
     1 lose
@@ -145,7 +146,8 @@ const returningWrites: Pair[] = ["set /a old", "create /b x", "multi set /a old;
     1 get /a
     ! order w
     2 get /a`,
-}));
+  }),
+);
 
 const early: Pair[] = each(
   { "at once": "0", "after one second": "1000", "after three seconds": "3000" },

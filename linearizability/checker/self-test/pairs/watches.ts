@@ -140,7 +140,10 @@ const late: Pair[] = each(WATCHED, (name, { leave, change, told }) => ({
 }));
 
 const ownWrite: Pair[] = each(
-  { set: ["get /a watch", "set /a x", "dataChanged /a"], create: ["exists /d watch", "create /d x", "created /d"] },
+  {
+    set: ["get /a watch", "set /a x", "dataChanged /a"],
+    create: ["exists /d watch", "create /d x", "created /d"],
+  },
   (name, [leave, change, told]) => ({
     name: `a client hears of its own change after its answer: ${name}`,
     property: "W1",
@@ -192,7 +195,12 @@ const wrongKind: Pair[] = each(WATCHED, (name, { leave, change, told, wrong }) =
 }));
 
 const unasked: Pair[] = each(
-  { dataChanged: "set /a x", created: "create /a/d x", childrenChanged: "create /a/d x", deleted: "delete /a/c" },
+  {
+    dataChanged: "set /a x",
+    created: "create /a/d x",
+    childrenChanged: "create /a/d x",
+    deleted: "delete /a/c",
+  },
   (type, change) => ({
     name: `${type} is told to somebody who watches nothing`,
     property: "W3",
@@ -205,7 +213,10 @@ const unasked: Pair[] = each(
 );
 
 const registeredTwice: Pair[] = each(
-  { "get and get": ["get /a watch", "get /a watch"], "get and exists": ["get /a watch", "exists /a watch"] },
+  {
+    "get and get": ["get /a watch", "get /a watch"],
+    "get and exists": ["get /a watch", "exists /a watch"],
+  },
   (name, [one, two]) => ({
     name: `two watches of one client on one znode are told separately: ${name}`,
     property: "W3",
@@ -269,7 +280,10 @@ const order: Pair[] = [
 ];
 
 const fromTheFuture: Pair[] = each(
-  { set: ["get /a watch", "set /a x", "dataChanged /a"], create: ["exists /d watch", "create /d x", "created /d"] },
+  {
+    set: ["get /a watch", "set /a x", "dataChanged /a"],
+    create: ["exists /d watch", "create /d x", "created /d"],
+  },
   (name, [leave, change, told]) => ({
     name: `an event is told before its cause was asked for: ${name}`,
     property: "C6",
@@ -285,7 +299,9 @@ const fromTheFuture: Pair[] = each(
 );
 
 const away: Pair[] = each(
-  Object.fromEntries(Object.entries(WATCHED).filter(([name]) => !/persistent|recursive/.test(name))),
+  Object.fromEntries(
+    Object.entries(WATCHED).filter(([name]) => !/persistent|recursive/.test(name)),
+  ),
   (name, { leave, change, told }) => ({
     name: `what happened while a client was away is not told when it is back: ${name}`,
     property: "W4",

@@ -1,6 +1,6 @@
 /**
- * The client-connection chart in a real ConnectionCore: inputs are sockets, frames and timers; outputs are frames and
- * sockets.
+ * The client-connection chart in a real ConnectionCore: inputs are sockets, frames and timers;
+ * outputs are frames and sockets.
  */
 import type { AnyMachineSnapshot, EventObject } from "xstate";
 import type {
@@ -18,17 +18,28 @@ import { FrameDecoder } from "../../../../src/common/protocol/jute/frame-decoder
 import { OpCode, opName, Xid } from "../../../../src/common/protocol/opcodes.ts";
 import { ConnectResponse } from "../../../../src/common/protocol/records.ts";
 import { EventType } from "../../../../src/common/protocol/watch-events.ts";
-import { eventFrame, PASSWORD, replyFrame, SESSION } from "../../../../src/testing/support/scripted-client-world.ts";
+import {
+  eventFrame,
+  PASSWORD,
+  replyFrame,
+  SESSION,
+} from "../../../../src/testing/support/scripted-client-world.ts";
 import { listedIn } from "../pair-graph.ts";
 import { type ChartEffect, RecordingRig, type Reference } from "../replay.ts";
 
 export interface ClientVariant {
   readonly servers: number;
-  /** Whether the client has credentials, which are sent as soon as there is a session, and not answered. */
+  /**
+   * Whether the client has credentials, which are sent as soon as there is a session, and not
+   * answered.
+   */
   readonly credentials: boolean;
   /** Whether every connection starts with a SASL login. */
   readonly login?: boolean;
-  /** Whether the first login is at a server that accepts writes. After that, read-only and writable servers alternate. */
+  /**
+   * Whether the first login is at a server that accepts writes. After that, read-only and writable
+   * servers alternate.
+   */
   readonly writableFirst?: boolean;
   /** Whether the client gives up a session by itself, and begins a new one after each expiry. */
   readonly outlivesSessions?: boolean;
@@ -41,11 +52,16 @@ const LONG_MS = 100_000;
 
 export const clientAlphabet = (snapshot: AnyMachineSnapshot): readonly EventObject[] =>
   listedIn(snapshot).flatMap((type): EventObject[] => {
-    if (type === "SESSION_ESTABLISHED")
-      return [false, true].map((readOnly) => ({ type, timeoutMs: GRANTED_MS, readOnly }) as EventObject);
+    if (type === "SESSION_ESTABLISHED") {
+      return [false, true].map(
+        (readOnly) => ({ type, timeoutMs: GRANTED_MS, readOnly }) as EventObject,
+      );
+    }
     if (type === "SERVERS_CHANGED") {
       const { servers } = snapshot.context as { servers: number };
-      return [false, true].map((serverRemains) => ({ type, servers, serverRemains }) as EventObject);
+      return [false, true].map(
+        (serverRemains) => ({ type, servers, serverRemains }) as EventObject,
+      );
     }
     return [{ type }];
   });
@@ -71,7 +87,10 @@ export class ClientRig extends RecordingRig {
   /** Hosts in the client's list. */
   readonly #names: string[];
   #nowMs = 1000;
-  /** Expected state of the core: requests without an answer (sent ones first), the next server, open sockets. */
+  /**
+   * Expected state of the core: requests without an answer (sent ones first), the next server, open
+   * sockets.
+   */
   #asked: number[] = [];
   #sent = 0;
   #closeXid = 0;
@@ -105,7 +124,10 @@ export class ClientRig extends RecordingRig {
       expiresLocally: variant.outlivesSessions ?? false,
       renews: variant.outlivesSessions ?? false,
       // Accepts any number of tokens; an empty one is the last.
-      login: variant.login === true ? () => ({ step: (token) => (token.length === 0 ? null : token) }) : undefined,
+      login:
+        variant.login === true
+          ? () => ({ step: (token) => (token.length === 0 ? null : token) })
+          : undefined,
       environment: { monotonicMs: () => this.#nowMs, wallMs: () => this.#nowMs, random: () => 0.5 },
       perform: (effect) => this.#performed(effect),
       deliver: () => {},
@@ -120,7 +142,9 @@ export class ClientRig extends RecordingRig {
 
   /** The event that follows from an answer to the handshake is raised in the same step. */
   override mayFollow({ type }: EventObject): boolean {
-    return type === "SESSION_ESTABLISHED" || type === "LOGIN_REQUIRED" || type === "RENEWAL_REQUESTED";
+    return (
+      type === "SESSION_ESTABLISHED" || type === "LOGIN_REQUIRED" || type === "RENEWAL_REQUESTED"
+    );
   }
 
   mood(): string {
@@ -143,7 +167,9 @@ export class ClientRig extends RecordingRig {
       this.#core.turnEnded();
       for (const told of seen) this.steps.push({ event: told, to: "" });
       const last = this.steps.at(-1);
-      if (last !== undefined) this.steps[this.steps.length - 1] = { ...last, to: runner?.state ?? "" };
+      if (last !== undefined) {
+        this.steps[this.steps.length - 1] = { ...last, to: runner?.state ?? "" };
+      }
       return reason;
     } finally {
       ChartRunner.prototype.send = send;
@@ -179,15 +205,23 @@ export class ClientRig extends RecordingRig {
       case "CONNECT_RESPONSE":
         if (!this.#logsIn && this.#variant.login === true) return "a login comes first";
         if (this.#logsIn) {
-          core.socketData(this.#socket, replyFrame(0, { body: (writer) => writer.buffer(Buffer.from("more")) }));
+          core.socketData(
+            this.#socket,
+            replyFrame(0, { body: (writer) => writer.buffer(Buffer.from("more")) }),
+          );
           return null;
         }
         core.socketData(this.#socket, connectResponse(GRANTED_MS, false));
         return this.#begin();
       case "SESSION_ESTABLISHED":
         if (this.#logsIn) {
-          if (event.readOnly !== this.#readOnlyGranted) return "the server has said before what it grants";
-          core.socketData(this.#socket, replyFrame(0, { body: (writer) => writer.buffer(Buffer.alloc(0)) }));
+          if (event.readOnly !== this.#readOnlyGranted) {
+            return "the server has said before what it grants";
+          }
+          core.socketData(
+            this.#socket,
+            replyFrame(0, { body: (writer) => writer.buffer(Buffer.alloc(0)) }),
+          );
           return null;
         }
         if (this.#variant.login === true) return "a login comes first";
@@ -246,7 +280,8 @@ export class ClientRig extends RecordingRig {
         if (event.serverRemains !== (present >= 0 || core.connection.server === "")) {
           if (present < 0) return "the present server is not in the list";
           const removed = this.#names[present] as string;
-          this.#names[present] = removed === removed.toLowerCase() ? removed.toUpperCase() : removed.toLowerCase();
+          this.#names[present] =
+            removed === removed.toLowerCase() ? removed.toUpperCase() : removed.toLowerCase();
         }
         this.#next = 0;
         core.updateServers(this.#addresses());
@@ -256,7 +291,9 @@ export class ClientRig extends RecordingRig {
         core.close();
         return null;
       case "SESSION_CLOSED": {
-        for (const xid of this.#asked) core.socketData(this.#socket, replyFrame(xid, { err: ErrorCode.NONODE }));
+        for (const xid of this.#asked) {
+          core.socketData(this.#socket, replyFrame(xid, { err: ErrorCode.NONODE }));
+        }
         core.socketData(this.#socket, replyFrame(this.#closeXid));
         return null;
       }
@@ -265,7 +302,9 @@ export class ClientRig extends RecordingRig {
 
   #begin(): null {
     if (!this.#variant.credentials) return null;
-    if (!this.#authSent) this.#core.addAuth("digest", Buffer.from("ann:x"), new Request(OpCode.auth, null));
+    if (!this.#authSent) {
+      this.#core.addAuth("digest", Buffer.from("ann:x"), new Request(OpCode.auth, null));
+    }
     this.#authSent = true;
     return null;
   }
@@ -289,8 +328,11 @@ export class ClientRig extends RecordingRig {
     switch (effect.type) {
       case "socket.connect":
         this.outputs.push(`socket connect ${effect.address.host}`);
-        if (this.#opensProbe) this.#probe = effect.socket;
-        else this.#sockets.push(effect.socket);
+        if (this.#opensProbe) {
+          this.#probe = effect.socket;
+        } else {
+          this.#sockets.push(effect.socket);
+        }
         this.#opensProbe = false;
         return;
       case "socket.destroy":
@@ -301,13 +343,23 @@ export class ClientRig extends RecordingRig {
         return;
       case "timer.set":
         this.#timersSet.add(effect.id);
-        if (effect.id === EXPIRY) this.outputs.push("expiry on");
-        else this.outputs.push(effect.id === "client:backoff" ? "backoff on" : `timer ${effect.id} ${effect.delayMs}`);
+        if (effect.id === EXPIRY) {
+          this.outputs.push("expiry on");
+        } else {
+          this.outputs.push(
+            effect.id === "client:backoff" ? "backoff on" : `timer ${effect.id} ${effect.delayMs}`,
+          );
+        }
         return;
       case "timer.clear":
         this.#timersSet.delete(effect.id);
-        if (effect.id === EXPIRY) this.outputs.push("expiry off");
-        else this.outputs.push(effect.id === "client:backoff" ? "backoff off" : `timer ${effect.id} off`);
+        if (effect.id === EXPIRY) {
+          this.outputs.push("expiry off");
+        } else {
+          this.outputs.push(
+            effect.id === "client:backoff" ? "backoff off" : `timer ${effect.id} off`,
+          );
+        }
         return;
       case "turn.end":
     }
@@ -334,8 +386,11 @@ export class ClientRig extends RecordingRig {
       const op = decoder.bytes.readInt32BE(at + 4);
       if (op === OpCode.closeSession) this.#closeXid = xid;
       // Credentials are sent first on every connection, which the rig checks itself.
-      if (op === OpCode.auth) this.#authSent = true;
-      else this.outputs.push(`frame ${opName(op)}`);
+      if (op === OpCode.auth) {
+        this.#authSent = true;
+      } else {
+        this.outputs.push(`frame ${opName(op)}`);
+      }
       // On a read-only server, the heartbeat's ping is followed by a probe to another server.
       this.#opensProbe = op === OpCode.ping && this.#core.phase === "readOnly";
     }
@@ -343,7 +398,10 @@ export class ClientRig extends RecordingRig {
 
   // --- expected outputs
 
-  expected(effect: ChartEffect, chart: Reference<typeof clientConnectionMachine>): readonly string[] {
+  expected(
+    effect: ChartEffect,
+    chart: Reference<typeof clientConnectionMachine>,
+  ): readonly string[] {
     switch (effect.type) {
       case "socket.open":
         this.#hasSocket = true;
@@ -367,7 +425,10 @@ export class ClientRig extends RecordingRig {
         const before = this.#asking;
         this.#asking = this.#probe;
         this.#probeServer = this.#next;
-        return [...(before === null ? [] : [`socket destroy ${before}`]), `socket connect ${this.#nextServer()}`];
+        return [
+          ...(before === null ? [] : [`socket destroy ${before}`]),
+          `socket connect ${this.#nextServer()}`,
+        ];
       }
       case "closeSession.send":
         return ["frame closeSession"];

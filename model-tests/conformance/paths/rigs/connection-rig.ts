@@ -1,6 +1,6 @@
 /**
- * The server-connection chart in a real ClientService, where its state is an integer: inputs are a client's bytes,
- * outputs the server's answers.
+ * The server-connection chart in a real ClientService, where its state is an integer: inputs are a
+ * client's bytes, outputs the server's answers.
  */
 import type { AnyMachineSnapshot, EventObject } from "xstate";
 import type {
@@ -8,7 +8,10 @@ import type {
   serverConnectionMachine,
 } from "../../../../spec/connection/server-connection.machine.ts";
 import type { SessionId } from "../../../../spec/vocabulary.ts";
-import { connectionTable, isServed } from "../../../../src/server/requests/connection/connection-table.ts";
+import {
+  connectionTable,
+  isServed,
+} from "../../../../src/server/requests/connection/connection-table.ts";
 import { Connections } from "../../../../src/server/requests/connection/connections.ts";
 import { request } from "../../../../src/testing/support/raw-client.ts";
 import * as op from "../../../../src/testing/support/raw-requests.ts";
@@ -72,7 +75,10 @@ export class ConnectionRig extends RecordingRig {
     this.#socket = this.#client.socket;
   }
 
-  /** Exceeding the limit for unsent output is noticed in the same step, and so is the end of this condition. */
+  /**
+   * Exceeding the limit for unsent output is noticed in the same step, and so is the end of this
+   * condition.
+   */
   override mayFollow({ type }: EventObject): boolean {
     return ["PAUSED", "FLUSHED", "RESUMED", "IDENTITY_REQUIRED"].includes(type);
   }
@@ -86,8 +92,11 @@ export class ConnectionRig extends RecordingRig {
     }
     if (event.type === "LOGIN_REFUSED") {
       if (chart.state === "established.paused") return "nothing is read from a paused connection";
-      if (chart.state === "established.identifying") this.#refused = op.getData("/nothing");
-      else this.#refused = op.auth("unheard-of", "");
+      if (chart.state === "established.identifying") {
+        this.#refused = op.getData("/nothing");
+      } else {
+        this.#refused = op.auth("unheard-of", "");
+      }
     }
     const step = Connections.prototype.step;
     const perform = this.#client.perform;
@@ -122,8 +131,11 @@ export class ConnectionRig extends RecordingRig {
         client.connect(this.#returns ? { sessionId: this.#session } : {});
         return null;
       case "SESSION_CONFIRMED":
-        if (this.#returns) server.service.revalidated(this.#session, true);
-        else server.commit();
+        if (this.#returns) {
+          server.service.revalidated(this.#session, true);
+        } else {
+          server.commit();
+        }
         this.#perform();
         return null;
       case "SESSION_REFUSED":
@@ -135,7 +147,9 @@ export class ConnectionRig extends RecordingRig {
         client.send(request(1, ...op.auth("ip", "")));
         return null;
       case "IDENTITY_REQUIRED":
-        return this.#enforced ? "it follows at once when its session stands" : "nobody has to log in";
+        return this.#enforced
+          ? "it follows at once when its session stands"
+          : "nobody has to log in";
       case "IDENTIFIED":
         client.send(request(4, ...LOGIN));
         return null;
@@ -143,7 +157,9 @@ export class ConnectionRig extends RecordingRig {
         client.send(request(4, ...this.#refused));
         return null;
       case "PAUSED":
-        for (let i = 0; i < 6 && this.steps.length === 0; i++) client.send(request(2, ...op.getData("/big")));
+        for (let i = 0; i < 6 && this.steps.length === 0; i++) {
+          client.send(request(2, ...op.getData("/big")));
+        }
         return null;
       case "RESUMED":
         this.#turn();
@@ -160,7 +176,10 @@ export class ConnectionRig extends RecordingRig {
         this.#turn();
         return null;
       case "OVERFLOWED":
-        return "asked for by 16 MiB of events that nobody reads: src/server/requests/scheduler/limits.test.ts";
+        return (
+          "asked for by 16 MiB of events that nobody reads: " +
+          "src/server/requests/scheduler/limits.test.ts"
+        );
       case "SILENT":
         server.time.ms += SILENCE_MS;
         this.#turn();
@@ -198,7 +217,9 @@ export class ConnectionRig extends RecordingRig {
   /** The server has no leader for half of the session's timeout. */
   #endLease(): string | null {
     const connection = this.#connection;
-    if (connection === undefined || !isServed[connection.state]) return "only a session that is served has a lease";
+    if (connection === undefined || !isServed[connection.state]) {
+      return "only a session that is served has a lease";
+    }
     this.#server.service.suspend(Number.POSITIVE_INFINITY);
     this.#server.time.ms += connection.timeoutMs / 2;
     this.#turn();
@@ -229,7 +250,9 @@ export class ConnectionRig extends RecordingRig {
       return null;
     }
     const connection = this.#connection;
-    if (connection === undefined || connection.sessionId === 0n) return "nobody knows it by a session";
+    if (connection === undefined || connection.sessionId === 0n) {
+      return "nobody knows it by a session";
+    }
     const own = connection.sessionId;
     const thief = server.accept();
     thief.connect({ sessionId: own });

@@ -1,4 +1,7 @@
-/** The election chart in a real ElectionRole: votes are sent and received as bytes on election channels. */
+/**
+ * The election chart in a real ElectionRole: votes are sent and received as bytes on election
+ * channels.
+ */
 import type { AnyMachineSnapshot, EventObject } from "xstate";
 import type { ElectionContext, ElectionEvent } from "../../../../spec/election/counting.ts";
 import {
@@ -36,7 +39,9 @@ const JOINED = 8;
 /** A server that is in no configuration. */
 const NOBODY = 9;
 
-export function electionAlphabet(variant: ElectionVariant): (snapshot: AnyMachineSnapshot) => readonly EventObject[] {
+export function electionAlphabet(
+  variant: ElectionVariant,
+): (snapshot: AnyMachineSnapshot) => readonly EventObject[] {
   const { self, voters, observers } = variant;
   const others = voters.filter((id) => id !== self);
   return (snapshot) => {
@@ -46,12 +51,15 @@ export function electionAlphabet(variant: ElectionVariant): (snapshot: AnyMachin
     const told = (from: number, state: PeerState, cast: Vote) =>
       ({ type: "NOTIFICATION", from, vote: cast, state }) as unknown as EventObject;
     // Events from servers that were restarted with a configuration of one more server.
-    const longer = (event: EventObject) => ({ ...event, quorum: { voters: [...voters, JOINED] } }) as EventObject;
+    const longer = (event: EventObject) =>
+      ({ ...event, quorum: { voters: [...voters, JOINED] } }) as EventObject;
     const observer = observers.find((id) => id !== self);
     return listedIn(snapshot).flatMap((type): EventObject[] => {
       switch (type) {
         case "LOOK":
-          return round >= ROUNDS ? [] : [{ type, zxid: variant.zxid, currentEpoch: 1 } as EventObject];
+          return round >= ROUNDS
+            ? []
+            : [{ type, zxid: variant.zxid, currentEpoch: 1 } as EventObject];
         case "CHANNEL_UP":
         case "CHANNEL_DOWN":
           return others.map((peer) => ({ type, peer }) as EventObject);
@@ -84,7 +92,10 @@ export function electionAlphabet(variant: ElectionVariant): (snapshot: AnyMachin
               ]),
             ...(observer === undefined
               ? []
-              : [told(observer, "LOOKING", vote(1, 4, round)), told(observer, "OBSERVING", vote(1, 4, round))]),
+              : [
+                  told(observer, "LOOKING", vote(1, 4, round)),
+                  told(observer, "OBSERVING", vote(1, 4, round)),
+                ]),
           ];
         default:
           return [{ type }];
@@ -123,19 +134,30 @@ export class ElectionRig extends RecordingRig {
     this.#voice = new IsolatedElectionRole(variant, {
       effects: () => this.#effects,
       timers: new Timers((id, delayMs) => {
-        if (delayMs === null) this.#armed.delete(id);
-        else this.#armed.add(id);
+        if (delayMs === null) {
+          this.#armed.delete(id);
+        } else {
+          this.#armed.add(id);
+        }
         this.outputs.push(`timer ${id} ${delayMs ?? "off"}`);
       }),
       unexpected: (_chart, state, event) => this.outputs.push(`unexpected ${event} in ${state}`),
       outvoted: () => this.outputs.push("outvoted"),
       elected: (leader) => this.outputs.push(`decided ${leader}`),
       tracer: new Tracer((line) => {
-        const [, kind, to, state, leader, zxid, round, epoch] = JSON.parse(line) as [number, string, ...unknown[]];
-        if (kind === "vote") this.outputs.push(`vote:${to} ${state} ${leader} ${zxid} ${round} ${epoch}`);
+        const [, kind, to, state, leader, zxid, round, epoch] = JSON.parse(line) as [
+          number,
+          string,
+          ...unknown[],
+        ];
+        if (kind === "vote") {
+          this.outputs.push(`vote:${to} ${state} ${leader} ${zxid} ${round} ${epoch}`);
+        }
       }),
       stepped: (_chart, _from, event, to) => {
-        if (event.type !== "xstate.init") this.steps.push({ event: { ...event } as EventObject, to });
+        if (event.type !== "xstate.init") {
+          this.steps.push({ event: { ...event } as EventObject, to });
+        }
       },
     });
     this.#perform();
@@ -213,11 +235,18 @@ export class ElectionRig extends RecordingRig {
     return null;
   }
 
-  #notify({ from, vote, state, quorum }: Extract<ElectionEvent, { type: "NOTIFICATION" }>): string | null {
+  #notify({
+    from,
+    vote,
+    state,
+    quorum,
+  }: Extract<ElectionEvent, { type: "NOTIFICATION" }>): string | null {
     const channel = this.#channels.get(from);
     if (channel === undefined) return "there is no channel from that server";
     this.#unansweredMs.delete(from);
-    const config = (quorum?.voters ?? []).map((id) => `server.${id}=s${id}:2888:3888:participant\n`).join("");
+    const config = (quorum?.voters ?? [])
+      .map((id) => `server.${id}=s${id}:2888:3888:participant\n`)
+      .join("");
     const writer = new JuteWriter(256);
     writeNotification(writer, { state, vote, version: NOTIFICATION_VERSION, config });
     this.#voice.port.channels.data(channel.socket, writer.take());
@@ -250,7 +279,9 @@ export class ElectionRig extends RecordingRig {
   expectedOf(event: EventObject, chart: Reference): readonly string[] {
     const { peer } = event as unknown as { peer: number };
     // The larger id opens their channel, and opens it anew when it breaks.
-    if (event.type === "CHANNEL_DOWN" && this.#broke) return peer < this.#variant.self ? this.#dials(peer) : [];
+    if (event.type === "CHANNEL_DOWN" && this.#broke) {
+      return peer < this.#variant.self ? this.#dials(peer) : [];
+    }
     if (event.type !== "CHANNEL_UP") return [];
     if (this.#latest.has(peer) && chart.state === "settled.established") {
       const { self, voters } = this.#variant;
@@ -274,8 +305,13 @@ export class ElectionRig extends RecordingRig {
         );
       case "notification.answer": {
         const vote = effect["vote"] as Vote;
-        const settled = vote.leader === self ? "LEADING" : voters.includes(self) ? "FOLLOWING" : "OBSERVING";
-        return this.#sends(effect["to"] as number, vote, effect["settled"] === true ? settled : "LOOKING");
+        const settled =
+          vote.leader === self ? "LEADING" : voters.includes(self) ? "FOLLOWING" : "OBSERVING";
+        return this.#sends(
+          effect["to"] as number,
+          vote,
+          effect["settled"] === true ? settled : "LOOKING",
+        );
       }
       case "election.decided":
         return [`decided ${(chart.context["proposal"] as Vote).leader}`];
@@ -297,8 +333,9 @@ export class ElectionRig extends RecordingRig {
   #sends(to: number, vote: Vote, state: PeerState): string[] {
     const text = `${state} ${textOf(vote)}`;
     this.#latest.set(to, text);
-    if (state === "LOOKING" && this.#channels.has(to) && !this.#unansweredMs.has(to))
+    if (state === "LOOKING" && this.#channels.has(to) && !this.#unansweredMs.has(to)) {
       this.#unansweredMs.set(to, this.#voice.nowMs);
+    }
     const wire = this.#channels.has(to) ? [`wire:${to} ${text}`] : this.#dials(to);
     return [`vote:${to} ${text}`, ...wire];
   }

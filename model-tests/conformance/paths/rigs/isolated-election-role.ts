@@ -1,11 +1,18 @@
 /**
- * A real ElectionRole with its port, but without a server. The test receives its outputs and sets the time in `nowMs`.
+ * A real ElectionRole with its port, but without a server. The test receives its outputs and sets
+ * the time in `nowMs`.
  */
 
-import { ChartRunners, type ChartRunnersOptions } from "../../../../src/common/charts/chart-runners.ts";
+import {
+  ChartRunners,
+  type ChartRunnersOptions,
+} from "../../../../src/common/charts/chart-runners.ts";
 import { MessageLog } from "../../../../src/common/telemetry/message-log.ts";
 import { membershipOf } from "../../../../src/server/config/config.ts";
-import { ElectionPort, type ElectionPortOptions } from "../../../../src/server/replication/election/election-port.ts";
+import {
+  ElectionPort,
+  type ElectionPortOptions,
+} from "../../../../src/server/replication/election/election-port.ts";
 import { ElectionRole } from "../../../../src/server/replication/election/election-role.ts";
 import { EnsembleMembership } from "../../../../src/server/replication/membership/ensemble-membership.ts";
 import type { ElectionWorld } from "../../../../src/server/replication/role-world.ts";
@@ -31,7 +38,13 @@ export class IsolatedElectionRole {
       ChartRunnersOptions &
       Pick<ElectionWorld, "elected" | "outvoted">,
   ) {
-    const lines = ["dataDir=/data", "clientPort=2181", "initLimit=5", "syncLimit=2", "standaloneEnabled=false"];
+    const lines = [
+      "dataDir=/data",
+      "clientPort=2181",
+      "initLimit=5",
+      "syncLimit=2",
+      "standaloneEnabled=false",
+    ];
     for (const id of voters) lines.push(`server.${id}=s${id}:2888:3888`);
     for (const id of observers) lines.push(`server.${id}=s${id}:2888:3888:observer`);
     const config = parsedConfig(self, lines);

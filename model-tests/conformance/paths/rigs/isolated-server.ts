@@ -1,6 +1,7 @@
 /**
- * One production server in an environment that only does what the test requests: disk operations are answered, and
- * sockets are opened, used and closed explicitly, and time does not advance by itself. All outputs are recorded.
+ * One production server in an environment that only does what the test requests: disk operations
+ * are answered, and sockets are opened, used and closed explicitly, and time does not advance by
+ * itself. All outputs are recorded.
  */
 import type { EventObject } from "xstate";
 import type { Zxid } from "../../../../spec/vocabulary.ts";
@@ -130,7 +131,11 @@ export class IsolatedServer {
 export function stepsIn(lines: readonly Line[]): ChartLine[] {
   return lines
     .filter(([, kind]) => kind === "step")
-    .map((line) => ({ chart: line[2] as string, event: line[4] as EventObject, to: line[5] as string }));
+    .map((line) => ({
+      chart: line[2] as string,
+      event: line[4] as EventObject,
+      to: line[5] as string,
+    }));
 }
 
 export function packet(type: number, zxid: number, data: Buffer | null = null): Buffer {
@@ -157,7 +162,10 @@ export class PacketReader {
 
 const parsed = new Map<string, ServerConfig>();
 
-/** A server's configuration from the lines of its zoo.cfg, parsed once: thousands of rigs have the same. */
+/**
+ * A server's configuration from the lines of its zoo.cfg, parsed once: thousands of rigs have the
+ * same.
+ */
 export function parsedConfig(id: number, lines: readonly string[]): ServerConfig {
   const text = lines.join("\n");
   const key = `${id}\n${text}`;

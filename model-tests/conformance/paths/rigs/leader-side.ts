@@ -1,6 +1,16 @@
-/** Learners and clients of the server under test while it leads: their messages, and the expected reactions. */
+/**
+ * Learners and clients of the server under test while it leads: their messages, and the expected
+ * reactions.
+ */
 import type { PeerContext, PeerEvent } from "../../../../spec/peer/setup.ts";
-import { type Epoch, MAX_COUNTER, makeZxid, NO_ZXID, type ServerId, type Zxid } from "../../../../spec/vocabulary.ts";
+import {
+  type Epoch,
+  MAX_COUNTER,
+  makeZxid,
+  NO_ZXID,
+  type ServerId,
+  type Zxid,
+} from "../../../../spec/vocabulary.ts";
 import { JuteWriter } from "../../../../src/common/protocol/jute/jute-writer.ts";
 import { OpCode } from "../../../../src/common/protocol/opcodes.ts";
 import { PacketType } from "../../../../src/common/protocol/quorum/quorum-packet.ts";
@@ -40,7 +50,10 @@ export class LeaderSide {
     this.#variant = variant;
   }
 
-  /** The learners that have joined (j), promised (p) and synchronized (s), and whether a proposal is in progress. */
+  /**
+   * The learners that have joined (j), promised (p) and synchronized (s), and whether a proposal is
+   * in progress.
+   */
   mood(): string {
     const learners = [...this.#learners.values()].map(({ sid, promised, synced }) => {
       const stage = synced ? "s" : promised ? "p" : "j";
@@ -49,14 +62,22 @@ export class LeaderSide {
     return [...learners.sort(), this.#proposed.length > 0 ? "proposed" : ""].join(" ");
   }
 
-  cause(event: PeerEvent, context: PeerContext, aside: (types: readonly string[]) => void): string | null {
+  cause(
+    event: PeerEvent,
+    context: PeerContext,
+    aside: (types: readonly string[]) => void,
+  ): string | null {
     const world = this.#world;
     switch (event.type) {
       case "LEARNER_JOINED":
-        if (this.#learners.has(event.from)) return "it has joined already; a second connection replaces the first";
+        if (this.#learners.has(event.from)) {
+          return "it has joined already; a second connection replaces the first";
+        }
         return this.#join(event.from, event.acceptedEpoch);
       case "LEARNER_LEFT": {
-        if (world.server.member.leaderRole === null) return "nobody listens to a link of a role that has ended";
+        if (world.server.member.leaderRole === null) {
+          return "nobody listens to a link of a role that has ended";
+        }
         const socket = world.accept("quorum");
         world.input({ type: "SOCKET_CLOSED", socket });
         return null;
@@ -76,7 +97,9 @@ export class LeaderSide {
       case "REQUEST":
         return this.#request();
       case "LEARNER_PING":
-        return this.#fromStreaming((socket) => world.data(socket, packet(PacketType.PING, 0, Buffer.alloc(0))));
+        return this.#fromStreaming((socket) =>
+          world.data(socket, packet(PacketType.PING, 0, Buffer.alloc(0))),
+        );
       case "LEARNER_REVALIDATE":
         return this.#fromStreaming((socket) => {
           const data = Buffer.alloc(12);
@@ -96,11 +119,20 @@ export class LeaderSide {
     const world = this.#world;
     if (world.server.member.leaderRole === null) return "only a leader's quorum port is open";
     const socket = world.accept("quorum");
-    const learner = { socket, sid, reader: new PacketReader(), promised: false, synced: false, got: new Set<number>() };
+    const learner = {
+      socket,
+      sid,
+      reader: new PacketReader(),
+      promised: false,
+      synced: false,
+      got: new Set<number>(),
+    };
     this.#learners.set(sid, learner);
     const info = new JuteWriter(32);
     LearnerInfo.write(info, { serverid: sid, protocolVersion: 0x10000, configVersion: 0 });
-    const type = this.#variant.observers.includes(sid) ? PacketType.OBSERVERINFO : PacketType.FOLLOWERINFO;
+    const type = this.#variant.observers.includes(sid)
+      ? PacketType.OBSERVERINFO
+      : PacketType.FOLLOWERINFO;
     world.data(socket, packet(type, makeZxid(acceptedEpoch, 0), info.take()));
     return null;
   }
@@ -159,7 +191,9 @@ export class LeaderSide {
 
   #streaming(): Learner | undefined {
     const { voters } = this.#variant;
-    const synced = [...this.#learners.values()].filter((it) => it.synced && voters.includes(it.sid));
+    const synced = [...this.#learners.values()].filter(
+      (it) => it.synced && voters.includes(it.sid),
+    );
     // Learners alternate, since otherwise only one would ever acknowledge.
     return synced.find(({ sid }) => (this.#acked.get(sid) ?? NO_ZXID) < this.#last) ?? synced[0];
   }
@@ -172,7 +206,9 @@ export class LeaderSide {
   }
 
   #ack(_context: PeerContext): string | null {
-    return this.#fromStreaming((socket) => this.#world.data(socket, packet(PacketType.ACK, this.#last)));
+    return this.#fromStreaming((socket) =>
+      this.#world.data(socket, packet(PacketType.ACK, this.#last)),
+    );
   }
 
   #request(): string | null {
@@ -180,10 +216,14 @@ export class LeaderSide {
   }
 
   #loseQuorum(aside: (types: readonly string[]) => void): string | null {
-    if (this.#world.server.member.primary === null) return "before the broadcast phase nobody counts the synchronized";
+    if (this.#world.server.member.primary === null) {
+      return "before the broadcast phase nobody counts the synchronized";
+    }
     if (this.#variant.voters.length === 1) return "it is a quorum by itself";
     aside(["LEARNER_LEFT"]);
-    for (const { socket } of this.#learners.values()) this.#world.input({ type: "SOCKET_CLOSED", socket });
+    for (const { socket } of this.#learners.values()) {
+      this.#world.input({ type: "SOCKET_CLOSED", socket });
+    }
     this.#learners.clear();
     for (let i = 0; i < FULL_TICK; i++) this.#world.fire("tick");
     return null;
@@ -194,7 +234,10 @@ export class LeaderSide {
     if (broadcast === undefined) return "nobody orders writes yet";
     // As after four billion writes.
     const lastProposed = makeZxid(newEpoch, MAX_COUNTER - 1);
-    broadcast.resume({ ackedUpTo: [], outstanding: [], lastProposed, lastCommitted: lastProposed }, []);
+    broadcast.resume(
+      { ackedUpTo: [], outstanding: [], lastProposed, lastCommitted: lastProposed },
+      [],
+    );
     this.#proposed = [];
     return this.#request();
   }
@@ -205,12 +248,21 @@ export class LeaderSide {
     const successor = this.#streaming();
     if (broadcast === undefined || successor === undefined) return "nobody is there to take over";
     const { lastProposed } = broadcast;
-    broadcast.resume({ ackedUpTo: [], outstanding: [], lastProposed, lastCommitted: lastProposed }, []);
+    broadcast.resume(
+      { ackedUpTo: [], outstanding: [], lastProposed, lastCommitted: lastProposed },
+      [],
+    );
     this.#proposed = [];
-    // A leader that needs its successor for a quorum does not wait for its vote. transfer-rig.ts tests the other case.
+    // A leader that needs its successor for a quorum does not wait for its vote. transfer-rig.ts
+    // tests the other case.
     for (const { socket } of this.#learners.values()) {
-      const isDispensable = server.member.leaderRole?.isFollowedBy(server.member.quorum, successor.sid as ServerId);
-      if (isDispensable && socket !== successor.socket) this.#world.input({ type: "SOCKET_CLOSED", socket });
+      const isDispensable = server.member.leaderRole?.isFollowedBy(
+        server.member.quorum,
+        successor.sid as ServerId,
+      );
+      if (isDispensable && socket !== successor.socket) {
+        this.#world.input({ type: "SOCKET_CLOSED", socket });
+      }
     }
     this.#world.input({ type: "TRANSFER_ORDERED", successor: successor.sid as ServerId });
     this.#world.data(successor.socket, packet(PacketType.ACK, lastProposed + 1));
@@ -220,7 +272,9 @@ export class LeaderSide {
   #catchUp(context: PeerContext, aside: (types: readonly string[]) => void): string | null {
     const { voters, self } = this.#variant;
     const late = voters.find((id) => id !== self && !this.#learners.has(id));
-    if (this.#world.server.member.primary === null) return "before the broadcast phase nobody is served";
+    if (this.#world.server.member.primary === null) {
+      return "before the broadcast phase nobody is served";
+    }
     if (late === undefined) return "everybody has caught up";
     aside(["LEARNER_JOINED", "EPOCH_ACKED", "NEWLEADER_ACKED"]);
     return (
@@ -233,7 +287,8 @@ export class LeaderSide {
   /** A client of a standalone server requests a session. */
   writeAlone(): boolean {
     const world = this.#world;
-    const isWritten = () => world.underWay.some((effect) => effect.type === "disk.write" && effect.area === "log");
+    const isWritten = () =>
+      world.underWay.some((effect) => effect.type === "disk.write" && effect.area === "log");
     if (isWritten()) return true;
     this.#client = world.accept("client");
     world.data(this.#client, connectFrame());
@@ -285,7 +340,9 @@ export class LeaderSide {
   /** Txns that a quorum, including the leader's own log, has acknowledged. */
   #committed(): string[] {
     const { voters, self } = this.#variant;
-    const acks = voters.map((id) => (id === self ? this.#ackedBySelf : (this.#acked.get(id) ?? NO_ZXID)));
+    const acks = voters.map((id) =>
+      id === self ? this.#ackedBySelf : (this.#acked.get(id) ?? NO_ZXID),
+    );
     const reached = acks.sort((x, y) => y - x)[Math.floor(voters.length / 2)] as Zxid;
     const committed = this.#proposed.filter((zxid) => zxid <= reached);
     this.#proposed = this.#proposed.filter((zxid) => zxid > reached);

@@ -1,6 +1,12 @@
-/** The learner-handler chart in a real LeaderRole: inputs are one learner's packets, outputs are packets and facts. */
+/**
+ * The learner-handler chart in a real LeaderRole: inputs are one learner's packets, outputs are
+ * packets and facts.
+ */
 import type { AnyMachineSnapshot, EventObject } from "xstate";
-import type { LearnerHandlerContext, LearnerHandlerEvent } from "../../../../spec/ensemble/learner-handler.machine.ts";
+import type {
+  LearnerHandlerContext,
+  LearnerHandlerEvent,
+} from "../../../../spec/ensemble/learner-handler.machine.ts";
 import type { PeerStateName } from "../../../../spec/peer/peer.machine.ts";
 import type { PeerEvent } from "../../../../spec/peer/setup.ts";
 import { type Epoch, makeZxid, NO_ZXID, type Zxid } from "../../../../spec/vocabulary.ts";
@@ -42,9 +48,13 @@ export function handlerAlphabet(snapshot: AnyMachineSnapshot): readonly EventObj
       case "OBSERVERINFO":
         return [{ type, sid: 4, acceptedEpoch: 1 } as EventObject];
       case "ACKEPOCH":
-        return [LAST, LAST + 1, NO_ZXID].map((lastZxid) => ({ type, currentEpoch: 2, lastZxid }) as EventObject);
+        return [LAST, LAST + 1, NO_ZXID].map(
+          (lastZxid) => ({ type, currentEpoch: 2, lastZxid }) as EventObject,
+        );
       case "ACK":
-        return [makeZxid(epoch ?? 0, 0), makeZxid(epoch ?? 0, 7), LAST].map((zxid) => ({ type, zxid }) as EventObject);
+        return [makeZxid(epoch ?? 0, 0), makeZxid(epoch ?? 0, 7), LAST].map(
+          (zxid) => ({ type, zxid }) as EventObject,
+        );
       case "BAD_PACKET":
         return [{ type, reason: "a learner sent DIFF" } as EventObject];
       case "EPOCH_ANNOUNCED":
@@ -82,20 +92,32 @@ export class LearnerHandlerRig extends RecordingRig {
       clients: NO_CLIENTS,
       charts: new ChartRunners({
         timers: new Timers((id, delayMs) => {
-          if (delayMs === null) this.#armed.delete(id);
-          else this.#armed.add(id);
+          if (delayMs === null) {
+            this.#armed.delete(id);
+          } else {
+            this.#armed.add(id);
+          }
           if (!id.endsWith(":history")) this.outputs.push(`timer ${id} ${delayMs ?? "off"}`);
         }),
-        unexpected: (_chart, state, event) => void this.outputs.push(`unexpected ${event} in ${state}`),
+        unexpected: (_chart, state, event) =>
+          void this.outputs.push(`unexpected ${event} in ${state}`),
         stepped: (chart, _from, event, to) => {
-          if (chart === NAME && event.type !== "xstate.init") this.steps.push({ event: event as EventObject, to });
+          if (chart === NAME && event.type !== "xstate.init") {
+            this.steps.push({ event: event as EventObject, to });
+          }
         },
       }),
     });
     this.#test = test;
     test.database.lastProcessedZxid = LAST;
-    const standing = synchronizing ? "leading.synchronization" : "leading.discovery.awaitingEpochAcks";
-    const state = serving ? "leading.broadcast" : epochAnnounced === null ? "leading.discovery" : standing;
+    const standing = synchronizing
+      ? "leading.synchronization"
+      : "leading.discovery.awaitingEpochAcks";
+    const state = serving
+      ? "leading.broadcast"
+      : epochAnnounced === null
+        ? "leading.discovery"
+        : standing;
     this.#role = new LeaderRole(test.world, this.#peerChart(state));
     if (serving) this.#role.open(EPOCH);
     this.#role.accepted(test.link(SOCKET), "learner:1234");
@@ -146,8 +168,14 @@ export class LearnerHandlerRig extends RecordingRig {
       case "FOLLOWERINFO":
       case "OBSERVERINFO": {
         const info = new JuteWriter(32);
-        LearnerInfo.write(info, { serverid: event.sid, protocolVersion: 0x10000, configVersion: 0 });
-        role.handler(SOCKET)?.data(packet(PacketType[event.type], makeZxid(event.acceptedEpoch, 0), info.take()));
+        LearnerInfo.write(info, {
+          serverid: event.sid,
+          protocolVersion: 0x10000,
+          configVersion: 0,
+        });
+        role
+          .handler(SOCKET)
+          ?.data(packet(PacketType[event.type], makeZxid(event.acceptedEpoch, 0), info.take()));
         return null;
       }
       case "ACKEPOCH": {
@@ -175,8 +203,11 @@ export class LearnerHandlerRig extends RecordingRig {
         return null;
       case "SERVING":
         // A leader opens once, but the chart takes this event at any time.
-        if (role.primary === null) role.open(EPOCH);
-        else role.handler(SOCKET)?.chart.send(event);
+        if (role.primary === null) {
+          role.open(EPOCH);
+        } else {
+          role.handler(SOCKET)?.chart.send(event);
+        }
         return null;
       case "HISTORY_SENT": {
         const id = `${NAME}:history`;
@@ -200,7 +231,13 @@ export class LearnerHandlerRig extends RecordingRig {
       case "joined.tell":
         return [told("LEARNER_JOINED", { ...about, acceptedEpoch: effect["acceptedEpoch"] })];
       case "epochAcked.tell":
-        return [told("EPOCH_ACKED", { ...about, currentEpoch: effect["currentEpoch"], lastZxid: effect["lastZxid"] })];
+        return [
+          told("EPOCH_ACKED", {
+            ...about,
+            currentEpoch: effect["currentEpoch"],
+            lastZxid: effect["lastZxid"],
+          }),
+        ];
       case "newLeaderAcked.tell":
         return [told("NEWLEADER_ACKED", about)];
       case "caughtUp.tell":
@@ -218,21 +255,33 @@ export class LearnerHandlerRig extends RecordingRig {
     }
   }
 
-  /** The expected plan if the leader has no txns in memory: the same history, a longer one, or an unknown one. */
+  /**
+   * The expected plan if the leader has no txns in memory: the same history, a longer one, or an
+   * unknown one.
+   */
   #plan(learnerZxid: Zxid): string {
     if (learnerZxid === LAST) return `packet DIFF ${LAST} `;
-    return learnerZxid > LAST ? `packet TRUNC ${LAST} ${LAST.toString(16).padStart(16, "0")}` : `packet SNAP ${LAST} `;
+    return learnerZxid > LAST
+      ? `packet TRUNC ${LAST} ${LAST.toString(16).padStart(16, "0")}`
+      : `packet SNAP ${LAST} `;
   }
 
   #sent(effect: ChartEffect): string[] {
     if (this.#raw) return [];
     const zxid = effect["packet"] === "UPTODATE" ? -1 : makeZxid(effect["epoch"] as number, 0);
-    const data = { LEADERINFO: "00010000", NEWLEADER: Buffer.from(CONFIG).toString("hex"), UPTODATE: "01" };
+    const data = {
+      LEADERINFO: "00010000",
+      NEWLEADER: Buffer.from(CONFIG).toString("hex"),
+      UPTODATE: "01",
+    };
     return [`packet ${effect["packet"]} ${zxid} ${data[effect["packet"] as keyof typeof data]}`];
   }
 
   expectedHot(_handler: string, { type }: EventObject): readonly string[] {
-    const asked: Readonly<Record<string, string>> = { PING: "LEARNER_PING", REVALIDATE: "LEARNER_REVALIDATE" };
+    const asked: Readonly<Record<string, string>> = {
+      PING: "LEARNER_PING",
+      REVALIDATE: "LEARNER_REVALIDATE",
+    };
     return [`asked ${asked[type] ?? type}`];
   }
 }
@@ -240,7 +289,15 @@ export class LearnerHandlerRig extends RecordingRig {
 const nothing = (): void => {};
 const NO_LINKS = { connect: () => null, listen: nothing, unlisten: nothing };
 /** Serving clients is covered by other tests. */
-const PRIMARY = { proof: { pinged: nothing, progress: nothing }, closeLostSessions: nothing, tick: nothing };
-const NO_CLIENTS = { open: nothing, close: nothing, primary: () => PRIMARY } as unknown as RoleWorld["clients"];
+const PRIMARY = {
+  proof: { pinged: nothing, progress: nothing },
+  closeLostSessions: nothing,
+  tick: nothing,
+};
+const NO_CLIENTS = {
+  open: nothing,
+  close: nothing,
+  primary: () => PRIMARY,
+} as unknown as RoleWorld["clients"];
 
 const told = (type: string, payload: object): string => `peer ${type} ${JSON.stringify(payload)}`;

@@ -1,8 +1,14 @@
-/** Packets from a leader to the server under test, and the expected changes of its log, tree and acks. */
+/**
+ * Packets from a leader to the server under test, and the expected changes of its log, tree and
+ * acks.
+ */
 import type { EventObject } from "xstate";
 import type { PeerContext, PeerEvent } from "../../../../spec/peer/setup.ts";
 import { epochOf, makeZxid, NO_ZXID, type Zxid } from "../../../../spec/vocabulary.ts";
-import { PacketType, SNAP_SIGNATURE } from "../../../../src/common/protocol/quorum/quorum-packet.ts";
+import {
+  PacketType,
+  SNAP_SIGNATURE,
+} from "../../../../src/common/protocol/quorum/quorum-packet.ts";
 import { Database } from "../../../../src/server/tree/database.ts";
 import { TreeSnapshotter } from "../../../../src/server/tree/tree-snapshotter.ts";
 import { createTxn } from "../../../../src/testing/support/storage-harness.ts";
@@ -10,7 +16,10 @@ import { type IsolatedServer, packet } from "./isolated-server.ts";
 
 export class LearnerSide {
   readonly #world: IsolatedServer;
-  /** Zxids received during synchronization and not logged yet, of which the first `#committed` are committed. */
+  /**
+   * Zxids received during synchronization and not logged yet, of which the first `#committed` are
+   * committed.
+   */
   #waiting: Zxid[] = [];
   #committed = 0;
   /** In the broadcast phase: logged and not committed. */
@@ -30,14 +39,25 @@ export class LearnerSide {
   /** @returns why it cannot be sent, or null */
   send(event: PeerEvent, socket: number, context: PeerContext): string | null {
     const world = this.#world;
-    if (this.#treeUnderWay && event.type !== "SNAPSHOT_RECEIVED") return "nothing overtakes a tree that is under way";
-    if (event.type === "SNAP" && epochOf(event.zxid) > context.newEpoch) return "a leader has no txn of a later epoch";
-    if ((event.type === "TRUNC" || event.type === "SNAP") && event.zxid < world.server.storage.committed)
+    if (this.#treeUnderWay && event.type !== "SNAPSHOT_RECEIVED") {
+      return "nothing overtakes a tree that is under way";
+    }
+    if (event.type === "SNAP" && epochOf(event.zxid) > context.newEpoch) {
+      return "a leader has no txn of a later epoch";
+    }
+    if (
+      (event.type === "TRUNC" || event.type === "SNAP") &&
+      event.zxid < world.server.storage.committed
+    ) {
       return "a leader has every committed txn";
+    }
     this.#treeUnderWay = event.type === "SNAP";
     switch (event.type) {
       case "LEADERINFO":
-        world.data(socket, packet(PacketType.LEADERINFO, makeZxid(event.epoch, 0), Buffer.from([0, 1, 0, 0])));
+        world.data(
+          socket,
+          packet(PacketType.LEADERINFO, makeZxid(event.epoch, 0), Buffer.from([0, 1, 0, 0])),
+        );
         return null;
       case "DIFF":
       case "TRUNC":
@@ -49,7 +69,9 @@ export class LearnerSide {
         tree.lastProcessedZxid = event.zxid;
         const snapshotter = new TreeSnapshotter(tree);
         const slices: Buffer[] = [];
-        for (let slice = snapshotter.next(1000); slice !== null; slice = snapshotter.next(1000)) slices.push(slice);
+        for (let slice = snapshotter.next(1000); slice !== null; slice = snapshotter.next(1000)) {
+          slices.push(slice);
+        }
         const signature = Buffer.alloc(4 + SNAP_SIGNATURE.length);
         signature.writeInt32BE(SNAP_SIGNATURE.length);
         signature.write(SNAP_SIGNATURE, 4, "latin1");
@@ -63,14 +85,18 @@ export class LearnerSide {
         world.data(socket, packet(PacketType.UPTODATE, -1));
         return null;
       case "PROPOSAL":
-        world.data(socket, packet(PacketType.PROPOSAL, this.#next(), createTxn(this.#next()).entry));
+        world.data(
+          socket,
+          packet(PacketType.PROPOSAL, this.#next(), createTxn(this.#next()).entry),
+        );
         return null;
       case "COMMIT":
         world.data(socket, packet(PacketType.COMMIT, this.#nextCommit()));
         return null;
       case "INFORM":
-        if (this.#waiting.length > this.#committed || this.#proposed.length > 0)
+        if (this.#waiting.length > this.#committed || this.#proposed.length > 0) {
           return "a leader does not inform of a txn before the one that it proposed";
+        }
         world.data(socket, packet(PacketType.INFORM, this.#next(), createTxn(this.#next()).entry));
         return null;
       case "PING":
@@ -93,7 +119,8 @@ export class LearnerSide {
 
   /** Whether anything is buffered, committed or unacknowledged. */
   mood(): string {
-    const buffered = this.#waiting.length === 0 ? "" : this.#committed > 0 ? "committed" : "buffered";
+    const buffered =
+      this.#waiting.length === 0 ? "" : this.#committed > 0 ? "committed" : "buffered";
     return `${buffered} ${this.#proposed.length > 0 ? "proposed" : ""}`;
   }
 
@@ -127,7 +154,10 @@ export class LearnerSide {
     this.#committed = 0;
     this.#proposed = rest.slice(committed);
     this.#unacked = kind === "participant" ? [...rest] : [];
-    return [...rest.map((zxid) => `log ${zxid}`), ...rest.slice(0, committed).map((zxid) => `apply ${zxid}`)];
+    return [
+      ...rest.map((zxid) => `log ${zxid}`),
+      ...rest.slice(0, committed).map((zxid) => `apply ${zxid}`),
+    ];
   }
 
   /** The link has ended, together with everything in transit. */

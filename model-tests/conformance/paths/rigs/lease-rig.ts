@@ -1,13 +1,23 @@
-/** The lease-renewal chart in a real ClientService, where its state is an integer. The rig is the leader and the clock. */
+/**
+ * The lease-renewal chart in a real ClientService, where its state is an integer. The rig is the
+ * leader and the clock.
+ */
 import type { AnyMachineSnapshot, EventObject } from "xstate";
-import { type LeaseEvent, leaseRenewalMachine } from "../../../../spec/serving/lease-renewal.machine.ts";
+import {
+  type LeaseEvent,
+  leaseRenewalMachine,
+} from "../../../../spec/serving/lease-renewal.machine.ts";
 import { compileTable, UNEXPECTED } from "../../../../src/common/charts/compiled-table.ts";
 import { Timers } from "../../../../src/common/io/timers.ts";
 import type { ClientConnection } from "../../../../src/server/requests/connection/client-connection.ts";
 import { isServed } from "../../../../src/server/requests/connection/connection-table.ts";
 import { connectFrame, request } from "../../../../src/testing/support/raw-client.ts";
 import { ping } from "../../../../src/testing/support/raw-requests.ts";
-import { CONFIG, chartsWithoutTimers, StandaloneServer } from "../../../../src/testing/support/standalone-server.ts";
+import {
+  CONFIG,
+  chartsWithoutTimers,
+  StandaloneServer,
+} from "../../../../src/testing/support/standalone-server.ts";
 import { listedIn } from "../pair-graph.ts";
 import { type ChartEffect, RecordingRig, type Reference } from "../replay.ts";
 
@@ -45,8 +55,12 @@ export class LeaseRig extends RecordingRig {
     leases.send = (event) => {
       const next = table.next(leases.state, table.events[event.type]);
       if (next !== UNEXPECTED) this.steps.push({ event, to: table.states[next]! });
-      if (event.type === "CLIENTS_REMAIN" && event.nextDeadlineInMs !== this.#nextDeadlineMs - this.#nowMs)
+      if (
+        event.type === "CLIENTS_REMAIN" &&
+        event.nextDeadlineInMs !== this.#nextDeadlineMs - this.#nowMs
+      ) {
         this.outputs.push("wrong the next check is not at the next deadline");
+      }
       send(event);
     };
   }
@@ -64,7 +78,9 @@ export class LeaseRig extends RecordingRig {
   }
 
   get #isChecking(): boolean {
-    return table.next(this.#server.service.leases.state, table.events.CLIENTS_REMAIN) !== UNEXPECTED;
+    return (
+      table.next(this.#server.service.leases.state, table.events.CLIENTS_REMAIN) !== UNEXPECTED
+    );
   }
 
   mood(): string {
@@ -76,7 +92,9 @@ export class LeaseRig extends RecordingRig {
     this.#checkDeadlines();
     if (reason !== null || chart.hot(event.type) !== undefined) return reason;
     const isResult = event.type.includes("_REMAIN");
-    return isResult && this.steps.at(-1)?.event.type !== event.type ? "the check has the other result" : null;
+    return isResult && this.steps.at(-1)?.event.type !== event.type
+      ? "the check has the other result"
+      : null;
   }
 
   #cause({ type }: LeaseEvent): string | null {
@@ -91,7 +109,8 @@ export class LeaseRig extends RecordingRig {
         service.open(server);
         if (this.#clients.length > 0) return null;
         this.#connect(6000);
-        // Until its lease is renewed, this client's deadline depends on when the wait for the leader begins.
+        // Until its lease is renewed, this client's deadline depends on when the wait for the
+        // leader begins.
         server.time.ms += 2500;
         return null;
       case "ROLE_ENDED":
@@ -108,10 +127,12 @@ export class LeaseRig extends RecordingRig {
         server.time.ms += 100;
         service.data(client.socket, request(-2, ...ping), []);
         if (type === "REPORT_DUE") service.leases.tick();
-        if ((client.lease.fromMs === this.#nowMs) !== (server.mode === "standalone"))
+        if ((client.lease.fromMs === this.#nowMs) !== (server.mode === "standalone")) {
           this.outputs.push(
-            `wrong a ${server.mode} ${server.mode === "standalone" ? "does not renew" : "renews"} a lease`,
+            `wrong a ${server.mode} ` +
+              `${server.mode === "standalone" ? "does not renew" : "renews"} a lease`,
           );
+        }
         return null;
       }
       case "REPORT_CONFIRMED":
@@ -144,13 +165,18 @@ export class LeaseRig extends RecordingRig {
   }
 
   #confirm(): string | null {
-    if (this.#report === null) this.outputs.push("wrong the chart expects a confirmation of nothing");
-    const alive = this.#report?.filter(([client]) => this.#nowMs < client.lease.fromMs + client.timeoutMs) ?? [];
+    if (this.#report === null) {
+      this.outputs.push("wrong the chart expects a confirmation of nothing");
+    }
+    const alive =
+      this.#report?.filter(([client]) => this.#nowMs < client.lease.fromMs + client.timeoutMs) ??
+      [];
     this.#report = null;
     this.#waitsSinceMs = NEVER;
     this.#server.service.renewed();
-    if (alive.some(([client, heardMs]) => client.lease.fromMs !== heardMs))
+    if (alive.some(([client, heardMs]) => client.lease.fromMs !== heardMs)) {
       this.outputs.push("wrong a lease is not extended");
+    }
     return null;
   }
 
@@ -162,7 +188,9 @@ export class LeaseRig extends RecordingRig {
     for (const client of before) {
       const isDue = this.#deadlineOf(client) <= this.#nowMs;
       const hasSession = this.#nowMs < client.lease.fromMs + client.timeoutMs;
-      if (!after.includes(client) && !isDue && hasSession) this.outputs.push("wrong a client is sent away early");
+      if (!after.includes(client) && !isDue && hasSession) {
+        this.outputs.push("wrong a client is sent away early");
+      }
     }
     return null;
   }
@@ -176,7 +204,9 @@ export class LeaseRig extends RecordingRig {
   #checkDeadlines(): void {
     if (this.#isChecking) return;
     const deadlineMs = Math.max(this.#nowMs, this.#nextDeadlineMs);
-    if ((this.#timer?.atMs ?? NEVER) > deadlineMs + LATE_MS) this.outputs.push("wrong no timer precedes a deadline");
+    if ((this.#timer?.atMs ?? NEVER) > deadlineMs + LATE_MS) {
+      this.outputs.push("wrong no timer precedes a deadline");
+    }
   }
 
   /** The host has one timer for the chart, so setting it clears the last one. */

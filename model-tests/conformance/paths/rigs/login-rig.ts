@@ -1,10 +1,24 @@
-/** The login chart in a real QuorumLogin: inputs are the bytes of the other end, outputs are packets and effects. */
+/**
+ * The login chart in a real QuorumLogin: inputs are the bytes of the other end, outputs are packets
+ * and effects.
+ */
 import type { AnyMachineSnapshot, EventObject } from "xstate";
 import type { LeavesOf } from "../../../../spec/chart-states.ts";
-import type { LoginEvent, LoginSettings, loginMachine } from "../../../../spec/ensemble/login.machine.ts";
+import type {
+  LoginEvent,
+  LoginSettings,
+  loginMachine,
+} from "../../../../spec/ensemble/login.machine.ts";
 import { QUORUM_LOGIN, writeChallenge } from "../../../../src/common/protocol/digest-md5.ts";
-import { QuorumAuthStatus, writeQuorumAuthPacket } from "../../../../src/common/protocol/quorum/quorum-auth-packet.ts";
-import { type LoginInput, type LoginOutput, QuorumLogin } from "../../../../src/server/auth/quorum-login.ts";
+import {
+  QuorumAuthStatus,
+  writeQuorumAuthPacket,
+} from "../../../../src/common/protocol/quorum/quorum-auth-packet.ts";
+import {
+  type LoginInput,
+  type LoginOutput,
+  QuorumLogin,
+} from "../../../../src/server/auth/quorum-login.ts";
 import { simCryptography } from "../../../../src/testing/host/sim-cryptography.ts";
 import { answerOf } from "../../../models/login/impostor.ts";
 import { bytesOf, INTRODUCTION, MESSAGE } from "../../../models/login/login-end.ts";
@@ -13,9 +27,12 @@ import { listedIn } from "../pair-graph.ts";
 import { type ChartEffect, RecordingRig, type Reference } from "../replay.ts";
 
 const { inProgress, success, error } = QuorumAuthStatus;
-const packet = (status: number, token: Buffer | string = "") => writeQuorumAuthPacket(status, Buffer.from(token));
+const packet = (status: number, token: Buffer | string = "") =>
+  writeQuorumAuthPacket(status, Buffer.from(token));
 
-/** With `simCryptography`, both ends always choose this nonce, so all packets are known in advance. */
+/**
+ * With `simCryptography`, both ends always choose this nonce, so all packets are known in advance.
+ */
 const NONCE = simCryptography.randomBytes(30).toString("base64");
 const CHALLENGE = writeChallenge(QUORUM_LOGIN, NONCE);
 const ANSWER = answerOf(CHALLENGE, MEMBER.username, MEMBER.password, NONCE);
@@ -35,12 +52,17 @@ const PAYLOADS: Readonly<Record<string, readonly object[]>> = {
 };
 
 export const loginAlphabet = (snapshot: AnyMachineSnapshot): readonly EventObject[] =>
-  listedIn(snapshot).flatMap((type) => (PAYLOADS[type] ?? [{}]).map((payload) => ({ type, ...payload })));
+  listedIn(snapshot).flatMap((type) =>
+    (PAYLOADS[type] ?? [{}]).map((payload) => ({ type, ...payload })),
+  );
 
 export class LoginRig extends RecordingRig {
   readonly timers = "login";
   readonly #login: QuorumLogin;
-  /** What the server has written and must not be sent yet; what was received and is meant for the server. */
+  /**
+   * What the server has written and must not be sent yet; what was received and is meant for the
+   * server.
+   */
   readonly #held: string[] = [];
   #kept = "";
 
@@ -48,7 +70,11 @@ export class LoginRig extends RecordingRig {
     super();
     const users = new Map([[MEMBER.username, MEMBER.password]]);
     const auth = { login: learnerRequireSasl ? MEMBER : null, users, required: serverRequireSasl };
-    this.#login = new QuorumLogin({ auth, port: electionPort ? "election" : "quorum", cryptography: simCryptography });
+    this.#login = new QuorumLogin({
+      auth,
+      port: electionPort ? "election" : "quorum",
+      cryptography: simCryptography,
+    });
     this.#login.chart.start();
     this.#login.chart.onTransition = (_, event, to) => this.steps.push({ event, to });
   }
@@ -59,11 +85,14 @@ export class LoginRig extends RecordingRig {
       : this.#inputFor(event as LoginEvent, state);
     if (typeof input === "string") return input;
     this.outputs.push(...this.#login.step(input).map(describe));
-    return input.type === "TIMER_FIRED" && this.steps.length === 0 ? "the timer has fired already" : null;
+    return input.type === "TIMER_FIRED" && this.steps.length === 0
+      ? "the timer has fired already"
+      : null;
   }
 
   #inputFor(event: LoginEvent, state: LeavesOf<typeof loginMachine>): LoginInput | string {
-    const received = (bytes: Buffer | undefined) => ({ type: "RECEIVED", bytes: bytes ?? Buffer.alloc(0) }) as const;
+    const received = (bytes: Buffer | undefined) =>
+      ({ type: "RECEIVED", bytes: bytes ?? Buffer.alloc(0) }) as const;
     const kept = (text: string) => {
       this.#kept += text;
       return received(bytesOf(text));
@@ -78,7 +107,9 @@ export class LoginRig extends RecordingRig {
         return received(undefined);
       case "WRITE":
       case "INTRODUCTION_SENT":
-        if (state === "connecting.introducing") return { type: "WRITE", bytes: bytesOf(INTRODUCTION) };
+        if (state === "connecting.introducing") {
+          return { type: "WRITE", bytes: bytesOf(INTRODUCTION) };
+        }
         this.#held.push(describe({ type: "socket.write", bytes: bytesOf(MESSAGE) }));
         return { type: "WRITE", bytes: bytesOf(MESSAGE) };
       case "FINISH":
@@ -89,7 +120,9 @@ export class LoginRig extends RecordingRig {
       case "BAD_INTRODUCTION":
         return received(Buffer.alloc(20, 0x7f));
       case "OTHER_BYTES":
-        return state === "accepting.awaitingIntroduction" ? "all bytes count as the introduction" : kept(MESSAGE);
+        return state === "accepting.awaitingIntroduction"
+          ? "all bytes count as the introduction"
+          : kept(MESSAGE);
       case "LOGIN_REQUEST":
         return received(PACKETS["request.send"]);
       case "RIGHT_RESPONSE":
@@ -113,19 +146,28 @@ export class LoginRig extends RecordingRig {
   }
 
   expectedOf({ type }: EventObject): readonly string[] {
-    return type === "INTRODUCTION_SENT" ? [describe({ type: "socket.write", bytes: bytesOf(INTRODUCTION) })] : [];
+    return type === "INTRODUCTION_SENT"
+      ? [describe({ type: "socket.write", bytes: bytesOf(INTRODUCTION) })]
+      : [];
   }
 
   expected(effect: ChartEffect): readonly string[] {
     const bytes = PACKETS[effect.type];
     if (bytes !== undefined) return [describe({ type: "socket.write", bytes })];
-    if (effect.type === "input.release") return [describe({ type: effect.type, bytes: bytesOf(this.#kept) })];
-    return [describe(effect as LoginOutput), ...(effect.type === "output.release" ? this.#held : [])];
+    if (effect.type === "input.release") {
+      return [describe({ type: effect.type, bytes: bytesOf(this.#kept) })];
+    }
+    return [
+      describe(effect as LoginOutput),
+      ...(effect.type === "output.release" ? this.#held : []),
+    ];
   }
 }
 
 function describe(output: LoginOutput): string {
   if (output.type === "timer") return `timer ${output.id} ${output.delayMs ?? "off"}`;
-  if ("bytes" in output) return `out ${output.type} ${JSON.stringify(output.bytes.toString("latin1"))}`;
+  if ("bytes" in output) {
+    return `out ${output.type} ${JSON.stringify(output.bytes.toString("latin1"))}`;
+  }
   return "reason" in output ? `out ${output.type} ${output.reason}` : `out ${output.type}`;
 }

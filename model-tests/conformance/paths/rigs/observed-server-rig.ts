@@ -1,13 +1,22 @@
-/** The observed-server chart in a real ObservedServer: inputs are steps of the peer chart, sockets and timers. */
+/**
+ * The observed-server chart in a real ObservedServer: inputs are steps of the peer chart, sockets
+ * and timers.
+ */
 import type { AnyMachineSnapshot, EventObject } from "xstate";
-import type { ObservedServerEvent, observedServerMachine } from "../../../../spec/ensemble/observed-server.machine.ts";
+import type {
+  ObservedServerEvent,
+  observedServerMachine,
+} from "../../../../spec/ensemble/observed-server.machine.ts";
 import type { PeerStateName } from "../../../../spec/peer/peer.machine.ts";
 import { type Epoch, makeZxid, type ServerId } from "../../../../spec/vocabulary.ts";
 import { ChartRunners } from "../../../../src/common/charts/chart-runners.ts";
 import type { Effect, Effects } from "../../../../src/common/io/inputs-and-effects.ts";
 import { Timers } from "../../../../src/common/io/timers.ts";
 import { JuteWriter } from "../../../../src/common/protocol/jute/jute-writer.ts";
-import { PacketType, writeQuorumPacket } from "../../../../src/common/protocol/quorum/quorum-packet.ts";
+import {
+  PacketType,
+  writeQuorumPacket,
+} from "../../../../src/common/protocol/quorum/quorum-packet.ts";
 import { ObservedServer } from "../../../../src/server/replication/observer/observed-server.ts";
 import { listedIn } from "../pair-graph.ts";
 import { type ChartEffect, RecordingRig, type Reference } from "../replay.ts";
@@ -21,7 +30,12 @@ const HISTORY = { zxid: makeZxid(1, 3), currentEpoch: 1 as Epoch };
 /** Half of each of the two settings, which is what the rig's random number yields. */
 const ELECTION_DELAY_MS = 100;
 const RECONNECT_DELAY_MS = 500;
-const DELAYS_MS = [0, ELECTION_DELAY_MS, RECONNECT_DELAY_MS, ELECTION_DELAY_MS + RECONNECT_DELAY_MS];
+const DELAYS_MS = [
+  0,
+  ELECTION_DELAY_MS,
+  RECONNECT_DELAY_MS,
+  ELECTION_DELAY_MS + RECONNECT_DELAY_MS,
+];
 
 const PAYLOADS: Readonly<Record<string, readonly object[]>> = {
   LEADERLESS: DELAYS_MS.map((delayMs) => ({ look: { ...HISTORY, delayMs } })),
@@ -32,13 +46,18 @@ const PAYLOADS: Readonly<Record<string, readonly object[]>> = {
 /** For each event, a step of the peer chart that causes it. */
 const PEER_STEPS = {
   MASTER_CONNECTED: ["observing.discovery.connecting", "observing.discovery.awaitingLeaderInfo"],
-  MASTER_ACCEPTED: ["observing.discovery.awaitingLeaderInfo", "observing.synchronization.awaitingPlan"],
+  MASTER_ACCEPTED: [
+    "observing.discovery.awaitingLeaderInfo",
+    "observing.synchronization.awaitingPlan",
+  ],
   OBSERVING: ["observing.synchronization.awaitingUpToDate", "observing.broadcast"],
   MASTER_LOST: ["observing.broadcast", "settling"],
 } as const satisfies Record<string, readonly PeerStateName[]>;
 
 export const observedAlphabet = (snapshot: AnyMachineSnapshot): readonly EventObject[] =>
-  listedIn(snapshot).flatMap((type) => (PAYLOADS[type] ?? [{}]).map((payload) => ({ type, ...payload })));
+  listedIn(snapshot).flatMap((type) =>
+    (PAYLOADS[type] ?? [{}]).map((payload) => ({ type, ...payload })),
+  );
 
 export class ObservedServerRig extends RecordingRig {
   readonly timers = "observed";
@@ -95,7 +114,10 @@ export class ObservedServerRig extends RecordingRig {
     return obstacle;
   }
 
-  #cause(event: ObservedServerEvent, { state, context }: Reference<typeof observedServerMachine>): void {
+  #cause(
+    event: ObservedServerEvent,
+    { state, context }: Reference<typeof observedServerMachine>,
+  ): void {
     const observed = this.#observed;
     const { usesFollowers, impatient } = context;
     switch (event.type) {
@@ -104,7 +126,8 @@ export class ObservedServerRig extends RecordingRig {
         return observed.look(HISTORY.zxid, HISTORY.currentEpoch);
       case "CHOSEN": {
         // The follower that has answered is chosen even without a connection to its election port.
-        this.#reachable = state !== "changing" && (event.follower !== null || !usesFollowers || impatient === true);
+        this.#reachable =
+          state !== "changing" && (event.follower !== null || !usesFollowers || impatient === true);
         const leader = state === "changing" && event.follower === null ? FOLLOWER : LEADER;
         const chosen = observed.choose(leader);
         if (chosen !== (event.follower ?? leader)) this.outputs.push(`out chose ${chosen}`);
@@ -149,11 +172,15 @@ export class ObservedServerRig extends RecordingRig {
   }
 }
 
-function obstacleTo(event: ObservedServerEvent, chart: Reference<typeof observedServerMachine>): string | null {
+function obstacleTo(
+  event: ObservedServerEvent,
+  chart: Reference<typeof observedServerMachine>,
+): string | null {
   const { context } = chart;
   const { usesFollowers, hasObserved, impatient } = context;
-  if (event.type === "CHOSEN" && event.follower !== null && (!usesFollowers || impatient))
+  if (event.type === "CHOSEN" && event.follower !== null && (!usesFollowers || impatient)) {
     return "only the leader is tried";
+  }
   if (event.type !== "LEADERLESS") return null;
   const connects = !usesFollowers || chart.matches("seeking");
   const delayMs = (hasObserved ? ELECTION_DELAY_MS : 0) + (connects ? RECONNECT_DELAY_MS : 0);

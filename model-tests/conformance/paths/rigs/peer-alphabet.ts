@@ -1,4 +1,7 @@
-/** Data for the peer chart's events that can occur on a real server in its state, both valid and invalid. */
+/**
+ * Data for the peer chart's events that can occur on a real server in its state, both valid and
+ * invalid.
+ */
 import type { AnyMachineSnapshot, EventObject } from "xstate";
 import type { PeerContext, PeerEvent } from "../../../../spec/peer/setup.ts";
 import {
@@ -25,14 +28,20 @@ export interface PeerVariant {
 /** Maximum number of new epochs, since further elections only repeat earlier ones. */
 const NEW_EPOCHS = 2;
 
-export function peerAlphabet(variant: PeerVariant): (snapshot: AnyMachineSnapshot) => readonly EventObject[] {
+export function peerAlphabet(
+  variant: PeerVariant,
+): (snapshot: AnyMachineSnapshot) => readonly EventObject[] {
   return (snapshot) => {
     const context = snapshot.context as PeerContext;
     return listedIn(snapshot).flatMap((type) => payloads(type, context, variant));
   };
 }
 
-function payloads(type: string, context: PeerContext, variant: PeerVariant): readonly EventObject[] {
+function payloads(
+  type: string,
+  context: PeerContext,
+  variant: PeerVariant,
+): readonly EventObject[] {
   const { acceptedEpoch, currentEpoch, lastZxid, newEpoch } = context;
   const others = variant.voters.filter((id) => id !== variant.self) as ServerId[];
   const observer = variant.observers.find((id) => id !== variant.self) as ServerId | undefined;
@@ -76,7 +85,9 @@ function payloads(type: string, context: PeerContext, variant: PeerVariant): rea
       return [{ type, reason: "reset" } as EventObject];
     case "LEADER_CONNECT_FAILED":
       // All connection attempts in the first following phase, one in later ones.
-      return context.connectAttempts === 0 || acceptedEpoch === variant.disk.acceptedEpoch ? [{ type }] : [];
+      return context.connectAttempts === 0 || acceptedEpoch === variant.disk.acceptedEpoch
+        ? [{ type }]
+        : [];
     case "LEADER_CONNECTED":
       return context.connectAttempts <= 1 ? [{ type }] : [];
     case "LEADERINFO":
@@ -86,7 +97,9 @@ function payloads(type: string, context: PeerContext, variant: PeerVariant): rea
     case "DIFF":
       return lastZxid === NO_ZXID ? [] : [{ type, zxid: lastZxid } as EventObject];
     case "TRUNC":
-      return mayTruncate(context, variant) ? [{ type, zxid: truncationOf(context) } as EventObject] : [];
+      return mayTruncate(context, variant)
+        ? [{ type, zxid: truncationOf(context) } as EventObject]
+        : [];
     case "NEWLEADER":
       return [newEpoch, newEpoch + 1].map((epoch) => ({ type, epoch }) as EventObject);
     case "LEARNER_JOINED":
@@ -122,7 +135,13 @@ function epochAcks(
   observer: ServerId | undefined,
 ): EventObject[] {
   const ack = (from: ServerId, isVoter: boolean, epoch: number, zxid: number): EventObject =>
-    ({ type: "EPOCH_ACKED", from, voter: isVoter, currentEpoch: epoch, lastZxid: zxid }) as EventObject;
+    ({
+      type: "EPOCH_ACKED",
+      from,
+      voter: isVoter,
+      currentEpoch: epoch,
+      lastZxid: zxid,
+    }) as EventObject;
   const acks: EventObject[] = [];
   for (const voter of voters) {
     acks.push(ack(voter, true, currentEpoch, lastZxid));
@@ -135,7 +154,8 @@ function epochAcks(
     acks.push(ack(observer, false, currentEpoch, lastZxid));
     acks.push(ack(observer, false, currentEpoch + 1, lastZxid + 1));
   }
-  // A server that has promised an epoch was not in a later one; the leader refuses a learner that claims this.
+  // A server that has promised an epoch was not in a later one; the leader refuses a learner that
+  // claims this.
   return acks.filter((one) => (one as unknown as PeerContext).currentEpoch <= newEpoch);
 }
 

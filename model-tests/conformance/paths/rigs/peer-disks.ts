@@ -20,12 +20,15 @@ export const USED: DiskContent = { txns: 3, acceptedEpoch: 2 as Epoch, currentEp
 
 export const DAMAGED: DiskContent = { ...USED, damaged: true };
 
-export const lastZxidOf = ({ txns }: DiskContent): Zxid => (txns === 0 ? (0 as Zxid) : makeZxid(1, txns));
+export const lastZxidOf = ({ txns }: DiskContent): Zxid =>
+  txns === 0 ? (0 as Zxid) : makeZxid(1, txns);
 
 /** The first RECOVERED of a server with this disk. */
 export function recoveredFrom(disk: DiskContent): Extract<PeerEvent, { type: "RECOVERED" }> {
   const { acceptedEpoch, currentEpoch, damaged } = disk;
-  if (damaged) return { type: "RECOVERED", lastZxid: NO_ZXID, acceptedEpoch, currentEpoch: NO_EPOCH, damaged };
+  if (damaged) {
+    return { type: "RECOVERED", lastZxid: NO_ZXID, acceptedEpoch, currentEpoch: NO_EPOCH, damaged };
+  }
   return { type: "RECOVERED", lastZxid: lastZxidOf(disk), acceptedEpoch, currentEpoch };
 }
 
@@ -51,7 +54,8 @@ function writtenDisk({ txns, acceptedEpoch, currentEpoch, damaged }: DiskContent
   harness.storage.writeEpoch("acceptedEpoch", acceptedEpoch);
   harness.storage.writeEpoch("currentEpoch", currentEpoch);
   harness.settle();
-  for (const [name, bytes] of damaged ? harness.disk.files("log") : [])
+  for (const [name, bytes] of damaged ? harness.disk.files("log") : []) {
     harness.disk.put("log", name, Buffer.from(bytes).fill(0xff, 40, 41));
+  }
   return harness.disk;
 }

@@ -1,6 +1,6 @@
 /**
- * The peer chart in a real server. Its events are caused by inputs: votes of other servers, packets of a leader or
- * learners, answers of the disk, timers, and sockets.
+ * The peer chart in a real server. Its events are caused by inputs: votes of other servers, packets
+ * of a leader or learners, answers of the disk, timers, and sockets.
  */
 import type { EventObject } from "xstate";
 import type { PeerContext, PeerEvent } from "../../../../spec/peer/setup.ts";
@@ -65,17 +65,27 @@ export class PeerRig extends RecordingRig {
 
   override mayFollow({ type }: EventObject): boolean {
     return (
-      ["SETTLED", "HISTORY_LOGGED", "LEARNER_LEFT"].includes(type) || this.#aside.has(type) || this.#electsAlone(type)
+      ["SETTLED", "HISTORY_LOGGED", "LEARNER_LEFT"].includes(type) ||
+      this.#aside.has(type) ||
+      this.#electsAlone(type)
     );
   }
 
   override payloadIsOpen(type: string): boolean {
-    return ["RECOVERED", "STORAGE_FAILED", "SETTLED", "LOG_APPENDED", "LEADERSHIP_TRANSFERRED"].includes(type);
+    return [
+      "RECOVERED",
+      "STORAGE_FAILED",
+      "SETTLED",
+      "LOG_APPENDED",
+      "LEADERSHIP_TRANSFERRED",
+    ].includes(type);
   }
 
   mood(): string {
     const { underWay } = this.world;
-    const logging = underWay.some((effect) => effect.type === "disk.write" && effect.area === "log");
+    const logging = underWay.some(
+      (effect) => effect.type === "disk.write" && effect.area === "log",
+    );
     const disk = logging ? "logging" : underWay.length > 0 ? "disk busy" : "";
     return [disk, this.#learner.mood(), this.#leader.mood()].join(",");
   }
@@ -94,17 +104,26 @@ export class PeerRig extends RecordingRig {
     }
     switch (event.type) {
       case "STORAGE_FAILED":
-        if (!world.failDisk(event.code)) return "the disk is not asked for anything that could fail";
-        return this.#told(event.type) ? null : "what failed belonged to a snapshot that had been given up";
+        if (!world.failDisk(event.code)) {
+          return "the disk is not asked for anything that could fail";
+        }
+        return this.#told(event.type)
+          ? null
+          : "what failed belonged to a snapshot that had been given up";
       case "RECOVERED":
       case "SETTLED":
       case "LOG_TRUNCATED":
-        if (event.type === "LOG_TRUNCATED" && world.server.storage.damage !== null) return "no TRUNC is under way";
+        if (event.type === "LOG_TRUNCATED" && world.server.storage.damage !== null) {
+          return "no TRUNC is under way";
+        }
         // All other pending disk operations are answered first.
         this.#aside = new Set(DISK_ANSWERS);
         return this.#answerUntil(event.type, () => true);
       case "SNAPSHOT_TAKEN":
-        return this.#answerUntil(event.type, (file) => file.includes("snapshot") || file === "disk.list");
+        return this.#answerUntil(
+          event.type,
+          (file) => file.includes("snapshot") || file === "disk.list",
+        );
       case "ACCEPTED_EPOCH_WRITTEN":
       case "CURRENT_EPOCH_WRITTEN": {
         const file = event.type === "ACCEPTED_EPOCH_WRITTEN" ? "acceptedEpoch" : "currentEpoch";
@@ -129,10 +148,18 @@ export class PeerRig extends RecordingRig {
         this.#linked = true;
         return this.#socketInput({ type: "SOCKET_CONNECTED", socket: this.#leaderSocket });
       case "LEADER_CONNECT_FAILED":
-        return this.#socketInput({ type: "SOCKET_CLOSED", socket: this.#leaderSocket, error: "refused" });
+        return this.#socketInput({
+          type: "SOCKET_CLOSED",
+          socket: this.#leaderSocket,
+          error: "refused",
+        });
       case "LEADER_LOST":
         if (!this.#linked) return "a link that does not stand yet cannot be lost";
-        return this.#socketInput({ type: "SOCKET_CLOSED", socket: this.#leaderSocket, error: event.reason });
+        return this.#socketInput({
+          type: "SOCKET_CLOSED",
+          socket: this.#leaderSocket,
+          error: event.reason,
+        });
       case "LISTEN_FAILED":
         world.input({ type: "LISTEN_FAILED", port: "quorum", error: event.message });
         return null;
@@ -152,7 +179,9 @@ export class PeerRig extends RecordingRig {
           this.#aside = new Set(types);
         });
       default:
-        if (this.#leaderSocket === 0) return "no leader's packet reaches a server that has closed its link";
+        if (this.#leaderSocket === 0) {
+          return "no leader's packet reaches a server that has closed its link";
+        }
         return this.#learner.send(event, this.#leaderSocket, context);
     }
   }
@@ -175,7 +204,10 @@ export class PeerRig extends RecordingRig {
       case "log.truncate":
         return [`recovery start ${effect["zxid"]}`];
       case "election.start":
-        return [`election LOOK ${effect["zxid"]} ${effect["currentEpoch"]}`, ...this.#listensForElection()];
+        return [
+          `election LOOK ${effect["zxid"]} ${effect["currentEpoch"]}`,
+          ...this.#listensForElection(),
+        ];
       case "uncommitted.apply":
         return [...this.#learner.takeUncommitted(), ...this.#leader.takeUncommitted()];
       case "leader.connect":
@@ -190,7 +222,10 @@ export class PeerRig extends RecordingRig {
       case "history.log":
         return this.#learner.logged();
       case "learner.open":
-        return [`election EPOCH_ESTABLISHED ${effect["epoch"]}`, ...this.#learner.served(context.kind)];
+        return [
+          `election EPOCH_ESTABLISHED ${effect["epoch"]}`,
+          ...this.#learner.served(context.kind),
+        ];
       case "learner.close":
         this.#learner.closed();
         return [];
@@ -214,7 +249,8 @@ export class PeerRig extends RecordingRig {
         return [];
       case "server.exit":
         return [
-          `process exit ${effect["code"]} ${standalone ? "" : ""}${this.#exitReason(effect["reason"] as string)}`,
+          `process exit ${effect["code"]} ` +
+            `${standalone ? "" : ""}${this.#exitReason(effect["reason"] as string)}`,
         ];
       default:
         return [];
@@ -232,9 +268,15 @@ export class PeerRig extends RecordingRig {
       this.#listensEarly = false;
       return ["quorum unlisten"];
     }
-    if (type === "RECOVERED" && !this.#variant.standalone)
-      return [`recovered ${this.#epochOnDisk("accepted")} ${"damaged" in event ? -1 : this.#epochOnDisk("current")}`];
-    return type === "ACCEPTED_EPOCH_WRITTEN" || type === "CURRENT_EPOCH_WRITTEN" ? [`epoch ${this.#epochWanted}`] : [];
+    if (type === "RECOVERED" && !this.#variant.standalone) {
+      return [
+        `recovered ${this.#epochOnDisk("accepted")} ` +
+          `${"damaged" in event ? -1 : this.#epochOnDisk("current")}`,
+      ];
+    }
+    return type === "ACCEPTED_EPOCH_WRITTEN" || type === "CURRENT_EPOCH_WRITTEN"
+      ? [`epoch ${this.#epochWanted}`]
+      : [];
   }
 
   expectedHot(handler: string, event: EventObject): readonly string[] {
@@ -259,7 +301,9 @@ export class PeerRig extends RecordingRig {
   }
 
   #others(): number[] {
-    return [...this.#variant.voters, ...this.#variant.observers].filter((id) => id !== this.#variant.self);
+    return [...this.#variant.voters, ...this.#variant.observers].filter(
+      (id) => id !== this.#variant.self,
+    );
   }
 
   #socketInput(input: Parameters<IsolatedServer["input"]>[0]): string | null {
@@ -269,13 +313,18 @@ export class PeerRig extends RecordingRig {
   }
 
   #told(type: string): boolean {
-    return stepsIn(this.world.lines).some(({ chart, event }) => chart === "peer" && event.type === type);
+    return stepsIn(this.world.lines).some(
+      ({ chart, event }) => chart === "peer" && event.type === type,
+    );
   }
 
   #answerUntil(type: string, chosen: (file: string) => boolean): string | null {
     const { world } = this;
-    const which = (effect: { readonly type: string; readonly file?: string; readonly from?: string }) =>
-      chosen(effect.file ?? effect.from ?? effect.type);
+    const which = (effect: {
+      readonly type: string;
+      readonly file?: string;
+      readonly from?: string;
+    }) => chosen(effect.file ?? effect.from ?? effect.type);
     for (;;) {
       if (this.#told(type)) return null;
       if (!world.answer(which)) return "the disk has nothing left to answer that would lead to it";
@@ -288,7 +337,9 @@ export class PeerRig extends RecordingRig {
     const isLog = (effect: { readonly type: string; readonly area?: string }) =>
       effect.type === "disk.write" && effect.area === "log";
     if (!world.answer(isLog as never)) return "nothing is on its way to the log";
-    const told = world.lines.findLast(([, kind, fact]) => kind === "disk" && fact === "LOG_APPENDED");
+    const told = world.lines.findLast(
+      ([, kind, fact]) => kind === "disk" && fact === "LOG_APPENDED",
+    );
     if (told === undefined) return "the log was replaced meanwhile: nobody hears of that write";
     this.#learner.durableUpTo = told[3] as Zxid;
     this.#leader.durableUpTo = told[3] as Zxid;
@@ -317,10 +368,18 @@ export class PeerRig extends RecordingRig {
     const { round, initialVote } = chart.context;
     const { self } = this.#variant;
     const voters = this.#variant.voters.filter((id) => id !== self);
-    const vote: Vote = { ...initialVote, leader, zxid: Math.max(initialVote.zxid, 1) as Zxid, electionEpoch: round };
+    const vote: Vote = {
+      ...initialVote,
+      leader,
+      zxid: Math.max(initialVote.zxid, 1) as Zxid,
+      electionEpoch: round,
+    };
     for (const from of voters) {
-      if (leader === self) this.#notify(from, initialVote, "LOOKING");
-      else this.#notify(from, vote, from === leader ? "LEADING" : "FOLLOWING");
+      if (leader === self) {
+        this.#notify(from, initialVote, "LOOKING");
+      } else {
+        this.#notify(from, vote, from === leader ? "LEADING" : "FOLLOWING");
+      }
     }
     return null;
   }
@@ -336,7 +395,10 @@ export class PeerRig extends RecordingRig {
   // --- what the server did
 
   #look(): void {
-    for (let lines = this.world.takeLines(), effects = this.world.takeEffects(); lines.length + effects.length > 0; ) {
+    for (
+      let lines = this.world.takeLines(), effects = this.world.takeEffects();
+      lines.length + effects.length > 0;
+    ) {
       this.#readLines(lines);
       for (const effect of effects) this.#readEffect(effect);
       lines = this.world.takeLines();
@@ -361,18 +423,27 @@ export class PeerRig extends RecordingRig {
         const { zxid, currentEpoch } = event as unknown as { zxid: number; currentEpoch: number };
         this.outputs.push(`election LOOK ${zxid} ${currentEpoch}`);
       } else if (chart === "election" && event.type === "EPOCH_ESTABLISHED") {
-        this.outputs.push(`election EPOCH_ESTABLISHED ${(event as unknown as { epoch: number }).epoch}`);
-      } else if (chart.startsWith("learner.") && ["EPOCH_ANNOUNCED", "SYNCHRONIZE", "SERVING"].includes(event.type)) {
+        this.outputs.push(
+          `election EPOCH_ESTABLISHED ${(event as unknown as { epoch: number }).epoch}`,
+        );
+      } else if (
+        chart.startsWith("learner.") &&
+        ["EPOCH_ANNOUNCED", "SYNCHRONIZE", "SERVING"].includes(event.type)
+      ) {
         this.outputs.push(`told:${chart} ${event.type}`);
       }
     }
-    for (const [, kind, zxid] of lines) if (kind === "log" || kind === "apply") this.outputs.push(`${kind} ${zxid}`);
+    for (const [, kind, zxid] of lines) {
+      if (kind === "log" || kind === "apply") this.outputs.push(`${kind} ${zxid}`);
+    }
   }
 
   #readEffect(effect: Effect): void {
     switch (effect.type) {
       case "timer.set":
-        if (effect.id.startsWith("peer:")) this.outputs.push(`timer ${effect.id} ${effect.delayMs}`);
+        if (effect.id.startsWith("peer:")) {
+          this.outputs.push(`timer ${effect.id} ${effect.delayMs}`);
+        }
         return;
       case "timer.clear":
         if (effect.id.startsWith("peer:")) this.outputs.push(`timer ${effect.id} off`);
@@ -391,7 +462,9 @@ export class PeerRig extends RecordingRig {
           for (const { type, zxid, data } of this.#fromServer.read(effect.bytes)) {
             this.outputs.push(`leader ${packetName(type)} ${zxid} ${data?.toString("hex") ?? ""}`);
           }
-        } else this.#leader.received(effect.socket, effect.bytes);
+        } else {
+          this.#leader.received(effect.socket, effect.bytes);
+        }
         return;
       case "listen":
         if (effect.port === "quorum") this.outputs.push(`quorum listen ${effect.number}`);
@@ -432,7 +505,10 @@ function sentPacket(effect: ChartEffect, self: number): string {
   }
   data.writeBigInt64BE(BigInt(self));
   data.writeInt32BE(0x10000, 8);
-  return `${packet} ${makeZxid(epoch, 0)} ${data.toString("hex")}${Buffer.from("\n#ensemble=none").toString("hex")}`;
+  return (
+    `${packet} ${makeZxid(epoch, 0)} ` +
+    `${data.toString("hex")}${Buffer.from("\n#ensemble=none").toString("hex")}`
+  );
 }
 
 function configOf({ self, standalone, voters, observers }: PeerVariant): string[] {
@@ -448,7 +524,9 @@ function configOf({ self, standalone, voters, observers }: PeerVariant): string[
   if (standalone) return lines;
   lines.push("standaloneEnabled=false");
   for (const id of voters) lines.push(`server.${id}=s${id}:${QUORUM_PORT}:${ELECTION_PORT}`);
-  for (const id of observers) lines.push(`server.${id}=s${id}:${QUORUM_PORT}:${ELECTION_PORT}:observer`);
+  for (const id of observers) {
+    lines.push(`server.${id}=s${id}:${QUORUM_PORT}:${ELECTION_PORT}:observer`);
+  }
   if (observers.includes(self)) lines.push("peerType=observer");
   return lines;
 }

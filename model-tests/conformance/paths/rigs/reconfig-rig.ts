@@ -1,12 +1,23 @@
-/** The reconfig chart in a real LiveReconfiguration with its EnsembleMembership: inputs are the calls of roles and tree. */
+/**
+ * The reconfig chart in a real LiveReconfiguration with its EnsembleMembership: inputs are the
+ * calls of roles and tree.
+ */
 import type { AnyMachineSnapshot, EventObject } from "xstate";
 import type { ReconfigEvent } from "../../../../spec/ensemble/reconfig.machine.ts";
 import type { QuorumConfig } from "../../../../spec/quorum.ts";
-import { type Epoch, type LearnerKind, makeZxid, type ServerId } from "../../../../spec/vocabulary.ts";
+import {
+  type Epoch,
+  type LearnerKind,
+  makeZxid,
+  type ServerId,
+} from "../../../../spec/vocabulary.ts";
 import { ChartRunners } from "../../../../src/common/charts/chart-runners.ts";
 import { Timers } from "../../../../src/common/io/timers.ts";
 import { errorName } from "../../../../src/common/protocol/error-codes.ts";
-import { membershipText, parseMembership } from "../../../../src/server/config/ensemble/membership.ts";
+import {
+  membershipText,
+  parseMembership,
+} from "../../../../src/server/config/ensemble/membership.ts";
 import { EnsembleMembership } from "../../../../src/server/replication/membership/ensemble-membership.ts";
 import { LiveReconfiguration } from "../../../../src/server/replication/membership/live-reconfiguration.ts";
 import type { Peer } from "../../../../src/server/replication/peer.ts";
@@ -31,7 +42,9 @@ const PAYLOADS: Readonly<Record<string, readonly object[]>> = {
 };
 
 export const reconfigAlphabet = (snapshot: AnyMachineSnapshot): readonly EventObject[] =>
-  listedIn(snapshot).flatMap((type) => (PAYLOADS[type] ?? [{}]).map((payload) => ({ type, ...payload })));
+  listedIn(snapshot).flatMap((type) =>
+    (PAYLOADS[type] ?? [{}]).map((payload) => ({ type, ...payload })),
+  );
 
 const nothing = (): void => {};
 
@@ -39,12 +52,17 @@ export class ReconfigRig extends RecordingRig {
   readonly timers = "reconfig";
   readonly #membership: EnsembleMembership;
   readonly #live: LiveReconfiguration;
-  readonly #replica = { database: { configText: null, setConfigText: nothing }, reconfigured: (_: string) => {} };
+  readonly #replica = {
+    database: { configText: null, setConfigText: nothing },
+    reconfigured: (_: string) => {},
+  };
   #uncommittedConfiguration: string | null = null;
   #role = "";
   #counter = 0;
   /** The last MEMBERSHIP_CHANGED that the peer chart got. */
-  #told: { readonly quorum: QuorumConfig; readonly kind?: LearnerKind } = { quorum: { voters: [] } };
+  #told: { readonly quorum: QuorumConfig; readonly kind?: LearnerKind } = {
+    quorum: { voters: [] },
+  };
 
   constructor() {
     super();
@@ -54,8 +72,11 @@ export class ReconfigRig extends RecordingRig {
         context: { currentEpoch: EPOCH },
         matches: (state: string) => state === this.#role,
         send: (event: { type: string; quorum: QuorumConfig; successor: ServerId }) => {
-          if (event.type === "MEMBERSHIP_CHANGED") this.#told = event;
-          else out(`${event.type} to ${event.successor}`);
+          if (event.type === "MEMBERSHIP_CHANGED") {
+            this.#told = event;
+          } else {
+            out(`${event.type} to ${event.successor}`);
+          }
         },
       },
       roles: {
@@ -105,29 +126,42 @@ export class ReconfigRig extends RecordingRig {
       return this.steps.length === 0 ? "the timer has fired already" : null;
     }
     this.#cause(event as ReconfigEvent);
-    // In every state, the peer chart must know the joint quorum if and only if the reconfig chart has one.
-    const [told, wanted] = [this.#told.quorum.also?.at(-1), this.#live.next].map((it) => JSON.stringify(it ?? null));
+    // In every state, the peer chart must know the joint quorum if and only if the reconfig chart
+    // has one.
+    const [told, wanted] = [this.#told.quorum.also?.at(-1), this.#live.next].map((it) =>
+      JSON.stringify(it ?? null),
+    );
     if (told !== wanted) this.outputs.push(`out the peer chart also needs ${told}, not ${wanted}`);
     return null;
   }
 
   #cause(event: ReconfigEvent): void {
     const live = this.#live;
-    const textOf = ({ voters }: QuorumConfig) => this.#configuration(voters.length === 3 ? "participant" : null);
+    const textOf = ({ voters }: QuorumConfig) =>
+      this.#configuration(voters.length === 3 ? "participant" : null);
     switch (event.type) {
       case "WRITE":
         return void this.outputs.push(`out admitted ${live.admitsWrite()}`);
       case "RECONFIG": {
-        const ask = { joiningServers: null, leavingServers: "4", newMembers: null, curConfigId: -1 };
+        const ask = {
+          joiningServers: null,
+          leavingServers: "4",
+          newMembers: null,
+          curConfigId: -1,
+        };
         const answer = live.reconfigure(ask, makeZxid(EPOCH, ++this.#counter), true);
-        return void this.outputs.push(`out ${typeof answer === "string" ? "accepted" : errorName(answer)}`);
+        return void this.outputs.push(
+          `out ${typeof answer === "string" ? "accepted" : errorName(answer)}`,
+        );
       }
       case "PROPOSED":
         return live.proposed(textOf(event.next));
       case "LOADED":
       case "ROLE_ENDED":
         this.#uncommittedConfiguration = event.next && textOf(event.next);
-        return void (event.type === "LOADED" ? live.forRoles.recovered(null) : live.forRoles.roleEnded());
+        return void (event.type === "LOADED"
+          ? live.forRoles.recovered(null)
+          : live.forRoles.roleEnded());
       case "APPLIED":
         this.#role = ROLES[event.role];
         return this.#replica.reconfigured(this.#configuration(event.listed));
@@ -147,7 +181,11 @@ export class ReconfigRig extends RecordingRig {
 
   expected({ type }: ChartEffect): readonly string[] {
     if (type === "quorum.update") return [];
-    return [type === "leader.stepDown" ? "out LEADERSHIP_TRANSFERRED to 3" : `out leave as ${this.#live.kind}`];
+    return [
+      type === "leader.stepDown"
+        ? "out LEADERSHIP_TRANSFERRED to 3"
+        : `out leave as ${this.#live.kind}`,
+    ];
   }
 
   expectedHot(handler: string): readonly string[] {

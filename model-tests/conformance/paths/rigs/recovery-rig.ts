@@ -1,4 +1,7 @@
-/** The recovery chart in a real Storage: the content of the disk determines its path, and any operation may fail. */
+/**
+ * The recovery chart in a real Storage: the content of the disk determines its path, and any
+ * operation may fail.
+ */
 import type { EventObject } from "xstate";
 import type { Zxid } from "../../../../spec/vocabulary.ts";
 import type { DiskEffect, DiskInput } from "../../../../src/common/io/disk-io.ts";
@@ -15,14 +18,20 @@ export interface DiskStory {
   /** snapshot.3: valid, truncated, damaged, or missing. */
   readonly newest: "good" | "short" | "changed" | "none";
   readonly oldest: "good" | "none";
-  /** log.1 and log.4 with txns 1 to 5: valid, torn at the end, damaged in txn 4, without txns, missing, or without a committed txn 6. */
+  /**
+   * log.1 and log.4 with txns 1 to 5: valid, torn at the end, damaged in txn 4, without txns,
+   * missing, or without a committed txn 6.
+   */
   readonly logs: "whole" | "torn" | "changed" | "empty" | "none" | "short";
   readonly epochs: "good" | "none" | "nonsense" | "leftover" | "ahead" | "repair" | "forgotten";
   readonly truncateTo: Zxid | null;
   readonly epochFiles: boolean;
   readonly autoCreate: boolean;
   readonly trustEmptySnapshot: boolean;
-  /** Whether other servers can replace damaged files, and whether they are set aside because the tree is wrong. */
+  /**
+   * Whether other servers can replace damaged files, and whether they are set aside because the
+   * tree is wrong.
+   */
   readonly repair: "impossible" | "possible" | "now";
 }
 
@@ -40,7 +49,8 @@ function diskOf({ newest, oldest, logs, epochs }: DiskStory): FakeDisk {
     whole = harness.disk;
   }
   const disk = whole.clone(LOSES_UNSYNCED);
-  const bytes = (area: "snap" | "log", file: string) => Buffer.from(disk.files(area).get(file) as Buffer);
+  const bytes = (area: "snap" | "log", file: string) =>
+    Buffer.from(disk.files(area).get(file) as Buffer);
   const third = bytes("snap", "snapshot.3");
   if (newest === "short") disk.put("snap", "snapshot.3", third.subarray(0, third.length >> 1));
   if (newest === "changed") disk.put("snap", "snapshot.3", flipped(third, third.length >> 1));
@@ -50,15 +60,26 @@ function diskOf({ newest, oldest, logs, epochs }: DiskStory): FakeDisk {
   const end = last.lastIndexOf(0x42);
   if (logs === "torn") disk.put("log", "log.4", last.subarray(0, end - 3));
   if (logs === "changed") disk.put("log", "log.4", flipped(last, 40));
-  if (logs === "none" || logs === "empty") for (const file of ["log.1", "log.4"]) disk.remove("log", file);
+  if (logs === "none" || logs === "empty") {
+    for (const file of ["log.1", "log.4"]) disk.remove("log", file);
+  }
   if (logs === "empty") disk.put("log", "log.1", logHeader());
   const promises = ["acceptedEpoch", "acceptedEpoch.copy"];
-  if (epochs === "none") for (const kind of [...promises, "currentEpoch"]) disk.remove("snap", kind);
-  if (epochs === "forgotten") for (const kind of promises) disk.put("snap", kind, Buffer.from("one"));
+  if (epochs === "none") {
+    for (const kind of [...promises, "currentEpoch"]) disk.remove("snap", kind);
+  }
+  if (epochs === "forgotten") {
+    for (const kind of promises) disk.put("snap", kind, Buffer.from("one"));
+  }
   if (epochs === "ahead") disk.put("snap", "currentEpoch", Buffer.from("4"));
   if (epochs === "repair") disk.put("snap", "currentEpoch", Buffer.from("-1\nrepair\n"));
-  if (logs === "short")
-    disk.put("snap", "lastCommitted", Buffer.from(`${"6".padStart(16, "0")} ${"6".padStart(16, "0")}\n`));
+  if (logs === "short") {
+    disk.put(
+      "snap",
+      "lastCommitted",
+      Buffer.from(`${"6".padStart(16, "0")} ${"6".padStart(16, "0")}\n`),
+    );
+  }
   if (epochs === "nonsense") disk.put("snap", "currentEpoch", Buffer.from("one"));
   if (epochs === "leftover") disk.put("snap", "currentEpoch.tmp", Buffer.from("0"));
   return disk;
@@ -96,7 +117,9 @@ export class RecoveryRig extends RecordingRig {
       config: { ...SMALL_STORAGE, epochFiles, autoCreate, trustEmptySnapshot },
       mayRepair: () => story.repair !== "impossible",
       stepped: (chart, _from, event, to) => {
-        if (chart === "recovery" && event.type !== "xstate.init") this.steps.push({ event: event as EventObject, to });
+        if (chart === "recovery" && event.type !== "xstate.init") {
+          this.steps.push({ event: event as EventObject, to });
+        }
       },
     });
     if (story.repair === "now") {
@@ -106,32 +129,47 @@ export class RecoveryRig extends RecordingRig {
       this.#underWay.length = 0;
       this.outputs.length = 0;
       this.#storage.repair();
-    } else if (truncateTo === null) this.#storage.recover();
-    else this.#storage.truncate(truncateTo);
+    } else if (truncateTo === null) {
+      this.#storage.recover();
+    } else {
+      this.#storage.truncate(truncateTo);
+    }
   }
 
   /** If there is no epoch file or no log, no read is needed. */
   override mayFollow({ type }: EventObject): boolean {
     const { newest, logs } = this.#story;
     if (type === "EPOCHS_READ") return true;
-    return logs === "none" && type === (newest === "short" || newest === "changed" ? "DATA_REFUSED" : "REPLAYED");
+    return (
+      logs === "none" &&
+      type === (newest === "short" || newest === "changed" ? "DATA_REFUSED" : "REPLAYED")
+    );
   }
 
-  /** The disk determines the content of a file; `next` in recovery.test.ts computes the expected event. */
+  /**
+   * The disk determines the content of a file; `next` in recovery.test.ts computes the expected
+   * event.
+   */
   override payloadIsOpen(): boolean {
     return true;
   }
 
-  /** Answers disk operations until the chart receives an event. For `DISK_FAILED`, the next operation fails. */
+  /**
+   * Answers disk operations until the chart receives an event. For `DISK_FAILED`, the next
+   * operation fails.
+   */
   cause(event: EventObject): string | null {
     // At a start there are no pending writes, so this event occurs at once.
-    if (event.type === "WRITES_SETTLED") return this.steps.length > 0 ? null : "something is still being written";
+    if (event.type === "WRITES_SETTLED") {
+      return this.steps.length > 0 ? null : "something is still being written";
+    }
     while (this.steps.length === 0) {
       const effect = this.#underWay.shift();
       if (effect === undefined) return "the disk is asked for nothing";
       if (event.type === "DISK_FAILED") {
         // An epoch file that cannot be read is damage, as in the stories with invalid ones.
-        const code = effect.type === "disk.read" && effect.file.includes("Epoch") ? "EACCES" : "EIO";
+        const code =
+          effect.type === "disk.read" && effect.file.includes("Epoch") ? "EACCES" : "EIO";
         this.#storage.disk.input({ type: "DISK_FAILED", id: effect.id, code, message: "injected" });
         continue;
       }
@@ -157,13 +195,19 @@ export class RecoveryRig extends RecordingRig {
 
   #asked(effect: DiskEffect): void {
     this.#underWay.push(effect);
-    if (effect.type === "disk.truncate") this.outputs.push(`cut truncate ${effect.file} ${effect.length}`);
-    if (effect.type === "disk.rename" && effect.to.startsWith("damaged-")) this.#setAside.push(effect.from);
-    // Before an epoch is written, the remains of an earlier write are removed; in a repair, only after another write.
+    if (effect.type === "disk.truncate") {
+      this.outputs.push(`cut truncate ${effect.file} ${effect.length}`);
+    }
+    if (effect.type === "disk.rename" && effect.to.startsWith("damaged-")) {
+      this.#setAside.push(effect.from);
+    }
+    // Before an epoch is written, the remains of an earlier write are removed; in a repair, only
+    // after another write.
     const revokes = this.#story.repair === "now" && !this.#isSetAside;
     // A snapshot that fails removes its own temporary file.
-    if (effect.type === "disk.remove" && !revokes && !effect.file.startsWith("snapshot-"))
+    if (effect.type === "disk.remove" && !revokes && !effect.file.startsWith("snapshot-")) {
       this.outputs.push(`removed ${effect.file}`);
+    }
   }
 
   get #isSetAside(): boolean {
@@ -174,22 +218,34 @@ export class RecoveryRig extends RecordingRig {
   #told(fact: StorageFact): void {
     if (fact.type === "RECOVERED") {
       const { repair } = this.#story;
-      if (repair === "now" ? !this.#isSetAside : this.#setAside.length > 0)
+      if (repair === "now" ? !this.#isSetAside : this.#setAside.length > 0) {
         this.outputs.push(`aside ${this.#setAside}`);
-      this.outputs.push(`fact RECOVERED ${fact.lastZxid} ${fact.currentEpoch} ${fact.acceptedEpoch}`);
-    } else if (fact.type === "STORAGE_FAILED") this.outputs.push(`fact STORAGE_FAILED ${fact.code} ${fact.file}`);
+      }
+      this.outputs.push(
+        `fact RECOVERED ${fact.lastZxid} ${fact.currentEpoch} ${fact.acceptedEpoch}`,
+      );
+    } else if (fact.type === "STORAGE_FAILED") {
+      this.outputs.push(`fact STORAGE_FAILED ${fact.code} ${fact.file}`);
+    }
   }
 
   expected(effect: ChartEffect, _chart: Reference): readonly string[] {
     switch (effect.type) {
       case "recovery.recovered":
-        return [`fact RECOVERED ${effect["lastZxid"]} ${effect["currentEpoch"]} ${effect["acceptedEpoch"]}`];
+        return [
+          `fact RECOVERED ${effect["lastZxid"]} ${effect["currentEpoch"]} ` +
+            `${effect["acceptedEpoch"]}`,
+        ];
       case "recovery.failed": {
         const { code, file } = effect["failure"] as { code: string; file: string };
         return [`fact STORAGE_FAILED ${code} ${file}`];
       }
       case "recovery.cut": {
-        const { kind, file, length } = effect["cut"] as { kind: string; file: string; length?: number };
+        const { kind, file, length } = effect["cut"] as {
+          kind: string;
+          file: string;
+          length?: number;
+        };
         return kind === "truncateLog" ? [`cut truncate ${file} ${length}`] : [`removed ${file}`];
       }
       case "recovery.writeEpoch":

@@ -1,5 +1,6 @@
 /**
- * The serving chart in a real ClientService. What the chart does is seen on a client that reads after each step.
+ * The serving chart in a real ClientService. What the chart does is seen on a client that reads
+ * after each step.
  */
 import type { AnyMachineSnapshot, EventObject } from "xstate";
 import type { ServingEvent, servingMachine } from "../../../../spec/serving/serving.machine.ts";
@@ -25,7 +26,9 @@ export function servingAlphabet(snapshot: AnyMachineSnapshot): readonly EventObj
     ],
     LEADER_LOST: [{ keepMs: 1000 }],
   };
-  return listedIn(snapshot).flatMap((type) => (payloads[type] ?? [{}]).map((payload) => ({ type, ...payload })));
+  return listedIn(snapshot).flatMap((type) =>
+    (payloads[type] ?? [{}]).map((payload) => ({ type, ...payload })),
+  );
 }
 
 export class ServingRig extends RecordingRig {
@@ -38,7 +41,8 @@ export class ServingRig extends RecordingRig {
     let recording = false;
     const charts = new ChartRunners({
       timers: new Timers(
-        (id, delayMs) => id.startsWith("serving:") && this.outputs.push(`timer ${id} ${delayMs ?? "off"}`),
+        (id, delayMs) =>
+          id.startsWith("serving:") && this.outputs.push(`timer ${id} ${delayMs ?? "off"}`),
       ),
       unexpected: (_, state, event) => this.outputs.push(`unexpected ${event} in ${state}`),
       stepped: (_, __, event, to) => recording && this.steps.push({ event, to }),
@@ -51,10 +55,15 @@ export class ServingRig extends RecordingRig {
     const server = this.#server;
     const { state } = chart;
     // Each event meets a client with a session, if the state admits one.
-    if (this.#client?.closed !== false) this.#client = state === "serving.open" ? this.#connect() : null;
+    if (this.#client?.closed !== false) {
+      this.#client = state === "serving.open" ? this.#connect() : null;
+    }
     const effects: Effects = [];
-    if (event.type.startsWith("xstate.after.")) server.service.chart.fire(`serving:${event.type}`);
-    else this.#cause(event as ServingEvent, effects);
+    if (event.type.startsWith("xstate.after.")) {
+      server.service.chart.fire(`serving:${event.type}`);
+    } else {
+      this.#cause(event as ServingEvent, effects);
+    }
     server.perform(effects);
     server.endTurn();
     this.#observe();
@@ -82,11 +91,16 @@ export class ServingRig extends RecordingRig {
         return service.close(effects);
       case "TXN_APPLIED":
         server.zxid = (server.zxid + 1) as Zxid;
-        return server.apply(makeTxn(0n as SessionId, 0, server.zxid, 0, { type: OpCode.error, err: 0 }, null));
+        return server.apply(
+          makeTxn(0n as SessionId, 0, server.zxid, 0, { type: OpCode.error, err: 0 }, null),
+        );
     }
   }
 
-  /** Only deviations are reported: the connection ends with a drop alone, and reads are answered unless output is held. */
+  /**
+   * Only deviations are reported: the connection ends with a drop alone, and reads are answered
+   * unless output is held.
+   */
   #observe(): void {
     const client = this.#client;
     if (client === null) return;
@@ -97,6 +111,8 @@ export class ServingRig extends RecordingRig {
   }
 
   expected({ type }: ChartEffect): readonly string[] {
-    return this.#client !== null && (type === "clients.drop" || type === "sessions.drop") ? ["client dropped"] : [];
+    return this.#client !== null && (type === "clients.drop" || type === "sessions.drop")
+      ? ["client dropped"]
+      : [];
   }
 }

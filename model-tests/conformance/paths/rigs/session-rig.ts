@@ -35,12 +35,16 @@ export class SessionRig extends RecordingRig {
   cause(event: EventObject, chart: Reference): string | null {
     const reason = this.#cause(event as SessionEvent);
     // An integer does not report steps, so the present state is compared.
-    if (reason === null && chart.hot(event.type) === undefined) this.steps.push({ event, to: this.#state });
+    if (reason === null && chart.hot(event.type) === undefined) {
+      this.steps.push({ event, to: this.#state });
+    }
     return reason;
   }
 
   get #state(): string {
-    return [...this.#tracker.views()][0]?.state ?? ("closed" satisfies StateOf<typeof sessionMachine>);
+    return (
+      [...this.#tracker.views()][0]?.state ?? ("closed" satisfies StateOf<typeof sessionMachine>)
+    );
   }
 
   #cause({ type }: SessionEvent): string | null {
@@ -49,7 +53,10 @@ export class SessionRig extends RecordingRig {
       case "SESSION_OPENED":
       case "SESSION_CLOSED": {
         const op = type === "SESSION_OPENED" ? OpCode.createSession : OpCode.closeSession;
-        const body = op === OpCode.createSession ? { type: op, timeOut: TIMEOUT_MS } : { type: op, paths: null };
+        const body =
+          op === OpCode.createSession
+            ? { type: op, timeOut: TIMEOUT_MS }
+            : { type: op, paths: null };
         tracker.applied(makeTxn(SESSION, 0, 1 as Zxid, 0, body as never, null));
         if (this.#state === "closed") this.outputs.push("effect forget");
         return null;
@@ -82,7 +89,9 @@ export class SessionRig extends RecordingRig {
         const before = this.#deadlineMs;
         if (before <= this.#nowMs) return "its deadline has passed already: it stands in no queue";
         this.#nowMs = before + TICK_MS;
-        for (const id of tracker.expire(this.#nowMs)) this.outputs.push(`effect requestClose ${id}`);
+        for (const id of tracker.expire(this.#nowMs)) {
+          this.outputs.push(`effect requestClose ${id}`);
+        }
         return null;
       }
     }
@@ -93,7 +102,9 @@ export class SessionRig extends RecordingRig {
   }
 
   expected(effect: ChartEffect): readonly string[] {
-    return effect.type === "session.requestClose" ? [`effect requestClose ${SESSION}`] : ["effect forget"];
+    return effect.type === "session.requestClose"
+      ? [`effect requestClose ${SESSION}`]
+      : ["effect forget"];
   }
 
   expectedOf({ type }: EventObject): readonly string[] {

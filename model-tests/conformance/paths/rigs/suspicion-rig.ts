@@ -1,9 +1,15 @@
-/** The suspicion chart in a real `Suspicion` of server 2 of three. Events are caused by heartbeats, the disk and beats. */
+/**
+ * The suspicion chart in a real `Suspicion` of server 2 of three. Events are caused by heartbeats,
+ * the disk and beats.
+ */
 import type { AnyMachineSnapshot, EventObject } from "xstate";
 import type { SuspicionEvent } from "../../../../spec/suspicion/suspicion.machine.ts";
 import type { Report } from "../../../../src/common/io/environment.ts";
 import { ServerCounters } from "../../../../src/common/telemetry/counters.ts";
-import { Suspicion, type SuspicionOptions } from "../../../../src/server/replication/suspicion/suspicion.ts";
+import {
+  Suspicion,
+  type SuspicionOptions,
+} from "../../../../src/server/replication/suspicion/suspicion.ts";
 import { listedIn } from "../pair-graph.ts";
 import { type ChartEffect, RecordingRig, type Reference } from "../replay.ts";
 
@@ -18,7 +24,9 @@ const PAYLOADS: Readonly<Record<string, readonly object[]>> = {
     quorum,
     heard: [1, 3],
   })),
-  CANDIDATE_FOUND: [2, 3].map((leader) => ({ vote: { leader, zxid: 5, peerEpoch: 1, electionEpoch: 0 } })),
+  CANDIDATE_FOUND: [2, 3].map((leader) => ({
+    vote: { leader, zxid: 5, peerEpoch: 1, electionEpoch: 0 },
+  })),
   LEADER_CLAIMED: [{ leader: 3 }],
   EPOCH_OVERTAKEN: [{ server: 1, epoch: 7 }],
   OTHER_HISTORY: [{ server: 1, epoch: 7 }],
@@ -27,9 +35,18 @@ const PAYLOADS: Readonly<Record<string, readonly object[]>> = {
 };
 
 export const suspicionAlphabet = (snapshot: AnyMachineSnapshot): readonly EventObject[] =>
-  listedIn(snapshot).flatMap((type) => (PAYLOADS[type] ?? [{}]).map((payload) => ({ type, ...payload })));
+  listedIn(snapshot).flatMap((type) =>
+    (PAYLOADS[type] ?? [{}]).map((payload) => ({ type, ...payload })),
+  );
 
-const HISTORY = { currentEpoch: 1, acceptedEpoch: 1, zxid: 5, since: -1, agreed: -1, dissent: null };
+const HISTORY = {
+  currentEpoch: 1,
+  acceptedEpoch: 1,
+  zxid: 5,
+  since: -1,
+  agreed: -1,
+  dissent: null,
+};
 const LOOKS = {
   ...HISTORY,
   leader: null,
@@ -55,7 +72,9 @@ function situationOf(event: SuspicionEvent): Situation {
     case "LEADER_WORKS":
       return { leader: 3, peers: { 3: serves(3) } };
     case "LEADER_SUSPECTED": {
-      const other = { none: serves(3), "with us": {}, "without us": { hasPreVotes: true } }[event.quorum];
+      const other = { none: serves(3), "with us": {}, "without us": { hasPreVotes: true } }[
+        event.quorum
+      ];
       return { leader: 3, peers: { 1: other, 3: { ...serves(3), isQuorumConnected: false } } };
     }
     case "LEADER_ENDED":
@@ -65,7 +84,10 @@ function situationOf(event: SuspicionEvent): Situation {
     case "OTHER_HISTORY":
       return { leader: 2, peers: { 1: { acceptedEpoch: 7, currentEpoch: 7 } } };
     case "CANDIDATE_FOUND":
-      return { leader: null, peers: event.vote.leader === 2 ? { 1: {} } : { 3: { leader: 3, isLooking: false } } };
+      return {
+        leader: null,
+        peers: event.vote.leader === 2 ? { 1: {} } : { 3: { leader: 3, isLooking: false } },
+      };
     case "LEADER_CLAIMED":
       return { leader: null, peers: { 3: serves(3) } };
     case "HISTORY_ELSEWHERE":
@@ -90,9 +112,19 @@ const OUTPUTS: Readonly<Record<string, readonly string[]>> = {
 export class SuspicionRig extends RecordingRig {
   readonly timers = null;
   readonly #suspicion: Suspicion;
-  readonly #storage = { diskIsFull: false, awaitedWrite: null as number | null, progress: 0, backlogBytes: 0 };
+  readonly #storage = {
+    diskIsFull: false,
+    awaitedWrite: null as number | null,
+    progress: 0,
+    backlogBytes: 0,
+  };
   readonly #detectors = new Map<number, object>();
-  readonly #context = { ...HISTORY, lastZxid: 5, leader: null as number | null, connectAttempts: 0 };
+  readonly #context = {
+    ...HISTORY,
+    lastZxid: 5,
+    leader: null as number | null,
+    connectAttempts: 0,
+  };
 
   constructor() {
     super();
@@ -102,9 +134,17 @@ export class SuspicionRig extends RecordingRig {
       this.#enter(ALONE);
     };
     const tags = () =>
-      context.leader === null ? [] : ["hasRole", context.connectAttempts > 0 ? "unconnected" : "established"];
+      context.leader === null
+        ? []
+        : ["hasRole", context.connectAttempts > 0 ? "unconnected" : "established"];
     this.#suspicion = new Suspicion({
-      config: { serverId: 2, suspectAfterMs: 500, tickTimeMs: 500, syncLimitTicks: 2, initLimitTicks: 6 },
+      config: {
+        serverId: 2,
+        suspectAfterMs: 500,
+        tickTimeMs: 500,
+        syncLimitTicks: 2,
+        initLimitTicks: 6,
+      },
       storage: this.#storage,
       replica: { comparison: { since: -1, agreed: -1, agreedBefore: -1, dissent: null } },
       counters: new ServerCounters(0),
@@ -127,7 +167,8 @@ export class SuspicionRig extends RecordingRig {
       },
       election: { chart: { matches: () => context.leader === null, send: sender("election") } },
       report: ({ level, data }: Report) => this.outputs.push(`log ${data?.["code"] ?? level}`),
-      unexpected: (_: string, state: string, event: string) => this.outputs.push(`unexpected ${event} in ${state}`),
+      unexpected: (_: string, state: string, event: string) =>
+        this.outputs.push(`unexpected ${event} in ${state}`),
       stepped: (_: string, from: string, event: EventObject, to: string) =>
         from !== "" && this.steps.push({ event, to }),
     } as unknown as SuspicionOptions);
@@ -138,27 +179,43 @@ export class SuspicionRig extends RecordingRig {
     const storage = this.#storage;
     const { type } = event;
     const isTimer = type.startsWith("xstate.after.");
-    if (type === "WRITE_WAITS") storage.awaitedWrite = storage.progress;
-    else if (type === "DISK_FULL") storage.diskIsFull = true;
-    else if (type === "WRITE_ENDED") {
-      if (storage.awaitedWrite === null && chart.context["writeMs"] === 0) return "a fast disk is no news";
-      Object.assign(storage, { diskIsFull: false, awaitedWrite: null, progress: storage.progress + 1 });
+    if (type === "WRITE_WAITS") {
+      storage.awaitedWrite = storage.progress;
+    } else if (type === "DISK_FULL") {
+      storage.diskIsFull = true;
+    } else if (type === "WRITE_ENDED") {
+      if (storage.awaitedWrite === null && chart.context["writeMs"] === 0) {
+        return "a fast disk is no news";
+      }
+      Object.assign(storage, {
+        diskIsFull: false,
+        awaitedWrite: null,
+        progress: storage.progress + 1,
+      });
     } else if (!isTimer) {
       const text = JSON.stringify(event);
       if (text === JSON.stringify(chart.context["verdict"])) return "the chart has this verdict";
       const needsOwnVote = /"with us"|"leader":2|"ahead"|"server"/.test(text);
-      if (needsOwnVote && storage.awaitedWrite !== null) return "its disk may take this server's vote or leadership";
+      if (needsOwnVote && storage.awaitedWrite !== null) {
+        return "its disk may take this server's vote or leadership";
+      }
       this.#enter(situationOf(event as SuspicionEvent));
     }
     const hasHappened = () => this.steps.some((step) => step.event.type === type);
-    for (let beats = 0; beats < LONGEST_DELAY_BEATS && !hasHappened(); beats++) this.#suspicion.beat();
-    return isTimer && !hasHappened() ? "the timer has fired before, or another event has cleared it" : null;
+    for (let beats = 0; beats < LONGEST_DELAY_BEATS && !hasHappened(); beats++) {
+      this.#suspicion.beat();
+    }
+    return isTimer && !hasHappened()
+      ? "the timer has fired before, or another event has cleared it"
+      : null;
   }
 
   #enter({ leader, peers, isRefused = false }: Situation): void {
     Object.assign(this.#context, { leader, connectAttempts: Number(isRefused) });
     this.#detectors.clear();
-    for (const [id, says] of Object.entries(peers)) this.#detectors.set(Number(id), { latest: { ...LOOKS, ...says } });
+    for (const [id, says] of Object.entries(peers)) {
+      this.#detectors.set(Number(id), { latest: { ...LOOKS, ...says } });
+    }
   }
 
   #told(leader: number | null): void {

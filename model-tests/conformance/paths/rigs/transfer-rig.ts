@@ -1,13 +1,19 @@
 /**
- * The leadership-transfer chart in server 3, the leader of a simulated ensemble. Server 1 is the successor. The other
- * servers are frozen, and run only until they have caused the event that the path asks for.
+ * The leadership-transfer chart in server 3, the leader of a simulated ensemble. Server 1 is the
+ * successor. The other servers are frozen, and run only until they have caused the event that the
+ * path asks for.
  */
 import type { AnyMachineSnapshot, EventObject } from "xstate";
 import type {
   leadershipTransferMachine,
   TransferEvent,
 } from "../../../../spec/ensemble/leadership-transfer.machine.ts";
-import { MAX_COUNTER, makeZxid, type ServerId, type SessionId } from "../../../../spec/vocabulary.ts";
+import {
+  MAX_COUNTER,
+  makeZxid,
+  type ServerId,
+  type SessionId,
+} from "../../../../spec/vocabulary.ts";
 import type { Effect } from "../../../../src/common/io/inputs-and-effects.ts";
 import { OpCode } from "../../../../src/common/protocol/opcodes.ts";
 import type { SimServer } from "../../../../src/testing/host/sim-server.ts";
@@ -28,7 +34,10 @@ const SUCCESSOR = 1 as ServerId;
 /** Simulated time in which the servers must cause an event. */
 const PATIENCE_MS = 40;
 const CLIENT_SOCKET = 9999;
-/** Facts that can become true together with another one. A leader that is stopped orders a transfer itself. */
+/**
+ * Facts that can become true together with another one. A leader that is stopped orders a transfer
+ * itself.
+ */
 const MAY_FOLLOW = new Set([
   "TRANSFER_ORDERED",
   "ALL_COMMITTED",
@@ -41,8 +50,9 @@ export function transferAlphabet({ dispensable, connected }: TransferVariant) {
   return (snapshot: AnyMachineSnapshot): readonly EventObject[] =>
     listedIn(snapshot).flatMap((type): EventObject[] => {
       if (type === "SUCCESSOR_ACKED") return [{ type, dispensable, connected } as EventObject];
-      if (type === "LEADER_FOUND")
+      if (type === "LEADER_FOUND") {
         return [{ type, leader: snapshot.context.refusal === null ? SUCCESSOR : 3 } as EventObject];
+      }
       if (type !== "TRANSFER_ORDERED") return [{ type }];
       return [
         { type, successor: SUCCESSOR, objection: null } as EventObject,
@@ -56,7 +66,10 @@ export class TransferRig extends RecordingRig {
   readonly #world: World;
   readonly #leader: SimServer;
   readonly #dispensable: boolean;
-  /** Whether the last txn has been sent, and whether the successor's vote has arrived, in the present transfer. */
+  /**
+   * Whether the last txn has been sent, and whether the successor's vote has arrived, in the
+   * present transfer.
+   */
   #lastSent = false;
   #voted = false;
   #lastLine: Line | null = null;
@@ -82,8 +95,15 @@ export class TransferRig extends RecordingRig {
     if (!dispensable) world.server(2).crash(false);
     this.#run([1, 2], () => false);
     const remote = { host: "c1", port: 1 };
-    this.#leader.input({ type: "SOCKET_ACCEPTED", socket: CLIENT_SOCKET, port: "client", remote, tls: null });
-    // The leader replaces a broken election connection within milliseconds, so the rig hides it instead.
+    this.#leader.input({
+      type: "SOCKET_ACCEPTED",
+      socket: CLIENT_SOCKET,
+      port: "client",
+      remote,
+      tls: null,
+    });
+    // The leader replaces a broken election connection within milliseconds, so the rig hides it
+    // instead.
     const { member } = this.#leader.server!;
     const reaches = member.reaches.bind(member);
     member.reaches = (id) => reaches(id) && (connected || id !== SUCCESSOR);
@@ -109,38 +129,55 @@ export class TransferRig extends RecordingRig {
     if (reason !== null) return reason;
     const happened = (): boolean => this.steps.some((step) => step.event.type === event.type);
     const voter = this.#dispensable ? 2 : 1;
-    const running = { ALL_COMMITTED: [voter], SUCCESSOR_ACKED: [1], SUCCESSOR_VOTED: [1], LEADER_FOUND: [1, 2] };
+    const running = {
+      ALL_COMMITTED: [voter],
+      SUCCESSOR_ACKED: [1],
+      SUCCESSOR_VOTED: [1],
+      LEADER_FOUND: [1, 2],
+    };
     this.#run(running[event.type as keyof typeof running] ?? [], happened);
     return happened() ? null : "the servers do not cause it now";
   }
 
-  #provoke(event: TransferEvent, chart: Reference<typeof leadershipTransferMachine>): string | null {
+  #provoke(
+    event: TransferEvent,
+    chart: Reference<typeof leadershipTransferMachine>,
+  ): string | null {
     const leader = this.#leader;
     const primary = this.#primary;
     switch (event.type) {
       case "TRANSFER_ORDERED":
-        if (primary === null) return "this server does not lead: the objection would be another one";
+        if (primary === null) {
+          return "this server does not lead: the objection would be another one";
+        }
         if (event.objection === null && !this.#isFollowed) return "the successor does not follow";
         if (primary.broadcast.exhausted) return "the epoch has no zxids left";
         if (chart.matches("running.transfer.idle")) this.#write();
         leader.input({ type: event.type, successor: event.successor });
         return null;
       case "STOP":
-        if (chart.matches("running.transfer.idle") && this.#dispensable && this.#isFollowed)
+        if (chart.matches("running.transfer.idle") && this.#dispensable && this.#isFollowed) {
           return "the leader would choose its successor itself";
+        }
         leader.input(event);
         return null;
       case "LEADER_FOUND":
-        return chart.matches("running.transfer.paused") ? "the steps of the transfer come first" : null;
+        return chart.matches("running.transfer.paused")
+          ? "the steps of the transfer come first"
+          : null;
       case "COUNTER_EXHAUSTED": {
         // As after four billion writes.
         const last = makeZxid(1, MAX_COUNTER);
         this.#beginTurn();
-        primary?.broadcast.resume({ ackedUpTo: [], outstanding: [], lastProposed: last, lastCommitted: last }, []);
+        primary?.broadcast.resume(
+          { ackedUpTo: [], outstanding: [], lastProposed: last, lastCommitted: last },
+          [],
+        );
         return null;
       }
       case "LEADERSHIP_LOST":
-        // Followers must be silent for longer than a transfer lasts before the leader misses its quorum.
+        // Followers must be silent for longer than a transfer lasts before the leader misses its
+        // quorum.
         this.#beginTurn();
         leader.server?.member.peer.send({ type: "QUORUM_LOST" });
         return null;
@@ -149,14 +186,18 @@ export class TransferRig extends RecordingRig {
         this.#world.server(1).crash(false);
         return null;
       case "QUORUM_UNREACHABLE":
-        if (chart.matches("running.transfer.paused")) return "the loss of the successor comes first";
+        if (chart.matches("running.transfer.paused")) {
+          return "the loss of the successor comes first";
+        }
         for (const id of [1, 2]) this.#world.server(id).crash(false);
         return null;
       case "CLIENTS_DISCONNECTED":
         leader.input({ type: "SOCKET_CLOSED", socket: CLIENT_SOCKET });
         return null;
       default:
-        if (event.type.startsWith("xstate.after.")) leader.input({ type: "TIMER", id: `transfer:${event.type}` });
+        if (event.type.startsWith("xstate.after.")) {
+          leader.input({ type: "TIMER", id: `transfer:${event.type}` });
+        }
         return null;
     }
   }
@@ -168,12 +209,20 @@ export class TransferRig extends RecordingRig {
   /** A write that stays uncommitted until a follower runs. */
   #write(): void {
     this.#beginTurn();
-    const request = { sessionId: 0n as SessionId, cxid: 0, op: OpCode.error, body: Buffer.alloc(0), authInfo: [] };
+    const request = {
+      sessionId: 0n as SessionId,
+      cxid: 0,
+      op: OpCode.error,
+      body: Buffer.alloc(0),
+      authInfo: [],
+    };
     this.#primary?.submit({ ...request, owner: 3 as ServerId });
     this.takeOutputs();
   }
 
-  /** Lets these servers run beside the leader until the condition is true and its turn has ended. */
+  /**
+   * Lets these servers run beside the leader until the condition is true and its turn has ended.
+   */
   #run(ids: readonly number[], condition: () => boolean, withinMs = PATIENCE_MS): void {
     const { clock } = this.#world;
     for (const id of ids) this.#world.server(id).resume();
@@ -203,22 +252,35 @@ export class TransferRig extends RecordingRig {
     }
     if (line[1] !== "step") return;
     const event = line[4] as EventObject;
-    if (line[2] === "transfer") this.steps.push({ event, to: line[5] as string });
-    else if (event.type === "LEADERSHIP_TRANSFERRED") this.outputs.push("peer steps down");
-    else if (event.type === "NOTIFICATION" && before?.[2] === "transfer" && String(before[3]).includes("settling"))
+    if (line[2] === "transfer") {
+      this.steps.push({ event, to: line[5] as string });
+    } else if (event.type === "LEADERSHIP_TRANSFERRED") {
+      this.outputs.push("peer steps down");
+    } else if (
+      event.type === "NOTIFICATION" &&
+      before?.[2] === "transfer" &&
+      String(before[3]).includes("settling")
+    ) {
       this.outputs.push("election hears the successor");
+    }
   }
 
   #effect(effect: Effect): void {
-    if (effect.type === "process.exit") this.outputs.push(`exit ${effect.code}`);
-    else if (effect.type === "unlisten" && effect.port !== "quorum") this.outputs.push(`unlisten ${effect.port}`);
-    else if (effect.type === "timer.set" || effect.type === "timer.clear") {
+    if (effect.type === "process.exit") {
+      this.outputs.push(`exit ${effect.code}`);
+    } else if (effect.type === "unlisten" && effect.port !== "quorum") {
+      this.outputs.push(`unlisten ${effect.port}`);
+    } else if (effect.type === "timer.set" || effect.type === "timer.clear") {
       const delay = effect.type === "timer.set" ? effect.delayMs : "off";
       if (effect.id.startsWith("transfer:")) this.outputs.push(`timer ${effect.id} ${delay}`);
     } else if (effect.type === "report") {
       const { message, data } = effect.report;
-      if (message === "the leadership was not transferred") this.outputs.push(`refusal ${data?.["reason"]}`);
-      if (data?.["reason"] === "it is to become the leader") this.outputs.push(`disconnected ${data["sid"]}`);
+      if (message === "the leadership was not transferred") {
+        this.outputs.push(`refusal ${data?.["reason"]}`);
+      }
+      if (data?.["reason"] === "it is to become the leader") {
+        this.outputs.push(`disconnected ${data["sid"]}`);
+      }
     }
   }
 
@@ -227,7 +289,10 @@ export class TransferRig extends RecordingRig {
     return [];
   }
 
-  expected({ type }: ChartEffect, chart: Reference<typeof leadershipTransferMachine>): readonly string[] {
+  expected(
+    { type }: ChartEffect,
+    chart: Reference<typeof leadershipTransferMachine>,
+  ): readonly string[] {
     switch (type) {
       case "requests.pause":
         this.#lastSent = false;

@@ -1,4 +1,6 @@
-/** The forwarded-write chart in a real ClientService, where the state of a request is an integer. */
+/**
+ * The forwarded-write chart in a real ClientService, where the state of a request is an integer.
+ */
 import type { AnyMachineSnapshot, EventObject } from "xstate";
 import type { ForwardedWriteEvent } from "../../../../spec/serving/forwarded-write.machine.ts";
 import type { SessionId } from "../../../../spec/vocabulary.ts";
@@ -39,8 +41,11 @@ export class WriteRig extends RecordingRig {
     this.#variant = variant;
     const server = this.#server;
     server.mode = "follower";
-    if (variant === "a read-only role") server.service.openReadOnly(server.serverId);
-    else server.service.open(server, this.#epoch);
+    if (variant === "a read-only role") {
+      server.service.openReadOnly(server.serverId);
+    } else {
+      server.service.open(server, this.#epoch);
+    }
     this.#client = server.accept();
     this.#sessionId = this.#client.connect({ readOnly: true })!.sessionId as SessionId;
     for (const name of ["submit", "sync"] as const) {
@@ -118,7 +123,9 @@ export class WriteRig extends RecordingRig {
 
   #submitted(execute: () => void): void {
     this.outputs.push("leader gets the request");
-    if (this.#isWrite && this.#submittedInEpoch) this.outputs.push("wrong a write is submitted twice in one epoch");
+    if (this.#isWrite && this.#submittedInEpoch) {
+      this.outputs.push("wrong a write is submitted twice in one epoch");
+    }
     this.#submittedInEpoch = true;
     this.#submittedInRole = true;
     this.#execute = execute;
@@ -132,21 +139,28 @@ export class WriteRig extends RecordingRig {
       this.outputs.push("client gets a reply");
     }
     if (client.closed && type !== "CONNECTION_ENDED") this.outputs.push("client is disconnected");
-    if (this.#hasLeader && !client.closed && !this.#isAnswered && !this.#submittedInRole)
+    if (this.#hasLeader && !client.closed && !this.#isAnswered && !this.#submittedInRole) {
       this.outputs.push("wrong the request waits for nobody");
-    const mayCommit = type === "MOVE_QUEUED" || (this.#isWrite && this.#submittedInEpoch && !this.#isAnswered);
+    }
+    const mayCommit =
+      type === "MOVE_QUEUED" || (this.#isWrite && this.#submittedInEpoch && !this.#isAnswered);
     // The start of a role ends the wait for orphans.
-    if (type !== "EPOCH_CONTINUED" && this.#server.service.answered === mayCommit)
+    if (type !== "EPOCH_CONTINUED" && this.#server.service.answered === mayCommit) {
       this.outputs.push(`wrong the server ${mayCommit ? "has forgotten" : "still expects"} a txn`);
+    }
   }
 
   expected({ type }: ChartEffect): readonly string[] {
     if (type === "connection.end") return ["client is disconnected"];
-    return type === "request.submit" && this.#variant !== "a read-only role" ? ["leader gets the request"] : [];
+    return type === "request.submit" && this.#variant !== "a read-only role"
+      ? ["leader gets the request"]
+      : [];
   }
 
   expectedOf({ type }: EventObject): readonly string[] {
-    return ["COMMITTED", "SYNCED", "ANSWERED_HERE", "MOVE_CONFIRMED"].includes(type) ? ["client gets a reply"] : [];
+    return ["COMMITTED", "SYNCED", "ANSWERED_HERE", "MOVE_CONFIRMED"].includes(type)
+      ? ["client gets a reply"]
+      : [];
   }
 
   override mayFollow({ type }: EventObject): boolean {

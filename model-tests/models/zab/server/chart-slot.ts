@@ -1,11 +1,15 @@
 /**
- * A chart within a server's step, with memoised transitions and the same order of effects as `ChartRunner`
- * (src/common/charts/chart-runner.ts).
+ * A chart within a server's step, with memoised transitions and the same order of effects as
+ * `ChartRunner` (src/common/charts/chart-runner.ts).
  */
 
 import type { AnyStateMachine, ContextFrom, EventFromLogic } from "xstate";
 import type { LeavesOf, StateOf, TagOf } from "../../../../spec/chart-states.ts";
-import type { ChartRole, Charts, RunningChart } from "../../../../src/common/charts/chart-runners.ts";
+import type {
+  ChartRole,
+  Charts,
+  RunningChart,
+} from "../../../../src/common/charts/chart-runners.ts";
 import type { HotFunctions } from "../../../../src/common/charts/hot-handlers.ts";
 import { Timers } from "../../../../src/common/io/timers.ts";
 import type { ChartMachine, ChartState, TimerFired } from "../../../checker/chart-machine.ts";
@@ -21,7 +25,9 @@ export interface ChartSlotOptions<TEffect> {
   unexpected(state: string, event: string): void;
 }
 
-export class ChartSlot<M extends AnyStateMachine, TEffect, Functions = object> implements RunningChart<M, Functions> {
+export class ChartSlot<M extends AnyStateMachine, TEffect, Functions = object>
+  implements RunningChart<M, Functions>
+{
   readonly #machine: ChartMachine<M, TEffect>;
   readonly #options: ChartSlotOptions<TEffect>;
   #id: number;
@@ -94,7 +100,9 @@ export class ChartSlot<M extends AnyStateMachine, TEffect, Functions = object> i
     const { state, outputs } = this.#machine.initial(this.#options.input?.() as never);
     this.#id = state;
     this.#stepping = true;
-    for (const output of outputs) if (output.type === "effect") this.#options.perform(output.effect);
+    for (const output of outputs) {
+      if (output.type === "effect") this.#options.perform(output.effect);
+    }
     this.#drain();
   }
 
@@ -116,9 +124,16 @@ export class ChartSlot<M extends AnyStateMachine, TEffect, Functions = object> i
       const from = this.#id;
       this.#id = parts.next(transition);
       for (const output of parts.outputs(transition)) {
-        if (output.type === "effect") this.#options.perform(output.effect);
-        else if (output.type === "unexpected") this.#options.unexpected(output.state, output.event);
-        else this.#options.unexpected(this.#machine.path(from), `${output.handler} through the interpreter`);
+        if (output.type === "effect") {
+          this.#options.perform(output.effect);
+        } else if (output.type === "unexpected") {
+          this.#options.unexpected(output.state, output.event);
+        } else {
+          this.#options.unexpected(
+            this.#machine.path(from),
+            `${output.handler} through the interpreter`,
+          );
+        }
       }
     }
     this.#stepping = false;
@@ -135,7 +150,8 @@ export class StoredCharts implements Charts {
   readonly #unexpected: (text: string) => void;
   readonly #slots = new Map<string, AnySlot>();
   /**
-   * Timers of roles, as opposed to charts. Their duration does not affect any property, so they fire in the same step.
+   * Timers of roles, as opposed to charts. Their duration does not affect any property, so they
+   * fire in the same step.
    */
   readonly due: string[] = [];
   readonly timers = new Timers((id, delayMs) => delayMs !== null && this.due.push(id));
@@ -161,13 +177,17 @@ export class StoredCharts implements Charts {
   ): RunningChart<M, Functions> {
     const machine = this.#machines[id] as ChartMachine<AnyStateMachine, unknown>;
     const stored = this.#stored.get(role.name);
-    const slot: AnySlot = new ChartSlot(machine, stored === undefined ? -1 : machine.parts.snapshots.intern(stored), {
-      name: role.name,
-      input: () => role.input(),
-      handlers: () => role.handlers(),
-      perform: (effect) => role.perform(effect as TEffect),
-      unexpected: (state, event) => this.#unexpected(`${id} ${state} does not expect ${event}`),
-    });
+    const slot: AnySlot = new ChartSlot(
+      machine,
+      stored === undefined ? -1 : machine.parts.snapshots.intern(stored),
+      {
+        name: role.name,
+        input: () => role.input(),
+        handlers: () => role.handlers(),
+        perform: (effect) => role.perform(effect as TEffect),
+        unexpected: (state, event) => this.#unexpected(`${id} ${state} does not expect ${event}`),
+      },
+    );
     this.#slots.set(role.name, slot);
     return slot as unknown as RunningChart<M, Functions>;
   }

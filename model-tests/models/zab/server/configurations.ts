@@ -1,12 +1,15 @@
 /**
- * Changes of the configuration as txns of the model: the value of such a txn contains the new configuration. All
- * servers in it have a vote.
+ * Changes of the configuration as txns of the model: the value of such a txn contains the new
+ * configuration. All servers in it have a vote.
  */
 
 import type { History, Txn } from "../../../../spec/invariants/zab-view.ts";
 import type { QuorumConfig } from "../../../../spec/quorum.ts";
 import type { ServerId } from "../../../../spec/vocabulary.ts";
-import { type Membership, membershipText } from "../../../../src/server/config/ensemble/membership.ts";
+import {
+  type Membership,
+  membershipText,
+} from "../../../../src/server/config/ensemble/membership.ts";
 
 /** Values from here on are changes; the rest of the value has a bit for each server. */
 const CHANGE = 128;
@@ -22,16 +25,26 @@ export const votersOfChange = ([, value]: Txn): readonly ServerId[] =>
 /** The configuration with the addresses that production's code expects. */
 export function configurationOf(voters: readonly ServerId[], version: number): Membership {
   const servers = voters.map((id) => {
-    return { id, host: `s${id}`, quorumPort: 1, electionPort: 2, kind: "participant", client: null } as const;
+    return {
+      id,
+      host: `s${id}`,
+      quorumPort: 1,
+      electionPort: 2,
+      kind: "participant",
+      client: null,
+    } as const;
   });
   return { version, servers, groups: new Map(), weights: new Map() };
 }
 
 /** Text of the configuration in /zookeeper/config after this change. */
-export const textOfChange = (txn: Txn): string => membershipText(configurationOf(votersOfChange(txn), txn[0]));
+export const textOfChange = (txn: Txn): string =>
+  membershipText(configurationOf(votersOfChange(txn), txn[0]));
 
 export const lastChange = (history: History): Txn | undefined => history.findLast(isChange);
 
 /** The configurations that a history contains, oldest first. */
-export const quorumsIn = (history: History): { readonly txn: Txn; readonly quorum: QuorumConfig }[] =>
+export const quorumsIn = (
+  history: History,
+): { readonly txn: Txn; readonly quorum: QuorumConfig }[] =>
   history.filter(isChange).map((txn) => ({ txn, quorum: { voters: votersOfChange(txn) } }));

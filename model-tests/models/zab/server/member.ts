@@ -1,6 +1,7 @@
 /**
- * One server during one step: production's `Peer` with its roles (src/server/replication) in an environment of plain data. A
- * step loads a `ServerState`, executes an event, and stores the new state.
+ * One server during one step: production's `Peer` with its roles (src/server/replication) in an
+ * environment of plain data. A step loads a `ServerState`, executes an event, and stores the new
+ * state.
  */
 
 import { learnerHandlerMachine } from "../../../../spec/ensemble/learner-handler.machine.ts";
@@ -32,7 +33,14 @@ import { ModelLog } from "./model-log.ts";
 import { primaryOptions, proposalOf, Refused } from "./model-prepare.ts";
 import { ModelState } from "./model-state.ts";
 import type { ServerOutput, Slot } from "./outputs.ts";
-import type { Charts, LeaderState, LearnerState, ServerEvent, ServerState, StartingServer } from "./server-state.ts";
+import type {
+  Charts,
+  LeaderState,
+  LearnerState,
+  ServerEvent,
+  ServerState,
+  StartingServer,
+} from "./server-state.ts";
 import { entriesOf, fromLeader, fromLearner, type Packet, requestOf, txnsOf } from "./values.ts";
 
 export interface MemberSetting {
@@ -68,12 +76,17 @@ export class Member {
       storedCharts(state),
       (text) => this.alarm("Z10", text),
     );
-    this.tree = new parts.State(new parts.CommittedLog(setting.committedLogLimit), state, this.charts);
+    this.tree = new parts.State(
+      new parts.CommittedLog(setting.committedLogLimit),
+      state,
+      this.charts,
+    );
     this.log = new parts.Log(new parts.Disk(state.disk, charts.recovery), state, {
       appended: (upTo) => this.peer.appended(upTo),
       fact: (fact) => this.peer.fact(fact),
       recovered: (found) => this.tree.recovered(found),
-      broken: () => this.#stop("I8", "the server finds a gap in its log, or epochs that contradict each other"),
+      broken: () =>
+        this.#stop("I8", "the server finds a gap in its log, or epochs that contradict each other"),
       tree: () => this.tree.tree,
       lastProcessed: () => this.tree.lastProcessed,
     });
@@ -126,15 +139,18 @@ export class Member {
     this.out({ type: "alarm", text: `${name}: ${what}` });
   }
 
-  /** Executes one event, and everything in the same turn. A failed assertion stops the server, as in production. */
+  /**
+   * Executes one event, and everything in the same turn. A failed assertion stops the server, as in
+   * production.
+   */
   run(event: ServerEvent): void {
     try {
       this.#handle(event);
       this.#fireTimers();
       for (const link of this.#learnerLinks) link.turnEnded();
       this.log.flush();
-      // A settling server only waits for its disk, and sends nothing. Its writes are completed at once, since a crash
-      // during them has the same results as one in the step before.
+      // A settling server only waits for its disk, and sends nothing. Its writes are completed at
+      // once, since a crash during them has the same results as one in the step before.
       while (this.peer.chart.matches("settling") && this.log.disk.busy) this.#finishOne();
     } catch (error) {
       if (error instanceof Refused) return;
@@ -159,12 +175,17 @@ export class Member {
       case "LEADER_GONE":
         return void this.peer.leaderClosed("the leader closed the connection");
       case "FROM_LEADER": {
-        if (event.packet.type !== "SNAPSHOT") return roles.learner?.connection.packet(fromLeader(event.packet));
+        if (event.packet.type !== "SNAPSHOT") {
+          return roles.learner?.connection.packet(fromLeader(event.packet));
+        }
         this.tree.replace(event.packet.tree);
         return chart.send({ type: "SNAPSHOT_RECEIVED", zxid: this.tree.lastProcessed });
       }
       case "ACCEPT":
-        return roles.leader?.accepted(this.#learnerLink(event.from, event.slot).asPacketLink, `s${event.from}`);
+        return roles.leader?.accepted(
+          this.#learnerLink(event.from, event.slot).asPacketLink,
+          `s${event.from}`,
+        );
       case "LEARNER_GONE":
         return roles.leader?.handler(socketOf(event.from, event.slot))?.closed("closed");
       case "FROM_LEARNER": {
@@ -214,7 +235,10 @@ export class Member {
     if (timer !== undefined) chart.fire(`${name}:${timer.id}`);
   }
 
-  /** Timers of transfers and admissions. The states between their slices are covered by the replay models. */
+  /**
+   * Timers of transfers and admissions. The states between their slices are covered by the replay
+   * models.
+   */
   #fireTimers(): void {
     const { due } = this.charts;
     for (let id = due.shift(); id !== undefined; id = due.shift()) this.charts.timers.fire(id);
@@ -222,10 +246,15 @@ export class Member {
 
   #finishOne(): void {
     const { writing, epochWrites, truncateTo } = this.log.disk.state;
-    if (writing.length > 0) this.#handle({ type: "LOG_SYNCED" });
-    else if (epochWrites.length > 0) this.#handle({ type: "EPOCH_WRITTEN" });
-    else if (truncateTo !== null) this.#handle({ type: "TRUNCATED" });
-    else this.#handle({ type: "SNAPSHOT_STEP" });
+    if (writing.length > 0) {
+      this.#handle({ type: "LOG_SYNCED" });
+    } else if (epochWrites.length > 0) {
+      this.#handle({ type: "EPOCH_WRITTEN" });
+    } else if (truncateTo !== null) {
+      this.#handle({ type: "TRUNCATED" });
+    } else {
+      this.#handle({ type: "SNAPSHOT_STEP" });
+    }
     this.log.flush();
   }
 
@@ -292,9 +321,12 @@ export class Member {
       charts: this.charts,
       parts: this.parts,
       counters: COUNTERS,
-      // Among correct servers, there is no reason to report an error or to disconnect a learner because of an ack.
+      // Among correct servers, there is no reason to report an error or to disconnect a learner
+      // because of an ack.
       report: ({ level, message, data }) => {
-        if (level === "error" || data?.["reason"] === "ACK") this.alarm("Z10", `${message} (${data?.["reason"]})`);
+        if (level === "error" || data?.["reason"] === "ACK") {
+          this.alarm("Z10", `${message} (${data?.["reason"]})`);
+        }
       },
       tracer: null,
       nowMs: () => 0,
@@ -348,14 +380,17 @@ export class Member {
     const { acceptedEpoch, currentEpoch } = disk.state;
     const { newEpoch } = this.peer.chart.context;
     const durable = disk.peek() ?? [];
-    if (packet.type !== "ACK" && acceptedEpoch < newEpoch)
+    if (packet.type !== "ACK" && acceptedEpoch < newEpoch) {
       this.alarm("I5", `${packet.type} of ${newEpoch} before acceptedEpoch is on disk`);
+    }
     if (packet.type !== "ACK") return;
     const ofNewLeader = counterOf(packet.zxid) === 0;
-    if (ofNewLeader && currentEpoch < epochOf(packet.zxid))
+    if (ofNewLeader && currentEpoch < epochOf(packet.zxid)) {
       this.alarm("I6", `ACK of NEWLEADER ${epochOf(packet.zxid)} before currentEpoch is on disk`);
-    if (lastZxid(durable) < (ofNewLeader ? this.tree.lastProcessed : packet.zxid))
+    }
+    if (lastZxid(durable) < (ofNewLeader ? this.tree.lastProcessed : packet.zxid)) {
       this.alarm("I6", "ACK before what it acknowledges is on disk");
+    }
   }
 
   // --- a step's beginning and end
@@ -367,7 +402,12 @@ export class Member {
       roles.leader = new this.parts.LeaderRole(this.peer.world, chart);
       roles.leader.resume({
         learners: leader.learners.map(({ from, slot, highestAck, forwarded }) => {
-          return { link: this.#learnerLink(from, slot).asPacketLink, from: `s${from}`, highestAck, forwarded };
+          return {
+            link: this.#learnerLink(from, slot).asPacketLink,
+            from: `s${from}`,
+            highestAck,
+            forwarded,
+          };
         }),
         broadcast: leader.broadcast && {
           ...leader.broadcast,
@@ -376,7 +416,9 @@ export class Member {
       });
     }
     // As the learners of a new ensemble introduce themselves.
-    for (const { from, slot } of leader?.learners ?? []) roles.leader!.handler(socketOf(from, slot))!.identity = null;
+    for (const { from, slot } of leader?.learners ?? []) {
+      roles.leader!.handler(socketOf(from, slot))!.identity = null;
+    }
     if (learner === null) return;
     const { history, broadcast } = learner;
     const link = this.#leaderLink(learner.leader).asPacketLink;
@@ -391,7 +433,13 @@ export class Member {
   #stored({ learners, broadcast }: LeaderRole["state"]): LeaderState {
     const links = learners.map(({ link, highestAck, forwarded }) => {
       const { from, slot, socket } = link as unknown as LearnerLink;
-      return { from, slot, chart: this.charts.slot(`learner.${socket}`).stored, forwarded, highestAck };
+      return {
+        from,
+        slot,
+        chart: this.charts.slot(`learner.${socket}`).stored,
+        forwarded,
+        highestAck,
+      };
     });
     return {
       learners: links.sort((a, b) => a.from - b.from || a.slot - b.slot),
@@ -413,18 +461,27 @@ function learnerState({ link, history, broadcast }: LearnerRole["state"]): Learn
   };
 }
 
-function storedCharts({ peer, leader, members }: ServerState | StartingServer): Map<string, ChartState> {
+function storedCharts({
+  peer,
+  leader,
+  members,
+}: ServerState | StartingServer): Map<string, ChartState> {
   const charts = new Map<string, ChartState>();
   if (peer !== null) charts.set("peer", peer);
   if (members !== null) charts.set("reconfig", members.chart);
-  for (const { from, slot, chart } of leader?.learners ?? []) charts.set(`learner.${socketOf(from, slot)}`, chart);
+  for (const { from, slot, chart } of leader?.learners ?? []) {
+    charts.set(`learner.${socketOf(from, slot)}`, chart);
+  }
   return charts;
 }
 
 /** Constructor of what a member knows of its ensemble. */
 type MembersOf = new (...given: ConstructorParameters<typeof SameMembers>) => Members;
 
-/** The parts of a Zab model: production's charts, roles and cores, and the model's disk and links. A mutant replaces one. */
+/**
+ * The parts of a Zab model: production's charts, roles and cores, and the model's disk and links. A
+ * mutant replaces one.
+ */
 export const PRODUCTION = {
   peer: peerMachine,
   handler: learnerHandlerMachine,

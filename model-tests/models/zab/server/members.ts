@@ -15,7 +15,10 @@ import type {
   LiveReconfigurationOptions,
 } from "../../../../src/server/replication/membership/live-reconfiguration.ts";
 import type { Peer } from "../../../../src/server/replication/peer.ts";
-import { FIXED_MEMBERSHIP, type RoleMembership } from "../../../../src/server/replication/role-world.ts";
+import {
+  FIXED_MEMBERSHIP,
+  type RoleMembership,
+} from "../../../../src/server/replication/role-world.ts";
 import type { Reconfigure } from "../../../../src/server/requests/write/prepare.ts";
 import type { ChartState } from "../../../checker/chart-machine.ts";
 import type { StoredCharts } from "./chart-slot.ts";
@@ -71,7 +74,11 @@ export class SameMembers implements Members {
   readonly quorum: QuorumConfig;
   readonly text = "";
   readonly forRoles = FIXED_MEMBERSHIP;
-  readonly reconfig = { admitsWrite: () => true, proposed: nothing, reconfigure: () => ErrorCode.RECONFIGDISABLED };
+  readonly reconfig = {
+    admitsWrite: () => true,
+    proposed: nothing,
+    reconfigure: () => ErrorCode.RECONFIGDISABLED,
+  };
   readonly start = nothing;
   readonly treeReplaced = nothing;
   readonly changed = nothing;
@@ -81,7 +88,10 @@ export class SameMembers implements Members {
   }
 }
 
-/** Production's configurations and their changes. Every server's zoo.cfg names all servers of the model. */
+/**
+ * Production's configurations and their changes. Every server's zoo.cfg names all servers of the
+ * model.
+ */
 export class ChangingMembers implements Members {
   readonly #member: MemberView;
   readonly #configurations: EnsembleMembership;

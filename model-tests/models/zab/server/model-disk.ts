@@ -1,15 +1,26 @@
 /**
- * A server's disk: durable data and pending writes. It corresponds to src/server/persistence, with as much detail as crashes can
- * reveal. Recovery and truncation execute the production chart to its end.
+ * A server's disk: durable data and pending writes. It corresponds to src/server/persistence, with
+ * as much detail as crashes can reveal. Recovery and truncation execute the production chart to its
+ * end.
  */
 
 import { type History, lastZxid } from "../../../../spec/invariants/zab-view.ts";
 import type { recoveryMachine } from "../../../../spec/storage/recovery.machine.ts";
 import type { Cut, RecoveryEffect } from "../../../../spec/storage/recovery-setup.ts";
-import { type Epoch, NO_EPOCH, NO_ZXID, ZERO_ZXID, type Zxid } from "../../../../spec/vocabulary.ts";
+import {
+  type Epoch,
+  NO_EPOCH,
+  NO_ZXID,
+  ZERO_ZXID,
+  type Zxid,
+} from "../../../../spec/vocabulary.ts";
 import { follows } from "../../../../src/server/persistence/log/log-format.ts";
 import { leapsOver } from "../../../../src/server/persistence/log/log-replay.ts";
-import { type EpochKind, REPAIR_NOTE, type StorageFact } from "../../../../src/server/persistence/storage-facts.ts";
+import {
+  type EpochKind,
+  REPAIR_NOTE,
+  type StorageFact,
+} from "../../../../src/server/persistence/storage-facts.ts";
 import type { ChartMachine } from "../../../checker/chart-machine.ts";
 import { ChartSlot } from "./chart-slot.ts";
 
@@ -28,10 +39,15 @@ export interface DiskState {
   /** The group that is being written and synced, and the next one. */
   readonly writing: History;
   readonly gathered: History;
-  /** The second line of currentEpoch: see src/server/replication/membership/joint-configuration.ts. */
+  /**
+   * The second line of currentEpoch: see src/server/replication/membership/joint-configuration.ts.
+   */
   readonly note: string | null;
   readonly epochWrites: readonly EpochWrite[];
-  /** A leader's tree that is being written. `cutting`: later txns must be removed from the log first. */
+  /**
+   * A leader's tree that is being written. `cutting`: later txns must be removed from the log
+   * first.
+   */
   readonly snapshot: { readonly tree: History; readonly cutting: boolean } | null;
   readonly truncateTo: Zxid | null;
   /** The log cannot be read. */
@@ -89,7 +105,10 @@ export class ModelDisk {
     this.#set({ gathered: [...this.now.gathered, txn] });
   }
 
-  /** While a group, a note or a leader's snapshot is being written, txns are collected in the next group. */
+  /**
+   * While a group, a note or a leader's snapshot is being written, txns are collected in the next
+   * group.
+   */
   flush(): void {
     const { writing, gathered, snapshot } = this.now;
     if (writing.length > 0 || gathered.length === 0 || snapshot !== null || this.writesNote) return;
@@ -117,20 +136,29 @@ export class ModelDisk {
   epochWritten(): EpochWrite {
     const [first, ...rest] = this.now.epochWrites as [EpochWrite];
     const [kind, epoch, note] = first;
-    if (kind === "acceptedEpoch") this.#set({ epochWrites: rest, acceptedEpoch: epoch });
-    else this.#set({ epochWrites: rest, currentEpoch: epoch, note });
+    if (kind === "acceptedEpoch") {
+      this.#set({ epochWrites: rest, acceptedEpoch: epoch });
+    } else {
+      this.#set({ epochWrites: rest, currentEpoch: epoch, note });
+    }
     return first;
   }
 
   /** Storage.snapshot("sync"): the tree replaces the history on disk. */
   replaceHistory(tree: History): void {
     const { log } = this.now;
-    this.#set({ writing: [], gathered: [], snapshot: { tree, cutting: lastZxid(log) > lastZxid(tree) } });
+    this.#set({
+      writing: [],
+      gathered: [],
+      snapshot: { tree, cutting: lastZxid(log) > lastZxid(tree) },
+    });
   }
 
   /** One step of writing it. @returns the snapshot's zxid when it is complete */
   snapshotStep(): Zxid | null {
-    const { snapshot, log, snapshots } = this.now as DiskState & { snapshot: { tree: History; cutting: boolean } };
+    const { snapshot, log, snapshots } = this.now as DiskState & {
+      snapshot: { tree: History; cutting: boolean };
+    };
     const last = lastZxid(snapshot.tree);
     if (snapshot.cutting) {
       this.#set({
@@ -149,8 +177,9 @@ export class ModelDisk {
   }
 
   /**
-   * Loads everything again when no write is pending. A snapshot that is being written is abandoned, but txns that were
-   * removed from the log for it stay removed. Returns null if the disk's content cannot result from a crash.
+   * Loads everything again when no write is pending. A snapshot that is being written is abandoned,
+   * but txns that were removed from the log for it stay removed. Returns null if the disk's content
+   * cannot result from a crash.
    */
   recover(setsAside = false): Recovered | null {
     const { truncateTo, snapshot } = this.now;
@@ -182,8 +211,9 @@ export class ModelDisk {
   }
 
   /**
-   * Storage.readLog: from the newest txn not above `from` up to `to`; empty if some are missing. Production waits for
-   * pending writes. Here, these txns are returned at once, because the delay makes no difference to the learner.
+   * Storage.readLog: from the newest txn not above `from` up to `to`; empty if some are missing.
+   * Production waits for pending writes. Here, these txns are returned at once, because the delay
+   * makes no difference to the learner.
    */
   stretch(from: Zxid, to: Zxid): { readonly txns: History; readonly complete: boolean } {
     const { log, writing, gathered } = this.now;
@@ -217,7 +247,12 @@ export class ModelDisk {
           return chart.send({ type: "WRITES_SETTLED" });
         case "recovery.list": {
           const hasLogs = this.now.log.length > 0;
-          return chart.send({ type: "LISTED", snapshots: this.#names(truncateTo), hasLogs, initialize: false });
+          return chart.send({
+            type: "LISTED",
+            snapshots: this.#names(truncateTo),
+            hasLogs,
+            initialize: false,
+          });
         }
         case "recovery.inspectSnapshot":
           return chart.send({ type: "SNAPSHOT_WHOLE" });
@@ -235,7 +270,12 @@ export class ModelDisk {
         case "recovery.replay": {
           const found = this.now.damaged ? null : this.#replay(tree, truncateTo);
           if (found === null) {
-            const failure = { code: "LOG_GAP", message: "the log has a gap", file: "log", offset: 0 };
+            const failure = {
+              code: "LOG_GAP",
+              message: "the log has a gap",
+              file: "log",
+              offset: 0,
+            };
             return chart.send({ type: "DATA_REFUSED", failure });
           }
           replayed = found.replayed;
@@ -274,15 +314,22 @@ export class ModelDisk {
           const { lastZxid, currentEpoch, acceptedEpoch } = effect;
           const damaged = effect.damage !== null && { damaged: true as const };
           recovered = {
-            fact: { type: "RECOVERED", lastZxid, currentEpoch, acceptedEpoch, truncatedTo: truncateTo, ...damaged },
+            fact: {
+              type: "RECOVERED",
+              lastZxid,
+              currentEpoch,
+              acceptedEpoch,
+              truncatedTo: truncateTo,
+              ...damaged,
+            },
             tree,
             replayed,
           };
           return;
         }
         default:
-          // After recovery.failed, the data must not be served. recovery.probeLogs does not occur, because logs here
-          // always have a snapshot.
+          // After recovery.failed, the data must not be served. recovery.probeLogs does not occur,
+          // because logs here always have a snapshot.
           return;
       }
     };
@@ -300,7 +347,9 @@ export class ModelDisk {
   /** Newest first, without snapshots after the limit of a truncation. */
   #names(truncateTo: Zxid | null): string[] {
     const limit = truncateTo ?? Number.POSITIVE_INFINITY;
-    return this.now.snapshots.flatMap((tree, i) => (lastZxid(tree) <= limit ? [String(i)] : [])).reverse();
+    return this.now.snapshots
+      .flatMap((tree, i) => (lastZxid(tree) <= limit ? [String(i)] : []))
+      .reverse();
   }
 
   #removals(truncateTo: Zxid | null): Cut[] {
@@ -317,7 +366,9 @@ export class ModelDisk {
     for (const [i, txn] of log.entries()) {
       const zxid = txn[0];
       if (replayed.length === 0 && zxid <= last) continue;
-      if (limit !== null && zxid > limit) return { replayed, cuts: [{ kind: "truncateLog", file: "log", length: i }] };
+      if (limit !== null && zxid > limit) {
+        return { replayed, cuts: [{ kind: "truncateLog", file: "log", length: i }] };
+      }
       if (!follows(last, zxid)) return null;
       replayed.push(txn);
       last = zxid;
@@ -328,8 +379,9 @@ export class ModelDisk {
   #cut(cut: Cut): void {
     const { log, snapshots } = this.now;
     if (cut.kind === "truncateLog") this.#set({ log: log.slice(0, cut.length) });
-    if (cut.kind === "removeSnapshot")
+    if (cut.kind === "removeSnapshot") {
       this.#set({ snapshots: snapshots.filter((tree) => lastZxid(tree) !== Number(cut.file)) });
+    }
   }
 
   #set(change: Partial<DiskState>): void {

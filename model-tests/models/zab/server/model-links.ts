@@ -1,4 +1,7 @@
-/** The two ends of a link between servers (PacketLink in src/server/replication); packets are plain values of the model. */
+/**
+ * The two ends of a link between servers (PacketLink in src/server/replication); packets are plain
+ * values of the model.
+ */
 
 import { epochOf, type ServerId, type Zxid } from "../../../../spec/vocabulary.ts";
 import { identityLine } from "../../../../src/common/protocol/quorum/identity.ts";
@@ -42,10 +45,13 @@ export class LeaderLink extends ModelLink {
   }
 
   send(type: number, zxid: Zxid, data: Buffer | null = null): void {
-    if (type === PacketType.FOLLOWERINFO) this.#out({ type: "FOLLOWERINFO", acceptedEpoch: epochOf(zxid) });
-    else if (type === PacketType.ACK) this.#out({ type: "ACK", zxid });
-    else if (type === PacketType.ACKEPOCH)
+    if (type === PacketType.FOLLOWERINFO) {
+      this.#out({ type: "FOLLOWERINFO", acceptedEpoch: epochOf(zxid) });
+    } else if (type === PacketType.ACK) {
+      this.#out({ type: "ACK", zxid });
+    } else if (type === PacketType.ACKEPOCH) {
       this.#out({ type: "ACKEPOCH", currentEpoch: (data as Buffer).readInt32BE(), lastZxid: zxid });
+    }
   }
 
   get closing() {
@@ -53,7 +59,9 @@ export class LeaderLink extends ModelLink {
   }
 }
 
-/** Socket number of a leader's link. A server can have two links to it, an old one and a new one. */
+/**
+ * Socket number of a leader's link. A server can have two links to it, an old one and a new one.
+ */
 export const socketOf = (from: ServerId, slot: Slot): number => from * 2 + slot;
 
 /** The leader's end. */
@@ -77,8 +85,11 @@ export class LearnerLink extends ModelLink {
     // Pings only matter for timeouts, which the model does not measure.
     if (type === PacketType.PING) return;
     const packet = downPacket(type, zxid, data);
-    if (this.#held === null) this.put(packet);
-    else this.#held.push(packet);
+    if (this.#held === null) {
+      this.put(packet);
+    } else {
+      this.#held.push(packet);
+    }
   }
 
   sendBulk(type: number, zxid: Zxid, data: Buffer | null = null): void {

@@ -3,7 +3,12 @@
 import type { History } from "../../../../spec/invariants/zab-view.ts";
 import { type Epoch, NO_ZXID, type Zxid } from "../../../../spec/vocabulary.ts";
 import { assert } from "../../../../src/common/assert.ts";
-import type { EpochKind, LogReading, LogVisitor, RareFact } from "../../../../src/server/persistence/storage-facts.ts";
+import type {
+  EpochKind,
+  LogReading,
+  LogVisitor,
+  RareFact,
+} from "../../../../src/server/persistence/storage-facts.ts";
 import type { RoleLog } from "../../../../src/server/replication/role-world.ts";
 import type { ModelDisk, Recovered } from "./model-disk.ts";
 import { entryOf } from "./values.ts";
@@ -110,7 +115,9 @@ export class ModelLog implements RoleLog {
 
   readLog(from: Zxid, to: Zxid, visitor: LogVisitor): LogReading {
     const { txns, complete } = this.disk.stretch(from, to);
-    if (txns.every((txn) => visitor.entry(txn[0], entryOf(txn)))) visitor.end(complete ? "complete" : "missing");
+    if (txns.every((txn) => visitor.entry(txn[0], entryOf(txn)))) {
+      visitor.end(complete ? "complete" : "missing");
+    }
     return READING;
   }
 
@@ -123,7 +130,9 @@ export class ModelLog implements RoleLog {
 
   epochWritten(): void {
     const [kind, epoch] = this.disk.epochWritten();
-    this.#options.fact(kind === "note" ? { type: "NOTE_WRITTEN" } : { type: "EPOCH_WRITTEN", kind, epoch });
+    this.#options.fact(
+      kind === "note" ? { type: "NOTE_WRITTEN" } : { type: "EPOCH_WRITTEN", kind, epoch },
+    );
   }
 
   snapshotStep(): void {

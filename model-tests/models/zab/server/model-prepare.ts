@@ -1,6 +1,6 @@
 /**
- * What production's `Primary` has around it in the Zab models. There are no sessions and no clock, and a request is a
- * number, which becomes the value of its txn.
+ * What production's `Primary` has around it in the Zab models. There are no sessions and no clock,
+ * and a request is a number, which becomes the value of its txn.
  */
 
 import type { Txn as ModelTxn } from "../../../../spec/invariants/zab-view.ts";
@@ -29,7 +29,10 @@ interface MemberView extends Pick<PrimaryOptions, "self"> {
 
 const nothing = (): void => {};
 
-/** Thrown by a refused reconfig. Production proposes an error txn for it; the model saves that txn, and asks again. */
+/**
+ * Thrown by a refused reconfig. Production proposes an error txn for it; the model saves that txn,
+ * and asks again.
+ */
 export class Refused extends Error {}
 
 /** The cores only read the type of a txn, and the configuration in a reconfig. */
@@ -38,7 +41,12 @@ export function proposalOf(txn: ModelTxn): Proposal {
   const body = isChange(txn)
     ? { type: OpCode.reconfig, data: Buffer.from(textOfChange(txn)) }
     : { type: OpCode.setData };
-  return { zxid, entry: entryOf(txn), txn: { zxid, type: body.type, body } as Txn, proposedAtMs: 0 };
+  return {
+    zxid,
+    entry: entryOf(txn),
+    txn: { zxid, type: body.type, body } as Txn,
+    proposedAtMs: 0,
+  };
 }
 
 export function primaryOptions(member: MemberView, counters: ServerCounters): PrimaryOptions {
@@ -74,7 +82,10 @@ function prepared(member: MemberView, txn: ModelTxn): Prepared {
     const ask = { joiningServers: null, leavingServers: null, newMembers, curConfigId: -1 };
     const configuration = member.members.reconfig.reconfigure(ask, txn[0], true);
     if (typeof configuration !== "string") throw new Refused();
-    assert(configuration === textOfChange(txn), "The txn contains the configuration that production proposes.");
+    assert(
+      configuration === textOfChange(txn),
+      "The txn contains the configuration that production proposes.",
+    );
   }
   member.out({ type: "broadcast", txn });
   return { ...proposalOf(txn), exceeded: null };

@@ -1,4 +1,7 @@
-/** The roles' replicated state (Replica in src/server/replication); the list of applied txns represents the tree. */
+/**
+ * The roles' replicated state (Replica in src/server/replication); the list of applied txns
+ * represents the tree.
+ */
 
 import { type History, lastZxid, type Txn } from "../../../../spec/invariants/zab-view.ts";
 import { ZERO_ZXID, type Zxid } from "../../../../spec/vocabulary.ts";
@@ -32,7 +35,11 @@ export class ModelState implements RoleState {
   #emptyAt: Zxid;
 
   /** `charts`: for variants that depend on the phase. */
-  constructor(committedLog: CommittedLog, { tree, window, emptyAt }: TreeState, charts: StoredCharts) {
+  constructor(
+    committedLog: CommittedLog,
+    { tree, window, emptyAt }: TreeState,
+    charts: StoredCharts,
+  ) {
     this.committedLog = committedLog;
     this.charts = charts;
     for (const txn of window) committedLog.add(txn[0], entryOf(txn));
@@ -41,7 +48,11 @@ export class ModelState implements RoleState {
   }
 
   get state(): TreeState {
-    return { tree: this.tree, window: txnsOf(this.committedLog.after(-1 as Zxid)), emptyAt: this.#emptyAt };
+    return {
+      tree: this.tree,
+      window: txnsOf(this.committedLog.after(-1 as Zxid)),
+      emptyAt: this.#emptyAt,
+    };
   }
 
   get lastProcessed(): Zxid {

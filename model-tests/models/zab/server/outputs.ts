@@ -4,14 +4,22 @@ import type { History, Txn } from "../../../../spec/invariants/zab-view.ts";
 import type { Epoch, ServerId, Zxid } from "../../../../spec/vocabulary.ts";
 import type { DownPacket, UpPacket } from "./values.ts";
 
-/** A pair of servers can have two connections at a time: packets on an old one may still be in transit. */
+/**
+ * A pair of servers can have two connections at a time: packets on an old one may still be in
+ * transit.
+ */
 export type Slot = 0 | 1;
 export const SLOTS: readonly Slot[] = [0, 1];
 
 type LinkOutput =
   | { readonly type: "connect"; readonly leader: ServerId }
   | { readonly type: "up"; readonly leader: ServerId; readonly packet: UpPacket }
-  | { readonly type: "down"; readonly learner: ServerId; readonly slot: Slot; readonly packet: DownPacket }
+  | {
+      readonly type: "down";
+      readonly learner: ServerId;
+      readonly slot: Slot;
+      readonly packet: DownPacket;
+    }
   /** This server closes its end. */
   | { readonly type: "learnerCloses"; readonly leader: ServerId }
   | { readonly type: "leaderCloses"; readonly learner: ServerId; readonly slot: Slot };

@@ -1,4 +1,7 @@
-/** A server as a memoised part of the model: its local states are interned, and each of its steps is computed once. */
+/**
+ * A server as a memoised part of the model: its local states are interned, and each of its steps is
+ * computed once.
+ */
 
 import type { LearnerHandlerStateName } from "../../../../spec/ensemble/learner-handler.machine.ts";
 import type { History } from "../../../../spec/invariants/zab-view.ts";
@@ -12,7 +15,13 @@ import { LocalMachine } from "../../../checker/local-machine.ts";
 import type { MemberSetting, ZabParts } from "./member.ts";
 import { type DiskState, WIPED_DISK } from "./model-disk.ts";
 import type { ServerOutput } from "./outputs.ts";
-import type { LeaderState, LearnerLinkState, ServerEvent, ServerState, StartingServer } from "./server-state.ts";
+import type {
+  LeaderState,
+  LearnerLinkState,
+  ServerEvent,
+  ServerState,
+  StartingServer,
+} from "./server-state.ts";
 
 export interface ServerMachineOptions {
   readonly parts: ZabParts;
@@ -45,14 +54,21 @@ export class ServerMachine {
     return this.machine.snapshots.intern(this.#start(self, disk).next);
   }
 
-  #step(state: ServerState, event: ServerEvent): { next: ServerState; outputs: readonly ServerOutput[] } {
+  #step(
+    state: ServerState,
+    event: ServerEvent,
+  ): { next: ServerState; outputs: readonly ServerOutput[] } {
     const { Member, Disk } = this.setting.parts;
     if (event.type === "CRASH" || event.type === "WIPE" || event.type === "DAMAGE") {
       const { connections } = new Member(this.setting, state);
-      const disk = new Disk(event.type === "WIPE" ? WIPED_DISK : state.disk, this.setting.charts.recovery);
+      const disk = new Disk(
+        event.type === "WIPE" ? WIPED_DISK : state.disk,
+        this.setting.charts.recovery,
+      );
       if (event.type === "CRASH") disk.crash(event.kept);
       if (event.type === "DAMAGE") disk.crash(0);
-      const found = event.type === "DAMAGE" ? { ...disk.state, damaged: true as const } : disk.state;
+      const found =
+        event.type === "DAMAGE" ? { ...disk.state, damaged: true as const } : disk.state;
       const { next, outputs } = this.#start(state.self, found);
       // The server takes part in elections again only after its restart, which is a separate step.
       const heard = outputs.filter(({ type }) => type !== "looks");
@@ -69,14 +85,20 @@ export class ServerMachine {
   #run(state: ServerState | StartingServer, event: ServerEvent) {
     const member = new this.setting.parts.Member(this.setting, state);
     member.run(event);
-    return { next: this.#tidied(withoutDeadMemory(member.state, member.peer.chart.state)), outputs: member.outputs };
+    return {
+      next: this.#tidied(withoutDeadMemory(member.state, member.peer.chart.state)),
+      outputs: member.outputs,
+    };
   }
 
   /** Uses the charts' states from the pools, which are compared by identity instead of content. */
   #tidied(state: ServerState): ServerState {
     const { peer, handler } = this.setting.charts;
     const { leader } = state;
-    const learners = leader?.learners.map((learner) => ({ ...learner, chart: handler.own(learner.chart) }));
+    const learners = leader?.learners.map((learner) => ({
+      ...learner,
+      chart: handler.own(learner.chart),
+    }));
     return {
       ...state,
       peer: peer.own(state.peer),
@@ -101,7 +123,10 @@ const BLANK: Omit<StartingServer, "self" | "disk"> = {
   stopped: false,
 };
 
-/** The older of two connections has ended, and the remaining one moves to the first slot: see links.ts. */
+/**
+ * The older of two connections has ended, and the remaining one moves to the first slot: see
+ * links.ts.
+ */
 function renumbered(state: ServerState, from: ServerId): ServerState {
   const { leader } = state;
   if (leader === null) return state;
@@ -111,11 +136,13 @@ function renumbered(state: ServerState, from: ServerId): ServerState {
   return { ...state, leader: { ...leader, learners } };
 }
 
-/** Removes data that no later step reads, and sorts sets, so that equivalent states compare as equal:
+/**
+ * Removes data that no later step reads, and sorts sets, so that equivalent states compare as
+ * equal:
  * - the servers that joined and acknowledged are only needed while waiting for a quorum of them;
  * - how far a learner has acknowledged matters only beyond the committed txns;
- * - a learner's last zxid and epoch are only needed until its history is sent, and its acks before UPTODATE only until it is
- *   synchronized.
+ * - a learner's last zxid and epoch are only needed until its history is sent, and its acks before
+ *   UPTODATE only until it is synchronized.
  */
 function withoutDeadMemory(state: ServerState, path: PeerChart["state"]): ServerState {
   const context = state.peer.context as PeerContext;
@@ -124,7 +151,8 @@ function withoutDeadMemory(state: ServerState, path: PeerChart["state"]): Server
     context: {
       ...context,
       joined: path === "leading.discovery.awaitingFollowers" ? [...context.joined].sort() : [],
-      epochAcked: path === "leading.discovery.awaitingEpochAcks" ? [...context.epochAcked].sort() : [],
+      epochAcked:
+        path === "leading.discovery.awaitingEpochAcks" ? [...context.epochAcked].sort() : [],
       synced: path === "leading.synchronization" ? [...context.synced].sort() : [],
     },
   };
@@ -143,7 +171,9 @@ function withoutDeadMemory(state: ServerState, path: PeerChart["state"]): Server
   };
 }
 
-function withoutOldAcks(broadcast: NonNullable<LeaderState["broadcast"]>): LeaderState["broadcast"] {
+function withoutOldAcks(
+  broadcast: NonNullable<LeaderState["broadcast"]>,
+): LeaderState["broadcast"] {
   const { ackedUpTo, lastCommitted } = broadcast;
   return { ...broadcast, ackedUpTo: ackedUpTo.filter(([, zxid]) => zxid > lastCommitted) };
 }
@@ -152,8 +182,12 @@ function withoutDeadAcks(learner: LearnerLinkState): LearnerLinkState {
   const state = learner.chart.value as LearnerHandlerStateName;
   const waiting = state === "awaitingSynchronization";
   const streaming = state === "streaming";
-  const context = learner.chart.context as { readonly learnerZxid: number; readonly learnersEpoch: number };
-  const learnersEpoch = state === "awaitingEpoch" || state === "awaitingAckEpoch" ? context.learnersEpoch : 0;
+  const context = learner.chart.context as {
+    readonly learnerZxid: number;
+    readonly learnersEpoch: number;
+  };
+  const learnersEpoch =
+    state === "awaitingEpoch" || state === "awaitingAckEpoch" ? context.learnersEpoch : 0;
   return {
     ...learner,
     chart: waiting
@@ -166,7 +200,10 @@ function withoutDeadAcks(learner: LearnerLinkState): LearnerLinkState {
 /** Charts are represented by hashes, since they are long and there are few different ones. */
 function serverKey(state: ServerState): string {
   const { peer, leader, ...rest } = state;
-  const learners = leader?.learners.map((learner) => ({ ...learner, chart: chartHash(learner.chart) }));
+  const learners = leader?.learners.map((learner) => ({
+    ...learner,
+    chart: chartHash(learner.chart),
+  }));
   return JSON.stringify([rest, chartHash(peer), leader === null ? null : { ...leader, learners }]);
 }
 

@@ -1,6 +1,9 @@
 /** State of a server between two steps of the model, and the events that can happen to it. */
 
-import type { LearnerHandlerEffect, learnerHandlerMachine } from "../../../../spec/ensemble/learner-handler.machine.ts";
+import type {
+  LearnerHandlerEffect,
+  learnerHandlerMachine,
+} from "../../../../spec/ensemble/learner-handler.machine.ts";
 import type { reconfigMachine } from "../../../../spec/ensemble/reconfig.machine.ts";
 import type { History } from "../../../../spec/invariants/zab-view.ts";
 import type { peerMachine } from "../../../../spec/peer/peer.machine.ts";
@@ -18,13 +21,15 @@ import type { Slot } from "./outputs.ts";
 import type { DownPacket, UpPacket } from "./values.ts";
 
 /**
- * The states of the roles (src/server/replication), with txns instead of entries, and links identified by the server at the
- * other end.
+ * The states of the roles (src/server/replication), with txns instead of entries, and links
+ * identified by the server at the other end.
  */
 export interface LeaderState {
   /** By server and slot. */
   readonly learners: readonly LearnerLinkState[];
-  readonly broadcast: (Omit<LeaderBroadcastState, "outstanding"> & { readonly outstanding: History }) | null;
+  readonly broadcast:
+    | (Omit<LeaderBroadcastState, "outstanding"> & { readonly outstanding: History })
+    | null;
 }
 
 export interface LearnerLinkState {
@@ -38,7 +43,9 @@ export interface LearnerLinkState {
 export interface LearnerState {
   readonly leader: ServerId;
   readonly history: (Omit<LearnerHistoryState, "waiting"> & { readonly waiting: History }) | null;
-  readonly broadcast: (Omit<LearnerBroadcastState, "proposals"> & { readonly proposals: History }) | null;
+  readonly broadcast:
+    | (Omit<LearnerBroadcastState, "proposals"> & { readonly proposals: History })
+    | null;
 }
 
 export interface ServerState extends TreeState, LogState {
@@ -67,8 +74,15 @@ export type ServerEvent =
   /** The learner's connection has moved to the other slot. */
   | { readonly type: "RENUMBERED"; readonly from: ServerId }
   | { readonly type: "FROM_LEADER"; readonly packet: DownPacket }
-  | { readonly type: "FROM_LEARNER"; readonly from: ServerId; readonly slot: Slot; readonly packet: UpPacket }
-  | { readonly type: "LOG_SYNCED" | "APPEND_LOST" | "EPOCH_WRITTEN" | "TRUNCATED" | "SNAPSHOT_STEP" }
+  | {
+      readonly type: "FROM_LEARNER";
+      readonly from: ServerId;
+      readonly slot: Slot;
+      readonly packet: UpPacket;
+    }
+  | {
+      readonly type: "LOG_SYNCED" | "APPEND_LOST" | "EPOCH_WRITTEN" | "TRUNCATED" | "SNAPSHOT_STEP";
+    }
   | { readonly type: "PROPOSE"; readonly value: number }
   | { readonly type: "QUORUM_CHECK" | "INIT_LIMIT" | "RECONFIG_TIMER" }
   | { readonly type: "CRASH"; readonly kept: number }

@@ -30,7 +30,12 @@ export function serverView({ charts, parts }: MemberSetting, state: ServerState)
     acceptedEpoch: disk.acceptedEpoch,
     currentEpoch: disk.damaged ? NO_EPOCH : disk.currentEpoch,
     durable,
-    logged: disk.snapshot !== null ? disk.snapshot.tree : durable === null ? null : [...durable, ...pending],
+    logged:
+      disk.snapshot !== null
+        ? disk.snapshot.tree
+        : durable === null
+          ? null
+          : [...durable, ...pending],
     tree: context.treeInDoubt ? null : tree,
     window,
     synchronized:
@@ -38,15 +43,22 @@ export function serverView({ charts, parts }: MemberSetting, state: ServerState)
       path === "following.broadcast" ||
       path === "leading.broadcast",
     configurationVersion: state.members === null ? 0 : versionIn(state.members.text),
-    reported: tells && !state.stopped ? { epoch: context.currentEpoch, zxid: standing(context) } : null,
+    reported:
+      tells && !state.stopped ? { epoch: context.currentEpoch, zxid: standing(context) } : null,
   };
 }
 
 const versionIn = (configuration: string): number => parseMembership(configuration)?.version ?? 0;
 
 function phaseOf(path: string): Phase {
-  for (const phase of ["discovery", "synchronization", "broadcast"] as const)
-    if (peerStates.matches(path, `leading.${phase}`) || peerStates.matches(path, `following.${phase}`)) return phase;
+  for (const phase of ["discovery", "synchronization", "broadcast"] as const) {
+    if (
+      peerStates.matches(path, `leading.${phase}`) ||
+      peerStates.matches(path, `following.${phase}`)
+    ) {
+      return phase;
+    }
+  }
   return peerStates.matches(path, "failed") ? "stopped" : "looking";
 }
 

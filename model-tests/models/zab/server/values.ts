@@ -34,8 +34,9 @@ const ENTRIES = Array.from({ length: 256 }, (_, value) => Buffer.from([value]));
 
 export const entryOf = ([, value]: Txn): Buffer => ENTRIES[value] as Buffer;
 export const txnOf = (zxid: Zxid, entry: Buffer): Txn => [zxid, entry[0] as number];
-export const txnsOf = (entries: Iterable<{ readonly zxid: Zxid; readonly entry: Buffer }>): History =>
-  Array.from(entries, ({ zxid, entry }) => txnOf(zxid, entry));
+export const txnsOf = (
+  entries: Iterable<{ readonly zxid: Zxid; readonly entry: Buffer }>,
+): History => Array.from(entries, ({ zxid, entry }) => txnOf(zxid, entry));
 export const entriesOf = (history: History): { zxid: Zxid; entry: Buffer }[] =>
   history.map((txn) => ({ zxid: txn[0], entry: entryOf(txn) }));
 
@@ -60,7 +61,11 @@ const packet = (type: number, zxid: number, data: Buffer | null = null): QuorumP
 
 function introduction(serverid: ServerId): Buffer {
   const writer = new JuteWriter(32);
-  LearnerInfo.write(writer, { serverid, protocolVersion: LEARNER_PROTOCOL_VERSION, configVersion: 0 });
+  LearnerInfo.write(writer, {
+    serverid,
+    protocolVersion: LEARNER_PROTOCOL_VERSION,
+    configVersion: 0,
+  });
   return writer.take();
 }
 

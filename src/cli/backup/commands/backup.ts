@@ -1,4 +1,7 @@
-/** `zoetrope backup SOURCE TARGET`: keeps a copy of a server's data directory up to date, second by second. */
+/**
+ * `zoetrope backup SOURCE TARGET`: keeps a copy of a server's data directory up to date, second by
+ * second.
+ */
 import { existsSync } from "node:fs";
 import { setTimeout as sleep } from "node:timers/promises";
 import { formatZxid, NO_ZXID } from "../../../../spec/vocabulary.ts";
@@ -25,7 +28,8 @@ export const backupCommandLine = commandLine(
   .option("--once", "copy the current data, then exit")
   .option(
     "--keep <n>",
-    "keep the newest n snapshots and the logs after them, remove the rest (default: keep everything)",
+    "keep the newest n snapshots and the logs after them, remove the rest (default: " +
+      "keep everything)",
   );
 
 const EVERY_MS = 1000;
@@ -37,8 +41,9 @@ export async function backup(
 ): Promise<number> {
   const { once = false } = options;
   const keep = options.keep === undefined ? null : Number(options.keep);
-  if (keep !== null && !(Number.isInteger(keep) && keep > 0))
+  if (keep !== null && !(Number.isInteger(keep) && keep > 0)) {
     throw new Refusal(`--keep is a number of snapshots, not ${options.keep}.`);
+  }
   const report = processReportLog();
   const stopped = new AbortController();
   const stop = (): void => stopped.abort();
@@ -71,11 +76,15 @@ export async function backup(
       const last = once || stopped.signal.aborted;
       try {
         const result = await running.pass();
-        if (first || result.snapshots.length > 0)
+        if (first || result.snapshots.length > 0) {
           report({ level: "info", message: "Copied.", data: summaryOf(result) });
-        if (keep !== null && result.snapshots.length > 0) await finished(purge(copy.directory.disk, keep, report));
+        }
+        if (keep !== null && result.snapshots.length > 0) {
+          await finished(purge(copy.directory.disk, keep, report));
+        }
       } catch (error) {
-        // The server may have removed a file while it was read, or the disk may have free space again later.
+        // The server may have removed a file while it was read, or the disk may have free space
+        // again later.
         if (last || !(error instanceof DiskRefusal)) throw error;
         report({ level: "warn", message: error.message });
       }
@@ -88,7 +97,10 @@ export async function backup(
   }
 }
 
-/** Waits until the server has files, if it was never started. @returns null if the command was stopped before that */
+/**
+ * Waits until the server has files, if it was never started.
+ * @returns null if the command was stopped before that
+ */
 async function waitForFiles(
   source: string,
   once: boolean,
@@ -100,7 +112,12 @@ async function waitForFiles(
       return historyOf(source).dirs;
     } catch (error) {
       if (once || !existsSync(source) || !(error instanceof Refusal)) throw error;
-      if (first) report({ level: "info", message: `${error.message} The copy starts as soon as there is data.` });
+      if (first) {
+        report({
+          level: "info",
+          message: `${error.message} The copy starts as soon as there is data.`,
+        });
+      }
     }
     await delay(EVERY_MS, ended);
   }

@@ -1,10 +1,24 @@
-import { cpSync, mkdtempSync, readdirSync, readFileSync, rmSync, statSync, writeFileSync } from "node:fs";
+import {
+  cpSync,
+  mkdtempSync,
+  readdirSync,
+  readFileSync,
+  rmSync,
+  statSync,
+  writeFileSync,
+} from "node:fs";
 import { tmpdir } from "node:os";
 import { join } from "node:path";
 import { gzipSync } from "node:zlib";
 import { beforeEach, expect, onTestFinished, test, vi } from "vitest";
 import { Storage } from "../../../server/persistence/storage.ts";
-import { backupCommand, compareCommand, cutCommand, inspectCommand, restoreCommand } from "./commands.ts";
+import {
+  backupCommand,
+  compareCommand,
+  cutCommand,
+  inspectCommand,
+  restoreCommand,
+} from "./commands.ts";
 
 /** Written by Apache ZooKeeper 3.8.0. */
 const APACHE = join(import.meta.dirname, "../../../server/persistence/fixtures/apache-3.8.0");
@@ -28,7 +42,9 @@ beforeEach(() => {
 async function run(command: keyof typeof COMMANDS, ...args: readonly string[]): Promise<string> {
   const lines: unknown[] = [];
   const take = (text: unknown): boolean => lines.push(text) > 0;
-  const spies = [process.stdout, process.stderr].map((stream) => vi.spyOn(stream, "write").mockImplementation(take));
+  const spies = [process.stdout, process.stderr].map((stream) =>
+    vi.spyOn(stream, "write").mockImplementation(take),
+  );
   try {
     const exitCode = await COMMANDS[command](args.map((arg) => arg.replace("@", `${directory}/`)));
     return `${lines.join("").replaceAll(`${directory}/`, "@")}exit code ${exitCode}`;
@@ -44,7 +60,9 @@ test("inspect shows who wrote a node and when", async () => {
 2026-11-22T21:14:45.621Z  0xc  session 0x100005e54c80000 cxid 11  changed version 2, 5 bytes "three"
 exit code 0`);
   expect(await run("inspect", "@server", "--node", "/e")).toContain("deleted its session ended");
-  expect(await run("inspect", "@server", "--node", "/none")).toBe("No txn in these logs wrote /none.\nexit code 1");
+  expect(await run("inspect", "@server", "--node", "/none")).toBe(
+    "No txn in these logs wrote /none.\nexit code 1",
+  );
 });
 
 test("inspect lists files, txns and nodes, compressed snapshots too", async () => {
@@ -56,22 +74,28 @@ test("inspect lists files, txns and nodes, compressed snapshots too", async () =
   const folder = join(directory, "server", "version-2");
   writeFileSync(join(folder, "snapshot.f.gz"), gzipSync(readFileSync(join(folder, "snapshot.f"))));
   expect(await run("inspect", "@server/version-2/snapshot.f.gz")).toBe(
-    await run("inspect", "@server", "--nodes", "--at", "0xf").then((text) => text.replace("The tree at 0xf:\n", "")),
+    await run("inspect", "@server", "--nodes", "--at", "0xf").then((text) =>
+      text.replace("The tree at 0xf:\n", ""),
+    ),
   );
 });
 
 test("a backup has the same nodes, and a restored directory has those of the chosen moment", async () => {
   expect(await run("backup", "--once", "@server", "@copy")).toContain("txns=24");
-  expect(await run("compare", "@server", "@copy")).toContain("The nodes are the same.\nexit code 0");
-  expect(await run("restore", "@copy", "--to", "@new", "--at", "2026-11-22T21:14:45.604Z")).toContain(
-    "The tree at 0x6 has",
+  expect(await run("compare", "@server", "@copy")).toContain(
+    "The nodes are the same.\nexit code 0",
   );
+  expect(
+    await run("restore", "@copy", "--to", "@new", "--at", "2026-11-22T21:14:45.604Z"),
+  ).toContain("The tree at 0x6 has");
   expect(await run("inspect", "@new", "--nodes")).toMatch(/\/empty /);
   expect(await run("restore", "@copy", "--to", "@new")).toContain(
     "is not empty: it contains snapshot.3e800000000.\nexit code 1",
   );
   const beyond = await run("restore", "@copy", "--to", "@other", "--at", "2026-11-23");
-  expect(beyond).toMatch(/The logs end at 2026-11-22T21:14:55.106Z, before 2026-11-23.*\nexit code 1/);
+  expect(beyond).toMatch(
+    /The logs end at 2026-11-22T21:14:55.106Z, before 2026-11-23.*\nexit code 1/,
+  );
 });
 
 test("every refusal is reported in one sentence", async () => {
@@ -79,7 +103,9 @@ test("every refusal is reported in one sentence", async () => {
     "--dry-run is for --into, not for --to.\nexit code 1",
   );
   writeFileSync(join(directory, "file"), "");
-  expect(await run("backup", "--once", "@server", "@file")).toMatch(/^EEXIST: .* '@file'\nexit code 1$/);
+  expect(await run("backup", "--once", "@server", "@file")).toMatch(
+    /^EEXIST: .* '@file'\nexit code 1$/,
+  );
   expect(await run("restore", "@server", "--into", "127.0.0.1:1")).toMatch(
     /ConnectionLoss for \/: .*ECONNREFUSED.*\nexit code 1$/,
   );
@@ -114,7 +140,9 @@ test("cut reports the txns after the damage and keeps a copy of them", async () 
   );
   expect(await run("cut", "--after", "0x11", "@server")).toContain("exit code 0");
   expect(await run("cut", "@server")).toBe("Nothing is damaged.\nexit code 0");
-  expect(readFileSync(join(directory, "server", "set-aside-after-0x11", "version-2", "log.10"))).toEqual(bytes);
+  expect(
+    readFileSync(join(directory, "server", "set-aside-after-0x11", "version-2", "log.10")),
+  ).toEqual(bytes);
   expect(readdirSync(join(directory, "server", "version-2"))).toContain("snapshot.f");
 });
 
@@ -135,16 +163,23 @@ test("cut does not call the end of a log damaged that a running server is writin
 });
 
 test("the operator can give the new epoch, but not one of the old history", async () => {
-  expect(await run("restore", "@server", "--to", "@new", "--epoch", "0x20")).toContain("begins with 0x2000000000,");
-  for (const epoch of ["32", "", "40.5", "soon", "2097151"])
+  expect(await run("restore", "@server", "--to", "@new", "--epoch", "0x20")).toContain(
+    "begins with 0x2000000000,",
+  );
+  for (const epoch of ["32", "", "40.5", "soon", "2097151"]) {
     expect(await run("restore", "@new", "--to", "@other", "--epoch", epoch)).toMatch(
       /a number from 33 to .*\nexit code 1$/,
     );
+  }
 });
 
 test("cut refuses a member of an ensemble", async () => {
-  for (const name of ["myid", "version-2/currentEpoch"]) writeFileSync(join(directory, "server", name), "1");
-  expect(await run("cut", "--after", "0x11", "@server")).toMatch(/zoetrope salvage --help`.\nexit code 1$/);
+  for (const name of ["myid", "version-2/currentEpoch"]) {
+    writeFileSync(join(directory, "server", name), "1");
+  }
+  expect(await run("cut", "--after", "0x11", "@server")).toMatch(
+    /zoetrope salvage --help`.\nexit code 1$/,
+  );
 });
 
 test("only the owner can read copies of the data", async () => {
@@ -157,5 +192,7 @@ test("only the owner can read copies of the data", async () => {
     const files = readdirSync(join(directory, copy, "version-2"));
     expect(new Set(files.map((name) => modeOf(copy, "version-2", name)))).toEqual(new Set([0o600]));
   }
-  expect(modeOf("server/version-2/snapshot.3e800000000")).toBe(modeOf("server/version-2/snapshot.f"));
+  expect(modeOf("server/version-2/snapshot.3e800000000")).toBe(
+    modeOf("server/version-2/snapshot.f"),
+  );
 });

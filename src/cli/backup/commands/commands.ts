@@ -1,4 +1,7 @@
-/** The commands for data directories: `zoetrope backup`, `restore`, `inspect`, `compare`, `cut` and `salvage`. */
+/**
+ * The commands for data directories: `zoetrope backup`, `restore`, `inspect`, `compare`, `cut` and
+ * `salvage`.
+ */
 
 import { ZooKeeperError } from "../../../client/errors.ts";
 import { escapeLines } from "../../../common/untrusted-text.ts";
@@ -32,14 +35,19 @@ function withErrorMessages(command: Runnable, failure = 1): Runnable {
     } catch (error) {
       if (!isExpected(error)) throw error;
       const { cause } = error;
-      process.stderr.write(escapeLines(`${error.message}${cause instanceof Error ? `: ${cause.message}` : ""}\n`));
+      process.stderr.write(
+        escapeLines(`${error.message}${cause instanceof Error ? `: ${cause.message}` : ""}\n`),
+      );
       return failure;
     }
   };
 }
 
 function isExpected(error: unknown): error is Error {
-  const isOurs = [Refusal, EpochError, ConfigError, StartError, ZooKeeperError].some((kind) => error instanceof kind);
-  // Errors of the operating system, such as a directory that cannot be created or a file without read permission.
+  const isOurs = [Refusal, EpochError, ConfigError, StartError, ZooKeeperError].some(
+    (kind) => error instanceof kind,
+  );
+  // Errors of the operating system, such as a directory that cannot be created or a file without
+  // read permission.
   return isOurs || (error instanceof Error && "syscall" in error);
 }

@@ -29,10 +29,15 @@ export async function compare(
   await using second = openDirectory(places[1].dirs);
   const both = [first.directory, second.directory] as const;
   const lasts = await Promise.all(both.map((directory) => directory.lastZxid()));
-  const at = options.at === undefined ? (Math.min(...lasts) as Zxid) : await momentOf(both[0], options.at);
-  const [a, b] = await Promise.all([treeOf(places[0], both[0], at), treeOf(places[1], both[1], at)]);
+  const at =
+    options.at === undefined ? (Math.min(...lasts) as Zxid) : await momentOf(both[0], options.at);
+  const [a, b] = await Promise.all([
+    treeOf(places[0], both[0], at),
+    treeOf(places[1], both[1], at),
+  ]);
   process.stdout.write(
-    `${one} at ${formatZxid(a.lastProcessedZxid)}, ${other} at ${formatZxid(b.lastProcessedZxid)}\n`,
+    `${one} at ${formatZxid(a.lastProcessedZxid)}, ` +
+      `${other} at ${formatZxid(b.lastProcessedZxid)}\n`,
   );
   let count = 0;
   for (const { path, only, what } of differences(a.tree, b.tree)) {
@@ -53,6 +58,8 @@ function sideOf(given: string): Place {
 async function treeOf({ file }: Place, directory: DataDirectory, at: Zxid): Promise<Database> {
   if (file === null) return (await directory.treeAt(at)).database;
   const snapshot = (await directory.snapshots()).find(({ name }) => name === file);
-  if (snapshot === undefined) throw new Refusal(`${file} is a log: give its directory, or a snapshot.`);
+  if (snapshot === undefined) {
+    throw new Refusal(`${file} is a log: give its directory, or a snapshot.`);
+  }
   return (await directory.treeIn(snapshot)).database;
 }

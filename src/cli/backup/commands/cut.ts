@@ -22,39 +22,56 @@ export const cutCommandLine = commandLine(
   .argument("<directory>")
   .option(
     "--after <zxid>",
-    "remove everything after this txn; the original files are kept in DIRECTORY/set-aside-after-ZXID. Stop the server first. As after a restore, all sessions end and a new epoch begins",
+    "remove everything after this txn; the original files are kept in " +
+      "DIRECTORY/set-aside-after-ZXID. Stop the server first. " +
+      "As after a restore, all sessions end and a new epoch begins",
   );
 
-export async function cut(where: string, options: OptionsOf<typeof cutCommandLine>): Promise<number> {
+export async function cut(
+  where: string,
+  options: OptionsOf<typeof cutCommandLine>,
+): Promise<number> {
   const { dirs, file } = historyOf(where);
   if (file !== null) throw new Refusal(`${where} is a single file: give its directory.`);
   await using open = openDirectory(dirs);
   const { directory } = open;
   const config = settingsOf(where, dirs);
   if (options.after === undefined) return await show(directory, config, where);
-  if (!/^0x[0-9a-f]+$/i.test(options.after))
+  if (!/^0x[0-9a-f]+$/i.test(options.after)) {
     throw new Refusal(`--after is a zxid, such as 0x500000012, not ${options.after}.`);
+  }
   const after = Number(options.after) as Zxid;
-  // With a new epoch, a member would win the next election and replace the complete history of the others.
-  if (config.epochFiles)
+  // With a new epoch, a member would win the next election and replace the complete history of the
+  // others.
+  if (config.epochFiles) {
     throw new Refusal(
-      `${where} belongs to a member of an ensemble (for a standalone server, give its zoo.cfg). If the others have a leader, ` +
-        "move its version-2 directories aside and start it. Otherwise see `zoetrope salvage --help`.",
+      `${where} belongs to a member of an ensemble (for a standalone server, ` +
+        "give its zoo.cfg). If the others have a leader, " +
+        "move its version-2 directories aside and start it. " +
+        "Otherwise see `zoetrope salvage --help`.",
     );
-  const release = await lockDirectories([dirs.data, dirname(dirs.log)], { purpose: "cut", warn: () => {} });
+  }
+  const release = await lockDirectories([dirs.data, dirname(dirs.log)], {
+    purpose: "cut",
+    warn: () => {},
+  });
   try {
     refuseOpenLog(dirs);
     // Checks that the tree at this txn can be loaded before anything is removed.
     const { zxid, database, snapshot } = await directory.treeAt(after);
-    if (zxid !== after)
-      throw new Refusal(`There is no txn ${formatZxid(after)} here; the one before it is ${formatZxid(zxid)}.`);
+    if (zxid !== after) {
+      throw new Refusal(
+        `There is no txn ${formatZxid(after)} here; the one before it is ${formatZxid(zxid)}.`,
+      );
+    }
     const first = firstZxidAfter(await directory.lastZxid());
     const aside = asideDirs(dirs.data, after);
     await using kept = openDirectory(aside);
     const files = await setAsideAfter(directory, after, kept.directory);
     await beginHistoryIn(dirs, directory, database, first, statSync(join(dirs.snap, snapshot)));
     process.stdout.write(
-      `The tree of ${formatZxid(after)} continues as ${formatZxid(first)}, without sessions. ${files.join(", ")}: kept as they were in ${aside.data}.\n`,
+      `The tree of ${formatZxid(after)} continues as ${formatZxid(first)}, without sessions. ` +
+        `${files.join(", ")}: kept as they were in ${aside.data}.\n`,
     );
     return 0;
   } finally {
@@ -62,17 +79,26 @@ export async function cut(where: string, options: OptionsOf<typeof cutCommandLin
   }
 }
 
-async function show(directory: DataDirectory, config: StorageConfig, where: string): Promise<number> {
+async function show(
+  directory: DataDirectory,
+  config: StorageConfig,
+  where: string,
+): Promise<number> {
   const verdict = await verdictWhileRunning(directory, config);
   if (verdict.failure === null && !verdict.grows) {
-    for (const { level, message } of verdict.warnings) if (level === "error") process.stdout.write(`${message}\n`);
-    const end = config.epochFiles ? ` The history is complete up to ${formatZxid(verdict.reach)}.` : "";
+    for (const { level, message } of verdict.warnings) {
+      if (level === "error") process.stdout.write(`${message}\n`);
+    }
+    const end = config.epochFiles
+      ? ` The history is complete up to ${formatZxid(verdict.reach)}.`
+      : "";
     process.stdout.write(`Nothing is damaged.${end}\n`);
     return 0;
   }
   if (verdict.grows) {
     process.stdout.write(
-      `A server is writing to ${where}: the end of its log is not complete yet. Stop the server to check the whole history.\n`,
+      `A server is writing to ${where}: the end of its log is not complete yet. ` +
+        "Stop the server to check the whole history.\n",
     );
     return 0;
   }
@@ -88,16 +114,23 @@ async function damageText(
 ): Promise<string> {
   const skipped = warnings.filter(({ data }) => data?.["code"] === "SNAPSHOT_SKIPPED");
   const what = [...skipped, failure!].map(({ message }) => message).join("\n");
-  if (reach === NO_ZXID)
-    return `${what} Without a snapshot, the logs are of no use: empty this directory if other servers have the data, otherwise restore a backup.\n`;
+  if (reach === NO_ZXID) {
+    return (
+      `${what} Without a snapshot, the logs are of no use: ` +
+      "empty this directory if other servers have the data, otherwise restore a backup.\n"
+    );
+  }
   const behind = await txnsAfter(directory, reach);
   const lost =
     behind === null
       ? "There is no complete txn after that point."
-      : `After that point there are ${behind.count} complete txns, ${formatZxid(behind.first)} to ${formatZxid(behind.last)}, ` +
-        `from ${new Date(behind.fromMs).toISOString()} to ${new Date(behind.toMs).toISOString()}: they would be lost.`;
+      : `After that point there are ${behind.count} complete txns, ` +
+        `${formatZxid(behind.first)} to ${formatZxid(behind.last)}, ` +
+        `from ${new Date(behind.fromMs).toISOString()} to ` +
+        `${new Date(behind.toMs).toISOString()}: they would be lost.`;
   const advice = isOfMember
-    ? "This server repairs itself if a quorum of the others is intact. If not, stop all servers, and give all their directories to: zoetrope salvage"
+    ? "This server repairs itself if a quorum of the others is intact. " +
+      "If not, stop all servers, and give all their directories to: zoetrope salvage"
     : `To continue without the rest: zoetrope cut --after ${formatZxid(reach)} ${where}`;
   return `${what} The history is complete up to ${formatZxid(reach)}. ${lost}\n${advice}\n`;
 }

@@ -1,6 +1,11 @@
 /** `zoetrope inspect WHERE`: shows the content of logs and snapshots, and who wrote a node. */
 
-import { formatSessionId, formatZxid, type SessionId, type Zxid } from "../../../../spec/vocabulary.ts";
+import {
+  formatSessionId,
+  formatZxid,
+  type SessionId,
+  type Zxid,
+} from "../../../../spec/vocabulary.ts";
 import { decodeTxn, type Txn, timeOfEntry } from "../../../common/protocol/txn.ts";
 import { escapeControls } from "../../../common/untrusted-text.ts";
 import type { LogFile, SnapshotFile } from "../../../server/persistence/file-names.ts";
@@ -19,20 +24,27 @@ export const inspectCommandLine = commandLine(
   Without options: the files and the period that each covers. For a single log: its txns; for a single snapshot: its
   nodes.`,
 )
-  .argument("<where>", "a zoo.cfg, a data directory, a backup, or one log or snapshot (compressed ones too)")
+  .argument(
+    "<where>",
+    "a zoo.cfg, a data directory, a backup, or one log or snapshot (compressed ones too)",
+  )
   .option("--txns", "every txn: time, zxid, session, the session's request number, what it changed")
   .option("--node <path>", "who created, changed and deleted a node, and when")
   .option("--nodes", "every node")
   .option(
     "--at <moment>",
-    "with --nodes: the tree at this time (2026-12-18T09:30:00Z) or zxid (0x500000012); default: the newest",
+    "with --nodes: the tree at this time (2026-12-18T09:30:00Z) or zxid (0x500000012); " +
+      "default: the newest",
   )
   .option("--json", "one object per line; data in base64");
 
 /** Prints one result, either as data for programs or as text. */
 type Print = (row: Readonly<Record<string, unknown>>, text: string) => void;
 
-export async function inspect(where: string, options: OptionsOf<typeof inspectCommandLine>): Promise<number> {
+export async function inspect(
+  where: string,
+  options: OptionsOf<typeof inspectCommandLine>,
+): Promise<number> {
   const print: Print = (row, text) =>
     process.stdout.write(`${escapeControls(options.json ? JSON.stringify(row) : text)}\n`);
   const { dirs, file } = placeOf(where);
@@ -40,23 +52,33 @@ export async function inspect(where: string, options: OptionsOf<typeof inspectCo
   const { directory } = open;
   const logs = (await directory.logs()).filter(({ name }) => file === null || name === file);
   const snapshot = (await directory.snapshots()).find(({ name }) => name === file);
-  if (options.node !== undefined) return (await tellStory(directory, logs, options.node, print)) ? 0 : 1;
-  if (options.txns || (file !== null && snapshot === undefined)) await tellTxns(directory, logs, print);
-  else if (snapshot !== undefined) tellNodes((await directory.treeIn(snapshot)).database, print);
-  else if (options.nodes) {
+  if (options.node !== undefined) {
+    return (await tellStory(directory, logs, options.node, print)) ? 0 : 1;
+  }
+  if (options.txns || (file !== null && snapshot === undefined)) {
+    await tellTxns(directory, logs, print);
+  } else if (snapshot !== undefined) {
+    tellNodes((await directory.treeIn(snapshot)).database, print);
+  } else if (options.nodes) {
     const at = options.at === undefined ? null : await momentOf(directory, options.at);
     const { database, zxid, remarks } = await directory.treeAt(at);
     for (const { message } of remarks) process.stderr.write(`${message}\n`);
     if (!options.json) process.stdout.write(`The tree at ${formatZxid(zxid)}:\n`);
     tellNodes(database, print);
   } else {
-    for (const one of (await directory.snapshots()).reverse()) await aboutSnapshot(directory, one, print);
+    for (const one of (await directory.snapshots()).reverse()) {
+      await aboutSnapshot(directory, one, print);
+    }
     for (const log of logs) await aboutLog(directory, log, print);
   }
   return 0;
 }
 
-async function aboutSnapshot(directory: DataDirectory, file: SnapshotFile, print: Print): Promise<void> {
+async function aboutSnapshot(
+  directory: DataDirectory,
+  file: SnapshotFile,
+  print: Print,
+): Promise<void> {
   const { name, size } = file;
   try {
     const { database, showsUpTo } = await directory.treeIn(file);
@@ -91,7 +113,11 @@ async function aboutLog(directory: DataDirectory, log: LogFile, print: Print): P
   print({ file, bytes, txns, first, last, from, to }, `${file}  ${bytes} bytes  ${contents}`);
 }
 
-async function tellTxns(directory: DataDirectory, logs: readonly LogFile[], print: Print): Promise<void> {
+async function tellTxns(
+  directory: DataDirectory,
+  logs: readonly LogFile[],
+  print: Print,
+): Promise<void> {
   await directory.walk(logs, ({ entry }) => {
     const txn = decodeTxn(entry);
     const what = describeTxn(txn);
@@ -112,7 +138,10 @@ async function tellStory(
     const txn = decodeTxn(entry);
     for (const { action, details } of story.changes(txn)) {
       known = true;
-      print({ ...whoAndWhen(txn), action, details }, `${whoAndWhenText(txn)}  ${action} ${details}`.trimEnd());
+      print(
+        { ...whoAndWhen(txn), action, details },
+        `${whoAndWhenText(txn)}  ${action} ${details}`.trimEnd(),
+      );
     }
     return true;
   });
@@ -137,8 +166,10 @@ function tellNodes({ tree }: Database, print: Print): void {
     const acl = aclText(tree.acl(node));
     const mzxid = formatZxid(tree.mzxid(node) as Zxid);
     const mtime = iso(tree.mtime(node));
-    const owner = kind === "ephemeral" ? formatSessionId(tree.ephemeralOwner(node) as SessionId) : null;
-    const special = kind === "persistent" ? "" : `  ${kind}${owner === null ? "" : ` of session ${owner}`}`;
+    const owner =
+      kind === "ephemeral" ? formatSessionId(tree.ephemeralOwner(node) as SessionId) : null;
+    const special =
+      kind === "persistent" ? "" : `  ${kind}${owner === null ? "" : ` of session ${owner}`}`;
     print(
       { path, data: data?.toString("base64") ?? null, version, mzxid, mtime, acl, kind, owner },
       `${path}  ${dataText(data)}  version ${version}, ${mzxid}, ${mtime}  ${acl}${special}`,

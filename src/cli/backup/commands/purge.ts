@@ -13,7 +13,8 @@ import { openDirectory } from "./places.ts";
 
 export const purgeCommandLine = commandLine(
   "zoetrope purge",
-  "Removes old snapshots, and the logs that only they need, as autopurge does. The server may be running.",
+  "Removes old snapshots, and the logs that only they need, as autopurge does. " +
+    "The server may be running.",
 )
   .argument("<config>", "the server's zoo.cfg")
   .argument("[snapshots]", "its dataDir, which some callers of zkCleanup.sh repeat")
@@ -29,13 +30,18 @@ export async function purge(
   const setting = (name: string) => settings.findLast(({ key }) => key === name)?.value.trim();
   const dataDir = setting("dataDir");
   if (!dataDir) throw new Refusal(`${config} has no dataDir.`);
-  if (snapshots !== undefined && resolve(snapshots) !== resolve(dataDir))
+  if (snapshots !== undefined && resolve(snapshots) !== resolve(dataDir)) {
     throw new Refusal(`${snapshots} is not the dataDir of ${config}, which is ${dataDir}.`);
+  }
   const dirs = diskDirs(dataDir, setting("dataLogDir") || dataDir);
-  for (const path of [dirs.snap, dirs.log]) if (!existsSync(path)) throw new Refusal(`${path} does not exist.`);
+  for (const path of [dirs.snap, dirs.log]) {
+    if (!existsSync(path)) throw new Refusal(`${path} does not exist.`);
+  }
   await using open = openDirectory(dirs);
   await finished(
-    removeOldFiles(open.directory.disk, count, ({ data }) => process.stdout.write(`Removing ${data?.["files"]}\n`)),
+    removeOldFiles(open.directory.disk, count, ({ data }) =>
+      process.stdout.write(`Removing ${data?.["files"]}\n`),
+    ),
   );
   return 0;
 }

@@ -1,4 +1,7 @@
-/** `zoetrope restore BACKUP`: restores an earlier state of the tree into an empty directory or a running ensemble. */
+/**
+ * `zoetrope restore BACKUP`: restores an earlier state of the tree into an empty directory or a
+ * running ensemble.
+ */
 
 import { formatZxid, type Zxid } from "../../../../spec/vocabulary.ts";
 import { connect } from "../../../client/connect.ts";
@@ -23,23 +26,30 @@ export const restoreCommandLine = commandLine(
   .argument("<backup>")
   .option(
     "--to <directory>",
-    "create a data directory for a new ensemble; do this for each of its servers, then start them. All sessions end, and their ephemeral nodes are removed",
+    "create a data directory for a new ensemble; do this for each of its servers, " +
+      "then start them. All sessions end, and their ephemeral nodes are removed",
   )
   .option(
     "--into <host:port,…>",
-    "change a running ensemble as a client; node versions start again, sessions and ephemeral nodes stay",
+    "change a running ensemble as a client; " +
+      "node versions start again, sessions and ephemeral nodes stay",
   )
-  .option("--at <moment>", "the tree at this time (2026-12-18T09:30:00Z) or zxid (0x500000012); default: the newest")
+  .option(
+    "--at <moment>",
+    "the tree at this time (2026-12-18T09:30:00Z) or zxid (0x500000012); default: the newest",
+  )
   .option("--only <path>", "only this node and everything below it", "/")
   .optionsGroup("With --to:")
   .option(
     "--epoch <n>",
-    "the epoch of the new history: the same for all servers, and above every epoch that clients have seen; default: the last one in the backup plus 1000",
+    "the epoch of the new history: the same for all servers, and above every epoch that " +
+      "clients have seen; default: the last one in the backup plus 1000",
   )
   .optionsGroup("With --into:")
   .option(
     "--replace",
-    "also change and delete existing nodes; without it, nothing is restored if an existing node differs",
+    "also change and delete existing nodes; " +
+      "without it, nothing is restored if an existing node differs",
   )
   .option("--dry-run", "list what would be changed, and change nothing")
   .option("--auth <scheme:credentials>", "such as digest:super:password")
@@ -49,32 +59,56 @@ type Options = OptionsOf<typeof restoreCommandLine>;
 
 export async function restore(backup: string, options: Options): Promise<number> {
   const { to, into, only } = options;
-  if ((to === undefined) === (into === undefined)) throw new UsageError("Give either --to or --into.");
+  if ((to === undefined) === (into === undefined)) {
+    throw new UsageError("Give either --to or --into.");
+  }
   const { replace, dryRun, auth, clientConfiguration } = options;
   const live = { replace, "dry-run": dryRun, auth, "client-configuration": clientConfiguration };
   const [unused] = Object.entries(live).find(([, value]) => value !== undefined) ?? [];
-  if (to !== undefined && unused !== undefined) throw new Refusal(`--${unused} is for --into, not for --to.`);
-  if (to === undefined && options.epoch !== undefined) throw new Refusal("--epoch is for --to, not for --into.");
-  if (pathProblem(only) !== null) throw new Refusal(`--only is the path of a node, such as /app, not ${only}.`);
+  if (to !== undefined && unused !== undefined) {
+    throw new Refusal(`--${unused} is for --into, not for --to.`);
+  }
+  if (to === undefined && options.epoch !== undefined) {
+    throw new Refusal("--epoch is for --to, not for --into.");
+  }
+  if (pathProblem(only) !== null) {
+    throw new Refusal(`--only is the path of a node, such as /app, not ${only}.`);
+  }
   await using from = openDirectory(historyOf(backup).dirs);
   const at = options.at === undefined ? null : await momentOf(from.directory, options.at);
   const tree = await from.directory.treeAt(at);
   for (const { message } of tree.remarks) process.stderr.write(`${message}\n`);
   const { database, zxid, snapshot } = tree;
   say(
-    `The tree at ${formatZxid(zxid)} has ${database.tree.descendantCount(database.tree.root)} nodes; it is made from ${snapshot} and the logs.`,
+    `The tree at ${formatZxid(zxid)} has ${database.tree.descendantCount(database.tree.root)} ` +
+      `nodes; it is made from ${snapshot} and the logs.`,
   );
-  if (to !== undefined)
-    await restoreTo(to, firstZxidAfter(await from.directory.lastZxid(), options.epoch), database, only, backup);
-  if (to !== undefined && options.epoch === undefined)
-    say(
-      "If servers have already run on an earlier restore of this backup, restore with a higher --epoch instead, or their clients will get no answer.",
+  if (to !== undefined) {
+    await restoreTo(
+      to,
+      firstZxidAfter(await from.directory.lastZxid(), options.epoch),
+      database,
+      only,
+      backup,
     );
+  }
+  if (to !== undefined && options.epoch === undefined) {
+    say(
+      "If servers have already run on an earlier restore of this backup, " +
+        "restore with a higher --epoch instead, or their clients will get no answer.",
+    );
+  }
   if (into !== undefined) await restoreInto(into, database, only, options);
   return 0;
 }
 
-async function restoreTo(to: string, zxid: Zxid, database: Database, subtree: string, backup: string): Promise<void> {
+async function restoreTo(
+  to: string,
+  zxid: Zxid,
+  database: Database,
+  subtree: string,
+  backup: string,
+): Promise<void> {
   const dirs = makePrivate(to);
   const release = await lockDirectories([to], { purpose: `restore of ${backup}`, warn: () => {} });
   try {
@@ -87,9 +121,17 @@ async function restoreTo(to: string, zxid: Zxid, database: Database, subtree: st
   }
 }
 
-async function restoreInto(hosts: string, { tree }: Database, subtree: string, options: Options): Promise<void> {
+async function restoreInto(
+  hosts: string,
+  { tree }: Database,
+  subtree: string,
+  options: Options,
+): Promise<void> {
   const file = options.clientConfiguration;
-  await using zk = connect(hosts, { ...(file !== undefined && readClientConfiguration(file)), renewSession: false });
+  await using zk = connect(hosts, {
+    ...(file !== undefined && readClientConfiguration(file)),
+    renewSession: false,
+  });
   if (options.auth !== undefined) {
     const [scheme = "", ...credentials] = options.auth.split(":");
     await zk.addAuth(scheme, credentials.join(":"));
@@ -97,8 +139,10 @@ async function restoreInto(hosts: string, { tree }: Database, subtree: string, o
   const changes = await compareWithLive(tree, subtree, zk);
   const { created, dataSet, aclSet, deleted, counters, ephemerals } = changes;
   say(
-    `Nodes to create: ${created.length}; to delete: ${deleted.length}; with other data: ${dataSet.length}; with other ACLs: ${aclSet.length}; ` +
-      `with a sequence counter to raise: ${counters.length}. Ephemeral nodes are left out: ${ephemerals}.`,
+    `Nodes to create: ${created.length}; to delete: ${deleted.length}; with other data: ` +
+      `${dataSet.length}; with other ACLs: ${aclSet.length}; ` +
+      `with a sequence counter to raise: ${counters.length}. ` +
+      `Ephemeral nodes are left out: ${ephemerals}.`,
   );
   if (options.dryRun) {
     for (const node of created) say(`create ${tree.path(node)}`);
@@ -107,11 +151,16 @@ async function restoreInto(hosts: string, { tree }: Database, subtree: string, o
     for (const path of deleted) say(`delete ${path}`);
     return;
   }
-  const touched = [...dataSet.map((node) => tree.path(node)), ...aclSet.map((node) => tree.path(node)), ...deleted];
+  const touched = [
+    ...dataSet.map((node) => tree.path(node)),
+    ...aclSet.map((node) => tree.path(node)),
+    ...deleted,
+  ];
   if (touched.length > 0 && !options.replace) {
     const some = touched.slice(0, 5).join(", ");
     throw new Refusal(
-      `Nothing was changed: some existing nodes are different (${some}${touched.length > 5 ? ", …" : ""}). To restore them too, add --replace.`,
+      "Nothing was changed: some existing nodes are different " +
+        `(${some}${touched.length > 5 ? ", …" : ""}). To restore them too, add --replace.`,
     );
   }
   await carryOut(changes, tree, zk);

@@ -11,7 +11,10 @@ import { Refusal } from "../refusal.ts";
 /** Time until a server that writes to the log has completed a txn. */
 const LOOK_AGAIN_MS = 300;
 
-/** For a directory whose server may be running: a log that grows while it is read looks damaged, but at another place each time. */
+/**
+ * For a directory whose server may be running: a log that grows while it is read looks damaged, but
+ * at another place each time.
+ */
 export async function verdictWhileRunning(
   directory: DataDirectory,
   config: StorageConfig,
@@ -24,13 +27,21 @@ export async function verdictWhileRunning(
   return { ...again, grows, failure: grows ? null : again.failure };
 }
 
-/** Apache ZooKeeper takes no lock. Linux shows its open log, if it runs here and this user may see that. @throws Refusal */
+/**
+ * Apache ZooKeeper takes no lock. Linux shows its open log, if it runs here and this user may see
+ * that.
+ * @throws Refusal
+ */
 export function refuseOpenLog({ log }: DiskDirs): void {
   const prefix = join(realpathSync(log), "log.");
-  const others = visible(() => readdirSync("/proc")).filter((name) => Number(name) > 0 && Number(name) !== process.pid);
+  const others = visible(() => readdirSync("/proc")).filter(
+    (name) => Number(name) > 0 && Number(name) !== process.pid,
+  );
   for (const pid of others) {
     const descriptors = visible(() => readdirSync(`/proc/${pid}/fd`));
-    const paths = descriptors.flatMap((fd) => visible(() => [readlinkSync(`/proc/${pid}/fd/${fd}`)]));
+    const paths = descriptors.flatMap((fd) =>
+      visible(() => [readlinkSync(`/proc/${pid}/fd/${fd}`)]),
+    );
     const open = paths.find((path) => path.startsWith(prefix));
     if (open !== undefined) throw new Refusal(`Process ${pid} has ${open} open. Stop it first.`);
   }

@@ -1,4 +1,7 @@
-/** `zoetrope salvage DIRECTORY...`: brings an ensemble back from its best copy, if too few servers are intact. */
+/**
+ * `zoetrope salvage DIRECTORY...`: brings an ensemble back from its best copy, if too few servers
+ * are intact.
+ */
 
 import { mkdirSync, readdirSync, realpathSync, statSync } from "node:fs";
 import { basename, dirname, join, resolve } from "node:path";
@@ -34,7 +37,10 @@ export const salvageCommandLine = commandLine(
   .argument("<directories...>")
   .option("--from <directory>", "use this one's copy, even if another has a later txn")
   .option("--servers <number>", "how many servers the ensemble has; needed for --apply", integer(1))
-  .option("--apply", "write that copy into all directories, and rename their snapshots and logs to damaged-TIME-…");
+  .option(
+    "--apply",
+    "write that copy into all directories, and rename their snapshots and logs to damaged-TIME-…",
+  );
 
 interface Copy extends Verdict {
   readonly where: string;
@@ -48,17 +54,23 @@ export async function salvage(
   given: string[],
   { from, servers, apply }: OptionsOf<typeof salvageCommandLine>,
 ): Promise<number> {
-  // A server that is left out would keep another history, and one of the two would replace the other at some election.
-  if (apply && servers !== given.length)
+  // A server that is left out would keep another history, and one of the two would replace the
+  // other at some election.
+  if (apply && servers !== given.length) {
     throw new Refusal(
-      "--apply needs the directories of all servers in one run, and their number as --servers. A run for only some of them would split the ensemble.",
+      "--apply needs the directories of all servers in one run, and their number as --servers. " +
+        "A run for only some of them would split the ensemble.",
     );
+  }
   for (const where of given) await prepareIfEmpty(where);
   const places = given.map((where) => ({ where, ...historyOf(where, { mayLackLog: true }) }));
   const single = places.find(({ file }) => file !== null);
-  if (single !== undefined) throw new Refusal(`${single.where} is a single file: give its directory.`);
-  if (new Set(places.map(({ dirs }) => realpathSync(dirs.snap))).size < places.length)
+  if (single !== undefined) {
+    throw new Refusal(`${single.where} is a single file: give its directory.`);
+  }
+  if (new Set(places.map(({ dirs }) => realpathSync(dirs.snap))).size < places.length) {
     throw new Refusal("A directory is given twice.");
+  }
   const locked = apply ? places.flatMap(({ dirs }) => [dirname(dirs.snap), dirname(dirs.log)]) : [];
   const release = await lockDirectories(locked, { purpose: "salvage", warn: () => {} });
   try {
@@ -68,17 +80,24 @@ export async function salvage(
     const best = choose(copies, from);
     await using source = openDirectory(best.dirs);
     const { database } = await source.directory.treeAt(best.reach);
-    say(`The ensemble continues from ${best.where}, with ${database.nodeCount} nodes as of ${formatZxid(best.reach)}.`);
+    say(
+      `The ensemble continues from ${best.where}, ` +
+        `with ${database.nodeCount} nodes as of ${formatZxid(best.reach)}.`,
+    );
     tellLosses(copies, best, database);
     if (!apply) {
-      say("Nothing has been changed. To do it, add --apply, and --servers with the size of the ensemble.");
+      say(
+        "Nothing has been changed. " +
+          "To do it, add --apply, and --servers with the size of the ensemble.",
+      );
       return 0;
     }
     const first = firstZxidAfter(Math.max(...copies.map(({ lastKnown }) => lastKnown)) as Zxid);
     const prefix = asidePrefix(Date.now());
     for (const { dirs } of copies) await replaceHistory(dirs, database, first, prefix);
     say(
-      `All directories begin with ${formatZxid(first)}, and keep their former files as ${prefix}*. Start the servers.`,
+      `All directories begin with ${formatZxid(first)}, ` +
+        `and keep their former files as ${prefix}*. Start the servers.`,
     );
     return 0;
   } finally {
@@ -91,10 +110,14 @@ async function prepareIfEmpty(where: string): Promise<void> {
   const like = statSync(where, { throwIfNoEntry: false });
   if (like?.isFile() && !/^(log|snapshot)\./.test(basename(where))) {
     const { dataDir, dataLogDir } = loadConfig(where).config;
-    for (const directory of [dataDir, dataLogDir]) if (directory !== where) await prepareIfEmpty(directory);
+    for (const directory of [dataDir, dataLogDir]) {
+      if (directory !== where) await prepareIfEmpty(directory);
+    }
   }
   if (!like?.isDirectory()) return;
-  const names = readdirSync(where).filter((name) => !/^(lost\+found|zoetrope\.lock|aside-.*)$/.test(name));
+  const names = readdirSync(where).filter(
+    (name) => !/^(lost\+found|zoetrope\.lock|aside-.*)$/.test(name),
+  );
   if (names.includes("version-2") || (names.length > 0 && !names.includes("myid"))) return;
   mkdirSync(join(where, "version-2"));
   await copyPermissions(like, join(where, "version-2"));
@@ -104,7 +127,9 @@ async function examine(where: string, dirs: DiskDirs): Promise<Copy> {
   await using open = openDirectory(dirs);
   const verdict = await verdictOn(open.directory, settingsOf(where, dirs));
   const reach = verdict.reach <= 0 ? "no history" : `complete up to ${formatZxid(verdict.reach)}`;
-  const damage = hasLostLog(dirs) ? "Its log is lost, with all txns after that." : verdict.failure?.message;
+  const damage = hasLostLog(dirs)
+    ? "Its log is lost, with all txns after that."
+    : verdict.failure?.message;
   say(`${where}: ${reach}. ${damage ?? "Nothing is damaged."}`);
   return { ...verdict, where, dirs, lastKnown: await lastKnownIn(open.directory, verdict.reach) };
 }
@@ -112,11 +137,16 @@ async function examine(where: string, dirs: DiskDirs): Promise<Copy> {
 function choose(copies: readonly Copy[], from: string | undefined): Copy {
   // A server that was being repaired may have a wrong tree, or only the beginning of its leader's.
   const fits = ({ where, failure }: Copy): boolean =>
-    from === undefined ? failure?.code !== UNFINISHED_REPAIR.code : resolve(where) === resolve(from);
+    from === undefined
+      ? failure?.code !== UNFINISHED_REPAIR.code
+      : resolve(where) === resolve(from);
   const [best] = copies.filter(fits).sort((a, b) => b.reach - a.reach);
-  if (best === undefined && from !== undefined) throw new Refusal(`${from} is not among the directories.`);
-  if (best === undefined || best.reach <= 0)
+  if (best === undefined && from !== undefined) {
+    throw new Refusal(`${from} is not among the directories.`);
+  }
+  if (best === undefined || best.reach <= 0) {
     throw new Refusal("There is no history to continue from. Restore a backup.");
+  }
   return best;
 }
 
@@ -132,10 +162,18 @@ function tellLosses(copies: readonly Copy[], best: Copy, { lineage }: Database):
 }
 
 /** The new history comes first. If the command is interrupted, it can be repeated. */
-async function replaceHistory(dirs: DiskDirs, database: Database, first: Zxid, prefix: string): Promise<void> {
+async function replaceHistory(
+  dirs: DiskDirs,
+  database: Database,
+  first: Zxid,
+  prefix: string,
+): Promise<void> {
   await using open = openDirectory(dirs);
   const { directory } = open;
-  const files = [...placed("log", await directory.logs()), ...placed("snap", await directory.snapshots())];
+  const files = [
+    ...placed("log", await directory.logs()),
+    ...placed("snap", await directory.snapshots()),
+  ];
   const [own] = await directory.list("snap");
   const like = statSync(join(dirs.snap, own?.name ?? "."));
   like.mode &= 0o666;

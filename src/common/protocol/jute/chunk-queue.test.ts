@@ -28,7 +28,12 @@ test("nothing can be taken from an empty queue", () => {
   const queue = new ChunkQueue();
   queue.push(Buffer.from("abc"));
   expect(queue.take(3)).toBe(true);
-  expect([queue.take(0), taken(queue), queue.takeRest().length, queue.take(1)]).toEqual([true, "", 0, false]);
+  expect([queue.take(0), taken(queue), queue.takeRest().length, queue.take(1)]).toEqual([
+    true,
+    "",
+    0,
+    false,
+  ]);
 });
 
 test("single bytes are joined into a few buffers", () => {

@@ -1,6 +1,6 @@
 /**
- * Bytes of a stream, in chunks as the network delivered them. `take` returns the next n bytes as one range: without
- * copying if they lie in one chunk, otherwise with a copy of those n bytes.
+ * Bytes of a stream, in chunks as the network delivered them. `take` returns the next n bytes as
+ * one range: without copying if they lie in one chunk, otherwise with a copy of those n bytes.
  */
 import { assert } from "../../assert.ts";
 
@@ -26,7 +26,10 @@ export class ChunkQueue {
     return this.length === 0 ? 0 : 1 + this.#later.length;
   }
 
-  /** The queue keeps a reference to the chunk. A caller that wants to reuse its memory calls `keep` first. */
+  /**
+   * The queue keeps a reference to the chunk. A caller that wants to reuse its memory calls `keep`
+   * first.
+   */
   push(chunk: Buffer): void {
     if (chunk.length === 0) return;
     if (this.length === 0) {
@@ -38,7 +41,9 @@ export class ChunkQueue {
     this.length += chunk.length;
   }
 
-  /** Takes the next `size` bytes into `bytes`, `start`, `end`; false if they have not all arrived. */
+  /**
+   * Takes the next `size` bytes into `bytes`, `start`, `end`; false if they have not all arrived.
+   */
   take(size: number): boolean {
     if (size > this.length) return false;
     this.length -= size;
@@ -63,7 +68,10 @@ export class ChunkQueue {
     return true;
   }
 
-  /** Copies the bytes of the last pushed chunk that have not been taken, so that the caller may reuse its memory. */
+  /**
+   * Copies the bytes of the last pushed chunk that have not been taken, so that the caller may
+   * reuse its memory.
+   */
   keep(): void {
     this.bytes = NOTHING;
     this.start = 0;
@@ -78,7 +86,10 @@ export class ChunkQueue {
     this.#at = 0;
   }
 
-  /** Sets `bytes`, `start` and `end` to the contiguous bytes that are available, without consuming them. */
+  /**
+   * Sets `bytes`, `start` and `end` to the contiguous bytes that are available, without consuming
+   * them.
+   */
   peek(): void {
     this.bytes = this.#chunk;
     this.start = this.#at;
@@ -93,8 +104,8 @@ export class ChunkQueue {
   }
 
   /**
-   * Joins small chunks once there are many, so that a peer that sends single bytes does not cost an object per byte.
-   * Chunks are joined in growing sizes, so each byte is copied only a few times.
+   * Joins small chunks once there are many, so that a peer that sends single bytes does not cost an
+   * object per byte. Chunks are joined in growing sizes, so each byte is copied only a few times.
    */
   #append(chunk: Buffer): void {
     const later = this.#later;

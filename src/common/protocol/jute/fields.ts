@@ -1,6 +1,7 @@
 /**
- * Building blocks of records: one object per Jute type, which reads and writes it and carries its TypeScript type.
- * Records are declared with these objects, and tests derive their generators from the same declarations.
+ * Building blocks of records: one object per Jute type, which reads and writes it and carries its
+ * TypeScript type. Records are declared with these objects, and tests derive their generators from
+ * the same declarations.
  */
 import type { SessionId, Zxid } from "../../../../spec/vocabulary.ts";
 import type { JuteReader } from "./jute-reader.ts";
@@ -56,8 +57,8 @@ export const long: Field<number> = {
 };
 
 /**
- * A number from a client that is checked against a small bound later. Values out of range are clamped, so that this
- * check can refuse them.
+ * A number from a client that is checked against a small bound later. Values out of range are
+ * clamped, so that this check can refuse them.
  */
 export const clampedLong: Field<number> = {
   kind: "clampedLong",
@@ -176,7 +177,10 @@ export function trailing<T>(of: Field<T>): Field<T | null> {
   return new Trailing(of);
 }
 
-/** Takes no bytes: a constant property that distinguishes the members of a union. Their type is sent elsewhere. */
+/**
+ * Takes no bytes: a constant property that distinguishes the members of a union. Their type is sent
+ * elsewhere.
+ */
 export function tag<const T>(value: T): Field<T> {
   return { kind: "tag", value, read: () => value, write: () => {} };
 }

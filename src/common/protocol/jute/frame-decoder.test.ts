@@ -28,11 +28,15 @@ function decode(decoder: FrameDecoder, chunks: readonly Buffer[]): string[] {
 
 test("frames are complete however the stream was divided", () => {
   fc.assert(
-    fc.property(fc.array(fc.uint8Array({ maxLength: 90 }), { maxLength: 12 }), cutsArbitrary, (frames, sizes) => {
-      expect(decode(new FrameDecoder(), cut(stream(...frames), sizes))).toEqual(
-        frames.map((frame) => Buffer.from(frame).toString("hex")),
-      );
-    }),
+    fc.property(
+      fc.array(fc.uint8Array({ maxLength: 90 }), { maxLength: 12 }),
+      cutsArbitrary,
+      (frames, sizes) => {
+        expect(decode(new FrameDecoder(), cut(stream(...frames), sizes))).toEqual(
+          frames.map((frame) => Buffer.from(frame).toString("hex")),
+        );
+      },
+    ),
   );
 });
 
@@ -40,7 +44,9 @@ test("invalid input causes the same error however it was divided", () => {
   fc.assert(
     fc.property(fc.uint8Array({ maxLength: 60 }), cutsArbitrary, (garbage, sizes) => {
       const bytes = Buffer.concat([stream(Buffer.from("good")), garbage]);
-      expect(decode(new FrameDecoder(64), cut(bytes, sizes))).toEqual(decode(new FrameDecoder(64), [bytes]));
+      expect(decode(new FrameDecoder(64), cut(bytes, sizes))).toEqual(
+        decode(new FrameDecoder(64), [bytes]),
+      );
     }),
   );
 });
@@ -50,7 +56,9 @@ test("chunks can all be pushed before the first frame is requested", () => {
     fc.property(fc.array(fc.uint8Array({ maxLength: 30 })), cutsArbitrary, (frames, sizes) => {
       const decoder = new FrameDecoder();
       for (const chunk of cut(stream(...frames), sizes)) decoder.push(chunk);
-      expect(decode(decoder, [Buffer.alloc(0)])).toEqual(frames.map((frame) => Buffer.from(frame).toString("hex")));
+      expect(decode(decoder, [Buffer.alloc(0)])).toEqual(
+        frames.map((frame) => Buffer.from(frame).toString("hex")),
+      );
       expect(decoder.pending).toBe(0);
     }),
   );
@@ -60,8 +68,18 @@ test("a frame inside one chunk is not copied", () => {
   const chunk = stream(Buffer.from("one"), Buffer.from("two"));
   const decoder = new FrameDecoder();
   decoder.push(chunk);
-  expect([decoder.next(), decoder.bytes === chunk, decoder.start, decoder.end]).toEqual([true, true, 4, 7]);
-  expect([decoder.next(), decoder.bytes === chunk, decoder.start, decoder.end]).toEqual([true, true, 11, 14]);
+  expect([decoder.next(), decoder.bytes === chunk, decoder.start, decoder.end]).toEqual([
+    true,
+    true,
+    4,
+    7,
+  ]);
+  expect([decoder.next(), decoder.bytes === chunk, decoder.start, decoder.end]).toEqual([
+    true,
+    true,
+    11,
+    14,
+  ]);
   expect(decoder.next()).toBe(false);
 });
 
@@ -77,21 +95,26 @@ test("a frame that begins where a chunk begins is not copied, even after one tha
 
 test("frames are complete even if the memory of chunks is reused", () => {
   fc.assert(
-    fc.property(fc.array(fc.uint8Array({ maxLength: 40 }), { maxLength: 8 }), cutsArbitrary, (frames, sizes) => {
-      const decoder = new FrameDecoder();
-      const seen: string[] = [];
-      for (const chunk of cut(stream(...frames.map((frame) => Buffer.from(frame))), sizes)) {
-        const lent = Buffer.from(chunk);
-        decoder.push(lent);
-        // Some frames are left to be read after `keep`.
-        while (lent.length % 3 !== 0 && decoder.next())
-          seen.push(decoder.bytes.toString("hex", decoder.start, decoder.end));
-        decoder.keep();
-        lent.fill(0xa5);
-      }
-      while (decoder.next()) seen.push(decoder.bytes.toString("hex", decoder.start, decoder.end));
-      expect(seen).toEqual(frames.map((frame) => Buffer.from(frame).toString("hex")));
-    }),
+    fc.property(
+      fc.array(fc.uint8Array({ maxLength: 40 }), { maxLength: 8 }),
+      cutsArbitrary,
+      (frames, sizes) => {
+        const decoder = new FrameDecoder();
+        const seen: string[] = [];
+        for (const chunk of cut(stream(...frames.map((frame) => Buffer.from(frame))), sizes)) {
+          const lent = Buffer.from(chunk);
+          decoder.push(lent);
+          // Some frames are left to be read after `keep`.
+          while (lent.length % 3 !== 0 && decoder.next()) {
+            seen.push(decoder.bytes.toString("hex", decoder.start, decoder.end));
+          }
+          decoder.keep();
+          lent.fill(0xa5);
+        }
+        while (decoder.next()) seen.push(decoder.bytes.toString("hex", decoder.start, decoder.end));
+        expect(seen).toEqual(frames.map((frame) => Buffer.from(frame).toString("hex")));
+      },
+    ),
   );
 });
 

@@ -7,17 +7,21 @@ const DEFAULT_MAX_FRAME = 0xfffff;
 const NOTHING = Buffer.alloc(0);
 
 /**
- * Splits a byte stream into length-prefixed frames. A frame that lies inside one chunk is not copied and costs no
- * allocation:
+ * Splits a byte stream into length-prefixed frames. A frame that lies inside one chunk is not
+ * copied and costs no allocation:
  *
  *     decoder.push(chunk);
  *     while (decoder.next()) handle(decoder.bytes, decoder.start, decoder.end);
  *
- * A length that is negative or above the limit is a JuteError BAD_LENGTH whose `value` is that number (the first four
- * bytes of a connection may be a four-letter word). The stream is unusable after that, and `next` throws again.
+ * A length that is negative or above the limit is a JuteError BAD_LENGTH whose `value` is that
+ * number (the first four bytes of a connection may be a four-letter word). The stream is unusable
+ * after that, and `next` throws again.
  */
 export class FrameDecoder {
-  /** The frame of the last `next()` that was true, without its length: `bytes` from `start` to `end` (exclusive). */
+  /**
+   * The frame of the last `next()` that was true, without its length: `bytes` from `start` to `end`
+   * (exclusive).
+   */
   bytes: Buffer;
   start = 0;
   end = 0;
@@ -49,8 +53,8 @@ export class FrameDecoder {
   }
 
   /**
-   * Copies what is left of the last pushed chunk, so that the caller may reuse its memory. Returned frames become
-   * invalid.
+   * Copies what is left of the last pushed chunk, so that the caller may reuse its memory. Returned
+   * frames become invalid.
    */
   keep(): void {
     this.#queue.keep();
@@ -63,7 +67,11 @@ export class FrameDecoder {
     if (this.#length < 0) {
       if (!queue.take(4)) return false;
       const { bytes, start } = queue;
-      const length = (bytes[start]! << 24) | (bytes[start + 1]! << 16) | (bytes[start + 2]! << 8) | bytes[start + 3]!;
+      const length =
+        (bytes[start]! << 24) |
+        (bytes[start + 1]! << 16) |
+        (bytes[start + 2]! << 8) |
+        bytes[start + 3]!;
       if (length < 0 || length > this.limit) {
         this.#refused = new JuteError(
           "BAD_LENGTH",
@@ -83,21 +91,22 @@ export class FrameDecoder {
   }
 
   /**
-   * Sets `bytes`, `start` and `end` to the contiguous bytes that have arrived after the last frame, without consuming
-   * them. They begin with the length of the next frame.
+   * Sets `bytes`, `start` and `end` to the contiguous bytes that have arrived after the last frame,
+   * without consuming them. They begin with the length of the next frame.
    */
   peek(): void {
     const queue = this.#queue;
     queue.peek();
     this.bytes = queue.bytes;
     this.start = queue.start;
-    // The length of the next frame has been consumed already, so the frame boundaries after it are unknown.
+    // The length of the next frame has been consumed already, so the frame boundaries after it are
+    // unknown.
     this.end = this.#length < 0 ? queue.end : queue.start;
   }
 
   /**
-   * The bytes after the last frame, or after the length that was refused, for a caller that continues with another
-   * protocol.
+   * The bytes after the last frame, or after the length that was refused, for a caller that
+   * continues with another protocol.
    */
   takeRest(): Buffer {
     return this.#queue.takeRest();

@@ -1,6 +1,6 @@
 /**
- * Reads Jute, ZooKeeper's serialisation: big endian, no tags, no padding (org.apache.jute.BinaryInputArchive).
- * Malformed input always throws a JuteError and nothing else.
+ * Reads Jute, ZooKeeper's serialisation: big endian, no tags, no padding
+ * (org.apache.jute.BinaryInputArchive). Malformed input always throws a JuteError and nothing else.
  */
 
 import { assert } from "../../assert.ts";
@@ -37,7 +37,10 @@ export class JuteReader {
   #offset: number;
   #end: number;
 
-  /** Reads `bytes` from `offset` (default 0) up to `end` (exclusive, default all). Nothing is copied. */
+  /**
+   * Reads `bytes` from `offset` (default 0) up to `end` (exclusive, default all). Nothing is
+   * copied.
+   */
   constructor(bytes: Buffer, offset = 0, end = bytes.length) {
     this.#bytes = bytes;
     this.#offset = offset;
@@ -87,7 +90,10 @@ export class JuteReader {
     return (bytes[at]! << 24) | (bytes[at + 1]! << 16) | (bytes[at + 2]! << 8) | bytes[at + 3]!;
   }
 
-  /** A 64-bit integer that must be a safe one: zxids, times, versions. Throws OUT_OF_RANGE otherwise. */
+  /**
+   * A 64-bit integer that must be a safe one: zxids, times, versions. Throws OUT_OF_RANGE
+   * otherwise.
+   */
   long(): number {
     const value = this.#long();
     if (value > Number.MAX_SAFE_INTEGER || value < -Number.MAX_SAFE_INTEGER) {
@@ -96,7 +102,10 @@ export class JuteReader {
     return value;
   }
 
-  /** A 64-bit integer, clamped to ±(2^53 - 1): for values that are checked against a much smaller bound. */
+  /**
+   * A 64-bit integer, clamped to ±(2^53 - 1): for values that are checked against a much smaller
+   * bound.
+   */
   clampedLong(): number {
     return Math.max(-Number.MAX_SAFE_INTEGER, Math.min(Number.MAX_SAFE_INTEGER, this.#long()));
   }
@@ -113,7 +122,9 @@ export class JuteReader {
     return this.int() >>> 0;
   }
 
-  /** A view of the bytes, not a copy: it keeps the chunk it came from in memory. null is length -1. */
+  /**
+   * A view of the bytes, not a copy: it keeps the chunk it came from in memory. null is length -1.
+   */
   buffer(): Buffer | null {
     const length = this.#length();
     if (length < 0) return null;
@@ -172,7 +183,9 @@ export class JuteReader {
     return new JuteReader(this.#bytes, from, to);
   }
 
-  /** Number of elements that follow; -1 is the null vector. Never more than the bytes could hold. */
+  /**
+   * Number of elements that follow; -1 is the null vector. Never more than the bytes could hold.
+   */
   vectorCount(): number {
     return this.#length();
   }
@@ -181,7 +194,11 @@ export class JuteReader {
   #length(): number {
     const length = this.int();
     if (length > this.#end - this.#offset) {
-      throw new JuteError("TRUNCATED", `A length of ${length} with ${this.remaining} bytes left`, length);
+      throw new JuteError(
+        "TRUNCATED",
+        `A length of ${length} with ${this.remaining} bytes left`,
+        length,
+      );
     }
     if (length < -1) throw new JuteError("BAD_LENGTH", `A length of ${length}`, length);
     return length;

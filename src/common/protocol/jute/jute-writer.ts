@@ -10,18 +10,19 @@ const SHORT_TEXT = 16;
 const SHORT_RANGE = 32;
 
 /**
- * Writes Jute (org.apache.jute.BinaryOutputArchive) into a growing buffer. Offsets count from the start of the current
- * message, that is from the last `take` or `reset`.
+ * Writes Jute (org.apache.jute.BinaryOutputArchive) into a growing buffer. Offsets count from the
+ * start of the current message, that is from the last `take` or `reset`.
  *
- * `take` returns the bytes without copying them and continues in the rest of the same slab, so a stream of small
- * messages costs one allocation per slab. With a pool, each `take` returns its own slab, which the receiver releases.
+ * `take` returns the bytes without copying them and continues in the rest of the same slab, so a
+ * stream of small messages costs one allocation per slab. With a pool, each `take` returns its own
+ * slab, which the receiver releases.
  */
 export class JuteWriter {
   /** Size in bytes of each allocation, unless a message needs more. */
   readonly slabBytes: number;
   /**
-   * With a pool: the slab that holds the result of the last `take`, to be released by its receiver; null if the result
-   * did not fit into a slab.
+   * With a pool: the slab that holds the result of the last `take`, to be released by its receiver;
+   * null if the result did not fit into a slab.
    */
   takenSlab: Slab | null = null;
   #slab: Buffer = NOTHING;
@@ -34,8 +35,8 @@ export class JuteWriter {
   #lent: Slab | null = null;
 
   /**
-   * `memory`: size of each allocation in bytes (more if a message needs it), or a pool. Nothing is allocated before the
-   * first write.
+   * `memory`: size of each allocation in bytes (more if a message needs it), or a pool. Nothing is
+   * allocated before the first write.
    */
   constructor(memory: number | SlabPool = 1024) {
     this.#pool = typeof memory === "number" ? null : memory;
@@ -150,7 +151,9 @@ export class JuteWriter {
     return this.#slab.subarray(this.#start, this.#at);
   }
 
-  /** Returns what was written since the last `take` and starts a new message. The bytes stay valid. */
+  /**
+   * Returns what was written since the last `take` and starts a new message. The bytes stay valid.
+   */
   take(): Buffer {
     const taken = this.bytes();
     if (this.#pool !== null) {

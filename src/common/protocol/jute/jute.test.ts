@@ -10,7 +10,10 @@ function written(write: (writer: JuteWriter) => void): Buffer {
   return writer.take();
 }
 
-function refusal(hex: string, read: (reader: JuteReader) => unknown): { code: string; value: number } {
+function refusal(
+  hex: string,
+  read: (reader: JuteReader) => unknown,
+): { code: string; value: number } {
   try {
     read(new JuteReader(Buffer.from(hex, "hex")));
   } catch (error) {
@@ -29,7 +32,11 @@ describe("golden bytes", () => {
     ["long of a zxid", (w) => w.long(0x100000002), "0000000100000002"],
     ["the largest long", (w) => w.long(Number.MAX_SAFE_INTEGER), "001fffffffffffff"],
     ["the smallest long", (w) => w.long(-Number.MAX_SAFE_INTEGER), "ffe0000000000001"],
-    ["int64 of a container's owner, unsigned", (w) => w.int64(0x8000000000000000n), "8000000000000000"],
+    [
+      "int64 of a container's owner, unsigned",
+      (w) => w.int64(0x8000000000000000n),
+      "8000000000000000",
+    ],
     ["the same, signed", (w) => w.int64(-(2n ** 63n)), "8000000000000000"],
     ["bool", (w) => w.bool(true), "01"],
     ["byte -1", (w) => w.byte(-1), "ff"],
@@ -53,22 +60,35 @@ describe("reading", () => {
     const int64 = fc.bigInt({ min: -(2n ** 63n), max: 2n ** 63n - 1n });
     const text = fc.option(fc.oneof(fc.string(), fc.string({ unit: "binary", maxLength: 40 })));
     fc.assert(
-      fc.property(fc.integer(), long, int64, text, fc.option(fc.uint8Array()), fc.boolean(), (i, l, b, s, a, f) => {
-        const data = a === null ? null : Buffer.from(a);
-        const bytes = written((w) => {
-          w.bool(f);
-          w.int(i);
-          w.ustring(s);
-          w.long(l);
-          w.buffer(data);
-          w.int64(b);
-        });
-        const reader = new JuteReader(bytes);
-        expect([reader.bool(), reader.int(), reader.ustring(), reader.long(), reader.buffer(), reader.int64()]).toEqual(
-          [f, i, s, l, data, b],
-        );
-        expect(reader.remaining).toBe(0);
-      }),
+      fc.property(
+        fc.integer(),
+        long,
+        int64,
+        text,
+        fc.option(fc.uint8Array()),
+        fc.boolean(),
+        (i, l, b, s, a, f) => {
+          const data = a === null ? null : Buffer.from(a);
+          const bytes = written((w) => {
+            w.bool(f);
+            w.int(i);
+            w.ustring(s);
+            w.long(l);
+            w.buffer(data);
+            w.int64(b);
+          });
+          const reader = new JuteReader(bytes);
+          expect([
+            reader.bool(),
+            reader.int(),
+            reader.ustring(),
+            reader.long(),
+            reader.buffer(),
+            reader.int64(),
+          ]).toEqual([f, i, s, l, data, b]);
+          expect(reader.remaining).toBe(0);
+        },
+      ),
     );
   });
 
@@ -109,20 +129,31 @@ describe("refusals", () => {
   });
 
   test("a huge length is TRUNCATED and allocates nothing", () => {
-    for (const read of [(r) => r.buffer(), (r) => r.ustring(), (r) => r.vectorCount(), (r) => r.skip()] as ((
-      reader: JuteReader,
-    ) => unknown)[]) {
+    for (const read of [
+      (r) => r.buffer(),
+      (r) => r.ustring(),
+      (r) => r.vectorCount(),
+      (r) => r.skip(),
+    ] as ((reader: JuteReader) => unknown)[]) {
       expect(refusal("7fffffff00", read)).toEqual({ code: "TRUNCATED", value: 0x7fffffff });
     }
   });
 
   test("a length below -1 is BAD_LENGTH", () => {
     expect(refusal("fffffffe", (r) => r.buffer())).toEqual({ code: "BAD_LENGTH", value: -2 });
-    expect(refusal("80000000", (r) => r.vectorCount())).toEqual({ code: "BAD_LENGTH", value: -(2 ** 31) });
+    expect(refusal("80000000", (r) => r.vectorCount())).toEqual({
+      code: "BAD_LENGTH",
+      value: -(2 ** 31),
+    });
   });
 
   test("a long beyond the safe integers is OUT_OF_RANGE", () => {
-    for (const hex of ["0020000000000000", "ffe0000000000000", "8000000000000000", "7fffffffffffffff"]) {
+    for (const hex of [
+      "0020000000000000",
+      "ffe0000000000000",
+      "8000000000000000",
+      "7fffffffffffffff",
+    ]) {
       expect(refusal(hex, (r) => r.long()).code).toBe("OUT_OF_RANGE");
     }
   });
@@ -150,7 +181,9 @@ describe("the writer's memory", () => {
           expect(writer.offset).toBe(4 + message.length);
           return writer.take();
         });
-        expect(taken.map((bytes) => [...bytes.subarray(4)])).toEqual(messages.map((message) => [...message]));
+        expect(taken.map((bytes) => [...bytes.subarray(4)])).toEqual(
+          messages.map((message) => [...message]),
+        );
       }),
     );
   });

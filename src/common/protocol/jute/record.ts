@@ -13,8 +13,8 @@ export interface RecordType<S extends Shape> extends Field<RecordValue<S>> {
 export type RecordOf<R> = ValueOf<R>;
 
 /**
- * Declares a record by its fields, in wire order. `unrolled` replaces the loop over the fields for the most frequent
- * records, because V8 cannot inline anything in a loop that all records share.
+ * Declares a record by its fields, in wire order. `unrolled` replaces the loop over the fields for
+ * the most frequent records, because V8 cannot inline anything in a loop that all records share.
  */
 export function record<S extends Shape>(
   fields: S,

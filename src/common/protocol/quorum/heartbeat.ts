@@ -1,7 +1,8 @@
 /**
- * Heartbeats on the election port (decision 13). They are frames like notifications, with a first field that is no
- * server state. A server gets them only after it has ended a notification with that same field, which Apache ZooKeeper
- * ignores and never sends. If Apache has replaced that server since, it skips them for their unknown state.
+ * Heartbeats on the election port (decision 13). They are frames like notifications, with a first
+ * field that is no server state. A server gets them only after it has ended a notification with
+ * that same field, which Apache ZooKeeper ignores and never sends. If Apache has replaced that
+ * server since, it skips them for their unknown state.
  */
 
 import type { Status } from "../../../../spec/suspicion/cluster-view.ts";
@@ -22,7 +23,14 @@ export interface Heartbeat extends Status, Comparison {
   readonly sender?: Sender;
 }
 
-const FLAGS = ["isLooking", "isEstablished", "isQuorumConnected", "hasPreVotes", "isElectable", "hearsUs"] as const;
+const FLAGS = [
+  "isLooking",
+  "isEstablished",
+  "isQuorumConnected",
+  "hasPreVotes",
+  "isElectable",
+  "hearsUs",
+] as const;
 const DISKS = ["works", "busy", "failed"] as const;
 
 /** One frame, with its length. */
@@ -50,8 +58,9 @@ export function readHeartbeat(reader: JuteReader): Heartbeat {
   const beatMs = reader.int();
   const bits = reader.int();
   const disk = DISKS[reader.int()];
-  if (disk === undefined || beatMs < 1)
+  if (disk === undefined || beatMs < 1) {
     throw new JuteError("OUT_OF_RANGE", "A heartbeat with an unknown value", beatMs);
+  }
   const leader = reader.long() as ServerId;
   const currentEpoch = reader.long() as Epoch;
   const zxid = reader.long() as Zxid;

@@ -14,15 +14,15 @@ export interface IdList {
 export const NO_IDS: IdList = { list: null, bytes: 4 };
 
 /**
- * Decodes id lists, and keeps the last long one. A client with thousands of identities sends them with each of its
- * writes, and all of these then share one list.
+ * Decodes id lists, and keeps the last long one. A client with thousands of identities sends them
+ * with each of its writes, and all of these then share one list.
  */
 export class IdListMemo {
   #last: { readonly bytes: Buffer; readonly found: IdList } | null = null;
 
   /**
-   * The list whose count is at `at`; undefined if it is incomplete before `end`, null or invalid, or if one of its texts
-   * is too long.
+   * The list whose count is at `at`; undefined if it is incomplete before `end`, null or invalid,
+   * or if one of its texts is too long.
    */
   find(bytes: Buffer, at: number, end: number): IdList | undefined {
     const count = intAt(bytes, at);

@@ -31,7 +31,9 @@ const notificationArbitrary: fc.Arbitrary<Notification> = fc
     version: fc.constantFrom(0, 2, 3),
     config: fc.string(),
   })
-  .map((notification) => (notification.version > 1 ? notification : { ...notification, config: null }));
+  .map((notification) =>
+    notification.version > 1 ? notification : { ...notification, config: null },
+  );
 const initialArbitrary: fc.Arbitrary<InitialMessage> = fc.record({
   sid,
   addresses: fc.array(
@@ -54,7 +56,9 @@ function decode(side: "acceptor" | "initiator", chunks: readonly Buffer[]): unkn
   try {
     for (const chunk of chunks) {
       decoder.push(chunk);
-      for (let message = decoder.next(); message !== null; message = decoder.next()) messages.push(message);
+      for (let message = decoder.next(); message !== null; message = decoder.next()) {
+        messages.push(message);
+      }
     }
   } catch (error) {
     expect(error).toBeInstanceOf(JuteError);
@@ -67,12 +71,17 @@ function decode(side: "acceptor" | "initiator", chunks: readonly Buffer[]): unkn
 describe("the stream", () => {
   test("the accepting side reads an introduction, then notifications, however the stream is divided", () => {
     fc.assert(
-      fc.property(initialArbitrary, fc.array(notificationArbitrary), cutsArbitrary, (initial, notifications, sizes) => {
-        expect(decode("acceptor", cut(encode(initial, notifications), sizes))).toEqual([
-          { type: "INITIAL_MESSAGE", initial },
-          ...notifications.map((notification) => ({ type: "NOTIFICATION", notification })),
-        ]);
-      }),
+      fc.property(
+        initialArbitrary,
+        fc.array(notificationArbitrary),
+        cutsArbitrary,
+        (initial, notifications, sizes) => {
+          expect(decode("acceptor", cut(encode(initial, notifications), sizes))).toEqual([
+            { type: "INITIAL_MESSAGE", initial },
+            ...notifications.map((notification) => ({ type: "NOTIFICATION", notification })),
+          ]);
+        },
+      ),
     );
   });
 
@@ -88,24 +97,37 @@ describe("the stream", () => {
 
   test("invalid input causes the same messages and the same error however it was divided", () => {
     fc.assert(
-      fc.property(initialArbitrary, fc.uint8Array({ maxLength: 120 }), cutsArbitrary, (initial, garbage, sizes) => {
-        const bytes = Buffer.concat([encode(initial, []), garbage]);
-        expect(decode("acceptor", cut(bytes, sizes))).toEqual(decode("acceptor", [bytes]));
-        expect(decode("initiator", cut(bytes, sizes))).toEqual(decode("initiator", [bytes]));
-      }),
+      fc.property(
+        initialArbitrary,
+        fc.uint8Array({ maxLength: 120 }),
+        cutsArbitrary,
+        (initial, garbage, sizes) => {
+          const bytes = Buffer.concat([encode(initial, []), garbage]);
+          expect(decode("acceptor", cut(bytes, sizes))).toEqual(decode("acceptor", [bytes]));
+          expect(decode("initiator", cut(bytes, sizes))).toEqual(decode("initiator", [bytes]));
+        },
+      ),
     );
   });
 
   test("an unreadable frame is skipped, and the next one is read", () => {
     const good = encode(null, [{ state: "LOOKING", vote: vote(1), version: 0, config: null }]);
     const bad = Buffer.concat([Buffer.from([0, 0, 0, 3]), Buffer.from("abc")]);
-    expect(decode("initiator", [bad, good])).toMatchObject([{ type: "MALFORMED" }, { type: "NOTIFICATION" }]);
+    expect(decode("initiator", [bad, good])).toMatchObject([
+      { type: "MALFORMED" },
+      { type: "NOTIFICATION" },
+    ]);
   });
 
   test.each([
     ["a frame of length 0", "initiator", "00000000", "BAD_LENGTH"],
     ["a frame above 512 KiB", "initiator", "00080001", "BAD_LENGTH"],
-    ["an address above 2048 bytes", "acceptor", "ffffffffffff0000000000000000000100000801", "BAD_LENGTH"],
+    [
+      "an address above 2048 bytes",
+      "acceptor",
+      "ffffffffffff0000000000000000000100000801",
+      "BAD_LENGTH",
+    ],
     ["no address", "acceptor", "ffffffffffff0000000000000000000100000000", "BAD_LENGTH"],
     ["an unknown version", "acceptor", "fffffffffffe0000", "UNKNOWN_TYPE"],
   ] as const)("%s ends it", (_name, side, hex, code) => {
@@ -170,11 +192,17 @@ describe("the length of a notification reveals its version", () => {
   test("41 to 43 bytes are enough for version 1", () => {
     const old = Buffer.from(whole.subarray(0, 42));
     old.writeInt32BE(1, 36);
-    expect(readNotification(new JuteReader(old))).toEqual({ ...notification, version: 1, config: null });
+    expect(readNotification(new JuteReader(old))).toEqual({
+      ...notification,
+      version: 1,
+      config: null,
+    });
   });
 
   test("any other length is refused", () => {
-    const others = Array.from({ length: whole.length }, (_, length) => length).filter((n) => n !== 28 && n !== 40);
+    const others = Array.from({ length: whole.length }, (_, length) => length).filter(
+      (n) => n !== 28 && n !== 40,
+    );
     for (const length of others) expect(() => read(length)).toThrow(JuteError);
   });
 
@@ -201,33 +229,46 @@ test("an observer's vote for nobody is Long.MIN_VALUE on the wire and survives",
 });
 
 describe("what servers of Apache ZooKeeper 3.8.0 sent", () => {
-  const captured = JSON.parse(readFileSync(new URL("../fixtures/ensemble-streams.json", import.meta.url), "utf8"));
+  const captured = JSON.parse(
+    readFileSync(new URL("../fixtures/ensemble-streams.json", import.meta.url), "utf8"),
+  );
 
   test("the initial message of server 1", () => {
     const bytes = Buffer.from(captured.initialMessage, "hex");
     const message = decode("acceptor", [bytes]);
     expect(message).toEqual([
-      { type: "INITIAL_MESSAGE", initial: { sid: 1, addresses: [expect.stringMatching(/^127\.0\.0\.1:\d+$/)] } },
+      {
+        type: "INITIAL_MESSAGE",
+        initial: { sid: 1, addresses: [expect.stringMatching(/^127\.0\.0\.1:\d+$/)] },
+      },
     ]);
-    expect(encode((message[0] as { initial: InitialMessage }).initial, []).equals(bytes)).toBe(true);
+    expect(encode((message[0] as { initial: InitialMessage }).initial, []).equals(bytes)).toBe(
+      true,
+    );
   });
 
-  test.each(["notificationsFrom1", "notificationsFrom2"])("%s, written back byte for byte", (name) => {
-    const bytes = Buffer.from(captured[name], "hex");
-    const messages = decode("initiator", [bytes]) as { type: string; notification: Notification }[];
-    expect(messages.map((message) => message.type)).toEqual(["NOTIFICATION", "NOTIFICATION"]);
-    expect(
-      encode(
-        null,
-        messages.map((message) => message.notification),
-      ).toString("hex"),
-    ).toBe(captured[name]);
-    // The last message answers a server that joined after the election was decided.
-    expect(messages[1]!.notification).toMatchObject({
-      state: name.endsWith("2") ? "LEADING" : "FOLLOWING",
-      vote: { leader: 2 },
-      version: 2,
-      config: expect.stringContaining("\nversion=0"),
-    });
-  });
+  test.each(["notificationsFrom1", "notificationsFrom2"])(
+    "%s, written back byte for byte",
+    (name) => {
+      const bytes = Buffer.from(captured[name], "hex");
+      const messages = decode("initiator", [bytes]) as {
+        type: string;
+        notification: Notification;
+      }[];
+      expect(messages.map((message) => message.type)).toEqual(["NOTIFICATION", "NOTIFICATION"]);
+      expect(
+        encode(
+          null,
+          messages.map((message) => message.notification),
+        ).toString("hex"),
+      ).toBe(captured[name]);
+      // The last message answers a server that joined after the election was decided.
+      expect(messages[1]!.notification).toMatchObject({
+        state: name.endsWith("2") ? "LEADING" : "FOLLOWING",
+        vote: { leader: 2 },
+        version: 2,
+        config: expect.stringContaining("\nversion=0"),
+      });
+    },
+  );
 });

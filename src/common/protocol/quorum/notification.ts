@@ -1,6 +1,7 @@
 /**
- * Messages between servers on the election port (QuorumCnxManager, FastLeaderElection): the initiator of a connection
- * sends its id and addresses once, then both sides send frames with one notification each.
+ * Messages between servers on the election port (QuorumCnxManager, FastLeaderElection): the
+ * initiator of a connection sends its id and addresses once, then both sides send frames with one
+ * notification each.
  */
 import type { Epoch, PeerState, ServerId, Vote, Zxid } from "../../../../spec/vocabulary.ts";
 import { epochOf, NO_EPOCH, NO_ZXID } from "../../../../spec/vocabulary.ts";
@@ -10,7 +11,10 @@ import type { JuteWriter } from "../jute/jute-writer.ts";
 import { HEARTBEAT_MARK, type Heartbeat, readHeartbeat } from "./heartbeat.ts";
 import { readMark, readSender, type Sender, writeSender } from "./identity.ts";
 
-/** The leader in a vote for nobody. Observers send it; all its fields are Long.MIN_VALUE on the wire. */
+/**
+ * The leader in a vote for nobody. Observers send it; all its fields are Long.MIN_VALUE on the
+ * wire.
+ */
 export const NO_LEADER = -1 as ServerId;
 
 const MIN_LONG = -(2n ** 63n);
@@ -28,7 +32,10 @@ export const PEER_STATES: readonly PeerState[] = ["LOOKING", "FOLLOWING", "LEADI
 
 export interface InitialMessage {
   readonly sid: ServerId;
-  /** `host:port` of the sender's election port; several if it is multi-homed, none from peers before 3.5. */
+  /**
+   * `host:port` of the sender's election port; several if it is multi-homed, none from peers before
+   * 3.5.
+   */
   readonly addresses: readonly string[];
 }
 
@@ -66,7 +73,10 @@ export function notificationText(state: PeerState, leader: ServerId): string {
   return `${SAYS[state]} ${leader === NO_LEADER ? "nobody" : leader}`;
 }
 
-/** Protocol version 1 for one address, 2 for several. Send it in one segment: 3.8.0 reads it with one call. */
+/**
+ * Protocol version 1 for one address, 2 for several. Send it in one segment: 3.8.0 reads it with
+ * one call.
+ */
 export function writeInitialMessage(writer: JuteWriter, initial: InitialMessage): void {
   writer.long(initial.addresses.length > 1 ? InitialMessageVersion.two : InitialMessageVersion.one);
   writer.long(initial.sid);
@@ -97,13 +107,18 @@ export function writeNotification(writer: JuteWriter, notification: Notification
   writer.patchInt(at, writer.offset - at - 4);
 }
 
-/** Decodes a notification without its length. Throws JuteError for messages that FastLeaderElection skips. */
+/**
+ * Decodes a notification without its length. Throws JuteError for messages that FastLeaderElection
+ * skips.
+ */
 export function readNotification(reader: JuteReader): Notification {
   const length = reader.remaining;
   if (length < 28) throw new JuteError("BAD_LENGTH", `A notification of ${length} bytes`, length);
   const stateNumber = reader.int();
   const state = PEER_STATES[stateNumber];
-  if (state === undefined) throw new JuteError("UNKNOWN_TYPE", `A peer state of ${stateNumber}`, stateNumber);
+  if (state === undefined) {
+    throw new JuteError("UNKNOWN_TYPE", `A peer state of ${stateNumber}`, stateNumber);
+  }
   const leader = readOrMinLong(reader, NO_LEADER) as ServerId;
   const zxid = readOrMinLong(reader, NO_ZXID) as Zxid;
   const electionEpoch = reader.long();
@@ -111,9 +126,14 @@ export function readNotification(reader: JuteReader): Notification {
   const peerEpoch = length === 28 ? epochOf(zxid) : (readOrMinLong(reader, NO_EPOCH) as Epoch);
   const version = length === 28 || length === 40 ? 0 : reader.int();
   const config = version > 1 ? reader.ustring() : null;
-  if (version > 1 && config === null) throw new JuteError("BAD_LENGTH", "A config of length -1", -1);
+  if (version > 1 && config === null) {
+    throw new JuteError("BAD_LENGTH", "A config of length -1", -1);
+  }
   const mark = version > 1 ? readMark(reader) : null;
-  const more = mark === HEARTBEAT_MARK ? { beats: true as const, ...readSender(reader) } : readSender(reader, mark);
+  const more =
+    mark === HEARTBEAT_MARK
+      ? { beats: true as const, ...readSender(reader) }
+      : readSender(reader, mark);
   return { state, vote: { leader, zxid, electionEpoch, peerEpoch }, version, config, ...more };
 }
 
@@ -121,14 +141,15 @@ function readOrMinLong(reader: JuteReader, none: number): number {
   const value = reader.int64();
   if (value === MIN_LONG) return none;
   const number = Number(value);
-  if (!Number.isSafeInteger(number))
+  if (!Number.isSafeInteger(number)) {
     throw new JuteError("OUT_OF_RANGE", `A 64-bit number beyond 2^53: ${value}`, number);
+  }
   return number;
 }
 
 /**
- * Decodes election messages from a stream. The side that accepted the connection reads the initial message first; the
- * side that connected reads notifications only.
+ * Decodes election messages from a stream. The side that accepted the connection reads the initial
+ * message first; the side that connected reads notifications only.
  */
 export class ElectionDecoder {
   readonly #queue = new ChunkQueue();
@@ -155,8 +176,8 @@ export class ElectionDecoder {
   }
 
   /**
-   * The next message, or null until more bytes arrive. Throws JuteError when the stream cannot be decoded any further;
-   * close the connection then.
+   * The next message, or null until more bytes arrive. Throws JuteError when the stream cannot be
+   * decoded any further; close the connection then.
    */
   next(): ElectionMessage | null {
     if (this.#refused !== null) throw this.#refused;
@@ -232,8 +253,9 @@ export class ElectionDecoder {
   }
 
   #length(length: number, limit: number): number {
-    if (length < 1 || length > limit)
+    if (length < 1 || length > limit) {
       throw new JuteError("BAD_LENGTH", `A length of ${length}, limit ${limit}`, length);
+    }
     return length;
   }
 }

@@ -1,4 +1,7 @@
-/** Packets with which servers log in to each other before the quorum protocols begin (QuorumAuth, quorumAuth.jute). */
+/**
+ * Packets with which servers log in to each other before the quorum protocols begin (QuorumAuth,
+ * quorumAuth.jute).
+ */
 import { JuteReader } from "../jute/jute-reader.ts";
 import { JuteWriter } from "../jute/jute-writer.ts";
 
@@ -24,7 +27,10 @@ export function writeQuorumAuthPacket(status: number, token: Buffer): Buffer {
   return writer.take();
 }
 
-/** Returns null if more bytes are needed, "other" if the bytes are no such packet or its token is too long. */
+/**
+ * Returns null if more bytes are needed, "other" if the bytes are no such packet or its token is
+ * too long.
+ */
 export function readQuorumAuthPacket(bytes: Buffer): QuorumAuthPacket | null | "other" {
   const known = Math.min(bytes.length, MAGIC.length);
   if (!bytes.subarray(0, known).equals(MAGIC.subarray(0, known))) return "other";

@@ -2,7 +2,12 @@ import { readFileSync } from "node:fs";
 import fc from "fast-check";
 import { describe, expect, test } from "vitest";
 import { ZERO_ZXID } from "../../../../spec/vocabulary.ts";
-import { arbitraryOf, cut, cutsArbitrary, zxidArbitrary } from "../../../testing/support/arbitrary-records.ts";
+import {
+  arbitraryOf,
+  cut,
+  cutsArbitrary,
+  zxidArbitrary,
+} from "../../../testing/support/arbitrary-records.ts";
 import { JuteError, JuteReader } from "../jute/jute-reader.ts";
 import { JuteWriter } from "../jute/jute-writer.ts";
 import { IdRecord, LearnerInfo } from "../records.ts";
@@ -26,7 +31,9 @@ const packetArbitrary: fc.Arbitrary<QuorumPacket> = fc.record({
 
 function encode(...packets: readonly QuorumPacket[]): Buffer {
   const writer = new JuteWriter();
-  for (const { type, zxid, data, authinfo } of packets) writeQuorumPacket(writer, type, zxid, data, authinfo);
+  for (const { type, zxid, data, authinfo } of packets) {
+    writeQuorumPacket(writer, type, zxid, data, authinfo);
+  }
   return writer.take();
 }
 
@@ -37,7 +44,9 @@ function decode(chunks: readonly Buffer[], limit?: number): unknown[] {
   try {
     for (const chunk of chunks) {
       decoder.push(chunk);
-      for (let packet = decoder.next(); packet !== null; packet = decoder.next()) packets.push({ ...packet });
+      for (let packet = decoder.next(); packet !== null; packet = decoder.next()) {
+        packets.push({ ...packet });
+      }
     }
   } catch (error) {
     expect(error).toBeInstanceOf(JuteError);
@@ -76,15 +85,25 @@ test("frames are complete even if the memory of chunks is reused", () => {
 
 test("invalid input causes the same packets and the same error however it was divided", () => {
   fc.assert(
-    fc.property(packetArbitrary, fc.uint8Array({ maxLength: 120 }), cutsArbitrary, (packet, garbage, sizes) => {
-      const bytes = Buffer.concat([encode(packet), garbage]);
-      expect(decode(cut(bytes, sizes), 200)).toEqual(decode([bytes], 200));
-    }),
+    fc.property(
+      packetArbitrary,
+      fc.uint8Array({ maxLength: 120 }),
+      cutsArbitrary,
+      (packet, garbage, sizes) => {
+        const bytes = Buffer.concat([encode(packet), garbage]);
+        expect(decode(cut(bytes, sizes), 200)).toEqual(decode([bytes], 200));
+      },
+    ),
   );
 });
 
 test("a packet without data and ids has 20 bytes", () => {
-  const bytes = encode({ type: PacketType.UPTODATE, zxid: -1 as never, data: null, authinfo: null });
+  const bytes = encode({
+    type: PacketType.UPTODATE,
+    zxid: -1 as never,
+    data: null,
+    authinfo: null,
+  });
   expect(bytes.toString("hex")).toBe("0000000cffffffffffffffffffffffffffffffff");
 });
 
@@ -103,7 +122,10 @@ describe("refusals", () => {
 
 test("a learner accepts any txn of its leader, and requests of clients with many ids", () => {
   const data = Buffer.alloc(3_000_000);
-  const authinfo = Array.from({ length: 5000 }, (_, i) => ({ scheme: "digest", id: `user${i}:hash` }));
+  const authinfo = Array.from({ length: 5000 }, (_, i) => ({
+    scheme: "digest",
+    id: `user${i}:hash`,
+  }));
   const packets = [
     { type: PacketType.PROPOSAL, zxid: 1 as never, data, authinfo: null },
     { type: PacketType.REQUEST, zxid: -1 as never, data, authinfo },
@@ -122,7 +144,10 @@ test("a learner accepts any txn of its leader, and requests of clients with many
 });
 
 test("packet types have names", () => {
-  expect([packetName(PacketType.COMMITANDACTIVATE), packetName(77)]).toEqual(["COMMITANDACTIVATE", "UNKNOWN(77)"]);
+  expect([packetName(PacketType.COMMITANDACTIVATE), packetName(77)]).toEqual([
+    "COMMITANDACTIVATE",
+    "UNKNOWN(77)",
+  ]);
 });
 
 test("LearnerInfo has three lengths, depending on the learner's version", () => {
@@ -140,7 +165,9 @@ test("LearnerInfo has three lengths, depending on the learner's version", () => 
 });
 
 describe("what a leader of Apache ZooKeeper 3.8.0 sent to a learner", () => {
-  const captured = JSON.parse(readFileSync(new URL("../fixtures/ensemble-streams.json", import.meta.url), "utf8"));
+  const captured = JSON.parse(
+    readFileSync(new URL("../fixtures/ensemble-streams.json", import.meta.url), "utf8"),
+  );
   const stream = Buffer.from(captured.leaderToLearner, "hex");
 
   /** All packets; the raw stream after SNAP is returned separately. */
@@ -150,8 +177,11 @@ describe("what a leader of Apache ZooKeeper 3.8.0 sent to a learner", () => {
     let raw: Buffer | null = null;
     let snapshot: Buffer = Buffer.alloc(0);
     for (const chunk of chunks) {
-      if (raw === null) decoder.push(chunk);
-      else raw = Buffer.concat([raw, chunk]);
+      if (raw === null) {
+        decoder.push(chunk);
+      } else {
+        raw = Buffer.concat([raw, chunk]);
+      }
       for (;;) {
         const end = raw === null ? -1 : raw.indexOf(SNAP_SIGNATURE);
         if (raw !== null && end < 0) break;
@@ -172,7 +202,9 @@ describe("what a leader of Apache ZooKeeper 3.8.0 sent to a learner", () => {
   const { packets, snapshot } = follow([stream]);
 
   test("announces the epoch, sends a snapshot and serves", () => {
-    const names = packets.map((packet) => packetName(packet.type)).filter((name) => name !== "PING");
+    const names = packets
+      .map((packet) => packetName(packet.type))
+      .filter((name) => name !== "PING");
     expect(names.slice(0, 4)).toEqual(["LEADERINFO", "SNAP", "NEWLEADER", "UPTODATE"]);
     expect(packets[0]).toMatchObject({ zxid: 0x100000000, data: Buffer.from("00010000", "hex") });
     expect(snapshot.subarray(-5).toString("hex")).toBe("000000012f");
@@ -194,7 +226,9 @@ describe("what a leader of Apache ZooKeeper 3.8.0 sent to a learner", () => {
   });
 
   test("a sync is answered without an id, at zxid 0", () => {
-    expect(packets.filter((packet) => packet.type === PacketType.SYNC)).toMatchObject([{ zxid: ZERO_ZXID }]);
+    expect(packets.filter((packet) => packet.type === PacketType.SYNC)).toMatchObject([
+      { zxid: ZERO_ZXID },
+    ]);
   });
 
   test("the raw stream ends at its last byte, however it was divided", () => {

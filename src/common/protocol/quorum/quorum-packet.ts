@@ -1,6 +1,7 @@
 /**
- * QuorumPacket: the messages between leader and learners (org.apache.zookeeper.server.quorum.QuorumPacket). It has no
- * length prefix, so the decoder reads field by field and can stop in the middle of one.
+ * QuorumPacket: the messages between leader and learners
+ * (org.apache.zookeeper.server.quorum.QuorumPacket). It has no length prefix, so the decoder reads
+ * field by field and can stop in the middle of one.
  */
 import type { Id, SessionId, Zxid } from "../../../../spec/vocabulary.ts";
 import { assert } from "../../assert.ts";
@@ -11,13 +12,19 @@ import { IdListMemo, intAt, NO_IDS } from "./id-list-memo.ts";
 
 /** Leader.java's packet types; L leader, F follower, O observer. */
 export const PacketType = {
-  /** F→L: long sessionId, int cxid, int type, request record; authinfo = the client's ids. See RECORDS_MOVES. */
+  /**
+   * F→L: long sessionId, int cxid, int type, request record; authinfo = the client's ids. See
+   * RECORDS_MOVES.
+   */
   REQUEST: 1,
   /** L→F: a txn entry. */
   PROPOSAL: 2,
   ACK: 3,
   COMMIT: 4,
-  /** F→L: repeated {long sessionId, int timeout}. With zxid -1 it is a report, and answers no ping of the leader. */
+  /**
+   * F→L: repeated {long sessionId, int timeout}. With zxid -1 it is a report, and answers no ping
+   * of the leader.
+   */
   PING: 5,
   /** F→L: long sessionId, int timeout. L→F: long sessionId, bool valid. */
   REVALIDATE: 6,
@@ -50,21 +57,24 @@ export type PacketType = (typeof PacketType)[keyof typeof PacketType];
 export const LEARNER_PROTOCOL_VERSION = 0x10000;
 
 /**
- * UPTODATE's data, which Apache ZooKeeper neither sends nor reads: the leader records moves of sessions as txns. The zxid
- * of a learner's REQUEST is then the last txn that it has applied, instead of -1.
+ * UPTODATE's data, which Apache ZooKeeper neither sends nor reads: the leader records moves of
+ * sessions as txns. The zxid of a learner's REQUEST is then the last txn that it has applied,
+ * instead of -1.
  */
 export const RECORDS_MOVES = Buffer.from([1]);
 
 /**
- * A REVALIDATE for this session, which never exists, asks the leader to confirm the reports before it. With the timeout
- * `ANY_ORDER`, the answer may overtake those for other sessions; an observer master of Apache's does not allow that.
+ * A REVALIDATE for this session, which never exists, asks the leader to confirm the reports before
+ * it. With the timeout `ANY_ORDER`, the answer may overtake those for other sessions; an observer
+ * master of Apache's does not allow that.
  */
 export const RENEWAL = 0n as SessionId;
 export const ANY_ORDER = -1;
 
 /**
- * A REVALIDATE with this zxid instead of -1 only asks whether its session lives, and moves nothing. Such packets are answered in their own
- * order, and are sent only to a leader whose UPTODATE has named the ensemble's id, or that there is none.
+ * A REVALIDATE with this zxid instead of -1 only asks whether its session lives, and moves nothing.
+ * Such packets are answered in their own order, and are sent only to a leader whose UPTODATE has
+ * named the ensemble's id, or that there is none.
  */
 export const SESSION_CHECK = 1;
 
@@ -80,12 +90,16 @@ export interface QuorumPacket {
   readonly authinfo: readonly Id[] | null;
 }
 
-const packetNames = new Map<number, string>(Object.entries(PacketType).map(([name, type]) => [type, name]));
+const packetNames = new Map<number, string>(
+  Object.entries(PacketType).map(([name, type]) => [type, name]),
+);
 
 /** Whether the packet only keeps a link or sessions alive. */
 export function isHeartbeat({ type, data }: Pick<QuorumPacket, "type" | "data">): boolean {
   if (type !== PacketType.REVALIDATE) return type === PacketType.PING;
-  return data !== null && data.length >= 8 && data.readInt32BE(0) === 0 && data.readInt32BE(4) === 0;
+  return (
+    data !== null && data.length >= 8 && data.readInt32BE(0) === 0 && data.readInt32BE(4) === 0
+  );
 }
 
 export function packetName(type: number): string {
@@ -144,10 +158,14 @@ function writeIds(writer: JuteWriter, authinfo: readonly Id[] | null): void {
   }
 }
 
-/** More ids than any client has. A larger count is invalid, and the decoder must not wait for so many. */
+/**
+ * More ids than any client has. A larger count is invalid, and the decoder must not wait for so
+ * many.
+ */
 const MAX_IDS = 2 ** 16;
 /**
- * Limit for packets from a leader: a learner must accept every acknowledged txn, whatever its own `jute.maxbuffer` is.
+ * Limit for packets from a leader: a learner must accept every acknowledged txn, whatever its own
+ * `jute.maxbuffer` is.
  */
 const ANY_TXN_BYTES = 2 ** 30;
 /** Size of a packet with null data and null ids. */
@@ -157,8 +175,9 @@ const TWO_32 = 2 ** 32;
 const MAX_HIGH = 2 ** 21;
 
 /**
- * Decodes packets from the stream of a learner connection. `data` is a view of the chunk where possible. The stream
- * after SNAP is raw: call `takeRest` then, and `push` what remains after the end of the snapshot.
+ * Decodes packets from the stream of a learner connection. `data` is a view of the chunk where
+ * possible. The stream after SNAP is raw: call `takeRest` then, and `push` what remains after the
+ * end of the snapshot.
  */
 export class QuorumPacketDecoder {
   /** Largest accepted size of the data, and of all ids together, in bytes. */
@@ -180,8 +199,8 @@ export class QuorumPacketDecoder {
   readonly #idLists = new IdListMemo();
   #refused: JuteError | null = null;
   /**
-   * The object that `next` returns each time. A write takes at least eight packets; one object for each would be a
-   * tenth of all garbage.
+   * The object that `next` returns each time. A write takes at least eight packets; one object for
+   * each would be a tenth of all garbage.
    */
   readonly #packet: { -readonly [K in keyof QuorumPacket]: QuorumPacket[K] } = {
     type: 0,
@@ -199,8 +218,8 @@ export class QuorumPacketDecoder {
   }
 
   /**
-   * Copies what is left of the last pushed chunk, so that the caller may reuse its memory. The data of returned packets
-   * becomes invalid.
+   * Copies what is left of the last pushed chunk, so that the caller may reuse its memory. The data
+   * of returned packets becomes invalid.
    */
   keep(): void {
     // Data of a packet whose ids have not arrived yet.
@@ -208,7 +227,10 @@ export class QuorumPacketDecoder {
     this.#queue.keep();
   }
 
-  /** The next packet, valid until the next call, or null until more bytes arrive. Throws JuteError, again on every later call. */
+  /**
+   * The next packet, valid until the next call, or null until more bytes arrive. Throws JuteError,
+   * again on every later call.
+   */
   next(): QuorumPacket | null {
     if (this.#refused !== null) throw this.#refused;
     try {
@@ -256,7 +278,9 @@ export class QuorumPacketDecoder {
           const reader = this.#take(4);
           if (reader === null) return null;
           const count = reader.int();
-          if (count < -1 || count > MAX_IDS) throw new JuteError("BAD_LENGTH", `${count} ids in a packet`, count);
+          if (count < -1 || count > MAX_IDS) {
+            throw new JuteError("BAD_LENGTH", `${count} ids in a packet`, count);
+          }
           this.#ids = count < 0 ? null : [];
           this.#idsLeft = count;
           this.#idBytes = 0;
@@ -286,8 +310,9 @@ export class QuorumPacketDecoder {
   }
 
   /**
-   * Decodes the next packet at once if it is contiguous, as nearly all are: decoding field by field costs several times
-   * as much. Returns null for anything incomplete or invalid, which is then decoded in stages.
+   * Decodes the next packet at once if it is contiguous, as nearly all are: decoding field by field
+   * costs several times as much. Returns null for anything incomplete or invalid, which is then
+   * decoded in stages.
    */
   #whole(): QuorumPacket | null {
     const queue = this.#queue;
@@ -298,7 +323,15 @@ export class QuorumPacketDecoder {
     const length = intAt(bytes, start + 12);
     const from = start + 16;
     const to = from + Math.max(length, 0);
-    if (high <= -MAX_HIGH || high >= MAX_HIGH || length < -1 || length > this.limit || to + 4 > end) return null;
+    if (
+      high <= -MAX_HIGH ||
+      high >= MAX_HIGH ||
+      length < -1 ||
+      length > this.limit ||
+      to + 4 > end
+    ) {
+      return null;
+    }
     const ids = intAt(bytes, to) === -1 ? NO_IDS : this.#idLists.find(bytes, to, end);
     if (ids === undefined) return null;
     const packet = this.#packet;

@@ -31,8 +31,11 @@ const hash = question({
       zxid,
       digest: BigInt.asIntN(64, (BigInt(hi) << 32n) | BigInt(lo)),
     })),
-  text: (digests) => digests.map(({ zxid, digest }) => `${zxid.toString(16)}: ${digest}\n`).join(""),
-  json: (digests) => ({ digests: digests.map((each) => ({ ...each, digest_version: DIGEST_VERSION })) }),
+  text: (digests) =>
+    digests.map(({ zxid, digest }) => `${zxid.toString(16)}: ${digest}\n`).join(""),
+  json: (digests) => ({
+    digests: digests.map((each) => ({ ...each, digest_version: DIGEST_VERSION })),
+  }),
 });
 
 /** The value of DigestCalculator.DIGEST_VERSION. */
@@ -43,7 +46,10 @@ const leader = question({
   run: (view) => {
     if (view.config.standalone) throw new CommandError("server is not initialized");
     const id = view.leaderId();
-    return { isLeader: id === view.config.serverId, leader: view.members().find((server) => server.id === id) };
+    return {
+      isLeader: id === view.config.serverId,
+      leader: view.members().find((server) => server.id === id),
+    };
   },
   json: ({ isLeader, leader: spec }) => ({
     is_leader: isLeader,
@@ -83,21 +89,35 @@ const orst = order({
 
 const votingView = question({
   names: ["voting_view"],
-  run: (view) => view.members().flatMap((server) => (server.kind === "participant" ? [withClient(server, view)] : [])),
-  json: (voters) => ({ current_config: new Members(voters.map((voter) => [String(voter.id), memberJson(voter)])) }),
+  run: (view) =>
+    view
+      .members()
+      .flatMap((server) => (server.kind === "participant" ? [withClient(server, view)] : [])),
+  json: (voters) => ({
+    current_config: new Members(voters.map((voter) => [String(voter.id), memberJson(voter)])),
+  }),
 });
 
-/** Adds this server's own client address, which may come from clientPort instead of the server line. */
+/**
+ * Adds this server's own client address, which may come from clientPort instead of the server line.
+ */
 function withClient(server: ServerSpec, view: ServerView): ServerSpec {
-  return server.id === view.config.serverId ? { ...server, client: view.clientAddress() ?? server.client } : server;
+  return server.id === view.config.serverId
+    ? { ...server, client: view.clientAddress() ?? server.client }
+    : server;
 }
 
 function memberJson(server: ServerSpec): Json {
   const endpoints = endpointsOf(server);
   return {
     server_addresses: endpoints.map(({ host, quorumPort }) => `${bracketed(host)}:${quorumPort}`),
-    election_addresses: endpoints.map(({ host, electionPort }) => `${bracketed(host)}:${electionPort}`),
-    client_address: server.client === null ? "" : `${bracketed(server.client.host ?? "0.0.0.0")}:${server.client.port}`,
+    election_addresses: endpoints.map(
+      ({ host, electionPort }) => `${bracketed(host)}:${electionPort}`,
+    ),
+    client_address:
+      server.client === null
+        ? ""
+        : `${bracketed(server.client.host ?? "0.0.0.0")}:${server.client.port}`,
     learner_type: server.kind,
   };
 }
@@ -107,9 +127,12 @@ const zabstate = question({
   whileNotServing: "all",
   run: (view) => {
     const own = view.members().find((server) => server.id === view.config.serverId);
-    return view.config.standalone || view.mode() === null || own === undefined ? null : { view, own };
+    return view.config.standalone || view.mode() === null || own === undefined
+      ? null
+      : { view, own };
   },
-  json: (member) => (member === null ? { voting: false, zabstate: "" } : zabJson(member.view, member.own)),
+  json: (member) =>
+    member === null ? { voting: false, zabstate: "" } : zabJson(member.view, member.own),
 });
 
 function zabJson(view: ServerView, own: ServerSpec): JsonObject {

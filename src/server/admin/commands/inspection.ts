@@ -1,6 +1,6 @@
 /**
- * The latest steps of a server's charts, and its load: all that the live page asks for each second, because a request
- * costs more than its answer. Not a command of Apache ZooKeeper.
+ * The latest steps of a server's charts, and its load: all that the live page asks for each second,
+ * because a request costs more than its answer. Not a command of Apache ZooKeeper.
  */
 import type { TraceLine } from "../../../common/charts/chart-trace.ts";
 import type { ServerMessage } from "../../../common/telemetry/message-log.ts";
@@ -8,8 +8,9 @@ import { question } from "../command.ts";
 import { Double, type Json } from "../json.ts";
 
 /**
- * `?after=N`: steps after the Nth since the start, oldest first, as far as the server still has them. A client that
- * passes the last answer's `steps_written` misses nothing, unless the server's buffer overflowed in between.
+ * `?after=N`: steps after the Nth since the start, oldest first, as far as the server still has
+ * them. A client that passes the last answer's `steps_written` misses nothing, unless the server's
+ * buffer overflowed in between.
  */
 const charts = question({
   names: ["charts"],
@@ -18,7 +19,8 @@ const charts = question({
     const after = Number(args("after") ?? 0);
     const { written, lines } = view.chartSteps();
     // A larger number was received before the last restart of this server.
-    const fresh = after > written ? lines : lines.slice(Math.max(0, lines.length - (written - after)));
+    const fresh =
+      after > written ? lines : lines.slice(Math.max(0, lines.length - (written - after)));
     return { view, written, fresh };
   },
   json: ({ view, written, fresh }) => ({
@@ -37,7 +39,14 @@ const charts = question({
 
 /** An array instead of an object, since there can be a thousand of them. */
 function stepJson({ atMs, chart, from, event, to, reason }: TraceLine): Json {
-  return [Math.round(atMs * 10) / 10, chart, from, event, to, ...(typeof reason === "string" ? [reason] : [])];
+  return [
+    Math.round(atMs * 10) / 10,
+    chart,
+    from,
+    event,
+    to,
+    ...(typeof reason === "string" ? [reason] : []),
+  ];
 }
 
 export const CHART_COMMANDS = [charts];
@@ -45,8 +54,9 @@ export const CHART_COMMANDS = [charts];
 // The messages between servers, for the live page. Not a command of Apache ZooKeeper.
 
 /**
- * `?after=N`: messages of elections and synchronizations after the Nth since the start, oldest first. Proposals, acks
- * and commits are not recorded; the difference between two answers of a leader shows how many there were.
+ * `?after=N`: messages of elections and synchronizations after the Nth since the start, oldest
+ * first. Proposals, acks and commits are not recorded; the difference between two answers of a
+ * leader shows how many there were.
  */
 const messages = question({
   names: ["messages"],

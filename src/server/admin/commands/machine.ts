@@ -1,5 +1,6 @@
 /**
- * Configuration and environment of a server: conf, envi, dirs, its settings file, its latest snapshot, the trace mask.
+ * Configuration and environment of a server: conf, envi, dirs, its settings file, its latest
+ * snapshot, the trace mask.
  */
 
 import { FULL_VERSION } from "../../../common/version.ts";
@@ -9,7 +10,10 @@ import { CommandError, order, question } from "../command.ts";
 import type { JsonObject } from "../json.ts";
 import type { ServerView } from "../view.ts";
 
-/** Keys of `conf` with their JSON names; null if only the four-letter word has the key (ZooKeeperServerConf). */
+/**
+ * Keys of `conf` with their JSON names; null if only the four-letter word has the key
+ * (ZooKeeperServerConf).
+ */
 type Setting = readonly [word: string, json: string | null, value: string | number];
 
 const conf = question({
@@ -63,14 +67,20 @@ function ensembleSettings(view: ServerView): Setting[] {
   ];
 }
 
-/** Only on standalone servers, as in Apache. Passwords are masked, because the command needs no authentication. */
+/**
+ * Only on standalone servers, as in Apache. Passwords are masked, because the command needs no
+ * authentication.
+ */
 const icfg = question({
   names: ["initial_configuration", "icfg"],
   run: ({ config }) => (config.standalone ? withoutSecrets(config.text) : null),
   json: (text) => ({ initial_configuration: text }),
 });
 
-/** The settings as the server has read them. Comments, misspelled keys and stray words may be passwords too. */
+/**
+ * The settings as the server has read them. Comments, misspelled keys and stray words may be
+ * passwords too.
+ */
 function withoutSecrets(text: string): string {
   const lines = parseProperties(text).map(({ key, value }) => {
     const rule = ruleFor(key);
@@ -102,8 +112,12 @@ const dirs = question({
   names: ["dirs"],
   word: "dirs",
   run: ({ host }) => ({ dataDirBytes: host.dataDirSize(), logDirBytes: host.logDirSize() }),
-  text: ({ dataDirBytes, logDirBytes }) => `datadir_size: ${dataDirBytes}\nlogdir_size: ${logDirBytes}\n`,
-  json: ({ dataDirBytes, logDirBytes }) => ({ datadir_size: dataDirBytes, logdir_size: logDirBytes }),
+  text: ({ dataDirBytes, logDirBytes }) =>
+    `datadir_size: ${dataDirBytes}\nlogdir_size: ${logDirBytes}\n`,
+  json: ({ dataDirBytes, logDirBytes }) => ({
+    datadir_size: dataDirBytes,
+    logdir_size: logDirBytes,
+  }),
 });
 
 /** Zxid in hex without 0x, and time in seconds. */
@@ -133,7 +147,9 @@ const stmk = order({
   whileNotServing: "all",
   run: (acts, args) => {
     const text = args("traceMask") ?? "";
-    if (!/^[+-]?\d{1,19}$/.test(text)) throw new CommandError("setTraceMask requires long traceMask argument");
+    if (!/^[+-]?\d{1,19}$/.test(text)) {
+      throw new CommandError("setTraceMask requires long traceMask argument");
+    }
     const mask = BigInt(text);
     acts.setTraceMask(mask);
     return mask;

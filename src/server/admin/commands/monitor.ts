@@ -13,7 +13,12 @@ const mntr = question({
   word: "mntr",
   run: (view) => [...identity(view), ...metricsOf(view).flatMap(entriesOf)],
   text: (entries) =>
-    entries.map(([key, value]) => `zk_${key}\t${value instanceof Double ? javaDouble(value.value) : value}\n`).join(""),
+    entries
+      .map(
+        ([key, value]) =>
+          `zk_${key}\t${value instanceof Double ? javaDouble(value.value) : value}\n`,
+      )
+      .join(""),
   json: (entries): Record<string, Json> => Object.fromEntries(entries),
 });
 
@@ -28,10 +33,15 @@ function identity(view: ServerView): Entry[] {
   return entries;
 }
 
-/** A summary is printed as several keys (AvgMinMaxCounter.values, AvgMinMaxPercentileCounter.values). */
+/**
+ * A summary is printed as several keys (AvgMinMaxCounter.values,
+ * AvgMinMaxPercentileCounter.values).
+ */
 function entriesOf(metric: NumberMetric | SummaryMetric): Entry[] {
   const name = metric.labels === undefined ? metric.name : `${metric.labels["key"]}_${metric.name}`;
-  if (metric.type !== "summary") return [[name, metric.isDouble === true ? new Double(metric.value) : metric.value]];
+  if (metric.type !== "summary") {
+    return [[name, metric.isDouble === true ? new Double(metric.value) : metric.value]];
+  }
   const { series } = metric;
   const percentile = (q: number): number => series.quantile(q) || 0;
   const family: Entry[] = [
@@ -41,13 +51,14 @@ function entriesOf(metric: NumberMetric | SummaryMetric): Entry[] {
     [`cnt_${name}`, series.count],
     [`sum_${name}`, series.sum],
   ];
-  if (metric.quantiles.length > 1)
+  if (metric.quantiles.length > 1) {
     family.push(
       [`p50_${name}`, percentile(0.5)],
       [`p95_${name}`, percentile(0.95)],
       [`p99_${name}`, percentile(0.99)],
       [`p999_${name}`, percentile(0.999)],
     );
+  }
   return family;
 }
 

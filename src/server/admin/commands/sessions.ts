@@ -1,5 +1,6 @@
 /**
- * dump: sessions by their time of expiry, and their ephemeral znodes (DumpCommand, SessionTrackerImpl.dumpSessions).
+ * dump: sessions by their time of expiry, and their ephemeral znodes (DumpCommand,
+ * SessionTrackerImpl.dumpSessions).
  */
 import { formatSessionId, type SessionId } from "../../../../spec/vocabulary.ts";
 import { question } from "../command.ts";
@@ -8,7 +9,9 @@ import { type Json, Members } from "../json.ts";
 import type { ConnectionView, ServerView } from "../view.ts";
 
 interface Dump {
-  /** Earliest first, in wall clock and monotonic time; null on learners, which do not track expiry. */
+  /**
+   * Earliest first, in wall clock and monotonic time; null on learners, which do not track expiry.
+   */
   readonly buckets: readonly Bucket[] | null;
   readonly sessionCount: number;
   /** Sessions with their timeouts in ms. */
@@ -38,7 +41,9 @@ const dump = question({
     yield* sessionText(record);
     const ephemerals = [...record.ephemerals];
     yield `ephemeral nodes dump:\nSessions with Ephemerals (${ephemerals.length}):\n`;
-    for (const [session, paths] of ephemerals) yield* indented(`${formatSessionId(session)}:`, paths);
+    for (const [session, paths] of ephemerals) {
+      yield* indented(`${formatSessionId(session)}:`, paths);
+    }
     yield "Connections dump:\n";
     yield* connectionText(record);
   },
@@ -55,7 +60,10 @@ function dumped(view: ServerView): Dump {
     buckets:
       buckets === null
         ? null
-        : Array.from(buckets, (bucket) => ({ ...bucket, expiresAtWallMs: bucket.expiresAtMs + toWallMs })),
+        : Array.from(buckets, (bucket) => ({
+            ...bucket,
+            expiresAtWallMs: bucket.expiresAtMs + toWallMs,
+          })),
     sessionCount: view.sessions.count(),
     sessions: view.sessions.all(),
     ephemerals: view.ephemerals(),
@@ -67,7 +75,9 @@ function dumped(view: ServerView): Dump {
 function* sessionText({ buckets, sessionCount, sessions }: Dump): Generator<string> {
   if (buckets === null) {
     yield `Global Sessions(${sessionCount}):\n`;
-    for (const [session, timeoutMs] of [...sessions]) yield `${formatSessionId(session)}\t${timeoutMs}ms\n`;
+    for (const [session, timeoutMs] of [...sessions]) {
+      yield `${formatSessionId(session)}\t${timeoutMs}ms\n`;
+    }
     return;
   }
   yield `Session Sets (${buckets.length})/(${sessionCount}):\n`;
@@ -78,12 +88,14 @@ function* sessionText({ buckets, sessionCount, sessions }: Dump): Generator<stri
 }
 
 /**
- * Apache lists connections by a separate expiry time; here, a connection expires with its session, so there is one set.
+ * Apache lists connections by a separate expiry time; here, a connection expires with its session,
+ * so there is one set.
  */
 function* connectionText({ connections, wallMs }: Dump): Generator<string> {
   const lines = Array.from(
     connections,
-    ({ remote, sessionId }) => `ip: /${remote.host}:${remote.port} sessionId: ${formatSessionId(sessionId)}`,
+    ({ remote, sessionId }) =>
+      `ip: /${remote.host}:${remote.port} sessionId: ${formatSessionId(sessionId)}`,
   );
   const sets = lines.length === 0 ? 0 : 1;
   yield `Connections Sets (${sets})/(${lines.length}):\n`;
@@ -91,8 +103,9 @@ function* connectionText({ connections, wallMs }: Dump): Generator<string> {
 }
 
 function* bucketsJson(buckets: readonly Bucket[]): Generator<readonly [string, Json]> {
-  for (const bucket of buckets)
+  for (const bucket of buckets) {
     yield [String(Math.trunc(bucket.expiresAtMs)), Array.from(bucket.sessions, sessionJson)];
+  }
 }
 
 function* ephemeralsJson(

@@ -1,4 +1,7 @@
-/** srvr, stat and cons, and the commands that reset their counters (ServerStats, NIOServerCnxn.dumpConnectionInfo). */
+/**
+ * srvr, stat and cons, and the commands that reset their counters (ServerStats,
+ * NIOServerCnxn.dumpConnectionInfo).
+ */
 import { formatZxid, type SessionId, type Zxid } from "../../../../spec/vocabulary.ts";
 import type { Observed } from "../../../common/telemetry/counters.ts";
 import type { SizeRange } from "../../../common/telemetry/series.ts";
@@ -42,7 +45,11 @@ function statistics(view: ServerView): Statistics {
   return {
     version: FULL_VERSION,
     mode,
-    latencyMs: { min: counters.latency.min, average: counters.latency.average(), max: counters.latency.max },
+    latencyMs: {
+      min: counters.latency.min,
+      average: counters.latency.average(),
+      max: counters.latency.max,
+    },
     packetsReceived: counters.packetsReceived,
     packetsSent: counters.packetsSent,
     connectionCount: view.connectionCount(),
@@ -66,12 +73,16 @@ function* statisticsText(record: Statistics, clients: Iterable<string>): Generat
   const proposals =
     proposalBytes === null
       ? ""
-      : `Proposal sizes last/min/max: ${proposalBytes.last}/${proposalBytes.min}/${proposalBytes.max}\n`;
+      : "Proposal sizes last/min/max: " +
+        `${proposalBytes.last}/${proposalBytes.min}/${proposalBytes.max}\n`;
   yield `Zookeeper version: ${record.version}\n${readOnly}`;
   yield* clients;
-  yield `Latency min/avg/max: ${latencyMs.min}/${javaDouble(latencyMs.average)}/${latencyMs.max}\n` +
-    `Received: ${record.packetsReceived}\nSent: ${record.packetsSent}\nConnections: ${record.connectionCount}\n` +
-    `Outstanding: ${record.outstanding}\nZxid: ${formatZxid(record.lastProcessedZxid)}\nMode: ${mode}\n` +
+  yield "Latency min/avg/max: " +
+    `${latencyMs.min}/${javaDouble(latencyMs.average)}/${latencyMs.max}\n` +
+    `Received: ${record.packetsReceived}\nSent: ${record.packetsSent}\n` +
+    `Connections: ${record.connectionCount}\n` +
+    `Outstanding: ${record.outstanding}\nZxid: ${formatZxid(record.lastProcessedZxid)}\n` +
+    `Mode: ${mode}\n` +
     `Node count: ${record.nodeCount}\n${proposals}`;
 }
 
@@ -127,7 +138,10 @@ const stat = question({
       server,
       connectionLines("Clients:\n", connections, (each) => connectionLine(each, false)),
     ),
-  json: ({ server, connections }) => ({ ...statisticsJson(server), ...connectionsJson(connections, briefJson) }),
+  json: ({ server, connections }) => ({
+    ...statisticsJson(server),
+    ...connectionsJson(connections, briefJson),
+  }),
 });
 
 const cons = question({
@@ -150,7 +164,10 @@ function* connectionLines(
   yield "\n";
 }
 
-function connectionsJson(connections: Iterable<ConnectionView>, json: (each: ConnectionView) => Json): JsonObject {
+function connectionsJson(
+  connections: Iterable<ConnectionView>,
+  json: (each: ConnectionView) => Json,
+): JsonObject {
   return { connections: mapped(connections, json), secure_connections: [] };
 }
 

@@ -13,7 +13,8 @@ const wchs = question({
     paths: watches.dataWatchedPaths(),
     watches: watches.dataWatchCount(),
   }),
-  text: ({ sessions, paths, watches }) => `${sessions} connections watching ${paths} paths\nTotal watches:${watches}\n`,
+  text: ({ sessions, paths, watches }) =>
+    `${sessions} connections watching ${paths} paths\nTotal watches:${watches}\n`,
   json: ({ sessions, paths, watches }) => ({
     num_connections: sessions,
     num_paths: paths,
@@ -43,13 +44,17 @@ const wchp = question({
   word: "wchp",
   run: ({ watches }) => watches.dataWatchesByPath(),
   *text(byPath) {
-    for (const [path, sessions] of byPath) yield* indented(path, Array.from(sessions, formatSessionId));
+    for (const [path, sessions] of byPath) {
+      yield* indented(path, Array.from(sessions, formatSessionId));
+    }
     yield "\n";
   },
   json: (byPath) => ({ path_to_session_ids: new Members(byPathJson(byPath)) }),
 });
 
-function* byPathJson(byPath: Iterable<readonly [string, Iterable<SessionId>]>): Generator<readonly [string, Json]> {
+function* byPathJson(
+  byPath: Iterable<readonly [string, Iterable<SessionId>]>,
+): Generator<readonly [string, Json]> {
   for (const [path, sessions] of byPath) yield [path, Array.from(sessions, sessionJson)];
 }
 

@@ -5,13 +5,16 @@ import { isSupported, nFold, UsageKey } from "./encryption.ts";
 const hex = (text: string): Buffer => Buffer.from(text.replace(/\s/g, ""), "hex");
 
 test("bytes are stretched as in the examples of RFC 3961", () => {
-  const folded = (text: string, bits: number): string => nFold(Buffer.from(text), bits / 8).toString("hex");
+  const folded = (text: string, bits: number): string =>
+    nFold(Buffer.from(text), bits / 8).toString("hex");
   expect(folded("012345", 64)).toBe("be072631276b1955");
   expect(folded("password", 56)).toBe("78a07b6caf85fa");
   expect(folded("Rough Consensus, and Running Code", 64)).toBe("bb6ed30870b7f0e0");
   expect(folded("kerberos", 64)).toBe("6b65726265726f73");
   expect(folded("kerberos", 128)).toBe("6b65726265726f737b9b5b2b93132b93");
-  expect(folded("kerberos", 256)).toBe("6b65726265726f737b9b5b2b93132b935c9bdcdad95c9899c4cae4dee6d6cae4");
+  expect(folded("kerberos", 256)).toBe(
+    "6b65726265726f737b9b5b2b93132b935c9bdcdad95c9899c4cae4dee6d6cae4",
+  );
 });
 
 describe("messages and checksums of RFC 8009 (usage 2)", () => {
@@ -19,11 +22,16 @@ describe("messages and checksums of RFC 8009 (usage 2)", () => {
     19: "3705D960 80C17728 A0E800EA B6E0D23C",
     20: "6D404D37 FAF79F9D F0D33568 D320669800EB4836472EA8A026D16B7182460C52",
   };
-  const key = (type: 19 | 20): UsageKey => new UsageKey(simCryptography, { type, value: hex(keys[type]) }, 2);
+  const key = (type: 19 | 20): UsageKey =>
+    new UsageKey(simCryptography, { type, value: hex(keys[type]) }, 2);
 
   test.each([
     [19, "", "EF85FB890BB8472F4DAB20394DCA781DAD877EDA39D50C870C0D5A0A8E48C718"],
-    [19, "000102030405", "84D7F30754ED987BAB0BF3506BEB09CFB55402CEF7E6877CE99E247E52D16ED4421DFDF8976C"],
+    [
+      19,
+      "000102030405",
+      "84D7F30754ED987BAB0BF3506BEB09CFB55402CEF7E6877CE99E247E52D16ED4421DFDF8976C",
+    ],
     [
       19,
       "000102030405060708090A0B0C0D0E0F",
@@ -42,7 +50,9 @@ describe("messages and checksums of RFC 8009 (usage 2)", () => {
   test("checksums", () => {
     const message = hex("000102030405060708090A0B0C0D0E0F1011121314");
     expect(key(19).checksum(message).toString("hex")).toBe("d78367186643d67b411cba9139fc1dee");
-    expect(key(20).checksum(message).toString("hex")).toBe("45ee791567eefca37f4ac1e0222de80d43c3bfa06699672a");
+    expect(key(20).checksum(message).toString("hex")).toBe(
+      "45ee791567eefca37f4ac1e0222de80d43c3bfa06699672a",
+    );
   });
 });
 

@@ -1,8 +1,12 @@
 /**
- * Kerberos' encryption and checksums with AES: types 17 and 18 (RFC 3962) and 19 and 20 (RFC 8009). Older types are not
- * supported.
+ * Kerberos' encryption and checksums with AES: types 17 and 18 (RFC 3962) and 19 and 20 (RFC 8009).
+ * Older types are not supported.
  */
-import { type Cryptography, type HashAlgorithm, isSameSecret } from "../../../common/io/cryptography.ts";
+import {
+  type Cryptography,
+  type HashAlgorithm,
+  isSameSecret,
+} from "../../../common/io/cryptography.ts";
 
 export interface EncryptionKey {
   /** Encryption type. */
@@ -21,10 +25,46 @@ interface Profile {
 }
 
 const PROFILES: ReadonlyMap<number, Profile> = new Map([
-  [17, { name: "aes128-cts-hmac-sha1-96", keyBytes: 16, checksumBytes: 12, hash: "sha1", isNew: false }],
-  [18, { name: "aes256-cts-hmac-sha1-96", keyBytes: 32, checksumBytes: 12, hash: "sha1", isNew: false }],
-  [19, { name: "aes128-cts-hmac-sha256-128", keyBytes: 16, checksumBytes: 16, hash: "sha256", isNew: true }],
-  [20, { name: "aes256-cts-hmac-sha384-192", keyBytes: 32, checksumBytes: 24, hash: "sha384", isNew: true }],
+  [
+    17,
+    {
+      name: "aes128-cts-hmac-sha1-96",
+      keyBytes: 16,
+      checksumBytes: 12,
+      hash: "sha1",
+      isNew: false,
+    },
+  ],
+  [
+    18,
+    {
+      name: "aes256-cts-hmac-sha1-96",
+      keyBytes: 32,
+      checksumBytes: 12,
+      hash: "sha1",
+      isNew: false,
+    },
+  ],
+  [
+    19,
+    {
+      name: "aes128-cts-hmac-sha256-128",
+      keyBytes: 16,
+      checksumBytes: 16,
+      hash: "sha256",
+      isNew: true,
+    },
+  ],
+  [
+    20,
+    {
+      name: "aes256-cts-hmac-sha384-192",
+      keyBytes: 32,
+      checksumBytes: 24,
+      hash: "sha384",
+      isNew: true,
+    },
+  ],
 ]);
 
 const BLOCK = 16;
@@ -33,7 +73,10 @@ const ZEROS = Buffer.alloc(BLOCK);
 /** The last byte of the constant from which a key for one purpose is derived. */
 const Purpose = { encryption: 0xaa, integrity: 0x55, checksum: 0x99 } as const;
 
-/** Stretched constants of `UsageKey.#derive`, by usage and purpose. Stretching one takes as long as encrypting it. */
+/**
+ * Stretched constants of `UsageKey.#derive`, by usage and purpose. Stretching one takes as long as
+ * encrypting it.
+ */
 const stretched = new Map<number, Buffer>();
 
 export function isSupported({ type, value }: EncryptionKey): boolean {
@@ -45,7 +88,10 @@ export function encryptionName(type: number): string {
   return PROFILES.get(type)?.name ?? `encryption type ${type}`;
 }
 
-/** Operations with a key for one kind of message, its "key usage" (RFC 4120 section 7.5.1, RFC 4121 section 2). */
+/**
+ * Operations with a key for one kind of message, its "key usage" (RFC 4120 section 7.5.1, RFC 4121
+ * section 2).
+ */
 export class UsageKey {
   readonly #cryptography: Cryptography;
   readonly #key: EncryptionKey;
@@ -55,7 +101,9 @@ export class UsageKey {
   /** @throws RangeError if the key's type is not supported, see `isSupported` */
   constructor(cryptography: Cryptography, key: EncryptionKey, usage: number) {
     const profile = PROFILES.get(key.type);
-    if (profile === undefined || profile.keyBytes !== key.value.length) throw new RangeError("A key of another type.");
+    if (profile === undefined || profile.keyBytes !== key.value.length) {
+      throw new RangeError("A key of another type.");
+    }
     this.#cryptography = cryptography;
     this.#key = key;
     this.#profile = profile;
@@ -69,7 +117,9 @@ export class UsageKey {
     if (end < BLOCK) return null;
     const cipher = message.subarray(0, end);
     const checksum = message.subarray(end);
-    if (isNew && !isSameSecret(checksum, this.#integrity(Buffer.concat([ZEROS, cipher])))) return null;
+    if (isNew && !isSameSecret(checksum, this.#integrity(Buffer.concat([ZEROS, cipher])))) {
+      return null;
+    }
     const plain = this.#decryptStealing(this.#derive(Purpose.encryption), cipher);
     if (!isNew && !isSameSecret(checksum, this.#integrity(plain))) return null;
     return plain.subarray(BLOCK);
@@ -107,7 +157,11 @@ export class UsageKey {
     if (isNew) {
       // KDF-HMAC-SHA2 of RFC 8009 section 3.
       const length = purpose === Purpose.encryption ? keyBytes : checksumBytes;
-      const input = Buffer.concat([Buffer.from([0, 0, 0, 1]), constant, Buffer.from([0, 0, 0, 0, 8 * length])]);
+      const input = Buffer.concat([
+        Buffer.from([0, 0, 0, 1]),
+        constant,
+        Buffer.from([0, 0, 0, 0, 8 * length]),
+      ]);
       input.writeUInt16BE(8 * length, input.length - 2);
       return this.#cryptography.hmac(hash, this.#key.value, input).subarray(0, length);
     }
@@ -118,14 +172,20 @@ export class UsageKey {
     return this.#cryptography.aesCbc("encrypt", this.#key.value, Buffer.concat([first], keyBytes));
   }
 
-  /** CBC with ciphertext stealing (RFC 3962 section 5): the last two blocks are swapped, and the last one is cut. */
+  /**
+   * CBC with ciphertext stealing (RFC 3962 section 5): the last two blocks are swapped, and the
+   * last one is cut.
+   */
   #encryptStealing(key: Buffer, plain: Buffer): Buffer {
     const last = lastBlockAt(plain);
     const padded = Buffer.concat([plain], last + BLOCK);
     const cipher = this.#cryptography.aesCbc("encrypt", key, padded);
     if (last === 0) return cipher;
     const before = cipher.subarray(last - BLOCK, last);
-    return Buffer.concat([cipher.subarray(0, last - BLOCK), cipher.subarray(last), before], plain.length);
+    return Buffer.concat(
+      [cipher.subarray(0, last - BLOCK), cipher.subarray(last), before],
+      plain.length,
+    );
   }
 
   #decryptStealing(key: Buffer, cipher: Buffer): Buffer {
@@ -134,7 +194,11 @@ export class UsageKey {
     const cut = cipher.subarray(last);
     const end = this.#cryptography.aesCbc("decrypt", key, cipher.subarray(last - BLOCK, last));
     const whole = Buffer.concat([cut, end.subarray(cut.length)]);
-    const start = this.#cryptography.aesCbc("decrypt", key, Buffer.concat([cipher.subarray(0, last - BLOCK), whole]));
+    const start = this.#cryptography.aesCbc(
+      "decrypt",
+      key,
+      Buffer.concat([cipher.subarray(0, last - BLOCK), whole]),
+    );
     return Buffer.concat([start, Buffer.from(cut.map((byte, at) => byte ^ (end[at] as number)))]);
   }
 }

@@ -28,12 +28,17 @@ const MINUTE_MS = 60_000;
 function serviceOf(recording: Recorded, login: Partial<KerberosLogin> = {}): KerberosService {
   const keytab = new Keytab("keytab", Buffer.from(recording.keytab, "base64"));
   const rest = { principal: null, defaultRealm: "", nameRules: parseNameRules("DEFAULT") ?? [] };
-  return new KerberosService({ keytab, ...rest, removesHost: false, removesRealm: false, ...login }, simCryptography);
+  return new KerberosService(
+    { keytab, ...rest, removesHost: false, removesRealm: false, ...login },
+    simCryptography,
+  );
 }
 
 /** The result of the last token, or of the first one that ends the login. */
 function play(service: KerberosService, tokens: readonly Buffer[], wallMs: number): AuthStep {
-  const login = new GssapiLogin(service, simCryptography, { wallMs: () => wallMs }, (id) => [{ scheme: "sasl", id }]);
+  const login = new GssapiLogin(service, simCryptography, { wallMs: () => wallMs }, (id) => [
+    { scheme: "sasl", id },
+  ]);
   let step: AuthStep = { state: "refused", reason: "no token" };
   for (const token of tokens) {
     step = login.step(token);
@@ -42,7 +47,8 @@ function play(service: KerberosService, tokens: readonly Buffer[], wallMs: numbe
   return step;
 }
 
-const tokensOf = ({ tokens }: Recorded): Buffer[] => tokens.map((token) => Buffer.from(token, "base64"));
+const tokensOf = ({ tokens }: Recorded): Buffer[] =>
+  tokens.map((token) => Buffer.from(token, "base64"));
 const reason = (step: AuthStep): string => (step.state === "refused" ? step.reason : step.state);
 
 describe.each(recorded)("the login of $client", (login) => {
@@ -64,8 +70,9 @@ describe.each(recorded)("the login of $client", (login) => {
       [6 * MINUTE_MS, "differs by 36"],
       [-6 * MINUTE_MS, "is valid from 2026-12-2"],
       [48 * 60 * MINUTE_MS, "is valid from 2026-12-2"],
-    ] as const)
+    ] as const) {
       expect(reason(play(serviceOf(login), tokensOf(login), login.timeMs + lateMs))).toContain(why);
+    }
   });
 
   test("is refused if any byte of it is changed, or the end of a token is missing", () => {
@@ -73,12 +80,17 @@ describe.each(recorded)("the login of $client", (login) => {
     const whole = tokensOf(login);
     for (const [index, token] of whole.entries()) {
       for (let at = 0; at < token.length; at++) {
-        // Options of the request, and a ticket's key version for a service with a single key, are not protected.
+        // Options of the request, and a ticket's key version for a service with a single key, are
+        // not protected.
         const changed = Buffer.from(token);
         changed[at]! ^= 0x5a;
         const step = play(serviceOf(login), whole.with(index, changed), timeMs);
-        if (step.state !== "refused") expect(step).toMatchObject({ state: "done", identities: [{ scheme: "sasl" }] });
-        expect(play(serviceOf(login), whole.with(index, token.subarray(0, at)), timeMs).state).toBe("refused");
+        if (step.state !== "refused") {
+          expect(step).toMatchObject({ state: "done", identities: [{ scheme: "sasl" }] });
+        }
+        expect(play(serviceOf(login), whole.with(index, token.subarray(0, at)), timeMs).state).toBe(
+          "refused",
+        );
       }
     }
   });
@@ -94,12 +106,22 @@ test("only tickets for the configured service are accepted", () => {
 test("the end of another login proves nothing", () => {
   const [ticket] = tokensOf(first);
   const end = tokensOf(mutual).at(-1);
-  expect(reason(play(serviceOf(first), [ticket as Buffer, end as Buffer], first.timeMs))).toContain("could not prove");
+  expect(reason(play(serviceOf(first), [ticket as Buffer, end as Buffer], first.timeMs))).toContain(
+    "could not prove",
+  );
 });
 
-function nameOf(principal: string, removed: Partial<KerberosLogin> = {}, rules = "DEFAULT"): string {
+function nameOf(
+  principal: string,
+  removed: Partial<KerberosLogin> = {},
+  rules = "DEFAULT",
+): string {
   const keys = { keytab: { file: "", keys: [], problem: null }, principal: null };
-  const names = { defaultRealm: "HOME", nameRules: parseNameRules(rules) ?? [], removesHost: false };
+  const names = {
+    defaultRealm: "HOME",
+    nameRules: parseNameRules(rules) ?? [],
+    removesHost: false,
+  };
   return userName(principal, { ...keys, ...names, removesRealm: false, ...removed });
 }
 
@@ -116,7 +138,9 @@ test("a user of another realm does not get the short name of a user of this real
   expect(nameOf("alice@HOME", SHORT)).toBe("alice");
   expect(nameOf("alice@AWAY", SHORT)).toBe("alice@AWAY");
   expect(nameOf("alice/admin@AWAY", SHORT)).toBe("alice/admin@AWAY");
-  expect(nameOf("alice@AWAY", SHORT, "RULE:[1:$1@$0](.*@AWAY)s/@.*/-away/ DEFAULT")).toBe("alice-away");
+  expect(nameOf("alice@AWAY", SHORT, "RULE:[1:$1@$0](.*@AWAY)s/@.*/-away/ DEFAULT")).toBe(
+    "alice-away",
+  );
 });
 
 test("a name with three parts is not shortened", () => {

@@ -14,7 +14,9 @@ const FIRST_TOKEN = 0x60;
 /** 1.2.840.113554.1.2.2, with its tag and length. */
 const KERBEROS_OID = Buffer.from("06092a864886f712010202", "hex");
 const TokenType = { request: 0x0100, reply: 0x0200, wrap: 0x0504 } as const;
-/** Type of the authenticator's checksum that contains the client's flags (RFC 4121 section 4.1.1). */
+/**
+ * Type of the authenticator's checksum that contains the client's flags (RFC 4121 section 4.1.1).
+ */
 const GSS_CHECKSUM = 0x8003;
 const MUTUAL_FLAG = 0x02;
 /** Key usages: AP-REP, and wrapped messages of each side (RFC 4121 section 2). */
@@ -23,14 +25,17 @@ const Usage = { reply: 12, fromServer: 22, fromClient: 24 } as const;
 const WRAP_HEADER_BYTES = 16;
 /** Flag of wrapped messages. */
 const SENT_BY_SERVER = 0x01;
-/** The only layer that is offered: messages after the login are neither signed nor encrypted (RFC 4752). */
+/**
+ * The only layer that is offered: messages after the login are neither signed nor encrypted (RFC
+ * 4752).
+ */
 const NO_SECURITY_LAYER = 0x01;
 
 type Phase = "ticket" | "acknowledgement" | "layer" | "over";
 
 /**
- * The server's side of one GSSAPI login with Kerberos (RFC 4752, GssKrb5Server): ticket, then agreement on the security
- * layer.
+ * The server's side of one GSSAPI login with Kerberos (RFC 4752, GssKrb5Server): ticket, then
+ * agreement on the security layer.
  */
 export class GssapiLogin implements AuthExchange {
   readonly #service: KerberosService;
@@ -70,7 +75,9 @@ export class GssapiLogin implements AuthExchange {
         case "ticket":
           return this.#accept(token);
         case "acknowledgement":
-          return token.length === 0 ? this.#offer() : refused("a GSSAPI token where none is expected");
+          return token.length === 0
+            ? this.#offer()
+            : refused("a GSSAPI token where none is expected");
         case "layer":
           return this.#agree(token);
         case "over":
@@ -87,8 +94,9 @@ export class GssapiLogin implements AuthExchange {
     const mechanism = readDer(first.content);
     const message = first.content.subarray(mechanism.encoded.length);
     const isRequest = message.length > 2 && message.readUInt16BE() === TokenType.request;
-    if (first.tag !== FIRST_TOKEN || !mechanism.encoded.equals(KERBEROS_OID) || !isRequest)
+    if (first.tag !== FIRST_TOKEN || !mechanism.encoded.equals(KERBEROS_OID) || !isRequest) {
       return refused("a GSSAPI token that does not begin a Kerberos login");
+    }
     const client = this.#service.accept(message.subarray(2), this.#clock.wallMs());
     if (typeof client === "string") return refused(client);
     const { subkey, checksum, sequence } = client.authenticator;
@@ -97,8 +105,9 @@ export class GssapiLogin implements AuthExchange {
     this.#principal = client.principal;
     this.#key = key;
     this.#sequence = sequence;
-    if (checksum?.type !== GSS_CHECKSUM || checksum.bytes.length < 24)
+    if (checksum?.type !== GSS_CHECKSUM || checksum.bytes.length < 24) {
       return refused(`the authenticator of ${client.principal} is not meant for GSSAPI`);
+    }
     if ((checksum.bytes.readUInt32LE(20) & MUTUAL_FLAG) === 0) return this.#offer();
     this.#phase = "acknowledgement";
     return { state: "more", reply: this.#prove(client.sessionKey, client.authenticator) };
@@ -108,7 +117,10 @@ export class GssapiLogin implements AuthExchange {
   #prove(sessionKey: EncryptionKey, authenticator: Authenticator): Buffer {
     this.#sequence = this.#cryptography.randomBytes(4).readUInt32BE() >>> 2;
     const key = new UsageKey(this.#cryptography, sessionKey, Usage.reply);
-    const reply = writeReply(sessionKey.type, key.encrypt(writeReplyPart(authenticator, this.#sequence)));
+    const reply = writeReply(
+      sessionKey.type,
+      key.encrypt(writeReplyPart(authenticator, this.#sequence)),
+    );
     const type = Buffer.alloc(2);
     type.writeUInt16BE(TokenType.reply);
     return writeDer(FIRST_TOKEN, KERBEROS_OID, type, reply);
@@ -119,13 +131,19 @@ export class GssapiLogin implements AuthExchange {
     return { state: "more", reply: this.#wrap(Buffer.from([NO_SECURITY_LAYER, 0, 0, 0])) };
   }
 
-  /** The client's choice of a layer. The identity that it asks for is ignored, as in Apache: it gets its own. */
+  /**
+   * The client's choice of a layer. The identity that it asks for is ignored, as in Apache: it gets
+   * its own.
+   */
   #agree(token: Buffer): AuthStep {
     const principal = this.#principal;
     const message = this.#unwrap(token);
     if (message === null) return refused(`${principal} could not prove its identity`);
-    if (message.length < 4 || message[0] !== NO_SECURITY_LAYER)
-      return refused(`${principal} wants to sign or encrypt its requests, which ZooKeeper does not support`);
+    if (message.length < 4 || message[0] !== NO_SECURITY_LAYER) {
+      return refused(
+        `${principal} wants to sign or encrypt its requests, which ZooKeeper does not support`,
+      );
+    }
     return { state: "done", reply: null, identities: this.#identitiesOf(principal) };
   }
 
@@ -143,7 +161,13 @@ export class GssapiLogin implements AuthExchange {
 
   /** Returns null if the message is not the client's. */
   #unwrap(token: Buffer): Buffer | null {
-    if (token.length < WRAP_HEADER_BYTES || token.readUInt16BE() !== TokenType.wrap || token[2] !== 0) return null;
+    if (
+      token.length < WRAP_HEADER_BYTES ||
+      token.readUInt16BE() !== TokenType.wrap ||
+      token[2] !== 0
+    ) {
+      return null;
+    }
     const header = Buffer.from(token.subarray(0, WRAP_HEADER_BYTES));
     const checksumBytes = header.readUInt16BE(4);
     const rotated = token.subarray(WRAP_HEADER_BYTES);
@@ -154,7 +178,10 @@ export class GssapiLogin implements AuthExchange {
     // Lengths of checksum and rotation are not covered.
     header.fill(0, 4, 8);
     const key = this.#keyFor(Usage.fromClient);
-    const isOwn = key.isChecksumOf(content.subarray(message.length), Buffer.concat([message, header]));
+    const isOwn = key.isChecksumOf(
+      content.subarray(message.length),
+      Buffer.concat([message, header]),
+    );
     return isOwn ? message : null;
   }
 
@@ -168,8 +195,8 @@ function refused(reason: string): AuthStep {
 }
 
 /**
- * The name of a principal in ACLs: its short name by the rules, with host and realm unless they are to be removed
- * (SaslServerCallbackHandler). If no rule applies, the whole principal.
+ * The name of a principal in ACLs: its short name by the rules, with host and realm unless they are
+ * to be removed (SaslServerCallbackHandler). If no rule applies, the whole principal.
  */
 export function userName(principal: string, login: KerberosLogin): string {
   const [, name, host, realm] = /^([^/@]+)(?:\/([^/@]+))?@([^/@]+)$/.exec(principal) ?? [];

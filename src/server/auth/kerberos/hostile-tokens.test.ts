@@ -1,4 +1,7 @@
-/** Tokens that follow the grammar but contain what no client sends. An exception would end the server. */
+/**
+ * Tokens that follow the grammar but contain what no client sends. An exception would end the
+ * server.
+ */
 import fc from "fast-check";
 import { expect, test } from "vitest";
 import { simCryptography } from "../../../testing/host/sim-cryptography.ts";
@@ -10,7 +13,12 @@ import { GssapiLogin } from "./gssapi-login.ts";
 import { KerberosService } from "./service.ts";
 
 const timeMs = Date.UTC(2026, 11, 24, 20);
-const key: ServiceKey = { principal: "zookeeper/zk.test@HOME.TEST", version: 2, type: 18, value: Buffer.alloc(32, 9) };
+const key: ServiceKey = {
+  principal: "zookeeper/zk.test@HOME.TEST",
+  version: 2,
+  type: 18,
+  value: Buffer.alloc(32, 9),
+};
 
 function newLogin(): GssapiLogin {
   const names = { defaultRealm: "HOME.TEST", nameRules: parseNameRules("DEFAULT") ?? [] };
@@ -22,7 +30,9 @@ function newLogin(): GssapiLogin {
     removesRealm: false,
   };
   const service = new KerberosService(login, simCryptography);
-  return new GssapiLogin(service, simCryptography, { wallMs: () => timeMs }, (id) => [{ scheme: "sasl", id }]);
+  return new GssapiLogin(service, simCryptography, { wallMs: () => timeMs }, (id) => [
+    { scheme: "sasl", id },
+  ]);
 }
 
 function nodesIn(node: DerNode): DerNode[] {
@@ -30,11 +40,19 @@ function nodesIn(node: DerNode): DerNode[] {
 }
 
 const hostileValues = [
-  ...["", "00", "ff", "80000000", "7fffffffffff", "800000000000", "ffffffffffffffff", "3080", "3084ffffffff"].map(
-    (hex) => Buffer.from(hex, "hex"),
-  ),
-  ...["99999999999999Z", "00000000000000Z", "20261399256199Z", "a/b", "a@b", "\n", "é"].map((text) =>
-    Buffer.from(text),
+  ...[
+    "",
+    "00",
+    "ff",
+    "80000000",
+    "7fffffffffff",
+    "800000000000",
+    "ffffffffffffffff",
+    "3080",
+    "3084ffffffff",
+  ].map((hex) => Buffer.from(hex, "hex")),
+  ...["99999999999999Z", "00000000000000Z", "20261399256199Z", "a/b", "a@b", "\n", "é"].map(
+    (text) => Buffer.from(text),
   ),
 ];
 
@@ -42,7 +60,21 @@ const change = fc.record({
   part: fc.constantFrom("ticket", "authenticator", "request"),
   at: fc.nat(60),
   kind: fc.constantFrom("tag", "content", "empty", "drop", "double", "many", "reverse"),
-  tag: fc.constantFrom(0x00, 0x02, 0x04, 0x18, 0x1b, 0x30, 0x31, 0x61, 0xa0, 0xa1, 0xa7, 0xbf, 0xff),
+  tag: fc.constantFrom(
+    0x00,
+    0x02,
+    0x04,
+    0x18,
+    0x1b,
+    0x30,
+    0x31,
+    0x61,
+    0xa0,
+    0xa1,
+    0xa7,
+    0xbf,
+    0xff,
+  ),
   value: fc.constantFrom(...hostileValues),
   copies: fc.constantFrom(1, 1, 100),
 });
@@ -52,40 +84,60 @@ type Change = typeof change extends fc.Arbitrary<infer T> ? T : never;
 function apply(root: DerNode, { at, kind, tag, value, copies }: Change): void {
   const nodes = nodesIn(root);
   const node = nodes[at % nodes.length] as DerNode;
-  if (kind === "tag") node.tag = tag;
-  else if (kind === "content") node.content = Buffer.concat(Array(copies).fill(value));
-  else if (kind === "empty" || Buffer.isBuffer(node.content)) node.content = Buffer.alloc(0);
-  else if (kind === "drop") node.content.splice(at % (node.content.length + 1), 1);
-  else if (kind === "double") node.content.push(...node.content);
-  else if (kind === "many") node.content = Array(copies).fill(node.content.slice(0, 1)).flat();
-  else node.content.reverse();
+  if (kind === "tag") {
+    node.tag = tag;
+  } else if (kind === "content") {
+    node.content = Buffer.concat(Array(copies).fill(value));
+  } else if (kind === "empty" || Buffer.isBuffer(node.content)) {
+    node.content = Buffer.alloc(0);
+  } else if (kind === "drop") {
+    node.content.splice(at % (node.content.length + 1), 1);
+  } else if (kind === "double") {
+    node.content.push(...node.content);
+  } else if (kind === "many") {
+    node.content = Array(copies).fill(node.content.slice(0, 1)).flat();
+  } else {
+    node.content.reverse();
+  }
 }
 
 test("an unchanged login succeeds", () => {
   const client = new KerberosClient({ key, timeMs });
   const login = newLogin();
   expect(login.step(client.firstToken())).toMatchObject({ state: "more" });
-  expect(login.step(client.lastToken())).toMatchObject({ state: "done", identities: [{ id: "alice@HOME.TEST" }] });
+  expect(login.step(client.lastToken())).toMatchObject({
+    state: "done",
+    identities: [{ id: "alice@HOME.TEST" }],
+  });
 });
 
 test("whatever a token contains, the login is decided without an exception", () => {
   const seen = new Map<AuthStep["state"], number>();
   fc.assert(
-    fc.property(fc.array(change, { minLength: 1, maxLength: 3 }), fc.boolean(), (changes, isMutual) => {
-      const client = new KerberosClient({ key, timeMs, isMutual });
-      for (const one of changes) if (one.part !== "request") apply(client[one.part as "ticket"], one);
-      const request = client.request();
-      for (const one of changes) if (one.part === "request") apply(request, one);
-      const login = newLogin();
-      let step = login.step(client.firstToken(request));
-      if (step.state === "more" && isMutual) step = login.step(Buffer.alloc(0));
-      if (step.state === "more") step = login.step(client.lastToken());
-      seen.set(step.state, (seen.get(step.state) ?? 0) + 1);
-      if (step.state === "refused") expect(step.reason.length).toBeLessThan(1000);
-      // Only the KDC, whose key encrypts the ticket, can give another identity.
-      else if (changes.every(({ part }) => part !== "ticket"))
-        expect(step).toMatchObject({ state: "done", identities: [{ id: "alice@HOME.TEST" }] });
-    }),
+    fc.property(
+      fc.array(change, { minLength: 1, maxLength: 3 }),
+      fc.boolean(),
+      (changes, isMutual) => {
+        const client = new KerberosClient({ key, timeMs, isMutual });
+        for (const one of changes) {
+          if (one.part !== "request") apply(client[one.part as "ticket"], one);
+        }
+        const request = client.request();
+        for (const one of changes) if (one.part === "request") apply(request, one);
+        const login = newLogin();
+        let step = login.step(client.firstToken(request));
+        if (step.state === "more" && isMutual) step = login.step(Buffer.alloc(0));
+        if (step.state === "more") step = login.step(client.lastToken());
+        seen.set(step.state, (seen.get(step.state) ?? 0) + 1);
+        if (step.state === "refused") {
+          expect(step.reason.length).toBeLessThan(1000);
+        }
+        // Only the KDC, whose key encrypts the ticket, can give another identity.
+        else if (changes.every(({ part }) => part !== "ticket")) {
+          expect(step).toMatchObject({ state: "done", identities: [{ id: "alice@HOME.TEST" }] });
+        }
+      },
+    ),
     { numRuns: 500 },
   );
   expect([...seen.keys()].sort()).toEqual(["done", "refused"]);
@@ -99,9 +151,15 @@ test("a request with many thousand values or a long name is refused without read
     const step = newLogin().step(client.firstToken(request));
     return step.state === "refused" ? step.reason : step.state;
   };
-  expect(reasonFor(1, Buffer.alloc(60_000, "a0020500", "hex"))).toBe("an invalid GSSAPI token: More than 16 values.");
-  const realm = nodesIn(client.request()).findIndex(({ content }) => String(content) === "HOME.TEST");
-  expect(reasonFor(realm, Buffer.alloc(60_000, "A"))).toBe("an invalid GSSAPI token: A name of 60000 bytes.");
+  expect(reasonFor(1, Buffer.alloc(60_000, "a0020500", "hex"))).toBe(
+    "an invalid GSSAPI token: More than 16 values.",
+  );
+  const realm = nodesIn(client.request()).findIndex(
+    ({ content }) => String(content) === "HOME.TEST",
+  );
+  expect(reasonFor(realm, Buffer.alloc(60_000, "A"))).toBe(
+    "an invalid GSSAPI token: A name of 60000 bytes.",
+  );
 });
 
 test("two principals never have the same name", () => {
@@ -126,5 +184,8 @@ test("a client gets its own identity, not the one that it asks for", () => {
   const login = newLogin();
   login.step(client.firstToken());
   const step = login.step(client.lastToken(1, "admin@HOME.TEST"));
-  expect(step).toMatchObject({ state: "done", identities: [{ scheme: "sasl", id: "alice@HOME.TEST" }] });
+  expect(step).toMatchObject({
+    state: "done",
+    identities: [{ scheme: "sasl", id: "alice@HOME.TEST" }],
+  });
 });

@@ -1,4 +1,7 @@
-/** The messages of RFC 4120 that a service receives and sends: AP-REQ with its ticket and authenticator, AP-REP. */
+/**
+ * The messages of RFC 4120 that a service receives and sends: AP-REQ with its ticket and
+ * authenticator, AP-REP.
+ */
 import { DerError, DerTag, type DerValue, derChildren, readDer, writeDer } from "../der.ts";
 import type { EncryptionKey } from "./encryption.ts";
 
@@ -49,7 +52,9 @@ const PROTOCOL_VERSION = 5;
 const REPLY_TYPE = 15;
 /** Bit 7 of a ticket's flags. */
 const INVALID_FLAG = 0x01;
-/** Maximum number of fields, and of parts of a name: anybody can send a request with many thousands. */
+/**
+ * Maximum number of fields, and of parts of a name: anybody can send a request with many thousands.
+ */
 const MOST_VALUES = 16;
 /** Maximum length of a realm, and of each part of a name. */
 const MAX_NAME_BYTES = 255;
@@ -89,14 +94,18 @@ export function readAuthenticator(bytes: Buffer): Authenticator {
     client: principal(field(authenticator, 2), field(authenticator, 1)),
     timeMs: time(field(authenticator, 5)),
     microseconds: integer(field(authenticator, 4)),
-    checksum: parts === null ? null : { type: integer(field(parts, 0)), bytes: field(parts, 1).content },
+    checksum:
+      parts === null ? null : { type: integer(field(parts, 0)), bytes: field(parts, 1).content },
     subkey: subkey === undefined ? null : encryptionKey(subkey),
     // Some clients send it as a signed number.
     sequence: sequence === undefined ? 0 : integer(sequence) >>> 0,
   };
 }
 
-/** The part of AP-REP that is to be encrypted: the authenticator's time, which proves that the service could read it. */
+/**
+ * The part of AP-REP that is to be encrypted: the authenticator's time, which proves that the
+ * service could read it.
+ */
 export function writeReplyPart({ timeMs, microseconds }: Authenticator, sequence: number): Buffer {
   const text = new Date(timeMs).toISOString().replace(/[-:T]|\.\d+/g, "");
   const parts = [
@@ -114,7 +123,11 @@ export function writeReply(encryptionType: number, encrypted: Buffer): Buffer {
     tagged(0, writeInteger(encryptionType)),
     tagged(2, writeDer(DerTag.octetString, encrypted)),
   );
-  const parts = [tagged(0, writeInteger(PROTOCOL_VERSION)), tagged(1, writeInteger(REPLY_TYPE)), tagged(2, data)];
+  const parts = [
+    tagged(0, writeInteger(PROTOCOL_VERSION)),
+    tagged(1, writeInteger(REPLY_TYPE)),
+    tagged(2, data),
+  ];
   return writeDer(Application.reply, writeDer(DerTag.sequence, ...parts));
 }
 
@@ -122,11 +135,16 @@ type Fields = ReadonlyMap<number, DerValue>;
 
 /** The values of a SEQUENCE by their context tags. `outer`: the tag around the sequence. */
 function fieldsOf(value: DerValue, outer?: number): Fields {
-  if (outer !== undefined && value.tag !== outer) throw new DerError(`A value with tag ${value.tag}, not ${outer}.`);
+  if (outer !== undefined && value.tag !== outer) {
+    throw new DerError(`A value with tag ${value.tag}, not ${outer}.`);
+  }
   const sequence = outer === undefined ? value : readDer(value.content);
   if (sequence.tag !== DerTag.sequence) throw new DerError("A value that is not a sequence.");
   return new Map(
-    derChildren(sequence, MOST_VALUES).map((child) => [child.tag - DerTag.context0, readDer(child.content)]),
+    derChildren(sequence, MOST_VALUES).map((child) => [
+      child.tag - DerTag.context0,
+      readDer(child.content),
+    ]),
   );
 }
 
@@ -137,16 +155,26 @@ function field(fields: Fields, number: number): DerValue {
 }
 
 function integer({ content }: DerValue): number {
-  if (content.length < 1 || content.length > 6) throw new DerError("A number of impossible length.");
+  if (content.length < 1 || content.length > 6) {
+    throw new DerError("A number of impossible length.");
+  }
   return content.readIntBE(0, content.length);
 }
 
 /** Tickets and authenticators have whole seconds: `20261224203000Z`. */
 function time({ content }: DerValue): number {
   const text = content.toString("latin1");
-  const [, year, month, day, hour, minute, second] = /^(\d{4})(\d\d)(\d\d)(\d\d)(\d\d)(\d\d)Z$/.exec(text) ?? [];
+  const [, year, month, day, hour, minute, second] =
+    /^(\d{4})(\d\d)(\d\d)(\d\d)(\d\d)(\d\d)Z$/.exec(text) ?? [];
   if (year === undefined) throw new DerError("A time in another form.");
-  return Date.UTC(Number(year), Number(month) - 1, Number(day), Number(hour), Number(minute), Number(second));
+  return Date.UTC(
+    Number(year),
+    Number(month) - 1,
+    Number(day),
+    Number(hour),
+    Number(minute),
+    Number(second),
+  );
 }
 
 function encryptionKey(value: DerValue): EncryptionKey {
@@ -173,13 +201,16 @@ function principal(name: DerValue, realm: DerValue): string {
 }
 
 /**
- * Refuses separators, control characters, and bytes that are not UTF-8 (they become U+FFFD), because otherwise two
- * principals could have the same text: the one-part name "a/b" and the name with the parts "a" and "b".
+ * Refuses separators, control characters, and bytes that are not UTF-8 (they become U+FFFD),
+ * because otherwise two principals could have the same text: the one-part name "a/b" and the name
+ * with the parts "a" and "b".
  */
 function nameText({ content }: DerValue): string {
   if (content.length > MAX_NAME_BYTES) throw new DerError(`A name of ${content.length} bytes.`);
   const text = content.toString("utf8");
-  if (!/^[^/@\\\p{Cc}\uFFFD]+$/u.test(text)) throw new DerError(`The name ${JSON.stringify(text)} is not supported.`);
+  if (!/^[^/@\\\p{Cc}\uFFFD]+$/u.test(text)) {
+    throw new DerError(`The name ${JSON.stringify(text)} is not supported.`);
+  }
   return text;
 }
 

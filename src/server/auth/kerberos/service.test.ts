@@ -1,6 +1,10 @@
 import { expect, test } from "vitest";
 import { simCryptography } from "../../../testing/host/sim-cryptography.ts";
-import { encode, KerberosClient, type KerberosClientOptions } from "../../../testing/support/kerberos-client.ts";
+import {
+  encode,
+  KerberosClient,
+  type KerberosClientOptions,
+} from "../../../testing/support/kerberos-client.ts";
 import type { KerberosLogin } from "../../config/security/kerberos-login.ts";
 import type { ServiceKey } from "../../config/security/keytab.ts";
 import { KerberosService } from "./service.ts";
@@ -18,13 +22,22 @@ function serviceWith(
   principal: string | null = null,
   keytab: KerberosLogin["keytab"] = { file: "keytab", keys, problem: null },
 ): KerberosService {
-  const names = { defaultRealm: "HOME.TEST", nameRules: [], removesHost: false, removesRealm: false };
+  const names = {
+    defaultRealm: "HOME.TEST",
+    nameRules: [],
+    removesHost: false,
+    removesRealm: false,
+  };
   const login: KerberosLogin = { keytab, principal, ...names };
   return new KerberosService(login, simCryptography);
 }
 
 /** The client's name, or why its ticket was refused. */
-function accept(service: KerberosService, key: ServiceKey, more: Partial<KerberosClientOptions> = {}): string {
+function accept(
+  service: KerberosService,
+  key: ServiceKey,
+  more: Partial<KerberosClientOptions> = {},
+): string {
   const client = new KerberosClient({ key, timeMs, ...more });
   const result = service.accept(encode(client.request()), more.timeMs ?? timeMs);
   return typeof result === "string" ? result : result.principal;
@@ -32,8 +45,9 @@ function accept(service: KerberosService, key: ServiceKey, more: Partial<Kerbero
 
 test("the key that fits is used, whichever version the ticket or the keytab names", () => {
   const service = serviceWith([keyOf(1), keyOf(2), keyOf(3)]);
-  for (const [at, version] of [1, 2, 3, null, 9].entries())
+  for (const [at, version] of [1, 2, 3, null, 9].entries()) {
     expect(accept(service, keyOf(2), { version, timeMs: timeMs + at })).toBe("alice@HOME.TEST");
+  }
   expect(accept(service, keyOf(4))).toBe(`the keytab has no key of version 4 for ${SERVICE}`);
   expect(accept(service, keyOf(4), { version: 3 })).toContain("was made with another key");
 });
@@ -44,7 +58,9 @@ test("a key for another service in the same keytab is not accepted", () => {
   expect(accept(serviceWith(keys), other)).toBe("alice@HOME.TEST");
   expect(accept(serviceWith(keys, SERVICE), other)).toContain("which is not this service");
   // Anybody can change the name of the service in a request.
-  expect(accept(serviceWith(keys, SERVICE), { ...other, principal: SERVICE })).toContain("has no key of version 1");
+  expect(accept(serviceWith(keys, SERVICE), { ...other, principal: SERVICE })).toContain(
+    "has no key of version 1",
+  );
 });
 
 test("after a change of the keytab, its old keys are not accepted, and a problem with it is named", () => {
@@ -56,11 +72,15 @@ test("after a change of the keytab, its old keys are not accepted, and a problem
   expect(accept(service, keyOf(1), { timeMs: timeMs + 2 })).toContain("no key of version 1");
   keytab.problem = "permission denied";
   expect(accept(service, keyOf(2), { timeMs: timeMs + 3 })).toBe("alice@HOME.TEST");
-  expect(accept(service, keyOf(3), { timeMs: timeMs + 4 })).toMatch(/version 3 .*permission denied/);
+  expect(accept(service, keyOf(3), { timeMs: timeMs + 4 })).toMatch(
+    /version 3 .*permission denied/,
+  );
 });
 
 test("an anonymous ticket and a postdated one are refused", () => {
   const service = serviceWith([keyOf(1)]);
-  expect(accept(service, keyOf(1), { name: ["WELLKNOWN", "ANONYMOUS"] })).toContain("proves no identity");
+  expect(accept(service, keyOf(1), { name: ["WELLKNOWN", "ANONYMOUS"] })).toContain(
+    "proves no identity",
+  );
   expect(accept(service, keyOf(1), { flags: 0x01000000 })).toContain("was postdated");
 });

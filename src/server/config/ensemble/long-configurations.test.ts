@@ -14,7 +14,11 @@ test("the number of addresses learned from peers is limited", () => {
   const book = new AddressBook(() => parseMembership("server.1=a:1:2")!);
   for (let id = 2; id <= 2000; id++) book.heard(parseMembership(`server.${id}=b:1:2`)!);
   book.heard(parseMembership("server.2=moved:1:2")!);
-  expect([1, 2, 2000].map((id) => book.of(id as ServerId)?.host)).toEqual(["a", "moved", undefined]);
+  expect([1, 2, 2000].map((id) => book.of(id as ServerId)?.host)).toEqual([
+    "a",
+    "moved",
+    undefined,
+  ]);
 });
 
 test("a reconfig may use addresses that it has freed, but no text that peers would refuse", () => {
@@ -25,6 +29,12 @@ test("a reconfig may use addresses that it has freed, but no text that peers wou
       { standaloneEnabled: false },
     );
   expect(join("1=b:1:2;3,2=a:1:2;3")).toHaveProperty("servers.length", 2);
-  expect(join("1=b:1:2;3,2=b:2:4;3")).toHaveProperty("reason", "server 1 already has an address of server 2");
-  expect(join("2=b:1:2;3,".repeat(7000))).toHaveProperty("reason", "it has more than 65536 characters");
+  expect(join("1=b:1:2;3,2=b:2:4;3")).toHaveProperty(
+    "reason",
+    "server 1 already has an address of server 2",
+  );
+  expect(join("2=b:1:2;3,".repeat(7000))).toHaveProperty(
+    "reason",
+    "it has more than 65536 characters",
+  );
 });

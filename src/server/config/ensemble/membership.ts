@@ -1,7 +1,7 @@
 /**
- * The members of an ensemble as a value: servers with their roles and addresses, groups and weights, and a version that
- * tells which of two configurations is newer. Its text form is that of /zookeeper/config, notifications and NEWLEADER
- * (QuorumVerifier.toString).
+ * The members of an ensemble as a value: servers with their roles and addresses, groups and
+ * weights, and a version that tells which of two configurations is newer. Its text form is that of
+ * /zookeeper/config, notifications and NEWLEADER (QuorumVerifier.toString).
  */
 
 import type { QuorumConfig } from "../../../../spec/quorum.ts";
@@ -32,7 +32,10 @@ export function membershipText({ servers, groups, weights, version }: Membership
 /** Enough for 255 servers. Parsing the 512 KB that fit into a message would delay clients. */
 export const MAX_CONFIGURATION_CHARACTERS = 65_536;
 
-/** The inverse of `membershipText`, for text from other servers; null if a line is invalid or there is no voter. */
+/**
+ * The inverse of `membershipText`, for text from other servers; null if a line is invalid or there
+ * is no voter.
+ */
 export function parseMembership(text: string): Membership | null {
   const servers = new Map<ServerId, ServerSpec>();
   const groups = new Map<number, readonly ServerId[]>();
@@ -40,7 +43,8 @@ export function parseMembership(text: string): Membership | null {
   let version = 0;
   for (const line of text.split("\n")) {
     if (line.trim() === "" || line.startsWith("#")) continue;
-    // Peers send this text. If two parts of the pattern could match the same blanks, a line could take minutes.
+    // Peers send this text. If two parts of the pattern could match the same blanks, a line could
+    // take minutes.
     const match = /^(?:(server|group|weight)\.(\d{1,10})|version)\s*=\s*(\S.*)?$/.exec(line.trim());
     if (match === null) return null;
     const [, kind, number = "0", value = ""] = match;
@@ -62,33 +66,46 @@ export function parseMembership(text: string): Membership | null {
     }
   }
   const sorted = [...servers.values()].sort((a, b) => a.id - b.id);
-  return sorted.some(({ kind }) => kind === "participant") ? { version, servers: sorted, groups, weights } : null;
+  return sorted.some(({ kind }) => kind === "participant")
+    ? { version, servers: sorted, groups, weights }
+    : null;
 }
 
-/** `next`, with the host from `known` wherever it has a wildcard. A server may list itself as 0.0.0.0, where nobody reaches it. */
+/**
+ * `next`, with the host from `known` wherever it has a wildcard. A server may list itself as
+ * 0.0.0.0, where nobody reaches it.
+ */
 export function withUsableHosts(next: Membership, known: Membership): Membership {
   const servers = next.servers.map((server) => {
-    const host = wildcardAsNull(server.host) ?? known.servers.find(({ id }) => id === server.id)?.host ?? server.host;
+    const host =
+      wildcardAsNull(server.host) ??
+      known.servers.find(({ id }) => id === server.id)?.host ??
+      server.host;
     return wildcardAsNull(host) === null ? server : { ...server, host };
   });
   return { ...next, servers };
 }
 
 /**
- * The line as this server uses it for itself. The address by which the others know it may belong to a proxy, so a wildcard
- * in its own files stays.
+ * The line as this server uses it for itself. The address by which the others know it may belong to
+ * a proxy, so a wildcard in its own files stays.
  */
 export function withOwnWildcard(
   server: ServerSpec,
   own: Pick<Membership, "servers"> & { readonly serverId: ServerId },
 ): ServerSpec {
-  const listed = server.id === own.serverId ? own.servers.find(({ id }) => id === server.id) : undefined;
-  return listed !== undefined && wildcardAsNull(listed.host) === null ? { ...server, host: listed.host } : server;
+  const listed =
+    server.id === own.serverId ? own.servers.find(({ id }) => id === server.id) : undefined;
+  return listed !== undefined && wildcardAsNull(listed.host) === null
+    ? { ...server, host: listed.host }
+    : server;
 }
 
 /** The quorum rule of a configuration. */
 export function quorumOf({ servers, groups, weights }: Omit<Membership, "version">): QuorumConfig {
-  const voters = servers.filter((server) => server.kind === "participant").map((server) => server.id);
+  const voters = servers
+    .filter((server) => server.kind === "participant")
+    .map((server) => server.id);
   if (groups.size === 0) return { voters };
   const byId: Record<number, number> = {};
   for (const [id, weight] of weights) byId[id] = weight;
@@ -96,8 +113,9 @@ export function quorumOf({ servers, groups, weights }: Omit<Membership, "version
 }
 
 /**
- * The differences between two configurations, one clause each: "it has server.4". Client addresses are not compared,
- * since a server may have its own in zoo.cfg; nor is a host that stands for all addresses.
+ * The differences between two configurations, one clause each: "it has server.4". Client addresses
+ * are not compared, since a server may have its own in zoo.cfg; nor is a host that stands for all
+ * addresses.
  */
 export function differences(theirs: Membership, ours: Membership): string[] {
   const found: string[] = [];
@@ -105,13 +123,19 @@ export function differences(theirs: Membership, ours: Membership): string[] {
   for (const server of theirs.servers) {
     const own = known.get(server.id);
     known.delete(server.id);
-    if (own === undefined) found.push(`it has server.${server.id}`);
-    else if (addressOf(own, server) !== addressOf(server, own))
-      found.push(`its server.${server.id} is ${addressOf(server, own)}, not ${addressOf(own, server)}`);
+    if (own === undefined) {
+      found.push(`it has server.${server.id}`);
+    } else if (addressOf(own, server) !== addressOf(server, own)) {
+      found.push(
+        `its server.${server.id} is ${addressOf(server, own)}, not ${addressOf(own, server)}`,
+      );
+    }
   }
   for (const id of known.keys()) found.push(`it lacks server.${id}`);
   const groups = ({ groups, servers, weights }: Membership): string =>
-    groups.size === 0 ? "" : JSON.stringify([...groups.values(), servers.map(({ id }) => weights.get(id) ?? 1)]);
+    groups.size === 0
+      ? ""
+      : JSON.stringify([...groups.values(), servers.map(({ id }) => weights.get(id) ?? 1)]);
   if (groups(theirs) !== groups(ours)) found.push("its groups or weights are different");
   return found;
 }

@@ -1,7 +1,8 @@
 /**
- * Parses and formats `server.N=host:quorumPort:electionPort[:participant|observer][;[clientHost:]clientPort]`
- * (QuorumPeer.QuorumServer), with IPv6 literals in brackets, as in zoo.cfg and /zookeeper/config. The part before `;`
- * may consist of several addresses separated by `|` (`multiAddress.enabled`).
+ * Parses and formats
+ * `server.N=host:quorumPort:electionPort[:participant|observer][;[clientHost:]clientPort]`
+ * (QuorumPeer.QuorumServer), with IPv6 literals in brackets, as in zoo.cfg and /zookeeper/config.
+ * The part before `;` may consist of several addresses separated by `|` (`multiAddress.enabled`).
  */
 import type { LearnerKind, ServerId } from "../../../../spec/vocabulary.ts";
 
@@ -24,10 +25,16 @@ export interface ServerSpec extends Endpoint {
 }
 
 export const SERVER_SPEC_SHAPE =
-  "host:quorumPort:electionPort[:participant|observer][;[clientHost:]clientPort], IPv6 addresses in brackets";
+  "host:quorumPort:electionPort[:participant|observer][;[clientHost:]clientPort], " +
+  "IPv6 addresses in brackets";
 
 /** All addresses of a server, in the order in which they are tried. */
-export function endpointsOf({ host, quorumPort, electionPort, others = [] }: ServerSpec): readonly Endpoint[] {
+export function endpointsOf({
+  host,
+  quorumPort,
+  electionPort,
+  others = [],
+}: ServerSpec): readonly Endpoint[] {
   return [{ host, quorumPort, electionPort }, ...others];
 }
 
@@ -61,7 +68,9 @@ export function parseServerSpec(id: ServerId, text: string): ServerSpec | null {
 }
 
 /** Splits `host:port`; an IPv6 host is in brackets. */
-export function splitAddress(text: string): { readonly host: string; readonly port: number } | null {
+export function splitAddress(
+  text: string,
+): { readonly host: string; readonly port: number } | null {
   const parts = splitColons(text);
   const port = parsePort(parts?.[1] ?? "");
   if (parts === null || parts.length !== 2 || parts[0] === "" || port === null) return null;
@@ -80,7 +89,9 @@ export function wildcardAsNull(host: string | null): string | null {
   return host === null || host === "0.0.0.0" || host === "::" || host === "*" ? null : host;
 }
 
-/** Splits at colons outside brackets; null if a bracket is not closed or is in the middle of a part. */
+/**
+ * Splits at colons outside brackets; null if a bracket is not closed or is in the middle of a part.
+ */
 function splitColons(text: string): string[] | null {
   const parts: string[] = [];
   let rest = text;
@@ -100,16 +111,24 @@ export function bracketed(host: string): string {
 
 /** `host:quorumPort:electionPort|…` */
 export function formatEndpoints(server: ServerSpec): string {
-  const texts = endpointsOf(server).map((at) => `${bracketed(at.host)}:${at.quorumPort}:${at.electionPort}`);
+  const texts = endpointsOf(server).map(
+    (at) => `${bracketed(at.host)}:${at.quorumPort}:${at.electionPort}`,
+  );
   return texts.join("|");
 }
 
 export function formatServerSpec(server: ServerSpec): string {
-  const client = server.client === null ? "" : `;${bracketed(server.client.host ?? "0.0.0.0")}:${server.client.port}`;
+  const client =
+    server.client === null
+      ? ""
+      : `;${bracketed(server.client.host ?? "0.0.0.0")}:${server.client.port}`;
   return `${formatEndpoints(server)}:${server.kind}${client}`;
 }
 
-/** Text of /zookeeper/config (QuorumMaj.toString): sorted `server.N=` lines, group and weight lines, then `version=<hex>`. */
+/**
+ * Text of /zookeeper/config (QuorumMaj.toString): sorted `server.N=` lines, group and weight lines,
+ * then `version=<hex>`.
+ */
 export function ensembleConfigText(
   servers: readonly ServerSpec[],
   groups: ReadonlyMap<number, readonly ServerId[]>,

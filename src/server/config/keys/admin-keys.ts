@@ -35,7 +35,8 @@ const origins = {
   expected: "a comma separated list of URLs without a path, such as http://zk1.example.com:8080",
   parse: (value: string) => {
     const urls = value.split(",").map((url) => url.trim());
-    const isOrigin = (url: string): boolean => /^https?:\/\/[^/@*]+\/?$/.test(url) && URL.canParse(url);
+    const isOrigin = (url: string): boolean =>
+      /^https?:\/\/[^/@*]+\/?$/.test(url) && URL.canParse(url);
     return urls.every(isOrigin) ? urls.map((url) => new URL(url).origin) : undefined;
   },
 };
@@ -68,11 +69,18 @@ export const ADMIN_KEYS: readonly (readonly [string, KeyRule])[] = [
 
 // Keys of the audit log.
 
-export const AUDIT_DEFAULTS: AuditSettings = { auditEnabled: false, auditFile: null, auditFormat: "text" };
+export const AUDIT_DEFAULTS: AuditSettings = {
+  auditEnabled: false,
+  auditFile: null,
+  auditFormat: "text",
+};
 
 export const AUDIT_KEYS: readonly (readonly [string, KeyRule])[] = [
   ["audit.enable", strict(key("auditEnabled", flag, true), MEANS_OFF)],
   // In Apache ZooKeeper, these are settings of the logging framework.
   ["zoetrope.auditFile", key("auditFile", text("a file"))],
-  ["zoetrope.auditFormat", key("auditFormat", words("text or json", { text: "text", json: "json" } as const))],
+  [
+    "zoetrope.auditFormat",
+    key("auditFormat", words("text or json", { text: "text", json: "json" } as const)),
+  ],
 ];

@@ -18,11 +18,18 @@ const WITHOUT_EFFECT =
   watcherCleanThreadsNum watcherCleanThreshold`.split(/\s+/);
 
 const parsed = (line: string, properties: Record<string, string> = {}) =>
-  parseConfig(`dataDir=d\nclientPort=1\n${line}`, "zoo.cfg", undefined, new Map(Object.entries(properties)));
+  parseConfig(
+    `dataDir=d\nclientPort=1\n${line}`,
+    "zoo.cfg",
+    undefined,
+    new Map(Object.entries(properties)),
+  );
 
 test("each setting without effect is reported, in the file and as a property", () => {
   for (const key of WITHOUT_EFFECT) {
-    const expected = [expect.stringContaining(`${key} is a setting of Apache ZooKeeper that has no effect here`)];
+    const expected = [
+      expect.stringContaining(`${key} is a setting of Apache ZooKeeper that has no effect here`),
+    ];
     expect(parsed(`${key}=1`).warnings).toEqual(expected);
     expect(parsed("", { [`zookeeper.${key}`]: "1" }).warnings).toEqual(expected);
   }
@@ -37,9 +44,12 @@ test.each([
   expect(parsed("", { [name]: "1" }).warnings).toEqual([expect.stringContaining(name)]),
 );
 
-test.each(["zookeeper.emulate353TTLNodes", "zookeeper.audit.impl.class", "com.sun.net.ssl.checkRevocation"])(
-  "the property %s stops the start",
-  (name) => expect(() => parsed("", { [name]: "true" })).toThrow("is not supported"),
+test.each([
+  "zookeeper.emulate353TTLNodes",
+  "zookeeper.audit.impl.class",
+  "com.sun.net.ssl.checkRevocation",
+])("the property %s stops the start", (name) =>
+  expect(() => parsed("", { [name]: "true" })).toThrow("is not supported"),
 );
 
 test.each(["/a b/jaas", "file:/a%20b/jaas", "file:///a%20b/jaas", "=file://localhost/a b/jaas"])(
@@ -50,7 +60,8 @@ test.each(["/a b/jaas", "file:/a%20b/jaas", "file:///a%20b/jaas", "=file://local
       ["secret", "s"],
     ]);
     // biome-ignore lint/suspicious/noTemplateCurlyInString: JAAS
-    const jaas = "Server { a.PlainLoginModule required user_a=\"${secret}${/}\" user_b='${zookeeper.mine}'; };";
+    const users = ['user_a="${secret}${/}"', "user_b='${zookeeper.mine}'"];
+    const jaas = `Server { a.PlainLoginModule required ${users.join(" ")}; };`;
     const { config } = parseConfig(
       "dataDir=d\nmine=m",
       "zoo.cfg",

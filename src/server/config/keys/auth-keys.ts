@@ -77,17 +77,29 @@ export const AUTH_KEYS: readonly (readonly [string, KeyRule])[] = [
   ["DigestAuthenticationProvider.digestAlg", strict(key("digestAlgorithm", algorithm, true))],
   ["DigestAuthenticationProvider.superDigest", key("superDigest", digest, true)],
   ["ensembleAuthName", key("ensembleNames", names, true)],
-  ["X509AuthenticationProvider.superUser", key("x509SuperUser", text("the subject of a certificate"), true)],
+  [
+    "X509AuthenticationProvider.superUser",
+    key("x509SuperUser", text("the subject of a certificate"), true),
+  ],
   ["enforce.auth.enabled", strict(key("enforceAuth", flag, true), MEANS_OFF)],
   ["enforce.auth.schemes", strict(key("enforceAuthSchemes", names, true))],
-  ["sessionRequireClientSASLAuth", strict(key("sessionRequireClientSaslAuth", flag, true), MEANS_OFF)],
+  [
+    "sessionRequireClientSASLAuth",
+    strict(key("sessionRequireClientSaslAuth", flag, true), MEANS_OFF),
+  ],
   ["allowSaslFailedClients", key("allowSaslFailedClients", flag, true)],
   ["java.security.auth.login.config", strict(key("jaasFile", fileOrUrl))],
   ["sasl.serverconfig", key("saslServerSection", text("a section of the JAAS file"), true)],
-  ["SASLAuthenticationProvider.superPassword", key("saslSuperPassword", { ...text("a password"), secret: true }, true)],
+  [
+    "SASLAuthenticationProvider.superPassword",
+    key("saslSuperPassword", { ...text("a password"), secret: true }, true),
+  ],
   // Not a key of Apache ZooKeeper, hence the prefix.
   ["zoetrope.sasl.users", key("saslUsersFile", text("a file with lines user=password"))],
-  ["zoetrope.sessionSecretFile", strict(key("sessionSecretFile", text("a file with a secret"), true))],
+  [
+    "zoetrope.sessionSecretFile",
+    strict(key("sessionSecretFile", text("a file with a secret"), true)),
+  ],
   ["java.security.krb5.conf", key("krb5File", text("a file"))],
   ["security.auth_to_local", strict(key("kerberosNameRules", nameRules, true))],
   ["kerberos.removeHostFromPrincipal", key("kerberosRemovesHost", flag, true)],
@@ -95,18 +107,29 @@ export const AUTH_KEYS: readonly (readonly [string, KeyRule])[] = [
   ["quorum.auth.enableSasl", key("quorumAuthEnabled", trueFalse)],
   ["quorum.auth.learnerRequireSasl", key("quorumLearnerRequiresSasl", trueFalse)],
   ["quorum.auth.serverRequireSasl", key("quorumServerRequiresSasl", trueFalse)],
-  ["quorum.auth.learner.saslLoginContext", key("quorumLearnerSection", text("a section of the JAAS file"))],
-  ["quorum.auth.server.saslLoginContext", key("quorumServerSection", text("a section of the JAAS file"))],
+  [
+    "quorum.auth.learner.saslLoginContext",
+    key("quorumLearnerSection", text("a section of the JAAS file")),
+  ],
+  [
+    "quorum.auth.server.saslLoginContext",
+    key("quorumServerSection", text("a section of the JAAS file")),
+  ],
 ];
 
 const PROVIDERS = "org.apache.zookeeper.server.auth.";
 const ENSEMBLE_PROVIDER = `${PROVIDERS}EnsembleAuthenticationProvider`;
-const KNOWN_PROVIDERS = ["SASL", "X509", "Digest", "IP", "Ensemble"].map((name) => `${name}AuthenticationProvider`);
+const KNOWN_PROVIDERS = ["SASL", "X509", "Digest", "IP", "Ensemble"].map(
+  (name) => `${name}AuthenticationProvider`,
+);
 
 /** `authProvider.<anything>`: all schemes except "ensemble" are available without it. */
 const authProvider: KeyRule = {
   field: "saslSuperUsers",
-  expected: `one of ${KNOWN_PROVIDERS.map((name) => PROVIDERS + name).join(", ")}, or a JavaScript module (.js, .mjs, .cjs; see the guide "Secure"): other classes cannot be loaded, because there is no Java here`,
+  expected:
+    `one of ${KNOWN_PROVIDERS.map((name) => PROVIDERS + name).join(", ")}, ` +
+    `or a JavaScript module (.js, .mjs, .cjs; see the guide "Secure"): ` +
+    "other classes cannot be loaded, because there is no Java here",
   property: true,
   secret: false,
   apply(settings, value) {
@@ -115,7 +138,9 @@ const authProvider: KeyRule = {
       return "taken";
     }
     if (value === ENSEMBLE_PROVIDER) settings.ensembleNames ??= [];
-    return value.startsWith(PROVIDERS) && KNOWN_PROVIDERS.includes(value.slice(PROVIDERS.length)) ? "taken" : "wrong";
+    return value.startsWith(PROVIDERS) && KNOWN_PROVIDERS.includes(value.slice(PROVIDERS.length))
+      ? "taken"
+      : "wrong";
   },
 };
 

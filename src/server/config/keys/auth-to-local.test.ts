@@ -1,10 +1,17 @@
 import { expect, test } from "vitest";
 import { parseNameRules, shortName } from "./auth-to-local.ts";
 
-/** The name that these rules give to `name@REALM` or `name/host@REALM`, if HOME is the default realm. */
+/**
+ * The name that these rules give to `name@REALM` or `name/host@REALM`, if HOME is the default
+ * realm.
+ */
 function nameOf(rules: string, principal: string): string | null {
   const [, name = "", host, realm = ""] = /^([^/@]*)(?:\/([^/@]*))?@(.*)$/.exec(principal) ?? [];
-  return shortName(host === undefined ? [realm, name] : [realm, name, host], parseNameRules(rules) ?? [], "HOME");
+  return shortName(
+    host === undefined ? [realm, name] : [realm, name, host],
+    parseNameRules(rules) ?? [],
+    "HOME",
+  );
 }
 
 test.each([

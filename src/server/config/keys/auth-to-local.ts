@@ -1,4 +1,7 @@
-/** Rules that shorten the names of Kerberos principals (`zookeeper.security.auth_to_local`, KerberosName). */
+/**
+ * Rules that shorten the names of Kerberos principals (`zookeeper.security.auth_to_local`,
+ * KerberosName).
+ */
 
 /** `[realm, name]` or `[realm, name, host]`. */
 export type PrincipalParts = readonly string[];
@@ -8,9 +11,11 @@ type Rule = (parts: PrincipalParts, defaultRealm: string) => string | null;
 
 export type NameRules = readonly Rule[];
 
-const RULE = /\s*(?:(DEFAULT)|RULE:\[(\d*):([^\]]*)\](?:\(([^)]*)\))?(?:s\/([^/]*)\/([^/]*)\/(g)?)?)/y;
+const RULE =
+  /\s*(?:(DEFAULT)|RULE:\[(\d*):([^\]]*)\](?:\(([^)]*)\))?(?:s\/([^/]*)\/([^/]*)\/(g)?)?)/y;
 
-const defaultRule: Rule = ([realm, name], defaultRealm) => (realm === defaultRealm ? (name ?? null) : null);
+const defaultRule: Rule = ([realm, name], defaultRealm) =>
+  realm === defaultRealm ? (name ?? null) : null;
 
 /** Returns null if the text is not a list of rules. */
 export function parseNameRules(text: string): NameRules | null {
@@ -32,7 +37,10 @@ export function parseNameRules(text: string): NameRules | null {
     if (isMatch === undefined || replaced === undefined) return null;
     rules.push((principal) => {
       if (principal.length - 1 !== parts) return null;
-      const name = format.replace(/\$(\d+)/g, (_, number: string) => principal[Number(number)] as string);
+      const name = format.replace(
+        /\$(\d+)/g,
+        (_, number: string) => principal[Number(number)] as string,
+      );
       if (isMatch !== null && !isMatch.test(name)) return null;
       return replaced === null ? name : name.replace(replaced, to);
     });
@@ -49,8 +57,15 @@ function expression(pattern: string, flags?: string): RegExp | undefined {
   }
 }
 
-/** The short name by the first rule that applies; null if there is none, or its result is not a simple name. */
-export function shortName(parts: PrincipalParts, rules: NameRules, defaultRealm: string): string | null {
+/**
+ * The short name by the first rule that applies; null if there is none, or its result is not a
+ * simple name.
+ */
+export function shortName(
+  parts: PrincipalParts,
+  rules: NameRules,
+  defaultRealm: string,
+): string | null {
   for (const rule of rules) {
     const name = rule(parts, defaultRealm);
     if (name !== null) return /[/@]/.test(name) ? null : name;

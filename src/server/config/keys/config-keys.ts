@@ -100,12 +100,18 @@ const KEYS: ReadonlyMap<string, KeyRule> = new Map<string, KeyRule>([
   ["clientPortListenBacklog", key("clientPortListenBacklog", integerFrom(-1, ""))],
   [
     "peerType",
-    key("peerTypeSet", words("participant or observer", { participant: "participant", observer: "observer" })),
+    key(
+      "peerTypeSet",
+      words("participant or observer", { participant: "participant", observer: "observer" }),
+    ),
   ],
   ...LIMIT_KEYS,
   ["minSessionTimeout", key("minSessionTimeoutSet", integerOrDefault(1, "ms"))],
   ["maxSessionTimeout", key("maxSessionTimeoutSet", integerOrDefault(1, "ms"))],
-  ["electionAlg", key("electionAlg", words("3, fast leader election, the only one there is", { "3": 3 }))],
+  [
+    "electionAlg",
+    key("electionAlg", words("3, fast leader election, the only one there is", { "3": 3 })),
+  ],
   ["electionPortBindRetry", key("electionPortBindRetry", integer(0, "0 = for ever"), true)],
   ["zoetrope.suspectAfter", key("suspectAfterMs", integerOrZero(50, "ms"))],
   ["cnxTimeout", key("cnxTimeoutMs", integer(1, "ms"), true)],
@@ -127,7 +133,11 @@ const KEYS: ReadonlyMap<string, KeyRule> = new Map<string, KeyRule>([
   ["snapCount", key("snapCount", integerFrom(2, "txns"), true)],
   [
     "snapshot.compression.method",
-    key("snapshotCompression", words("gz, snappy or nothing", { "": "none", gz: "gzip", snappy: "snappy" }), true),
+    key(
+      "snapshotCompression",
+      words("gz, snappy or nothing", { "": "none", gz: "gzip", snappy: "snappy" }),
+      true,
+    ),
   ],
   ["preAllocSize", key("preAllocSizeBytes", kibibytes, true)],
   ["commitLogCount", key("commitLogCount", integer(1, "txns"), true)],
@@ -147,7 +157,10 @@ const KEYS: ReadonlyMap<string, KeyRule> = new Map<string, KeyRule>([
   ["skipACL", key("skipAcl", yesNo, true)],
   ["znode.container.checkIntervalMs", key("containerCheckIntervalMs", integer(1, "ms"), true)],
   ["znode.container.maxPerMinute", key("containersPerMinute", integer(1, "nodes"), true)],
-  ["znode.container.maxNeverUsedIntervalMs", key("unusedContainerMs", integer(0, "ms, 0 = never"), true)],
+  [
+    "znode.container.maxNeverUsedIntervalMs",
+    key("unusedContainerMs", integer(0, "ms, 0 = never"), true),
+  ],
   ...ADMIN_KEYS,
   ...AUDIT_KEYS,
   // Not a key of Apache ZooKeeper, hence the prefix.
@@ -165,7 +178,10 @@ export function ruleFor(name: string): KeyRule | undefined {
   return property?.property === true ? property : undefined;
 }
 
-/** Keys of Apache ZooKeeper that have no effect here; the warning distinguishes them from unknown keys. */
+/**
+ * Keys of Apache ZooKeeper that have no effect here; the warning distinguishes them from unknown
+ * keys.
+ */
 const APACHE_ONLY =
   /^(zookeeper\.)?(ssl\.|sslQuorumReloadCertFiles$|client\.certReload$|fips-mode$|requestStale|quorum\.auth\.kerberos\.|quorum\.cnxn\.|oraclePath$|metricsProvider\.|snapshot\.|snapSizeLimitInKb$|txnLogSizeLimitInKb$|fastleader\.|nio\.|netty\.|maxResponseCacheSize$|maxGetChildrenResponseCacheSize$|serverCnxnFactory$|request_throttle|largeRequest|maxBatchSize$|flushDelay$|learner\.|leader\.|observer\.|observerMaster\.|jmx\.|tcpKeepAlive$|watchManagerName$|digest\.|minSessionTimeout$|kerberos\.|sasl|DigestAuthenticationProvider\.digestAlg$|preserveEphemerals|commitProcessor|closeSessionTxn\.enabled$|maxCommitsInBatch|maxWriteQueuePollTime$|maxInProcessingDeadWatchers$|watcherClean|bitHashCacheSize$|request_stale_|enableEagerACLCheck$|follower\.|forward_learner_|messageTracker\.|pathStats\.|snapshotSizeFactor$|forceSnapshotSync$|quorumCnxnTimeoutMs$|clientTcpKeepAlive$|clientCnxnSocket$|client\.secure$|IPAuthenticationProvider\.|admin\.httpVersion$|audit\.impl\.class$|emulate353TTLNodes$|serializeLastProcessedZxid)/;
 

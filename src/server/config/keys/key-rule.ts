@@ -2,7 +2,10 @@
 import type { MutableSettings, Settings } from "../settings.ts";
 import type { ValueKind } from "./value-kinds.ts";
 
-/** Result for a value: accepted, wrong (the start stops), or replaced by the value that the text describes. */
+/**
+ * Result for a value: accepted, wrong (the start stops), or replaced by the value that the text
+ * describes.
+ */
 type Outcome = "taken" | "wrong" | { readonly replacedBy: string };
 
 export interface KeyRule {
@@ -15,7 +18,11 @@ export interface KeyRule {
   readonly apply: (settings: MutableSettings, value: string, defaults: Settings) => Outcome;
 }
 
-export function key<K extends keyof Settings>(field: K, kind: ValueKind<Settings[K]>, property = false): KeyRule {
+export function key<K extends keyof Settings>(
+  field: K,
+  kind: ValueKind<Settings[K]>,
+  property = false,
+): KeyRule {
   return {
     field,
     expected: kind.expected,

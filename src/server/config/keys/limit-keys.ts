@@ -35,9 +35,18 @@ export const LIMIT_KEYS: readonly (readonly [string, KeyRule])[] = [
   ["maxCnxns", key("maxCnxns", integerFrom(0, "0 = no limit"), true)],
   ["nio.sessionlessCnxnTimeout", key("sessionlessTimeoutMs", integer(1, "ms"), true)],
   ["globalOutstandingLimit", key("globalOutstandingLimit", integerFrom(1, "requests"), true)],
-  ["request_throttle_max_requests", key("requestThrottleMaxRequests", integerFrom(0, "0 = no limit"), true)],
-  ["throttled_op_wait_time", key("throttledOpWaitTimeMs", integerFrom(0, "ms, 0 = no limit"), true)],
-  ["largeRequestThreshold", key("largeRequestThresholdBytes", integerFrom(-1, "bytes, -1 = none is large"), true)],
+  [
+    "request_throttle_max_requests",
+    key("requestThrottleMaxRequests", integerFrom(0, "0 = no limit"), true),
+  ],
+  [
+    "throttled_op_wait_time",
+    key("throttledOpWaitTimeMs", integerFrom(0, "ms, 0 = no limit"), true),
+  ],
+  [
+    "largeRequestThreshold",
+    key("largeRequestThresholdBytes", integerFrom(-1, "bytes, -1 = none is large"), true),
+  ],
   ["largeRequestMaxBytes", key("largeRequestMaxBytes", integer(1, "bytes"), true)],
   ["connection_throttle_tokens", key("throttleTokens", integerFrom(0, "0 = no limit"), true)],
   ["connection_throttle_fill_time", key("throttleFillTimeMs", integer(1, "ms"), true)],
@@ -50,20 +59,34 @@ export const LIMIT_KEYS: readonly (readonly [string, KeyRule])[] = [
   ["connection_throttle_drop_decrease", key("throttleDropDecrease", ratio, true)],
   ["connection_throttle_decrease_ratio", key("throttleDecreaseRatio", ratio, true)],
   ["connection_throttle_weight_enabled", key("throttleWeighted", flag, true)],
-  ["connection_throttle_global_session_weight", key("globalSessionWeight", integer(1, "tokens"), true)],
-  ["connection_throttle_renew_session_weight", key("renewSessionWeight", integer(1, "tokens"), true)],
-  ["connection_throttle_local_session_weight", key("localSessionWeight", integer(1, "tokens"), true)],
+  [
+    "connection_throttle_global_session_weight",
+    key("globalSessionWeight", integer(1, "tokens"), true),
+  ],
+  [
+    "connection_throttle_renew_session_weight",
+    key("renewSessionWeight", integer(1, "tokens"), true),
+  ],
+  [
+    "connection_throttle_local_session_weight",
+    key("localSessionWeight", integer(1, "tokens"), true),
+  ],
 ];
 
 // Memory limits for clients and learners. Not keys of Apache ZooKeeper, hence the prefix.
 
 const MIB = 2 ** 20;
-/** A learner sends a client's identities with each write, and a leader accepts no packet with many more. */
+/**
+ * A learner sends a client's identities with each write, and a leader accepts no packet with many
+ * more.
+ */
 const MOST_IDENTITIES = 60_000;
 
 /** The key takes an int. */
 const MOST_CLIENT_BYTES = 2000 * MIB;
-/** The heap's limit includes the young generation, and the server needs some of the rest for itself. */
+/**
+ * The heap's limit includes the young generation, and the server needs some of the rest for itself.
+ */
 const OTHER_HEAP_BYTES = 80 * MIB;
 
 export const BUDGET_DEFAULTS: BudgetSettings = {
@@ -75,17 +98,25 @@ export const BUDGET_DEFAULTS: BudgetSettings = {
   learnerMemoryBytes: 512 * MIB,
 };
 
-/** In bytes: what the machine or the container gives to the process, and the limit of its JavaScript heap. */
+/**
+ * In bytes: what the machine or the container gives to the process, and the limit of its JavaScript
+ * heap.
+ */
 export interface Memory {
   readonly processBytes: number;
   readonly heapBytes: number;
 }
 
-/** The defaults of a real process. Watched paths are in the heap, and the other half of the memory is for the tree. */
+/**
+ * The defaults of a real process. Watched paths are in the heap, and the other half of the memory
+ * is for the tree.
+ */
 export function budgetsFor({ processBytes, heapBytes }: Memory): Partial<BudgetSettings> {
   const inMiB = (bytes: number): number => Math.floor(bytes / MIB) * MIB;
   const freeHeapBytes = Math.max(16 * MIB, heapBytes - OTHER_HEAP_BYTES);
-  const clientMemoryBytes = inMiB(Math.min(processBytes / 2, freeHeapBytes * 0.75, MOST_CLIENT_BYTES));
+  const clientMemoryBytes = inMiB(
+    Math.min(processBytes / 2, freeHeapBytes * 0.75, MOST_CLIENT_BYTES),
+  );
   const learnerBytes = Math.max(64 * MIB, inMiB(processBytes / 4));
   return {
     clientMemoryBytes,

@@ -1,8 +1,20 @@
-/** Settings for encrypted connections: `ssl.*` for clients, `ssl.quorum.*` between servers, and which ports use TLS. */
+/**
+ * Settings for encrypted connections: `ssl.*` for clients, `ssl.quorum.*` between servers, and
+ * which ports use TLS.
+ */
 
 import type { ClientAuth, StoreType, TlsSettings, TransportSettings } from "../settings.ts";
 import { type KeyRule, key } from "./key-rule.ts";
-import { address, flag, integer, portOrNone, text, trueFalse, type ValueKind, words } from "./value-kinds.ts";
+import {
+  address,
+  flag,
+  integer,
+  portOrNone,
+  text,
+  trueFalse,
+  type ValueKind,
+  words,
+} from "./value-kinds.ts";
 
 const DEFAULT_TLS: TlsSettings = {
   keyStoreLocation: null,
@@ -52,10 +64,22 @@ const names: ValueKind<readonly string[]> = {
   expected: "a comma separated list of cipher suites",
   parse: (value) => value.split(",").map((name) => name.trim()),
 };
-const storeType = words<StoreType>("PEM, PKCS12 or JKS", { pem: "PEM", pkcs12: "PKCS12", jks: "JKS" });
-const clientAuth = words<ClientAuth>("none, want or need", { none: "none", want: "want", need: "need" });
+const storeType = words<StoreType>("PEM, PKCS12 or JKS", {
+  pem: "PEM",
+  pkcs12: "PKCS12",
+  jks: "JKS",
+});
+const clientAuth = words<ClientAuth>("none, want or need", {
+  none: "none",
+  want: "want",
+  need: "need",
+});
 const file = text("a file");
-const password: ValueKind<string> = { ...text("a password"), secret: true, parse: (value) => value };
+const password: ValueKind<string> = {
+  ...text("a password"),
+  secret: true,
+  parse: (value) => value,
+};
 const yes: ValueKind<boolean> = words("true or false", { true: true, false: false });
 
 type Side = "clientTls" | "quorumTls";
@@ -112,8 +136,8 @@ export const TLS_KEYS: readonly (readonly [string, KeyRule])[] = [
   ["portUnification", key("portUnification", trueFalse)],
   ...keysOf("clientTls", "ssl."),
   ...keysOf("quorumTls", "ssl.quorum."),
-  // Apache ZooKeeper has no setting for a file with revocation lists: Java downloads them from the addresses in the
-  // certificates.
+  // Apache ZooKeeper has no setting for a file with revocation lists: Java downloads them from the
+  // addresses in the certificates.
   ["zoetrope.ssl.crl.location", member("clientTls", "crlLocation", file)],
   ["zoetrope.ssl.quorum.crl.location", member("quorumTls", "crlLocation", file)],
 ];

@@ -1,6 +1,7 @@
 /**
- * The kinds of values in zoo.cfg, and how Apache ZooKeeper treats wrong ones: keys handled by its own parser stop the
- * start, while Java system properties silently get another value, mostly their default.
+ * The kinds of values in zoo.cfg, and how Apache ZooKeeper treats wrong ones: keys handled by its
+ * own parser stop the start, while Java system properties silently get another value, mostly their
+ * default.
  */
 import { parsePort, wildcardAsNull } from "../ensemble/server-address.ts";
 
@@ -14,7 +15,10 @@ export interface ValueKind<T> {
   readonly expected: string;
   /** Returns undefined if the value is wrong. */
   readonly parse: (text: string) => T | undefined;
-  /** The value that Apache ZooKeeper uses instead of a wrong one; null: its default; undefined: it does not start. */
+  /**
+   * The value that Apache ZooKeeper uses instead of a wrong one; null: its default; undefined: it
+   * does not start.
+   */
   readonly instead?: (text: string) => Substitute<T> | null | undefined;
   /** Whether to hide the value in messages. */
   readonly secret?: true;
@@ -33,7 +37,9 @@ function inRange(min: number, what: string, max: number): string {
   return `a whole number ${range}${what === "" ? "" : ` (${what})`}`;
 }
 
-/** A number outside the range is replaced by the default; text that is not a number stops the start. */
+/**
+ * A number outside the range is replaced by the default; text that is not a number stops the start.
+ */
 export function integer(min: number, what: string, max = INT_MAX): ValueKind<number> {
   return {
     expected: inRange(min, what, max),
@@ -45,7 +51,9 @@ export function integer(min: number, what: string, max = INT_MAX): ValueKind<num
   };
 }
 
-/** Numbers below the range are replaced by its lowest value, as a negative number means "no limit". */
+/**
+ * Numbers below the range are replaced by its lowest value, as a negative number means "no limit".
+ */
 export function integerFrom(min: number, what: string): ValueKind<number> {
   return {
     ...integer(min, what),
@@ -56,12 +64,16 @@ export function integerFrom(min: number, what: string): ValueKind<number> {
 /** 0 switches something off. */
 export function integerOrZero(min: number, what: string): ValueKind<number> {
   const kind = integer(min, what);
-  return { expected: `${kind.expected}, or 0`, parse: (text) => (text === "0" ? 0 : kind.parse(text)) };
+  return {
+    expected: `${kind.expected}, or 0`,
+    parse: (text) => (text === "0" ? 0 : kind.parse(text)),
+  };
 }
 
 export const ratio: ValueKind<number> = {
   expected: "a number from 0 to 1",
-  parse: (value) => (/^(\d+\.?\d*|\.\d+)$/.test(value) && Number(value) <= 1 ? Number(value) : undefined),
+  parse: (value) =>
+    /^(\d+\.?\d*|\.\d+)$/.test(value) && Number(value) <= 1 ? Number(value) : undefined,
 };
 
 /** -1 means "the default" in Apache's configuration. */
@@ -77,16 +89,23 @@ export function integerOrDefault(min: number, what: string): ValueKind<number | 
 /** One of a few words; case-sensitive only where Apache ZooKeeper is. */
 export const words = <T>(expected: string, values: Readonly<Record<string, T>>): ValueKind<T> => ({
   expected,
-  parse: (text) => (Object.hasOwn(values, text.toLowerCase()) ? values[text.toLowerCase()] : undefined),
+  parse: (text) =>
+    Object.hasOwn(values, text.toLowerCase()) ? values[text.toLowerCase()] : undefined,
 });
 
 /** A boolean of Apache's parser: any other word stops the start. */
 export const trueFalse = words("true or false", { true: true, false: false });
 
 /** A boolean system property (Boolean.parseBoolean): everything except "true" means false. */
-export const flag: ValueKind<boolean> = { ...trueFalse, instead: () => ({ value: false, called: "false" }) };
+export const flag: ValueKind<boolean> = {
+  ...trueFalse,
+  instead: () => ({ value: false, called: "false" }),
+};
 
-/** Words that are wrong for a boolean, but leave no doubt about what is meant; an empty value means the default. */
+/**
+ * Words that are wrong for a boolean, but leave no doubt about what is meant; an empty value means
+ * the default.
+ */
 export const MEANS_OFF = /^(no|off|0|)$/i;
 export const MEANS_ON = /^(yes|on|1|)$/i;
 
@@ -121,7 +140,9 @@ export const portOrNone: ValueKind<number | null> = {
 
 const parseBytes = (value: string): number =>
   /^(0[xX][0-9a-fA-F]{1,8}|\d{1,10})$/.test(value) ? Number(value) : Number.NaN;
-/** 256 MiB. A frame may consist of one long path, and a JavaScript string cannot be twice as long. */
+/**
+ * 256 MiB. A frame may consist of one long path, and a JavaScript string cannot be twice as long.
+ */
 const MOST_BYTES = 2 ** 28;
 
 export const bytes: ValueKind<number> = {
@@ -132,7 +153,9 @@ export const bytes: ValueKind<number> = {
   },
   instead: (value) => {
     const size = parseBytes(value);
-    return size > MOST_BYTES && size <= INT_MAX ? { value: MOST_BYTES, called: String(MOST_BYTES) } : null;
+    return size > MOST_BYTES && size <= INT_MAX
+      ? { value: MOST_BYTES, called: String(MOST_BYTES) }
+      : null;
   },
 };
 
@@ -144,7 +167,8 @@ export const kibibytes: ValueKind<number> = {
     const kib = integer(MIN_KIB, "", 2_097_151).parse(value);
     return kib === undefined ? undefined : kib * 1024;
   },
-  instead: (value) => (javaInt(value) < MIN_KIB ? { value: MIN_KIB * 1024, called: String(MIN_KIB) } : null),
+  instead: (value) =>
+    javaInt(value) < MIN_KIB ? { value: MIN_KIB * 1024, called: String(MIN_KIB) } : null,
 };
 
 const isFourLetterWord = (word: string) => word === "*" || /^[a-z]{4}$/.test(word);
@@ -156,7 +180,9 @@ export const wordList: ValueKind<readonly string[]> = {
   expected: "a comma separated list of four-letter words, or *",
   parse: (value) => {
     const list = value.split(",").map((word) => word.trim());
-    return list.every((word) => word === "" || isFourLetterWord(word)) ? withSrvr(list.filter(Boolean)) : undefined;
+    return list.every((word) => word === "" || isFourLetterWord(word))
+      ? withSrvr(list.filter(Boolean))
+      : undefined;
   },
   instead: (value) => {
     const list = value.split(",").map((word) => word.trim());
@@ -167,5 +193,6 @@ export const wordList: ValueKind<readonly string[]> = {
 export const digest: ValueKind<string | null> = {
   expected: "user:<base64 of the hash of user:password>",
   secret: true,
-  parse: (value) => (value.split(",").every((id) => /^[^:]+:[A-Za-z0-9+/]{22,}=*$/.test(id)) ? value : undefined),
+  parse: (value) =>
+    value.split(",").every((id) => /^[^:]+:[A-Za-z0-9+/]{22,}=*$/.test(id)) ? value : undefined,
 };

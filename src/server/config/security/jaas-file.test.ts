@@ -13,7 +13,9 @@ test("a JAAS file is read as Java reads it", () => {
     QuorumLearner { x.DigestLoginModule required username="zk" password="pw"; y.Other optional; };
   `);
   expect([...sections.keys()]).toEqual(["Server", "Empty", "QuorumLearner"]);
-  expect(sections.get("Server")?.map(({ name, options }) => [name, Object.fromEntries(options)])).toEqual([
+  expect(
+    sections.get("Server")?.map(({ name, options }) => [name, Object.fromEntries(options)]),
+  ).toEqual([
     [
       "org.apache.zookeeper.server.auth.DigestLoginModule",
       { user_bob: "secret", user_al: 'p"qA', "user_a@b": "plain" },
@@ -25,7 +27,10 @@ test("a JAAS file is read as Java reads it", () => {
 test.for([
   ["Server { x required a=b }", "line 1: expected an option, or ;, found }"],
   ["Server {\n x required a=b; }", "line 2: expected ;, found the end of the file"],
-  ["Server {\n x a=b; };", "line 2: expected required, requisite, sufficient or optional, found a word"],
+  [
+    "Server {\n x a=b; };",
+    "line 2: expected required, requisite, sufficient or optional, found a word",
+  ],
   ['A { x required user_a "secret"; };', "line 1: expected =, found a quoted text"],
   ["# users", "line 1: a quote is not closed, or a special character is outside of quotes"],
   ["A { };\nA { };", "line 2: there are two sections A"],

@@ -12,9 +12,11 @@ test("Kerberos logins need a keytab with a key of the service", () => {
       "krb5.conf": "[libdefaults]\n  default_realm = OLD.TEST\n",
     };
     const lines =
-      "java.security.auth.login.config=jaas\njava.security.krb5.conf=krb5.conf\nsessionRequireClientSASLAuth=true";
-    return parseConfig(`dataDir=/data\nclientPort=2181\n${lines}`, "zoo.cfg", (file) => String(files[file])).config
-      .kerberos;
+      "java.security.auth.login.config=jaas\njava.security.krb5.conf=krb5.conf\n" +
+      "sessionRequireClientSASLAuth=true";
+    return parseConfig(`dataDir=/data\nclientPort=2181\n${lines}`, "zoo.cfg", (file) =>
+      String(files[file]),
+    ).config.kerberos;
   };
   const principal = "zookeeper/zk.test@OLD.TEST";
   expect(loginOf('keyTab="keys" principal="zookeeper/zk.test"')).toMatchObject({
@@ -24,7 +26,9 @@ test("Kerberos logins need a keytab with a key of the service", () => {
   expect(loginOf('keyTab="keys" principal="*"')).toMatchObject({ principal: null });
   expect(() => loginOf("useKeyTab=true")).toThrow("a file with the key of this service");
   expect(() => loginOf('keyTab="jaas"')).toThrow("it does not begin as a keytab does");
-  expect(() => loginOf('keyTab="keys" principal="solr/host"')).toThrow(`which has keys for ${principal}`);
+  expect(() => loginOf('keyTab="keys" principal="solr/host"')).toThrow(
+    `which has keys for ${principal}`,
+  );
 });
 
 test("the default realm is that of krb5.conf, or else that of the service", () => {

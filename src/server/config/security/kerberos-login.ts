@@ -10,7 +10,10 @@ import { Keytab } from "./keytab.ts";
 /** With what this server checks the Kerberos logins of clients, and how it names them. */
 export interface KerberosLogin {
   readonly keytab: Keytab;
-  /** The service that clients may have tickets for, as `zookeeper/host@REALM`; null: each service with a key. */
+  /**
+   * The service that clients may have tickets for, as `zookeeper/host@REALM`; null: each service
+   * with a key.
+   */
   readonly principal: string | null;
   readonly defaultRealm: string;
   readonly nameRules: NameRules;
@@ -21,25 +24,43 @@ export interface KerberosLogin {
 const DEFAULT_RULES = parseNameRules("DEFAULT") as NameRules;
 
 /** @throws ConfigError, and errors of `readFile` */
-export function readKerberosLogin({ options }: LoginModule, settings: Settings, readFile: ReadFile): KerberosLogin {
+export function readKerberosLogin(
+  { options }: LoginModule,
+  settings: Settings,
+  readFile: ReadFile,
+): KerberosLogin {
   const { krb5File, kerberosNameRules, kerberosRemovesHost, kerberosRemovesRealm } = settings;
   const wrong = (key: string, value: string, expected: string): ConfigError =>
     new ConfigError({ file: settings.jaasFile as string, line: null }, key, value, expected);
   const file = options.get("keyTab") ?? "";
-  if (file === "")
-    throw wrong("keyTab", "", "a file with the key of this service, because a server cannot enter a password");
-  const keytab = keytabIn(file, readFile, (problem) => wrong("keyTab", file, `a keytab, and ${problem}`));
+  if (file === "") {
+    throw wrong(
+      "keyTab",
+      "",
+      "a file with the key of this service, because a server cannot enter a password",
+    );
+  }
+  const keytab = keytabIn(file, readFile, (problem) =>
+    wrong("keyTab", file, `a keytab, and ${problem}`),
+  );
   const { keys } = keytab;
   const [first] = keys;
   if (first === undefined) throw wrong("keyTab", file, "a keytab with a key, and it is empty");
   const realmOf = (name: string): string => name.slice(name.indexOf("@") + 1);
-  const conf = krb5File === null ? systemConfiguration(readFile) : readFile(krb5File, "Kerberos configuration");
+  const conf =
+    krb5File === null
+      ? systemConfiguration(readFile)
+      : readFile(krb5File, "Kerberos configuration");
   const defaultRealm = /^\s*default_realm\s*=\s*(\S+)/m.exec(conf)?.[1] ?? realmOf(first.principal);
   const name = options.get("principal") ?? "*";
   const principal = name === "*" ? null : name.includes("@") ? name : `${name}@${defaultRealm}`;
   if (principal !== null && !keys.some((key) => key.principal === principal)) {
     const known = [...new Set(keys.map((key) => key.principal))].join(", ");
-    throw wrong("principal", name, `a principal with a key in ${file}, which has keys for ${known}`);
+    throw wrong(
+      "principal",
+      name,
+      `a principal with a key in ${file}, which has keys for ${known}`,
+    );
   }
   return {
     keytab,
@@ -60,7 +81,11 @@ function systemConfiguration(readFile: ReadFile): string {
   }
 }
 
-function keytabIn(file: string, readFile: ReadFile, wrong: (problem: string) => ConfigError): Keytab {
+function keytabIn(
+  file: string,
+  readFile: ReadFile,
+  wrong: (problem: string) => ConfigError,
+): Keytab {
   const bytes = Buffer.from(readFile(file, "keytab", "latin1"), "latin1");
   try {
     return new Keytab(file, bytes);

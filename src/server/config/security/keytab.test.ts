@@ -12,12 +12,19 @@ test("a keytab written by MIT Kerberos is read, without removed entries", () => 
   expect(readKeytab(bytes)).toEqual([expect.objectContaining(key)]);
   expect(readKeytab(bytes)[0]?.value).toHaveLength(32);
   const removed = Buffer.from([0xff, 0xff, 0xff, 0xfc, 1, 2, 3, 4]);
-  expect(readKeytab(Buffer.concat([bytes.subarray(0, 2), removed, bytes.subarray(2)]))).toHaveLength(1);
+  expect(
+    readKeytab(Buffer.concat([bytes.subarray(0, 2), removed, bytes.subarray(2)])),
+  ).toHaveLength(1);
 });
 
 test("an incomplete file and another file are errors", () => {
-  for (let length = 6; length < bytes.length; length++)
+  for (let length = 6; length < bytes.length; length++) {
     expect(() => readKeytab(bytes.subarray(0, length))).toThrow("its last entry is incomplete");
-  expect(() => readKeytab(Buffer.from("user=password"))).toThrow("it does not begin as a keytab does");
-  expect(() => readKeytab(Buffer.from([5, 2, 0, 0, 0, 3, 0, 1, 0]))).toThrow("an entry is too short");
+  }
+  expect(() => readKeytab(Buffer.from("user=password"))).toThrow(
+    "it does not begin as a keytab does",
+  );
+  expect(() => readKeytab(Buffer.from([5, 2, 0, 0, 0, 3, 0, 1, 0]))).toThrow(
+    "an entry is too short",
+  );
 });

@@ -24,9 +24,14 @@ export class Keytab {
 
 const FORMAT = 0x0502;
 
-/** The keys in a keytab file of MIT Kerberos or Java, oldest first. @throws Error if it is incomplete or another file */
+/**
+ * The keys in a keytab file of MIT Kerberos or Java, oldest first.
+ * @throws Error if it is incomplete or another file
+ */
 export function readKeytab(bytes: Buffer): readonly ServiceKey[] {
-  if (bytes.length < 2 || bytes.readUInt16BE() !== FORMAT) throw new Error("it does not begin as a keytab does");
+  if (bytes.length < 2 || bytes.readUInt16BE() !== FORMAT) {
+    throw new Error("it does not begin as a keytab does");
+  }
   const keys: ServiceKey[] = [];
   for (let at = 2; at + 4 <= bytes.length; ) {
     const size = bytes.readInt32BE(at);
@@ -62,5 +67,10 @@ function readEntry(entry: Buffer, size: number): ServiceKey {
   const type = number(2);
   const value = bytes();
   const version = size - at >= 4 ? number(4) : 0;
-  return { principal: `${names.join("/")}@${realm}`, version: version === 0 ? shortVersion : version, type, value };
+  return {
+    principal: `${names.join("/")}@${realm}`,
+    version: version === 0 ? shortVersion : version,
+    type,
+    value,
+  };
 }

@@ -16,7 +16,10 @@ export interface SaslLogins {
 }
 
 export interface QuorumAuth {
-  /** Name and password with which this server logs in when it connects to another; null: it does not log in. */
+  /**
+   * Name and password with which this server logs in when it connects to another; null: it does not
+   * log in.
+   */
   readonly login: { readonly username: string; readonly password: string } | null;
   /** Passwords by user, for incoming connections of other servers. */
   readonly users: ReadonlyMap<string, string>;
@@ -34,14 +37,22 @@ export function readSaslLogins(
   properties: ReadonlyMap<string, string>,
 ): SaslLogins {
   const { jaasFile, saslUsersFile, saslServerSection, saslSuperPassword } = settings;
-  const sections = jaasFile === null ? null : sectionsIn(jaasFile, readFile(jaasFile, "JAAS file"), properties);
+  const sections =
+    jaasFile === null ? null : sectionsIn(jaasFile, readFile(jaasFile, "JAAS file"), properties);
   const users = new Map<string, string>();
   let kerberos: KerberosLogin | null = null;
-  for (const module of sections?.get(saslServerSection) ?? [])
-    if (isKerberos(module)) kerberos = readKerberosLogin(module, settings, readFile);
-    else addUsers(users, module, jaasFile as string);
-  if (saslUsersFile !== null)
-    for (const { key, value } of parseProperties(readFile(saslUsersFile, "list of SASL users"))) users.set(key, value);
+  for (const module of sections?.get(saslServerSection) ?? []) {
+    if (isKerberos(module)) {
+      kerberos = readKerberosLogin(module, settings, readFile);
+    } else {
+      addUsers(users, module, jaasFile as string);
+    }
+  }
+  if (saslUsersFile !== null) {
+    for (const { key, value } of parseProperties(readFile(saslUsersFile, "list of SASL users"))) {
+      users.set(key, value);
+    }
+  }
   if (users.size > 0 && saslSuperPassword !== null) users.set("super", saslSuperPassword);
   return {
     saslUsers: users.size === 0 ? null : users,
@@ -63,7 +74,9 @@ function sectionsIn(file: string, text: string, properties: ReadonlyMap<string, 
 /** Reads `user_<name>=<password>`. */
 function addUsers(users: Map<string, string>, { name, options }: LoginModule, file: string): void {
   refuseOtherModules(name, file);
-  for (const [key, value] of options) if (key.startsWith("user_")) users.set(key.slice("user_".length), value);
+  for (const [key, value] of options) {
+    if (key.startsWith("user_")) users.set(key.slice("user_".length), value);
+  }
 }
 
 function isKerberos({ name }: LoginModule): boolean {
@@ -74,35 +87,61 @@ function refuseOtherModules(name: string, file: string): void {
   // ZooKeeper only reads the options. These modules, two of which are Kafka's, do nothing else.
   if (/\.(Digest|Plain|Scram)LoginModule$/.test(name)) return;
   const problem = name.endsWith("Krb5LoginModule")
-    ? "Kerberos is not supported between servers; use org.apache.zookeeper.server.auth.DigestLoginModule or TLS (sslQuorum)."
-    : `the login module ${name} is not supported; org.apache.zookeeper.server.auth.DigestLoginModule is.`;
-  throw new ConfigError({ file, line: null }, "java.security.auth.login.config", name, "another module", problem);
+    ? "Kerberos is not supported between servers; " +
+      "use org.apache.zookeeper.server.auth.DigestLoginModule or TLS (sslQuorum)."
+    : `the login module ${name} is not supported; ` +
+      "org.apache.zookeeper.server.auth.DigestLoginModule is.";
+  throw new ConfigError(
+    { file, line: null },
+    "java.security.auth.login.config",
+    name,
+    "another module",
+    problem,
+  );
 }
 
-function quorumAuthOf(settings: Settings, sections: Sections | null, place: (key: string) => Place): QuorumAuth | null {
+function quorumAuthOf(
+  settings: Settings,
+  sections: Sections | null,
+  place: (key: string) => Place,
+): QuorumAuth | null {
   const { quorumAuthEnabled, quorumLearnerRequiresSasl, quorumServerRequiresSasl } = settings;
   const demand = (key: string, needed: string) =>
     new ConfigError(place(key), key, "true", `${needed}=true as well, set on all servers before`);
-  if (quorumServerRequiresSasl && !quorumLearnerRequiresSasl)
+  if (quorumServerRequiresSasl && !quorumLearnerRequiresSasl) {
     throw demand("quorum.auth.serverRequireSasl", "quorum.auth.learnerRequireSasl");
-  if (quorumLearnerRequiresSasl && !quorumAuthEnabled)
+  }
+  if (quorumLearnerRequiresSasl && !quorumAuthEnabled) {
     throw demand("quorum.auth.learnerRequireSasl", "quorum.auth.enableSasl");
+  }
   if (!quorumAuthEnabled) return null;
   const section = (name: string): readonly LoginModule[] => {
     const modules = sections?.get(name) ?? [];
     for (const module of modules) refuseOtherModules(module.name, settings.jaasFile as string);
     if (modules.length > 0) return modules;
     const key = "quorum.auth.enableSasl";
-    throw new ConfigError(place(key), key, "true", `a section ${name} in the file of java.security.auth.login.config`);
+    throw new ConfigError(
+      place(key),
+      key,
+      "true",
+      `a section ${name} in the file of java.security.auth.login.config`,
+    );
   };
   const users = new Map<string, string>();
-  for (const module of section(settings.quorumServerSection)) addUsers(users, module, settings.jaasFile as string);
+  for (const module of section(settings.quorumServerSection)) {
+    addUsers(users, module, settings.jaasFile as string);
+  }
   const [learner] = section(settings.quorumLearnerSection) as [LoginModule];
   const username = learner.options.get("username") ?? "";
   const password = learner.options.get("password") ?? "";
   if (quorumLearnerRequiresSasl && !learner.options.has("password")) {
     const file = { file: settings.jaasFile as string, line: null };
-    throw new ConfigError(file, "password", null, `one in section ${settings.quorumLearnerSection}`);
+    throw new ConfigError(
+      file,
+      "password",
+      null,
+      `one in section ${settings.quorumLearnerSection}`,
+    );
   }
   return {
     login: quorumLearnerRequiresSasl ? { username, password } : null,

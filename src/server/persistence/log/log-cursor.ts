@@ -1,5 +1,6 @@
 /**
- * Reads one txn log chunk by chunk. Every chunk starts at a record, so entries are views into it and nothing is copied.
+ * Reads one txn log chunk by chunk. Every chunk starts at a record, so entries are views into it
+ * and nothing is copied.
  *
  * ```ts
  * while (yield* log.read()) while (log.next()) use(log.zxid, log.entry);
@@ -92,10 +93,19 @@ export class LogCursor {
   /** Valid once `read` has returned false. */
   get end(): LogEnd {
     const length = this.#base + this.#scanner.offset;
-    return { file: this.file, length, lastZxid: this.zxid, headless: length === 0, exact: this.#scanner.exhausted };
+    return {
+      file: this.file,
+      length,
+      lastZxid: this.zxid,
+      headless: length === 0,
+      exact: this.#scanner.exhausted,
+    };
   }
 
-  /** The bytes after the valid records, without the padding; null if there are more than one write can leave. */
+  /**
+   * The bytes after the valid records, without the padding; null if there are more than one write
+   * can leave.
+   */
   *tail(): Job<Buffer | null> {
     const { length: start, exact } = this.end;
     let end = start;
@@ -104,11 +114,14 @@ export class LogCursor {
       const bytes = yield* read(this.#disk, "log", this.file.name, from, CHUNK_BYTES.value);
       const used = lengthWithoutZeros(bytes);
       if (used > 0) end = from + used;
-      if (from === start && used >= RECORD_HEAD_BYTES)
+      if (from === start && used >= RECORD_HEAD_BYTES) {
         mostBytes = Math.max(mostBytes, bytes.readInt32BE(8) + RECORD_OVERHEAD_BYTES);
+      }
       if (end - start > mostBytes) return null;
       if (bytes.length < CHUNK_BYTES.value) break;
     }
-    return end === start ? Buffer.alloc(0) : yield* read(this.#disk, "log", this.file.name, start, end - start);
+    return end === start
+      ? Buffer.alloc(0)
+      : yield* read(this.#disk, "log", this.file.name, start, end - start);
   }
 }

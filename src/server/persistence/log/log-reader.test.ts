@@ -3,7 +3,8 @@ import { makeZxid, type Zxid } from "../../../../spec/vocabulary.ts";
 import { createTxn, StorageHarness } from "../../../testing/support/storage-harness.ts";
 import type { LogReading, LogReadingEnd } from "../storage-facts.ts";
 
-const range = (from: number, to: number) => Array.from({ length: to - from + 1 }, (_, i) => from + i);
+const range = (from: number, to: number) =>
+  Array.from({ length: to - from + 1 }, (_, i) => from + i);
 
 interface Read {
   readonly zxids: number[];
@@ -31,7 +32,12 @@ function read(
       result.outcome = outcome;
     },
   };
-  const result: Read = { zxids, entries, outcome: null, reading: { resume: () => {}, cancel: () => {} } };
+  const result: Read = {
+    zxids,
+    entries,
+    outcome: null,
+    reading: { resume: () => {}, cancel: () => {} },
+  };
   result.reading = server.storage.readLog(from as Zxid, to as Zxid, visitor, options.maxBytes);
   return result;
 }
@@ -218,8 +224,11 @@ describe("reading the log for a learner", () => {
           expect(taken).toBeGreaterThan(5);
           break;
         }
-        if (over === "cancel") result.reading.cancel();
-        else server.storage.truncate(27 as Zxid);
+        if (over === "cancel") {
+          result.reading.cancel();
+        } else {
+          server.storage.truncate(27 as Zxid);
+        }
         const handedOut = result.zxids.length;
         result.reading.resume();
         server.settle();

@@ -1,10 +1,12 @@
 /**
- * Reads the log for a learner that is too far behind for the committed log in memory (LearnerHandler,
- * TxnLogProposalIterator). The writer goes on at the same time, so the newest file may end with an incomplete record.
+ * Reads the log for a learner that is too far behind for the committed log in memory
+ * (LearnerHandler, TxnLogProposalIterator). The writer goes on at the same time, so the newest file
+ * may end with an incomplete record.
  *
- * The learner treats the entries as committed, but a log can contain txns that never were: those that only a deposed
- * leader had logged remain when a SNAP replaces its history, and only the gap after them reveals it. The log is
- * therefore read twice: entries are returned only after the whole range was found to be complete.
+ * The learner treats the entries as committed, but a log can contain txns that never were: those
+ * that only a deposed leader had logged remain when a SNAP replaces its history, and only the gap
+ * after them reveals it. The log is therefore read twice: entries are returned only after the whole
+ * range was found to be complete.
  */
 import type { Zxid } from "../../../../spec/vocabulary.ts";
 import type { DiskClient } from "../disk-client.ts";
@@ -17,8 +19,9 @@ import { leapsOver } from "./log-replay.ts";
 import type { ActiveLog } from "./log-writer.ts";
 
 /**
- * Beyond a few files, each counts as at least so many bytes. Reading hundreds of small files from a slow disk can take
- * longer than initLimit, at each attempt of the learner, while a snapshot needs no disk.
+ * Beyond a few files, each counts as at least so many bytes. Reading hundreds of small files from a
+ * slow disk can take longer than initLimit, at each attempt of the learner, while a snapshot needs
+ * no disk.
  */
 const FEW_FILES = 16;
 const BYTES_PER_FILE = 2 ** 20;
@@ -43,9 +46,16 @@ export function* readLog(options: LogReaderOptions): Job<LogReadingEnd> {
   if (logs.length === 0 || logs[0]!.zxid > from) return "missing";
   // The padding of the active file is not read and does not count.
   const active = options.active();
-  const bytes = logs.reduce((sum, log) => sum + (log.name === active?.name ? active.end : log.size), 0);
-  if (maxBytes > 0 && (bytes > maxBytes || logs.length > Math.max(FEW_FILES, maxBytes / BYTES_PER_FILE)))
+  const bytes = logs.reduce(
+    (sum, log) => sum + (log.name === active?.name ? active.end : log.size),
+    0,
+  );
+  if (
+    maxBytes > 0 &&
+    (bytes > maxBytes || logs.length > Math.max(FEW_FILES, maxBytes / BYTES_PER_FILE))
+  ) {
     return "tooLarge";
+  }
   const survey = yield* readRange({ ...options, take: () => null }, logs, snapshots);
   if (survey !== "complete") return survey;
   return (yield* readRange(options, logs, snapshots)) === "complete" ? "complete" : "failed";
@@ -77,7 +87,12 @@ function* readRange(
   return last === null || last.zxid < from ? "missing" : "gap";
 }
 
-/** A learner keeps a gap for ever. So a file that begins an epoch counts only if it names the txn before it. */
+/**
+ * A learner keeps a gap for ever. So a file that begins an epoch counts only if it names the txn
+ * before it.
+ */
 function continues(last: Zxid, { zxid, offset, previous }: LogCursor): boolean {
-  return zxid === last + 1 || (follows(last, zxid) && (offset > LOG_HEADER_BYTES || previous === last));
+  return (
+    zxid === last + 1 || (follows(last, zxid) && (offset > LOG_HEADER_BYTES || previous === last))
+  );
 }

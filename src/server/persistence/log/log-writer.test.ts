@@ -52,7 +52,9 @@ describe("group commit", () => {
     const server = StorageHarness.fresh();
     const bytes = 1_000_000;
     server.logDurably(1, 10, bytes);
-    const sizes = writes(server).map((write) => write.bytes.reduce((size, part) => size + part.length, 0));
+    const sizes = writes(server).map((write) =>
+      write.bytes.reduce((size, part) => size + part.length, 0),
+    );
     expect(sizes.length).toBeGreaterThan(2);
     for (const size of sizes) expect(size).toBeLessThanOrEqual(MAX_GROUP_BYTES.value + 16);
     expect(appended(server).at(-1)).toBe(10);
@@ -124,7 +126,9 @@ describe("files", () => {
     server.takeSnapshot();
     server.logDurably(5, 5);
     expect(server.names("log")).toEqual(["log.1", "log.3"]);
-    expect(server.restarted().treeState).toBe(treeAfter([1, 2, 3, 4, 5].map((zxid) => createTxn(zxid).txn)));
+    expect(server.restarted().treeState).toBe(
+      treeAfter([1, 2, 3, 4, 5].map((zxid) => createTxn(zxid).txn)),
+    );
   });
 });
 
@@ -149,10 +153,17 @@ describe("a disk that fails", () => {
       server.settle();
       expect(server.facts.slice(1)).toEqual([
         { type: "LOG_APPENDED", upTo: 3 },
-        { type: "STORAGE_FAILED", code, file: "log/log.1", offset: end, message: expect.stringContaining(code) },
+        {
+          type: "STORAGE_FAILED",
+          code,
+          file: "log/log.1",
+          offset: end,
+          message: expect.stringContaining(code),
+        },
       ]);
       expect(writes(server)).toHaveLength(2);
-      // There is no gap: any part of the failed group that is in the file directly follows the acknowledged txns.
+      // There is no gap: any part of the failed group that is in the file directly follows the
+      // acknowledged txns.
       const again = server.restarted();
       expect(again.lastZxid).toBeGreaterThanOrEqual(3);
       expect(again.lastZxid).toBeLessThanOrEqual(5);
@@ -162,7 +173,8 @@ describe("a disk that fails", () => {
   test("because it is full is waited for: nothing is acknowledged before there is space, and nothing is lost", () => {
     const server = StorageHarness.fresh();
     server.logDurably(1, 3);
-    server.disk.fault = (effect) => (effect.type === "disk.write" ? { code: "ENOSPC", torn: true } : null);
+    server.disk.fault = (effect) =>
+      effect.type === "disk.write" ? { code: "ENOSPC", torn: true } : null;
     server.storage.writeEpoch("acceptedEpoch", 4 as never);
     for (const zxid of [4, 5]) {
       server.logDurably(zxid, zxid);
@@ -183,7 +195,9 @@ describe("a disk that fails", () => {
       "error The disk is full: writes wait until there is room, reads continue.",
       "info There is room on the disk again: writes continue.",
     ]);
-    expect(server.restarted().treeState).toBe(treeAfter([1, 2, 3, 4, 5].map((zxid) => createTxn(zxid).txn)));
+    expect(server.restarted().treeState).toBe(
+      treeAfter([1, 2, 3, 4, 5].map((zxid) => createTxn(zxid).txn)),
+    );
   });
 
   test("while writing an epoch fails the storage, because the promise is not on the disk", () => {

@@ -1,7 +1,7 @@
 /**
- * Appends to the txn log with group commit (FileTxnLog, SyncRequestProcessor): txns are collected while the previous
- * group is written and synced. Each group takes one write and one sync, and only one group is under way at a time, so
- * the durable part is always a prefix.
+ * Appends to the txn log with group commit (FileTxnLog, SyncRequestProcessor): txns are collected
+ * while the previous group is written and synced. Each group takes one write and one sync, and only
+ * one group is under way at a time, so the durable part is always a prefix.
  */
 import { NO_ZXID, ZERO_ZXID, type Zxid } from "../../../../spec/vocabulary.ts";
 import { assert } from "../../../common/assert.ts";
@@ -13,14 +13,19 @@ import type { StorageConfig, StorageCounters, StorageFailure } from "../storage-
 import { LOG_HEADER_BYTES, logHeader, putRecord, RECORD_OVERHEAD_BYTES } from "./log-format.ts";
 
 const FIRST_GROUP_BYTES = threshold("first group", 64 * 1024, 64);
-/** Largest group in bytes, unless a single entry is larger. It limits how long a torn write can be. */
+/**
+ * Largest group in bytes, unless a single entry is larger. It limits how long a torn write can be.
+ */
 export const MAX_GROUP_BYTES = threshold("largest group", 4 * 2 ** 20, 400);
 /** The file is extended when fewer bytes than this are left (FilePadding). */
 const GROW_BEFORE_BYTES = 4096;
 
 export interface LogWriterOptions {
   readonly disk: DiskClient;
-  readonly config: Pick<StorageConfig, "preAllocSizeBytes" | "forceSync" | "fsyncWarningThresholdMs">;
+  readonly config: Pick<
+    StorageConfig,
+    "preAllocSizeBytes" | "forceSync" | "fsyncWarningThresholdMs"
+  >;
   /** The next group begins a new file if the present one has so many txns. */
   readonly txnsPerFile: number;
   readonly counters: StorageCounters | null;
@@ -81,8 +86,8 @@ export class LogWriter {
   }
 
   /**
-   * Called after recovery: the log contains entries up to `zxid`, of which `txns` with `bytes` are not in a snapshot. The next entry
-   * starts a new file.
+   * Called after recovery: the log contains entries up to `zxid`, of which `txns` with `bytes` are
+   * not in a snapshot. The next entry starts a new file.
    */
   start(zxid: Zxid, txns: number, bytes: number): void {
     assert(!this.#underWay && this.#holds === 0, "Recovery waits for what is being written.");
@@ -90,8 +95,9 @@ export class LogWriter {
   }
 
   /**
-   * The history has been replaced by a leader's snapshot (SNAP) and ends at `zxid`. Discards collected txns, does not
-   * acknowledge the group under way, and writes nothing until `release` has been called once for each call.
+   * The history has been replaced by a leader's snapshot (SNAP) and ends at `zxid`. Discards
+   * collected txns, does not acknowledge the group under way, and writes nothing until `release`
+   * has been called once for each call.
    */
   replaceHistory(zxid: Zxid): void {
     this.#waiting.length = 0;
@@ -100,7 +106,10 @@ export class LogWriter {
     this.#underWayIsStale = this.#underWay;
   }
 
-  /** Writes nothing until `release` has been called once for each call. A group under way is finished. */
+  /**
+   * Writes nothing until `release` has been called once for each call. A group under way is
+   * finished.
+   */
   hold(): void {
     this.#holds += 1;
   }
@@ -135,8 +144,11 @@ export class LogWriter {
   /** Writes the collected txns: now, or as soon as the group under way is durable. */
   flush(): void {
     if (this.#stopped || (this.#gathering.used === 0 && this.#full.length === 0)) return;
-    if (this.#underWay || this.#holds > 0) this.#flushWanted = true;
-    else this.#write();
+    if (this.#underWay || this.#holds > 0) {
+      this.#flushWanted = true;
+    } else {
+      this.#write();
+    }
   }
 
   snapshotBegins(): void {
@@ -153,15 +165,21 @@ export class LogWriter {
     const length = this.#end;
     this.#file = null;
     if (this.#size <= length) return;
-    // Removes the padding of the closed log, so that its size is the true one for readers and purges. This is optional.
+    // Removes the padding of the closed log, so that its size is the true one for readers and
+    // purges. This is optional.
     this.whenDurable(this.#lastWritten, () =>
       disk.truncate("log", file, length, (failure) => {
-        if (failure !== null) report({ level: "warn", message: failure.message, data: { code: failure.code } });
+        if (failure !== null) {
+          report({ level: "warn", message: failure.message, data: { code: failure.code } });
+        }
       }),
     );
   }
 
-  /** Calls back once everything up to `zxid` is durable, at once if it already is. Never after a failure. */
+  /**
+   * Calls back once everything up to `zxid` is durable, at once if it already is. Never after a
+   * failure.
+   */
   whenDurable(zxid: Zxid, callback: () => void): void {
     if (this.#isDurable(zxid)) return callback();
     this.#waiting.push({ zxid, callback });
@@ -234,8 +252,11 @@ export class LogWriter {
     const growth = this.#growth();
     const options = { sync: config.forceSync, patient: true, ...growth };
     disk.write("log", name, offset, bytes, options, (failure) => {
-      if (failure === null) this.#written(group, since, name);
-      else this.#failed(failure);
+      if (failure === null) {
+        this.#written(group, since, name);
+      } else {
+        this.#failed(failure);
+      }
     });
   }
 
@@ -274,7 +295,11 @@ export class LogWriter {
     if (tookMs > config.fsyncWarningThresholdMs) {
       if (counters !== null) counters.slowFsyncs++;
       const data = { code: "SLOW_FSYNC", file: `log/${file}`, tookMs, bytes: group.used };
-      report({ level: "warn", message: "Writing to the log was slow; every client waits for it.", data });
+      report({
+        level: "warn",
+        message: "Writing to the log was slow; every client waits for it.",
+        data,
+      });
     }
     if (group.bytes.length <= MAX_GROUP_BYTES.value) this.#spare = group.bytes;
     this.#durable = group.lastZxid;
@@ -293,8 +318,8 @@ export class LogWriter {
   }
 
   /**
-   * The file may now contain any part of the group, and a second sync could report success wrongly. The file may be
-   * read again only after a restart.
+   * The file may now contain any part of the group, and a second sync could report success wrongly.
+   * The file may be read again only after a restart.
    */
   #failed(failure: StorageFailure): void {
     this.#underWay = false;

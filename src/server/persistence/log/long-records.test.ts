@@ -8,7 +8,9 @@ const recordAt = (zxid: number) => 16 + (zxid - 1) * RECORD_BYTES;
 describe("settings do not influence what counts as damage:", () => {
   const MIB = 2 ** 20;
   /** Three small txns, one of 20 MiB, and one more small one. */
-  function withLongRecord(change: (log: Buffer, at: number) => Buffer = (log) => log): StorageHarness {
+  function withLongRecord(
+    change: (log: Buffer, at: number) => Buffer = (log) => log,
+  ): StorageHarness {
     const server = StorageHarness.fresh();
     server.logDurably(1, 3);
     server.logDurably(4, 4, 20 * MIB);

@@ -3,7 +3,8 @@ import type { Zxid } from "../../../../spec/vocabulary.ts";
 import { createTxn, StorageHarness, treeAfter } from "../../../testing/support/storage-harness.ts";
 
 const txns = (...zxids: number[]) => zxids.map((zxid) => createTxn(zxid).txn);
-const range = (from: number, to: number) => Array.from({ length: to - from + 1 }, (_, i) => from + i);
+const range = (from: number, to: number) =>
+  Array.from({ length: to - from + 1 }, (_, i) => from + i);
 
 describe("TRUNC", () => {
   /** Snapshots at 0, 4 and 8; logs from 1, 5 and 9 to 11. */
@@ -50,7 +51,8 @@ describe("TRUNC", () => {
       expect([steps, again.failure]).toEqual([steps, undefined]);
       const kept = range(1, again.lastZxid!);
       expect(again.treeState).toBe(treeAfter(txns(...kept)));
-      // The txns must be in the log too, not only in a snapshot, because learners are synchronized from it.
+      // The txns must be in the log too, not only in a snapshot, because learners are synchronized
+      // from it.
       const logged: number[] = [];
       const visitor = { entry: (zxid: number) => logged.push(zxid) > 0, end: () => {} };
       again.storage.readLog(1 as Zxid, again.lastZxid as Zxid, visitor);

@@ -7,10 +7,16 @@ import { run, wait } from "../job.ts";
 import { type ByteStream, compressor, decompressor } from "./compression.ts";
 import { SnapshotError, snapshotHeader } from "./snapshot-format.ts";
 
-function through(open: (output: (bytes: Buffer) => void) => ByteStream, input: Buffer, pieceBytes: number): Buffer {
+function through(
+  open: (output: (bytes: Buffer) => void) => ByteStream,
+  input: Buffer,
+  pieceBytes: number,
+): Buffer {
   const pieces: Buffer[] = [];
   const stream = open((bytes) => pieces.push(bytes));
-  for (let at = 0; at < input.length; at += pieceBytes) stream.push(input.subarray(at, at + pieceBytes));
+  for (let at = 0; at < input.length; at += pieceBytes) {
+    stream.push(input.subarray(at, at + pieceBytes));
+  }
   stream.end();
   return Buffer.concat(pieces);
 }
@@ -20,12 +26,13 @@ function compressed(method: SnapshotCompression, plain: Buffer, pieceBytes: numb
     wait((resume) => resume(null, deflateRawSync(bytes, { finishFlush: constants.Z_SYNC_FLUSH }))),
   );
   const pieces: Buffer[] = [];
-  for (let at = 0; at < plain.length; at += pieceBytes)
+  for (let at = 0; at < plain.length; at += pieceBytes) {
     run(
       compress([plain.subarray(at, at + pieceBytes)], at + pieceBytes >= plain.length),
       (more) => pieces.push(...more),
       ({ message }) => expect.fail(message),
     );
+  }
   return Buffer.concat(pieces);
 }
 
@@ -35,7 +42,9 @@ const content = fc
   .map((sizes) =>
     Buffer.concat([
       snapshotHeader(),
-      ...sizes.map((size, at) => (at % 2 === 0 ? new Random(size).bytes(size) : Buffer.alloc(size))),
+      ...sizes.map((size, at) =>
+        at % 2 === 0 ? new Random(size).bytes(size) : Buffer.alloc(size),
+      ),
     ]),
   );
 const pieceBytes = fc.oneof(fc.integer({ min: 7, max: 40 }), fc.integer({ min: 41, max: 100_000 }));
@@ -46,7 +55,9 @@ test.for(["none", "gzip", "snappy"] as const)(
     fc.assert(
       fc.property(content, pieceBytes, pieceBytes, (plain, written, read) => {
         const file = compressed(method, plain, written);
-        return plain.equals(method === "gzip" ? gunzipSync(file) : through(decompressor, file, read));
+        return plain.equals(
+          method === "gzip" ? gunzipSync(file) : through(decompressor, file, read),
+        );
       }),
       { numRuns: 40 },
     );
@@ -59,12 +70,18 @@ test("damage to snappy gives some bytes or a SnapshotError", () => {
     Buffer.concat([snapshotHeader(), Buffer.alloc(900, "abc"), new Random(1).bytes(90)]),
     400,
   );
-  for (let at = 0; at < whole.length; at++)
-    for (const value of [0, 0x7f, 0xfc, 0xff])
+  for (let at = 0; at < whole.length; at++) {
+    for (const value of [0, 0x7f, 0xfc, 0xff]) {
       try {
-        through(decompressor, Buffer.from(whole).fill(value, at, Math.min(at + 5, whole.length)), 100);
+        through(
+          decompressor,
+          Buffer.from(whole).fill(value, at, Math.min(at + 5, whole.length)),
+          100,
+        );
       } catch (error) {
         expect(error).toBeInstanceOf(SnapshotError);
       }
+    }
+  }
   expect(() => through(decompressor, whole.subarray(0, -1), 100)).toThrow("ends");
 });

@@ -1,7 +1,8 @@
 /**
- * Compression of a whole snapshot file, piece by piece (SnapStream): gzip, or the stream of xerial's snappy-java. That
- * is a 16-byte header, then chunks with an int length and one Snappy block each (google/snappy, format_description.txt).
- * gzip is the work of the host, beside the event loop. Snappy is fast enough for the slices of the loop.
+ * Compression of a whole snapshot file, piece by piece (SnapStream): gzip, or the stream of
+ * xerial's snappy-java. That is a 16-byte header, then chunks with an int length and one Snappy
+ * block each (google/snappy, format_description.txt). gzip is the work of the host, beside the
+ * event loop. Snappy is fast enough for the slices of the loop.
  */
 
 import { crc32 } from "node:zlib";
@@ -40,7 +41,10 @@ const EMPTY_LAST_BLOCK = Buffer.from("0300", "hex");
 /** Returns the bytes of the file for the next pieces of its content. */
 export type Compressor = (pieces: Buffer[], isLast: boolean) => Job<Buffer[]>;
 
-export function compressor(method: SnapshotCompression, deflate: (bytes: Buffer) => Job<Buffer>): Compressor {
+export function compressor(
+  method: SnapshotCompression,
+  deflate: (bytes: Buffer) => Job<Buffer>,
+): Compressor {
   let size = 0;
   let sum = 0;
   return function* (pieces, isLast) {
@@ -58,8 +62,8 @@ export function compressor(method: SnapshotCompression, deflate: (bytes: Buffer)
 }
 
 /**
- * Recognizes Snappy by the first bytes, and passes other input on as it is, with the whole header in its first piece.
- * Its calls throw SnapshotError.
+ * Recognizes Snappy by the first bytes, and passes other input on as it is, with the whole header
+ * in its first piece. Its calls throw SnapshotError.
  */
 export function decompressor(output: Output): ByteStream {
   let head: Buffer = Buffer.alloc(0);
@@ -72,7 +76,9 @@ export function decompressor(output: Output): ByteStream {
       if (MAGIC.snappy.equals(head.subarray(0, MAGIC.snappy.length))) {
         stream = snappyDecompressor(output);
         head = head.subarray(SNAPPY_HEADER.length);
-      } else stream = { push: output, end: () => {} };
+      } else {
+        stream = { push: output, end: () => {} };
+      }
       stream.push(head);
     },
     end: () => stream?.end(),

@@ -1,6 +1,7 @@
 /**
- * A leader's tree on its way from the socket to a snapshot file. The bytes of a SNAP are the body of such a file, so a
- * learner that writes them while they arrive need not serialise the tree again.
+ * A leader's tree on its way from the socket to a snapshot file. The bytes of a SNAP are the body
+ * of such a file, so a learner that writes them while they arrive need not serialise the tree
+ * again.
  */
 import type { Zxid } from "../../../../spec/vocabulary.ts";
 import type { Database } from "../../tree/database.ts";
@@ -26,7 +27,11 @@ export class ReceivedTree extends TreeLoader implements SnapshotContent {
   #wake = (): void => {};
 
   /** Empties the database. `report` gets the events for the storage chart. */
-  constructor(database: Database, zxid: Zxid, report: (fact: "TREE_ARRIVES" | "COPY_LAGS") => void) {
+  constructor(
+    database: Database,
+    zxid: Zxid,
+    report: (fact: "TREE_ARRIVES" | "COPY_LAGS") => void,
+  ) {
     super(database);
     this.zxid = zxid;
     this.#report = report;
@@ -40,12 +45,19 @@ export class ReceivedTree extends TreeLoader implements SnapshotContent {
     this.#add(this.done ? chunk.subarray(0, chunk.length - this.rest().length) : chunk);
     const units = (this.#receivedBytes - this.#takenBytes) / SYNC_EVERY_BYTES.value;
     if (units < 1) return;
-    if (this.#takenBytes === 0) this.#report("TREE_ARRIVES");
-    else if (units > LARGEST_BACKLOG) this.#report("COPY_LAGS");
-    else this.#wake();
+    if (this.#takenBytes === 0) {
+      this.#report("TREE_ARRIVES");
+    } else if (units > LARGEST_BACKLOG) {
+      this.#report("COPY_LAGS");
+    } else {
+      this.#wake();
+    }
   }
 
-  /** Lets the file end. It has no digest: the leader's tree has changed while it was sent, up to an unknown txn. */
+  /**
+   * Lets the file end. It has no digest: the leader's tree has changed while it was sent, up to an
+   * unknown txn.
+   */
   seal(): void {
     this.#add(snapshotTrailer(this.#sum, null));
     this.#isSealed = true;
@@ -58,13 +70,16 @@ export class ReceivedTree extends TreeLoader implements SnapshotContent {
 
   *next(): Job<Buffer[]> {
     const backlog = this.#backlog!;
-    if (backlog.length === 0)
+    if (backlog.length === 0) {
       yield* until((wake) => {
         this.#wake = wake;
       });
+    }
     const mostBytes = this.#takenBytes + LARGEST_WRITE * SYNC_EVERY_BYTES.value;
     let count = 0;
-    while (count < backlog.length && this.#takenBytes < mostBytes) this.#takenBytes += backlog[count++]!.length;
+    while (count < backlog.length && this.#takenBytes < mostBytes) {
+      this.#takenBytes += backlog[count++]!.length;
+    }
     return backlog.splice(0, count);
   }
 

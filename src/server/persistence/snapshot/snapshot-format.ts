@@ -1,7 +1,7 @@
 /**
- * The frame of a snapshot file (FileSnap, SnapStream): a 16-byte header, the body, a seal (the Adler-32 of all bytes
- * before it, and "/"), a digest section with a seal, and since 3.9 the last zxid with a seal. The sections have no type
- * field; they are distinguished by their lengths.
+ * The frame of a snapshot file (FileSnap, SnapStream): a 16-byte header, the body, a seal (the
+ * Adler-32 of all bytes before it, and "/"), a digest section with a seal, and since 3.9 the last
+ * zxid with a seal. The sections have no type field; they are distinguished by their lengths.
  */
 import { ZERO_ZXID, type Zxid } from "../../../../spec/vocabulary.ts";
 import { OperatingError } from "../../../common/errors.ts";
@@ -30,7 +30,8 @@ const LAST_ZXID_BYTES = 8;
 const TWO_32 = 2 ** 32;
 
 /**
- * Digest section: the tree's digest after replay has reached `zxid`, the point from which the tree is no longer fuzzy.
+ * Digest section: the tree's digest after replay has reached `zxid`, the point from which the tree
+ * is no longer fuzzy.
  */
 export interface SnapshotDigest {
   readonly zxid: Zxid;
@@ -55,7 +56,9 @@ export function isSnapshotHeader(bytes: Buffer): boolean {
 
 /** Everything after the body. `sum`: Adler-32 of header and body. */
 export function snapshotTrailer(sum: number, digest: SnapshotDigest | null): Buffer {
-  const trailer = Buffer.alloc(digest === null ? SEAL_BYTES : SEAL_BYTES + DIGEST_BYTES + SEAL_BYTES);
+  const trailer = Buffer.alloc(
+    digest === null ? SEAL_BYTES : SEAL_BYTES + DIGEST_BYTES + SEAL_BYTES,
+  );
   putSeal(trailer, 0, sum);
   if (digest === null) return trailer;
   const at = SEAL_BYTES;
@@ -74,7 +77,9 @@ export type Trailer =
 
 /** Checks every seal. `sum`: Adler-32 of header and body. */
 export function readTrailer(trailer: Buffer, sum: number): Trailer {
-  if (!isSeal(trailer, 0, sum)) return { valid: false, reason: "the checksum after the nodes does not match" };
+  if (!isSeal(trailer, 0, sum)) {
+    return { valid: false, reason: "the checksum after the nodes does not match" };
+  }
   let at = SEAL_BYTES;
   let digest: SnapshotDigest | null = null;
   const left = trailer.length - at;
@@ -107,7 +112,10 @@ function readDigest(trailer: Buffer, at: number): SnapshotDigest | null {
   const zxid = (trailer.readUInt32BE(at) * TWO_32 + trailer.readUInt32BE(at + 4)) as Zxid;
   // Zxid 0 means that no txn was applied before the snapshot and the writer had no digest.
   if (version < 2 || zxid === ZERO_ZXID) return null;
-  return { zxid, digest: { version, hi: trailer.readUInt32BE(at + 12), lo: trailer.readUInt32BE(at + 16) } };
+  return {
+    zxid,
+    digest: { version, hi: trailer.readUInt32BE(at + 12), lo: trailer.readUInt32BE(at + 16) },
+  };
 }
 
 /** `sum`: Adler-32 of all bytes before it. */

@@ -34,7 +34,10 @@ export class SnapshotParser {
     this.#loader = new TreeLoader(database);
   }
 
-  /** Throws SnapshotError or TreeLoadError; the database must then be cleared. The chunk must not change afterwards. */
+  /**
+   * Throws SnapshotError or TreeLoadError; the database must then be cleared. The chunk must not
+   * change afterwards.
+   */
   push(chunk: Buffer): void {
     this.#input.push(chunk);
   }
@@ -46,8 +49,11 @@ export class SnapshotParser {
       this.#sum = adler32(this.#sum, chunk, 0, SNAPSHOT_HEADER_BYTES);
       return this.#body(chunk.subarray(SNAPSHOT_HEADER_BYTES));
     }
-    if (this.#loader.done) this.#rest(chunk);
-    else this.#body(chunk);
+    if (this.#loader.done) {
+      this.#rest(chunk);
+    } else {
+      this.#body(chunk);
+    }
   }
 
   /** Called after the last chunk: checks the seals. Throws SnapshotError. */
@@ -73,7 +79,9 @@ export class SnapshotParser {
   #rest(chunk: Buffer): void {
     this.#trailer.push(chunk);
     this.#trailerBytes += chunk.length;
-    if (this.#trailerBytes > MAX_TRAILER_BYTES) throw new SnapshotError("it continues long after its nodes");
+    if (this.#trailerBytes > MAX_TRAILER_BYTES) {
+      throw new SnapshotError("it continues long after its nodes");
+    }
   }
 }
 
@@ -83,13 +91,18 @@ export type SnapshotVerdict =
   | { readonly type: "unusable"; readonly reason: string };
 
 const UNFINISHED =
-  "its end is not that of a complete snapshot (the name of a compressed one must end with .gz or .snappy)";
+  "its end is not that of a complete snapshot (the name of a compressed one must " +
+  "end with .gz or .snappy)";
 
 /** Checks only the first or last bytes, as SnapStream.isValidSnapshot does. */
 export function* inspectSnapshot(disk: Reader, file: SnapshotFile): Job<SnapshotVerdict> {
-  if (file.size < MIN_SNAPSHOT_BYTES) return { type: "unusable", reason: `it has only ${file.size} bytes` };
+  if (file.size < MIN_SNAPSHOT_BYTES) {
+    return { type: "unusable", reason: `it has only ${file.size} bytes` };
+  }
   const { offset, mark } = finishedMark(file);
-  if (mark.equals(yield* read(disk, "snap", file.name, offset, mark.length))) return { type: "whole", digest: null };
+  if (mark.equals(yield* read(disk, "snap", file.name, offset, mark.length))) {
+    return { type: "whole", digest: null };
+  }
   return {
     type: "unusable",
     reason: file.compression === "none" ? UNFINISHED : "it does not begin as its suffix says",
@@ -97,7 +110,11 @@ export function* inspectSnapshot(disk: Reader, file: SnapshotFile): Job<Snapshot
 }
 
 /** Reads the file into the database. */
-export function* loadSnapshot(disk: Reader, file: SnapshotFile, database: Database): Job<SnapshotVerdict> {
+export function* loadSnapshot(
+  disk: Reader,
+  file: SnapshotFile,
+  database: Database,
+): Job<SnapshotVerdict> {
   const parser = new SnapshotParser(database);
   try {
     yield* readChunks(disk, file, CHUNK_BYTES.value, parser);
@@ -116,7 +133,9 @@ export function* readChunks(
   to: Pick<ByteStream, "push">,
 ): Job {
   const chunkAt = (offset: number) =>
-    wait<Buffer>((resume) => disk.read("snap", name, offset, chunkBytes, resume, compression === "gzip"));
+    wait<Buffer>((resume) =>
+      disk.read("snap", name, offset, chunkBytes, resume, compression === "gzip"),
+    );
   try {
     let bytes = yield* chunkAt(0);
     for (let offset = chunkBytes; bytes.length === chunkBytes; offset += chunkBytes) {

@@ -13,7 +13,10 @@ const ids = (...numbers: number[]) => numbers as ServerId[];
 /** When the server writes its next slice, if it has ended one at `wallMs`. */
 function nextSliceMs(quorum: QuorumConfig, self: ServerId, wallMs: number): number {
   const environment = { wallMs: () => wallMs, monotonicMs: () => 0, random: () => 0 };
-  const schedule = new SnapshotSchedule(DEFAULT_STORAGE_CONFIG, environment, new Database(), { txns: 0, bytes: 0 });
+  const schedule = new SnapshotSchedule(DEFAULT_STORAGE_CONFIG, environment, new Database(), {
+    txns: 0,
+    bytes: 0,
+  });
   return wallMs + schedule.pauseMs(turnOf(quorum, self));
 }
 
@@ -32,9 +35,14 @@ test("the voters that write slices in the same second leave a quorum undisturbed
       fc.constantFrom(...QUORUMS),
       fc.array(fc.nat(3000), { minLength: 9, maxLength: 9 }),
       (quorum, endedMs) => {
-        const slices = quorum.voters.map((id, at) => ({ id, atMs: nextSliceMs(quorum, id, endedMs[at]!) }));
+        const slices = quorum.voters.map((id, at) => ({
+          id,
+          atMs: nextSliceMs(quorum, id, endedMs[at]!),
+        }));
         for (const [at, { atMs }] of slices.entries()) {
-          const writing = slices.filter((other) => Math.floor(other.atMs / 1000) === Math.floor(atMs / 1000));
+          const writing = slices.filter(
+            (other) => Math.floor(other.atMs / 1000) === Math.floor(atMs / 1000),
+          );
           expect(isQuorum(quorum, (id) => !writing.some((slice) => slice.id === id))).toBe(true);
           expect(atMs - endedMs[at]!).toSatisfy((pauseMs: number) => pauseMs > 0 && pauseMs < 3100);
         }
@@ -49,8 +57,11 @@ test("a snapshot is due after few txns if they have many operations", () => {
   const environment = { wallMs: () => 0, monotonicMs: () => 0, random: () => 0 };
   const schedule = new SnapshotSchedule(DEFAULT_STORAGE_CONFIG, environment, database, log);
   const txns = Array(10_000).fill({ type: OpCode.check, path: "/", version: -1 });
-  while (!schedule.isDue && log.txns < 100)
-    database.apply(makeTxn(0n as SessionId, 0, ++log.txns as Zxid, 0, { type: OpCode.multi, txns }, null));
+  while (!schedule.isDue && log.txns < 100) {
+    database.apply(
+      makeTxn(0n as SessionId, 0, ++log.txns as Zxid, 0, { type: OpCode.multi, txns }, null),
+    );
+  }
   expect(log.txns).toBe(50);
   schedule.draw();
   expect(schedule.isDue).toBe(false);

@@ -1,4 +1,7 @@
-/** When a snapshot is due, and when one that nobody waits for may write its next slice. This affects speed alone. */
+/**
+ * When a snapshot is due, and when one that nobody waits for may write its next slice. This affects
+ * speed alone.
+ */
 import { isQuorum, type QuorumConfig, votersOf } from "../../../../spec/quorum.ts";
 import type { ServerId } from "../../../../spec/vocabulary.ts";
 import type { Environment } from "../../../common/io/environment.ts";
@@ -8,13 +11,14 @@ import type { LogWriter } from "../log/log-writer.ts";
 import { DEFAULT_SNAP_COUNT, type StorageConfig } from "../storage-facts.ts";
 
 /**
- * Unless snapCount is set, a snapshot waits until the log has between half and all of this share of its size. So a write
- * pays for a few nodes of a snapshot whatever the size of the tree.
+ * Unless snapCount is set, a snapshot waits until the log has between half and all of this share of
+ * its size. So a write pays for a few nodes of a snapshot whatever the size of the tree.
  */
 const LOG_SHARE = 0.5;
 /**
- * A start takes as long to replay an operation as to load two or three nodes. So a snapshot does not wait for more
- * operations than this, or than a quarter of the nodes if that is more, however few txns they make up.
+ * A start takes as long to replay an operation as to load two or three nodes. So a snapshot does
+ * not wait for more operations than this, or than a quarter of the nodes if that is more, however
+ * few txns they make up.
  */
 const MOST_OPERATIONS = 1_000_000;
 /** With slices of 2 ms, a snapshot then takes less than a third of the event loop's time. */
@@ -28,13 +32,21 @@ export interface Turn {
   readonly count: number;
 }
 
-/** Voters share a turn as long as the others are still a quorum. Nobody waits for an observer, so it writes at any time. */
+/**
+ * Voters share a turn as long as the others are still a quorum. Nobody waits for an observer, so it
+ * writes at any time.
+ */
 export function turnOf(quorum: QuorumConfig, self: ServerId): Turn {
   const turns: ServerId[][] = [];
   for (const voter of votersOf(quorum).toSorted((a, b) => a - b)) {
-    const shared = turns.find((turn) => isQuorum(quorum, (id) => id !== voter && !turn.includes(id)));
-    if (shared === undefined) turns.push([voter]);
-    else shared.push(voter);
+    const shared = turns.find((turn) =>
+      isQuorum(quorum, (id) => id !== voter && !turn.includes(id)),
+    );
+    if (shared === undefined) {
+      turns.push([voter]);
+    } else {
+      shared.push(voter);
+    }
   }
   const index = turns.findIndex((turn) => turn.includes(self));
   return index < 0 ? { index: 0, count: 1 } : { index, count: turns.length };
@@ -48,7 +60,10 @@ export class SnapshotSchedule {
   /** A snapshot is due when the log contains this many txns or this many bytes. */
   #dueTxns = 0;
   #dueBytes = 0;
-  /** The share of LOG_SHARE or MOST_OPERATIONS that the log must reach besides; 0 if the count alone decides. */
+  /**
+   * The share of LOG_SHARE or MOST_OPERATIONS that the log must reach besides; 0 if the count alone
+   * decides.
+   */
   #leastShare = 0;
 
   /** `log`: what has been logged since the last snapshot began. */
@@ -65,7 +80,10 @@ export class SnapshotSchedule {
     this.draw();
   }
 
-  /** Chooses the next thresholds at random between half and all of the limits, as Apache ZooKeeper does. */
+  /**
+   * Chooses the next thresholds at random between half and all of the limits, as Apache ZooKeeper
+   * does.
+   */
   draw(): void {
     const { snapCount, snapSizeLimitBytes } = this.#config;
     const share = 0.5 + this.#environment.random() / 2;
@@ -87,8 +105,8 @@ export class SnapshotSchedule {
   }
 
   /**
-   * The time until the next slice. It is 0 once the log is half as long as the next snapshot may wait for: the server
-   * would fall behind otherwise.
+   * The time until the next slice. It is 0 once the log is half as long as the next snapshot may
+   * wait for: the server would fall behind otherwise.
    */
   pauseMs({ index, count }: Turn): number {
     if (this.#hasGrown(1 / 4)) return 0;
@@ -98,7 +116,10 @@ export class SnapshotSchedule {
   }
 
   #hasGrown(share: number): boolean {
-    return this.#log.bytes >= share * LOG_SHARE * snapshotBytesOf(this.#database) || this.#isLongToReplay(share);
+    return (
+      this.#log.bytes >= share * LOG_SHARE * snapshotBytesOf(this.#database) ||
+      this.#isLongToReplay(share)
+    );
   }
 
   #isLongToReplay(share: number): boolean {

@@ -1,7 +1,8 @@
 /**
- * Writes one fuzzy snapshot: the tree continues to change while slices of it are serialised (ZooKeeper ATC'10, section
- * 4.3). A slice takes about two milliseconds; the next one starts when the disk has written the last, so memory stays
- * bounded. The file gets its name only when it is complete and durable.
+ * Writes one fuzzy snapshot: the tree continues to change while slices of it are serialised
+ * (ZooKeeper ATC'10, section 4.3). A slice takes about two milliseconds; the next one starts when
+ * the disk has written the last, so memory stays bounded. The file gets its name only when it is
+ * complete and durable.
  */
 import type { Zxid } from "../../../../spec/vocabulary.ts";
 import type { Environment } from "../../../common/io/environment.ts";
@@ -17,15 +18,15 @@ import { type SnapshotDigest, snapshotHeader, snapshotTrailer } from "./snapshot
 
 const SLICE_MS = 2;
 /**
- * Small enough that a slice with slow nodes does not take much too long, large enough that the clock is not read for
- * every node.
+ * Small enough that a slice with slow nodes does not take much too long, large enough that the
+ * clock is not read for every node.
  */
 const NODES_AT_A_TIME = 64;
 /** Snappy takes about a slice for this many bytes. */
 const SNAPPY_SLICE_BYTES = 128 * 1024;
 /**
- * The file is synced after this many bytes, because each sync of the log waits for all earlier writes to the disk. With
- * 8 MB, log syncs waited twice as long.
+ * The file is synced after this many bytes, because each sync of the log waits for all earlier
+ * writes to the disk. With 8 MB, log syncs waited twice as long.
  */
 export const SYNC_EVERY_BYTES = threshold("snapshot sync", 2 ** 20, 500);
 
@@ -46,7 +47,10 @@ export interface SnapshotWriterOptions {
   readonly digestEnabled: boolean;
   /** Default: none. */
   readonly compression?: SnapshotCompression;
-  /** Whether a leader waits for the file, and no log is written beside it. It is then synced only once, and gzip only wraps it. */
+  /**
+   * Whether a leader waits for the file, and no log is written beside it. It is then synced only
+   * once, and gzip only wraps it.
+   */
   readonly isUrgent?: boolean;
   /** Default: the database is serialised. */
   readonly content?: SnapshotContent | undefined;
@@ -58,10 +62,17 @@ export interface SnapshotWriterOptions {
 
 /**
  * Leaves no file behind if it fails or is cancelled.
- * @returns the zxid in the file's name, after which replay starts; null if the database was emptied meanwhile
+ * @returns the zxid in the file's name, after which replay starts; null if the database was emptied
+ * meanwhile
  */
 export function* writeSnapshot(options: SnapshotWriterOptions): Job<Zxid | null> {
-  const { disk, content = new Slices(options), compression = "none", isUrgent, logDurable } = options;
+  const {
+    disk,
+    content = new Slices(options),
+    compression = "none",
+    isUrgent,
+    logDurable,
+  } = options;
   const { zxid } = content;
   const temporary = unfinishedSnapshotName(zxid);
   const compress = compressor(compression, (plain) =>
@@ -78,8 +89,9 @@ export function* writeSnapshot(options: SnapshotWriterOptions): Job<Zxid | null>
       for (const part of bytes) offset += part.length;
       if (sync) synced = offset;
     }
-    // A follower applies a COMMIT while its own log is still being written, so nodes may show txns that a crash would
-    // remove from the log. The snapshot must not get its name before those txns are durable.
+    // A follower applies a COMMIT while its own log is still being written, so nodes may show txns
+    // that a crash would remove from the log. The snapshot must not get its name before those txns
+    // are durable.
     if (logDurable !== undefined) yield* logDurable();
     yield* rename(disk, "snap", temporary, snapshotName(zxid, compression));
     isNamed = true;
@@ -137,10 +149,15 @@ class Slices implements SnapshotContent {
   #serialise(): Buffer {
     const part = this.#source.next(NODES_AT_A_TIME)!;
     this.#sum = adler32(this.#sum, part, 0, part.length);
-    return this.#source.ended ? Buffer.concat([part, snapshotTrailer(this.#sum, this.#digest())]) : part;
+    return this.#source.ended
+      ? Buffer.concat([part, snapshotTrailer(this.#sum, this.#digest())])
+      : part;
   }
 
-  /** Digest of the tree after the last node was written: from that zxid on, replay has updated every node. */
+  /**
+   * Digest of the tree after the last node was written: from that zxid on, replay has updated every
+   * node.
+   */
   #digest(): SnapshotDigest | null {
     const { database, digestEnabled } = this.#options;
     const digest = digestEnabled ? database.digest : null;

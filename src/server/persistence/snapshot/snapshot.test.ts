@@ -1,12 +1,18 @@
 import { gunzipSync, gzipSync } from "node:zlib";
 import { describe, expect, test } from "vitest";
 import type { Zxid } from "../../../../spec/vocabulary.ts";
-import { createTxn, StorageHarness, setDataTxn, treeAfter } from "../../../testing/support/storage-harness.ts";
+import {
+  createTxn,
+  StorageHarness,
+  setDataTxn,
+  treeAfter,
+} from "../../../testing/support/storage-harness.ts";
 import { TreeSnapshotter } from "../../tree/tree-snapshotter.ts";
 import { ADLER_START, adler32 } from "../adler32.ts";
 import { readTrailer, snapshotTrailer } from "./snapshot-format.ts";
 
-const range = (from: number, to: number) => Array.from({ length: to - from + 1 }, (_, i) => from + i);
+const range = (from: number, to: number) =>
+  Array.from({ length: to - from + 1 }, (_, i) => from + i);
 const created = (from: number, to: number) => range(from, to).map((zxid) => createTxn(zxid).txn);
 
 /** A server with 300 nodes and a processor so slow that a slice contains 64 of them. */
@@ -18,7 +24,9 @@ function slow(): StorageHarness {
 }
 
 const snapshotWrites = (server: StorageHarness) =>
-  server.effects.filter((effect) => effect.type === "disk.write" && /^snapshot-12[cd]/.test(effect.file));
+  server.effects.filter(
+    (effect) => effect.type === "disk.write" && /^snapshot-12[cd]/.test(effect.file),
+  );
 
 describe("a snapshot", () => {
   test("is written in slices, each after the disk has written the previous one", () => {
@@ -82,7 +90,9 @@ describe("a snapshot", () => {
     expect(server.storage.snapshotDue).toBe(false);
   });
 
-  test("of a large tree waits for a log of comparable size, unless snapCount is set", { timeout: 120_000 }, () => {
+  test("of a large tree waits for a log of comparable size, unless snapCount is set", {
+    timeout: 120_000,
+  }, () => {
     const first = StorageHarness.fresh({ snapCount: null });
     first.logDurably(1, 24, 1_000_000);
     first.takeSnapshot();
@@ -104,13 +114,17 @@ describe("a snapshot", () => {
     expect([again.storage.snapshotDue, write(again, 40_000)]).toEqual([false, true]);
   });
 
-  test("of a few large nodes does not wait for more than a million txns", { timeout: 120_000 }, () => {
+  test("of a few large nodes does not wait for more than a million txns", {
+    timeout: 120_000,
+  }, () => {
     const server = StorageHarness.fresh({ snapCount: null });
     // Only the size of the tree counts here.
     Object.defineProperty(server.database, "approximateDataSize", { value: 2 ** 32 });
     const { entry } = setDataTxn(1, 1, 0);
     let txns = 0;
-    while (!server.storage.snapshotDue && txns < 1_000_000) server.storage.append(++txns as Zxid, entry);
+    while (!server.storage.snapshotDue && txns < 1_000_000) {
+      server.storage.append(++txns as Zxid, entry);
+    }
     expect(txns).toBe(750_000);
   });
 
@@ -160,15 +174,18 @@ describe("a snapshot", () => {
       expect([again.replayed, again.treeState]).toEqual([[], server.treeState]);
     });
 
-    test.for(["close", "recover", "postponeSnapshot"] as const)("writes nothing if %s comes in a pause", (call) => {
-      const server = paused();
-      server.storage[call]();
-      server.settle();
-      const effects = server.effects.length;
-      resume(server);
-      const files = server.names("snap").filter((name) => !name.includes("Epoch"));
-      expect([server.effects.length, files]).toEqual([effects, ["snapshot.0"]]);
-    });
+    test.for(["close", "recover", "postponeSnapshot"] as const)(
+      "writes nothing if %s comes in a pause",
+      (call) => {
+        const server = paused();
+        server.storage[call]();
+        server.settle();
+        const effects = server.effects.length;
+        resume(server);
+        const files = server.names("snap").filter((name) => !name.includes("Epoch"));
+        expect([server.effects.length, files]).toEqual([effects, ["snapshot.0"]]);
+      },
+    );
   });
 
   test("is also due after a certain number of bytes in the log", () => {
@@ -183,11 +200,18 @@ describe("a snapshot", () => {
     const server = StorageHarness.fresh();
     server.logDurably(1, 5);
     server.disk.fault = (effect) =>
-      effect.type === "disk.write" && effect.area === "snap" ? { code: "ENOSPC", torn: true } : null;
+      effect.type === "disk.write" && effect.area === "snap"
+        ? { code: "ENOSPC", torn: true }
+        : null;
     server.takeSnapshot();
     server.disk.fault = null;
     expect(server.failure).toBeUndefined();
-    expect(server.names("snap")).toEqual(["acceptedEpoch", "acceptedEpoch.copy", "currentEpoch", "snapshot.0"]);
+    expect(server.names("snap")).toEqual([
+      "acceptedEpoch",
+      "acceptedEpoch.copy",
+      "currentEpoch",
+      "snapshot.0",
+    ]);
     server.logDurably(6, 7);
     server.takeSnapshot();
     expect(server.names("snap")).toContain("snapshot.7");
@@ -201,7 +225,12 @@ describe("a snapshot", () => {
     server.database.clear();
     server.settle();
     expect(server.last("SNAPSHOT_TAKEN")).toBeUndefined();
-    expect(server.names("snap")).toEqual(["acceptedEpoch", "acceptedEpoch.copy", "currentEpoch", "snapshot.0"]);
+    expect(server.names("snap")).toEqual([
+      "acceptedEpoch",
+      "acceptedEpoch.copy",
+      "currentEpoch",
+      "snapshot.0",
+    ]);
   });
 });
 
@@ -219,25 +248,35 @@ describe("after a leader's SNAP", () => {
     ["gzip", "keeps up"],
     ["snappy", "keeps up"],
     ["none", "stalls"],
-  ] as const)("a large tree is serialised again only if the disk stalls: %s, %s", ([compression, disk]) => {
-    const leader = StorageHarness.fresh();
-    const server = StorageHarness.fresh({ compression });
-    const zxid = (disk === "stalls" ? 80 : 5) as Zxid;
-    for (let at = 1; at <= zxid; at++) leader.database.apply(createTxn(at as Zxid, 1_000_000, at).txn);
-    const source = new TreeSnapshotter(leader.database);
-    const tree = server.storage.receive(zxid);
-    const before = server.database.store.snapshotsStarted;
-    while (!source.ended) {
-      tree.push(Buffer.concat([source.next(1)!, Buffer.from(source.ended ? "what follows the tree" : "")]));
-      if (disk === "keeps up") server.settle();
-    }
-    expect(server.last("SNAPSHOT_TAKEN")).toBeUndefined();
-    server.database.lastProcessedZxid = zxid;
-    server.storage.snapshot("sync");
-    server.settle();
-    expect(server.database.store.snapshotsStarted - before).toBe(disk === "stalls" ? 1 : 0);
-    expect(server.restarted().database.digest).toEqual(leader.database.digest);
-  });
+  ] as const)(
+    "a large tree is serialised again only if the disk stalls: %s, %s",
+    ([compression, disk]) => {
+      const leader = StorageHarness.fresh();
+      const server = StorageHarness.fresh({ compression });
+      const zxid = (disk === "stalls" ? 80 : 5) as Zxid;
+      for (let at = 1; at <= zxid; at++) {
+        leader.database.apply(createTxn(at as Zxid, 1_000_000, at).txn);
+      }
+      const source = new TreeSnapshotter(leader.database);
+      const tree = server.storage.receive(zxid);
+      const before = server.database.store.snapshotsStarted;
+      while (!source.ended) {
+        tree.push(
+          Buffer.concat([
+            source.next(1)!,
+            Buffer.from(source.ended ? "what follows the tree" : ""),
+          ]),
+        );
+        if (disk === "keeps up") server.settle();
+      }
+      expect(server.last("SNAPSHOT_TAKEN")).toBeUndefined();
+      server.database.lastProcessedZxid = zxid;
+      server.storage.snapshot("sync");
+      server.settle();
+      expect(server.database.store.snapshotsStarted - before).toBe(disk === "stalls" ? 1 : 0);
+      expect(server.restarted().database.digest).toEqual(leader.database.digest);
+    },
+  );
 
   test("gzip spends no time on the snapshot, for which the leader waits", () => {
     const server = StorageHarness.fresh({ compression: "gzip" });
@@ -342,7 +381,9 @@ describe("after a leader's SNAP", () => {
       const again = server.restarted();
       expect([steps, again.failure]).toEqual([steps, undefined]);
       const replaced = again.names("snap").includes("snapshot.5") && again.lastZxid === 5;
-      expect(again.treeState).toBe(replaced ? server.treeState : treeAfter(created(1, again.lastZxid!)));
+      expect(again.treeState).toBe(
+        replaced ? server.treeState : treeAfter(created(1, again.lastZxid!)),
+      );
     }
   });
 
@@ -351,7 +392,9 @@ describe("after a leader's SNAP", () => {
     receive(server, 100);
     // A sync alone succeeds on a full disk.
     server.disk.fault = (effect) =>
-      effect.type === "disk.write" && effect.bytes.length > 0 ? { code: "ENOSPC", torn: true } : null;
+      effect.type === "disk.write" && effect.bytes.length > 0
+        ? { code: "ENOSPC", torn: true }
+        : null;
     server.settle();
     expect(server.failure).toMatch(/^ENOSPC snap\/snapshot-64.tmp/);
     expect(server.restarted().lastZxid).toBe(0);
@@ -373,7 +416,10 @@ describe("formats", () => {
       const zxid = Buffer.alloc(8, 1);
       const covered = Buffer.concat([before, zxid]);
       const seal = snapshotTrailer(adler32(sum, covered, 0, covered.length), null);
-      expect(readTrailer(Buffer.concat([covered, seal]), sum)).toEqual({ valid: true, digest: section });
+      expect(readTrailer(Buffer.concat([covered, seal]), sum)).toEqual({
+        valid: true,
+        digest: section,
+      });
       seal[7] = seal[7]! ^ 1;
       expect(readTrailer(Buffer.concat([covered, seal]), sum).valid).toBe(false);
     }
@@ -451,7 +497,9 @@ describe("formats", () => {
   }
 });
 
-/** A stream in xerial's format: header, then blocks of literals and, for runs, overlapping copies. */
+/**
+ * A stream in xerial's format: header, then blocks of literals and, for runs, overlapping copies.
+ */
 function snappyOf(plain: Buffer): Buffer {
   const blocks: Buffer[] = [Buffer.from("82534e4150505900" + "00000001" + "00000001", "hex")];
   for (let at = 0; at < plain.length; at += 1000) {

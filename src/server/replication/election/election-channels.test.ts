@@ -1,7 +1,10 @@
 import { expect, test } from "vitest";
 import type { Epoch, ServerId, Zxid } from "../../../../spec/vocabulary.ts";
 import { JuteWriter } from "../../../common/protocol/jute/jute-writer.ts";
-import { writeInitialMessage, writeNotification } from "../../../common/protocol/quorum/notification.ts";
+import {
+  writeInitialMessage,
+  writeNotification,
+} from "../../../common/protocol/quorum/notification.ts";
 import { ElectionChannels } from "./election-channels.ts";
 
 const LIMIT_MS = 1000;
@@ -64,7 +67,9 @@ test("a connection that does not introduce itself is closed", () => {
 test("a peer that sends too many messages is disconnected, because each would be answered", () => {
   const { it, done, clock } = channels(2);
   const writer = new JuteWriter();
-  for (let i = 0; i < 600; i++) writeNotification(writer, { state: "LOOKING", vote: VOTE, version: 2, config: "" });
+  for (let i = 0; i < 600; i++) {
+    writeNotification(writer, { state: "LOOKING", vote: VOTE, version: 2, config: "" });
+  }
   const messages = writer.take();
   it.accepted(1, "10.0.0.3:40000");
   it.data(1, introduction(3));
@@ -85,7 +90,8 @@ test("a member that has introduced itself need not send anything else", () => {
   expect(done).toEqual(["up 3"]);
 });
 
-// For example, the peer's machine has lost power, and this server has not noticed the end of the old connection.
+// For example, the peer's machine has lost power, and this server has not noticed the end of the
+// old connection.
 test("if a server with a smaller id connects, it has lost our connection, and gets a new one", () => {
   const { it, done } = channels(2);
   it.connect(1 as ServerId);
@@ -143,7 +149,12 @@ test("a channel that the other side closes at once is not opened endlessly", () 
 
 test("invalid messages and long configurations count towards a peer's limit", () => {
   const writer = new JuteWriter();
-  writeNotification(writer, { state: "LOOKING", vote: VOTE, version: 2, config: "x".repeat(60_000) });
+  writeNotification(writer, {
+    state: "LOOKING",
+    vote: VOTE,
+    version: 2,
+    config: "x".repeat(60_000),
+  });
   for (const [message, allowed] of [
     [Buffer.from([0, 0, 0, 1, 0]), 1000],
     [writer.take(), 8],

@@ -1,6 +1,7 @@
 /**
- * One connection per pair of servers for election messages, opened by the server with the larger id and kept open
- * (QuorumCnxManager; reference "Election port"). Only the latest message is sent, since it replaces all earlier ones.
+ * One connection per pair of servers for election messages, opened by the server with the larger id
+ * and kept open (QuorumCnxManager; reference "Election port"). Only the latest message is sent,
+ * since it replaces all earlier ones.
  */
 import type { ServerId } from "../../../../spec/vocabulary.ts";
 import type { Reporter } from "../../../common/io/environment.ts";
@@ -30,18 +31,23 @@ export interface ElectionChannelsOptions {
   /** null if the server's address is unknown. */
   addressOf(id: ServerId): ElectionAddress | null;
   /**
-   * Called for a server that is in no configuration and may join a running ensemble. @returns whether one of the
+   * Called for a server that is in no configuration and may join a running ensemble.
+   * @returns whether one of the
    * addresses can be used
    */
   introduced(id: ServerId, addresses: readonly string[]): boolean;
   readonly report: Reporter;
   /**
-   * Time limit in ms for the introduction of a connecting server (QuorumCnxManager.setSockOpts: tickTime * syncLimit).
+   * Time limit in ms for the introduction of a connecting server (QuorumCnxManager.setSockOpts:
+   * tickTime * syncLimit).
    */
   readonly introductionLimitMs: number;
   nowMs(): number;
   connect(address: ElectionAddress): number;
-  /** Called when the server could not be reached at its address. From then on, `addressOf` may give another one. */
+  /**
+   * Called when the server could not be reached at its address. From then on, `addressOf` may give
+   * another one.
+   */
   failed(id: ServerId): void;
   write(socket: number, bytes: Buffer): void;
   /** Sends what was written, then closes. */
@@ -61,8 +67,8 @@ export interface ElectionChannelsOptions {
 
 type Side =
   /**
-   * A connection opened by this server. If `peer` has a smaller id, it is used; otherwise it only makes `peer` connect
-   * back.
+   * A connection opened by this server. If `peer` has a smaller id, it is used; otherwise it only
+   * makes `peer` connect back.
    */
   | {
       readonly kind: "outgoing";
@@ -83,20 +89,23 @@ type Side =
     };
 
 /**
- * Maximum number of messages per second from a peer. An election takes a few dozen messages of each server. Each is
- * answered, even if the peer does not read the answers.
+ * Maximum number of messages per second from a peer. An election takes a few dozen messages of each
+ * server. Each is answered, even if the peer does not read the answers.
  */
 const MESSAGES_PER_SECOND = 1000;
 /** A long configuration counts as several messages, because it has to be parsed. */
 const LIST_CHARACTERS_PER_MESSAGE = 512;
 
 /**
- * A peer may close each channel as soon as it is open: it rejects this server's certificate, or another server has the
- * same id. Further channels are then opened by the next notifications.
+ * A peer may close each channel as soon as it is open: it rejects this server's certificate, or
+ * another server has the same id. Further channels are then opened by the next notifications.
  */
 const REOPEN_INTERVAL_MS = 1000;
 
-/** A channel on which a vote has had no answer for so long may have been forgotten by a firewall, or by its peer. */
+/**
+ * A channel on which a vote has had no answer for so long may have been forgotten by a firewall, or
+ * by its peer.
+ */
 const ANSWER_LIMIT_MS = 1000;
 
 export class ElectionChannels {
@@ -118,7 +127,10 @@ export class ElectionChannels {
 
   /** By socket: when a vote was sent after which nothing has arrived. */
   readonly #unansweredMs = new Map<number, number>();
-  /** By peer: when its channel was last replaced, and for how long the new one is kept although nothing arrives. */
+  /**
+   * By peer: when its channel was last replaced, and for how long the new one is kept although
+   * nothing arrives.
+   */
   readonly #replacements = new Map<ServerId, { readonly atMs: number; readonly keptMs: number }>();
 
   constructor(options: ElectionChannelsOptions) {
@@ -133,8 +145,9 @@ export class ElectionChannels {
     const socket = this.#channels.get(to);
     if (socket === undefined) return this.#call(to);
     this.#options.write(socket, bytes);
-    if (notification.state === "LOOKING" && !this.#unansweredMs.has(socket))
+    if (notification.state === "LOOKING" && !this.#unansweredMs.has(socket)) {
       this.#unansweredMs.set(socket, this.#options.nowMs());
+    }
   }
 
   /** Does nothing without a channel. The same object is encoded only once. */
@@ -165,11 +178,15 @@ export class ElectionChannels {
   /** Opens a channel if there is none, or none that answers. */
   connect(to: ServerId): void {
     const socket = this.#channels.get(to);
-    const sinceMs = socket === undefined ? Number.NEGATIVE_INFINITY : this.#unansweredMs.get(socket);
+    const sinceMs =
+      socket === undefined ? Number.NEGATIVE_INFINITY : this.#unansweredMs.get(socket);
     if (sinceMs !== undefined && this.#options.nowMs() - sinceMs >= ANSWER_LIMIT_MS) this.renew(to);
   }
 
-  /** Opens a new channel. The present one, if any, is used until then. It may only be slow, so each gets more time. */
+  /**
+   * Opens a new channel. The present one, if any, is used until then. It may only be slow, so each
+   * gets more time.
+   */
   renew(to: ServerId): void {
     const { atMs = 0, keptMs = 0 } = this.#replacements.get(to) ?? {};
     if (!this.#channels.has(to) || this.#options.nowMs() >= atMs + keptMs) this.#call(to);
@@ -198,18 +215,30 @@ export class ElectionChannels {
     this.#sockets.set(socket, { kind: "incoming", peer: null, sinceMs, address, decoder });
   }
 
-  /** Closes connections without an introduction, which could otherwise use up the file descriptors. */
+  /**
+   * Closes connections without an introduction, which could otherwise use up the file descriptors.
+   */
   tick(): void {
     const latestMs = this.#options.nowMs() - this.#options.introductionLimitMs;
-    for (const [socket, side] of this.#sockets)
-      if (side.kind === "incoming" && side.peer === null && side.sinceMs < latestMs) this.#drop(socket);
+    for (const [socket, side] of this.#sockets) {
+      if (side.kind === "incoming" && side.peer === null && side.sinceMs < latestMs) {
+        this.#drop(socket);
+      }
+    }
   }
 
   connected(socket: number): void {
     const side = this.#sockets.get(socket);
     if (side === undefined || side.kind !== "outgoing") return;
-    const own = this.#options.addressOf(this.#self) ?? { host: "localhost", electionPort: 0, others: [] };
-    writeInitialMessage(this.#writer, { sid: this.#self, addresses: [own, ...own.others].map(textOf) });
+    const own = this.#options.addressOf(this.#self) ?? {
+      host: "localhost",
+      electionPort: 0,
+      others: [],
+    };
+    writeInitialMessage(this.#writer, {
+      sid: this.#self,
+      addresses: [own, ...own.others].map(textOf),
+    });
     this.#options.write(socket, this.#writer.take());
     this.#connecting.delete(side.peer);
     if (this.#channels.has(side.peer)) {
@@ -217,8 +246,9 @@ export class ElectionChannels {
       const keptMs = Math.min(doubledMs, this.#options.introductionLimitMs);
       this.#replacements.set(side.peer, { atMs: this.#options.nowMs(), keptMs });
     }
-    if (side.keep) this.#establish(side.peer, socket);
-    else {
+    if (side.keep) {
+      this.#establish(side.peer, socket);
+    } else {
       this.#sockets.delete(socket);
       this.#options.close(socket);
     }
@@ -230,7 +260,9 @@ export class ElectionChannels {
     if (side === undefined) return;
     side.decoder.push(chunk);
     this.#unansweredMs.delete(socket);
-    if (side.peer !== null && this.#channels.get(side.peer) === socket) this.#replacements.delete(side.peer);
+    if (side.peer !== null && this.#channels.get(side.peer) === socket) {
+      this.#replacements.delete(side.peer);
+    }
     try {
       for (let message = side.decoder.next(); message !== null; message = side.decoder.next()) {
         if (message.type === "INITIAL_MESSAGE") {
@@ -243,18 +275,23 @@ export class ElectionChannels {
             data: { from: side.peer, address: side.address, reason: message.error.message },
           });
         } else if (
-          this.#isMisaddressed(side, message.type === "HEARTBEAT" ? message.heartbeat : message.notification)
+          this.#isMisaddressed(
+            side,
+            message.type === "HEARTBEAT" ? message.heartbeat : message.notification,
+          )
         ) {
           // The server learns from the last vote why it is refused.
           this.#options.close(socket);
           return this.closed(socket);
         } else if (message.type === "HEARTBEAT") {
-          // These are not counted: they are not answered, and a server that was paused reads hundreds at once.
+          // These are not counted: they are not answered, and a server that was paused reads
+          // hundreds at once.
           if (side.peer !== null) this.#options.heartbeat(side.peer, message.heartbeat);
         } else if (side.peer !== null) {
           this.#count(
             side.peer,
-            1 + Math.floor((message.notification.config?.length ?? 0) / LIST_CHARACTERS_PER_MESSAGE),
+            1 +
+              Math.floor((message.notification.config?.length ?? 0) / LIST_CHARACTERS_PER_MESSAGE),
           );
           const wrong = this.#options.notified(side.peer, message.notification);
           if (wrong !== null) throw new JuteError("OUT_OF_RANGE", wrong, 0);
@@ -279,7 +316,11 @@ export class ElectionChannels {
     if (this.#options.isForeign(sender, address)) return true;
     if (sender.sid === peer) return false;
     const message = "the address of a server leads to another one; correct the list of servers";
-    this.#options.report({ level: "warn", message, data: { server: peer, address, found: sender.sid } });
+    this.#options.report({
+      level: "warn",
+      message,
+      data: { server: peer, address, found: sender.sid },
+    });
     return true;
   }
 
@@ -291,7 +332,9 @@ export class ElectionChannels {
     }
     const count = (this.#counts.get(peer) ?? 0) + messages;
     this.#counts.set(peer, count);
-    if (count > MESSAGES_PER_SECOND) throw new JuteError("OUT_OF_RANGE", `${count} messages within a second`, count);
+    if (count > MESSAGES_PER_SECOND) {
+      throw new JuteError("OUT_OF_RANGE", `${count} messages within a second`, count);
+    }
   }
 
   closed(socket: number): void {
@@ -310,14 +353,17 @@ export class ElectionChannels {
     if (this.#channels.get(peer) === socket) {
       this.#channels.delete(peer);
       this.#options.down(peer);
-      // If only the network failed, the last message may be lost, so the new channel sends it again.
+      // If only the network failed, the last message may be lost, so the new channel sends it
+      // again.
       if (this.#self > peer && this.#mayReopen(peer)) this.#call(peer);
     }
   }
 
   #mayReopen(peer: ServerId): boolean {
     const nowMs = this.#options.nowMs();
-    if (nowMs - (this.#reopenedMs.get(peer) ?? Number.NEGATIVE_INFINITY) < REOPEN_INTERVAL_MS) return false;
+    if (nowMs - (this.#reopenedMs.get(peer) ?? Number.NEGATIVE_INFINITY) < REOPEN_INTERVAL_MS) {
+      return false;
+    }
     this.#reopenedMs.set(peer, nowMs);
     return true;
   }
@@ -336,9 +382,9 @@ export class ElectionChannels {
       return false;
     }
     if (sid < this.#self) {
-      // The peer has a smaller id and only wants this server to connect. It has lost the previous connection, or
-      // connected before it arrived. The new connection replaces the old one when it is established, so that the peer
-      // is reachable throughout.
+      // The peer has a smaller id and only wants this server to connect. It has lost the previous
+      // connection, or connected before it arrived. The new connection replaces the old one when it
+      // is established, so that the peer is reachable throughout.
       this.#drop(socket);
       this.#call(sid);
       return false;
@@ -351,25 +397,42 @@ export class ElectionChannels {
   #refusal(sid: ServerId, addresses: readonly string[]): string | null {
     if (sid === this.#self) return "it claims to be this server";
     if (sid < 0) return "server numbers are not negative";
-    if (this.#options.introduced(sid, addresses) || this.#options.addressOf(sid) !== null) return null;
-    return "it is not in the configuration and did not send its address, or there are too many such servers";
+    if (this.#options.introduced(sid, addresses) || this.#options.addressOf(sid) !== null) {
+      return null;
+    }
+    return (
+      "it is not in the configuration and did not send its address, " +
+      "or there are too many such servers"
+    );
   }
 
   #establish(peer: ServerId, socket: number): void {
     const old = this.#channels.get(peer);
     this.#channels.set(peer, socket);
-    // The accepting side closes the older connection. If this side did, the peer could notice the end before it
-    // receives the new introduction. But it does close the one before that, which a silent peer would never close.
+    // The accepting side closes the older connection. If this side did, the peer could notice the
+    // end before it receives the new introduction. But it does close the one before that, which a
+    // silent peer would never close.
     if (old !== undefined && old !== socket && peer > this.#self) this.#drop(old);
-    for (const [other, side] of this.#sockets)
-      if (side.kind === "outgoing" && side.peer === peer && side.keep && other !== old && other !== socket)
+    for (const [other, side] of this.#sockets) {
+      if (
+        side.kind === "outgoing" &&
+        side.peer === peer &&
+        side.keep &&
+        other !== old &&
+        other !== socket
+      ) {
         this.#drop(other);
+      }
+    }
     this.#options.up(peer);
     const latest = this.#latest.get(peer);
     if (latest === undefined) return;
     const greeting = this.#options.greeting();
-    if (greeting === null) this.#options.write(socket, latest);
-    else this.send(peer, greeting);
+    if (greeting === null) {
+      this.#options.write(socket, latest);
+    } else {
+      this.send(peer, greeting);
+    }
   }
 
   #forget(socket: number): void {

@@ -1,4 +1,7 @@
-/** This server's election port: manages channels over its sockets, and checks notifications before they count. */
+/**
+ * This server's election port: manages channels over its sockets, and checks notifications before
+ * they count.
+ */
 import type { PeerState, ServerId, Vote } from "../../../../spec/vocabulary.ts";
 import type { Environment, Reporter } from "../../../common/io/environment.ts";
 import type { Effects } from "../../../common/io/inputs-and-effects.ts";
@@ -20,7 +23,9 @@ import { FailureDetector } from "../suspicion/failure-detector.ts";
 import { ElectionChannels } from "./election-channels.ts";
 import type { ElectionRole } from "./election-role.ts";
 
-/** `isInAnyRound`: whether the vote of an Apache server counts even if it names an earlier round. */
+/**
+ * `isInAnyRound`: whether the vote of an Apache server counts even if it names an earlier round.
+ */
 export type DeliverVote = (isInAnyRound: boolean) => void;
 
 export interface ElectionPortOptions {
@@ -39,7 +44,10 @@ export interface ElectionPortOptions {
   voted(from: ServerId, deliver: DeliverVote): void;
   /** The interval of heartbeats in ms. */
   readonly beatMs: number;
-  /** Called when a server that sends heartbeats is heard for the first time, or again. It should get one at once. */
+  /**
+   * Called when a server that sends heartbeats is heard for the first time, or again. It should get
+   * one at once.
+   */
   met(peer: ServerId): void;
 }
 
@@ -51,7 +59,9 @@ const STRANGER_BEATS = 50;
 /** `others`: how many other addresses the server has. */
 export function connectTimeoutMs(config: ServerConfig, others: number): number {
   const { cnxTimeoutMs, addressCheckEnabled, addressCheckTimeoutMs } = config;
-  return others > 0 && addressCheckEnabled ? Math.min(cnxTimeoutMs, addressCheckTimeoutMs) : cnxTimeoutMs;
+  return others > 0 && addressCheckEnabled
+    ? Math.min(cnxTimeoutMs, addressCheckTimeoutMs)
+    : cnxTimeoutMs;
 }
 
 export class ElectionPort implements RoleNotifications {
@@ -80,20 +90,27 @@ export class ElectionPort implements RoleNotifications {
     return this.channels.reaches(peer) && this.detectors.get(peer)?.isOverdue !== true;
   }
 
-  /** Counts a beat, and replaces the channels to silent `voters`. Most beats do not ask for these. */
+  /**
+   * Counts a beat, and replaces the channels to silent `voters`. Most beats do not ask for these.
+   */
   beat(voters: () => readonly ServerId[]): void {
     this.#beats++;
     const needed = (peer: ServerId): boolean => voters().includes(peer);
-    if (this.#beats % STRANGER_BEATS === 0)
-      for (const peer of voters())
+    if (this.#beats % STRANGER_BEATS === 0) {
+      for (const peer of voters()) {
         if (!this.detectors.has(peer) && !this.channels.reaches(peer)) this.channels.renew(peer);
+      }
+    }
     for (const [peer, detector] of this.detectors) {
       detector.beat();
       this.#tellReach(peer);
       if (!detector.isSilent) continue;
       // Of a voter and an observer, only the observer calls.
-      if (needed(peer) && detector.quietBeats % RENEWAL_BEATS === 1) this.channels.renew(peer);
-      else if (!needed(peer) && !this.channels.reaches(peer)) this.detectors.delete(peer);
+      if (needed(peer) && detector.quietBeats % RENEWAL_BEATS === 1) {
+        this.channels.renew(peer);
+      } else if (!needed(peer) && !this.channels.reaches(peer)) {
+        this.detectors.delete(peer);
+      }
     }
   }
 
@@ -117,10 +134,19 @@ export class ElectionPort implements RoleNotifications {
     const { membership, config, identity } = this.#options;
     const beats = this.hasHeartbeats && { beats: true as const };
     const ours = { ...beats, sender: { sid: config.serverId, ensemble: identity.id } };
-    return { state, vote, version: NOTIFICATION_VERSION, config: membership.newLeaderText, ...ours };
+    return {
+      state,
+      vote,
+      version: NOTIFICATION_VERSION,
+      config: membership.newLeaderText,
+      ...ours,
+    };
   }
 
-  /** Whether this server votes in a configuration that the peer has sent and that differs from the own one. */
+  /**
+   * Whether this server votes in a configuration that the peer has sent and that differs from the
+   * own one.
+   */
   countsOnSelf(peer: ServerId): boolean {
     return this.#configurations.votersOf(peer).includes(this.#options.config.serverId);
   }
@@ -144,7 +170,8 @@ export class ElectionPort implements RoleNotifications {
       write: (socket, bytes) => void effects().push({ type: "socket.write", socket, bytes }),
       close: (socket) => void effects().push({ type: "socket.close", socket }),
       destroy: (socket) => void effects().push({ type: "socket.destroy", socket }),
-      isForeign: ({ sid, ensemble }, address) => this.#options.identity.refuses(sid, address, ensemble),
+      isForeign: ({ sid, ensemble }, address) =>
+        this.#options.identity.refuses(sid, address, ensemble),
       notified: (from, notification) => this.#notified(from, notification),
       heartbeat: (from, heartbeat) => this.#heard(from, heartbeat),
       greeting: () => {
@@ -166,16 +193,20 @@ export class ElectionPort implements RoleNotifications {
   #notified(from: ServerId, { vote, state, config, beats, sender }: Notification): string | null {
     const implausible = implausibleVote(vote);
     if (implausible !== null) return implausible;
-    if (beats) this.#heard(from, null);
-    else this.detectors.delete(from);
+    if (beats) {
+      this.#heard(from, null);
+    } else {
+      this.detectors.delete(from);
+    }
     this.#tellReach(from);
     this.#options.messages.record(false, from, notificationText(state, vote.leader), vote.zxid);
     // A server that no member lists may ask for the leader, but cannot name one.
     if (state !== "LOOKING" && !this.#options.membership.knows(from)) return null;
     const quorum = this.#configurations.heard(from, config);
     const role = this.#options.role();
-    if (state !== "LOOKING") role.heard(from, vote, state, quorum);
-    else
+    if (state !== "LOOKING") {
+      role.heard(from, vote, state, quorum);
+    } else {
       this.#options.voted(from, (isInAnyRound) => {
         const electionEpoch =
           isInAnyRound && sender === undefined
@@ -183,6 +214,7 @@ export class ElectionPort implements RoleNotifications {
             : vote.electionEpoch;
         role.heard(from, { ...vote, electionEpoch }, state, quorum);
       });
+    }
     return null;
   }
 
@@ -198,7 +230,8 @@ export class ElectionPort implements RoleNotifications {
     if (vote !== null && implausibleVote(vote) !== null) return;
     const { beatMs, config } = this.#options;
     const known = this.detectors.get(from);
-    const detector = known ?? new FailureDetector(beatMs, config.syncLimitTicks * config.tickTimeMs);
+    const detector =
+      known ?? new FailureDetector(beatMs, config.syncLimitTicks * config.tickTimeMs);
     const isNew = known === undefined || known.isSilent;
     this.detectors.set(from, detector);
     detector.heard(heartbeat);
@@ -209,8 +242,11 @@ export class ElectionPort implements RoleNotifications {
   #tellReach(peer: ServerId): void {
     const isUp = this.reaches(peer);
     if (isUp === this.#up.has(peer)) return;
-    if (isUp) this.#up.add(peer);
-    else this.#up.delete(peer);
+    if (isUp) {
+      this.#up.add(peer);
+    } else {
+      this.#up.delete(peer);
+    }
     this.#options.role().chart.send({ type: isUp ? "CHANNEL_UP" : "CHANNEL_DOWN", peer });
   }
 }

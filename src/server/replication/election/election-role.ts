@@ -1,9 +1,12 @@
 /**
- * This server's part in elections: runs the election chart and sends its messages. It exists from the start to the end
- * of the process, because a server that has a leader still answers servers that are looking for one. Production and the
- * model checker use this same class.
+ * This server's part in elections: runs the election chart and sends its messages. It exists from
+ * the start to the end of the process, because a server that has a leader still answers servers
+ * that are looking for one. Production and the model checker use this same class.
  */
-import { type ElectionEffect, electionMachine } from "../../../../spec/election/election.machine.ts";
+import {
+  type ElectionEffect,
+  electionMachine,
+} from "../../../../spec/election/election.machine.ts";
 import { isVoter, type QuorumConfig, votersOf } from "../../../../spec/quorum.ts";
 import type { Epoch, PeerState, ServerId, Vote, Zxid } from "../../../../spec/vocabulary.ts";
 import type { RunningChart } from "../../../common/charts/chart-runners.ts";
@@ -33,8 +36,8 @@ export class ElectionRole implements RoleElection {
   }
 
   /**
-   * What a new channel begins with once the leader is established. With this server's last vote, a newcomer would elect
-   * that leader on one peer's word.
+   * What a new channel begins with once the leader is established. With this server's last vote, a
+   * newcomer would elect that leader on one peer's word.
    */
   get greeting(): { readonly state: PeerState; readonly vote: Vote } | null {
     if (!this.chart.matches("settled.established")) return null;
@@ -44,7 +47,13 @@ export class ElectionRole implements RoleElection {
 
   /** `quorum`: the quorum rule of the sender's configuration; null if it is the same as ours. */
   heard(from: ServerId, vote: Vote, state: PeerState, quorum: QuorumConfig | null): void {
-    this.chart.send({ type: "NOTIFICATION", from, vote, state, ...(quorum === null ? {} : { quorum }) });
+    this.chart.send({
+      type: "NOTIFICATION",
+      from,
+      vote,
+      state,
+      ...(quorum === null ? {} : { quorum }),
+    });
   }
 
   #perform(effect: ElectionEffect): void {
@@ -54,10 +63,16 @@ export class ElectionRole implements RoleElection {
         for (const id of votersOf(quorum)) notifications.connect(id);
         return;
       case "notification.broadcast":
-        for (const id of effect.to ?? votersOf(quorum)) if (id !== self) notifications.send(id, "LOOKING", effect.vote);
+        for (const id of effect.to ?? votersOf(quorum)) {
+          if (id !== self) notifications.send(id, "LOOKING", effect.vote);
+        }
         return;
       case "notification.answer":
-        return notifications.send(effect.to, effect.settled ? this.#settledState(effect.vote) : "LOOKING", effect.vote);
+        return notifications.send(
+          effect.to,
+          effect.settled ? this.#settledState(effect.vote) : "LOOKING",
+          effect.vote,
+        );
       case "election.decided":
         return elected(effect.vote.leader);
       case "election.outvoted":
@@ -69,7 +84,8 @@ export class ElectionRole implements RoleElection {
 
   #settledState(vote: Vote): PeerState {
     const { self, quorum } = this.#world;
-    // Others would join a leader that has stepped down again and again, for as long as its disk hangs.
+    // Others would join a leader that has stepped down again and again, for as long as its disk
+    // hangs.
     if (vote.leader === self && !this.#world.isBetweenRoles?.()) return "LEADING";
     return isVoter(quorum, self) ? "FOLLOWING" : "OBSERVING";
   }

@@ -12,7 +12,12 @@ function managerOf(nodes: number, length: number, rules: Partial<ContainerRules>
     const { ephemeral: _, ...fields } = createBody(`/${String(i).padEnd(length, "x")}`);
     database.apply(txns.of({ ...fields, type: OpCode.createTTL, ttl: 1 }));
   }
-  const all = { containerCheckIntervalMs: 60_000, containersPerMinute: 10_000, unusedContainerMs: 0, ...rules };
+  const all = {
+    containerCheckIntervalMs: 60_000,
+    containersPerMinute: 10_000,
+    unusedContainerMs: 0,
+    ...rules,
+  };
   const manager = new ContainerManager(database, all);
   return { manager, count: () => manager.removable(Number.MAX_SAFE_INTEGER).length };
 }
@@ -22,15 +27,21 @@ test.each([
   { nodes: 5, length: 1, allowed: 3, counts: [3, 0] },
   { nodes: 1500, length: 1, allowed: 1200, counts: [1000, 200] },
   { nodes: 4, length: 600_000, allowed: 10_000, counts: [2, 2] },
-])("two ticks remove $counts of $nodes nodes with names of length $length", ({ nodes, length, allowed, counts }) => {
-  const { manager, count } = managerOf(nodes, length, { containersPerMinute: allowed });
-  expect(count()).toBe(0);
-  manager.beginCheck();
-  expect([count(), count()]).toEqual(counts);
-});
+])(
+  "two ticks remove $counts of $nodes nodes with names of length $length",
+  ({ nodes, length, allowed, counts }) => {
+    const { manager, count } = managerOf(nodes, length, { containersPerMinute: allowed });
+    expect(count()).toBe(0);
+    manager.beginCheck();
+    expect([count(), count()]).toEqual(counts);
+  },
+);
 
 test("maxPerMinute holds if the checks are more frequent", () => {
-  const { manager, count } = managerOf(100, 1, { containersPerMinute: 15, containerCheckIntervalMs: 1000 });
+  const { manager, count } = managerOf(100, 1, {
+    containersPerMinute: 15,
+    containerCheckIntervalMs: 1000,
+  });
   let removed = 0;
   for (let second = 0; second < 60; second++) {
     manager.beginCheck();

@@ -1,7 +1,8 @@
 /**
- * Nodes that are removed automatically: containers whose last child was deleted, and TTL nodes that were not changed
- * for their time to live. The primary checks them regularly and submits a deleteContainer for each; prepare refuses it
- * if the node has been changed or created anew since (ContainerManager).
+ * Nodes that are removed automatically: containers whose last child was deleted, and TTL nodes that
+ * were not changed for their time to live. The primary checks them regularly and submits a
+ * deleteContainer for each; prepare refuses it if the node has been changed or created anew since
+ * (ContainerManager).
  */
 
 import type { Database } from "../../tree/database.ts";
@@ -15,7 +16,10 @@ export interface ContainerRules {
   readonly unusedContainerMs: number;
 }
 
-/** A check that finds more continues at the next tick, because clients wait while the deletes are prepared. */
+/**
+ * A check that finds more continues at the next tick, because clients wait while the deletes are
+ * prepared.
+ */
 const MAX_PER_TICK = 1000;
 const MAX_CHARACTERS_PER_TICK = 2 ** 20;
 
@@ -38,12 +42,16 @@ export class ContainerManager {
 
   /** To be called every `containerCheckIntervalMs`. */
   beginCheck(): void {
-    const ofCheck = (this.#rules.containersPerMinute * this.#rules.containerCheckIntervalMs) / 60_000;
+    const ofCheck =
+      (this.#rules.containersPerMinute * this.#rules.containerCheckIntervalMs) / 60_000;
     this.#allowed = Math.min(this.#allowed + ofCheck, Math.ceil(ofCheck));
     this.#isChecking = this.#allowed >= 1;
   }
 
-  /** The next nodes of the present check; none if it is complete. `wallMs`: the present time, comparable with mtime. */
+  /**
+   * The next nodes of the present check; none if it is complete. `wallMs`: the present time,
+   * comparable with mtime.
+   */
   removable(wallMs: number): Removable[] {
     if (!this.#isChecking) return [];
     const { tree } = this.#database;
@@ -61,7 +69,8 @@ export class ContainerManager {
     const isOlder = (node: Znode, ms: number): boolean => wallMs - tree.mtime(node) > ms;
     this.#database.forEachContainer((node) => {
       // A container that never had a child may still be in preparation.
-      const isDone = tree.cversion(node) > 0 || (unusedContainerMs > 0 && isOlder(node, unusedContainerMs));
+      const isDone =
+        tree.cversion(node) > 0 || (unusedContainerMs > 0 && isOlder(node, unusedContainerMs));
       if (!isFull() && isDone) addIfEmpty(node);
     });
     this.#database.forEachTtl((node, ttlMs) => {

@@ -1,7 +1,12 @@
 import { expect, test } from "vitest";
 import type { Effect } from "../../../common/io/inputs-and-effects.ts";
 import { Timers } from "../../../common/io/timers.ts";
-import { EARLY_LEARNERS, EarlyLearners, MAX_INTRODUCTION_BYTES, MAX_WAIT_MS } from "./early-learners.ts";
+import {
+  EARLY_LEARNERS,
+  EarlyLearners,
+  MAX_INTRODUCTION_BYTES,
+  MAX_WAIT_MS,
+} from "./early-learners.ts";
 
 const REMOTE = { host: "127.0.0.1", port: 40_000 };
 
@@ -24,7 +29,11 @@ test("what a learner sends during the election is kept until the server leads", 
   early.data(7, Buffer.from("fo"));
   expect(early.take()).toEqual([{ socket: 7, remote: REMOTE, received: Buffer.from("info") }]);
   expect(effects).toEqual([]);
-  expect(did).toEqual(["open quorum", `${EARLY_LEARNERS} ${MAX_WAIT_MS}`, `${EARLY_LEARNERS} null`]);
+  expect(did).toEqual([
+    "open quorum",
+    `${EARLY_LEARNERS} ${MAX_WAIT_MS}`,
+    `${EARLY_LEARNERS} null`,
+  ]);
   // The port stays open for the leader.
   early.close();
   expect(did).not.toContain("close quorum");

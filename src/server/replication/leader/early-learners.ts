@@ -1,7 +1,8 @@
 /**
- * Connections of learners that know the result of an election before the elected server does. Their votes decide it, so
- * they connect at the moment at which they send them. A server that is LOOKING accepts these connections and answers
- * when it leads; if its quorum port were closed until then, every learner would have to connect twice.
+ * Connections of learners that know the result of an election before the elected server does. Their
+ * votes decide it, so they connect at the moment at which they send them. A server that is LOOKING
+ * accepts these connections and answers when it leads; if its quorum port were closed until then,
+ * every learner would have to connect twice.
  */
 import type { Effects } from "../../../common/io/inputs-and-effects.ts";
 import type { Timers } from "../../../common/io/timers.ts";
@@ -19,7 +20,9 @@ export interface EarlyLearnersOptions {
   readonly timers: Timers;
 }
 
-/** A learner introduces itself with some 50 bytes, and sends nothing else before the leader answers. */
+/**
+ * A learner introduces itself with some 50 bytes, and sends nothing else before the leader answers.
+ */
 export const MAX_INTRODUCTION_BYTES = 4096;
 
 export interface EarlyLearner {
@@ -63,12 +66,14 @@ export class EarlyLearners {
   }
 
   /**
-   * Returns false if the connection cannot wait. It is read meanwhile: otherwise its end would not be noticed, and a
-   * learner that has connected again would seem to be connected twice.
+   * Returns false if the connection cannot wait. It is read meanwhile: otherwise its end would not
+   * be noticed, and a learner that has connected again would seem to be connected twice.
    */
   accepted(socket: number, remote: EarlyLearner["remote"]): boolean {
     if (this.#waiting === null) return false;
-    if (this.#waiting.size === 0) this.#options.timers.set(EARLY_LEARNERS, MAX_WAIT_MS, () => this.refuse());
+    if (this.#waiting.size === 0) {
+      this.#options.timers.set(EARLY_LEARNERS, MAX_WAIT_MS, () => this.refuse());
+    }
     this.#waiting.set(socket, { socket, remote, received: Buffer.alloc(0) });
     return true;
   }
@@ -88,7 +93,9 @@ export class EarlyLearners {
 
   /** The election takes long, so the learners must vote again. */
   refuse(): void {
-    for (const socket of this.#waiting?.keys() ?? []) this.#options.effects().push({ type: "socket.destroy", socket });
+    for (const socket of this.#waiting?.keys() ?? []) {
+      this.#options.effects().push({ type: "socket.destroy", socket });
+    }
     this.#waiting?.clear();
   }
 }

@@ -4,7 +4,9 @@ import { PacketType } from "../../../common/protocol/quorum/quorum-packet.ts";
 import { CommittedLog } from "../committed-log.ts";
 import { HistorySender } from "./history-sender.ts";
 
-/** The leader's reports about a transfer to a learner that is too far behind for the committed log. */
+/**
+ * The leader's reports about a transfer to a learner that is too far behind for the committed log.
+ */
 function toldAbout(readLog: "missing" | "foreign" | "whole" | "lost"): string[] {
   const told: string[] = [];
   const link = { congested: false, hold: () => {}, sendBulk: () => {}, sendRaw: () => {} };
@@ -42,8 +44,8 @@ test("a learner that received an incomplete history must reconnect", () => {
 });
 
 /**
- * The packets after txn 7 on a learner's link, if txns up to 9 are in the log and `more` are committed while it is
- * read.
+ * The packets after txn 7 on a learner's link, if txns up to 9 are in the log and `more` are
+ * committed while it is read.
  */
 function sentWhile(more: number): number[] {
   const sent: number[] = [];
@@ -78,6 +80,9 @@ function sentWhile(more: number): number[] {
   return sent;
 }
 
-test.each([0, 1, 2, 3, 4, 7])("no txn is skipped if %i txns are committed while the log is read", (more) => {
-  expect(sentWhile(more)).toEqual(Array.from({ length: 2 + more }, (_, i) => 8 + i));
-});
+test.each([0, 1, 2, 3, 4, 7])(
+  "no txn is skipped if %i txns are committed while the log is read",
+  (more) => {
+    expect(sentWhile(more)).toEqual(Array.from({ length: 2 + more }, (_, i) => 8 + i));
+  },
+);

@@ -1,10 +1,15 @@
 /**
  * Synchronizes one learner's history with the leader's: DIFF, TRUNC or SNAP, as decided by
- * `spec/ensemble/sync-plan.ts`. The end of the transferred history and the registration for live packets are determined
- * in the same step, so no txn can be committed in between (ZOOKEEPER-3104, -3589). Source: LearnerHandler.syncFollower,
- * queueCommittedProposals.
+ * `spec/ensemble/sync-plan.ts`. The end of the transferred history and the registration for live
+ * packets are determined in the same step, so no txn can be committed in between (ZOOKEEPER-3104,
+ * -3589). Source: LearnerHandler.syncFollower, queueCommittedProposals.
  */
-import { planSync, planWithin, type SyncHistory, type SyncPlan } from "../../../../spec/ensemble/sync-plan.ts";
+import {
+  planSync,
+  planWithin,
+  type SyncHistory,
+  type SyncPlan,
+} from "../../../../spec/ensemble/sync-plan.ts";
 import { NO_ZXID, type Zxid } from "../../../../spec/vocabulary.ts";
 import { PacketType } from "../../../common/protocol/quorum/quorum-packet.ts";
 import { threshold } from "../../../common/threshold.ts";
@@ -35,9 +40,9 @@ export interface HistorySenderOptions {
   readonly lastShared?: Zxid | undefined;
   readonly learnersEpoch?: SyncHistory["learnersEpoch"];
   /**
-   * Reads the txn log from the newest entry not above `from`, oldest first; calls `end(false)` if it is not usable.
-   * Entries are sent to the learner as committed, so none may be returned before the whole range is known to be
-   * complete.
+   * Reads the txn log from the newest entry not above `from`, oldest first; calls `end(false)` if
+   * it is not usable. Entries are sent to the learner as committed, so none may be returned before
+   * the whole range is known to be complete.
    */
   readLog(
     from: Zxid,
@@ -73,8 +78,11 @@ export class HistorySender {
 
   start(learnerZxid: Zxid): void {
     const plan = this.plan(learnerZxid);
-    if (plan.kind === "LOG") this.#startFromLog(learnerZxid);
-    else this.#follow(plan);
+    if (plan.kind === "LOG") {
+      this.#startFromLog(learnerZxid);
+    } else {
+      this.#follow(plan);
+    }
   }
 
   protected plan(learnerZxid: Zxid): SyncPlan {
@@ -103,7 +111,10 @@ export class HistorySender {
     this.#snapshot = null;
   }
 
-  /** The data of TRUNC and SNAP, which Apache's learners ignore: long `lastShared` or -1, then the snapshot's `epochEnds`. */
+  /**
+   * The data of TRUNC and SNAP, which Apache's learners ignore: long `lastShared` or -1, then the
+   * snapshot's `epochEnds`.
+   */
   #data(epochEnds: Buffer = Buffer.alloc(0)): Buffer | null {
     const { lastShared = NO_ZXID } = this.#options;
     if (lastShared === NO_ZXID && epochEnds.length === 0) return null;
@@ -144,8 +155,8 @@ export class HistorySender {
     this.#options.told("SNAP", zxid);
     this.#snapshot = this.#options.openSnapshot();
     this.#link.sendBulk(PacketType.SNAP, zxid, this.#data(this.#snapshot.epochEnds));
-    // Later txns are sent after the stream. The tree may already contain some of them, but applying them twice is
-    // harmless.
+    // Later txns are sent after the stream. The tree may already contain some of them, but applying
+    // them twice is harmless.
     this.#link.hold();
     this.#options.forward();
     this.#slice(this.#snapshot);
@@ -164,8 +175,8 @@ export class HistorySender {
   }
 
   /**
-   * The learner is too far behind for the committed log in memory. Txns are committed while the log file is read, so
-   * this window moves; reading ends where the window starts at that time.
+   * The learner is too far behind for the committed log in memory. Txns are committed while the log
+   * file is read, so this window moves; reading ends where the window starts at that time.
    */
   #startFromLog(learnerZxid: Zxid): void {
     let decided = false;
@@ -196,7 +207,8 @@ export class HistorySender {
         this.#log = null;
         const first = this.#options.committedLog.first;
         if (!complete || !decided) return decided ? this.#broken() : this.#startSnapshot();
-        // More txns than the window holds were committed while the log was read, so reading continues.
+        // More txns than the window holds were committed while the log was read, so reading
+        // continues.
         if (first !== undefined && first > sentUpTo + 1) return this.#continueLog(sentUpTo);
         return this.#rest(sentUpTo);
       },
@@ -217,7 +229,9 @@ export class HistorySender {
         this.#log = null;
         const first = this.#options.committedLog.first;
         if (!complete) return this.#broken();
-        if (first !== undefined && first > sentUpTo + 1 && sentUpTo > from) return this.#continueLog(sentUpTo);
+        if (first !== undefined && first > sentUpTo + 1 && sentUpTo > from) {
+          return this.#continueLog(sentUpTo);
+        }
         return this.#rest(sentUpTo);
       },
     });

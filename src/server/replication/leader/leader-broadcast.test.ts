@@ -15,14 +15,21 @@ import { type ForwardingLink, LeaderBroadcast } from "./leader-broadcast.ts";
 const ENTRY = Buffer.from("entry");
 const ids = (...numbers: number[]) => numbers as ServerId[];
 
-/** A leader (server 1) in epoch 1 that records its outputs: `log 1`, `2 PROPOSAL 1`, `deliver 1`. */
+/**
+ * A leader (server 1) in epoch 1 that records its outputs: `log 1`, `2 PROPOSAL 1`, `deliver 1`.
+ */
 function leading(voters = 3, lastZxid = makeZxid(1, 0)) {
   const out: string[] = [];
   const counter = (zxid: number) => zxid - makeZxid(1, 0);
-  const broadcast = new LeaderBroadcast(1 as ServerId, { voters: ids(1, 2, 3, 4, 5).slice(0, voters) }, lastZxid, {
-    log: { append: (zxid) => out.push(`log ${counter(zxid)}`) },
-    deliver: ({ zxid }) => out.push(`deliver ${counter(zxid)}`),
-  });
+  const broadcast = new LeaderBroadcast(
+    1 as ServerId,
+    { voters: ids(1, 2, 3, 4, 5).slice(0, voters) },
+    lastZxid,
+    {
+      log: { append: (zxid) => out.push(`log ${counter(zxid)}`) },
+      deliver: ({ zxid }) => out.push(`deliver ${counter(zxid)}`),
+    },
+  );
   const link = (sid: number, kind: "participant" | "observer" = "participant"): ForwardingLink => ({
     sid: sid as ServerId,
     kind,
@@ -122,8 +129,9 @@ test("observers receive the txn with its commit, and their acks never count", ()
 });
 
 describe("the end of a connection", () => {
-  // A learner that reconnects may be told to truncate txns that it acknowledged but that are not committed. An ack from
-  // its old connection would then count for a txn that is no longer on its disk.
+  // A learner that reconnects may be told to truncate txns that it acknowledged but that are not
+  // committed. An ack from its old connection would then count for a txn that is no longer on its
+  // disk.
   test("invalidates its acks", () => {
     const leader = leading();
     const link = leader.link(2);

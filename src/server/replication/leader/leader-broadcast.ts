@@ -1,6 +1,7 @@
 /**
- * The leader's bookkeeping in Zab's broadcast phase: sends proposals, collects acks, and commits in zxid order without
- * gaps (Leader.propose, processAck, tryToCommit). It exists from `broadcast.open` to `broadcast.close`, for one epoch.
+ * The leader's bookkeeping in Zab's broadcast phase: sends proposals, collects acks, and commits in
+ * zxid order without gaps (Leader.propose, processAck, tryToCommit). It exists from
+ * `broadcast.open` to `broadcast.close`, for one epoch.
  */
 import { commitPoint, isVoter, type QuorumConfig } from "../../../../spec/quorum.ts";
 import {
@@ -34,7 +35,10 @@ const COMMITTED: Proposal = {
   proposedAtMs: 0,
 };
 
-/** Sends live packets to one learner; registered at the end of its history transfer (Leader.startForwarding). */
+/**
+ * Sends live packets to one learner; registered at the end of its history transfer
+ * (Leader.startForwarding).
+ */
 export interface ForwardingLink {
   readonly sid: ServerId;
   readonly kind: "participant" | "observer";
@@ -52,7 +56,10 @@ export interface LeaderBroadcastState {
 export interface LeaderBroadcastOptions {
   /** The leader's own log, which answers with `appended`. */
   readonly log: { append(zxid: Zxid, entry: Buffer): void };
-  /** The txn is committed: apply it, add it to the committed log, answer the client. Called in zxid order. */
+  /**
+   * The txn is committed: apply it, add it to the committed log, answer the client. Called in zxid
+   * order.
+   */
   deliver(proposal: Proposal): void;
 }
 
@@ -64,20 +71,29 @@ export class LeaderBroadcast {
   /** Replaced instead of modified, because it is iterated for every proposal and every commit. */
   #links: readonly ForwardingLink[] = [];
   /**
-   * The last zxid that each voter has acknowledged on its present connection. Acks of a broken connection are removed,
-   * because the learner may be told to truncate txns that it acknowledged and that are not committed.
+   * The last zxid that each voter has acknowledged on its present connection. Acks of a broken
+   * connection are removed, because the learner may be told to truncate txns that it acknowledged
+   * and that are not committed.
    */
   readonly #ackedUpTo = new Map<ServerId, Zxid>();
   #outstanding: Proposal[] = [];
   /** Index of the oldest outstanding proposal; the array is compacted occasionally. */
   #oldest = 0;
   #lastProposed: Zxid;
-  /** The last zxid of this epoch, after which the counter would overflow into the epoch (ZOOKEEPER-1277). */
+  /**
+   * The last zxid of this epoch, after which the counter would overflow into the epoch
+   * (ZOOKEEPER-1277).
+   */
   #lastOfEpoch: Zxid;
   #lastCommitted: Zxid;
 
   /** `lastZxid`: the next zxid follows it; for a leader, the start of the epoch. */
-  constructor(self: ServerId, quorum: QuorumConfig, lastZxid: Zxid, options: LeaderBroadcastOptions) {
+  constructor(
+    self: ServerId,
+    quorum: QuorumConfig,
+    lastZxid: Zxid,
+    options: LeaderBroadcastOptions,
+  ) {
     this.#self = self;
     this.quorum = quorum;
     this.#options = options;
@@ -140,7 +156,9 @@ export class LeaderBroadcast {
     this.#lastProposed = proposal.zxid;
     this.#outstanding.push(proposal);
     for (const link of this.#links) {
-      if (link.kind === "participant" && link !== except) link.send(PacketType.PROPOSAL, proposal.zxid, proposal.entry);
+      if (link.kind === "participant" && link !== except) {
+        link.send(PacketType.PROPOSAL, proposal.zxid, proposal.entry);
+      }
     }
     this.#options.log.append(proposal.zxid, proposal.entry);
   }
@@ -150,7 +168,9 @@ export class LeaderBroadcast {
     this.ack(this.#self, upTo);
   }
 
-  /** Channels are FIFO, so an ack covers all earlier zxids. Late and duplicate acks have no effect. */
+  /**
+   * Channels are FIFO, so an ack covers all earlier zxids. Late and duplicate acks have no effect.
+   */
   ack(from: ServerId, zxid: Zxid): void {
     if (!isVoter(this.quorum, from) || zxid > this.#lastProposed) return;
     const before = this.#ackedUpTo.get(from) ?? NO_ZXID;
@@ -163,8 +183,9 @@ export class LeaderBroadcast {
   unackedCount(from: ServerId): number {
     const acked = this.#ackedUpTo.get(from) ?? NO_ZXID;
     let count = 0;
-    for (let i = this.#outstanding.length - 1; i >= this.#oldest; i--, count++)
+    for (let i = this.#outstanding.length - 1; i >= this.#oldest; i--, count++) {
       if ((this.#outstanding[i] as Proposal).zxid <= acked) break;
+    }
     return count;
   }
 
@@ -179,8 +200,8 @@ export class LeaderBroadcast {
   }
 
   /**
-   * Registers the learner for all proposals and commits, after sending it the proposals in progress. Nothing may happen
-   * between the end of its history transfer and this call.
+   * Registers the learner for all proposals and commits, after sending it the proposals in
+   * progress. Nothing may happen between the end of its history transfer and this call.
    */
   forward(link: ForwardingLink): void {
     if (!this.#links.includes(link)) this.#links = [...this.#links, link];
@@ -198,7 +219,10 @@ export class LeaderBroadcast {
     this.#ackedUpTo.delete(link.sid);
   }
 
-  /** Called at the end of the role: returns txns that are logged here and not committed, oldest first. */
+  /**
+   * Called at the end of the role: returns txns that are logged here and not committed, oldest
+   * first.
+   */
   takeUncommitted(): { zxid: Zxid; entry: Buffer }[] {
     const rest = this.#outstanding.slice(this.#oldest).map(({ zxid, entry }) => ({ zxid, entry }));
     this.#outstanding = [];
@@ -210,18 +234,27 @@ export class LeaderBroadcast {
   #activate(link: ForwardingLink, { zxid, entry }: Proposal): void {
     const leader = Buffer.alloc(8);
     leader.writeBigInt64BE(BigInt(this.#successor(zxid)));
-    if (link.kind === "participant") link.send(PacketType.COMMITANDACTIVATE, zxid, leader);
-    else link.send(PacketType.INFORMANDACTIVATE, zxid, Buffer.concat([leader, entry]));
+    if (link.kind === "participant") {
+      link.send(PacketType.COMMITANDACTIVATE, zxid, leader);
+    } else {
+      link.send(PacketType.INFORMANDACTIVATE, zxid, Buffer.concat([leader, entry]));
+    }
   }
 
-  /** The leader after the reconfig: this server if it still votes, otherwise a voter that has the txn. */
+  /**
+   * The leader after the reconfig: this server if it still votes, otherwise a voter that has the
+   * txn.
+   */
   #successor(zxid: Zxid): ServerId {
     const next = this.quorum.also?.at(-1);
     if (next === undefined || isVoter(next, this.#self)) return this.#self;
     return next.voters.find((id) => (this.#ackedUpTo.get(id) ?? NO_ZXID) >= zxid) ?? this.#self;
   }
 
-  /** Commits everything up to this zxid, because a quorum has logged it (on a standalone server, its own log). */
+  /**
+   * Commits everything up to this zxid, because a quorum has logged it (on a standalone server, its
+   * own log).
+   */
   commitUpTo(reached: Zxid): void {
     let activated = false;
     while (this.#oldest < this.#outstanding.length) {
@@ -238,12 +271,16 @@ export class LeaderBroadcast {
           continue;
         }
         // A follower already has the proposal; an observer receives it with the commit.
-        if (link.kind === "participant") link.send(PacketType.COMMIT, proposal.zxid, null);
-        else link.send(PacketType.INFORM, proposal.zxid, proposal.entry);
+        if (link.kind === "participant") {
+          link.send(PacketType.COMMIT, proposal.zxid, null);
+        } else {
+          link.send(PacketType.INFORM, proposal.zxid, proposal.entry);
+        }
       }
       this.#options.deliver(proposal);
     }
-    // The following txns only need a quorum of the new configuration, which may have acknowledged them already.
+    // The following txns only need a quorum of the new configuration, which may have acknowledged
+    // them already.
     if (activated) this.commitUpTo(commitPoint(this.quorum, (id) => this.#ackedUpTo.get(id)));
     if (this.#oldest > 1024 && this.#oldest * 2 > this.#outstanding.length) {
       this.#outstanding = this.#outstanding.slice(this.#oldest);

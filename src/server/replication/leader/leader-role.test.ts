@@ -1,5 +1,11 @@
 import { expect, test } from "vitest";
-import { type Epoch, MAX_EPOCH, makeZxid, type ServerId, type Zxid } from "../../../../spec/vocabulary.ts";
+import {
+  type Epoch,
+  MAX_EPOCH,
+  makeZxid,
+  type ServerId,
+  type Zxid,
+} from "../../../../spec/vocabulary.ts";
 import type { Effects } from "../../../common/io/inputs-and-effects.ts";
 import { JuteWriter } from "../../../common/protocol/jute/jute-writer.ts";
 import { PacketType, writeQuorumPacket } from "../../../common/protocol/quorum/quorum-packet.ts";
@@ -22,7 +28,11 @@ function packet(type: number, zxid: number, data: Buffer): Buffer {
 /** A FOLLOWERINFO packet. */
 function introduction(sid = 2, acceptedEpoch = 0): Buffer {
   const info = new JuteWriter();
-  LearnerInfo.write(info, { serverid: sid as ServerId, protocolVersion: 0x10000, configVersion: 0 });
+  LearnerInfo.write(info, {
+    serverid: sid as ServerId,
+    protocolVersion: 0x10000,
+    configVersion: 0,
+  });
   return packet(PacketType.FOLLOWERINFO, makeZxid(acceptedEpoch, 0), info.take());
 }
 
@@ -95,8 +105,8 @@ test("a learner that neither sends nor reads is disconnected after initLimit", (
 
 const decided = `learner.${NEWCOMER}:admission`;
 
-// The end of the old connection may not have been noticed yet. When it is, it must not invalidate the acks of the new
-// one.
+// The end of the old connection may not have been noticed yet. When it is, it must not invalidate
+// the acks of the new one.
 test("when a learner reconnects, its older connection is closed and no longer counts", () => {
   const { timers, closed, passes, accept, hear } = sendingSnapshot();
   passes(SYNC_LIMIT_MS + 1);
@@ -128,6 +138,9 @@ test.each([
   hear(NEWCOMER, bytes);
   expect(closed).toEqual([NEWCOMER]);
   expect(reports).toContainEqual(
-    expect.objectContaining({ level: "warn", data: expect.objectContaining({ from: "10.6.6.6:1234" }) }),
+    expect.objectContaining({
+      level: "warn",
+      data: expect.objectContaining({ from: "10.6.6.6:1234" }),
+    }),
   );
 });

@@ -1,12 +1,18 @@
 /**
- * A leader's work with its learners from its election to the end of its epoch, including the broadcast phase
- * (Leader.java, LeaderZooKeeperServer). Only the peer chart knows the phase.
+ * A leader's work with its learners from its election to the end of its epoch, including the
+ * broadcast phase (Leader.java, LeaderZooKeeperServer). Only the peer chart knows the phase.
  */
 
 import type { Promises } from "../../../../spec/ensemble/identity.ts";
 import type { PeerEvent } from "../../../../spec/peer/setup.ts";
 import { isQuorum, isVoter, type QuorumConfig, votersOf } from "../../../../spec/quorum.ts";
-import { type Epoch, makeZxid, type ServerId, type SessionId, type Zxid } from "../../../../spec/vocabulary.ts";
+import {
+  type Epoch,
+  makeZxid,
+  type ServerId,
+  type SessionId,
+  type Zxid,
+} from "../../../../spec/vocabulary.ts";
 import { assert, required } from "../../../common/assert.ts";
 import type { HotFunctions } from "../../../common/charts/hot-handlers.ts";
 import { JuteReader } from "../../../common/protocol/jute/jute-reader.ts";
@@ -26,18 +32,24 @@ import type { HandlersLeader, LearnerHandler } from "./learner-handler.ts";
 import { type Learner, LearnerMaster, type MasterParts } from "./learner-master.ts";
 import type { Primary } from "./primary.ts";
 
-/** State of the role between two steps, without the charts of its learners; stored by the model checker. */
+/**
+ * State of the role between two steps, without the charts of its learners; stored by the model
+ * checker.
+ */
 export interface LeaderState {
-  readonly learners: readonly (Pick<LearnerHandler, "link" | "from" | "highestAck"> & Pick<Learner, "forwarded">)[];
+  readonly learners: readonly (Pick<LearnerHandler, "link" | "from" | "highestAck"> &
+    Pick<Learner, "forwarded">)[];
   readonly broadcast: LeaderBroadcastState | null;
 }
 
-export class LeaderRole extends LearnerMaster<MasterParts & { readonly LeaderBroadcast: typeof LeaderBroadcast }> {
+export class LeaderRole extends LearnerMaster<
+  MasterParts & { readonly LeaderBroadcast: typeof LeaderBroadcast }
+> {
   readonly recordsMoves = true;
   readonly #reader = new JuteReader(Buffer.alloc(0));
   /**
-   * Exist while the chart is in the broadcast phase: the bookkeeping of proposals, and the primary that creates them
-   * from requests.
+   * Exist while the chart is in the broadcast phase: the bookkeeping of proposals, and the primary
+   * that creates them from requests.
    */
   broadcast: LeaderBroadcast | null = null;
   primary: Primary | null = null;
@@ -73,7 +85,9 @@ export class LeaderRole extends LearnerMaster<MasterParts & { readonly LeaderBro
   // --- what the peer chart asks for
 
   announceEpoch(epoch: Epoch): void {
-    for (const { handler } of this.learners()) handler.chart.send({ type: "EPOCH_ANNOUNCED", epoch });
+    for (const { handler } of this.learners()) {
+      handler.chart.send({ type: "EPOCH_ANNOUNCED", epoch });
+    }
   }
 
   synchronize(): void {
@@ -86,7 +100,9 @@ export class LeaderRole extends LearnerMaster<MasterParts & { readonly LeaderBro
     assert(this.primary === null, "An epoch is established once.");
     state.exact(true);
     const broadcast = this.#prepare(makeZxid(epoch, 0));
-    for (const learner of this.learners()) if (learner.forwarded) broadcast.forward(learner.handler);
+    for (const learner of this.learners()) {
+      if (learner.forwarded) broadcast.forward(learner.handler);
+    }
     for (const { handler } of this.learners()) handler.chart.send({ type: "SERVING" });
     const primary = this.serving;
     clients.open(primary, epoch);
@@ -106,8 +122,9 @@ export class LeaderRole extends LearnerMaster<MasterParts & { readonly LeaderBro
   /** Called every half tick: sends pings, checks for silent learners, and expires sessions. */
   tick(fullTick: boolean): void {
     const now = this.world.nowMs();
-    // A follower that acknowledges nothing, perhaps because of a full disk, is disconnected if a voter is absent, which
-    // could take its place. If all follow it stays, since a new leader would find the same disks, and reads would stop too.
+    // A follower that acknowledges nothing, perhaps because of a full disk, is disconnected if a
+    // voter is absent, which could take its place. If all follow it stays, since a new leader would
+    // find the same disks, and reads would stop too.
     const present = this.#present();
     const everybodyFollows = votersOf(this.world.quorum).every((id) => present.has(id));
     this.attend((handler) => {
@@ -118,8 +135,11 @@ export class LeaderRole extends LearnerMaster<MasterParts & { readonly LeaderBro
     if (this.primary === null) return;
     const voters = this.followers().filter((id) => isVoter(this.world.quorum, id));
     this.world.identity?.catchUp(this.chart.context.newEpoch, this.identitiesOf(voters));
-    if (fullTick && !this.hasQuorum) this.#peer({ type: "QUORUM_LOST" });
-    else this.primary.tick();
+    if (fullTick && !this.hasQuorum) {
+      this.#peer({ type: "QUORUM_LOST" });
+    } else {
+      this.primary.tick();
+    }
   }
 
   /** Whether a quorum of synchronized voters follows, including this server. */
@@ -158,7 +178,9 @@ export class LeaderRole extends LearnerMaster<MasterParts & { readonly LeaderBro
 
   /** The synchronized follower with this id. */
   follower(sid: ServerId): LearnerHandler | undefined {
-    return this.streaming().find((handler) => handler.sid === sid && handler.kind === "participant");
+    return this.streaming().find(
+      (handler) => handler.sid === sid && handler.kind === "participant",
+    );
   }
 
   /** The synchronized voters and this server. */
@@ -174,9 +196,13 @@ export class LeaderRole extends LearnerMaster<MasterParts & { readonly LeaderBro
     let syncedNonVotingFollowers = 0;
     let syncedObservers = 0;
     for (const handler of this.streaming()) {
-      if (handler.kind === "observer") syncedObservers++;
-      else if (isVoter(this.world.quorum, handler.sid)) syncedFollowers++;
-      else syncedNonVotingFollowers++;
+      if (handler.kind === "observer") {
+        syncedObservers++;
+      } else if (isVoter(this.world.quorum, handler.sid)) {
+        syncedFollowers++;
+      } else {
+        syncedNonVotingFollowers++;
+      }
     }
     return {
       learners: this.learners().length,
@@ -190,10 +216,18 @@ export class LeaderRole extends LearnerMaster<MasterParts & { readonly LeaderBro
     };
   }
 
-  protected override lagOf({ sid, kind }: LearnerHandler): Pick<SyncedLearnerView, "unackedTxns" | "unackedSinceMs"> {
+  protected override lagOf({
+    sid,
+    kind,
+  }: LearnerHandler): Pick<SyncedLearnerView, "unackedTxns" | "unackedSinceMs"> {
     const broadcast = this.primary?.broadcast;
-    if (broadcast === undefined || kind === "observer") return { unackedTxns: 0, unackedSinceMs: null };
-    return { unackedTxns: broadcast.unackedCount(sid), unackedSinceMs: broadcast.unackedSince(sid) };
+    if (broadcast === undefined || kind === "observer") {
+      return { unackedTxns: 0, unackedSinceMs: null };
+    }
+    return {
+      unackedTxns: broadcast.unackedCount(sid),
+      unackedSinceMs: broadcast.unackedSince(sid),
+    };
   }
 
   // --- what the learners' handlers tell and ask
@@ -212,11 +246,22 @@ export class LeaderRole extends LearnerMaster<MasterParts & { readonly LeaderBro
   }
 
   joined(handler: LearnerHandler, acceptedEpoch: Epoch): void {
-    this.#peer({ type: "LEARNER_JOINED", from: handler.sid, voter: this.#isVoter(handler), acceptedEpoch });
+    this.#peer({
+      type: "LEARNER_JOINED",
+      from: handler.sid,
+      voter: this.#isVoter(handler),
+      acceptedEpoch,
+    });
   }
 
   epochAcked(handler: LearnerHandler, currentEpoch: number, lastZxid: Zxid): void {
-    this.#peer({ type: "EPOCH_ACKED", from: handler.sid, voter: this.#isVoter(handler), currentEpoch, lastZxid });
+    this.#peer({
+      type: "EPOCH_ACKED",
+      from: handler.sid,
+      voter: this.#isVoter(handler),
+      currentEpoch,
+      lastZxid,
+    });
   }
 
   newLeaderAcked(handler: LearnerHandler): void {
@@ -254,12 +299,24 @@ export class LeaderRole extends LearnerMaster<MasterParts & { readonly LeaderBro
       });
       return;
     }
-    const request = { sessionId, cxid, op, body: reader.rest(), authInfo: packet.authinfo ?? [], owner: handler.sid };
-    if (packet.zxid > 0) primary.submitAt(request, packet.zxid);
-    else primary.submit(request);
+    const request = {
+      sessionId,
+      cxid,
+      op,
+      body: reader.rest(),
+      authInfo: packet.authinfo ?? [],
+      owner: handler.sid,
+    };
+    if (packet.zxid > 0) {
+      primary.submitAt(request, packet.zxid);
+    } else {
+      primary.submit(request);
+    }
   }
 
-  /** A learner's answer to PING, or its report: the sessions that were active since the last one. */
+  /**
+   * A learner's answer to PING, or its report: the sessions that were active since the last one.
+   */
   touched({ data: touches }: QuorumPacket): void {
     const primary = this.serving;
     primary.proof.progress(primary.broadcast.lastCommitted);
@@ -277,10 +334,13 @@ export class LeaderRole extends LearnerMaster<MasterParts & { readonly LeaderBro
     const { zxid } = packet;
     if (zxid !== SESSION_CHECK && sessionId !== RENEWAL) this.world.counters.revalidationsAsked++;
     const answer = (valid: boolean): void => handler.revalidated(zxid, sessionId, valid);
-    if (zxid === SESSION_CHECK) primary.checkSession({ sessionId, timeoutMs }, answer);
-    else if (sessionId === RENEWAL && timeoutMs === ANY_ORDER)
+    if (zxid === SESSION_CHECK) {
+      primary.checkSession({ sessionId, timeoutMs }, answer);
+    } else if (sessionId === RENEWAL && timeoutMs === ANY_ORDER) {
       primary.proof.confirm(primary.broadcast.lastCommitted, () => answer(false));
-    else primary.revalidateFor(handler.sid, sessionId, timeoutMs, answer);
+    } else {
+      primary.revalidateFor(handler.sid, sessionId, timeoutMs, answer);
+    }
   }
 
   /** Creates the broadcast core and its primary, which do not serve clients yet. */
@@ -300,7 +360,10 @@ export class LeaderRole extends LearnerMaster<MasterParts & { readonly LeaderBro
     return broadcast;
   }
 
-  /** After a storage failure the chart has ended, so it need not be notified of disconnected learners. */
+  /**
+   * After a storage failure the chart has ended, so it need not be notified of disconnected
+   * learners.
+   */
   #peer(event: PeerEvent): void {
     if (!this.chart.done) this.chart.send(event);
   }

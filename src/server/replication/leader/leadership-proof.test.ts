@@ -6,7 +6,9 @@ const at = (zxid: number) => zxid as Zxid;
 
 function proof(voters: number) {
   const links: PingedLink[] = [];
-  for (let sid = 2; sid <= voters; sid++) links.push({ sid: sid as ServerId, pingsSent: 0, pingsAnswered: 0 });
+  for (let sid = 2; sid <= voters; sid++) {
+    links.push({ sid: sid as ServerId, pingsSent: 0, pingsAnswered: 0 });
+  }
   const quorum = { voters: Array.from({ length: voters }, (_, i) => (i + 1) as ServerId) };
   const completed: string[] = [];
   const it = new LeadershipProof(
@@ -26,7 +28,8 @@ function proof(voters: number) {
       link.pingsAnswered++;
       it.progress(at(committed));
     },
-    sync: (name: string, after = 0, committed = 0) => it.await(at(after), at(committed), () => completed.push(name)),
+    sync: (name: string, after = 0, committed = 0) =>
+      it.await(at(after), at(committed), () => completed.push(name)),
   };
 }
 
@@ -37,8 +40,8 @@ test("a single voter completes a sync without asking others", () => {
   expect(completed).toEqual(["a", "b"]);
 });
 
-// ZOOKEEPER-1675: a deposed leader that does not know it yet answers a sync, and the read after it misses a committed
-// write.
+// ZOOKEEPER-1675: a deposed leader that does not know it yet answers a sync, and the read after it
+// misses a committed write.
 test("a sync waits until a quorum has answered a ping that was sent after it", () => {
   const { sync, answer, completed, links } = proof(3);
   (links[0] as PingedLink).pingsSent = 1; // a ping sent before the sync and not answered yet

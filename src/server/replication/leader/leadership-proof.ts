@@ -1,7 +1,8 @@
 /**
- * A leader that was deposed without knowing it must not answer a `sync` (ZOOKEEPER-1675). Therefore, a quorum must
- * answer a round of pings that was sent after the sync arrived, which proves that no newer leader had a quorum before.
- * Syncs that arrive during a round share the next one. This needs no lease and thus no clock.
+ * A leader that was deposed without knowing it must not answer a `sync` (ZOOKEEPER-1675).
+ * Therefore, a quorum must answer a round of pings that was sent after the sync arrived, which
+ * proves that no newer leader had a quorum before. Syncs that arrive during a round share the next
+ * one. This needs no lease and thus no clock.
  */
 import { isQuorum, type QuorumConfig } from "../../../../spec/quorum.ts";
 import type { ServerId, Zxid } from "../../../../spec/vocabulary.ts";
@@ -59,7 +60,8 @@ export class LeadershipProof {
   }
 
   /**
-   * Calls `complete` when the leader has confirmed its leadership and has committed `after`; in the order of the calls.
+   * Calls `complete` when the leader has confirmed its leadership and has committed `after`; in the
+   * order of the calls.
    */
   await(after: Zxid, committed: Zxid, complete: () => void): void {
     this.#roundsWanted = this.#roundsStarted + 1;
@@ -67,23 +69,37 @@ export class LeadershipProof {
     this.progress(committed);
   }
 
-  /** Like `await`, but waits for no commit, not even behind a sync: sessions must live while disks are slow or full. */
+  /**
+   * Like `await`, but waits for no commit, not even behind a sync: sessions must live while disks
+   * are slow or full.
+   */
   confirm(committed: Zxid, complete: () => void): void {
     this.#roundsWanted = this.#roundsStarted + 1;
     this.#confirmations.push({ round: this.#roundsWanted, complete });
     this.progress(committed);
   }
 
-  /** Sends nothing. The result tells whether a quorum has answered the pings that were sent up to this call. */
+  /**
+   * Sends nothing. The result tells whether a quorum has answered the pings that were sent up to
+   * this call.
+   */
   watchPings(): () => boolean {
     const sent = new Map([...this.#links()].map((link) => [link, link.pingsSent]));
     return () => {
-      const answered = [...this.#links()].filter((link) => link.pingsAnswered >= (sent.get(link) ?? 1));
-      return isQuorum(this.#rule.quorum, (id) => id === this.#self || answered.some(({ sid }) => sid === id));
+      const answered = [...this.#links()].filter(
+        (link) => link.pingsAnswered >= (sent.get(link) ?? 1),
+      );
+      return isQuorum(
+        this.#rule.quorum,
+        (id) => id === this.#self || answered.some(({ sid }) => sid === id),
+      );
     };
   }
 
-  /** The link was pinged for another reason. A learner that joined during the round counts from now on. */
+  /**
+   * The link was pinged for another reason. A learner that joined during the round counts from now
+   * on.
+   */
   pinged(link: PingedLink): void {
     if (this.isInRound && !this.#wanted.has(link)) this.#wanted.set(link, link.pingsSent);
   }
@@ -97,8 +113,9 @@ export class LeadershipProof {
       this.#roundsProven = this.#roundsStarted;
     }
     // Each is removed before it is completed, because `complete` may ask for the next one.
-    while ((this.#confirmations[0]?.round ?? Number.POSITIVE_INFINITY) <= this.#roundsProven)
+    while ((this.#confirmations[0]?.round ?? Number.POSITIVE_INFINITY) <= this.#roundsProven) {
       this.#confirmations.shift()?.complete();
+    }
     for (;;) {
       const sync = this.#pending[this.#oldest];
       if (sync === undefined || sync.round > this.#roundsProven || sync.after > committed) break;
@@ -122,7 +139,9 @@ export class LeadershipProof {
   #proven(): boolean {
     return isQuorum(this.#rule.quorum, (id) => {
       if (id === this.#self) return true;
-      for (const [link, wanted] of this.#wanted) if (link.sid === id && link.pingsAnswered >= wanted) return true;
+      for (const [link, wanted] of this.#wanted) {
+        if (link.sid === id && link.pingsAnswered >= wanted) return true;
+      }
       return false;
     });
   }

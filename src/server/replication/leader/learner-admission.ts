@@ -1,7 +1,7 @@
 /**
- * Decides which learners may join a leader. The quorum port has no authentication by default, so an unknown process may
- * claim a follower's id; the connected follower keeps it as long as it is alive. Apache ZooKeeper accepts the newest
- * connection.
+ * Decides which learners may join a leader. The quorum port has no authentication by default, so an
+ * unknown process may claim a follower's id; the connected follower keeps it as long as it is
+ * alive. Apache ZooKeeper accepts the newest connection.
  */
 import type { Epoch, ServerId } from "../../../../spec/vocabulary.ts";
 import type { Reporter } from "../../../common/io/environment.ts";
@@ -36,11 +36,16 @@ export class LearnerAdmission {
     const { sid } = introduction;
     const voter = introduction.type === "FOLLOWERINFO" && isVoter(sid);
     if (sid === self) return this.#refuse(handler, sid, "it claims to be this server");
-    const implausible = implausibleAcceptedEpoch(introduction.acceptedEpoch, acceptedEpoch(), voter);
+    const implausible = implausibleAcceptedEpoch(
+      introduction.acceptedEpoch,
+      acceptedEpoch(),
+      voter,
+    );
     if (implausible !== null) return this.#refuse(handler, sid, implausible);
     const older = this.#older(handler, sid);
     if (older.length === 0) return handler.admit(introduction);
-    // Checks whether the older connection is alive: a learner in the broadcast phase answers a ping at once.
+    // Checks whether the older connection is alive: a learner in the broadcast phase answers a ping
+    // at once.
     for (const other of older) if (other.streaming) this.#options.ping(other);
     const sinceMs = nowMs();
     const decide = (): void => this.#decide(handler, introduction, sinceMs);
@@ -50,8 +55,13 @@ export class LearnerAdmission {
   #decide(handler: LearnerHandler, introduction: Introduction, sinceMs: number): void {
     if (handler.chart.done) return;
     const older = this.#older(handler, introduction.sid);
-    if (older.some((other) => this.#lives(other, sinceMs)))
-      return this.#refuse(handler, introduction.sid, "the server with that number is connected and alive");
+    if (older.some((other) => this.#lives(other, sinceMs))) {
+      return this.#refuse(
+        handler,
+        introduction.sid,
+        "the server with that number is connected and alive",
+      );
+    }
     for (const other of older) other.closed("replaced by a newer connection");
     handler.admit(introduction);
   }
@@ -64,7 +74,9 @@ export class LearnerAdmission {
   }
 
   #older(handler: LearnerHandler, sid: ServerId): LearnerHandler[] {
-    return [...this.#options.learners()].filter((other) => other !== handler && other.chart.context.sid === sid);
+    return [...this.#options.learners()].filter(
+      (other) => other !== handler && other.chart.context.sid === sid,
+    );
   }
 
   #refuse(handler: LearnerHandler, sid: ServerId, reason: string): void {

@@ -16,7 +16,8 @@ function connected(unexpected: (message: string) => void) {
   const charts = new ChartRunners({
     timers: new Timers(nothing),
     stepped: nothing,
-    unexpected: (chart, state, event) => unexpected(`${chart} does not expect ${event} in ${state}`),
+    unexpected: (chart, state, event) =>
+      unexpected(`${chart} does not expect ${event} in ${state}`),
   });
   const test = new TestRoleWorld({ charts });
   const handler = new LearnerHandler(test.link(1), "10.0.0.2:40000", test.world, {
@@ -41,8 +42,8 @@ function connected(unexpected: (message: string) => void) {
 }
 
 /**
- * The leader's handler for follower 2. The epoch has an empty initial history, which not all followers have
- * acknowledged yet.
+ * The leader's handler for follower 2. The epoch has an empty initial history, which not all
+ * followers have acknowledged yet.
  */
 function synchronized() {
   const { handler, hear, caughtUpTo } = connected(expect.fail);

@@ -1,4 +1,7 @@
-/** The leader's end of one learner connection, controlled by the learner-handler chart (LearnerHandler.java). */
+/**
+ * The leader's end of one learner connection, controlled by the learner-handler chart
+ * (LearnerHandler.java).
+ */
 
 import { decidedId, type Identity } from "../../../../spec/ensemble/identity.ts";
 import {
@@ -49,7 +52,10 @@ import type { PingedLink } from "./leadership-proof.ts";
 /** FOLLOWERINFO or OBSERVERINFO, with which a learner introduces itself. */
 export type Introduction = Extract<LearnerHandlerEvent, { type: "FOLLOWERINFO" | "OBSERVERINFO" }>;
 
-/** The interface of a leader or observer master for its learners' handlers (implemented by LearnerMaster). */
+/**
+ * The interface of a leader or observer master for its learners' handlers (implemented by
+ * LearnerMaster).
+ */
 export interface HandlersLeader {
   /** The configuration for NEWLEADER. */
   readonly configText: string;
@@ -65,7 +71,10 @@ export interface HandlersLeader {
   /** The learner has been sent UPTODATE. */
   served?(handler: LearnerHandler): void;
   left(handler: LearnerHandler, reason: string): void;
-  /** Sends the txns that the learner lacks and registers it for live packets; ends with HISTORY_SENT. */
+  /**
+   * Sends the txns that the learner lacks and registers it for live packets; ends with
+   * HISTORY_SENT.
+   */
   sendHistory(handler: LearnerHandler, learnerZxid: Zxid): void;
   /** Functions for the packets of a served learner in the peer chart's present state. */
   readonly hot: HotFunctions<LearnerFunctions>;
@@ -92,11 +101,15 @@ export class LearnerHandler implements ForwardingLink, PingedLink {
   /** What the learner has stored of its ensemble's id; undefined for Apache's servers. */
   identity: Identity | null | undefined;
   /**
-   * The last zxid that this learner has acknowledged on this connection, in any state: an Apache 3.8 follower may
-   * acknowledge a proposal before NEWLEADER (ZOOKEEPER-4685), and does not repeat it.
+   * The last zxid that this learner has acknowledged on this connection, in any state: an Apache
+   * 3.8 follower may acknowledge a proposal before NEWLEADER (ZOOKEEPER-4685), and does not repeat
+   * it.
    */
   highestAck: Zxid = NO_ZXID;
-  /** The highest zxid among the acks in the present chunk that the chart accepts and that has not been passed on. */
+  /**
+   * The highest zxid among the acks in the present chunk that the chart accepts and that has not
+   * been passed on.
+   */
   #acked: Zxid = NO_ZXID;
   readonly #world: RoleWorld;
   readonly #leader: HandlersLeader;
@@ -107,15 +120,16 @@ export class LearnerHandler implements ForwardingLink, PingedLink {
     this.#world = world;
     this.#leader = leader;
     link.incoming.limit = MAX_GREETING_BYTES;
-    this.chart = world.charts.run<typeof learnerHandlerMachine, LearnerHandlerEffect, HandlerFunctions>(
-      learnerHandlerMachine,
-      {
-        name: `learner.${link.socket}`,
-        input: () => ({ ...leader.progress, initLimitMs: world.limits.initLimitMs }),
-        perform: (effect) => this.#perform(effect),
-        handlers: () => this.#handlers(),
-      },
-    );
+    this.chart = world.charts.run<
+      typeof learnerHandlerMachine,
+      LearnerHandlerEffect,
+      HandlerFunctions
+    >(learnerHandlerMachine, {
+      name: `learner.${link.socket}`,
+      input: () => ({ ...leader.progress, initLimitMs: world.limits.initLimitMs }),
+      perform: (effect) => this.#perform(effect),
+      handlers: () => this.#handlers(),
+    });
   }
 
   get sid(): ServerId {
@@ -144,7 +158,10 @@ export class LearnerHandler implements ForwardingLink, PingedLink {
 
   ping(lastProposed: Zxid): void {
     this.pingsSent++;
-    const ours = this.identity === undefined || decidedId(this.identity) !== null ? null : this.#leadersIdentity;
+    const ours =
+      this.identity === undefined || decidedId(this.identity) !== null
+        ? null
+        : this.#leadersIdentity;
     this.link.send(PacketType.PING, lastProposed, ours && Buffer.from(identityLine(ours)));
   }
 
@@ -153,10 +170,15 @@ export class LearnerHandler implements ForwardingLink, PingedLink {
     this.link.lastHeardMs = this.#world.nowMs();
     this.link.incoming.push(chunk);
     try {
-      for (let packet = this.link.incoming.next(); packet !== null; packet = this.link.incoming.next()) {
+      for (
+        let packet = this.link.incoming.next();
+        packet !== null;
+        packet = this.link.incoming.next()
+      ) {
         this.link.traffic.received++;
-        if (this.chart.hot.ACK === undefined && this.#sendsTooEarly())
+        if (this.chart.hot.ACK === undefined && this.#sendsTooEarly()) {
           return this.refuse("it sends packets that do not belong to the handshake");
+        }
         if (packet.type === PacketType.REQUEST) this.link.traffic.requests++;
         this.packet(packet);
         if (this.chart.done) return;
@@ -186,37 +208,58 @@ export class LearnerHandler implements ForwardingLink, PingedLink {
     const { hot } = this.chart;
     if (packet.type === PacketType.ACK) {
       if (packet.zxid > this.highestAck) this.highestAck = packet.zxid;
-      if (hot.ACK !== undefined) hot.ACK(packet);
-      else this.chart.send({ type: "ACK", zxid: packet.zxid });
+      if (hot.ACK !== undefined) {
+        hot.ACK(packet);
+      } else {
+        this.chart.send({ type: "ACK", zxid: packet.zxid });
+      }
       return;
     }
     this.tellAcked();
     switch (packet.type) {
       case PacketType.REQUEST:
-        if (hot.REQUEST !== undefined) hot.REQUEST(packet);
-        else this.chart.send({ type: "REQUEST" });
+        if (hot.REQUEST !== undefined) {
+          hot.REQUEST(packet);
+        } else {
+          this.chart.send({ type: "REQUEST" });
+        }
         return;
       case PacketType.PING:
         if (packet.zxid !== NO_ZXID) this.pingsAnswered++;
-        if (hot.PING !== undefined) hot.PING(this.#takeIdentity(packet));
-        else this.chart.send({ type: "PING" });
+        if (hot.PING !== undefined) {
+          hot.PING(this.#takeIdentity(packet));
+        } else {
+          this.chart.send({ type: "PING" });
+        }
         return;
       case PacketType.REVALIDATE:
-        if (hot.REVALIDATE !== undefined) hot.REVALIDATE(packet);
-        else this.chart.send({ type: "REVALIDATE" });
+        if (hot.REVALIDATE !== undefined) {
+          hot.REVALIDATE(packet);
+        } else {
+          this.chart.send({ type: "REVALIDATE" });
+        }
         return;
       case PacketType.FOLLOWERINFO:
       case PacketType.OBSERVERINFO:
         this.#introduction(packet);
         return;
       case PacketType.ACKEPOCH:
-        return this.#epochAcked(packet.data === null ? -1 : new JuteReader(packet.data).int(), packet.zxid);
+        return this.#epochAcked(
+          packet.data === null ? -1 : new JuteReader(packet.data).int(),
+          packet.zxid,
+        );
       default:
-        this.chart.send({ type: "BAD_PACKET", reason: `a learner sent ${packetName(packet.type)}` });
+        this.chart.send({
+          type: "BAD_PACKET",
+          reason: `a learner sent ${packetName(packet.type)}`,
+        });
     }
   }
 
-  /** Functions for packets of a served learner; the peer chart decides whether the leader still serves. */
+  /**
+   * Functions for packets of a served learner; the peer chart decides whether the leader still
+   * serves.
+   */
   #handlers(): HandlersOf<LearnerHandlerHot, HandlerFunctions> {
     const leader = this.#leader;
     return {
@@ -239,15 +282,24 @@ export class LearnerHandler implements ForwardingLink, PingedLink {
 
   #introduction(packet: QuorumPacket): void {
     if (packet.data === null || packet.data.length < LEARNER_INFO_BYTES) {
-      this.chart.send({ type: "BAD_PACKET", reason: "the learner speaks a protocol from before ZooKeeper 3.4" });
+      this.chart.send({
+        type: "BAD_PACKET",
+        reason: "the learner speaks a protocol from before ZooKeeper 3.4",
+      });
       return;
     }
     const info = LearnerInfo.read(new JuteReader(packet.data));
     this.identity ??= identityIn(packet.data.toString("latin1", LEARNER_INFO_BYTES));
-    if (this.#world.identity?.refuses(info.serverid as ServerId, this.from, decidedId(this.identity)))
+    if (
+      this.#world.identity?.refuses(info.serverid as ServerId, this.from, decidedId(this.identity))
+    ) {
       return this.refuse(FOREIGN);
+    }
     if ((info.configVersion ?? 0) > this.#world.membership.version) {
-      this.chart.send({ type: "BAD_PACKET", reason: "the learner has a newer configuration than its leader" });
+      this.chart.send({
+        type: "BAD_PACKET",
+        reason: "the learner has a newer configuration than its leader",
+      });
       return;
     }
     this.#leader.introduced(this, {
@@ -277,7 +329,10 @@ export class LearnerHandler implements ForwardingLink, PingedLink {
     return this.#world.identity?.of(this.chart.context.epoch as Epoch) ?? null;
   }
 
-  /** Zoetrope's learners report their sessions apart from their answers to pings, whose data is the id that they have stored. */
+  /**
+   * Zoetrope's learners report their sessions apart from their answers to pings, whose data is the
+   * id that they have stored.
+   */
   #takeIdentity(ping: QuorumPacket): QuorumPacket {
     if (this.identity === undefined || ping.zxid === NO_ZXID || !ping.data?.length) return ping;
     this.identity = identityIn(String(ping.data)) ?? this.identity;
@@ -285,7 +340,9 @@ export class LearnerHandler implements ForwardingLink, PingedLink {
   }
 
   #withIdentity(data: Buffer): Buffer {
-    return this.identity === undefined ? data : Buffer.concat([data, Buffer.from(identityLine(this.#leadersIdentity))]);
+    return this.identity === undefined
+      ? data
+      : Buffer.concat([data, Buffer.from(identityLine(this.#leadersIdentity))]);
   }
 
   #perform(effect: LearnerHandlerEffect): void {
@@ -304,13 +361,25 @@ export class LearnerHandler implements ForwardingLink, PingedLink {
         return leader.left(this, effect.reason);
       case "history.send":
         // The leader may have chosen an id since the learner introduced itself.
-        if (this.#world.identity?.refuses(this.sid, this.from, decidedId(this.identity), this.#leadersIdentity?.id))
+        if (
+          this.#world.identity?.refuses(
+            this.sid,
+            this.from,
+            decidedId(this.identity),
+            this.#leadersIdentity?.id,
+          )
+        ) {
           return this.refuse(FOREIGN);
+        }
         return leader.sendHistory(this, effect.learnerZxid);
       case "packet.send":
         switch (effect.packet) {
           case "LEADERINFO":
-            return this.link.send(PacketType.LEADERINFO, makeZxid(effect.epoch, 0), LEADERINFO_DATA);
+            return this.link.send(
+              PacketType.LEADERINFO,
+              makeZxid(effect.epoch, 0),
+              LEADERINFO_DATA,
+            );
           case "NEWLEADER": {
             const config = this.#withIdentity(Buffer.from(leader.configText, "utf8"));
             this.link.sendBulk(PacketType.NEWLEADER, makeZxid(effect.epoch, 0), config);
@@ -321,7 +390,11 @@ export class LearnerHandler implements ForwardingLink, PingedLink {
             // A learner answers no ping before this point, so answers are counted from here.
             this.pingsSent = 0;
             this.pingsAnswered = 0;
-            this.link.send(PacketType.UPTODATE, -1, leader.recordsMoves ? this.#withIdentity(RECORDS_MOVES) : null);
+            this.link.send(
+              PacketType.UPTODATE,
+              -1,
+              leader.recordsMoves ? this.#withIdentity(RECORDS_MOVES) : null,
+            );
             return leader.served?.(this);
         }
         return;

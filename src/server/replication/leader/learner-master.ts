@@ -1,6 +1,6 @@
 /**
- * What a leader and an observer master have in common: connections of learners, and the transfer of history to them
- * (LearnerMaster.java).
+ * What a leader and an observer master have in common: connections of learners, and the transfer of
+ * history to them (LearnerMaster.java).
  */
 import { isVoter } from "../../../../spec/quorum.ts";
 import { type Epoch, formatZxid, type Zxid } from "../../../../spec/vocabulary.ts";
@@ -28,7 +28,9 @@ export interface Learner {
   forwarded: boolean;
 }
 
-export abstract class LearnerMaster<Parts extends MasterParts = MasterParts> implements HandlersLeader {
+export abstract class LearnerMaster<Parts extends MasterParts = MasterParts>
+  implements HandlersLeader
+{
   protected readonly world: RoleWorld<Parts>;
   protected readonly chart: PeerChart;
   /** By the socket of the link. */
@@ -95,7 +97,9 @@ export abstract class LearnerMaster<Parts extends MasterParts = MasterParts> imp
   /** Learners that receive live packets. */
   protected streaming(): LearnerHandler[] {
     const handlers = [];
-    for (const { handler } of this.#learners.values()) if (handler.streaming) handlers.push(handler);
+    for (const { handler } of this.#learners.values()) {
+      if (handler.streaming) handlers.push(handler);
+    }
     return handlers;
   }
 
@@ -104,7 +108,8 @@ export abstract class LearnerMaster<Parts extends MasterParts = MasterParts> imp
     const learner = this.#learners.get(socket);
     if (learner === undefined) return;
     const { handler, sender } = learner;
-    // A learner sends nothing while it receives a long history, so accepting data counts as a sign of life.
+    // A learner sends nothing while it receives a long history, so accepting data counts as a sign
+    // of life.
     if (!handler.streaming) handler.link.lastHeardMs = this.world.nowMs();
     sender?.more();
   }
@@ -117,7 +122,11 @@ export abstract class LearnerMaster<Parts extends MasterParts = MasterParts> imp
   left(handler: LearnerHandler, reason: string): void {
     this.#learners.get(handler.link.socket)?.sender?.cancel();
     this.#learners.delete(handler.link.socket);
-    this.world.report({ level: "info", message: "a learner left", data: { sid: handler.sid, reason } });
+    this.world.report({
+      level: "info",
+      message: "a learner left",
+      data: { sid: handler.sid, reason },
+    });
   }
 
   /** Sends what was written to learners in this turn. */
@@ -125,10 +134,12 @@ export abstract class LearnerMaster<Parts extends MasterParts = MasterParts> imp
     const { learnerMemoryBytes } = this.world.limits;
     for (const { handler } of this.#learners.values()) {
       handler.link.flush(effects);
-      if (handler.link.kept > learnerMemoryBytes)
+      if (handler.link.kept > learnerMemoryBytes) {
         handler.closed(
-          `it has not taken ${handler.link.kept} bytes (zoetrope.learnerMemory); it can synchronize again`,
+          `it has not taken ${handler.link.kept} bytes (zoetrope.learnerMemory); ` +
+            "it can synchronize again",
         );
+      }
     }
   }
 
@@ -164,7 +175,8 @@ export abstract class LearnerMaster<Parts extends MasterParts = MasterParts> imp
       lastProcessed: () => state.lastProcessed,
       lastShared: lastShared < learnerZxid ? lastShared : undefined,
       // Only Apache's learners say nothing of an id.
-      learnersEpoch: handler.identity === undefined ? undefined : handler.chart.context.learnersEpoch,
+      learnersEpoch:
+        handler.identity === undefined ? undefined : handler.chart.context.learnersEpoch,
       readLog: (from, to, visitor) => this.#readLog(from, to, visitor),
       openSnapshot: () => state.slices(),
       forward: () => {
@@ -173,21 +185,36 @@ export abstract class LearnerMaster<Parts extends MasterParts = MasterParts> imp
       },
       sent: () => handler.chart.send({ type: "HISTORY_SENT" }),
       broken: (reason) => handler.closed(reason),
-      later: () => charts.timers.set(`learner.${handler.link.socket}:history`, 0, () => learner.sender?.more()),
+      later: () =>
+        charts.timers.set(`learner.${handler.link.socket}:history`, 0, () =>
+          learner.sender?.more(),
+        ),
       told: (plan, upTo) => {
-        if (plan === "SNAP") counters.snapsSent++;
-        else counters.diffsSent++;
+        if (plan === "SNAP") {
+          counters.snapsSent++;
+        } else {
+          counters.diffsSent++;
+        }
         report({
           level: "info",
           message: "synchronizing a learner",
-          data: { sid: handler.sid, plan, learnerZxid: formatZxid(learnerZxid), upTo: formatZxid(upTo) },
+          data: {
+            sid: handler.sid,
+            plan,
+            learnerZxid: formatZxid(learnerZxid),
+            upTo: formatZxid(upTo),
+          },
         });
       },
     });
     learner.sender.start(learnerZxid);
   }
 
-  #readLog(from: Zxid, to: Zxid, visitor: Parameters<HistorySenderOptions["readLog"]>[2]): LogStretch {
+  #readLog(
+    from: Zxid,
+    to: Zxid,
+    visitor: Parameters<HistorySenderOptions["readLog"]>[2],
+  ): LogStretch {
     const whole: LogVisitor = {
       entry: (zxid, entry) => visitor.entry(zxid, entry),
       end: (outcome) => visitor.end(outcome === "complete"),
@@ -199,13 +226,17 @@ export abstract class LearnerMaster<Parts extends MasterParts = MasterParts> imp
 
   /** Resets the statistics, for `orst`. */
   resetStatistics(): void {
-    for (const { handler } of this.learners())
+    for (const { handler } of this.learners()) {
       Object.assign(handler.link.traffic, { sent: 0, received: 0, requests: 0 });
+    }
   }
 
   /** The running charts of its learners' handlers. */
   charts(): { readonly name: string; readonly chart: LearnerHandler["chart"] }[] {
-    return this.learners().map(({ handler: { link, chart } }) => ({ name: `learner.${link.socket}`, chart }));
+    return this.learners().map(({ handler: { link, chart } }) => ({
+      name: `learner.${link.socket}`,
+      chart,
+    }));
   }
 
   /** Learners that receive live packets. */
@@ -222,7 +253,9 @@ export abstract class LearnerMaster<Parts extends MasterParts = MasterParts> imp
   }
 
   /** Observers acknowledge nothing. */
-  protected lagOf(_handler: LearnerHandler): Pick<SyncedLearnerView, "unackedTxns" | "unackedSinceMs"> {
+  protected lagOf(
+    _handler: LearnerHandler,
+  ): Pick<SyncedLearnerView, "unackedTxns" | "unackedSinceMs"> {
     return { unackedTxns: 0, unackedSinceMs: null };
   }
 }

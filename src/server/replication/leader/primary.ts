@@ -1,7 +1,7 @@
 /**
- * The server that orders writes: a leader during its epoch, or a standalone server. It turns requests into txns with
- * zxids, and manages sessions and their expiry. (Zab's "primary"; PrepRequestProcessor, ProposalRequestProcessor,
- * SessionTrackerImpl.)
+ * The server that orders writes: a leader during its epoch, or a standalone server. It turns
+ * requests into txns with zxids, and manages sessions and their expiry. (Zab's "primary";
+ * PrepRequestProcessor, ProposalRequestProcessor, SessionTrackerImpl.)
  */
 import {
   type Epoch,
@@ -29,7 +29,9 @@ import { LeadershipProof, type PingedLink } from "./leadership-proof.ts";
 /** What a primary needs to know about its role. */
 export interface Leadership {
   readonly mode: "leader" | "standalone";
-  /** Synchronized voters, which must confirm that this server still leads before a sync is answered. */
+  /**
+   * Synchronized voters, which must confirm that this server still leads before a sync is answered.
+   */
   voters(): Iterable<PingedLink>;
   ping(link: PingedLink): void;
   /** No zxid is left in this epoch, so a new one is needed. */
@@ -48,7 +50,10 @@ export interface PrimaryOptions {
   unexpected(chart: string, state: string, event: string): void;
   /** Creates what turns requests into txns. */
   prepare(tracker: SessionTracker): Prepare;
-  /** The reconfig chart. A request that it does not admit is dropped, and its server submits it to the next leader. */
+  /**
+   * The reconfig chart. A request that it does not admit is dropped, and its server submits it to
+   * the next leader.
+   */
   readonly reconfig: { admitsWrite(): boolean; proposed(configuration: string): void };
 }
 
@@ -74,12 +79,16 @@ export class Primary implements Upstream {
   readonly #prepare: Prepare;
   readonly #containers: ContainerManager;
   /**
-   * Requests that wait for the next leader, or for the end of a failed transfer; null if there is no reason to wait.
+   * Requests that wait for the next leader, or for the end of a failed transfer; null if there is
+   * no reason to wait.
    */
   #held: (() => void)[] | null = null;
   /** Number of syncs that wait for a commit or for the confirmation of the leadership. */
   #syncs = 0;
-  /** When sessions were last checked for expiry, and whether a quorum has answered the pings of that tick. */
+  /**
+   * When sessions were last checked for expiry, and whether a quorum has answered the pings of that
+   * tick.
+   */
   #lastCheck: { readonly atMs: number; isAnswered(): boolean };
 
   constructor(options: PrimaryOptions, broadcast: LeaderBroadcast, leadership: Leadership) {
@@ -96,18 +105,22 @@ export class Primary implements Upstream {
       tickTimeMs: options.tickTimeMs,
       unexpected: (state, event) => options.unexpected("session", state, event),
     });
-    // Timeouts start again, because a leader cannot know how long a client has been silent under its predecessor (S7).
+    // Timeouts start again, because a leader cannot know how long a client has been silent under
+    // its predecessor (S7).
     this.tracker.restart(replica.database.sessions, this.establishedAtMs);
     this.#prepare = options.prepare(this.tracker);
     this.proof = new LeadershipProof(options.self, broadcast, leadership.voters, leadership.ping);
   }
 
   /**
-   * Closes sessions that own znodes but are missing in the session map, because they were lost with an old snapshot.
+   * Closes sessions that own znodes but are missing in the session map, because they were lost with
+   * an old snapshot.
    */
   closeLostSessions(): void {
     const { database } = this.#options.replica;
-    for (const owner of [...database.ephemeralOwners()]) if (!database.sessions.has(owner)) this.closeSession(owner);
+    for (const owner of [...database.ephemeralOwners()]) {
+      if (!database.sessions.has(owner)) this.closeSession(owner);
+    }
   }
 
   submit(request: WriteRequest): void {
@@ -128,14 +141,24 @@ export class Primary implements Upstream {
     this.broadcast.propose({ zxid, txn, entry, proposedAtMs: environment.monotonicMs() });
   }
 
-  /** Submits a learner's request. `applied`: the last txn that the learner had applied when it sent it. */
+  /**
+   * Submits a learner's request. `applied`: the last txn that the learner had applied when it sent
+   * it.
+   */
   submitAt(request: WriteRequest, applied: Zxid): void {
-    if (this.#held !== null) this.#held.push(this.submitAt.bind(this, copyOf(request), applied));
-    else this.submit({ ...request, owner: this.tracker.ownerAt(request.sessionId, request.owner, applied) });
+    if (this.#held !== null) {
+      this.#held.push(this.submitAt.bind(this, copyOf(request), applied));
+    } else {
+      this.submit({
+        ...request,
+        owner: this.tracker.ownerAt(request.sessionId, request.owner, applied),
+      });
+    }
   }
 
   /**
-   * Requests wait from now on. If this role ends before `resume`, their servers submit them to the next leader.
+   * Requests wait from now on. If this role ends before `resume`, their servers submit them to the
+   * next leader.
    */
   pause(): void {
     this.#held ??= [];
@@ -152,17 +175,30 @@ export class Primary implements Upstream {
     }
   }
 
-  /** false if a reconfig takes this leader's vote. That cannot begin during a pause, because the reconfig waits too. */
+  /**
+   * false if a reconfig takes this leader's vote. That cannot begin during a pause, because the
+   * reconfig waits too.
+   */
   get mayPropose(): boolean {
     return this.#options.reconfig.admitsWrite();
   }
 
-  /** Creates the next txn, which changes nothing. The caller must have it proposed, or end the epoch. */
+  /**
+   * Creates the next txn, which changes nothing. The caller must have it proposed, or end the
+   * epoch.
+   */
   emptyProposal(): Proposal {
     assert(this.#held !== null, "No request takes the zxid of a txn that is not proposed yet.");
     const { environment, self } = this.#options;
     const zxid = this.broadcast.nextZxid();
-    const request = { sessionId: NO_SESSION, cxid: 0, op: OpCode.error, body: NO_BODY, authInfo: [], owner: self };
+    const request = {
+      sessionId: NO_SESSION,
+      cxid: 0,
+      op: OpCode.error,
+      body: NO_BODY,
+      authInfo: [],
+      owner: self,
+    };
     const { txn, entry } = this.#prepare.prepare(request, zxid, environment.wallMs());
     return { zxid, txn, entry, proposedAtMs: environment.monotonicMs() };
   }
@@ -172,8 +208,8 @@ export class Primary implements Upstream {
   }
 
   /**
-   * Calls `complete` when everything proposed before now is committed, and this server is known to have led at some
-   * moment after the call.
+   * Calls `complete` when everything proposed before now is committed, and this server is known to
+   * have led at some moment after the call.
    */
   syncFor(complete: () => void): void {
     this.#syncs++;
@@ -185,29 +221,55 @@ export class Primary implements Upstream {
 
   revalidate(sessionId: SessionId, timeoutMs: number): void {
     const { service } = this.#options;
-    this.revalidateFor(this.serverId, sessionId, timeoutMs, (valid) => service.revalidated(sessionId, valid));
+    this.revalidateFor(this.serverId, sessionId, timeoutMs, (valid) =>
+      service.revalidated(sessionId, valid),
+    );
   }
 
   /**
-   * A client reconnected through `owner`; from now on, writes of its session through other servers are refused. It is
-   * answered when the move is committed, so that every later leader's history has it. A refusal waits like a sync, because
-   * only a leader that still leads knows that a session has ended.
+   * A client reconnected through `owner`; from now on, writes of its session through other servers
+   * are refused. It is answered when the move is committed, so that every later leader's history
+   * has it. A refusal waits like a sync, because only a leader that still leads knows that a
+   * session has ended.
    */
-  revalidateFor(owner: ServerId, sessionId: SessionId, timeoutMs: number, answer: (valid: boolean) => void): void {
-    if (this.#held !== null) return void this.#held.push(() => this.revalidateFor(owner, sessionId, timeoutMs, answer));
+  revalidateFor(
+    owner: ServerId,
+    sessionId: SessionId,
+    timeoutMs: number,
+    answer: (valid: boolean) => void,
+  ): void {
+    if (this.#held !== null) {
+      return void this.#held.push(() => this.revalidateFor(owner, sessionId, timeoutMs, answer));
+    }
     if (!this.mayPropose) return;
-    const valid = this.tracker.revalidate(sessionId, timeoutMs, owner, this.#options.environment.monotonicMs());
+    const valid = this.tracker.revalidate(
+      sessionId,
+      timeoutMs,
+      owner,
+      this.#options.environment.monotonicMs(),
+    );
     if (this.mode === "standalone") return answer(valid);
     if (this.broadcast.exhausted) return this.#leadership.exhausted();
     if (valid) {
-      this.submit({ sessionId, cxid: MOVE_CXID, op: OpCode.error, body: NO_BODY, authInfo: [], owner });
+      this.submit({
+        sessionId,
+        cxid: MOVE_CXID,
+        op: OpCode.error,
+        body: NO_BODY,
+        authInfo: [],
+        owner,
+      });
       this.tracker.moved(sessionId, this.broadcast.lastProposed);
     }
     this.syncFor(() => answer(valid));
   }
 
   checkSession({ sessionId, timeoutMs }: HeardSession, answer: (isAlive: boolean) => void): void {
-    const isAlive = this.tracker.touch(sessionId, timeoutMs, this.#options.environment.monotonicMs());
+    const isAlive = this.tracker.touch(
+      sessionId,
+      timeoutMs,
+      this.#options.environment.monotonicMs(),
+    );
     this.proof.confirm(this.broadcast.lastCommitted, () => answer(isAlive));
   }
 
@@ -226,7 +288,14 @@ export class Primary implements Upstream {
 
   closeSession(sessionId: SessionId): void {
     const { self } = this.#options;
-    this.submit({ sessionId, cxid: 0, op: OpCode.closeSession, body: NO_BODY, authInfo: [], owner: self });
+    this.submit({
+      sessionId,
+      cxid: 0,
+      op: OpCode.closeSession,
+      body: NO_BODY,
+      authInfo: [],
+      owner: self,
+    });
   }
 
   tick(): void {
@@ -238,13 +307,19 @@ export class Primary implements Upstream {
       this.#options.counters.sessionsExpired++;
       this.closeSession(id);
     }
-    if (expired.length > 0)
-      this.#options.report({ level: "info", message: "sessions expired", data: { count: expired.length } });
+    if (expired.length > 0) {
+      this.#options.report({
+        level: "info",
+        message: "sessions expired",
+        data: { count: expired.length },
+      });
+    }
   }
 
   /**
-   * Whether a quorum has answered the pings of the last check of sessions. Without that no lease is renewed, and servers
-   * turn their clients away. So a delay of the check, also by a pause of this process, is added to their sessions.
+   * Whether a quorum has answered the pings of the last check of sessions. Without that no lease is
+   * renewed, and servers turn their clients away. So a delay of the check, also by a pause of this
+   * process, is added to their sessions.
    */
   #hearsClients(nowMs: number): boolean {
     const last = this.#lastCheck;
@@ -281,10 +356,15 @@ export class Primary implements Upstream {
   deliver(proposal: Proposal): void {
     const { replica, counters, environment } = this.#options;
     counters.commits++;
-    counters.quorumAckMs.add(Math.floor(environment.monotonicMs()) - Math.floor(proposal.proposedAtMs));
-    // The tracker is updated first, because a client may send its next write immediately after the answer.
+    counters.quorumAckMs.add(
+      Math.floor(environment.monotonicMs()) - Math.floor(proposal.proposedAtMs),
+    );
+    // The tracker is updated first, because a client may send its next write immediately after the
+    // answer.
     const { type } = proposal.txn;
-    if (type === OpCode.createSession || type === OpCode.closeSession) this.tracker.applied(proposal.txn);
+    if (type === OpCode.createSession || type === OpCode.closeSession) {
+      this.tracker.applied(proposal.txn);
+    }
     replica.deliverTxn(proposal.txn, proposal.entry);
     this.#prepare.records.applied(proposal.zxid);
     if (this.#syncs > 0) this.proof.progress(this.broadcast.lastCommitted);

@@ -1,7 +1,7 @@
 /**
- * A learner's part in Zab's broadcast phase: logs and acknowledges proposals, and applies commits in order
- * (FollowerZooKeeperServer, ObserverZooKeeperServer, SendAckRequestProcessor). It exists from `learner.open` to
- * `learner.close`.
+ * A learner's part in Zab's broadcast phase: logs and acknowledges proposals, and applies commits
+ * in order (FollowerZooKeeperServer, ObserverZooKeeperServer, SendAckRequestProcessor). It exists
+ * from `learner.open` to `learner.close`.
  */
 import type { Zxid } from "../../../../spec/vocabulary.ts";
 
@@ -33,8 +33,8 @@ export class LearnerBroadcast {
   #entries: Buffer[] = [];
   #oldest = 0;
   /**
-   * Proposals from `#unackedStart` on are not acknowledged. The last element is always the last accepted proposal,
-   * acknowledged or not.
+   * Proposals from `#unackedStart` on are not acknowledged. The last element is always the last
+   * accepted proposal, acknowledged or not.
    */
   #unacked: Zxid[] = [];
   #unackedStart = 0;
@@ -44,7 +44,9 @@ export class LearnerBroadcast {
   }
 
   get state(): LearnerBroadcastState {
-    const proposals = this.#zxids.map((zxid, i) => ({ zxid, entry: this.#entries[i] as Buffer })).slice(this.#oldest);
+    const proposals = this.#zxids
+      .map((zxid, i) => ({ zxid, entry: this.#entries[i] as Buffer }))
+      .slice(this.#oldest);
     return {
       proposals,
       unacked: this.#unacked.slice(this.#unackedStart),
@@ -63,9 +65,12 @@ export class LearnerBroadcast {
 
   proposal(zxid: Zxid, entry: Buffer): void {
     const last = this.#unacked[this.#unacked.length - 1];
-    if (zxid <= (last ?? this.#options.lastDelivered())) return; // The txn was already part of the history.
+    // The txn was already part of the history.
+    if (zxid <= (last ?? this.#options.lastDelivered())) return;
     if (last !== undefined && zxid !== last + 1) {
-      this.#options.broken(`proposal 0x${zxid.toString(16)} does not follow 0x${last.toString(16)}`);
+      this.#options.broken(
+        `proposal 0x${zxid.toString(16)} does not follow 0x${last.toString(16)}`,
+      );
       return;
     }
     this.#zxids.push(zxid);
@@ -75,12 +80,14 @@ export class LearnerBroadcast {
   }
 
   /**
-   * A quorum has the txn, so it may be applied before this server's own fsync: it can no longer be lost. Commits arrive
-   * in the order of the proposals; anything else means that leader and learner have different histories.
+   * A quorum has the txn, so it may be applied before this server's own fsync: it can no longer be
+   * lost. Commits arrive in the order of the proposals; anything else means that leader and learner
+   * have different histories.
    */
   commit(zxid: Zxid): void {
     const head = this.#zxids[this.#oldest];
-    if (head === undefined || zxid < head) return; // The commit is for a txn that was part of the history.
+    // The commit is for a txn that was part of the history.
+    if (head === undefined || zxid < head) return;
     if (head !== zxid) {
       this.#options.broken(`commit of 0x${zxid.toString(16)} where 0x${head.toString(16)} is next`);
       return;
@@ -93,14 +100,16 @@ export class LearnerBroadcast {
   }
 
   inform(zxid: Zxid, entry: Buffer): void {
-    if (zxid <= this.#options.lastDelivered() || this.#oldest < this.#zxids.length)
+    if (zxid <= this.#options.lastDelivered() || this.#oldest < this.#zxids.length) {
       return this.#options.broken(`txn 0x${zxid.toString(16)} is committed out of order`);
+    }
     this.#options.log(zxid, entry);
     this.#options.deliver(zxid, entry);
   }
 
   /**
-   * Each proposal is acknowledged separately, because the leader counts acks by zxid; all acks leave with one write.
+   * Each proposal is acknowledged separately, because the leader counts acks by zxid; all acks
+   * leave with one write.
    */
   appended(upTo: Zxid): void {
     while (this.#unackedStart < this.#unacked.length) {
@@ -117,8 +126,8 @@ export class LearnerBroadcast {
   }
 
   /**
-   * Txns that are logged and not committed. They are applied to the tree when the role ends, just as a replay of the
-   * log would do.
+   * Txns that are logged and not committed. They are applied to the tree when the role ends, just
+   * as a replay of the log would do.
    */
   takeUncommitted(): { zxid: Zxid; entry: Buffer }[] {
     const rest: { zxid: Zxid; entry: Buffer }[] = [];

@@ -42,7 +42,10 @@ describe("the history of a synchronization", () => {
     expect(out()).toEqual(["log 1", "deliver 1", "logged"]);
     it.commit(z(2));
     it.proposal(z(3), ENTRY);
-    expect(it.takeRest()).toMatchObject({ entries: [{ zxid: z(2) }, { zxid: z(3) }], committed: 1 });
+    expect(it.takeRest()).toMatchObject({
+      entries: [{ zxid: z(2) }, { zxid: z(3) }],
+      committed: 1,
+    });
   });
 
   test("is complete at once if it is empty", () => {
@@ -51,8 +54,8 @@ describe("the history of a synchronization", () => {
     expect(out()).toEqual(["logged"]);
   });
 
-  // ZOOKEEPER-3104, spec issue 2: a proposal that was in progress at the end of the history transfer is sent with the
-  // history and again as a live packet.
+  // ZOOKEEPER-3104, spec issue 2: a proposal that was in progress at the end of the history
+  // transfer is sent with the history and again as a live packet.
   test("accepts the same proposal twice", () => {
     const { it, out } = history();
     it.proposal(z(1), ENTRY);
@@ -131,8 +134,12 @@ describe("a learner's broadcast phase", () => {
       told.push(...out());
     }
     const numbers = Array.from({ length: 5000 }, (_, i) => i + 1);
-    expect(told.filter((line) => line.startsWith("ack"))).toEqual(numbers.map((counter) => `ack ${counter}`));
-    expect(told.filter((line) => line.startsWith("deliver"))).toEqual(numbers.map((counter) => `deliver ${counter}`));
+    expect(told.filter((line) => line.startsWith("ack"))).toEqual(
+      numbers.map((counter) => `ack ${counter}`),
+    );
+    expect(told.filter((line) => line.startsWith("deliver"))).toEqual(
+      numbers.map((counter) => `deliver ${counter}`),
+    );
     it.proposal(z(5002), ENTRY);
     expect(out()).toEqual(["proposal 0x10000138a does not follow 0x100001388"]);
   });

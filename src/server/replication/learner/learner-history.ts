@@ -1,7 +1,7 @@
 /**
- * Buffers what a learner receives during synchronization, committed history and live proposals, in order, until it may
- * be logged. It exists from `history.open` until the learner serves or gives up (Learner.syncWithLeader, with the order
- * required by ZOOKEEPER-3911, -4394, -4643, -4646, -4685).
+ * Buffers what a learner receives during synchronization, committed history and live proposals, in
+ * order, until it may be logged. It exists from `history.open` until the learner serves or gives up
+ * (Learner.syncWithLeader, with the order required by ZOOKEEPER-3911, -4394, -4643, -4646, -4685).
  */
 import { counterOf, epochOf, type Zxid } from "../../../../spec/vocabulary.ts";
 
@@ -63,11 +63,13 @@ export class LearnerHistory {
   }
 
   proposal(zxid: Zxid, entry: Buffer): void {
-    // A proposal that was in progress at the end of the history transfer may arrive twice: with the history, and as a
-    // live packet.
+    // A proposal that was in progress at the end of the history transfer may arrive twice: with the
+    // history, and as a live packet.
     if (zxid <= this.#lastReceived) return;
     if (!follows(this.#lastReceived, zxid)) {
-      this.#options.broken(`proposal 0x${zxid.toString(16)} does not follow 0x${this.#lastReceived.toString(16)}`);
+      this.#options.broken(
+        `proposal 0x${zxid.toString(16)} does not follow 0x${this.#lastReceived.toString(16)}`,
+      );
       return;
     }
     this.#lastReceived = zxid;
@@ -78,7 +80,9 @@ export class LearnerHistory {
     const next = this.#waiting[this.#committed];
     if (next === undefined || next.zxid > zxid) return; // for a proposal that arrived twice
     if (next.zxid !== zxid) {
-      this.#options.broken(`commit of 0x${zxid.toString(16)} where 0x${next.zxid.toString(16)} is next`);
+      this.#options.broken(
+        `commit of 0x${zxid.toString(16)} where 0x${next.zxid.toString(16)} is next`,
+      );
       return;
     }
     this.#committed++;
@@ -92,8 +96,9 @@ export class LearnerHistory {
   }
 
   /**
-   * Called at NEWLEADER: logs and applies the committed txns. Uncommitted ones must not be logged before NEWLEADER is
-   * acknowledged: their acks would precede it, and a later COMMIT would not find them (ZOOKEEPER-4394, -4685).
+   * Called at NEWLEADER: logs and applies the committed txns. Uncommitted ones must not be logged
+   * before NEWLEADER is acknowledged: their acks would precede it, and a later COMMIT would not
+   * find them (ZOOKEEPER-4394, -4685).
    */
   logCommitted(): void {
     const ready = this.#waiting.slice(0, this.#committed);
@@ -104,8 +109,11 @@ export class LearnerHistory {
       this.#options.deliver(zxid, entry);
     }
     const last = ready[ready.length - 1];
-    if (last === undefined) this.#options.logged();
-    else this.#loggingUpTo = last.zxid;
+    if (last === undefined) {
+      this.#options.logged();
+    } else {
+      this.#loggingUpTo = last.zxid;
+    }
   }
 
   appended(upTo: Zxid): void {
@@ -115,8 +123,8 @@ export class LearnerHistory {
   }
 
   /**
-   * Everything that arrived after NEWLEADER, for the broadcast phase: entries in order, and the number of committed
-   * ones.
+   * Everything that arrived after NEWLEADER, for the broadcast phase: entries in order, and the
+   * number of committed ones.
    */
   takeRest(): { readonly entries: readonly HistoryEntry[]; readonly committed: number } {
     const rest = { entries: this.#waiting, committed: this.#committed };

@@ -1,7 +1,7 @@
 /**
- * The work of a follower or observer with one leader: first synchronization, then the broadcast phase, in which it
- * serves clients and forwards their writes (Follower.java, Observer.java, FollowerZooKeeperServer). Only the peer chart
- * knows the phase.
+ * The work of a follower or observer with one leader: first synchronization, then the broadcast
+ * phase, in which it serves clients and forwards their writes (Follower.java, Observer.java,
+ * FollowerZooKeeperServer). Only the peer chart knows the phase.
  */
 import {
   type Epoch,
@@ -93,7 +93,11 @@ export class LearnerRole implements Upstream {
 
   get state(): LearnerState {
     const { history, broadcast } = this;
-    return { link: this.connection.link, history: history?.state ?? null, broadcast: broadcast?.state ?? null };
+    return {
+      link: this.connection.link,
+      history: history?.state ?? null,
+      broadcast: broadcast?.state ?? null,
+    };
   }
 
   /** Restores `state`. */
@@ -108,7 +112,10 @@ export class LearnerRole implements Upstream {
     }
   }
 
-  /** The leader's configuration, which differs from this server's while servers are restarted with another one. */
+  /**
+   * The leader's configuration, which differs from this server's while servers are restarted with
+   * another one.
+   */
   get leadersText(): string {
     const { membership, configText } = this.world;
     return membership.version > 0 ? configText : this.#configurationOfEpoch;
@@ -116,14 +123,21 @@ export class LearnerRole implements Upstream {
 
   /** Starts buffering the txns after `after`. */
   openHistory(after: Zxid): void {
-    assert(this.history === null && this.broadcast === null, "A learner is synchronized once by each leader.");
+    assert(
+      this.history === null && this.broadcast === null,
+      "A learner is synchronized once by each leader.",
+    );
     this.world.state.exact(false);
     this.history = this.#newHistory(after);
   }
 
   receiveSnapshot(zxid: Zxid): void {
     const { report, state } = this.world;
-    report({ level: "info", message: "receiving the leader's tree", data: { zxid: formatZxid(zxid) } });
+    report({
+      level: "info",
+      message: "receiving the leader's tree",
+      data: { zxid: formatZxid(zxid) },
+    });
     this.connection.receiveSnapshot(state.receive(zxid), zxid);
   }
 
@@ -139,12 +153,15 @@ export class LearnerRole implements Upstream {
   /** Synchronization is complete: logs the txns that are still buffered, and serves. */
   open(): void {
     const { state, clients, servesObservers } = this.world;
-    if (servesObservers && this.mode === "follower") this.observers = new ObserverMaster(this, this.world, this.chart);
+    if (servesObservers && this.mode === "follower") {
+      this.observers = new ObserverMaster(this, this.world, this.chart);
+    }
     const broadcast = this.#newBroadcast();
     const rest = this.synchronizing.takeRest();
     this.history = null;
     this.broadcast = broadcast;
-    // Apache's leader cannot tell an observer from its master, to which a client that seems to be here may have moved.
+    // Apache's leader cannot tell an observer from its master, to which a client that seems to be
+    // here may have moved.
     if (this.mode === "observer" && !this.connection.recordsMoves) clients.close();
     clients.open(this, this.chart.context.newEpoch, rest.entries.at(-1)?.zxid);
     for (const { zxid, entry } of rest.entries) broadcast.proposal(zxid, entry);
@@ -170,8 +187,11 @@ export class LearnerRole implements Upstream {
     const { initLimitMs, syncLimitMs } = this.world.limits;
     const limitMs = this.broadcast === null ? initLimitMs : syncLimitMs;
     const silentMs = this.world.nowMs() - this.connection.link.lastHeardMs;
-    if (silentMs > limitMs) this.connection.lost(`nothing heard from the leader for ${Math.round(silentMs)} ms`);
-    else this.observers?.tick();
+    if (silentMs > limitMs) {
+      this.connection.lost(`nothing heard from the leader for ${Math.round(silentMs)} ms`);
+    } else {
+      this.observers?.tick();
+    }
   }
 
   submit(request: WriteRequest): void {
@@ -179,7 +199,11 @@ export class LearnerRole implements Upstream {
     const { connection, world } = this;
     const applied = connection.recordsMoves ? world.state.lastProcessed : -1;
     // Only createSession has no identities, because the client has not authenticated yet.
-    connection.request(request, request.op === OpCode.createSession ? null : request.authInfo, applied);
+    connection.request(
+      request,
+      request.op === OpCode.createSession ? null : request.authInfo,
+      applied,
+    );
   }
 
   sync(request: WriteRequest): void {
@@ -227,20 +251,29 @@ export class LearnerRole implements Upstream {
 
   /** Tells the leader about active sessions. `touches`: the id and timeout of each. */
   report(touches: Buffer): void {
-    for (let at = 0; at < touches.length; at += MAX_REPORT_BYTES.value)
-      this.connection.link.send(PacketType.PING, -1, touches.subarray(at, at + MAX_REPORT_BYTES.value));
+    for (let at = 0; at < touches.length; at += MAX_REPORT_BYTES.value) {
+      this.connection.link.send(
+        PacketType.PING,
+        -1,
+        touches.subarray(at, at + MAX_REPORT_BYTES.value),
+      );
+    }
   }
 
   protected hot(type: HotPacket, packet: QuorumPacket): void {
     const perform = this.chart.hot[type];
-    if (perform !== undefined) perform(packet);
+    if (perform !== undefined) {
+      perform(packet);
+    }
     // The chart decides whether it ignores the packet or reports it as unexpected.
-    else this.chart.send({ type });
+    else {
+      this.chart.send({ type });
+    }
   }
 
   /**
-   * The packet's bytes are valid only during the call. An empty entry cannot be decoded, which the replica reports as a
-   * violation by the leader.
+   * The packet's bytes are valid only during the call. An empty entry cannot be decoded, which the
+   * replica reports as a violation by the leader.
    */
   entryOf({ zxid, data }: QuorumPacket): Buffer {
     return this.world.state.keep(zxid, data ?? NOTHING);
@@ -251,7 +284,10 @@ export class LearnerRole implements Upstream {
     const { identity } = this.world;
     const told = data === null ? undefined : identityIn(String(data));
     if (told !== undefined) identity?.told(told);
-    const answer = told !== undefined && identity?.isDurable ? Buffer.from(identityLine(identity.stored)) : NOTHING;
+    const answer =
+      told !== undefined && identity?.isDurable
+        ? Buffer.from(identityLine(identity.stored))
+        : NOTHING;
     this.connection.link.send(PacketType.PING, zxid, answer);
   }
 
@@ -266,8 +302,11 @@ export class LearnerRole implements Upstream {
     const valid = reader.bool();
     if (packet.zxid === SESSION_CHECK) return this.#sessionChecks.shift()?.(valid);
     if (this.observers?.revalidated(packet, sessionId, valid) === true) return;
-    if (sessionId === RENEWAL) this.world.clients.renewed();
-    else this.world.clients.revalidated(sessionId, valid);
+    if (sessionId === RENEWAL) {
+      this.world.clients.renewed();
+    } else {
+      this.world.clients.revalidated(sessionId, valid);
+    }
   }
 
   #newHistory(lastLogged: Zxid): LearnerHistory {

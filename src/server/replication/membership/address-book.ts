@@ -1,7 +1,8 @@
 /**
- * Addresses of servers. The server's own configuration has precedence. Servers that appear only in other servers'
- * configurations (an ensemble that grows by restarts) are found through those configurations or their own election
- * messages. So are servers that have moved by a reconfig of which this server has not heard yet.
+ * Addresses of servers. The server's own configuration has precedence. Servers that appear only in
+ * other servers' configurations (an ensemble that grows by restarts) are found through those
+ * configurations or their own election messages. So are servers that have moved by a reconfig of
+ * which this server has not heard yet.
  */
 import type { ServerId } from "../../../../spec/vocabulary.ts";
 import type { Membership } from "../../config/ensemble/membership.ts";
@@ -44,15 +45,22 @@ export class AddressBook {
     const own = servers.find((server) => server.id === id);
     const listed = this.#listed.get(id);
     const endpoints = own === undefined ? [] : [...endpointsOf(own)];
-    if (listed !== undefined && (own === undefined || listed.version > version))
-      endpoints.push(...endpointsOf(listed.server).filter((at) => !endpoints.some((known) => isSame(at, known))));
+    if (listed !== undefined && (own === undefined || listed.version > version)) {
+      endpoints.push(
+        ...endpointsOf(listed.server).filter((at) => !endpoints.some((known) => isSame(at, known))),
+      );
+    }
     if (endpoints.length === 0) return this.#introduced.get(id) ?? null;
     const at = (this.#failures.get(id) ?? 0) % endpoints.length;
-    return { ...(endpoints[at] as Endpoint), others: [...endpoints.slice(at + 1), ...endpoints.slice(0, at)] };
+    return {
+      ...(endpoints[at] as Endpoint),
+      others: [...endpoints.slice(at + 1), ...endpoints.slice(0, at)],
+    };
   }
 
   /**
-   * Called when the server was not reached at the address that `of` returned. The next call returns the next address.
+   * Called when the server was not reached at the address that `of` returned. The next call returns
+   * the next address.
    */
   failed(id: ServerId): void {
     this.#failures.set(id, (this.#failures.get(id) ?? 0) + 1);
@@ -60,9 +68,14 @@ export class AddressBook {
 
   /** Adds the addresses in the configuration of another member. */
   heard({ servers, version }: Membership): void {
-    for (const server of servers)
-      if (wildcardAsNull(server.host) !== null && (this.#listed.size < MAX_LISTED || this.#listed.has(server.id)))
+    for (const server of servers) {
+      if (
+        wildcardAsNull(server.host) !== null &&
+        (this.#listed.size < MAX_LISTED || this.#listed.has(server.id))
+      ) {
         this.#listed.set(server.id, { server, version });
+      }
+    }
   }
 
   /**
@@ -74,7 +87,12 @@ export class AddressBook {
     for (const address of addresses) {
       const parts = splitAddress(address);
       if (parts === null || wildcardAsNull(parts.host) === null) continue;
-      this.#introduced.set(id, { host: parts.host, quorumPort: null, electionPort: parts.port, others: [] });
+      this.#introduced.set(id, {
+        host: parts.host,
+        quorumPort: null,
+        electionPort: parts.port,
+        others: [],
+      });
       return true;
     }
     return false;

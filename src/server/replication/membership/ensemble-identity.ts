@@ -1,4 +1,7 @@
-/** This server's part in agreeing on the id of its ensemble (spec/ensemble/identity.ts), and in refusing other ensembles. */
+/**
+ * This server's part in agreeing on the id of its ensemble (spec/ensemble/identity.ts), and in
+ * refusing other ensembles.
+ */
 import {
   accept,
   areForeign,
@@ -51,7 +54,8 @@ export class EnsembleIdentity implements RoleIdentity {
   /** A sentence about a foreign server that was met lately. */
   get troubles(): string[] {
     const last = this.#lastReport;
-    const isRecent = last !== null && this.#options.environment.monotonicMs() < last.atMs + REPORT_INTERVAL_MS;
+    const isRecent =
+      last !== null && this.#options.environment.monotonicMs() < last.atMs + REPORT_INTERVAL_MS;
     return isRecent ? [last.message] : [];
   }
 
@@ -72,15 +76,20 @@ export class EnsembleIdentity implements RoleIdentity {
   established(epoch: Epoch, followers: Promises): void {
     const { config, membership } = this.#options;
     const proposal = this.of(epoch);
-    if (proposal !== null)
-      this.told(decide(membership.quorum, proposal, (id) => id === config.serverId || followers.has(id)));
+    if (proposal !== null) {
+      this.told(
+        decide(membership.quorum, proposal, (id) => id === config.serverId || followers.has(id)),
+      );
+    }
   }
 
   catchUp(epoch: Epoch, followers: Promises): void {
     if (this.id !== null || !this.isDurable) return;
     const proposal = this.of(epoch);
     if (proposal === null) return this.propose(epoch, followers);
-    const storing = [...followers].filter(([, it]) => it?.id === proposal.id && (it.proposedIn ?? epoch) === epoch);
+    const storing = [...followers].filter(
+      ([, it]) => it?.id === proposal.id && (it.proposedIn ?? epoch) === epoch,
+    );
     this.established(epoch, new Map(storing));
   }
 
@@ -96,8 +105,10 @@ export class EnsembleIdentity implements RoleIdentity {
     if (this.troubles.length > 0) return true;
     const { config, environment, report } = this.#options;
     const message =
-      `Server ${sid} at ${address} belongs to another ensemble, and is ignored. Correct the list of servers that has the wrong address. ` +
-      "If the two are meant to be one ensemble, one side has lost or replaced its data, and the other may have the last copy: see `zoetrope salvage`.";
+      `Server ${sid} at ${address} belongs to another ensemble, and is ignored. ` +
+      "Correct the list of servers that has the wrong address. " +
+      "If the two are meant to be one ensemble, one side has lost or replaced its data, " +
+      "and the other may have the last copy: see `zoetrope salvage`.";
     this.#lastReport = { atMs: environment.monotonicMs(), message };
     const file = `${config.dataDir}/version-2/${IDENTITY_FILE}`;
     report({ level: "error", message, data: { code: "FOREIGN_SERVER", ours, theirs, file } });

@@ -18,7 +18,9 @@ test("an edited configuration needs the servers of a reconfig that may have been
   membership.recovered('[{"voters":[1]}]');
   expect(membership.quorum).toEqual({ voters: [3], also: [{ voters: [1] }, { voters: [2] }] });
   expect(
-    [configuration(2, "100000005"), configuration(2, "100000006")].map((text) => membership.isReplaced(text)),
+    [configuration(2, "100000005"), configuration(2, "100000006")].map((text) =>
+      membership.isReplaced(text),
+    ),
   ).toEqual([true, false]);
 });
 

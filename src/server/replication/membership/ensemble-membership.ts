@@ -1,6 +1,7 @@
 /**
- * The present members of this server's ensemble. Roles and cores read it whenever they need it and keep no copy,
- * because it can change while the server runs; charts are notified of changes by an event.
+ * The present members of this server's ensemble. Roles and cores read it whenever they need it and
+ * keep no copy, because it can change while the server runs; charts are notified of changes by an
+ * event.
  */
 import { isVoter, type QuorumConfig } from "../../../../spec/quorum.ts";
 import { counterOf, type ServerId, type Zxid } from "../../../../spec/vocabulary.ts";
@@ -27,7 +28,10 @@ export interface MembershipState {
 
 /** What the host knows about the time when this server last served. */
 export interface ConfigurationHistory {
-  /** Whether the operator has changed the configuration in the files since then; true if that is unknown. */
+  /**
+   * Whether the operator has changed the configuration in the files since then; true if that is
+   * unknown.
+   */
   readonly edited: boolean;
   /** Version of the configuration that was in force; 0 if unknown. */
   readonly lastVersion: number;
@@ -35,15 +39,23 @@ export interface ConfigurationHistory {
 
 export class EnsembleMembership {
   readonly addresses = new AddressBook(() => this.#current);
-  /** From zoo.cfg or its dynamicConfigFile; later the configuration of the last established epoch. */
+  /**
+   * From zoo.cfg or its dynamicConfigFile; later the configuration of the last established epoch.
+   */
   #listed: Membership;
   /** Whether the configuration in the files is edited, until the data is loaded. */
   #edited = false;
   /** Reconfigs with a lower version were replaced by a later configuration or by the operator. */
   #minVersion = 0;
-  /** The configuration of a reconfig that the operator's configuration replaces, and that never was in force here. */
+  /**
+   * The configuration of a reconfig that the operator's configuration replaces, and that never was
+   * in force here.
+   */
   #unfinished: QuorumConfig | null = null;
-  /** Whether the configuration in the files contradicts a reconfig in the history without having a higher version. */
+  /**
+   * Whether the configuration in the files contradicts a reconfig in the history without having a
+   * higher version.
+   */
   #needsVersion = false;
   /** The configuration of a reconfig that is under way, which the reconfig chart has. */
   readonly #next: () => QuorumConfig | null;
@@ -97,7 +109,10 @@ export class EnsembleMembership {
     return this.#current;
   }
 
-  /** The quorum rule: a quorum of the own configuration and of earlier configurations that still decide. */
+  /**
+   * The quorum rule: a quorum of the own configuration and of earlier configurations that still
+   * decide.
+   */
   get quorum(): QuorumConfig {
     return this.#quorum;
   }
@@ -117,7 +132,10 @@ export class EnsembleMembership {
     return this.#text;
   }
 
-  /** Text of the configuration for NEWLEADER and notifications, with the earlier ones that still decide. */
+  /**
+   * Text of the configuration for NEWLEADER and notifications, with the earlier ones that still
+   * decide.
+   */
   get newLeaderText(): string {
     return this.#text + this.#joint.addition(this.#own);
   }
@@ -136,8 +154,8 @@ export class EnsembleMembership {
   }
 
   /**
-   * The note for the `currentEpoch` that is being written. The epoch of a leader is decided by the leader's
-   * configuration.
+   * The note for the `currentEpoch` that is being written. The epoch of a leader is decided by the
+   * leader's configuration.
    */
   noteFor(role: "leader" | "learner"): string | null {
     this.#standaloneHistory = false;
@@ -149,8 +167,8 @@ export class EnsembleMembership {
   }
 
   /**
-   * Called at NEWLEADER, with the leader's configuration. The change of the quorum is reported after this role has
-   * ended.
+   * Called at NEWLEADER, with the leader's configuration. The change of the quorum is reported
+   * after this role has ended.
    */
   follows(newLeaderText: string): void {
     const leaders = parseMembership(newLeaderText);
@@ -159,7 +177,8 @@ export class EnsembleMembership {
   }
 
   /**
-   * The txn of a reconfig was applied to the tree. `committed`: false if it is only logged here. @returns the new note
+   * The txn of a reconfig was applied to the tree. `committed`: false if it is only logged here.
+   * @returns the new note
    * for `currentEpoch`
    */
   activate(text: string, committed: boolean): string | null {
@@ -172,8 +191,8 @@ export class EnsembleMembership {
   }
 
   /**
-   * The tree was loaded. Its configuration is used only if a reconfig made it after the configuration in the files was
-   * written.
+   * The tree was loaded. Its configuration is used only if a reconfig made it after the
+   * configuration in the files was written.
    * @param text the configuration in the tree, or null
    * @param logged the configuration of a later reconfig that is logged and not applied, or null
    */
@@ -181,31 +200,44 @@ export class EnsembleMembership {
     const listed = this.#listed;
     const found = reconfigIn(text);
     const last = reconfigIn(logged) ?? found;
-    const isOther = last !== null && membershipText({ ...last, version: listed.version }) !== membershipText(listed);
+    const isOther =
+      last !== null &&
+      membershipText({ ...last, version: listed.version }) !== membershipText(listed);
     if (this.#edited && isOther) {
-      if (last.version > Math.max(this.#minVersion, listed.version)) this.#unfinished = quorumOf(last);
+      if (last.version > Math.max(this.#minVersion, listed.version)) {
+        this.#unfinished = quorumOf(last);
+      }
       this.#minVersion = Math.max(this.#minVersion, last.version + 1);
     }
     this.#edited = false;
-    if (found !== null && found.version > listed.version && found.version >= this.#minVersion) this.#take(found);
-    else {
+    if (found !== null && found.version > listed.version && found.version >= this.#minVersion) {
+      this.#take(found);
+    } else {
       this.#take(listed);
-      this.#needsVersion = isOther && last.version >= listed.version && differences(last, listed).length > 0;
+      this.#needsVersion =
+        isOther && last.version >= listed.version && differences(last, listed).length > 0;
     }
     this.update();
   }
 
-  /** Whether the configuration of this reconfig was replaced, so that its txn changes nothing when it is applied. */
+  /**
+   * Whether the configuration of this reconfig was replaced, so that its txn changes nothing when
+   * it is applied.
+   */
   isReplaced(text: string): boolean {
-    return (parseMembership(text)?.version ?? 0) < Math.max(this.#minVersion, this.#current.version);
+    return (
+      (parseMembership(text)?.version ?? 0) < Math.max(this.#minVersion, this.#current.version)
+    );
   }
 
   /**
-   * The first epoch of a configuration from a file gives the configuration a version, so that it has precedence over
-   * all other configurations from files and over earlier reconfigs.
+   * The first epoch of a configuration from a file gives the configuration a version, so that it
+   * has precedence over all other configurations from files and over earlier reconfigs.
    */
   establish(version: Zxid): void {
-    if (this.#current.version === 0 || this.#needsVersion) this.#take({ ...this.#current, version });
+    if (this.#current.version === 0 || this.#needsVersion) {
+      this.#take({ ...this.#current, version });
+    }
   }
 
   /** A learner adopts its leader's configuration if that is newer. */
@@ -243,9 +275,12 @@ export class EnsembleMembership {
 }
 
 /**
- * null unless a txn has made this configuration. A version at the start of an epoch marks a copy of some server's file.
+ * null unless a txn has made this configuration. A version at the start of an epoch marks a copy of
+ * some server's file.
  */
 function reconfigIn(text: string | null): Membership | null {
   const configuration = text === null ? null : parseMembership(text);
-  return configuration !== null && counterOf(configuration.version as Zxid) > 0 ? configuration : null;
+  return configuration !== null && counterOf(configuration.version as Zxid) > 0
+    ? configuration
+    : null;
 }

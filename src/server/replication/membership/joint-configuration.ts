@@ -1,25 +1,27 @@
 /**
- * The configurations that have decided epochs. While an operator restarts servers with a different configuration, the
- * old and the new configuration can each have a quorum without a common member, and could elect two leaders. Each
- * server therefore stores beside `currentEpoch` the configuration that established its epoch, and a leader needs a
- * quorum of that configuration as well as of its own until its own epoch is established. This is Raft's joint
- * consensus, with the epoch in place of the configuration entry.
+ * The configurations that have decided epochs. While an operator restarts servers with a different
+ * configuration, the old and the new configuration can each have a quorum without a common member,
+ * and could elect two leaders. Each server therefore stores beside `currentEpoch` the configuration
+ * that established its epoch, and a leader needs a quorum of that configuration as well as of its
+ * own until its own epoch is established. This is Raft's joint consensus, with the epoch in place
+ * of the configuration entry.
  *
- * It is safe because every epoch is acknowledged by a quorum of the configuration that decided before it: a candidate
- * elected by an older configuration meets a server of the later epoch there, whose vote and ACKEPOCH reveal it.
+ * It is safe because every epoch is acknowledged by a quorum of the configuration that decided
+ * before it: a candidate elected by an older configuration meets a server of the later epoch there,
+ * whose vote and ACKEPOCH reveal it.
  */
 import type { QuorumConfig } from "../../../../spec/quorum.ts";
 
 /**
- * Marks the additional configurations that an epoch needs, in NEWLEADER and in notifications. Apache ZooKeeper treats it
- * as a comment.
+ * Marks the additional configurations that an epoch needs, in NEWLEADER and in notifications.
+ * Apache ZooKeeper treats it as a comment.
  */
 const ALSO = "#also=";
 
 export class JointConfiguration {
   /**
-   * The configuration that established this server's epoch, followed by the additional configurations it needed; empty
-   * if unknown.
+   * The configuration that established this server's epoch, followed by the additional
+   * configurations it needed; empty if unknown.
    */
   #configurations: readonly QuorumConfig[] = [];
 
@@ -38,12 +40,16 @@ export class JointConfiguration {
   }
 
   /**
-   * A reconfig to this configuration may have been committed. Without a note, the operator has given up all earlier
-   * configurations.
+   * A reconfig to this configuration may have been committed. Without a note, the operator has
+   * given up all earlier configurations.
    */
   mayDecide(configuration: QuorumConfig): void {
-    if (this.#configurations.length > 0 && !this.#configurations.some((known) => isSame(known, configuration)))
+    if (
+      this.#configurations.length > 0 &&
+      !this.#configurations.some((known) => isSame(known, configuration))
+    ) {
       this.#configurations = [...this.#configurations, configuration];
+    }
   }
 
   /** This server leads and needs a quorum of each configuration to accept its history. */
@@ -51,14 +57,17 @@ export class JointConfiguration {
     this.#configurations = [own, ...this.besides(own)];
   }
 
-  /** The leader's history is complete on this server; NEWLEADER contained the leader's configuration. */
+  /**
+   * The leader's history is complete on this server; NEWLEADER contained the leader's
+   * configuration.
+   */
   promised(leaders: QuorumConfig, newLeaderText: string): void {
     this.#configurations = [leaders, ...additionsIn(newLeaderText)];
   }
 
   /**
-   * A quorum of every configuration has the epoch: from now on the leader's configuration alone decides. @returns
-   * whether this changes anything
+   * A quorum of every configuration has the epoch: from now on the leader's configuration alone
+   * decides. @returns whether this changes anything
    */
   established(): boolean {
     const joint = this.#configurations.length > 1;
@@ -66,7 +75,10 @@ export class JointConfiguration {
     return joint;
   }
 
-  /** A reconfig is committed: quorums of both configurations have agreed that this one decides from now on. */
+  /**
+   * A reconfig is committed: quorums of both configurations have agreed that this one decides from
+   * now on.
+   */
   decided(own: QuorumConfig): void {
     this.#configurations = [own];
   }
@@ -84,13 +96,17 @@ export function additionsIn(text: string): readonly QuorumConfig[] {
   return parseConfigurations(line?.slice(ALSO.length) ?? null) ?? [];
 }
 
-/** Parses the configurations of a note; null if there is no valid one, as after a write by Apache ZooKeeper. */
+/**
+ * Parses the configurations of a note; null if there is no valid one, as after a write by Apache
+ * ZooKeeper.
+ */
 export function parseConfigurations(note: string | null): readonly QuorumConfig[] | null {
   if (note === null || !note.startsWith("[")) return null;
   try {
     const configurations = JSON.parse(note) as readonly QuorumConfig[];
     return configurations.every(
-      (configuration) => Array.isArray(configuration.voters) && configuration.voters.every(Number.isInteger),
+      (configuration) =>
+        Array.isArray(configuration.voters) && configuration.voters.every(Number.isInteger),
     )
       ? configurations
       : null;

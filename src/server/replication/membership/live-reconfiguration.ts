@@ -1,8 +1,9 @@
 /**
- * Membership changes while the ensemble is running (`reconfigEnabled`; Leader.java, QuorumPeer.processReconfig). The
- * configuration is stored in a znode, and the reconfig chart has the phases of a change. After a restart, a server finds
- * its configuration in the tree, unless the operator has edited the configured one; joint-configuration.ts handles
- * changes that were interrupted by a crash.
+ * Membership changes while the ensemble is running (`reconfigEnabled`; Leader.java,
+ * QuorumPeer.processReconfig). The configuration is stored in a znode, and the reconfig chart has
+ * the phases of a change. After a restart, a server finds its configuration in the tree, unless the
+ * operator has edited the configured one; joint-configuration.ts handles changes that were
+ * interrupted by a crash.
  */
 
 import {
@@ -12,13 +13,23 @@ import {
   reconfigMachine,
 } from "../../../../spec/ensemble/reconfig.machine.ts";
 import { isVoter, type QuorumConfig } from "../../../../spec/quorum.ts";
-import { epochOf, type LearnerKind, makeZxid, type ServerId, type Zxid } from "../../../../spec/vocabulary.ts";
+import {
+  epochOf,
+  type LearnerKind,
+  makeZxid,
+  type ServerId,
+  type Zxid,
+} from "../../../../spec/vocabulary.ts";
 import { required } from "../../../common/assert.ts";
 import type { Charts, RunningChart } from "../../../common/charts/chart-runners.ts";
 import type { HandlersOf } from "../../../common/charts/hot-handlers.ts";
 import type { Environment, Reporter } from "../../../common/io/environment.ts";
 import { ErrorCode } from "../../../common/protocol/error-codes.ts";
-import { type ConfigurationSettings, problemOfConfiguration, type ServerConfig } from "../../config/config.ts";
+import {
+  type ConfigurationSettings,
+  problemOfConfiguration,
+  type ServerConfig,
+} from "../../config/config.ts";
 import {
   differences,
   type Membership,
@@ -26,7 +37,11 @@ import {
   parseMembership,
   quorumOf,
 } from "../../config/ensemble/membership.ts";
-import { type ReconfigAsk, type Refusal, reconfigured } from "../../config/ensemble/reconfiguration.ts";
+import {
+  type ReconfigAsk,
+  type Refusal,
+  reconfigured,
+} from "../../config/ensemble/reconfiguration.ts";
 import type { Storage } from "../../persistence/storage.ts";
 import type { Reconfigure } from "../../requests/write/prepare.ts";
 import type { Database } from "../../tree/database.ts";
@@ -38,7 +53,10 @@ import type { EnsembleMembership } from "./ensemble-membership.ts";
 import { forgetConfigurationsCommand, refusalToRunStandalone } from "./standalone-history.ts";
 
 export interface LiveReconfigurationOptions {
-  readonly config: Pick<ServerConfig, "serverId" | "peerType" | "standalone" | "reconfigEnabled" | "dataDir"> &
+  readonly config: Pick<
+    ServerConfig,
+    "serverId" | "peerType" | "standalone" | "reconfigEnabled" | "dataDir"
+  > &
     ConfigurationSettings;
   readonly storage: Pick<Storage, "writeNote">;
   readonly replica: Pick<Replica, "reconfigured"> & {
@@ -86,7 +104,8 @@ export class LiveReconfiguration {
       handlers: (): HandlersOf<ReconfigHot, ReconfigFunctions> => ({
         "write.admit": () => true,
         "write.drop": () => false,
-        "reconfig.check": (ask, zxid, mayChange) => this.#newConfigurationText(ask, zxid, mayChange),
+        "reconfig.check": (ask, zxid, mayChange) =>
+          this.#newConfigurationText(ask, zxid, mayChange),
         "reconfig.refuse": () => ErrorCode.RECONFIGINPROGRESS,
       }),
     });
@@ -96,11 +115,16 @@ export class LiveReconfiguration {
     if (this.#enabled) this.chart.start();
   }
 
-  /** This server observes only if no configuration that may decide has it as a voter. If it is not listed, it follows. */
+  /**
+   * This server observes only if no configuration that may decide has it as a voter. If it is not
+   * listed, it follows.
+   */
   get kind(): LearnerKind {
     const { config, membership } = this.#options;
     if (!this.#enabled) return config.peerType;
-    return isVoter(membership.quorum, config.serverId) ? "participant" : (this.#listed ?? "participant");
+    return isVoter(membership.quorum, config.serverId)
+      ? "participant"
+      : (this.#listed ?? "participant");
   }
 
   /** The configuration of the reconfig that is under way, or null. */
@@ -119,7 +143,9 @@ export class LiveReconfiguration {
   proposed(configuration: string): void {
     this.#send({
       type: "PROPOSED",
-      next: quorumOf(required(parseMembership(configuration), "A leader proposes only what it has checked.")),
+      next: quorumOf(
+        required(parseMembership(configuration), "A leader proposes only what it has checked."),
+      ),
     });
   }
 
@@ -135,7 +161,9 @@ export class LiveReconfiguration {
         return null;
       },
       noteFor: (role) => {
-        if (role === "leader" && this.#enabled) membership.establish(makeZxid(peer().chart.context.newEpoch, 0));
+        if (role === "leader" && this.#enabled) {
+          membership.establish(makeZxid(peer().chart.context.newEpoch, 0));
+        }
         return membership.noteFor(role);
       },
       follows: (text) => {
@@ -180,7 +208,8 @@ export class LiveReconfiguration {
   }
 
   /**
-   * Tells the operator at the start if the configuration in the files does not decide alone, and how to change that.
+   * Tells the operator at the start if the configuration in the files does not decide alone, and
+   * how to change that.
    */
   #reportStoredConfigurations(): void {
     const { config, membership, report } = this.#options;
@@ -189,14 +218,21 @@ export class LiveReconfiguration {
     this.#configured = null;
     const facts = (membership.quorum.also ?? []).map(
       ({ voters }) =>
-        `A leader also needs a quorum of the servers ${voters.join(", ")}, which may have acknowledged writes.`,
+        `A leader also needs a quorum of the servers ${voters.join(", ")}, ` +
+        "which may have acknowledged writes.",
     );
-    if (found.length > 0) facts.unshift(`A reconfig has replaced the configuration in the files: ${found.join("; ")}.`);
+    if (found.length > 0) {
+      facts.unshift(`A reconfig has replaced the configuration in the files: ${found.join("; ")}.`);
+    }
     if (facts.length === 0) return;
     const advice =
-      "This is normal after a change of the members. To use only the configuration in the files, at the risk of losing writes that only " +
+      "This is normal after a change of the members. " +
+      "To use only the configuration in the files, at the risk of losing writes that only " +
       "other servers have, stop this server and run:";
-    report({ level: "warn", message: `${facts.join(" ")} ${advice} ${forgetConfigurationsCommand(config.dataDir)}` });
+    report({
+      level: "warn",
+      message: `${facts.join(" ")} ${advice} ${forgetConfigurationsCommand(config.dataDir)}`,
+    });
   }
 
   #adopt(newLeaderText: string): void {
@@ -204,7 +240,9 @@ export class LiveReconfiguration {
     const before = membership.current;
     membership.adopt(newLeaderText);
     const found = differences(membership.current, before).join("; ");
-    const message = `the leader's configuration replaces this server's: ${found}. Use reconfig to change the configuration of a running ensemble`;
+    const message =
+      `the leader's configuration replaces this server's: ${found}. ` +
+      "Use reconfig to change the configuration of a running ensemble";
     if (found !== "") report({ level: "warn", message });
   }
 
@@ -212,7 +250,8 @@ export class LiveReconfiguration {
     if (!this.#enabled) return;
     this.#writeConfigNode();
     this.#notifyHost();
-    // If only this server's file makes it an observer, it stays a follower: the leader would count on it again.
+    // If only this server's file makes it an observer, it stays a follower: the leader would count
+    // on it again.
     this.#reached("ESTABLISHED", this.#listed && this.kind);
   }
 
@@ -227,7 +266,11 @@ export class LiveReconfiguration {
 
   #reached(type: "APPLIED" | "ESTABLISHED", listed: LearnerKind | null): void {
     const peer = this.#options.peer().chart;
-    const role = peer.matches("leading") ? "leader" : peer.matches("observing") ? "observer" : "follower";
+    const role = peer.matches("leading")
+      ? "leader"
+      : peer.matches("observing")
+        ? "observer"
+        : "follower";
     this.#send({ type, role, listed });
   }
 
@@ -239,11 +282,17 @@ export class LiveReconfiguration {
         return membership.update();
       case "leader.stepDown":
         // All have the same history, so the highest number wins.
-        return peer().chart.send({ type: "LEADERSHIP_TRANSFERRED", successor: Math.max(...quorum.voters) as ServerId });
+        return peer().chart.send({
+          type: "LEADERSHIP_TRANSFERRED",
+          successor: Math.max(...quorum.voters) as ServerId,
+        });
       case "learner.leave":
-        // If the quorum rule has not changed, the peer chart has not been notified of the new configuration.
+        // If the quorum rule has not changed, the peer chart has not been notified of the new
+        // configuration.
         peer().chart.send({ type: "MEMBERSHIP_CHANGED", quorum, kind: this.kind });
-        return peer().roles.learner?.connection.lost("this server has another role in the new configuration");
+        return peer().roles.learner?.connection.lost(
+          "this server has another role in the new configuration",
+        );
       default:
         effect.type satisfies never;
     }
@@ -260,11 +309,12 @@ export class LiveReconfiguration {
     const text = membershipText({ ...next, version: zxid });
     const problem = problemOfConfiguration(text, config);
     if (problem !== null) return refuse({ err: ErrorCode.BADARGUMENTS, reason: problem });
-    if (peer().roles.leader?.isFollowedBy(quorumOf(next)) !== true)
+    if (peer().roles.leader?.isFollowedBy(quorumOf(next)) !== true) {
       return refuse({
         err: ErrorCode.NEWCONFIGNOQUORUM,
         reason: "too few servers of the new configuration follow this leader and are caught up",
       });
+    }
     return text;
   }
 
@@ -272,24 +322,37 @@ export class LiveReconfiguration {
   get #logged(): QuorumConfig | null {
     const { membership, uncommittedConfiguration } = this.#options;
     const configuration = this.#enabled ? uncommittedConfiguration() : null;
-    const next = configuration === null || membership.isReplaced(configuration) ? null : parseMembership(configuration);
+    const next =
+      configuration === null || membership.isReplaced(configuration)
+        ? null
+        : parseMembership(configuration);
     return next !== null && next.version > membership.current.version ? quorumOf(next) : null;
   }
 
   #activated(configuration: string): void {
     const { membership, peer, storage, report } = this.#options;
     if (membership.isReplaced(configuration)) return this.#writeConfigNode();
-    // After an election, the txns that the last role logged are applied; the next leader decides whether they are committed.
+    // After an election, the txns that the last role logged are applied; the next leader decides
+    // whether they are committed.
     const appliesUncommitted = peer().uncommitted.length > 0;
     // A leader's initial history is committed when its epoch is established, and not before.
     const synchronizes = peer().roles.learner?.history != null;
     const isOfThisEpoch =
-      epochOf((parseMembership(configuration)?.version ?? 0) as Zxid) === peer().chart.context.newEpoch;
-    const note = membership.activate(configuration, !appliesUncommitted && (!synchronizes || isOfThisEpoch));
+      epochOf((parseMembership(configuration)?.version ?? 0) as Zxid) ===
+      peer().chart.context.newEpoch;
+    const note = membership.activate(
+      configuration,
+      !appliesUncommitted && (!synchronizes || isOfThisEpoch),
+    );
     this.#reached("APPLIED", this.#listed);
     if (appliesUncommitted) return;
-    const removed = this.#listed === null ? "; this server is no longer in it and can be stopped" : "";
-    report({ level: "info", message: `the configuration has changed${removed}`, data: { configuration } });
+    const removed =
+      this.#listed === null ? "; this server is no longer in it and can be stopped" : "";
+    report({
+      level: "info",
+      message: `the configuration has changed${removed}`,
+      data: { configuration },
+    });
     storage.writeNote(peer().chart.context.currentEpoch, note);
     if (!synchronizes) this.#notifyHost();
   }
@@ -306,7 +369,8 @@ export class LiveReconfiguration {
   #writeConfigNode(): void {
     const { membership, replica, environment } = this.#options;
     const { text, current } = membership;
-    if (replica.database.configText !== text)
+    if (replica.database.configText !== text) {
       replica.database.setConfigText(text, current.version as Zxid, environment.wallMs());
+    }
   }
 }

@@ -1,7 +1,7 @@
 /**
- * Compares the configurations that peers send with their votes with this server's configuration. They differ while an
- * operator restarts servers one by one with a new configuration, or by mistake. Each difference is logged once per
- * configuration.
+ * Compares the configurations that peers send with their votes with this server's configuration.
+ * They differ while an operator restarts servers one by one with a new configuration, or by
+ * mistake. Each difference is logged once per configuration.
  */
 import type { QuorumConfig } from "../../../../spec/quorum.ts";
 import type { ServerId } from "../../../../spec/vocabulary.ts";
@@ -31,7 +31,10 @@ export class PeerConfigurations {
     this.#report = report;
   }
 
-  /** @returns the quorum rule of the peer's configuration; null if it is the same as ours or the peer sent none */
+  /**
+   * @returns the quorum rule of the peer's configuration; null if it is the same as ours or the
+   * peer sent none
+   */
   heard(from: ServerId, text: string | null): QuorumConfig | null {
     const ours = this.#membership.text;
     if (text === null || text === "" || text === ours) {
@@ -45,10 +48,15 @@ export class PeerConfigurations {
     return quorum;
   }
 
-  /** The voters in all configurations of the peer's last notification; none if it had just this server's. */
+  /**
+   * The voters in all configurations of the peer's last notification; none if it had just this
+   * server's.
+   */
   votersOf(peer: ServerId): readonly ServerId[] {
     const latest = this.#latest.get(peer);
-    return latest === undefined ? [] : [latest.quorum, ...additionsIn(latest.text)].flatMap((it) => it?.voters ?? []);
+    return latest === undefined
+      ? []
+      : [latest.quorum, ...additionsIn(latest.text)].flatMap((it) => it?.voters ?? []);
   }
 
   #compare(from: ServerId, text: string): QuorumConfig | null {

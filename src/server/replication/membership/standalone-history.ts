@@ -1,5 +1,6 @@
 /**
- * Checks whether a server may continue with its data directory after a change between standalone mode and an ensemble.
+ * Checks whether a server may continue with its data directory after a change between standalone
+ * mode and an ensemble.
  */
 import { votersOf } from "../../../../spec/quorum.ts";
 import type { ServerId } from "../../../../spec/vocabulary.ts";
@@ -7,25 +8,33 @@ import { REPAIR_NOTE } from "../../persistence/storage-facts.ts";
 import { parseConfigurations } from "./joint-configuration.ts";
 
 /**
- * A server that belonged to an ensemble may lack writes that the others have acknowledged. @returns why it must not run
+ * A server that belonged to an ensemble may lack writes that the others have acknowledged.
+ * @returns why it must not run
  * standalone, or null
  */
 export function refusalToRunStandalone(note: string | null, dataDir: string): string | null {
-  if (note === REPAIR_NOTE)
-    return "this directory belongs to an ensemble, and its history is incomplete because a repair has begun. Start the server with its configuration again";
-  const voters = (parseConfigurations(note) ?? []).flatMap((configuration) => votersOf(configuration));
+  if (note === REPAIR_NOTE) {
+    return (
+      "this directory belongs to an ensemble, and its history is incomplete because a repair has " +
+      "begun. Start the server with its configuration again"
+    );
+  }
+  const voters = (parseConfigurations(note) ?? []).flatMap((configuration) =>
+    votersOf(configuration),
+  );
   const members: readonly ServerId[] = [...new Set(voters)].sort((a, b) => a - b);
   if (members.length < 2) return null;
   return (
-    `this directory belongs to an ensemble of the servers ${members.join(", ")}; alone, this server may lack ` +
-    "writes that the others acknowledged. Start it with its configuration again, or, to continue with the data that it has, run: " +
+    `this directory belongs to an ensemble of the servers ${members.join(", ")}; ` +
+    "alone, this server may lack writes that the others acknowledged. " +
+    "Start it with its configuration again, or, to continue with the data that it has, run: " +
     forgetConfigurationsCommand(dataDir)
   );
 }
 
 /**
- * The command after which only the configuration in the files counts. Recovery takes the epoch from the log;
- * `acceptedEpoch` stays, so that no epoch is used twice.
+ * The command after which only the configuration in the files counts. Recovery takes the epoch from
+ * the log; `acceptedEpoch` stays, so that no epoch is used twice.
  */
 export function forgetConfigurationsCommand(dataDir: string): string {
   return `rm ${dataDir}/version-2/currentEpoch`;
@@ -33,6 +42,9 @@ export function forgetConfigurationsCommand(dataDir: string): string {
 
 /** Message for a server whose standalone history would be replaced by that of a leader. */
 export const STANDALONE_HISTORY_AT_STAKE =
-  "this server acknowledged its history as a standalone server, and the ensemble in its configuration was founded without " +
-  "it: joining would lose those writes. Stop the other servers, empty their data directories if their data is not needed, and " +
-  "start this server together with them; or empty this server's directory if its writes are not needed";
+  "this server acknowledged its history as a standalone server, " +
+  "and the ensemble in its configuration was founded without " +
+  "it: joining would lose those writes. " +
+  "Stop the other servers, empty their data directories if their data is not needed, and " +
+  "start this server together with them; " +
+  "or empty this server's directory if its writes are not needed";

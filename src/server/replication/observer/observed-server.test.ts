@@ -9,7 +9,10 @@ import { JuteWriter } from "../../../common/protocol/jute/jute-writer.ts";
 import { PacketType, writeQuorumPacket } from "../../../common/protocol/quorum/quorum-packet.ts";
 import { ObservedServer } from "./observed-server.ts";
 
-function observer(reachable: number[], settings: { observerMasterPort?: number | null; random?: number } = {}) {
+function observer(
+  reachable: number[],
+  settings: { observerMasterPort?: number | null; random?: number } = {},
+) {
   const state = {
     reachable,
     nowMs: 0,
@@ -20,13 +23,15 @@ function observer(reachable: number[], settings: { observerMasterPort?: number |
     reports: [] as Report[],
   };
   const effects = {
-    push: (effect: Effects[number]) => void state.log.push(`${effect.type} ${"socket" in effect ? effect.socket : ""}`),
+    push: (effect: Effects[number]) =>
+      void state.log.push(`${effect.type} ${"socket" in effect ? effect.socket : ""}`),
   } as unknown as Effects;
   const timers = new Map<string, number>();
   const observed = new ObservedServer({
     config: {
       serverId: 4 as ServerId,
-      observerMasterPort: settings.observerMasterPort === undefined ? 2191 : settings.observerMasterPort,
+      observerMasterPort:
+        settings.observerMasterPort === undefined ? 2191 : settings.observerMasterPort,
       observerElectionDelayMs: 200,
       observerReconnectDelayMs: 1000,
       tickTimeMs: 2000,
@@ -139,7 +144,9 @@ test("a server that accepts the connection and is silent is left for another one
   expect(state.log).toEqual([]);
   pass(1);
   expect(state.log).toEqual(["leave"]);
-  expect(state.reports[0]?.message).toContain("server 1 does not serve observers on its observerMasterPort 2191");
+  expect(state.reports[0]?.message).toContain(
+    "server 1 does not serve observers on its observerMasterPort 2191",
+  );
   // The leader may wait for a quorum.
   expect(choose(3)).toBe(3);
   connected();
@@ -194,13 +201,18 @@ test("a port that another program uses is named, and tried more and more rarely"
     asked.push(state.nowMs);
     observed.connected(73);
     answers.shift()?.();
-    expect(state.log.splice(0).slice(-3)).toEqual(["connect 3", "socket.write 73", "socket.destroy 73"]);
+    expect(state.log.splice(0).slice(-3)).toEqual([
+      "connect 3",
+      "socket.write 73",
+      "socket.destroy 73",
+    ]);
   }
   expect(asked[1]! - asked[0]!).toBeGreaterThanOrEqual(10_000);
   expect(asked[2]! - asked[1]!).toBeGreaterThanOrEqual(20_000);
   expect(state.reports.map(({ message }) => message)).toEqual(
     Array(3).fill(
-      "server 3 does not serve observers on its observerMasterPort 2191; another program may use this port",
+      "server 3 does not serve observers on its observerMasterPort 2191; " +
+        "another program may use this port",
     ),
   );
   expect(state.reports.map(({ data }) => data)).toEqual([
@@ -214,12 +226,15 @@ test("a port that another program uses is named, and tried more and more rarely"
 });
 
 test("the delays apply to an observer that has lost its leader, not to one that changes to a follower", () => {
-  const { state, observed, choose, accepted, pass, endTurn, delayMs } = observer([1, 3], { random: 0.5 });
+  const { state, observed, choose, accepted, pass, endTurn, delayMs } = observer([1, 3], {
+    random: 0.5,
+  });
   expect(delayMs()).toBe(0);
   choose(3);
   accepted();
   expect(delayMs()).toBe(100);
-  // As in Apache ZooKeeper, it connects to the first follower at once, and waits when all have refused.
+  // As in Apache ZooKeeper, it connects to the first follower at once, and waits when all have
+  // refused.
   choose(3);
   expect(delayMs()).toBe(600);
   state.reachable = [];

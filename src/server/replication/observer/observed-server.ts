@@ -1,4 +1,7 @@
-/** Chooses the server that an observer connects to, and when; controlled by the observed-server chart. */
+/**
+ * Chooses the server that an observer connects to, and when; controlled by the observed-server
+ * chart.
+ */
 import {
   type ObservedServerEffect,
   type ObservedServerEvent,
@@ -29,7 +32,10 @@ export interface ObservedServerOptions {
   readonly charts: Charts;
   /** Sorted by id. */
   voters(): readonly ServerId[];
-  /** Whether there is a connection to this voter's election port. After its restart, there is none until an election. */
+  /**
+   * Whether there is a connection to this voter's election port. After its restart, there is none
+   * until an election.
+   */
   reaches(voter: ServerId): boolean;
   leader(): ServerId | null;
   /** Starts an election. */
@@ -51,7 +57,9 @@ export interface ObservedServerOptions {
   random(): number;
 }
 
-/** If another program uses a follower's port, the time until the next attempt doubles up to this. */
+/**
+ * If another program uses a follower's port, the time until the next attempt doubles up to this.
+ */
 const MOST_BETWEEN_MS = 600_000;
 /** The part of a wrong answer that is reported. */
 const MOST_REPORTED_BYTES = 60;
@@ -68,7 +76,10 @@ export class ObservedServer {
   #turn: number;
   /** Followers whose port did not answer as an observer master does. */
   readonly #avoided = new Map<ServerId, { readonly forMs: number; readonly untilMs: number }>();
-  /** The connection that asks a follower whether it accepts observers, and the beginning of the answer. */
+  /**
+   * The connection that asks a follower whether it accepts observers, and the beginning of the
+   * answer.
+   */
   #inquiry: { readonly follower: ServerId; readonly connection: LeaderConnection } | null = null;
   #answer = "";
 
@@ -87,7 +98,9 @@ export class ObservedServer {
     });
   }
 
-  /** The follower for which this observer has left the leader, until it connects; otherwise null. */
+  /**
+   * The follower for which this observer has left the leader, until it connects; otherwise null.
+   */
   get changesTo(): ServerId | null {
     return this.chart.matches("changing") ? this.chart.context.follower : null;
   }
@@ -98,7 +111,8 @@ export class ObservedServer {
     const connects = config.observerMasterPort === null || this.chart.matches("seeking");
     const mostMs = this.#started.context.hasObserved ? config.observerElectionDelayMs : 0;
     const delayMs =
-      Math.floor(random() * mostMs) + (connects ? Math.floor(random() * config.observerReconnectDelayMs) : 0);
+      Math.floor(random() * mostMs) +
+      (connects ? Math.floor(random() * config.observerReconnectDelayMs) : 0);
     this.#send({ type: "LEADERLESS", look: { zxid, currentEpoch, delayMs } });
   }
 
@@ -106,8 +120,9 @@ export class ObservedServer {
   choose(leader: ServerId): ServerId {
     const { usesFollowers, impatient } = this.#started.context;
     let follower = this.changesTo === leader ? null : this.changesTo;
-    if (usesFollowers && !impatient)
+    if (usesFollowers && !impatient) {
       follower ??= this.#nextFollower((id) => id !== leader && this.#options.reaches(id));
+    }
     this.#send({ type: "CHOSEN", follower });
     return follower ?? leader;
   }
@@ -148,7 +163,9 @@ export class ObservedServer {
   /** The followers take turns, except those that are avoided at present. */
   #nextFollower(fits: (voter: ServerId) => boolean): ServerId | null {
     const { voters, nowMs } = this.#options;
-    const followers = voters().filter((id) => fits(id) && nowMs() >= (this.#avoided.get(id)?.untilMs ?? 0));
+    const followers = voters().filter(
+      (id) => fits(id) && nowMs() >= (this.#avoided.get(id)?.untilMs ?? 0),
+    );
     return followers.length === 0 ? null : (followers[this.#turn++ % followers.length] as ServerId);
   }
 
@@ -169,12 +186,16 @@ export class ObservedServer {
         return void connection?.link.flush(options.effects());
       }
       case "inquiry.close":
-        if (connection !== undefined)
+        if (connection !== undefined) {
           options.effects().push({ type: "socket.destroy", socket: connection.link.socket });
+        }
         this.#inquiry = null;
         return connection?.detach();
       case "follower.avoid":
-        return this.#avoid(follower, (this.chart.matches("atLeader") && this.#answer) || effect.answer);
+        return this.#avoid(
+          follower,
+          (this.chart.matches("atLeader") && this.#answer) || effect.answer,
+        );
       case "follower.trust":
         return void this.#avoided.delete(follower);
       case "clients.pause":
@@ -191,7 +212,8 @@ export class ObservedServer {
     if (follower === null || socket === null) return this.#send({ type: "INQUIRY_CLOSED" });
     const connection = new LeaderConnection(new PacketLink(socket, nowMs()), {
       self: config.serverId,
-      event: ({ type }) => this.#send({ type: type === "LEADERINFO" ? "INQUIRY_ACCEPTED" : "INQUIRY_REFUSED" }),
+      event: ({ type }) =>
+        this.#send({ type: type === "LEADERINFO" ? "INQUIRY_ACCEPTED" : "INQUIRY_REFUSED" }),
       leadersConfiguration: () => {},
       hot: () => this.#send({ type: "INQUIRY_REFUSED" }),
       nowMs,
@@ -202,19 +224,28 @@ export class ObservedServer {
 
   #avoid(follower: ServerId, answer: string): void {
     const { config, report, nowMs } = this.#options;
-    const forMs = Math.min(2 * (this.#avoided.get(follower)?.forMs ?? SEARCH_EVERY_MS), MOST_BETWEEN_MS);
+    const forMs = Math.min(
+      2 * (this.#avoided.get(follower)?.forMs ?? SEARCH_EVERY_MS),
+      MOST_BETWEEN_MS,
+    );
     this.#avoided.set(follower, { forMs, untilMs: nowMs() + forMs });
     report({
       level: "warn",
-      message: `server ${follower} does not serve observers on its observerMasterPort ${config.observerMasterPort}; another program may use this port`,
+      message:
+        `server ${follower} does not serve observers on its observerMasterPort ` +
+        `${config.observerMasterPort}; another program may use this port`,
       data: { answer, nextAttemptInMs: forMs },
     });
   }
 }
 
 /** How far an observer has come with its master in a state of the peer chart. */
-function progressIn(state: string): "MASTER_CONNECTED" | "MASTER_ACCEPTED" | "OBSERVING" | "MASTER_LOST" {
-  if (!peerStates.matches(state, "observing") || peerStates.hasTag(state, "unconnected")) return "MASTER_LOST";
+function progressIn(
+  state: string,
+): "MASTER_CONNECTED" | "MASTER_ACCEPTED" | "OBSERVING" | "MASTER_LOST" {
+  if (!peerStates.matches(state, "observing") || peerStates.hasTag(state, "unconnected")) {
+    return "MASTER_LOST";
+  }
   if (peerStates.hasTag(state, "unanswered")) return "MASTER_CONNECTED";
   return peerStates.hasTag(state, "established") ? "OBSERVING" : "MASTER_ACCEPTED";
 }

@@ -2,7 +2,11 @@ import { expect, test } from "vitest";
 import { makeZxid, type ServerId } from "../../../../spec/vocabulary.ts";
 import { JuteWriter } from "../../../common/protocol/jute/jute-writer.ts";
 import { OpCode } from "../../../common/protocol/opcodes.ts";
-import { PacketType, packetName, writeQuorumPacket } from "../../../common/protocol/quorum/quorum-packet.ts";
+import {
+  PacketType,
+  packetName,
+  writeQuorumPacket,
+} from "../../../common/protocol/quorum/quorum-packet.ts";
 import { LearnerInfo } from "../../../common/protocol/records.ts";
 import { restingPeer, TestRoleWorld } from "../../../testing/support/role-world.ts";
 import type { LearnerRole } from "../learner/learner-role.ts";
@@ -18,7 +22,9 @@ function packet(type: number, zxid: number, write: (writer: JuteWriter) => void)
   return writer.take();
 }
 
-/** A follower with the observers 4 and 5. `toLeader`: names of the packets that it has passed on. */
+/**
+ * A follower with the observers 4 and 5. `toLeader`: names of the packets that it has passed on.
+ */
 function master() {
   const roles = new TestRoleWorld();
   const toLeader: string[] = [];
@@ -30,7 +36,11 @@ function master() {
   const introduce = (id: number, type: number): void => {
     observers.accepted(roles.link(id), `10.0.0.${id}:40000`);
     hear(id, type, 0, (w) =>
-      LearnerInfo.write(w, { serverid: id as ServerId, protocolVersion: 0x10000, configVersion: 0 }),
+      LearnerInfo.write(w, {
+        serverid: id as ServerId,
+        protocolVersion: 0x10000,
+        configVersion: 0,
+      }),
     );
   };
   for (const id of [4, 5]) {
@@ -76,8 +86,11 @@ test.for([
   ["REVALIDATE", 13],
   ["PING", 8],
   ["REQUEST", 15],
-] as const)("a %s of %i bytes ends the observer's link, and does not reach the leader", ([type, length]) => {
-  const { toLeader, hear, closed } = master();
-  hear(4, PacketType[type], -1, (w) => w.rawRange(Buffer.alloc(length, 1), 0, length));
-  expect([closed, toLeader]).toEqual([[4], []]);
-});
+] as const)(
+  "a %s of %i bytes ends the observer's link, and does not reach the leader",
+  ([type, length]) => {
+    const { toLeader, hear, closed } = master();
+    hear(4, PacketType[type], -1, (w) => w.rawRange(Buffer.alloc(length, 1), 0, length));
+    expect([closed, toLeader]).toEqual([[4], []]);
+  },
+);

@@ -1,12 +1,16 @@
 /**
- * The part of a follower that serves observers instead of the leader (`observerMasterPort`; ObserverMaster.java). It
- * synchronizes them from its own history, sends them each txn that it commits, and passes their requests on to the
- * leader. It exists while the follower serves.
+ * The part of a follower that serves observers instead of the leader (`observerMasterPort`;
+ * ObserverMaster.java). It synchronizes them from its own history, sends them each txn that it
+ * commits, and passes their requests on to the leader. It exists while the follower serves.
  */
 import type { SessionId, Zxid } from "../../../../spec/vocabulary.ts";
 import type { HotFunctions } from "../../../common/charts/hot-handlers.ts";
 import { OpCode } from "../../../common/protocol/opcodes.ts";
-import { PacketType, type QuorumPacket, SESSION_CHECK } from "../../../common/protocol/quorum/quorum-packet.ts";
+import {
+  PacketType,
+  type QuorumPacket,
+  SESSION_CHECK,
+} from "../../../common/protocol/quorum/quorum-packet.ts";
 import { sessionOfEntry, typeOfEntry } from "../../../common/protocol/txn.ts";
 import type { Upstream } from "../../requests/upstream.ts";
 import type { Introduction, LearnerHandler } from "../leader/learner-handler.ts";
@@ -31,15 +35,16 @@ export class ObserverMaster extends LearnerMaster {
   /** Replaced instead of modified, because it is iterated for every commit. */
   #forwarded: readonly LearnerHandler[] = [];
   /**
-   * Who asked the leader for each sync that is under way; null: this server. The leader answers them in order, without
-   * naming them.
+   * Who asked the leader for each sync that is under way; null: this server. The leader answers
+   * them in order, without naming them.
    */
   #syncs: (LearnerHandler | null)[] = [];
   /** Who has asked the leader about each session, in order; null: this server. */
   readonly #revalidating = new Map<SessionId, (LearnerHandler | null)[]>();
   /**
-   * The observer through which a client has resumed its session; null: this server itself. To the leader, they are all
-   * this server, so it cannot refuse late requests that the client sent through another one before, unless they name a zxid.
+   * The observer through which a client has resumed its session; null: this server itself. To the
+   * leader, they are all this server, so it cannot refuse late requests that the client sent
+   * through another one before, unless they name a zxid.
    */
   readonly #resumedAt = new Map<SessionId, LearnerHandler | null>();
   /** The functions for the packets of observers. */
@@ -66,7 +71,11 @@ export class ObserverMaster extends LearnerMaster {
   }
 
   /** The epoch is established, so an observer need not wait for anything. */
-  readonly progress = { epochAnnounced: this.chart.context.newEpoch, synchronizing: true, serving: true };
+  readonly progress = {
+    epochAnnounced: this.chart.context.newEpoch,
+    synchronizing: true,
+    serving: true,
+  };
 
   get recordsMoves(): boolean {
     return this.#follower.connection.recordsMoves;
@@ -77,8 +86,11 @@ export class ObserverMaster extends LearnerMaster {
   }
 
   override introduced(handler: LearnerHandler, introduction: Introduction): void {
-    if (introduction.type === "OBSERVERINFO") super.introduced(handler, introduction);
-    else handler.refuse("only observers may connect to an observer master");
+    if (introduction.type === "OBSERVERINFO") {
+      super.introduced(handler, introduction);
+    } else {
+      handler.refuse("only observers may connect to an observer master");
+    }
   }
 
   joined(): void {}
@@ -108,10 +120,14 @@ export class ObserverMaster extends LearnerMaster {
     for (const handler of this.#forwarded) handler.send(PacketType.INFORM, zxid, entry);
   }
 
-  /** The leader's packet names the leader under the new configuration, and so does an observer's. */
+  /**
+   * The leader's packet names the leader under the new configuration, and so does an observer's.
+   */
   #activated(zxid: Zxid, entry: Buffer): void {
     const leader = Buffer.alloc(8);
-    leader.writeBigInt64BE(BigInt(this.#follower.connection.designatedLeader ?? this.chart.context.leader ?? 0));
+    leader.writeBigInt64BE(
+      BigInt(this.#follower.connection.designatedLeader ?? this.chart.context.leader ?? 0),
+    );
     const data = Buffer.concat([leader, entry]);
     for (const handler of this.#forwarded) handler.send(PacketType.INFORMANDACTIVATE, zxid, data);
   }
@@ -144,8 +160,11 @@ export class ObserverMaster extends LearnerMaster {
   resumes(sessionId: SessionId, at: LearnerHandler | null = null): void {
     this.#resumedAt.set(sessionId, at);
     const askers = this.#revalidating.get(sessionId);
-    if (askers === undefined) this.#revalidating.set(sessionId, [at]);
-    else askers.push(at);
+    if (askers === undefined) {
+      this.#revalidating.set(sessionId, [at]);
+    } else {
+      askers.push(at);
+    }
   }
 
   /** Whether the session's client has moved on from this server to an observer. */
@@ -153,30 +172,42 @@ export class ObserverMaster extends LearnerMaster {
     return (this.#resumedAt.get(sessionId) ?? null) !== null;
   }
 
-  // The leader would drop this server for an invalid packet, so each is checked before it is passed on.
+  // The leader would drop this server for an invalid packet, so each is checked before it is passed
+  // on.
 
   #request(handler: LearnerHandler, { type, zxid, data, authinfo }: QuorumPacket): void {
-    if (data === null || data.length < REQUEST_HEAD_BYTES)
+    if (data === null || data.length < REQUEST_HEAD_BYTES) {
       return handler.refuse("an observer sent an incomplete request");
+    }
     const resumedAt = this.#resumedAt.get(data.readBigInt64BE() as SessionId);
-    if (data.readInt32BE(REQUEST_HEAD_BYTES - 4) === OpCode.sync) this.#syncs.push(handler);
+    if (data.readInt32BE(REQUEST_HEAD_BYTES - 4) === OpCode.sync) {
+      this.#syncs.push(handler);
+    }
     // Nobody waits for the answer: the client has left that observer.
-    else if (zxid <= 0 && resumedAt !== undefined && resumedAt !== handler) return;
+    else if (zxid <= 0 && resumedAt !== undefined && resumedAt !== handler) {
+      return;
+    }
     this.#follower.connection.link.send(type, zxid, data, authinfo);
   }
 
   #pinged(handler: LearnerHandler, { data }: QuorumPacket): void {
     if (data === null) return;
-    if (data.length % SESSION_BYTES !== 0) return handler.refuse("an observer sent an incomplete PING");
+    if (data.length % SESSION_BYTES !== 0) {
+      return handler.refuse("an observer sent an incomplete PING");
+    }
     this.#follower.report(data);
   }
 
   #revalidate(handler: LearnerHandler, { type, zxid, data }: QuorumPacket): void {
-    if (data?.length !== SESSION_BYTES) return handler.refuse("an observer sent a REVALIDATE of the wrong length");
+    if (data?.length !== SESSION_BYTES) {
+      return handler.refuse("an observer sent a REVALIDATE of the wrong length");
+    }
     const sessionId = data.readBigInt64BE() as SessionId;
     if (zxid === SESSION_CHECK) {
       const session = { sessionId, timeoutMs: data.readInt32BE(8) };
-      return this.#follower.checkSession(session, (isAlive) => handler.revalidated(zxid, sessionId, isAlive));
+      return this.#follower.checkSession(session, (isAlive) =>
+        handler.revalidated(zxid, sessionId, isAlive),
+      );
     }
     this.resumes(sessionId, handler);
     this.#follower.connection.link.send(type, zxid, data);

@@ -1,6 +1,14 @@
-/** What a server concludes at a beat. Most beats see what the one before saw, and keep its conclusions. */
+/**
+ * What a server concludes at a beat. Most beats see what the one before saw, and keep its
+ * conclusions.
+ */
 
-import { type ClusterView, statusOf, type Verdict, verdictOf } from "../../../../spec/suspicion/cluster-view.ts";
+import {
+  type ClusterView,
+  statusOf,
+  type Verdict,
+  verdictOf,
+} from "../../../../spec/suspicion/cluster-view.ts";
 import { divergenceOf, type OwnComparison } from "../../../../spec/suspicion/divergence.ts";
 import type { ServerId, Zxid } from "../../../../spec/vocabulary.ts";
 import type { Heartbeat } from "../../../common/protocol/quorum/heartbeat.ts";
@@ -40,16 +48,29 @@ export function assess(seen: Observation, last: Assessment | null): Assessment {
     seen,
     verdict: verdictOf(view),
     divergence: own.isEstablished ? divergenceOf(quorum, comparison, established) : null,
-    heartbeat: { hearsUs: true, beatMs, ...statusOf(view, preVotes), ...comparison, sender: { sid: self, ensemble } },
+    heartbeat: {
+      hearsUs: true,
+      beatMs,
+      ...statusOf(view, preVotes),
+      ...comparison,
+      sender: { sid: self, ensemble },
+    },
   };
 }
 
 /** Compares plain data, so that a new field of an observation cannot be forgotten here. */
 export function isSame(one: unknown, other: unknown): boolean {
   if (one === other) return true;
-  if (typeof one !== "object" || typeof other !== "object" || one === null || other === null) return false;
-  if (Array.isArray(one))
-    return Array.isArray(other) && one.length === other.length && one.every((item, at) => isSame(item, other[at]));
+  if (typeof one !== "object" || typeof other !== "object" || one === null || other === null) {
+    return false;
+  }
+  if (Array.isArray(one)) {
+    return (
+      Array.isArray(other) &&
+      one.length === other.length &&
+      one.every((item, at) => isSame(item, other[at]))
+    );
+  }
   let fields = 0;
   for (const key in one) {
     if (!isSame(one[key as never], other[key as never])) return false;

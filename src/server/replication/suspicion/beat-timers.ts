@@ -1,10 +1,16 @@
 import { Timers } from "../../../common/io/timers.ts";
 
-/** Timers whose time passes only when this server beats, so that none expires because its process was paused. */
+/**
+ * Timers whose time passes only when this server beats, so that none expires because its process
+ * was paused.
+ */
 export class BeatTimers {
   readonly timers = new Timers((id, delayMs) => {
-    if (delayMs === null) this.#dueMs.delete(id);
-    else this.#dueMs.set(id, this.#nowMs + delayMs);
+    if (delayMs === null) {
+      this.#dueMs.delete(id);
+    } else {
+      this.#dueMs.set(id, this.#nowMs + delayMs);
+    }
   });
   readonly #dueMs = new Map<string, number>();
   #nowMs = 0;

@@ -2,7 +2,10 @@ import { expect, test } from "vitest";
 import type { Heartbeat } from "../../../common/protocol/quorum/heartbeat.ts";
 import { FailureDetector } from "./failure-detector.ts";
 
-/** After heartbeats with these gaps, in beats of 100 ms: how many beats it takes until the server is silent. */
+/**
+ * After heartbeats with these gaps, in beats of 100 ms: how many beats it takes until the server is
+ * silent.
+ */
 function limitAfter(gaps: readonly number[], beatMs = 100): number {
   const detector = new FailureDetector(100, 10_000);
   for (const gap of gaps) {
@@ -15,7 +18,11 @@ function limitAfter(gaps: readonly number[], beatMs = 100): number {
 }
 
 test("a server is silent after five beats, or after twice its longest recent gap", () => {
-  expect([limitAfter([1, 1]), limitAfter([1, 4, 1]), limitAfter([4, ...Array(400).fill(1)])]).toEqual([5, 8, 5]);
+  expect([
+    limitAfter([1, 1]),
+    limitAfter([1, 4, 1]),
+    limitAfter([4, ...Array(400).fill(1)]),
+  ]).toEqual([5, 8, 5]);
 });
 
 test("an outage says nothing about usual delays", () => {

@@ -1,6 +1,6 @@
 /**
- * Decides whether one other server is silent. It counts this server's own beats and reads no clock, so a pause of this
- * process is one beat, after which it has read what arrived meanwhile.
+ * Decides whether one other server is silent. It counts this server's own beats and reads no clock,
+ * so a pause of this process is one beat, after which it has read what arrived meanwhile.
  */
 import { BEATS_OF_SILENCE } from "../../../../spec/suspicion/suspicion.machine.ts";
 import type { Heartbeat } from "../../../common/protocol/quorum/heartbeat.ts";
@@ -44,21 +44,29 @@ export class FailureDetector {
     return !this.#isConnected || this.isOverdue;
   }
 
-  /** Whether it has come back from a silence, and has not been heard for twice that time since, or for syncLimit. */
+  /**
+   * Whether it has come back from a silence, and has not been heard for twice that time since, or
+   * for syncLimit.
+   */
   get isUnsteady(): boolean {
     return this.#unsteadyBeats > 0;
   }
 
   /** null: something other than a heartbeat. */
   heard(heartbeat: Heartbeat | null): void {
-    if (this.isOverdue && this.#isConnected)
-      this.#unsteadyBeats = Math.max(this.#unsteadyBeats, Math.min(2 * this.quietBeats, this.#syncLimitBeats));
+    if (this.isOverdue && this.#isConnected) {
+      this.#unsteadyBeats = Math.max(
+        this.#unsteadyBeats,
+        Math.min(2 * this.quietBeats, this.#syncLimitBeats),
+      );
+    }
     if (heartbeat !== null) {
       this.latest = heartbeat;
       this.#peersBeatMs = heartbeat.beatMs;
     }
-    if (this.#isConnected && this.quietBeats <= OUTAGE * this.limit)
+    if (this.#isConnected && this.quietBeats <= OUTAGE * this.limit) {
       this.#longestGap = Math.max(this.#longestGap, this.quietBeats);
+    }
     this.quietBeats = 0;
     this.#isConnected = true;
   }

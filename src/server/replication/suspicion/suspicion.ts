@@ -1,6 +1,6 @@
 /**
- * Runs the suspicion chart: at each beat it collects what this server knows of itself and has heard of the others,
- * sends its heartbeats, and passes the verdict to the chart (spec/suspicion).
+ * Runs the suspicion chart: at each beat it collects what this server knows of itself and has heard
+ * of the others, sends its heartbeats, and passes the verdict to the chart (spec/suspicion).
  */
 
 import { standing } from "../../../../spec/peer/setup.ts";
@@ -12,7 +12,11 @@ import {
   suspicionMachine,
 } from "../../../../spec/suspicion/suspicion.machine.ts";
 import { NO_EPOCH, type ServerId } from "../../../../spec/vocabulary.ts";
-import { ChartRunners, type ChartRunnersOptions, type RunningChart } from "../../../common/charts/chart-runners.ts";
+import {
+  ChartRunners,
+  type ChartRunnersOptions,
+  type RunningChart,
+} from "../../../common/charts/chart-runners.ts";
 import type { Environment, Reporter } from "../../../common/io/environment.ts";
 import type { ServerCounters } from "../../../common/telemetry/counters.ts";
 import type { ServerConfig } from "../../config/config.ts";
@@ -46,12 +50,17 @@ export interface SuspicionOptions extends Omit<ChartRunnersOptions, "timers"> {
   learnsFrom(): ServerId | null;
 }
 
-/** How far the log may fall behind what the other servers commit, on a disk that has failed and on a slow one. */
+/**
+ * How far the log may fall behind what the other servers commit, on a disk that has failed and on a
+ * slow one.
+ */
 const MOST_BACKLOG_BYTES = { failed: 32 * 2 ** 20, slow: 256 * 2 ** 20 };
 
 /** Without heartbeats, beats only watch the disk. */
 export function beatMsOf({ suspectAfterMs, standalone, tickTimeMs }: ServerConfig): number {
-  return suspectAfterMs === 0 || standalone ? tickTimeMs / 2 : Math.ceil(suspectAfterMs / BEATS_OF_SILENCE);
+  return suspectAfterMs === 0 || standalone
+    ? tickTimeMs / 2
+    : Math.ceil(suspectAfterMs / BEATS_OF_SILENCE);
 }
 
 const FAILINGS: Readonly<Record<Failing, string>> = {
@@ -65,7 +74,10 @@ export class Suspicion {
   readonly chart: RunningChart<typeof suspicionMachine>;
   readonly #options: SuspicionOptions;
   readonly #timers = new BeatTimers();
-  /** The disk's progress at the last beat, and at how many beats in a row a write has been waiting without any. */
+  /**
+   * The disk's progress at the last beat, and at how many beats in a row a write has been waiting
+   * without any.
+   */
   #progress = 0;
   #waitingBeats = 0;
   /** When each link was last heard, as of the last beat. */
@@ -91,7 +103,9 @@ export class Suspicion {
 
   /** The servers that are heard, and say that they have lost their history. */
   get withoutHistory(): ServerId[] {
-    return this.#heard.flatMap(({ id, heartbeat }) => (heartbeat.currentEpoch === NO_EPOCH ? id : []));
+    return this.#heard.flatMap(({ id, heartbeat }) =>
+      heartbeat.currentEpoch === NO_EPOCH ? id : [],
+    );
   }
 
   /** To be called after everything that has arrived was read. */
@@ -102,14 +116,20 @@ export class Suspicion {
     this.#watchDisk();
     this.#boundBacklog();
     if (!port.hasHeartbeats) return this.#timers.fireDue();
-    port.beat(() => votersOf(membership.quorum).filter((id) => id !== config.serverId && !this.#mayBeDeafTo(id)));
+    port.beat(() =>
+      votersOf(membership.quorum).filter((id) => id !== config.serverId && !this.#mayBeDeafTo(id)),
+    );
     this.#watchLinks();
     roles.leader?.pingLearners((sid) => port.detectors.has(sid));
     let assessment = this.#assess();
     const { state } = this.chart;
-    if (!isSame(assessment.verdict, this.chart.context.verdict)) this.chart.send(assessment.verdict);
+    if (!isSame(assessment.verdict, this.chart.context.verdict)) {
+      this.chart.send(assessment.verdict);
+    }
     this.#timers.fireDue();
-    if (this.chart.state !== state || this.chart.context.verdict === null) assessment = this.#assess();
+    if (this.chart.state !== state || this.chart.context.verdict === null) {
+      assessment = this.#assess();
+    }
     if (assessment.divergence !== null) {
       peer.send({ type: "TREE_DIFFERS", zxid: assessment.divergence });
       assessment = this.#assess();
@@ -131,8 +151,9 @@ export class Suspicion {
   get #heard(): Observation["heard"] {
     const { port, membership } = this.#options;
     const heard = [];
-    for (const [id, { latest, isSilent }] of port.detectors)
+    for (const [id, { latest, isSilent }] of port.detectors) {
       if (latest && !isSilent && membership.has(id)) heard.push({ id, heartbeat: latest });
+    }
     return heard;
   }
 
@@ -155,15 +176,27 @@ export class Suspicion {
     if (diskIsFull && chart.accepts("DISK_FULL")) chart.send({ type: "DISK_FULL" });
   }
 
-  /** A backlog shows that a quorum works without this disk, so this cannot end the roles of all servers. */
+  /**
+   * A backlog shows that a quorum works without this disk, so this cannot end the roles of all
+   * servers.
+   */
   #boundBacklog(): void {
     const { storage, peer, roles, report } = this.#options;
     const bytes = storage.backlogBytes;
-    if (bytes <= MOST_BACKLOG_BYTES[this.#disk === "failed" ? "failed" : "slow"] || !peer.hasTag("established")) return;
-    const message = "The disk does not keep up with the ensemble. This server leaves it until the disk has caught up.";
+    if (
+      bytes <= MOST_BACKLOG_BYTES[this.#disk === "failed" ? "failed" : "slow"] ||
+      !peer.hasTag("established")
+    ) {
+      return;
+    }
+    const message =
+      "The disk does not keep up with the ensemble. " +
+      "This server leaves it until the disk has caught up.";
     report({ level: "error", message, data: { code: "DISK_BEHIND", bytes } });
     peer.send(
-      roles.leader === null ? { type: "LEADER_LOST", reason: "the disk is too far behind" } : { type: "QUORUM_LOST" },
+      roles.leader === null
+        ? { type: "LEADER_LOST", reason: "the disk is too far behind" }
+        : { type: "QUORUM_LOST" },
     );
   }
 
@@ -171,10 +204,15 @@ export class Suspicion {
     const { roles, learnsFrom, port } = this.#options;
     const { leader, learner } = roles;
     for (const [id, detector] of port.detectors) {
-      const link = id === learnsFrom() && learner !== null ? learner.connection.link : leader?.follower(id)?.link;
-      if (link === undefined) detector.linkQuietBeats = Number.POSITIVE_INFINITY;
-      else {
-        detector.linkQuietBeats = this.#heardMs.get(link) === link.lastHeardMs ? detector.linkQuietBeats + 1 : 1;
+      const link =
+        id === learnsFrom() && learner !== null
+          ? learner.connection.link
+          : leader?.follower(id)?.link;
+      if (link === undefined) {
+        detector.linkQuietBeats = Number.POSITIVE_INFINITY;
+      } else {
+        detector.linkQuietBeats =
+          this.#heardMs.get(link) === link.lastHeardMs ? detector.linkQuietBeats + 1 : 1;
         this.#heardMs.set(link, link.lastHeardMs);
       }
     }
@@ -186,13 +224,15 @@ export class Suspicion {
     const own = this.#localStatus();
     const heard = this.#heard;
     const leader = own.leader === null ? undefined : detectors.get(own.leader);
-    // Followers speak only when they are asked, so their silence begins a round trip later than the leader's.
-    // On a thin link the question may wait behind a large txn, while heartbeats pass.
+    // Followers speak only when they are asked, so their silence begins a round trip later than the
+    // leader's. On a thin link the question may wait behind a large txn, while heartbeats pass.
     const isHeard = (id: ServerId): boolean => {
       const detector = detectors.get(id);
       const isNew = detector?.linkQuietBeats === Number.POSITIVE_INFINITY;
       const says = detector?.isSilent ? null : detector?.latest;
-      if (says?.hearsUs && says.isEstablished && says.currentEpoch === own.currentEpoch) return true;
+      if (says?.hearsUs && says.isEstablished && says.currentEpoch === own.currentEpoch) {
+        return true;
+      }
       return detector === undefined || isNew || detector.linkQuietBeats <= 2 * detector.limit;
     };
     return {
@@ -203,9 +243,14 @@ export class Suspicion {
       unsteady: heard.flatMap(({ id }) => (detectors.get(id)?.isUnsteady ? id : [])),
       ensemble: this.#options.identity.id,
       preVotes: this.chart.hasTag("preVotes"),
-      others: port.channels.peers.filter((id) => detectors.get(id)?.latest == null && port.reaches(id)),
+      others: port.channels.peers.filter(
+        (id) => detectors.get(id)?.latest == null && port.reaches(id),
+      ),
       followers: own.isEstablished ? (roles.leader?.followers().filter(isHeard) ?? null) : null,
-      isLeaderSilent: learnsFrom() === own.leader && leader?.isSilent === true && leader.linkQuietBeats >= leader.limit,
+      isLeaderSilent:
+        learnsFrom() === own.leader &&
+        leader?.isSilent === true &&
+        leader.linkQuietBeats >= leader.limit,
       hasLeaderEnded: this.#hasLeaderEnded,
       lastPlausibleEpoch: own.acceptedEpoch + MAX_EPOCHS_AHEAD,
       comparison: replica.comparison,
@@ -214,8 +259,8 @@ export class Suspicion {
   }
 
   /**
-   * A leader that hears a follower on neither connection keeps the one for heartbeats, on which the follower may still
-   * learn that. A proxy would accept a new one, and carry nothing.
+   * A leader that hears a follower on neither connection keeps the one for heartbeats, on which the
+   * follower may still learn that. A proxy would accept a new one, and carry nothing.
    */
   #mayBeDeafTo(id: ServerId): boolean {
     const { roles, port } = this.#options;
@@ -226,17 +271,30 @@ export class Suspicion {
   get #hasLeaderEnded(): boolean {
     const { peer, port } = this.#options;
     const { leader, connectAttempts } = peer.context;
-    if (leader === null || connectAttempts === 0 || !peer.matches("following") || !peer.hasTag("unconnected"))
+    if (
+      leader === null ||
+      connectAttempts === 0 ||
+      !peer.matches("following") ||
+      !peer.hasTag("unconnected")
+    ) {
       return false;
+    }
     return port.detectors.has(leader) && !port.channels.reaches(leader);
   }
 
-  /** Votes can elect a server that never learns of it. Whoever waits for such a leader still has none. */
+  /**
+   * Votes can elect a server that never learns of it. Whoever waits for such a leader still has
+   * none.
+   */
   get #isLooking(): boolean {
     const { peer, election, port } = this.#options;
-    if (!peer.matches("following") || !peer.hasTag("unanswered")) return election?.chart.matches("looking") === true;
+    if (!peer.matches("following") || !peer.hasTag("unanswered")) {
+      return election?.chart.matches("looking") === true;
+    }
     const leader = port.detectors.get(peer.context.leader as ServerId);
-    return leader !== undefined && (leader.isSilent || leader.latest?.leader !== peer.context.leader);
+    return (
+      leader !== undefined && (leader.isSilent || leader.latest?.leader !== peer.context.leader)
+    );
   }
 
   #localStatus(): LocalStatus {
@@ -268,36 +326,50 @@ export class Suspicion {
         return peer.send({ type: "LEADER_LOST", reason: "the server that was elected has ended" });
       case "epoch.skip": {
         const { server, epoch } = effect;
-        const message = "a server has accepted a later epoch and cannot join, so a new epoch begins";
+        const message =
+          "a server has accepted a later epoch and cannot join, so a new epoch begins";
         report({ level: "warn", message, data: { server, epoch } });
         return peer.send({ type: "EPOCH_OVERTAKEN", epoch });
       }
       case "threat.report": {
         const { server, epoch } = effect;
         const message =
-          "A server has the history of a later epoch, as if it alone had been restored from a backup. Stop it, or it wins the next election and replaces the data of this ensemble.";
+          "A server has the history of a later epoch, as if it alone had been restored from a " +
+          "backup. Stop it, or it wins the next election and replaces the data of this ensemble.";
         return report({ level: "error", message, data: { code: "OTHER_HISTORY", server, epoch } });
       }
       case "election.appoint": {
         counters.leaderAppointments++;
         const data = { leader: effect.vote.leader };
         report({ level: "info", message: "heartbeats have decided the election", data });
-        if (peer.matches("following"))
+        if (peer.matches("following")) {
           peer.send({ type: "LEADER_LOST", reason: "the server that was elected does not lead" });
-        if (election?.chart.matches("looking")) election.chart.send({ type: "APPOINTED", vote: effect.vote });
+        }
+        if (election?.chart.matches("looking")) {
+          election.chart.send({ type: "APPOINTED", vote: effect.vote });
+        }
         return;
       }
       case "constraint.report": {
         const message =
-          "Nobody can lead: only this server reaches a quorum, and others have a later history. Restore the links of one of them.";
-        return report({ level: "error", message, data: { code: "HISTORY_ELSEWHERE", ahead: [...effect.ahead] } });
+          "Nobody can lead: only this server reaches a quorum, " +
+          "and others have a later history. Restore the links of one of them.";
+        return report({
+          level: "error",
+          message,
+          data: { code: "HISTORY_ELSEWHERE", ahead: [...effect.ahead] },
+        });
       }
       case "stall.report": {
         const data = { code: "DISK_STALLED", sinceMs: this.#waitingBeats * beatMsOf(config) };
         return report({ level: "error", message: "The disk hangs: a write has not ended.", data });
       }
       case "recovery.report":
-        return report({ level: "info", message: "The disk works again.", data: { code: "DISK_ANSWERED" } });
+        return report({
+          level: "info",
+          message: "The disk works again.",
+          data: { code: "DISK_ANSWERED" },
+        });
       default:
         effect satisfies never;
     }
@@ -310,6 +382,8 @@ export class Suspicion {
     if (leader !== null) return peer.send({ type: "QUORUM_LOST" });
     if (learner === null || failing !== "silent") return peer.send({ type: "LEADER_LOST", reason });
     const silentMs = Math.round(environment.monotonicMs() - learner.connection.link.lastHeardMs);
-    learner.connection.lost(`nothing heard from the leader for ${silentMs} ms, and a quorum misses it too`);
+    learner.connection.lost(
+      `nothing heard from the leader for ${silentMs} ms, and a quorum misses it too`,
+    );
   }
 }

@@ -26,7 +26,10 @@ export interface AuditedCaller {
 export const HIGH_WATER_BYTES = 4 * 1024 * 1024;
 /** Limit for output that cannot wait, mainly watch events; above it, the connection is closed. */
 export const OVERFLOW_BYTES = 4 * HIGH_WATER_BYTES;
-/** Number of unsent bytes from which the socket is asked for a notification when they have been sent. */
+/**
+ * Number of unsent bytes from which the socket is asked for a notification when they have been
+ * sent.
+ */
 const DRAIN_ASKED_BYTES = threshold("client drain", 65_536, 300);
 /** Memory of a write that waits in the process, in addition to its bytes. */
 const WAITING_WRITE_BYTES = 256;
@@ -35,10 +38,15 @@ const CHUNK_BYTES = SLAB_BYTES - 4096;
 
 const NO_SLABS: (Slab | null)[] = [];
 
-/** A shorter part of shared memory is copied, because it would keep much more than itself in memory. */
+/**
+ * A shorter part of shared memory is copied, because it would keep much more than itself in memory.
+ */
 const LEAST_SHARED_BYTES = threshold("shared output", 16_384, 30);
 
-/** One client's connection: its chart state, its input and output, and the requests that its session waits for. */
+/**
+ * One client's connection: its chart state, its input and output, and the requests that its session
+ * waits for.
+ */
 export class ClientConnection {
   readonly socket: SocketId;
   readonly remote: RemoteAddress;
@@ -64,17 +72,23 @@ export class ClientConnection {
 
   readonly #outbox: Outbox<ClientConnection>;
   #writer: JuteWriter | null = null;
-  /** Full slabs of this turn with their numbers of bytes; null if there are none, which is the normal case. */
+  /**
+   * Full slabs of this turn with their numbers of bytes; null if there are none, which is the
+   * normal case.
+   */
   #chunks: Buffer[] | null = null;
   #chunkSlabs: (Slab | null)[] = NO_SLABS;
   #chunkBytes = 0;
-  /** Output that follows the writer's: `#shared[#sharedFrom, #sharedTo)`. Further events may extend it. */
+  /**
+   * Output that follows the writer's: `#shared[#sharedFrom, #sharedTo)`. Further events may extend
+   * it.
+   */
   #shared: Buffer | null = null;
   #sharedFrom = 0;
   #sharedTo = 0;
   /**
-   * Memory of what was passed to the socket and may still be in the process, and how much of it the next SOCKET_DRAINED
-   * covers.
+   * Memory of what was passed to the socket and may still be in the process, and how much of it the
+   * next SOCKET_DRAINED covers.
    */
   #unsent = 0;
   #drainCovers = 0;
@@ -103,7 +117,9 @@ export class ClientConnection {
     return this.#writer;
   }
 
-  /** Called after a complete message. Full slabs are set aside, so that the writer does not grow. */
+  /**
+   * Called after a complete message. Full slabs are set aside, so that the writer does not grow.
+   */
   written(): void {
     const writer = this.#writer;
     if (writer === null || writer.offset < CHUNK_BYTES) return;
@@ -122,7 +138,10 @@ export class ClientConnection {
     this.#chunkBytes += to - from;
   }
 
-  /** Whether the ensemble has yet to commit the creation of its session, or the move to this connection. */
+  /**
+   * Whether the ensemble has yet to commit the creation of its session, or the move to this
+   * connection.
+   */
   get isOpening(): boolean {
     return awaitsSession[this.state] || this.queue.awaitsMove;
   }
@@ -142,7 +161,10 @@ export class ClientConnection {
     return this.unsent + this.queue.charge;
   }
 
-  /** Whether the client has too much unread output. One long answer does not count, because it takes a while to read. */
+  /**
+   * Whether the client has too much unread output. One long answer does not count, because it takes
+   * a while to read.
+   */
   get overflows(): boolean {
     return this.unsent - this.longAnswerBytes > OVERFLOW_BYTES;
   }
@@ -152,7 +174,10 @@ export class ClientConnection {
     if (bytes > HIGH_WATER_BYTES) this.longAnswerBytes = Math.max(this.longAnswerBytes, bytes);
   }
 
-  /** All complete requests have been read. Unless one has begun, later ones did not come with the ConnectRequest. */
+  /**
+   * All complete requests have been read. Unless one has begun, later ones did not come with the
+   * ConnectRequest.
+   */
   inputExhausted(): void {
     this.handshake.mayBeAbandoned &&= this.decoder.pending > 0 || this.decoder.awaited > 0;
   }
@@ -191,7 +216,10 @@ export class ClientConnection {
     this.#giveBack(this.#writer);
   }
 
-  /** Everything before the last `socket.drain` has been sent. Asks again if there is much more output. */
+  /**
+   * Everything before the last `socket.drain` has been sent. Asks again if there is much more
+   * output.
+   */
   drained(effects: Effects): void {
     this.#unsent -= this.#drainCovers;
     this.#drainCovers = 0;
@@ -216,8 +244,9 @@ export class ClientConnection {
     this.#shared = null;
     this.#chunkBytes -= length;
     const isShort = length < LEAST_SHARED_BYTES.value;
-    if (isShort && (writer.offset > 0 || length < WAITING_WRITE_BYTES))
+    if (isShort && (writer.offset > 0 || length < WAITING_WRITE_BYTES)) {
       return writer.rawRange(memory, this.#sharedFrom, this.#sharedTo);
+    }
     if (writer.offset > 0) this.#setAside(writer.take(), writer.takenSlab);
     const part = memory.subarray(this.#sharedFrom, this.#sharedTo);
     this.#setAside(isShort ? unpooledCopy(part) : part, null);

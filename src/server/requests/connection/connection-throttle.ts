@@ -1,12 +1,17 @@
 import type { Environment } from "../../../common/io/environment.ts";
 import type { ConnectionThrottleSettings } from "../../config/settings.ts";
 
-const WEIGHTS = { new: "globalSessionWeight", local: "localSessionWeight", renewed: "renewSessionWeight" } as const;
+const WEIGHTS = {
+  new: "globalSessionWeight",
+  local: "localSessionWeight",
+  renewed: "renewSessionWeight",
+} as const;
 
 /**
- * Limits the rate at which sessions are opened or continued (BlueThrottle). Each takes tokens, which are refilled over
- * time, so short bursts are possible. Under constant load, clients that connect late in each interval would never get a
- * token; random refusals, with a probability that depends on the load, distribute them evenly.
+ * Limits the rate at which sessions are opened or continued (BlueThrottle). Each takes tokens,
+ * which are refilled over time, so short bursts are possible. Under constant load, clients that
+ * connect late in each interval would never get a token; random refusals, with a probability that
+ * depends on the load, distribute them evenly.
  */
 export class ConnectionThrottle {
   readonly #settings: ConnectionThrottleSettings;
@@ -19,7 +24,10 @@ export class ConnectionThrottle {
   /** Probability of a random refusal. */
   #dropProbability = 0;
 
-  constructor(settings: ConnectionThrottleSettings, environment: Pick<Environment, "monotonicMs" | "random">) {
+  constructor(
+    settings: ConnectionThrottleSettings,
+    environment: Pick<Environment, "monotonicMs" | "random">,
+  ) {
     const { throttleTokens, throttleFillCount, throttleWeighted, globalSessionWeight } = settings;
     // The settings are expressed in units of one global session.
     const unit = throttleWeighted ? globalSessionWeight : 1;
@@ -43,7 +51,10 @@ export class ConnectionThrottle {
     const nowMs = this.#environment.monotonicMs();
     const elapsedMs = nowMs - this.#filledMs;
     if (elapsedMs > throttleFillTimeMs) {
-      this.#tokens = Math.min(this.#most, this.#tokens + Math.floor((elapsedMs * this.#refill) / throttleFillTimeMs));
+      this.#tokens = Math.min(
+        this.#most,
+        this.#tokens + Math.floor((elapsedMs * this.#refill) / throttleFillTimeMs),
+      );
       this.#filledMs = nowMs;
     }
     if (throttleFreezeTimeMs >= 0) {
@@ -57,12 +68,19 @@ export class ConnectionThrottle {
   }
 
   #adapt(nowMs: number): void {
-    const { throttleFreezeTimeMs, throttleDropIncrease, throttleDropDecrease, throttleDecreaseRatio } = this.#settings;
+    const {
+      throttleFreezeTimeMs,
+      throttleDropIncrease,
+      throttleDropDecrease,
+      throttleDecreaseRatio,
+    } = this.#settings;
     if (nowMs - this.#adaptedMs <= throttleFreezeTimeMs) return;
     this.#adaptedMs = nowMs;
     const spent = this.#most - this.#tokens;
-    if (this.#tokens === 0) this.#dropProbability = Math.min(1, this.#dropProbability + throttleDropIncrease);
-    else if (spent <= Math.round(this.#most * throttleDecreaseRatio))
+    if (this.#tokens === 0) {
+      this.#dropProbability = Math.min(1, this.#dropProbability + throttleDropIncrease);
+    } else if (spent <= Math.round(this.#most * throttleDecreaseRatio)) {
       this.#dropProbability = Math.max(0, this.#dropProbability - throttleDropDecrease);
+    }
   }
 }

@@ -20,8 +20,8 @@ import { Outbox } from "./outbox.ts";
 const NO_SESSION = 0n as SessionId;
 const SWEEP_INTERVAL_MS = 1000;
 /**
- * Additional time in ms before a silent connection is closed, so that its session can expire first and the connection
- * ends for that reason.
+ * Additional time in ms before a silent connection is closed, so that its session can expire first
+ * and the connection ends for that reason.
  */
 const SILENCE_GRACE_MS = 5000;
 
@@ -40,12 +40,14 @@ export class Connections {
   readonly #left: (connection: ClientConnection) => void;
   /** Monotonic time in ms at which `sweep` is due. */
   nextSweepMs = 0;
-  /** Effects of steps that were caused without an effects array at hand; `takeEffects` appends them. */
+  /**
+   * Effects of steps that were caused without an effects array at hand; `takeEffects` appends them.
+   */
   #effects: Effects = [];
 
   /**
-   * @param sessionlessTimeoutMs time after which a connection without a session is closed, including those closed by
-   * this server
+   * @param sessionlessTimeoutMs time after which a connection without a session is closed,
+   * including those closed by this server
    * @param left called when a connection no longer represents its session
    */
   constructor(
@@ -70,8 +72,11 @@ export class Connections {
     const { host } = connection.remote;
     const others = this.countFrom(host) - 1;
     this.all.delete(connection.socket);
-    if (others === 0) this.#perHost.delete(host);
-    else this.#perHost.set(host, others);
+    if (others === 0) {
+      this.#perHost.delete(host);
+    } else {
+      this.#perHost.set(host, others);
+    }
   }
 
   /** Number of open connections from one address. */
@@ -93,14 +98,20 @@ export class Connections {
       return;
     }
     connection.state = next;
-    for (const effect of connectionTable.effects(from, connectionEvents[type])) this.#perform(connection, effect);
+    for (const effect of connectionTable.effects(from, connectionEvents[type])) {
+      this.#perform(connection, effect);
+    }
     if (standsForSession(from) && !standsForSession(next)) this.#leave(connection);
   }
 
   /** Closes the connection without sending anything. */
   drop(connection: ClientConnection, reason: string, level: Report["level"] = "warn"): void {
     const { remote, socket } = connection;
-    this.#report({ level, message: `A client's connection is dropped: ${reason}`, data: { remote, socket } });
+    this.#report({
+      level,
+      message: `A client's connection is dropped: ${reason}`,
+      data: { remote, socket },
+    });
     this.step(connection, "BAD_BYTES");
   }
 
@@ -113,7 +124,11 @@ export class Connections {
 
   /** Logs which client has reached a limit, and with how many bytes. */
   warn({ remote, socket, sessionId }: ClientConnection, message: string, bytes: number): void {
-    this.#report({ level: "warn", message, data: { remote, socket, session: formatSessionId(sessionId), bytes } });
+    this.#report({
+      level: "warn",
+      message,
+      data: { remote, socket, session: formatSessionId(sessionId), bytes },
+    });
   }
 
   /** Disconnects a client that uses too much memory. It can reconnect and catch up. */
@@ -127,8 +142,9 @@ export class Connections {
   }
 
   /**
-   * Passes the turn's output to the sockets, then closes connections that were waiting for that. Output for a session
-   * stays here as long as `holds` says so. Returns the number of bytes that the sockets have not sent.
+   * Passes the turn's output to the sockets, then closes connections that were waiting for that.
+   * Output for a session stays here as long as `holds` says so. Returns the number of bytes that
+   * the sockets have not sent.
    */
   flush(effects: Effects, holds: (connection: ClientConnection) => boolean): number {
     let unread = 0;
@@ -147,29 +163,36 @@ export class Connections {
   }
 
   /**
-   * Closes connections without a sign of life, since a peer behind a broken cable sends no end. Sessions are not
-   * affected; the leader decides about their expiry.
+   * Closes connections without a sign of life, since a peer behind a broken cable sends no end.
+   * Sessions are not affected; the leader decides about their expiry.
    */
   sweep(nowMs: number): void {
     this.nextSweepMs = nowMs + SWEEP_INTERVAL_MS;
     for (const connection of this.all.values()) {
       const { state, timeoutMs, socket } = connection;
-      const patienceMs = standsForSession(state) ? timeoutMs + SILENCE_GRACE_MS : this.#sessionlessTimeoutMs;
+      const patienceMs = standsForSession(state)
+        ? timeoutMs + SILENCE_GRACE_MS
+        : this.#sessionlessTimeoutMs;
       if (nowMs - connection.heardMs <= patienceMs) continue;
       if (!isClosed[state] && !standsForSession(state)) this.#counters.sessionlessExpired++;
-      if (isClosed[state]) this.#effects.push({ type: "socket.destroy", socket });
-      else this.step(connection, "SILENT");
+      if (isClosed[state]) {
+        this.#effects.push({ type: "socket.destroy", socket });
+      } else {
+        this.step(connection, "SILENT");
+      }
     }
   }
 
   /**
-   * Disconnects clients without a session, because there has been no leader for so long that another server may be
-   * better for them.
+   * Disconnects clients without a session, because there has been no leader for so long that
+   * another server may be better for them.
    */
   dropNewcomers(): void {
     for (const connection of this.all.values()) {
       const { state, handshake } = connection;
-      if (awaitsSession[state] || (awaitsFirstFrame[state] && handshake.greeted)) this.step(connection, "ROLE_ENDED");
+      if (awaitsSession[state] || (awaitsFirstFrame[state] && handshake.greeted)) {
+        this.step(connection, "ROLE_ENDED");
+      }
     }
   }
 
@@ -178,9 +201,13 @@ export class Connections {
     for (const connection of this.all.values()) {
       const { state, queue, account, socket } = connection;
       if (isClosed[state] || isDraining[state]) continue;
-      if (!isServed[state]) this.step(connection, "ROLE_ENDED");
-      else if (queue.length === 0 && account.deferred === null) this.end(connection);
-      else this.#effects.push({ type: "socket.pause", socket });
+      if (!isServed[state]) {
+        this.step(connection, "ROLE_ENDED");
+      } else if (queue.length === 0 && account.deferred === null) {
+        this.end(connection);
+      } else {
+        this.#effects.push({ type: "socket.pause", socket });
+      }
     }
   }
 
@@ -199,7 +226,9 @@ export class Connections {
   }
 
   #leave(connection: ClientConnection): void {
-    if (this.bySession.get(connection.sessionId) === connection) this.bySession.delete(connection.sessionId);
+    if (this.bySession.get(connection.sessionId) === connection) {
+      this.bySession.delete(connection.sessionId);
+    }
     this.#left(connection);
   }
 

@@ -1,15 +1,20 @@
 import type { SessionId, Zxid } from "../../../../spec/vocabulary.ts";
 import { JuteError, JuteReader } from "../../../common/protocol/jute/jute-reader.ts";
 import type { JuteWriter } from "../../../common/protocol/jute/jute-writer.ts";
-import { ConnectRequest, ConnectResponse, type RecordOf } from "../../../common/protocol/records.ts";
+import {
+  ConnectRequest,
+  ConnectResponse,
+  type RecordOf,
+} from "../../../common/protocol/records.ts";
 import { PASSWORD_LENGTH } from "../../../common/protocol/session-password.ts";
 
 const NO_SESSION = 0n as SessionId;
 const NO_PASSWORD = Buffer.alloc(PASSWORD_LENGTH);
 
 /**
- * The last byte of the handshake. From a client: whether it accepts a read-only server. From a server: whether it is
- * read-only. null: the client is older than 3.4, does not send this byte and does not expect it.
+ * The last byte of the handshake. From a client: whether it accepts a read-only server. From a
+ * server: whether it is read-only. null: the client is older than 3.4, does not send this byte and
+ * does not expect it.
  */
 export type ReadOnlyByte = boolean | null;
 
@@ -49,9 +54,15 @@ export function judgeConnectRequest(
   const { lastZxidSeen, timeOut, sessionId, passwd, readOnly } = request;
   // The client has seen newer data than this server has, so it must not be served here (C4).
   if (lastZxidSeen > lastProcessedZxid) {
-    return { verdict: "drop", reason: `The client has seen zxid ${lastZxidSeen}, this server ${lastProcessedZxid}` };
+    return {
+      verdict: "drop",
+      reason: `The client has seen zxid ${lastZxidSeen}, this server ${lastProcessedZxid}`,
+    };
   }
-  const timeoutMs = Math.max(limits.minSessionTimeoutMs, Math.min(limits.maxSessionTimeoutMs, timeOut));
+  const timeoutMs = Math.max(
+    limits.minSessionTimeoutMs,
+    Math.min(limits.maxSessionTimeoutMs, timeOut),
+  );
   if (sessionId === 0n) return { verdict: "create", readOnly, timeoutMs };
   return { verdict: "reattach", readOnly, timeoutMs, sessionId, passwd, lastZxidSeen };
 }
@@ -69,7 +80,13 @@ export function writeConnectResponse(
 
 /** The frame for a client whose session has ended or belongs to another client. */
 export function writeSessionRefusal(writer: JuteWriter, readOnly: ReadOnlyByte): void {
-  writeResponse(writer, { protocolVersion: 0, timeOut: 0, sessionId: NO_SESSION, passwd: NO_PASSWORD, readOnly });
+  writeResponse(writer, {
+    protocolVersion: 0,
+    timeOut: 0,
+    sessionId: NO_SESSION,
+    passwd: NO_PASSWORD,
+    readOnly,
+  });
 }
 
 function writeResponse(writer: JuteWriter, response: RecordOf<typeof ConnectResponse>): void {
@@ -89,11 +106,13 @@ export class Handshake {
   createsSession = false;
   /** The client sent the readOnly byte, so it expects one in the answer (3.4 and later). */
   sendsReadOnly = false;
-  /** Moves of its session that were applied since it asked for the session. One of them is its own. */
+  /**
+   * Moves of its session that were applied since it asked for the session. One of them is its own.
+   */
   moves = 0;
   /**
-   * Whether the requests that came with its ConnectRequest are being read, and its client may have left it for another
-   * connection before they arrived.
+   * Whether the requests that came with its ConnectRequest are being read, and its client may have
+   * left it for another connection before they arrived.
    */
   mayBeAbandoned = false;
   /** Whether a newer socket has asked for its session first. Then none of its writes is taken. */

@@ -2,7 +2,10 @@
 import { expect, test } from "vitest";
 import { Timers } from "../../../common/io/timers.ts";
 import { ping } from "../../../testing/support/raw-requests.ts";
-import { chartsWithoutTimers, StandaloneServer } from "../../../testing/support/standalone-server.ts";
+import {
+  chartsWithoutTimers,
+  StandaloneServer,
+} from "../../../testing/support/standalone-server.ts";
 
 /** A follower with a session of 6 s. The test confirms its reports. */
 function follower() {
@@ -63,7 +66,10 @@ test("without a confirmation, a client is sent away after half of its timeout, a
   wait(1999);
   expect(client.closed).toBe(false);
   expect(wait(1)).toBe(2);
-  expect([client.closed, server.reports]).toMatchObject([true, [{ level: "warn", data: { count: 1 } }]]);
+  expect([client.closed, server.reports]).toMatchObject([
+    true,
+    [{ level: "warn", data: { count: 1 } }],
+  ]);
   const again = server.accept();
   expect([again.connect({ sessionId: client.sessionId }), again.closed]).toEqual([null, true]);
 });
@@ -100,7 +106,9 @@ test.for([
 
 test("a reconnection does not extend the timeout beyond what the next leader would know", () => {
   const { server, client } = follower();
-  expect(server.accept().connect({ sessionId: client.sessionId, timeOut: 30_000 })?.timeOut).toBe(6000);
+  expect(server.accept().connect({ sessionId: client.sessionId, timeOut: 30_000 })?.timeOut).toBe(
+    6000,
+  );
 });
 
 test("a late report with a shorter timeout does not end a session early", () => {

@@ -35,7 +35,10 @@ export class Leases {
   readonly #connections: Connections;
   readonly #onHeard: readonly (LeaseFunctions["CLIENT_HEARD"] | undefined)[];
   #upstream: Upstream | null = null;
-  /** Clients that were heard since the last report, and those in the report that the leader has not confirmed yet. */
+  /**
+   * Clients that were heard since the last report, and those in the report that the leader has not
+   * confirmed yet.
+   */
   #heard: ClientConnection[] = [];
   #reported: ClientConnection[] = [];
   /** Monotonic time of the last `wait.begin`. */
@@ -56,13 +59,18 @@ export class Leases {
     this.#onHeard = table.functions<LeaseFunctions, "CLIENT_HEARD">("CLIENT_HEARD", handlers);
   }
 
-  /** A role starts, or with null ends. What the last leader has not confirmed is reported to the next one. */
+  /**
+   * A role starts, or with null ends. What the last leader has not confirmed is reported to the
+   * next one.
+   */
   serve(upstream: Upstream | null): void {
     this.#upstream = upstream;
     this.#lastWaitMs = 0;
     const mode = upstream?.mode;
     const isAlone = mode === "standalone" || mode === "read-only";
-    this.send({ type: upstream === null ? "ROLE_ENDED" : isAlone ? "STARTED_ALONE" : "LEADER_FOUND" });
+    this.send({
+      type: upstream === null ? "ROLE_ENDED" : isAlone ? "STARTED_ALONE" : "LEADER_FOUND",
+    });
     for (const connection of this.#reported.splice(0)) this.heard(connection);
     this.#heard = this.#heard.filter(({ state }) => isServed[state]);
     this.tick();
@@ -74,23 +82,29 @@ export class Leases {
   }
 
   /**
-   * A client wants to resume its session here. Returns false if it should try another server at once; otherwise finds out
-   * whether the leader can be reached.
+   * A client wants to resume its session here. Returns false if it should try another server at
+   * once; otherwise finds out whether the leader can be reached.
    */
   admits({ timeoutMs }: ClientConnection): boolean {
     this.send({ type: "REPORT_DUE" });
     if (!this.#awaitsConfirmation) return true;
-    return this.#options.environment.monotonicMs() < this.#waitBeganMs + confirmLimitMs(timeoutMs, this.#lastWaitMs);
+    return (
+      this.#options.environment.monotonicMs() <
+      this.#waitBeganMs + confirmLimitMs(timeoutMs, this.#lastWaitMs)
+    );
   }
 
   get #awaitsConfirmation(): boolean {
     return table.next(this.state, table.events.REPORT_CONFIRMED) !== UNEXPECTED;
   }
 
-  /** Called every half tick. The leader learns of active clients even if its confirmations are late. */
+  /**
+   * Called every half tick. The leader learns of active clients even if its confirmations are late.
+   */
   tick(): void {
-    if (this.#awaitsConfirmation)
+    if (this.#awaitsConfirmation) {
       this.#upstream?.keepAlive(this.#heard.filter(({ heardMs }) => heardMs >= this.#tickedMs));
+    }
     this.#tickedMs = this.#options.environment.monotonicMs();
     if (this.#heard.length > 0) this.send({ type: "REPORT_DUE" });
   }
@@ -107,8 +121,8 @@ export class Leases {
   }
 
   /**
-   * Whether the client's output must wait. A client that has fallen silent cannot get a new lease. It still gets its watch
-   * events, as in Apache ZooKeeper, unless it has ephemeral nodes to lose.
+   * Whether the client's output must wait. A client that has fallen silent cannot get a new lease.
+   * It still gets its watch events, as in Apache ZooKeeper, unless it has ephemeral nodes to lose.
    */
   holdsOutput(connection: ClientConnection, nowMs: number): boolean {
     const { lease, heardMs, state, sessionId } = connection;
@@ -126,10 +140,15 @@ export class Leases {
     const timer = table.timers[next];
     if (timer !== table.timers[from]) {
       const { timers } = this.#options.charts;
-      if (timer === undefined) timers.clear(LEASE_DEADLINE);
-      else timers.set(LEASE_DEADLINE, table.delayMs(timer, event), () => this.fire());
+      if (timer === undefined) {
+        timers.clear(LEASE_DEADLINE);
+      } else {
+        timers.set(LEASE_DEADLINE, table.delayMs(timer, event), () => this.fire());
+      }
     }
-    for (const effect of table.effects(from, column)) this.#perform(effect, this.#options.environment.monotonicMs());
+    for (const effect of table.effects(from, column)) {
+      this.#perform(effect, this.#options.environment.monotonicMs());
+    }
   }
 
   #perform(effect: LeaseEffect, nowMs: number): void {
@@ -162,15 +181,22 @@ export class Leases {
       connection.lease.touched = false;
       connection.lease.reportedMs = connection.heardMs;
     }
-    required(this.#upstream, "Only a server with a role reports its clients.").renew(this.#reported);
+    required(this.#upstream, "Only a server with a role reports its clients.").renew(
+      this.#reported,
+    );
   }
 
   #extend(nowMs: number): void {
     this.#lastWaitMs = nowMs - this.#waitBeganMs;
     for (const connection of this.#reported.splice(0)) {
-      if (nowMs < connection.lease.fromMs + connection.timeoutMs) connection.lease.fromMs = connection.lease.reportedMs;
-      // The session may have expired before the report arrived. Its client finds out when it reconnects.
-      else if (isServed[connection.state]) this.#connections.step(connection, "LEASE_ENDED");
+      if (nowMs < connection.lease.fromMs + connection.timeoutMs) {
+        connection.lease.fromMs = connection.lease.reportedMs;
+      }
+      // The session may have expired before the report arrived. Its client finds out when it
+      // reconnects.
+      else if (isServed[connection.state]) {
+        this.#connections.step(connection, "LEASE_ENDED");
+      }
     }
   }
 
@@ -181,15 +207,28 @@ export class Leases {
     for (const connection of bySession.values()) {
       const { state, timeoutMs, lease } = connection;
       const runsOutMs = awaitsSession[state] ? nowMs : lease.fromMs + timeoutMs * SEND_AWAY_FROM;
-      const deadlineMs = Math.max(runsOutMs, this.#waitBeganMs + confirmLimitMs(timeoutMs, this.#lastWaitMs));
-      if (deadlineMs <= nowMs) this.#connections.step(connection, "LEASE_ENDED");
-      else nextMs = Math.min(nextMs, deadlineMs);
+      const deadlineMs = Math.max(
+        runsOutMs,
+        this.#waitBeganMs + confirmLimitMs(timeoutMs, this.#lastWaitMs),
+      );
+      if (deadlineMs <= nowMs) {
+        this.#connections.step(connection, "LEASE_ENDED");
+      } else {
+        nextMs = Math.min(nextMs, deadlineMs);
+      }
     }
-    if (nextMs === Number.POSITIVE_INFINITY) this.send({ type: "NO_CLIENT_REMAINS" });
-    else this.send({ type: "CLIENTS_REMAIN", nextDeadlineInMs: nextMs - nowMs });
+    if (nextMs === Number.POSITIVE_INFINITY) {
+      this.send({ type: "NO_CLIENT_REMAINS" });
+    } else {
+      this.send({ type: "CLIENTS_REMAIN", nextDeadlineInMs: nextMs - nowMs });
+    }
     if (bySession.size === before) return;
-    const message = "clients are sent away, because no leader with a quorum confirms their sessions";
-    const data = { count: before - bySession.size, waitedMs: Math.round(nowMs - this.#waitBeganMs) };
+    const message =
+      "clients are sent away, because no leader with a quorum confirms their sessions";
+    const data = {
+      count: before - bySession.size,
+      waitedMs: Math.round(nowMs - this.#waitBeganMs),
+    };
     this.#options.report({ level: "warn", message, data });
   }
 }

@@ -3,7 +3,9 @@ import type { AuthExchange } from "../../auth/auth-exchange.ts";
 
 /** Who one connection's client is. Only `Logins` changes it. */
 export class Login {
-  /** Replaced instead of modified, because pending requests keep the list with which they were sent. */
+  /**
+   * Replaced instead of modified, because pending requests keep the list with which they were sent.
+   */
   authInfo: readonly Id[];
   /** Approximate size of the identities that were added to the first ones. */
   identityBytes = 0;

@@ -12,7 +12,10 @@ const md5 = (bytes: Uint8Array) => createHash("md5").update(bytes).digest();
 const saslUsers = new Map([["bob", "secret"]]);
 const EMPTY = Buffer.alloc(0);
 
-const sasl = (token: Buffer | null): op.RawRequest => [OpCode.sasl, (writer) => writer.buffer(token)];
+const sasl = (token: Buffer | null): op.RawRequest => [
+  OpCode.sasl,
+  (writer) => writer.buffer(token),
+];
 const tokenIn = (body: Buffer) => new JuteReader(body).buffer();
 
 function response(challenge: Buffer | null, password: string): Buffer {
@@ -32,7 +35,11 @@ describe("a SASL login", () => {
     const challenge = tokenIn(client.one(...sasl(EMPTY)).body);
     expect(client.one(...op.create("/early")).err).toBe(ErrorCode.OK);
     const { err, zxid, body } = client.one(...sasl(response(challenge, "secret")));
-    expect([err, zxid, String(tokenIn(body))]).toEqual([0, 0, expect.stringMatching(/^rspauth=[0-9a-f]{32}$/)]);
+    expect([err, zxid, String(tokenIn(body))]).toEqual([
+      0,
+      0,
+      expect.stringMatching(/^rspauth=[0-9a-f]{32}$/),
+    ]);
     const mine = [{ perms: 31, scheme: "sasl", id: "bob" }];
     expect(client.one(...op.create("/mine", { acl: mine })).err).toBe(ErrorCode.OK);
     expect(client.one(...op.getData("/mine")).err).toBe(ErrorCode.OK);
@@ -43,7 +50,11 @@ describe("a SASL login", () => {
     const server = new StandaloneServer({ saslUsers });
     const client = server.connect();
     const { err, body } = logIn(client, "guess");
-    expect([err, body.toString("hex"), client.closed]).toEqual([ErrorCode.AUTHFAILED, "ffffffff", true]);
+    expect([err, body.toString("hex"), client.closed]).toEqual([
+      ErrorCode.AUTHFAILED,
+      "ffffffff",
+      true,
+    ]);
     expect(server.reports.at(-1)?.message).toContain('SASL user "bob" has a wrong password');
   });
 
@@ -60,7 +71,9 @@ describe("a SASL login", () => {
   test("can fail many times in one packet, but leaves room for other clients", () => {
     const server = new StandaloneServer({ saslUsers, allowSaslFailedClients: true });
     const client = server.connect();
-    client.send(Buffer.concat(Array.from({ length: 200 }, (_, xid) => request(xid, ...sasl(EMPTY)))));
+    client.send(
+      Buffer.concat(Array.from({ length: 200 }, (_, xid) => request(xid, ...sasl(EMPTY)))),
+    );
     let answered = client.replies().length;
     expect(answered).toBeLessThan(20);
     for (let turn = 0; turn < 50; turn++) {
@@ -81,9 +94,9 @@ describe("a SASL login", () => {
   test("can be allowed to fail, but then gives no identity", () => {
     const client = new StandaloneServer({ saslUsers, allowSaslFailedClients: true }).connect();
     expect([logIn(client, "guess").err, client.closed]).toEqual([ErrorCode.OK, false]);
-    expect(client.one(...op.create("/a", { acl: [{ perms: 31, scheme: "auth", id: "" }] })).err).toBe(
-      ErrorCode.INVALIDACL,
-    );
+    expect(
+      client.one(...op.create("/a", { acl: [{ perms: 31, scheme: "auth", id: "" }] })).err,
+    ).toBe(ErrorCode.INVALIDACL);
   });
 });
 
@@ -91,11 +104,19 @@ describe("if clients must log in", () => {
   const enforced = () => new StandaloneServer({ saslUsers, enforcedAuthSchemes: ["sasl"] });
 
   test("every other request is refused and ends the connection", () => {
-    for (const [type, write] of [op.getData("/"), op.create("/a"), op.ping, op.closeSession, op.sync("/")]) {
+    for (const [type, write] of [
+      op.getData("/"),
+      op.create("/a"),
+      op.ping,
+      op.closeSession,
+      op.sync("/"),
+    ]) {
       const server = enforced();
       const client = server.connect();
       client.send(Buffer.concat([request(5, type, write), request(6, ...op.create("/late"))]));
-      expect(client.replies().map(({ xid, err, zxid }) => [xid, err, zxid])).toEqual([[5, -124, 0]]);
+      expect(client.replies().map(({ xid, err, zxid }) => [xid, err, zxid])).toEqual([
+        [5, -124, 0],
+      ]);
       expect(client.closed).toBe(true);
       expect(server.database.nodeCount).toBe(new StandaloneServer().database.nodeCount);
     }
@@ -109,13 +130,19 @@ describe("if clients must log in", () => {
   });
 
   test("credentials are accepted even if the server does not read other requests", () => {
-    const server = new StandaloneServer({ saslUsers, enforcedAuthSchemes: ["sasl"], requestThrottleMaxRequests: 1 });
+    const server = new StandaloneServer({
+      saslUsers,
+      enforcedAuthSchemes: ["sasl"],
+      requestThrottleMaxRequests: 1,
+    });
     const writer = server.connect();
     const client = server.connect();
     logIn(writer);
     server.immediate = false;
     writer.ask(...op.create("/a"));
-    const logins = Array.from({ length: 250 }, (_, i) => request(i, ...op.auth("digest", `user${i}:x`)));
+    const logins = Array.from({ length: 250 }, (_, i) =>
+      request(i, ...op.auth("digest", `user${i}:x`)),
+    );
     client.send(Buffer.concat(logins));
     expect(client.replies()).toHaveLength(250);
     expect(server.counters.unexpectedEvents).toBe(0);

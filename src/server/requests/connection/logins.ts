@@ -24,8 +24,8 @@ const BYTES_PER_IDENTITY = 256;
 export interface LoginsOptions {
   readonly authentication: Authentication;
   /**
-   * Limit for the identities of a connection, because all of them are sent to the leader with every write, and compared
-   * with every ACL.
+   * Limit for the identities of a connection, because all of them are sent to the leader with every
+   * write, and compared with every ACL.
    */
   readonly maxIdentities: number;
   readonly connections: Connections;
@@ -36,8 +36,8 @@ export interface LoginsOptions {
 }
 
 /**
- * Logins of clients, with a single request (opcode 100) or with several rounds of SASL (opcode 102). They are answered
- * at once, before waiting requests; later requests have the new identities.
+ * Logins of clients, with a single request (opcode 100) or with several rounds of SASL (opcode
+ * 102). They are answered at once, before waiting requests; later requests have the new identities.
  */
 export class Logins {
   readonly #options: LoginsOptions;
@@ -49,16 +49,22 @@ export class Logins {
   /** The session is established. Whether requests are served depends on the client's identities. */
   established(connection: ClientConnection): void {
     const { authentication, connections } = this.#options;
-    if (!authentication.admits(connection.login.authInfo)) connections.step(connection, "IDENTITY_REQUIRED");
+    if (!authentication.admits(connection.login.authInfo)) {
+      connections.step(connection, "IDENTITY_REQUIRED");
+    }
   }
 
   /** A request with credentials; any other is refused, because the client must log in first. */
   request(connection: ClientConnection, bytes: Buffer, start: number, end: number): void {
     const xid = bytes.readInt32BE(start);
     const op = bytes.readInt32BE(start + 4);
-    if (op === OpCode.auth) this.#auth(connection, xid, new JuteReader(bytes, start + 8, end));
-    else if (op === OpCode.sasl) this.#sasl(connection, xid, new JuteReader(bytes, start + 8, end));
-    else this.#demand(connection, op, xid);
+    if (op === OpCode.auth) {
+      this.#auth(connection, xid, new JuteReader(bytes, start + 8, end));
+    } else if (op === OpCode.sasl) {
+      this.#sasl(connection, xid, new JuteReader(bytes, start + 8, end));
+    } else {
+      this.#demand(connection, op, xid);
+    }
   }
 
   /** Handles opcode 100. */
@@ -66,22 +72,29 @@ export class Logins {
     const { scheme, auth } = AuthPacket.read(reader);
     const { authentication, maxIdentities, counters } = this.#options;
     const ids = authentication.prove(scheme, auth ?? NOTHING, connection.remote);
-    if (scheme === "ensemble" && ids !== null)
+    if (scheme === "ensemble" && ids !== null) {
       counters[ids === "elsewhere" ? "ensembleAuthFailed" : "ensembleAuthPassed"]++;
-    if (ids === "elsewhere")
+    }
+    if (ids === "elsewhere") {
       return this.#options.connections.drop(
         connection,
         `its client expects the ensemble ${JSON.stringify(shorten(String(auth), SHOWN_LENGTH))}`,
       );
+    }
     const excess = ids === null ? null : excessOf(connection.login, ids, maxIdentities);
     if (excess !== null) {
       this.#reply(connection, OpCode.auth, xid, ErrorCode.AUTHFAILED);
       return this.#refuse(connection, `${excess} (zoetrope.maxIdentities)`);
     }
     this.#reply(connection, OpCode.auth, xid, ids === null ? ErrorCode.AUTHFAILED : ErrorCode.OK);
-    if (ids === null)
-      this.#refuse(connection, `its credentials of scheme ${shorten(scheme, SHOWN_LENGTH)} are not valid`);
-    else this.#add(connection, ids);
+    if (ids === null) {
+      this.#refuse(
+        connection,
+        `its credentials of scheme ${shorten(scheme, SHOWN_LENGTH)} are not valid`,
+      );
+    } else {
+      this.#add(connection, ids);
+    }
   }
 
   /** Handles opcode 102. */
@@ -97,20 +110,25 @@ export class Logins {
       if (step.state === "done") this.#add(connection, step.identities);
       return;
     }
-    // Apache answers with success and no token if SASL is not configured, after which some clients repeat the request
-    // forever.
+    // Apache answers with success and no token if SASL is not configured, after which some clients
+    // repeat the request forever.
     if (isPossible && authentication.toleratesFailedSasl) {
       connection.login.sasl = null;
       return this.#replyToken(connection, xid, ErrorCode.OK, null);
     }
-    const err = authentication.enforcesSasl ? ErrorCode.SESSIONCLOSEDREQUIRESASLAUTH : ErrorCode.AUTHFAILED;
+    const err = authentication.enforcesSasl
+      ? ErrorCode.SESSIONCLOSEDREQUIRESASLAUTH
+      : ErrorCode.AUTHFAILED;
     this.#replyToken(connection, xid, err, null);
     this.#refuse(connection, step.reason);
   }
 
   #demand(connection: ClientConnection, op: number, xid: number): void {
     this.#reply(connection, op, xid, ErrorCode.SESSIONCLOSEDREQUIRESASLAUTH);
-    this.#refuse(connection, `it has to log in first (${this.#options.authentication.enforcedSchemes.join(" or ")})`);
+    this.#refuse(
+      connection,
+      `it has to log in first (${this.#options.authentication.enforcedSchemes.join(" or ")})`,
+    );
   }
 
   #add(connection: ClientConnection, ids: readonly Id[]): void {
@@ -118,8 +136,12 @@ export class Logins {
     const added = without(known, ids);
     if (added.length > 0) connection.login.authInfo = [...known, ...added];
     connection.login.identityBytes += bytesOf(added);
-    if (awaitsIdentity[connection.state] && this.#options.authentication.admits(connection.login.authInfo))
+    if (
+      awaitsIdentity[connection.state] &&
+      this.#options.authentication.admits(connection.login.authInfo)
+    ) {
       this.#options.connections.step(connection, "IDENTIFIED");
+    }
   }
 
   #refuse(connection: ClientConnection, reason: string): void {
@@ -136,7 +158,12 @@ export class Logins {
 
   #reply(connection: ClientConnection, op: number, xid: number, err: number): void {
     const writer = connection.output();
-    this.#options.replied(connection, op, xid, endReply(writer, beginReply(writer, xid, NO_ZXID_TOLD), err));
+    this.#options.replied(
+      connection,
+      op,
+      xid,
+      endReply(writer, beginReply(writer, xid, NO_ZXID_TOLD), err),
+    );
   }
 
   #replyToken(connection: ClientConnection, xid: number, err: number, token: Buffer | null): void {
@@ -148,16 +175,24 @@ export class Logins {
 }
 
 /** Why the connection may not add these identities; null if it may. */
-function excessOf({ authInfo, identityBytes }: Login, ids: readonly Id[], most: number): string | null {
+function excessOf(
+  { authInfo, identityBytes }: Login,
+  ids: readonly Id[],
+  most: number,
+): string | null {
   const added = without(authInfo, ids);
   if (added.length === 0) return null;
   if (authInfo.length > most) return `it has ${most} identities already`;
   const mostBytes = most * BYTES_PER_IDENTITY;
-  return identityBytes + bytesOf(added) > mostBytes ? `its identities would have more than ${mostBytes} bytes` : null;
+  return identityBytes + bytesOf(added) > mostBytes
+    ? `its identities would have more than ${mostBytes} bytes`
+    : null;
 }
 
 function without(known: readonly Id[], ids: readonly Id[]): Id[] {
-  return ids.filter(({ scheme, id }) => !known.some((old) => old.scheme === scheme && old.id === id));
+  return ids.filter(
+    ({ scheme, id }) => !known.some((old) => old.scheme === scheme && old.id === id),
+  );
 }
 
 /** Encoded size: two texts with their lengths. */

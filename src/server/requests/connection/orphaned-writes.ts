@@ -2,14 +2,17 @@ import type { SessionId } from "../../../../spec/vocabulary.ts";
 import type { Txn } from "../../../common/protocol/txn.ts";
 
 /**
- * Pending writes whose connection has ended. Their commits must not be mistaken for those of the session's next
- * connection. The map has their xids by session, in the order of their submission.
+ * Pending writes whose connection has ended. Their commits must not be mistaken for those of the
+ * session's next connection. The map has their xids by session, in the order of their submission.
  */
 export class OrphanedWrites extends Map<SessionId, number[]> {
   add(sessionId: SessionId, cxid: number): void {
     const cxids = this.get(sessionId);
-    if (cxids === undefined) this.set(sessionId, [cxid]);
-    else cxids.push(cxid);
+    if (cxids === undefined) {
+      this.set(sessionId, [cxid]);
+    } else {
+      cxids.push(cxid);
+    }
   }
 
   /** Whether the txn belongs to such a write, which is then removed. */

@@ -6,7 +6,10 @@ const environment = { monotonicMs: () => 0, wallMs: () => 0 };
 
 function connections(outbox: Outbox<ClientConnection>, count: number): ClientConnection[] {
   const remote = { host: "127.0.0.1", port: 1 };
-  return Array.from({ length: count }, (_, id) => new ClientConnection(id, remote, [], 1000, outbox, environment));
+  return Array.from(
+    { length: count },
+    (_, id) => new ClientConnection(id, remote, [], 1000, outbox, environment),
+  );
 }
 
 /** Writes to all connections in one turn; returns the output of each and the size of its memory. */

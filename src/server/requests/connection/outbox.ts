@@ -1,7 +1,10 @@
 import { SlabPool } from "../../../common/io/slab.ts";
 import { JuteWriter } from "../../../common/protocol/jute/jute-writer.ts";
 
-/** Bytes of a writer's slab. A writer that is nearly full is emptied into a chunk before it would grow. */
+/**
+ * Bytes of a writer's slab. A writer that is nearly full is emptied into a chunk before it would
+ * grow.
+ */
 export const SLAB_BYTES = 65_536;
 /** 8 MB in total, which is sufficient for a turn with many busy connections. */
 const SLABS_KEPT = 128;
@@ -12,10 +15,10 @@ const SMALL_SLABS_KEPT = 1024;
 const WRITERS_KEPT = 1024;
 
 /**
- * The connections with output in this turn, and the writers lent to them, so that memory depends on the traffic instead
- * of the number of connections. If very many connections have output in the same turn, it is usually short (pings, or a
- * common watch). Beyond a certain number they therefore get small slabs: ten thousand of normal size would take more
- * than half a gigabyte.
+ * The connections with output in this turn, and the writers lent to them, so that memory depends on
+ * the traffic instead of the number of connections. If very many connections have output in the
+ * same turn, it is usually short (pings, or a common watch). Beyond a certain number they therefore
+ * get small slabs: ten thousand of normal size would take more than half a gigabyte.
  */
 export class Outbox<Connection> {
   /** All connections that a writer was lent to since the list was last emptied. */

@@ -6,7 +6,10 @@ import { type EventType, KeeperState } from "../../../common/protocol/watch-even
 const HEADER_BYTES = 20;
 const ERR_OFFSET = 16;
 
-/** Starts a frame with a ReplyHeader, to be followed by the record. Returns its start, for the functions below. */
+/**
+ * Starts a frame with a ReplyHeader, to be followed by the record. Returns its start, for the
+ * functions below.
+ */
 export function beginReply(writer: JuteWriter, xid: number, zxid: number): number {
   const start = writer.offset;
   writer.int(0);
@@ -16,7 +19,10 @@ export function beginReply(writer: JuteWriter, xid: number, zxid: number): numbe
   return start;
 }
 
-/** Completes the frame and returns its length. An error has no record; anything written after the header is removed. */
+/**
+ * Completes the frame and returns its length. An error has no record; anything written after the
+ * header is removed.
+ */
 export function endReply(writer: JuteWriter, start: number, err: number): number {
   if (err !== ErrorCode.OK) {
     writer.truncate(start + HEADER_BYTES);
@@ -34,9 +40,15 @@ export function failReply(writer: JuteWriter, start: number, err: number): numbe
 }
 
 /**
- * `zxid`: of the txn that caused the event; -1 for changes reported by setWatches (as since 3.9.0; before, always -1).
+ * `zxid`: of the txn that caused the event; -1 for changes reported by setWatches (as since 3.9.0;
+ * before, always -1).
  */
-export function writeWatchEvent(writer: JuteWriter, type: EventType, path: string, zxid: number): void {
+export function writeWatchEvent(
+  writer: JuteWriter,
+  type: EventType,
+  path: string,
+  zxid: number,
+): void {
   const start = beginReply(writer, Xid.notification, zxid);
   writer.int(type);
   writer.int(KeeperState.syncConnected);

@@ -15,14 +15,17 @@ const SLAB_BYTES = threshold("kept requests", 65_536, 200);
 const SHORT_BYTES = 64;
 
 /**
- * Copies of waiting requests, stored consecutively in slabs, because allocating memory for each would cost more than
- * copying.
+ * Copies of waiting requests, stored consecutively in slabs, because allocating memory for each
+ * would cost more than copying.
  */
 export class KeptBytes {
   #slab: Buffer = NOTHING;
   #used = 0;
 
-  /** Gives the request a copy of its record, because the received chunk is valid only during the call. */
+  /**
+   * Gives the request a copy of its record, because the received chunk is valid only during the
+   * call.
+   */
   keep(request: PendingRequest): PendingRequest {
     const { bytes, start, end } = request;
     const size = end - start;
@@ -31,8 +34,11 @@ export class KeptBytes {
       this.#used = 0;
     }
     const at = this.#used;
-    if (size > SHORT_BYTES) bytes.copy(this.#slab, at, start, end);
-    else for (let i = 0; i < size; i++) this.#slab[at + i] = bytes[start + i] as number;
+    if (size > SHORT_BYTES) {
+      bytes.copy(this.#slab, at, start, end);
+    } else {
+      for (let i = 0; i < size; i++) this.#slab[at + i] = bytes[start + i] as number;
+    }
     this.#used += size;
     request.bytes = this.#slab;
     request.start = at;
@@ -54,9 +60,15 @@ export class PendingRequest {
   bytes: Buffer;
   start: number;
   end: number;
-  /** Bytes that this request uses or will add to the output; they count for its connection until the answer. */
+  /**
+   * Bytes that this request uses or will add to the output; they count for its connection until the
+   * answer.
+   */
   charge: number;
-  /** Microseconds that it will take (see cost.ts): to answer a read, to apply a long write; 0 for all others. */
+  /**
+   * Microseconds that it will take (see cost.ts): to answer a read, to apply a long write; 0 for
+   * all others.
+   */
   work = 0;
   /** State in the forwarded-write chart. */
   state = RECEIVED;
@@ -66,7 +78,14 @@ export class PendingRequest {
   authInfo: readonly Id[] = NOBODY;
   next: PendingRequest | null = null;
 
-  constructor(xid: number, op: number, receivedMs: number, bytes: Buffer = NOTHING, start = 0, end = 0) {
+  constructor(
+    xid: number,
+    op: number,
+    receivedMs: number,
+    bytes: Buffer = NOTHING,
+    start = 0,
+    end = 0,
+  ) {
     this.xid = xid;
     this.op = op;
     this.receivedMs = receivedMs;
@@ -85,15 +104,16 @@ export class PendingRequest {
 }
 
 /**
- * Whether this server can answer the request now: it was never submitted to the ensemble, or the ensemble has answered.
+ * Whether this server can answer the request now: it was never submitted to the ensemble, or the
+ * ensemble has answered.
  */
 export function isRunnable(request: PendingRequest | null): boolean {
   return request !== null && (request.state === RECEIVED || request.state === SYNCED);
 }
 
 /**
- * The waiting requests of one session, in order. The first one is always a request that the ensemble answers, since
- * reads are executed as soon as nothing precedes them.
+ * The waiting requests of one session, in order. The first one is always a request that the
+ * ensemble answers, since reads are executed as soon as nothing precedes them.
  */
 export class RequestQueue {
   head: PendingRequest | null = null;
@@ -108,8 +128,11 @@ export class RequestQueue {
 
   push(request: PendingRequest): void {
     assert(request.next === null && request !== this.#tail, "A request is queued once.");
-    if (this.#tail === null) this.head = request;
-    else this.#tail.next = request;
+    if (this.#tail === null) {
+      this.head = request;
+    } else {
+      this.#tail.next = request;
+    }
     this.#tail = request;
     this.length++;
     this.charge += request.charge;
@@ -120,7 +143,8 @@ export class RequestQueue {
     const head = required(this.head, "Only a request that waits is answered.");
     this.head = head.next;
     if (head.next === null) this.#tail = null;
-    // Otherwise the garbage collector would keep every later request, too, once this one has moved to the old generation.
+    // Otherwise the garbage collector would keep every later request, too, once this one has moved
+    // to the old generation.
     head.next = null;
     this.length--;
     this.charge -= head.charge;
@@ -135,8 +159,9 @@ export class RequestQueue {
 
   /** Whether a leader may have one of these writes. */
   get hasForwardedWrite(): boolean {
-    for (let request = this.head; request !== null; request = request.next)
+    for (let request = this.head; request !== null; request = request.next) {
       if (writeTable.next(request.state, writeTable.events.COMMITTED) !== UNEXPECTED) return true;
+    }
     return false;
   }
 

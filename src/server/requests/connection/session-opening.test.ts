@@ -46,14 +46,22 @@ test("clients before 3.4 send no readOnly byte and receive none: 36 bytes instea
 });
 
 test.each([
-  ["1603010200010001fc03", "it uses TLS, and this port does not (see secureClientPort and client.portUnification)"],
-  ["474554202f20485454502f312e31", "it does not speak ZooKeeper's protocol: its first bytes are 0x47455420"],
+  [
+    "1603010200010001fc03",
+    "it uses TLS, and this port does not (see secureClientPort and client.portUnification)",
+  ],
+  [
+    "474554202f20485454502f312e31",
+    "it does not speak ZooKeeper's protocol: its first bytes are 0x47455420",
+  ],
 ])("what a client of another protocol did wrong: %s", (hex, reason) => {
   const server = new StandaloneServer();
   const other = server.accept();
   other.send(Buffer.from(hex, "hex"));
   expect(other.closed).toBe(true);
-  expect(server.reports.map(({ message }) => message)).toEqual([`A client's connection is dropped: ${reason}`]);
+  expect(server.reports.map(({ message }) => message)).toEqual([
+    `A client's connection is dropped: ${reason}`,
+  ]);
 });
 
 test("a client that has seen a later zxid than this server is disconnected without an answer", () => {
@@ -104,7 +112,9 @@ test("a wrong password is refused, and the session's owner is not affected", () 
   const owner = server.connect();
   const thief = server.accept();
   const refused = { timeOut: 0, sessionId: 0n, passwd: ZEROS, readOnly: false };
-  expect(thief.connect({ sessionId: owner.sessionId, passwd: Buffer.alloc(16, 7) })).toMatchObject(refused);
+  expect(thief.connect({ sessionId: owner.sessionId, passwd: Buffer.alloc(16, 7) })).toMatchObject(
+    refused,
+  );
   expect(thief.closed).toBe(true);
   expect(owner.closed).toBe(false);
   expect(owner.one(...ping).err).toBe(ErrorCode.OK);
@@ -116,17 +126,27 @@ test("with a secret, only the password that the client got continues its session
   const server = new StandaloneServer({ sessionSecret: SECRET });
   const owner = server.accept();
   const { sessionId, passwd } = owner.connect()!;
-  const elsewhere = new StandaloneServer({ sessionSecret: `another ${SECRET}` }).accept().connect()!;
+  const elsewhere = new StandaloneServer({ sessionSecret: `another ${SECRET}` })
+    .accept()
+    .connect()!;
   expect(elsewhere.sessionId).toBe(sessionId);
-  const guesses = [sessionPassword(sessionId), server.accept().connect()!.passwd, elsewhere.passwd, null];
-  for (const guess of [...guesses, passwd!.subarray(0, 15), Buffer.concat([passwd!, ZEROS])])
+  const guesses = [
+    sessionPassword(sessionId),
+    server.accept().connect()!.passwd,
+    elsewhere.passwd,
+    null,
+  ];
+  for (const guess of [...guesses, passwd!.subarray(0, 15), Buffer.concat([passwd!, ZEROS])]) {
     expect(server.accept().connect({ sessionId, passwd: guess })?.timeOut).toBe(0);
+  }
   expect(owner.closed).toBe(false);
   expect(server.accept().connect({ sessionId, passwd })).toMatchObject({ sessionId, passwd });
 });
 
 test("while servers are restarted with a secret, no client is told that its session has expired", () => {
-  const [without, within] = [null, SECRET].map((sessionSecret) => new StandaloneServer({ sessionSecret }));
+  const [without, within] = [null, SECRET].map(
+    (sessionSecret) => new StandaloneServer({ sessionSecret }),
+  );
   const { sessionId: older } = without!.connect();
   const { sessionId: newer, passwd } = within!.accept().connect()!;
   within!.tracker.create(older, 10_000, within!.serverId, within!.time.ms);
@@ -134,7 +154,10 @@ test("while servers are restarted with a secret, no client is told that its sess
   expect(within!.accept().connect({ sessionId: older })?.sessionId).toBe(older);
   for (const tried of [passwd, sessionPassword(newer)]) {
     const client = without!.accept();
-    expect([client.connect({ sessionId: newer, passwd: tried }), client.closed]).toEqual([null, true]);
+    expect([client.connect({ sessionId: newer, passwd: tried }), client.closed]).toEqual([
+      null,
+      true,
+    ]);
   }
 });
 
@@ -142,7 +165,9 @@ test("a null or empty password is wrong", () => {
   const server = new StandaloneServer();
   const owner = server.connect();
   expect(server.accept().connect({ sessionId: owner.sessionId, passwd: null })?.timeOut).toBe(0);
-  expect(server.accept().connect({ sessionId: owner.sessionId, passwd: Buffer.alloc(0) })?.timeOut).toBe(0);
+  expect(
+    server.accept().connect({ sessionId: owner.sessionId, passwd: Buffer.alloc(0) })?.timeOut,
+  ).toBe(0);
 });
 
 test.each(["unknown", "closed", "expired"])("a session that is %s is refused", (kind) => {
@@ -174,7 +199,9 @@ test("requests sent together with the ConnectRequest are answered after the sess
   const server = new StandaloneServer();
   server.immediate = false;
   const client = server.accept();
-  client.send(Buffer.concat([connectFrame(), Buffer.from([0, 0, 0, 8, 0xff, 0xff, 0xff, 0xfe, 0, 0, 0, 11])]));
+  client.send(
+    Buffer.concat([connectFrame(), Buffer.from([0, 0, 0, 8, 0xff, 0xff, 0xff, 0xfe, 0, 0, 0, 11])]),
+  );
   expect(client.received).toEqual([]);
   expect(client.paused).toBe(true);
   server.commit();
@@ -225,7 +252,9 @@ test("a server that does not serve answers only four-letter words", () => {
   expect(Buffer.concat(operator.received).toString()).toBe("imok");
   expect(operator.closed).toBe(true);
   server.service.open(server);
-  expect(server.accept().connect({ sessionId: client.sessionId })?.sessionId).toBe(client.sessionId);
+  expect(server.accept().connect({ sessionId: client.sessionId })?.sessionId).toBe(
+    client.sessionId,
+  );
 });
 
 test("a four-letter word can arrive byte by byte", () => {
@@ -282,13 +311,23 @@ test("a write behind a ConnectRequest is refused if the session already has a co
   const abandoned = server.accept();
   server.accept().connect({ sessionId });
   abandoned.send(Buffer.concat([connectFrame({ sessionId }), request(1, ...create("/old"))]));
-  expect([abandoned.replies().at(-1), abandoned.closed]).toMatchObject([{ err: ErrorCode.CONNECTIONLOSS }, true]);
+  expect([abandoned.replies().at(-1), abandoned.closed]).toMatchObject([
+    { err: ErrorCode.CONNECTIONLOSS },
+    true,
+  ]);
 });
 
 test("a waiting connection is not confirmed by the answer for its predecessor, and ends at a second move", () => {
   const server = new StandaloneServer();
   const { sessionId } = server.connect();
-  const move = { sessionId, cxid: MOVE_CXID, op: OpCode.error, body: ZEROS, authInfo: [], owner: server.serverId };
+  const move = {
+    sessionId,
+    cxid: MOVE_CXID,
+    op: OpCode.error,
+    body: ZEROS,
+    authInfo: [],
+    owner: server.serverId,
+  };
   server.revalidates = false;
   server.accept().connect({ sessionId });
   const waiting = server.accept();

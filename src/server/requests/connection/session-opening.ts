@@ -11,12 +11,20 @@ import type { ClientConnection } from "./client-connection.ts";
 import { awaitsFirstFrame, awaitsSession } from "./connection-table.ts";
 import { ConnectionThrottle } from "./connection-throttle.ts";
 import type { Connections } from "./connections.ts";
-import { judgeConnectRequest, type ReadOnlyByte, writeConnectResponse, writeSessionRefusal } from "./handshake.ts";
+import {
+  judgeConnectRequest,
+  type ReadOnlyByte,
+  writeConnectResponse,
+  writeSessionRefusal,
+} from "./handshake.ts";
 import type { Leases } from "./leases.ts";
 import type { OrphanedWrites } from "./orphaned-writes.ts";
 import { WordAnswers } from "./word-answers.ts";
 
-/** A ConnectRequest has 45 bytes. The limit is low, so that clients without a session cannot use much memory. */
+/**
+ * A ConnectRequest has 45 bytes. The limit is low, so that clients without a session cannot use
+ * much memory.
+ */
 export const MAX_FIRST_FRAME_BYTES = 1024;
 const TELNET_INTERRUPT = 0xfff4fffd;
 /** The type of a TLS record with a ClientHello, and the first byte of its version. */
@@ -35,7 +43,10 @@ export interface OpeningsOptions extends ServingOptions {
   readonly fourLetterWord: (word: string, rest: Buffer) => Iterable<string> | null;
 }
 
-/** Handles a connection's first bytes: a four-letter word, or the request for a new or existing session. */
+/**
+ * Handles a connection's first bytes: a four-letter word, or the request for a new or existing
+ * session.
+ */
 export class SessionOpening {
   readonly words: WordAnswers;
   readonly #options: OpeningsOptions;
@@ -48,7 +59,10 @@ export class SessionOpening {
   readonly #movedAt = new Map<SessionId, Zxid>();
   /** Number of unanswered calls of `Upstream.revalidate` for each session. */
   readonly #asked = new Map<SessionId, number>();
-  /** The last accepted socket that has asked for each session. It matters as long as an older one may still ask. */
+  /**
+   * The last accepted socket that has asked for each session. It matters as long as an older one
+   * may still ask.
+   */
   readonly #newestSockets = new Map<SessionId, number>();
   #pruneAtSize = PRUNE_AFTER;
   #upstream: Upstream | null = null;
@@ -73,15 +87,25 @@ export class SessionOpening {
     this.#throttle = new ConnectionThrottle(options.config, options.environment);
   }
 
-  /** `newEpoch`: whether this leader differs from the one that may have received requests for sessions. */
+  /**
+   * `newEpoch`: whether this leader differs from the one that may have received requests for
+   * sessions.
+   */
   open(upstream: Upstream, newEpoch: boolean): void {
     this.#upstream = upstream;
     this.#asked.clear();
     const { environment, config } = this.#options;
-    this.#sessionIds ??= new SessionIds(upstream.serverId, environment, config.sessionSecret !== null);
+    this.#sessionIds ??= new SessionIds(
+      upstream.serverId,
+      environment,
+      config.sessionSecret !== null,
+    );
     for (const connection of this.#connections.all.values()) {
-      if (connection.isOpening) this.#askAgain(connection, upstream, newEpoch);
-      else if (awaitsFirstFrame[connection.state] && connection.handshake.greeted) this.takeFirstFrame(connection);
+      if (connection.isOpening) {
+        this.#askAgain(connection, upstream, newEpoch);
+      } else if (awaitsFirstFrame[connection.state] && connection.handshake.greeted) {
+        this.takeFirstFrame(connection);
+      }
     }
   }
 
@@ -93,15 +117,18 @@ export class SessionOpening {
   greet(connection: ClientConnection, chunk: Buffer): void {
     if (this.words.has(connection)) return;
     const bytes =
-      connection.handshake.firstBytes === null ? chunk : Buffer.concat([connection.handshake.firstBytes, chunk]);
+      connection.handshake.firstBytes === null
+        ? chunk
+        : Buffer.concat([connection.handshake.firstBytes, chunk]);
     if (bytes.length < 4) {
       // The chunk is valid only during the call, so the bytes are copied.
       connection.handshake.firstBytes = Buffer.from(bytes);
       return;
     }
     connection.handshake.firstBytes = null;
-    if (bytes.readUInt32BE(0) === TELNET_INTERRUPT)
+    if (bytes.readUInt32BE(0) === TELNET_INTERRUPT) {
       return this.#connections.drop(connection, "telnet was interrupted", "debug");
+    }
     const answer = isWord(bytes)
       ? this.#options.fourLetterWord(bytes.toString("latin1", 0, 4), bytes.subarray(4))
       : null;
@@ -125,46 +152,77 @@ export class SessionOpening {
     connection.counters.received++;
     const upstream = this.#upstream;
     // During an election, every client tries every server, so this is not worth a log message.
-    if (upstream === null) return this.#connections.drop(connection, "this server is not serving clients", "debug");
-    if (upstream.mode === "leader" && !config.leaderServes)
-      return this.#connections.drop(connection, "this server leads and serves no clients (leaderServes=no)", "debug");
-    const greeting = judgeConnectRequest(decoder.bytes, decoder.start, decoder.end, database.lastProcessedZxid, config);
+    if (upstream === null) {
+      return this.#connections.drop(connection, "this server is not serving clients", "debug");
+    }
+    if (upstream.mode === "leader" && !config.leaderServes) {
+      return this.#connections.drop(
+        connection,
+        "this server leads and serves no clients (leaderServes=no)",
+        "debug",
+      );
+    }
+    const greeting = judgeConnectRequest(
+      decoder.bytes,
+      decoder.start,
+      decoder.end,
+      database.lastProcessedZxid,
+      config,
+    );
     if (greeting.verdict === "drop") return this.#connections.drop(connection, greeting.reason);
     connection.handshake.sendsReadOnly = greeting.readOnly !== null;
-    if (upstream.mode === "read-only" && greeting.readOnly !== true)
+    if (upstream.mode === "read-only" && greeting.readOnly !== true) {
       return this.#connections.drop(
         connection,
         "no leader, and the client does not ask for a read-only server",
         "debug",
       );
+    }
     const opened = config.localSessionsEnabled ? "local" : "new";
     if (!this.#throttle.admits(greeting.verdict === "create" ? opened : "renewed")) {
       counters.connectionsDropped++;
-      return this.#connections.drop(connection, "too many new connections at a time (connection_throttle_tokens)");
+      return this.#connections.drop(
+        connection,
+        "too many new connections at a time (connection_throttle_tokens)",
+      );
     }
     connection.timeoutMs = greeting.timeoutMs;
     if (greeting.verdict === "create") return this.#create(connection, upstream);
-    // Apache first closes the session's other connection, so that a wrong password disconnects the real owner.
+    // Apache first closes the session's other connection, so that a wrong password disconnects the
+    // real owner.
     const { sessionId, passwd, lastZxidSeen } = greeting;
     const right = this.#passwords.of(sessionId);
-    if (right === null && database.sessions.has(sessionId))
-      this.#connections.drop(connection, "its session needs a zoetrope.sessionSecretFile, and this server has none");
-    else if (right === null || passwd === null || !isSameSecret(right, passwd)) this.refuse(connection);
-    else this.#reattach(connection, upstream, sessionId, lastZxidSeen);
+    if (right === null && database.sessions.has(sessionId)) {
+      this.#connections.drop(
+        connection,
+        "its session needs a zoetrope.sessionSecretFile, and this server has none",
+      );
+    } else if (right === null || passwd === null || !isSameSecret(right, passwd)) {
+      this.refuse(connection);
+    } else {
+      this.#reattach(connection, upstream, sessionId, lastZxidSeen);
+    }
   }
 
-  /** Counts an answer to `Upstream.revalidate`. Returns false if it is for an earlier connection of the session. */
+  /**
+   * Counts an answer to `Upstream.revalidate`. Returns false if it is for an earlier connection of
+   * the session.
+   */
   isLastAnswer(sessionId: SessionId): boolean {
     const asked = this.#asked.get(sessionId) ?? 1;
-    if (asked > 1) this.#asked.set(sessionId, asked - 1);
-    else this.#asked.delete(sessionId);
+    if (asked > 1) {
+      this.#asked.set(sessionId, asked - 1);
+    } else {
+      this.#asked.delete(sessionId);
+    }
     return asked === 1;
   }
 
   /**
-   * A txn says that the session has a new connection, so no other one may write. An idle one stays: if it were closed,
-   * its client would take the session back. The move of a waiting connection precedes its confirmation. If there are two
-   * moves, nobody knows which connection the client has opened last.
+   * A txn says that the session has a new connection, so no other one may write. An idle one stays:
+   * if it were closed, its client would take the session back. The move of a waiting connection
+   * precedes its confirmation. If there are two moves, nobody knows which connection the client has
+   * opened last.
    */
   moved(sessionId: SessionId, zxid: Zxid): void {
     this.#movedAt.set(sessionId, zxid);
@@ -172,8 +230,9 @@ export class SessionOpening {
     if (connection === undefined) return;
     const { handshake, queue, account, isOpening } = connection;
     handshake.isSuperseded = !isOpening;
-    if (isOpening ? ++handshake.moves > 1 : queue.length > 0 || account.deferred !== null)
+    if (isOpening ? ++handshake.moves > 1 : queue.length > 0 || account.deferred !== null) {
       this.#connections.end(connection);
+    }
   }
 
   sessionClosed(sessionId: SessionId): void {
@@ -182,8 +241,13 @@ export class SessionOpening {
 
   /** A write of this session was applied, for which its new connection may have waited. */
   written(connection: ClientConnection): void {
-    if (this.#upstream !== null && !connection.handshake.createsSession && !this.#asked.has(connection.sessionId))
+    if (
+      this.#upstream !== null &&
+      !connection.handshake.createsSession &&
+      !this.#asked.has(connection.sessionId)
+    ) {
       this.#revalidate(connection, this.#upstream);
+    }
   }
 
   /** The ensemble has confirmed the session, so its client gets an answer. */
@@ -193,7 +257,13 @@ export class SessionOpening {
     const { sessionId, timeoutMs } = connection;
     this.#options.charts.timers.clear(slowMoveTimer(connection));
     const password = this.#passwords.of(sessionId);
-    writeConnectResponse(connection.output(), sessionId, password, timeoutMs, this.#readOnlyByte(connection));
+    writeConnectResponse(
+      connection.output(),
+      sessionId,
+      password,
+      timeoutMs,
+      this.#readOnlyByte(connection),
+    );
     this.#countSent(connection);
     this.#connections.step(connection, "SESSION_CONFIRMED");
   }
@@ -206,24 +276,33 @@ export class SessionOpening {
   }
 
   #create(connection: ClientConnection, upstream: Upstream): void {
-    const sessionId = required(this.#sessionIds, "Only a server with a role creates sessions.").next(
-      this.#options.database.sessions,
-    );
+    const sessionId = required(
+      this.#sessionIds,
+      "Only a server with a role creates sessions.",
+    ).next(this.#options.database.sessions);
     connection.handshake.createsSession = true;
     this.#attach(connection, sessionId);
     this.#askFor(connection, upstream);
   }
 
-  /** Requests to the last leader were not executed if there is a new epoch. In the same epoch, this is unknown. */
+  /**
+   * Requests to the last leader were not executed if there is a new epoch. In the same epoch, this
+   * is unknown.
+   */
   #askAgain(connection: ClientConnection, upstream: Upstream, newEpoch: boolean): void {
-    if (!connection.handshake.createsSession) this.#revalidate(connection, upstream);
-    else if (newEpoch) this.#askFor(connection, upstream);
-    else this.#connections.end(connection);
+    if (!connection.handshake.createsSession) {
+      this.#revalidate(connection, upstream);
+    } else if (newEpoch) {
+      this.#askFor(connection, upstream);
+    } else {
+      this.#connections.end(connection);
+    }
   }
 
   /**
-   * No write of an earlier connection may take effect after the answer. In an ensemble, the move comes after them. Local
-   * sessions and those of a standalone server have no moves, so they wait here.
+   * No write of an earlier connection may take effect after the answer. In an ensemble, the move
+   * comes after them. Local sessions and those of a standalone server have no moves, so they wait
+   * here.
    */
   #revalidate({ sessionId, timeoutMs }: ClientConnection, upstream: Upstream): void {
     const { config, database } = this.#options;
@@ -236,21 +315,40 @@ export class SessionOpening {
   #askFor({ sessionId, timeoutMs }: ClientConnection, upstream: Upstream): void {
     const body = Buffer.allocUnsafe(4);
     body.writeInt32BE(timeoutMs);
-    upstream.submit({ sessionId, cxid: 0, op: OpCode.createSession, body, authInfo: [], owner: upstream.serverId });
+    upstream.submit({
+      sessionId,
+      cxid: 0,
+      op: OpCode.createSession,
+      body,
+      authInfo: [],
+      owner: upstream.serverId,
+    });
   }
 
-  #reattach(connection: ClientConnection, upstream: Upstream, sessionId: SessionId, lastZxidSeen: number): void {
+  #reattach(
+    connection: ClientConnection,
+    upstream: Upstream,
+    sessionId: SessionId,
+    lastZxidSeen: number,
+  ): void {
     this.#limitTimeout(connection, sessionId);
     if (!this.#leases.admits(connection)) {
       upstream.keepAlive([{ sessionId, timeoutMs: connection.timeoutMs }]);
-      return this.#connections.drop(connection, "no leader with a quorum answers this server", "debug");
+      return this.#connections.drop(
+        connection,
+        "no leader with a quorum answers this server",
+        "debug",
+      );
     }
     // A session has only one connection: the latest one of its client.
     const previous = this.#connections.bySession.get(sessionId);
     if (previous !== undefined) this.#connections.end(previous);
-    connection.handshake.isOvertaken = this.#noteSocket(sessionId, connection.socket) > connection.socket;
-    // A ConnectRequest may have waited in the socket for any time, and Java's client sends requests right behind it.
-    connection.handshake.mayBeAbandoned = lastZxidSeen < (this.#movedAt.get(sessionId) ?? lastZxidSeen);
+    connection.handshake.isOvertaken =
+      this.#noteSocket(sessionId, connection.socket) > connection.socket;
+    // A ConnectRequest may have waited in the socket for any time, and Java's client sends requests
+    // right behind it.
+    connection.handshake.mayBeAbandoned =
+      lastZxidSeen < (this.#movedAt.get(sessionId) ?? lastZxidSeen);
     this.#attach(connection, sessionId);
     this.#revalidate(connection, upstream);
     if (!awaitsSession[connection.state]) return;
@@ -261,7 +359,9 @@ export class SessionOpening {
   /** The next leader will know only the timeout with which the session was created. */
   #limitTimeout(connection: ClientConnection, sessionId: SessionId): void {
     const createdWithMs =
-      this.#upstream?.mode === "standalone" ? undefined : this.#options.database.sessions.get(sessionId);
+      this.#upstream?.mode === "standalone"
+        ? undefined
+        : this.#options.database.sessions.get(sessionId);
     connection.timeoutMs = Math.min(connection.timeoutMs, createdWithMs ?? connection.timeoutMs);
   }
 
@@ -271,14 +371,18 @@ export class SessionOpening {
     const newest = Math.max(socket, sockets.get(sessionId) ?? 0);
     if (sockets.set(sessionId, newest).size < this.#pruneAtSize) return newest;
     let oldestUnread = Number.POSITIVE_INFINITY;
-    for (const other of this.#connections.all.values())
+    for (const other of this.#connections.all.values()) {
       if (awaitsFirstFrame[other.state]) oldestUnread = Math.min(oldestUnread, other.socket);
+    }
     for (const [id, known] of sockets) if (known < oldestUnread) sockets.delete(id);
     this.#pruneAtSize = 2 * sockets.size + PRUNE_AFTER;
     return newest;
   }
 
-  /** A client that is not answered in time tries the next server, where its move would take as long again. */
+  /**
+   * A client that is not answered in time tries the next server, where its move would take as long
+   * again.
+   */
   #checkSession(connection: ClientConnection): void {
     if (!awaitsSession[connection.state]) return;
     this.#upstream?.checkSession(connection, (isAlive) => {
@@ -306,12 +410,19 @@ export class SessionOpening {
   }
 }
 
-/** The first four bytes of a connection are the length of its first frame, unless the client speaks another protocol. */
+/**
+ * The first four bytes of a connection are the length of its first frame, unless the client speaks
+ * another protocol.
+ */
 function notAFirstFrame(length: number): string {
   const bytes = length >>> 0;
-  if (bytes >>> 16 === TLS_HANDSHAKE)
+  if (bytes >>> 16 === TLS_HANDSHAKE) {
     return "it uses TLS, and this port does not (see secureClientPort and client.portUnification)";
-  return `it does not speak ZooKeeper's protocol: its first bytes are 0x${bytes.toString(16).padStart(8, "0")}`;
+  }
+  return (
+    "it does not speak ZooKeeper's protocol: " +
+    `its first bytes are 0x${bytes.toString(16).padStart(8, "0")}`
+  );
 }
 
 /** Four lower-case letters. Read as the length of a frame, they would be far above any limit. */

@@ -13,7 +13,14 @@ function answering() {
   const connections = new Connections(new ServerCounters(0), ignore, 10_000, ignore);
   const words = new WordAnswers(connections);
   const ask = (socket: number, text: Iterable<string>): ClientConnection => {
-    const connection = new ClientConnection(socket, { host: "h", port: 1 }, [], 1024, connections.outbox, CLOCK);
+    const connection = new ClientConnection(
+      socket,
+      { host: "h", port: 1 },
+      [],
+      1024,
+      connections.outbox,
+      CLOCK,
+    );
     words.add(connection, text);
     return connection;
   };
@@ -22,7 +29,10 @@ function answering() {
     const again = words.endTurn(0, effects) ? ["again"] : [];
     connections.flush(effects, () => false);
     connections.takeEffects(effects);
-    return [...effects.map((it) => `${it.type.replace("socket.", "")} ${"socket" in it && it.socket}`), ...again];
+    return [
+      ...effects.map((it) => `${it.type.replace("socket.", "")} ${"socket" in it && it.socket}`),
+      ...again,
+    ];
   };
   return { connections, ask, turn };
 }

@@ -1,6 +1,7 @@
 /**
- * Sends the answers to four-letter words. A list of all watches can have hundreds of megabytes, so each turn creates one
- * slice of one answer, and only for a connection that has accepted the slices before.
+ * Sends the answers to four-letter words. A list of all watches can have hundreds of megabytes, so
+ * each turn creates one slice of one answer, and only for a connection that has accepted the slices
+ * before.
  */
 import type { Effects } from "../../../common/io/inputs-and-effects.ts";
 import { threshold } from "../../../common/threshold.ts";
@@ -51,7 +52,8 @@ export class WordAnswers {
         connection.heardMs = nowMs;
         this.#writeSlice(connection, answer);
       } else if (!answer.paused) {
-        // Tools like nc end their side after the word. Reading that end would close the socket before the answer is sent.
+        // Tools like nc end their side after the word. Reading that end would close the socket
+        // before the answer is sent.
         answer.paused = true;
         effects.push({ type: "socket.pause", socket: connection.socket });
       }
@@ -59,7 +61,10 @@ export class WordAnswers {
     return written && this.#answers.size > 0;
   }
 
-  /** An unfinished answer moves to the end of the queue, where the loop of `endTurn` visits it again. */
+  /**
+   * An unfinished answer moves to the end of the queue, where the loop of `endTurn` visits it
+   * again.
+   */
   #writeSlice(connection: ClientConnection, answer: Answer): void {
     let slice = "";
     while (slice.length < SLICE_CHARACTERS.value) {
@@ -69,7 +74,10 @@ export class WordAnswers {
     }
     connection.output().raw(Buffer.from(slice));
     this.#answers.delete(connection);
-    if (slice.length < SLICE_CHARACTERS.value) this.#connections.step(connection, "WORD_ANSWERED");
-    else this.#answers.set(connection, answer);
+    if (slice.length < SLICE_CHARACTERS.value) {
+      this.#connections.step(connection, "WORD_ANSWERED");
+    } else {
+      this.#answers.set(connection, answer);
+    }
   }
 }

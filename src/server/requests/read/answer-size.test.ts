@@ -35,7 +35,9 @@ test("a multiRead that repeats a list with one long name is refused, and the log
 test("a multiRead of 300 nodes of 200 KB, as Pulsar makes them, is answered", () => {
   const client = new StandaloneServer().connect();
   client.one(...op.create("/a", { data: "x".repeat(200_000) }));
-  expect(client.one(...op.multi(Array(300).fill(op.getData("/a")), OpCode.multiRead)).err).toBe(ErrorCode.OK);
+  expect(client.one(...op.multi(Array(300).fill(op.getData("/a")), OpCode.multiRead)).err).toBe(
+    ErrorCode.OK,
+  );
   expect(client.closed).toBe(false);
 });
 

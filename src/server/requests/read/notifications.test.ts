@@ -27,7 +27,11 @@ function withSlowWatchers(count: number): {
 }
 
 function change(writer: StandaloneClient, times: number): void {
-  writer.send(Buffer.concat(Array.from({ length: times }, (_, at) => request(at + 1, ...op.setData(PATH, "")))));
+  writer.send(
+    Buffer.concat(
+      Array.from({ length: times }, (_, at) => request(at + 1, ...op.setData(PATH, ""))),
+    ),
+  );
   while (writer.paused) writer.server.endTurn();
 }
 
@@ -97,26 +101,35 @@ test("thousands of watches of a client that left are removed over several turns,
   expect(watches.watchCount).toBe(0);
 });
 
-test.each([1, 200])("%i missed events precede the answer to setWatches, also for a client that is behind", (count) => {
-  const { server, watchers } = withSlowWatchers(1);
-  const paths = Array.from({ length: count }, (_, i) => `/${i}`);
-  for (const client of [server.connect(), ...watchers]) {
-    const replies = client.ask(...op.setWatches(0, paths, [], []), -8);
-    expect(replies.findIndex(({ xid }) => xid === -8)).toBe(count);
-  }
-});
+test.each([1, 200])(
+  "%i missed events precede the answer to setWatches, also for a client that is behind",
+  (count) => {
+    const { server, watchers } = withSlowWatchers(1);
+    const paths = Array.from({ length: count }, (_, i) => `/${i}`);
+    for (const client of [server.connect(), ...watchers]) {
+      const replies = client.ask(...op.setWatches(0, paths, [], []), -8);
+      expect(replies.findIndex(({ xid }) => xid === -8)).toBe(count);
+    }
+  },
+);
 
-test.each(["role", "connection"])("no answer follows an event that was left out, even if the %s ends", (ending) => {
-  const server = new StandaloneServer({ clientMemoryBytes: 10_000 });
-  const client = server.connect();
-  client.one(...op.create(PATH));
-  client.one(...op.addWatch(PATH, AddWatchMode.persistent));
-  server.immediate = false;
-  client.ask(...op.multi(Array(50).fill(op.setData(PATH, ""))));
-  server.commit();
-  if (ending === "role") server.restartRole();
-  else server.service.disconnectAnswered([]);
-  server.endTurn();
-  expect(client.closed).toBe(true);
-  expect(client.replies().length).toBe(0);
-});
+test.each(["role", "connection"])(
+  "no answer follows an event that was left out, even if the %s ends",
+  (ending) => {
+    const server = new StandaloneServer({ clientMemoryBytes: 10_000 });
+    const client = server.connect();
+    client.one(...op.create(PATH));
+    client.one(...op.addWatch(PATH, AddWatchMode.persistent));
+    server.immediate = false;
+    client.ask(...op.multi(Array(50).fill(op.setData(PATH, ""))));
+    server.commit();
+    if (ending === "role") {
+      server.restartRole();
+    } else {
+      server.service.disconnectAnswered([]);
+    }
+    server.endTurn();
+    expect(client.closed).toBe(true);
+    expect(client.replies().length).toBe(0);
+  },
+);

@@ -16,13 +16,14 @@ const NO_CAUSE = -1;
 const SHARED_BYTES = threshold("shared events", 32_768, 100);
 /** A client with more output than this in the present turn counts as behind. */
 const MUCH_OUTPUT_BYTES = threshold("much output", 4096, 1);
-const TOO_MANY_EVENTS = "writes have caused more watch events at once than fit into zoetrope.clientMemory";
+const TOO_MANY_EVENTS =
+  "writes have caused more watch events at once than fit into zoetrope.clientMemory";
 
 type NotificationsConfig = Pick<ServingConfig, "skipAcl" | "clientMemoryBytes">;
 
 /**
- * Sends watch events to clients. They cannot be held back: a client that does not read them is disconnected, and catches
- * up with setWatches later.
+ * Sends watch events to clients. They cannot be held back: a client that does not read them is
+ * disconnected, and catches up with setWatches later.
  */
 export class Notifications {
   readonly #database: Database;
@@ -56,7 +57,8 @@ export class Notifications {
 
   /** A txn that is being applied has caused an event for these clients. */
   changed(watchers: readonly ClientConnection[], type: EventType, path: string, zxid: Zxid): void {
-    // Otherwise the path would reveal the node's existence to clients that may not read it (CVE-2024-23944).
+    // Otherwise the path would reveal the node's existence to clients that may not read it
+    // (CVE-2024-23944).
     const acl = this.#config.skipAcl ? null : this.#database.aclOfEvent(type, path);
     const event = this.#encoded(type, path, zxid);
     this.#counters.watchersReached[type - 1]?.add(watchers.length);
@@ -92,7 +94,10 @@ export class Notifications {
     const hasMuch = watcher.outputOfTurn > MUCH_OUTPUT_BYTES.value;
     if (watcher.overflows || (hasMuch && this.#bytesOfTurn > this.#config.clientMemoryBytes)) {
       // The connection is closed later, because a txn is being applied.
-      this.overflowed.set(watcher, watcher.overflows ? "it does not read its watch events" : TOO_MANY_EVENTS);
+      this.overflowed.set(
+        watcher,
+        watcher.overflows ? "it does not read its watch events" : TOO_MANY_EVENTS,
+      );
       return this.#silence(watcher);
     }
     const { length } = event;
@@ -100,7 +105,9 @@ export class Notifications {
     if (hasMuch || watcher.writing) {
       if (!this.#isShared) this.#share(event);
       watcher.share(this.#shared, this.#sharedEnd - length, this.#sharedEnd);
-    } else watcher.output().raw(event);
+    } else {
+      watcher.output().raw(event);
+    }
     this.#bytesOfTurn += length;
     this.#counters.watchesFired++;
     this.#counters.packetsSent++;

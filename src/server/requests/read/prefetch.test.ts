@@ -11,7 +11,9 @@ const NODES = 6000;
 function stage() {
   const server = new StandaloneServer();
   const client = server.connect();
-  for (let i = 0; i < NODES; i++) client.send(request(i, ...op.create(`/n${i}`, { data: `data ${i}` })));
+  for (let i = 0; i < NODES; i++) {
+    client.send(request(i, ...op.create(`/n${i}`, { data: `data ${i}` })));
+  }
   expect(server.database.tree.warmer.worthwhile).toBe(true);
   return server;
 }
@@ -22,7 +24,13 @@ const asked: fc.Arbitrary<op.RawRequest> = fc.oneof(
   path.map((p) => op.exists(p)),
   path.map((p) => op.setData(p, "changed")),
   path.map((p) => op.remove(p)),
-  fc.constantFrom(op.getData("/"), op.getData(""), op.ping, op.empty(OpCode.getData), op.cut(op.getData("/n1"), 2)),
+  fc.constantFrom(
+    op.getData("/"),
+    op.getData(""),
+    op.ping,
+    op.empty(OpCode.getData),
+    op.cut(op.getData("/n1"), 2),
+  ),
   fc.string({ maxLength: 300 }).map((text) => op.getData(text)),
 );
 
@@ -59,7 +67,10 @@ test("prefetching arbitrary bytes throws nothing and changes nothing", () => {
   const server = stage();
   fc.assert(
     fc.property(
-      fc.array(fc.oneof(fc.constantFrom(0, 0, 0, 1, 4, 16, 255), fc.nat(255)), { minLength: 130, maxLength: 600 }),
+      fc.array(fc.oneof(fc.constantFrom(0, 0, 0, 1, 4, 16, 255), fc.nat(255)), {
+        minLength: 130,
+        maxLength: 600,
+      }),
       (garbage) => {
         server.connect().send(Buffer.from(garbage));
       },

@@ -37,7 +37,11 @@ function stage(): { server: StandaloneServer; client: StandaloneClient } {
   return { server, client };
 }
 
-const ERRORS: readonly (readonly [what: string, request: op.RawRequest, err: keyof typeof ErrorCode])[] = [
+const ERRORS: readonly (readonly [
+  what: string,
+  request: op.RawRequest,
+  err: keyof typeof ErrorCode,
+])[] = [
   ["getData of nothing", op.getData("/no"), "NONODE"],
   ["getData of a path that cannot be", op.getData("/a//b"), "NONODE"],
   ["getData of a relative path", op.getData("a"), "NONODE"],
@@ -52,7 +56,11 @@ const ERRORS: readonly (readonly [what: string, request: op.RawRequest, err: key
   ["exists that is cut", op.cut(op.exists("/a"), 3), "MARSHALLINGERROR"],
   ["getChildren of nothing", op.getChildren("/no"), "NONODE"],
   ["getChildren without READ", op.getChildren("/unreadable"), "NOAUTH"],
-  ["getChildren2 without READ", op.getChildren("/unreadable", false, OpCode.getChildren2), "NOAUTH"],
+  [
+    "getChildren2 without READ",
+    op.getChildren("/unreadable", false, OpCode.getChildren2),
+    "NOAUTH",
+  ],
   ["getChildren that is cut", op.empty(OpCode.getChildren), "MARSHALLINGERROR"],
   ["getACL of nothing", op.getAcl("/no"), "NONODE"],
   ["getACL with ADMIN alone", op.getAcl("/adminOnly"), "OK"],
@@ -62,8 +70,16 @@ const ERRORS: readonly (readonly [what: string, request: op.RawRequest, err: key
   ["getAllChildrenNumber without READ", op.plain(OpCode.getAllChildrenNumber, "/sealed"), "NOAUTH"],
   ["sync of nothing", op.sync("/no"), "OK"],
   ["sync of what may not be read", op.sync("/sealed"), "OK"],
-  ["a multiRead with a write", op.multi([op.getData("/a"), op.create("/x")], OpCode.multiRead), "MARSHALLINGERROR"],
-  ["a multiRead with an unknown op", op.multi([op.empty(55)], OpCode.multiRead), "MARSHALLINGERROR"],
+  [
+    "a multiRead with a write",
+    op.multi([op.getData("/a"), op.create("/x")], OpCode.multiRead),
+    "MARSHALLINGERROR",
+  ],
+  [
+    "a multiRead with an unknown op",
+    op.multi([op.empty(55)], OpCode.multiRead),
+    "MARSHALLINGERROR",
+  ],
   ["addWatch with a mode that nobody knows", op.addWatch("/a", 2), "MARSHALLINGERROR"],
   ["checkWatches where none is", op.checkWatches("/a", WatcherType.any), "NOWATCHER"],
   ["removeWatches where none is", op.removeWatches("/a", WatcherType.data), "NOWATCHER"],
@@ -86,17 +102,28 @@ test.each(ERRORS)("%s → %s", (_what, request, err) => {
 test("getData distinguishes null from empty data and returns the Stat", () => {
   const { client } = stage();
   const read = (path: string) => GetDataResponse.read(reader(client.one(...op.getData(path))));
-  expect(read("/a")).toMatchObject({ data: Buffer.from("one"), stat: { dataLength: 3, numChildren: 2, cversion: 2 } });
+  expect(read("/a")).toMatchObject({
+    data: Buffer.from("one"),
+    stat: { dataLength: 3, numChildren: 2, cversion: 2 },
+  });
   expect(read("/a/b")).toMatchObject({ data: null, stat: { dataLength: 0, ephemeralOwner: 0n } });
-  expect(read("/a/eph")).toMatchObject({ data: Buffer.alloc(0), stat: { ephemeralOwner: client.sessionId } });
+  expect(read("/a/eph")).toMatchObject({
+    data: Buffer.alloc(0),
+    stat: { ephemeralOwner: client.sessionId },
+  });
 });
 
 test("exists, getChildren, getChildren2 and getAllChildrenNumber", () => {
   const { client } = stage();
-  expect(Stat.read(reader(client.one(...op.exists("/a"))))).toMatchObject({ version: 0, numChildren: 2 });
+  expect(Stat.read(reader(client.one(...op.exists("/a"))))).toMatchObject({
+    version: 0,
+    numChildren: 2,
+  });
   const names = GetChildrenResponse.read(reader(client.one(...op.getChildren("/a")))).children;
   expect([...names].sort()).toEqual(["b", "eph"]);
-  const two = GetChildren2Response.read(reader(client.one(...op.getChildren("/a", false, OpCode.getChildren2))));
+  const two = GetChildren2Response.read(
+    reader(client.one(...op.getChildren("/a", false, OpCode.getChildren2))),
+  );
   expect([...two.children].sort()).toEqual(["b", "eph"]);
   expect(two.stat.numChildren).toBe(2);
   expect(reader(client.one(...op.plain(OpCode.getAllChildrenNumber, "/a"))).int()).toBe(2);
@@ -121,7 +148,10 @@ test("getEphemerals returns the session's own nodes whose path starts with the p
   server.connect().one(...op.create("/theirs", { flags: 1 }));
   client.one(...op.create("/eph2", { flags: 1 }));
   const list = (prefix: string | null) =>
-    [...GetEphemeralsResponse.read(reader(client.one(...op.plain(OpCode.getEphemerals, prefix)))).ephemerals].sort();
+    [
+      ...GetEphemeralsResponse.read(reader(client.one(...op.plain(OpCode.getEphemerals, prefix))))
+        .ephemerals,
+    ].sort();
   for (const all of [null, "", "/", "  "]) expect(list(all)).toEqual(["/a/eph", "/eph2"]);
   expect(list("/a")).toEqual(["/a/eph"]);
   expect(list("/e")).toEqual(["/eph2"]);
@@ -142,7 +172,12 @@ test("whoAmI returns the connection's identities without hashes of passwords", (
 
 test("each read of a multiRead succeeds or fails separately and sets no watch", () => {
   const { client } = stage();
-  const reads = [op.getData("/a", true), op.getChildren("/a", true), op.getData("/no"), op.getData("/unreadable")];
+  const reads = [
+    op.getData("/a", true),
+    op.getChildren("/a", true),
+    op.getData("/no"),
+    op.getData("/unreadable"),
+  ];
   const results = readMultiResponse(reader(client.one(...op.multi(reads, OpCode.multiRead))));
   expect(results).toMatchObject([
     { type: OpCode.getData, data: Buffer.from("one") },
@@ -160,7 +195,9 @@ interface Heard {
   readonly xid?: number;
 }
 
-const EVENT_NAMES = new Map<number, string>(Object.entries(EventType).map(([name, type]) => [type, name]));
+const EVENT_NAMES = new Map<number, string>(
+  Object.entries(EventType).map(([name, type]) => [type, name]),
+);
 
 /** Events by name and replies by xid, in the order of their arrival. */
 function heard(replies: readonly Reply[]): Heard[] {
@@ -175,12 +212,18 @@ function heard(replies: readonly Reply[]): Heard[] {
 test("an event precedes the reply to the write that caused it, and any read that shows the change", () => {
   const { client } = stage();
   client.one(...op.getData("/a", true));
-  expect(heard(client.ask(...op.setData("/a", "two"), 50))).toEqual([{ event: "dataChanged /a" }, { xid: 50 }]);
+  expect(heard(client.ask(...op.setData("/a", "two"), 50))).toEqual([
+    { event: "dataChanged /a" },
+    { xid: 50 },
+  ]);
   const { server } = client;
   const writer = server.connect();
   client.one(...op.getData("/a", true));
   writer.ask(...op.setData("/a", "three"));
-  expect(heard(client.ask(...op.getData("/a"), 51))).toEqual([{ event: "dataChanged /a" }, { xid: 51 }]);
+  expect(heard(client.ask(...op.getData("/a"), 51))).toEqual([
+    { event: "dataChanged /a" },
+    { xid: 51 },
+  ]);
 });
 
 test("an event has the zxid of its txn", () => {
@@ -212,7 +255,11 @@ test("watches fire once, for their kind of change, on the node before its parent
 test("a failed read sets no watch, except for exists of a missing node", () => {
   const { server, client } = stage();
   const writer = server.connect();
-  for (const request of [op.getData("/new", true), op.getChildren("/new", true), op.getData("/unreadable", true)]) {
+  for (const request of [
+    op.getData("/new", true),
+    op.getChildren("/new", true),
+    op.getData("/unreadable", true),
+  ]) {
     client.one(...request);
   }
   writer.one(...op.create("/new"));
@@ -254,7 +301,12 @@ test("setWatches sends missed events before its reply and registers the other wa
   const { server, client } = stage();
   const writer = server.connect();
   const seen = server.zxid;
-  for (const request of [op.setData("/a", "x"), op.create("/a/new"), op.create("/b"), op.remove("/b")]) {
+  for (const request of [
+    op.setData("/a", "x"),
+    op.create("/a/new"),
+    op.create("/b"),
+    op.remove("/b"),
+  ]) {
     writer.one(...request);
   }
   const request = op.setWatches(seen, ["/a", "/a/b", "/b"], ["/a/new", "/c"], ["/a", "/a/b", "/b"]);
@@ -270,7 +322,9 @@ test("setWatches sends missed events before its reply and registers the other wa
   expect(replies.at(-1)).toMatchObject({ err: ErrorCode.OK, body: Buffer.alloc(0) });
   // These events have no single txn as their cause.
   expect(new Set(replies.slice(0, -1).map(({ zxid }) => zxid))).toEqual(new Set([-1]));
-  for (const later of [op.setData("/a/b", ""), op.create("/c"), op.create("/a/b/c")]) writer.one(...later);
+  for (const later of [op.setData("/a/b", ""), op.create("/c"), op.create("/a/b/c")]) {
+    writer.one(...later);
+  }
   expect(heard(client.replies()).map(({ event }) => event)).toEqual([
     "dataChanged /a/b",
     "created /c",
@@ -278,7 +332,8 @@ test("setWatches sends missed events before its reply and registers the other wa
   ]);
 });
 
-// CVE-2024-23944, which Apache fixed in 3.8.4; found by random scripts on both servers (test/differential).
+// CVE-2024-23944, which Apache fixed in 3.8.4; found by random scripts on both servers
+// (test/differential).
 test("clients receive no events for nodes that they may not read", () => {
   const { server, client } = stage();
   const other = server.connect();
@@ -307,11 +362,16 @@ test("clients receive no events for nodes that they may not read", () => {
 
 test("setWatches2 restores persistent watches", () => {
   const { server, client } = stage();
-  expect(client.ask(...op.setWatches2(server.zxid, [[], [], [], ["/a"], ["/"]]), -8)).toHaveLength(1);
+  expect(client.ask(...op.setWatches2(server.zxid, [[], [], [], ["/a"], ["/"]]), -8)).toHaveLength(
+    1,
+  );
   const writer = server.connect();
   writer.one(...op.setData("/a", ""));
   writer.one(...op.create("/x"));
-  expect(heard(client.replies()).map(({ event }) => event)).toEqual(["dataChanged /a", "created /x"]);
+  expect(heard(client.replies()).map(({ event }) => event)).toEqual([
+    "dataChanged /a",
+    "created /x",
+  ]);
 });
 
 test("watches end with the connection, not with the session", () => {

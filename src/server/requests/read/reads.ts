@@ -3,7 +3,12 @@ import { JuteError, JuteReader } from "../../../common/protocol/jute/jute-reader
 import type { JuteWriter } from "../../../common/protocol/jute/jute-writer.ts";
 import { writeMultiEnd, writeMultiHeader } from "../../../common/protocol/multi.ts";
 import { AddWatchMode, OpCode, Perms, WatcherType } from "../../../common/protocol/opcodes.ts";
-import { AclRecord, GetEphemeralsRequest, SetWatches, SetWatches2 } from "../../../common/protocol/records.ts";
+import {
+  AclRecord,
+  GetEphemeralsRequest,
+  SetWatches,
+  SetWatches2,
+} from "../../../common/protocol/records.ts";
 import type { EventType } from "../../../common/protocol/watch-events.ts";
 import type { ServerCounters } from "../../../common/telemetry/counters.ts";
 import { redactAcl } from "../../tree/acl/acl.ts";
@@ -42,8 +47,8 @@ export interface ReadsOptions {
 type ReadsConfig = Pick<ServingConfig, "skipAcl" | "watchMemoryBytes" | "maxListBytes">;
 
 /**
- * Requests that this server answers from its own tree (the reading half of FinalRequestProcessor). getData and exists
- * use the request's bytes directly, without creating strings or objects.
+ * Requests that this server answers from its own tree (the reading half of FinalRequestProcessor).
+ * getData and exists use the request's bytes directly, without creating strings or objects.
  */
 export class Reads {
   readonly #database: Database;
@@ -76,8 +81,18 @@ export class Reads {
     this.#options = options;
   }
 
-  /** Writes the reply to the request whose record is `bytes[at, end)`, and returns its length in bytes. */
-  answer(connection: ClientConnection, xid: number, op: number, bytes: Buffer, at: number, end: number): number {
+  /**
+   * Writes the reply to the request whose record is `bytes[at, end)`, and returns its length in
+   * bytes.
+   */
+  answer(
+    connection: ClientConnection,
+    xid: number,
+    op: number,
+    bytes: Buffer,
+    at: number,
+    end: number,
+  ): number {
     const reader = this.#reader;
     reader.reset(bytes, at, end);
     // Events for changes that the client missed must precede the reply to setWatches.
@@ -95,12 +110,18 @@ export class Reads {
     if (this.#listed === null) return endReply(writer, start, err);
     const node = this.#listed;
     this.#listed = null;
-    return endWithLongList(connection, start, this.#database.tree, node, op === OpCode.getChildren2);
+    return endWithLongList(
+      connection,
+      start,
+      this.#database.tree,
+      node,
+      op === OpCode.getChildren2,
+    );
   }
 
   /**
-   * Registers some watches of a long setWatches. Returns whether more are left for a later turn; if not, `answer`
-   * completes the request. Always false for other requests.
+   * Registers some watches of a long setWatches. Returns whether more are left for a later turn; if
+   * not, `answer` completes the request. Always false for other requests.
    */
   leavesRest(connection: ClientConnection, { op, bytes, start, end }: PendingRequest): boolean {
     if (!isSetWatches(op)) return false;
@@ -126,8 +147,8 @@ export class Reads {
   }
 
   /**
-   * Prefetches the nodes that the frames in `bytes[start, end)` will read. Returns the number of frames to process
-   * before prefetching again.
+   * Prefetches the nodes that the frames in `bytes[start, end)` will read. Returns the number of
+   * frames to process before prefetching again.
    */
   prefetch(bytes: Buffer, start: number, end: number): number {
     const { warmer } = this.#database.tree;
@@ -208,7 +229,9 @@ export class Reads {
     if (length < 0) return ErrorCode.MARSHALLINGERROR;
     const { tree } = this.#database;
     const node = tree.getByBytes(bytes, pathEnd - length, pathEnd);
-    if (node === undefined && hasNul(bytes, pathEnd - length, pathEnd)) return ErrorCode.BADARGUMENTS;
+    if (node === undefined && hasNul(bytes, pathEnd - length, pathEnd)) {
+      return ErrorCode.BADARGUMENTS;
+    }
     if (node !== undefined && !this.#allows(connection, node, Perms.READ)) return ErrorCode.NOAUTH;
     if (watch) this.#watch(connection, bytes.toString("utf8", pathEnd - length, pathEnd), "data");
     if (node === undefined) return ErrorCode.NONODE;
@@ -216,7 +239,12 @@ export class Reads {
     return ErrorCode.OK;
   }
 
-  #getChildren(connection: ClientConnection, writer: JuteWriter, bytes: Buffer, op: number): number {
+  #getChildren(
+    connection: ClientConnection,
+    writer: JuteWriter,
+    bytes: Buffer,
+    op: number,
+  ): number {
     const reader = this.#reader;
     const length = reader.skip();
     const pathEnd = reader.offset;
@@ -249,7 +277,9 @@ export class Reads {
     if (node === undefined) return ErrorCode.NONODE;
     if (!this.#allows(connection, node, Perms.READ | Perms.ADMIN)) return ErrorCode.NOAUTH;
     const { tree } = this.#database;
-    const acl = this.#allows(connection, node, Perms.ADMIN) ? tree.acl(node) : redactAcl(tree.acl(node));
+    const acl = this.#allows(connection, node, Perms.ADMIN)
+      ? tree.acl(node)
+      : redactAcl(tree.acl(node));
     writer.vectorCount(acl.length);
     for (const entry of acl) AclRecord.write(writer, entry);
     tree.writeStat(writer, node);
@@ -271,17 +301,29 @@ export class Reads {
     if (found === null) return ErrorCode.MARSHALLINGERROR;
     const { ops, nodes, answerBytes } = found;
     if (answerBytes > this.#maxListBytes) {
-      this.#options.refused(connection, "the answer to its multiRead is too long (zoetrope.maxListBytes)", answerBytes);
-      // What Java's client makes of an answer that is too long for it. Pulsar then repeats the reads one by one.
+      this.#options.refused(
+        connection,
+        "the answer to its multiRead is too long (zoetrope.maxListBytes)",
+        answerBytes,
+      );
+      // What Java's client makes of an answer that is too long for it. Pulsar then repeats the
+      // reads one by one.
       return ErrorCode.CONNECTIONLOSS;
     }
     writer.expect(answerBytes);
-    for (let i = 0; i < nodes.length; i++) this.#readOfMulti(connection, writer, ops[i] as number, nodes[i]);
+    for (let i = 0; i < nodes.length; i++) {
+      this.#readOfMulti(connection, writer, ops[i] as number, nodes[i]);
+    }
     writeMultiEnd(writer);
     return ErrorCode.OK;
   }
 
-  #readOfMulti(connection: ClientConnection, writer: JuteWriter, type: number, node: Znode | undefined): void {
+  #readOfMulti(
+    connection: ClientConnection,
+    writer: JuteWriter,
+    type: number,
+    node: Znode | undefined,
+  ): void {
     const { tree } = this.#database;
     if (node === undefined || !this.#allows(connection, node, Perms.READ)) {
       const err = node === undefined ? ErrorCode.NONODE : ErrorCode.NOAUTH;
@@ -337,16 +379,22 @@ export class Reads {
   /** As for any other event, clients that may not read the node are not notified. */
   readonly #catchUp = (connection: ClientConnection, type: EventType, path: string): void => {
     const node = this.#database.tree.get(path);
-    if (node === undefined || this.#allows(connection, node, Perms.READ)) this.#options.event(connection, type, path);
+    if (node === undefined || this.#allows(connection, node, Perms.READ)) {
+      this.#options.event(connection, type, path);
+    }
   };
 
   #addWatch(connection: ClientConnection, writer: JuteWriter): number {
     const path = this.#reader.ustring();
     const mode = this.#reader.int();
     if (path === null) return ErrorCode.MARSHALLINGERROR;
-    if (mode === AddWatchMode.persistent) this.#watch(connection, path, "persistent");
-    else if (mode === AddWatchMode.persistentRecursive) this.#watch(connection, path, "persistentRecursive");
-    else return ErrorCode.MARSHALLINGERROR;
+    if (mode === AddWatchMode.persistent) {
+      this.#watch(connection, path, "persistent");
+    } else if (mode === AddWatchMode.persistentRecursive) {
+      this.#watch(connection, path, "persistentRecursive");
+    } else {
+      return ErrorCode.MARSHALLINGERROR;
+    }
     writer.int(ErrorCode.OK);
     return ErrorCode.OK;
   }
@@ -377,11 +425,15 @@ export class Reads {
   }
 
   #watchesToSet(connection: ClientConnection, op: number): Iterator<void, void> {
-    const lists = op === OpCode.setWatches ? SetWatches.read(this.#reader) : SetWatches2.read(this.#reader);
+    const lists =
+      op === OpCode.setWatches ? SetWatches.read(this.#reader) : SetWatches2.read(this.#reader);
     return setWatches(this.#database.tree, this.#watches, connection, lists, this.#catchUp);
   }
 
-  /** The node for a request that consists only of a path; "null" for the null path, which no node has. */
+  /**
+   * The node for a request that consists only of a path; "null" for the null path, which no node
+   * has.
+   */
   #nodeOfPath(bytes: Buffer): Znode | undefined | "null" {
     const length = this.#reader.skip();
     const end = this.#reader.offset;
@@ -417,8 +469,9 @@ const SELECTIONS: Readonly<Record<number, WatchSelection>> = {
 };
 
 /**
- * Completes the answer to getChildren or getChildren2 that begins at `start`, and returns its length. The list, which
- * may have megabytes, is not copied, so clients that ask for the same list share its memory.
+ * Completes the answer to getChildren or getChildren2 that begins at `start`, and returns its
+ * length. The list, which may have megabytes, is not copied, so clients that ask for the same list
+ * share its memory.
  */
 function endWithLongList(
   connection: ClientConnection,

@@ -2,7 +2,10 @@ import type { Reporter } from "../../../common/io/environment.ts";
 import type { ClientConnection } from "../connection/client-connection.ts";
 import type { PendingRequest } from "../connection/request-queue.ts";
 
-/** Checking ten thousand connections takes a millisecond, so it is done only after this many bytes of traffic, or an eighth of the limit. */
+/**
+ * Checking ten thousand connections takes a millisecond, so it is done only after this many bytes
+ * of traffic, or an eighth of the limit.
+ */
 const BYTES_BETWEEN_LOOKS = 16 * 2 ** 20;
 const MS_BETWEEN_LOOKS = 20;
 /** Memory of a waiting request, in addition to the copy of its record. */
@@ -21,9 +24,15 @@ export interface ClientMemoryOptions {
   readonly report: Reporter;
 }
 
-/** Limits the memory that all clients use together. Above the limit, the client that uses most is disconnected. */
+/**
+ * Limits the memory that all clients use together. Above the limit, the client that uses most is
+ * disconnected.
+ */
 export class ClientMemory {
-  /** Bytes received from clients, bytes of new watches, and bytes that wait to be sent to them at the end of a turn, since the last check. */
+  /**
+   * Bytes received from clients, bytes of new watches, and bytes that wait to be sent to them at
+   * the end of a turn, since the last check.
+   */
   traffic = 0;
   readonly #options: ClientMemoryOptions;
   #lookedMs = 0;
@@ -55,8 +64,13 @@ export class ClientMemory {
     const { totalBytes, largestBytes } = this.#sum(readers);
     if (!this.#hasWarned && totalBytes >= WARNING_SHARE * limitBytes) {
       const message =
-        "Clients use most of zoetrope.clientMemory. At the limit, the one that uses most is disconnected.";
-      report({ level: "warn", message, data: { code: "CLIENT_MEMORY_LOW", totalBytes, largestBytes, limitBytes } });
+        "Clients use most of zoetrope.clientMemory. " +
+        "At the limit, the one that uses most is disconnected.";
+      report({
+        level: "warn",
+        message,
+        data: { code: "CLIENT_MEMORY_LOW", totalBytes, largestBytes, limitBytes },
+      });
     }
     this.#hasWarned = totalBytes >= (this.#hasWarned ? CALM_SHARE : WARNING_SHARE) * limitBytes;
     let excess = totalBytes - limitBytes;
@@ -70,7 +84,11 @@ export class ClientMemory {
     for (const { connection, bytes } of accounts) {
       if (excess <= 0) return;
       excess -= bytes;
-      disconnect(connection, `it has most of the ${limitBytes} bytes that all may have (zoetrope.clientMemory)`, bytes);
+      disconnect(
+        connection,
+        `it has most of the ${limitBytes} bytes that all may have (zoetrope.clientMemory)`,
+        bytes,
+      );
     }
   }
 
@@ -100,7 +118,8 @@ export class ClientMemory {
 /** Memory of the request and of those that follow it in its queue. */
 function bytesOf(first: PendingRequest | null): number {
   let bytes = 0;
-  for (let request = first; request !== null; request = request.next)
+  for (let request = first; request !== null; request = request.next) {
     bytes += PENDING_REQUEST_BYTES + request.end - request.start;
+  }
   return bytes;
 }

@@ -1,4 +1,7 @@
-/** If one client sends expensive requests, others are served in between, and the total cost is bounded. */
+/**
+ * If one client sends expensive requests, others are served in between, and the total cost is
+ * bounded.
+ */
 import { describe, expect, test } from "vitest";
 import type { Effects } from "../../../common/io/inputs-and-effects.ts";
 import { ErrorCode } from "../../../common/protocol/error-codes.ts";
@@ -33,22 +36,38 @@ describe("the estimated work", () => {
   const LONG = 64 * 1024;
   const data = Buffer.alloc(LONG, "d");
   const path = "/p".repeat(LONG / 2);
-  const acl = Array.from({ length: LONG / 32 }, () => ({ perms: 31, scheme: "digest", id: "0123456789abcd" }));
+  const acl = Array.from({ length: LONG / 32 }, () => ({
+    perms: 31,
+    scheme: "digest",
+    id: "0123456789abcd",
+  }));
   const deletions = Array.from({ length: LONG / 16 }, () => op.remove("/p"));
 
   test.each([
     ["of a short write", 0, op.create("/p")],
     ["of data, which is only copied, in a create", 16, op.create("/p", { data })],
     ["of data in a setData", 16, op.setData("/p", data)],
-    ["of data in a multi", 22, op.multi([op.create("/p", { data }), op.setData("/p", ""), op.check("/p")])],
+    [
+      "of data in a multi",
+      22,
+      op.multi([op.create("/p", { data }), op.setData("/p", ""), op.check("/p")]),
+    ],
     ["of a long path in a create", 2064, op.create(path)],
     ["of a long path in a delete", 2064, op.remove(path)],
     ["of a long ACL after long data", 2080, op.create("/p", { data, acl })],
     ["of a long ACL in a setACL", 2048, op.setAcl("/p", acl)],
     ["of a multi with many operations", 4883, op.multi(deletions)],
     ["of a quota", 8000, op.create("/zookeeper/quota/p/zookeeper_stats")],
-    ["of a quota in a multi", 8000, op.multi([op.check("/"), op.create("/zookeeper/quota/p/zookeeper_stats")])],
-    ["of a name like that of a quota", 0, op.multi([op.create("/zookeeper/quota/p/zookeeper_stat5")])],
+    [
+      "of a quota in a multi",
+      8000,
+      op.multi([op.check("/"), op.create("/zookeeper/quota/p/zookeeper_stats")]),
+    ],
+    [
+      "of a name like that of a quota",
+      0,
+      op.multi([op.create("/zookeeper/quota/p/zookeeper_stat5")]),
+    ],
   ] as const)("%s is %i µs", (_, work, [type, write]) => {
     const bytes = Buffer.concat([Buffer.alloc(8, 0x7f), op.bytesOf(write)]);
     expect(workOfWrite(type, bytes, 8, bytes.length, 0)).toBe(work);
@@ -154,7 +173,9 @@ describe("limits of time:", () => {
     const witness = server.connect();
     witness.one(...op.multi(names));
     const effects: Effects = [];
-    for (const client of clients) server.service.data(client.socket, request(1, ...op.getChildren("/")), effects);
+    for (const client of clients) {
+      server.service.data(client.socket, request(1, ...op.getChildren("/")), effects);
+    }
     const answered: number[] = [];
     for (let turn = 0; turn < 20; turn++) {
       expect(witness.one(...op.getData("/1")).err).toBe(ErrorCode.OK);
@@ -172,21 +193,31 @@ describe("limits of time:", () => {
     const checks = op.multi(Array.from({ length: 3000 }, () => op.check("/a")));
     const before = server.entries.length;
     for (const client of clients) {
-      client.send(Buffer.concat([request(1, ...checks), request(2, ...op.setData("/a", "x")), request(3, ...op.ping)]));
+      client.send(
+        Buffer.concat([
+          request(1, ...checks),
+          request(2, ...op.setData("/a", "x")),
+          request(3, ...op.ping),
+        ]),
+      );
     }
     expect(server.entries.length).toBe(before + 1);
     for (let turn = 0; turn < 20; turn++) {
       server.commit();
       server.endTurn();
     }
-    expect(clients.map((client) => client.replies().map(({ xid }) => xid))).toEqual(clients.map(() => [1, 2, -2]));
+    expect(clients.map((client) => client.replies().map(({ xid }) => xid))).toEqual(
+      clients.map(() => [1, 2, -2]),
+    );
   });
 
   test("a client whose writes notify two hundred others has few writes under way", () => {
     const server = new StandaloneServer();
     const client = server.connect();
     client.one(...op.create("/a"));
-    for (let i = 0; i < 200; i++) server.connect().one(...op.addWatch("/a", AddWatchMode.persistent));
+    for (let i = 0; i < 200; i++) {
+      server.connect().one(...op.addWatch("/a", AddWatchMode.persistent));
+    }
     client.one(...op.setData("/a", "x"));
     server.immediate = false;
     const before = server.entries.length;
@@ -214,7 +245,11 @@ describe("limits of time:", () => {
       other.one(...op.getData("/a"));
       server.commit();
     }
-    for (let answered = client.replies().length; answered < 2000; answered += client.replies().length) {
+    for (
+      let answered = client.replies().length;
+      answered < 2000;
+      answered += client.replies().length
+    ) {
       const under = server.entries.length - before - answered;
       expect(under).toBeLessThan(300);
       server.commit();
@@ -262,7 +297,9 @@ describe("limits of time:", () => {
     endTurns(10);
     expect(other.replies()).toHaveLength(1);
     endTurns(300);
-    expect(streamer.replies().map(({ xid }) => xid)).toEqual(Array.from({ length: 300 }, (_, i) => i + 1));
+    expect(streamer.replies().map(({ xid }) => xid)).toEqual(
+      Array.from({ length: 300 }, (_, i) => i + 1),
+    );
   });
 
   test("a multi of a few ops is not costly, however large its data is", () => {
@@ -272,7 +309,13 @@ describe("limits of time:", () => {
     const before = server.entries.length;
     for (const [at, client] of clients.entries()) {
       const data = Buffer.alloc(50_000);
-      client.ask(...op.multi([op.create(`/${at}`, { data }), op.setData(`/${at}`, data), op.check(`/${at}`)]));
+      client.ask(
+        ...op.multi([
+          op.create(`/${at}`, { data }),
+          op.setData(`/${at}`, data),
+          op.check(`/${at}`),
+        ]),
+      );
     }
     expect(server.entries.length).toBe(before + 3);
   });
@@ -296,7 +339,9 @@ describe("limits of time:", () => {
       server.commit();
       server.endTurn();
     }
-    expect(client.replies().map(({ xid }) => xid)).toEqual(Array.from({ length: 100 }, (_, i) => i + 1));
+    expect(client.replies().map(({ xid }) => xid)).toEqual(
+      Array.from({ length: 100 }, (_, i) => i + 1),
+    );
   });
 
   test("a server without a leader refuses every costly write", () => {
@@ -342,7 +387,9 @@ describe("limits of time:", () => {
         request(2, ...op.setWatches(since, [], paths.slice(0, -1), ["/w39999"])),
         request(3, ...op.ping),
       ];
-      client.send(Buffer.concat([...(behindWrite ? [request(1, ...op.setData("/", "x"))] : []), ...requests]));
+      client.send(
+        Buffer.concat([...(behindWrite ? [request(1, ...op.setData("/", "x"))] : []), ...requests]),
+      );
       server.immediate = true;
       server.commit();
       other.one(...op.create("/w39998"));
@@ -356,7 +403,14 @@ describe("limits of time:", () => {
         replies.push(...client.replies());
       }
       expect(turns).toBeGreaterThan(30);
-      expect(replies.map(({ xid }) => xid)).toEqual([...(behindWrite ? [1] : []), -1, -1, -1, 2, -2]);
+      expect(replies.map(({ xid }) => xid)).toEqual([
+        ...(behindWrite ? [1] : []),
+        -1,
+        -1,
+        -1,
+        2,
+        -2,
+      ]);
       expect(server.service.watches.watchCount).toBe(39_997);
       expect(client.paused).toBe(false);
     }
@@ -401,7 +455,9 @@ describe("limits of memory:", () => {
       server.service.memory.look();
     }
     expect(client.closed).toBe(false);
-    expect(server.reports.filter(({ level }) => level === "warn").map(({ message }) => message)).toEqual([
+    expect(
+      server.reports.filter(({ level }) => level === "warn").map(({ message }) => message),
+    ).toEqual([
       "A client's watches take most of zoetrope.watchMemory",
       expect.stringContaining("Clients use most of zoetrope.clientMemory"),
     ]);
@@ -447,7 +503,9 @@ describe("limits of memory:", () => {
     first.ask(...checks);
     second.ask(...checks);
     expect(second.paused).toBe(true);
-    expect(server.service.memory.of([...server.service.connections()].at(-1)!)).toBeGreaterThan(300_000);
+    expect(server.service.memory.of([...server.service.connections()].at(-1)!)).toBeGreaterThan(
+      300_000,
+    );
   });
 
   test("a connection without a session can send only a few bytes and is closed after ten seconds", () => {
@@ -467,7 +525,10 @@ describe("limits of memory:", () => {
   test("the number of identities is limited, and exceeding it ends only this connection", () => {
     const server = new StandaloneServer({ maxIdentities: 3 });
     const client = server.connect();
-    const errs = Array.from({ length: 4 }, (_, i) => client.one(...op.auth("digest", `u${i}:x`)).err);
+    const errs = Array.from(
+      { length: 4 },
+      (_, i) => client.one(...op.auth("digest", `u${i}:x`)).err,
+    );
     expect(errs).toEqual([ErrorCode.OK, ErrorCode.OK, ErrorCode.OK, ErrorCode.AUTHFAILED]);
     expect(client.closed).toBe(true);
   });

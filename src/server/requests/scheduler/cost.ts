@@ -1,7 +1,7 @@
 /**
- * Estimates how long requests occupy the event loop, in µs on a fast machine, from the sizes of requests and answers.
- * It decides which connections must let others proceed, so it need not be exact. Time is not measured, because a
- * simulated server must give the same result in each run.
+ * Estimates how long requests occupy the event loop, in µs on a fast machine, from the sizes of
+ * requests and answers. It decides which connections must let others proceed, so it need not be
+ * exact. Time is not measured, because a simulated server must give the same result in each run.
  */
 
 import { JuteError, JuteReader } from "../../../common/protocol/jute/jute-reader.ts";
@@ -9,23 +9,27 @@ import { OpCode } from "../../../common/protocol/opcodes.ts";
 import { threshold } from "../../../common/threshold.ts";
 import { STATS_NAME } from "../../tree/quota.ts";
 
-/** Maximum work for one connection per turn of the event loop. The rest continues in later turns, in order. */
+/**
+ * Maximum work for one connection per turn of the event loop. The rest continues in later turns, in
+ * order.
+ */
 export const WORK_OF_TURN = threshold("work of a turn", 1000, 6);
 /** Maximum work per turn for all paused connections together, which limits the delay for others. */
 export const WORK_OF_PAUSED = 8000;
 /**
- * A write takes ten times as long. But the writes of a turn are logged together, so that fewer of them in each turn
- * would cost more.
+ * A write takes ten times as long. But the writes of a turn are logged together, so that fewer of
+ * them in each turn would cost more.
  */
 export const WORK_OF_WRITE = 1;
 /**
- * Maximum number of waiting requests of one client while another waits for single answers. A write must wait until all
- * earlier ones are applied, whoever sent them, which takes some 15 µs for each.
+ * Maximum number of waiting requests of one client while another waits for single answers. A write
+ * must wait until all earlier ones are applied, whoever sent them, which takes some 15 µs for each.
  */
 export const MOST_WAITING_BESIDE_OTHERS = 64;
 /**
- * Paused connections are resumed in a turn until they have added so many waiting requests. If one turn used up
- * globalOutstandingLimit, the loop would have nothing to do while the disk writes that group, and the disk nothing before.
+ * Paused connections are resumed in a turn until they have added so many waiting requests. If one
+ * turn used up globalOutstandingLimit, the loop would have nothing to do while the disk writes that
+ * group, and the disk nothing before.
  */
 export const WAITING_OF_PAUSED = 250;
 /** For each watch event that a write causes. */
@@ -66,7 +70,10 @@ export function mayBeCostly(op: number): boolean {
   return MAY_BE_COSTLY[op] === 1;
 }
 
-/** Credentials are hashed and compared with the client's other identities. A SASL token counts whether it is right or not. */
+/**
+ * Credentials are hashed and compared with the client's other identities. A SASL token counts
+ * whether it is right or not.
+ */
 export function workOfLogin(op: number, record: number, identities: number): number {
   return op === OpCode.sasl ? 100 : 10 + (record >>> 7) + (identities >>> 5);
 }
@@ -78,7 +85,10 @@ export interface TreeSize {
   readonly nodeCount: number;
 }
 
-/** `record`, `answer`: size in bytes of the request's record and of its answer, or an estimate of it. */
+/**
+ * `record`, `answer`: size in bytes of the request's record and of its answer, or an estimate of
+ * it.
+ */
 export function workOfRead(op: number, record: number, answer: number, tree: TreeSize): number {
   switch (op) {
     case OpCode.ping:
@@ -99,19 +109,29 @@ export function workOfRead(op: number, record: number, answer: number, tree: Tre
     case OpCode.setWatches2:
       return 1 + (record >>> 4) + (answer >>> 10);
     default:
-      // Beyond 64 KB, the kernel needs longer than the server. A long path may have thousands of levels.
+      // Beyond 64 KB, the kernel needs longer than the server. A long path may have thousands of
+      // levels.
       return 1 + (answer >>> 12) + ((answer >>> 16) << 6) + (record >>> 7);
   }
 }
 
 /**
- * Work of a write in addition to WORK_OF_WRITE. Its record is `bytes[start, end)`; a multi costs more with each op, an
- * ACL with each entry, a path with each level.
+ * Work of a write in addition to WORK_OF_WRITE. Its record is `bytes[start, end)`; a multi costs
+ * more with each op, an ACL with each entry, a path with each level.
  */
-export function workOfWrite(op: number, bytes: Buffer, start: number, end: number, identityBytes: number): number {
+export function workOfWrite(
+  op: number,
+  bytes: Buffer,
+  start: number,
+  end: number,
+  identityBytes: number,
+): number {
   if (op !== OpCode.setData && maySetQuota(op, bytes, start, end)) return WORK_OF_PAUSED;
-  const expansion = identityBytes < LONG_RECORD_BYTES ? 0 : workOfAuthEntries(identityBytes, bytes, start, end);
-  return end - start < LONG_RECORD_BYTES ? expansion : expansion + workOfLongRecord(op, bytes, start, end);
+  const expansion =
+    identityBytes < LONG_RECORD_BYTES ? 0 : workOfAuthEntries(identityBytes, bytes, start, end);
+  return end - start < LONG_RECORD_BYTES
+    ? expansion
+    : expansion + workOfLongRecord(op, bytes, start, end);
 }
 
 function workOfLongRecord(op: number, bytes: Buffer, start: number, end: number): number {
@@ -136,17 +156,29 @@ export function workOfIdentities({ identityBytes }: { readonly identityBytes: nu
 const AUTH_SCHEME = Buffer.from("\0\0\0\x04auth");
 
 /** Each ACL entry `auth` in the record `bytes[start, end)` becomes one entry for each identity. */
-function workOfAuthEntries(identityBytes: number, bytes: Buffer, start: number, end: number): number {
+function workOfAuthEntries(
+  identityBytes: number,
+  bytes: Buffer,
+  start: number,
+  end: number,
+): number {
   const record = bytes.subarray(start, end);
   let work = 0;
-  for (let at = record.indexOf(AUTH_SCHEME); at >= 0 && work < WORK_OF_PAUSED; at = record.indexOf(AUTH_SCHEME, at + 1))
+  for (
+    let at = record.indexOf(AUTH_SCHEME);
+    at >= 0 && work < WORK_OF_PAUSED;
+    at = record.indexOf(AUTH_SCHEME, at + 1)
+  ) {
     work += identityBytes >>> 5;
+  }
   return work;
 }
 
 const STATS = Buffer.from(STATS_NAME);
 const LAST = STATS.length - 1;
-/** How far a search for STATS may advance, by the byte at the position of its end (Horspool 1980). */
+/**
+ * How far a search for STATS may advance, by the byte at the position of its end (Horspool 1980).
+ */
 const ADVANCE = new Uint8Array(256).fill(STATS.length);
 for (let at = 0; at < LAST; at++) ADVANCE[STATS[at]!] = LAST - at;
 
@@ -171,8 +203,8 @@ function containsStats(bytes: Buffer, start: number, end: number): boolean {
 const reader = new JuteReader(Buffer.alloc(0));
 
 /**
- * Length of a multi's record without the data of its nodes, which is only copied. Stops counting when the multi is
- * certainly costly.
+ * Length of a multi's record without the data of its nodes, which is only copied. Stops counting
+ * when the multi is certainly costly.
  */
 function bytesWithoutData(bytes: Buffer, start: number, end: number): number {
   let data = 0;

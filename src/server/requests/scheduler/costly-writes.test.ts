@@ -29,8 +29,17 @@ test("the end of a session considers pending changes of its nodes, but not those
   const other = server.connect();
   for (const path of ["/changed", "/taken", "/same"]) client.one(...op.create(path, EPHEMERAL));
   server.immediate = false;
-  other.ask(...op.multi([op.setData("/changed", "x"), op.remove("/taken"), op.create("/taken", EPHEMERAL)]));
-  client.ask(...op.multi([op.remove("/changed"), op.remove("/same"), op.create("/new", EPHEMERAL), op.check("/none")]));
+  other.ask(
+    ...op.multi([op.setData("/changed", "x"), op.remove("/taken"), op.create("/taken", EPHEMERAL)]),
+  );
+  client.ask(
+    ...op.multi([
+      op.remove("/changed"),
+      op.remove("/same"),
+      op.create("/new", EPHEMERAL),
+      op.check("/none"),
+    ]),
+  );
   client.ask(...op.closeSession);
   server.commit();
   const { tree } = server.database;
@@ -43,10 +52,13 @@ test("new quotas are counted one at a time, and one multi cannot have a tree cou
   const other = server.connect();
   client.one(...op.create("/zookeeper/quota/a"));
   server.connect().one(...op.multi(Array.from({ length: 2000 }, (_, i) => op.create(`/${i}`))));
-  const changes = (count: number) => Array.from({ length: count }, () => [op.create(STATS), op.remove(STATS)]).flat();
+  const changes = (count: number) =>
+    Array.from({ length: count }, () => [op.create(STATS), op.remove(STATS)]).flat();
   server.connect().one(...op.multi([...changes(1000), op.create("/many")]));
   server.connect().one(...op.multi([...changes(10), op.create("/few")]));
-  expect(["/many", "/few"].filter((path) => server.database.tree.get(path) !== undefined)).toEqual(["/few"]);
+  expect(["/many", "/few"].filter((path) => server.database.tree.get(path) !== undefined)).toEqual([
+    "/few",
+  ]);
   server.immediate = false;
   const before = server.entries.length;
   client.send(Buffer.concat(changes(20).map((change, at) => request(at + 1, ...change))));
@@ -64,11 +76,14 @@ test("a long text is refused as the limits of a quota", () => {
 test("identities count as the client's memory, and their total size is limited", () => {
   const server = new StandaloneServer();
   const client = server.connect();
-  const login = (i: number): number => client.one(...op.auth("digest", `${i}${"x".repeat(40_000)}:secret`)).err;
+  const login = (i: number): number =>
+    client.one(...op.auth("digest", `${i}${"x".repeat(40_000)}:secret`)).err;
   expect(login(1)).toBe(ErrorCode.OK);
   expect(server.service.memory.now().totalBytes).toBeGreaterThan(40_000);
   expect(login(2)).toBe(ErrorCode.AUTHFAILED);
-  expect(server.reports.at(-1)?.message).toContain("more than 65536 bytes (zoetrope.maxIdentities)");
+  expect(server.reports.at(-1)?.message).toContain(
+    "more than 65536 bytes (zoetrope.maxIdentities)",
+  );
 });
 
 test("a client at the limit of identities may repeat a login", () => {

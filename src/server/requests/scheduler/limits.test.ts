@@ -103,7 +103,9 @@ test("a client that does not read its watch events is disconnected when they exc
   const slow = server.connect();
   const writer = server.connect();
   const name = "n".repeat(200 * KB);
-  for (const client of [slow, writer]) client.one(...op.addWatch("/", AddWatchMode.persistentRecursive));
+  for (const client of [slow, writer]) {
+    client.one(...op.addWatch("/", AddWatchMode.persistentRecursive));
+  }
   let changes = 0;
   for (; changes < 1000 && !slow.closed; changes++) {
     const create = changes % 2 === 0;
@@ -138,17 +140,23 @@ test.each([
   ["negative", "ffffffff"],
   ["above jute.maxbuffer", "00100000"],
   ["too short for a header", "0000000701020304050607"],
-])("a frame length that is %s closes the connection after earlier answers were sent", (_what, hex) => {
-  const server = new StandaloneServer();
-  const client = server.connect();
-  const other = server.connect();
-  client.send(Buffer.from(hex, "hex"));
-  expect(client.closed).toBe(true);
-  expect(server.counters.malformedRequests).toBe(1);
-  expect(server.reports.at(-1)).toMatchObject({ level: "warn", data: { remote: { host: "127.0.0.1" } } });
-  expect(other.ask(...op.ping)).toHaveLength(1);
-  expect(server.database.sessions.has(client.sessionId)).toBe(true);
-});
+])(
+  "a frame length that is %s closes the connection after earlier answers were sent",
+  (_what, hex) => {
+    const server = new StandaloneServer();
+    const client = server.connect();
+    const other = server.connect();
+    client.send(Buffer.from(hex, "hex"));
+    expect(client.closed).toBe(true);
+    expect(server.counters.malformedRequests).toBe(1);
+    expect(server.reports.at(-1)).toMatchObject({
+      level: "warn",
+      data: { remote: { host: "127.0.0.1" } },
+    });
+    expect(other.ask(...op.ping)).toHaveLength(1);
+    expect(server.database.sessions.has(client.sessionId)).toBe(true);
+  },
+);
 
 test("a frame of exactly jute.maxbuffer bytes is accepted", () => {
   const server = new StandaloneServer({ juteMaxBuffer: 1000 });
@@ -166,7 +174,9 @@ test("a thousand idle connections have no output buffers", () => {
   const server = new StandaloneServer();
   const clients = Array.from({ length: 1000 }, () => server.connect());
   for (const client of clients) client.one(...op.ping);
-  expect([...server.service.connections()].every((connection) => connection.unsent < 1000)).toBe(true);
+  expect([...server.service.connections()].every((connection) => connection.unsent < 1000)).toBe(
+    true,
+  );
   expect(server.service.connectionCount).toBe(1000);
   expect(lend.mock.calls.length).toBeGreaterThanOrEqual(1000);
   expect(giveBack.mock.calls.length).toBe(lend.mock.calls.length);

@@ -6,7 +6,10 @@ import { MOST_WAITING_BESIDE_OTHERS, WORK_OF_TURN } from "./cost.ts";
 /** Number of unsent bytes below which a paused connection is resumed. */
 const LOW_WATER_BYTES = HIGH_WATER_BYTES / 2;
 
-/** Limits for concurrent requests. A connection that exceeds them is not read until it is below them again. */
+/**
+ * Limits for concurrent requests. A connection that exceeds them is not read until it is below them
+ * again.
+ */
 export class RequestLimits {
   /** Whether the number of concurrent requests is limited for all connections together. */
   readonly throttles: boolean;
@@ -26,25 +29,46 @@ export class RequestLimits {
 
   /** Whether the server stops reading from all connections. */
   get full(): boolean {
-    return this.throttles && this.#counters.outstanding >= this.#settings.requestThrottleMaxRequests;
+    return (
+      this.throttles && this.#counters.outstanding >= this.#settings.requestThrottleMaxRequests
+    );
   }
 
   /** Whether the server stops reading from this connection. */
   exceededBy(connection: ClientConnection): boolean {
     if (connection.owed > HIGH_WATER_BYTES) return true;
     // Reads that wait for a write are all executed at once when the write is applied.
-    if (connection.account.work > WORK_OF_TURN.value || connection.queue.work > WORK_OF_TURN.value) return true;
-    if (connection.queue.length > MOST_WAITING_BESIDE_OTHERS && connection.account.weight > 1) return true;
-    return this.#counters.outstanding > this.#settings.globalOutstandingLimit && connection.queue.length > 0;
+    if (
+      connection.account.work > WORK_OF_TURN.value ||
+      connection.queue.work > WORK_OF_TURN.value
+    ) {
+      return true;
+    }
+    if (connection.queue.length > MOST_WAITING_BESIDE_OTHERS && connection.account.weight > 1) {
+      return true;
+    }
+    return (
+      this.#counters.outstanding > this.#settings.globalOutstandingLimit &&
+      connection.queue.length > 0
+    );
   }
 
   /** Whether a paused connection may be read again. */
   allows(connection: ClientConnection): boolean {
     if (connection.owed > LOW_WATER_BYTES) return false;
-    if (connection.queue.work > WORK_OF_TURN.value / 2 || (this.full && connection.account.deferred === null))
+    if (
+      connection.queue.work > WORK_OF_TURN.value / 2 ||
+      (this.full && connection.account.deferred === null)
+    ) {
       return false;
-    if (connection.queue.length > MOST_WAITING_BESIDE_OTHERS / 2 && connection.account.weight > 1) return false;
-    return this.#counters.outstanding <= this.#settings.globalOutstandingLimit || connection.queue.length === 0;
+    }
+    if (connection.queue.length > MOST_WAITING_BESIDE_OTHERS / 2 && connection.account.weight > 1) {
+      return false;
+    }
+    return (
+      this.#counters.outstanding <= this.#settings.globalOutstandingLimit ||
+      connection.queue.length === 0
+    );
   }
 
   /** Whether a request that has waited since then, in monotonic ms, is refused. */
@@ -54,8 +78,9 @@ export class RequestLimits {
   }
 
   /**
-   * Registers the request of `length` bytes that is being received on this connection (0: none), replacing the previous
-   * one. Returns why the client must be disconnected, if large requests would then exceed their memory limit.
+   * Registers the request of `length` bytes that is being received on this connection (0: none),
+   * replacing the previous one. Returns why the client must be disconnected, if large requests
+   * would then exceed their memory limit.
    */
   refuses(connection: ClientConnection, length: number): string | null {
     const { largeRequestThresholdBytes, largeRequestMaxBytes } = this.#settings;

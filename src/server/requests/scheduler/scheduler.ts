@@ -1,6 +1,7 @@
 /**
- * Decides which connection is read in a turn of the event loop, and for how long, so that no client can keep the others
- * waiting. It can delay a connection but never reorder its requests: the order within a session is in requests.ts.
+ * Decides which connection is read in a turn of the event loop, and for how long, so that no client
+ * can keep the others waiting. It can delay a connection but never reorder its requests: the order
+ * within a session is in requests.ts.
  */
 
 import { assert } from "../../../common/assert.ts";
@@ -31,7 +32,10 @@ import { RequestLimits } from "./request-limits.ts";
 
 /** Requests that take less than this count only for their connection, not for the turn. */
 const NOTABLE_WORK = 50;
-/** A client that caused less work than this in a turn, but not only pings, is interactive: it waits for each answer. */
+/**
+ * A client that caused less work than this in a turn, but not only pings, is interactive: it waits
+ * for each answer.
+ */
 const INTERACTIVE_WORK = 30;
 /** The server expects the next request of an interactive client for so long. */
 const INTERACTIVE_MS = 1000;
@@ -70,8 +74,8 @@ export class Scheduler {
   /** A costly request had to wait, so later ones must wait too. */
   #costlyWaits = false;
   /**
-   * Costly writes that are not applied yet. There is only one at a time, because txns that are committed together are
-   * also applied together.
+   * Costly writes that are not applied yet. There is only one at a time, because txns that are
+   * committed together are also applied together.
    */
   #costlyWrites = 0;
   #interactive: ClientConnection | null = null;
@@ -97,7 +101,8 @@ export class Scheduler {
     try {
       this.#readFrames(connection);
     } catch (error) {
-      // An invalid frame length, or a truncated header or auth packet: nothing after it can be trusted.
+      // An invalid frame length, or a truncated header or auth packet: nothing after it can be
+      // trusted.
       if (!(error instanceof JuteError)) throw error;
       this.#options.counters.malformedRequests++;
       this.#connections.drop(connection, error.message);
@@ -106,7 +111,9 @@ export class Scheduler {
     }
   }
 
-  /** Pauses the connection. When it is resumed, this request is executed before any other is read. */
+  /**
+   * Pauses the connection. When it is resumed, this request is executed before any other is read.
+   */
   defer(connection: ClientConnection, request: PendingRequest): void {
     assert(connection.account.deferred === null, "Nothing is read after a deferred request.");
     connection.account.deferred = request;
@@ -114,8 +121,9 @@ export class Scheduler {
   }
 
   /**
-   * Resumes paused connections, as far as the turn's limit allows. `heard` is called for clients that have sent data
-   * meanwhile, because their pings are unread too. Returns whether another turn must be scheduled.
+   * Resumes paused connections, as far as the turn's limit allows. `heard` is called for clients
+   * that have sent data meanwhile, because their pings are unread too. Returns whether another turn
+   * must be scheduled.
    */
   endTurn(heard: (connection: ClientConnection) => void): boolean {
     const again = this.#paused.length > 0 && this.#resumeAll(heard);
@@ -126,7 +134,9 @@ export class Scheduler {
 
   /** Called before the connection's queue is discarded. */
   forget(connection: ClientConnection): void {
-    for (let request = connection.queue.head; request !== null; request = request.next) this.dequeued(request);
+    for (let request = connection.queue.head; request !== null; request = request.next) {
+      this.dequeued(request);
+    }
     this.#limits.release(connection);
     connection.account.deferred = null;
   }
@@ -140,18 +150,26 @@ export class Scheduler {
   // ---- admission: whether a request may be executed in this turn
 
   /**
-   * Whether the read with the record `bytes[start, end)` may be answered now. So if fifty clients each list half a
-   * million children, other clients are served in between.
+   * Whether the read with the record `bytes[start, end)` may be answered now. So if fifty clients
+   * each list half a million children, other clients are served in between.
    */
   admitsRead(op: number, bytes: Buffer, start: number, end: number): boolean {
     if (!mayBeCostly(op)) return true;
     const { database } = this.#options;
-    const work = workOfRead(op, end - start, answerBytes(database.tree, op, bytes, start, end), database);
+    const work = workOfRead(
+      op,
+      end - start,
+      answerBytes(database.tree, op, bytes, start, end),
+      database,
+    );
     // A long setWatches continues over several turns, each starting when the connection is resumed.
     return work < COSTLY_WORK.value || (!isSetWatches(op) && this.#admitsCostly(work, false));
   }
 
-  /** Whether the head of the queue may be answered now. If not, the executor is told to `advance` in a later turn. */
+  /**
+   * Whether the head of the queue may be answered now. If not, the executor is told to `advance` in
+   * a later turn.
+   */
   admitsQueued(connection: ClientConnection, head: PendingRequest): boolean {
     // No requests follow a costly read, because the connection was paused with it.
     if (!isCostly(head) || head.next !== null || !isPaused[connection.state]) return true;
@@ -162,9 +180,17 @@ export class Scheduler {
 
   /** Estimates the write's cost, and returns whether it may be submitted now. */
   admitsWrite(connection: ClientConnection, request: PendingRequest): boolean {
-    const own = workOfWrite(request.op, request.bytes, request.start, request.end, connection.login.identityBytes);
+    const own = workOfWrite(
+      request.op,
+      request.bytes,
+      request.start,
+      request.end,
+      connection.login.identityBytes,
+    );
     request.work = own + connection.account.workOfEvents + workOfIdentities(connection.login);
-    if (own >= COSTLY_WORK.value && mayBeCostly(request.op) && !this.#admitsCostly(own, true)) return false;
+    if (own >= COSTLY_WORK.value && mayBeCostly(request.op) && !this.#admitsCostly(own, true)) {
+      return false;
+    }
     // Nobody may keep the costly requests of others waiting with a stream of costly writes.
     return !(isCostly(request) && this.#costlyWaits);
   }
@@ -180,7 +206,12 @@ export class Scheduler {
   }
 
   /** A read was answered. If this fills the turn, its client must wait for a later one. */
-  answered(connection: ClientConnection, op: number, recordBytes: number, replyBytes: number): void {
+  answered(
+    connection: ClientConnection,
+    op: number,
+    recordBytes: number,
+    replyBytes: number,
+  ): void {
     const work = workOfRead(op, recordBytes, replyBytes, this.#options.database);
     connection.account.work += connection.account.weight * work;
     const countedAtAdmission = work >= COSTLY_WORK.value && mayBeCostly(op);
@@ -197,18 +228,28 @@ export class Scheduler {
   /** A write or a sync was submitted to the ensemble. */
   submitted(connection: ClientConnection, request: PendingRequest): void {
     const isSync = kindOf(request.op) === RequestKind.sync;
-    connection.account.work += isSync ? workOfIdentities(connection.login) : WORK_OF_WRITE + request.work;
+    connection.account.work += isSync
+      ? workOfIdentities(connection.login)
+      : WORK_OF_WRITE + request.work;
     if (isCostly(request)) this.#costlyWrites++;
   }
 
-  /** A txn was applied. `connection`: that of its session, if the session is connected to this server. */
+  /**
+   * A txn was applied. `connection`: that of its session, if the session is connected to this
+   * server.
+   */
   applied(connection: ClientConnection | undefined): void {
     const { watchesFired } = this.#options.counters;
-    if (connection !== undefined) connection.account.workOfEvents = (watchesFired - this.#eventsBefore) * WORK_OF_EVENT;
+    if (connection !== undefined) {
+      connection.account.workOfEvents = (watchesFired - this.#eventsBefore) * WORK_OF_EVENT;
+    }
     this.#eventsBefore = watchesFired;
   }
 
-  /** After a costly write, the next one is prepared in a later turn, so that others need not wait for both. */
+  /**
+   * After a costly write, the next one is prepared in a later turn, so that others need not wait
+   * for both.
+   */
   committed(write: PendingRequest): void {
     if (isCostly(write)) this.#costlyWork = Math.max(this.#costlyWork, WORK_OF_PAUSED + 1);
   }
@@ -230,7 +271,11 @@ export class Scheduler {
 
   #beginTurnOf(connection: ClientConnection): void {
     const { nowMs } = this.#executor;
-    if (connection.account.work > 0 && connection.account.work < INTERACTIVE_WORK && connection.queue.length === 0) {
+    if (
+      connection.account.work > 0 &&
+      connection.account.work < INTERACTIVE_WORK &&
+      connection.queue.length === 0
+    ) {
       this.#interactive = connection;
       this.#interactiveUntilMs = nowMs + INTERACTIVE_MS;
     }
@@ -262,17 +307,24 @@ export class Scheduler {
       if (!whole) return connection.inputExhausted();
       this.#options.counters.packetsReceived++;
       connection.counters.received++;
-      if (end - start < 8) throw new JuteError("TRUNCATED", `A request of ${end - start} bytes`, end - start);
-      if (late && isThrottlable(bytes.readInt32BE(start + 4)))
+      if (end - start < 8) {
+        throw new JuteError("TRUNCATED", `A request of ${end - start} bytes`, end - start);
+      }
+      if (late && isThrottlable(bytes.readInt32BE(start + 4))) {
         executor.throttle(connection, bytes.readInt32BE(start), bytes.readInt32BE(start + 4));
-      else executor.received(connection, bytes, start, end);
+      } else {
+        executor.received(connection, bytes, start, end);
+      }
       if (limits.exceededBy(connection)) this.#pause(connection);
     }
   }
 
   #pause(connection: ClientConnection): void {
     if (!canBePaused[connection.state]) return;
-    connection.account.waitingSinceMs = Math.min(connection.account.waitingSinceMs, this.#executor.nowMs);
+    connection.account.waitingSinceMs = Math.min(
+      connection.account.waitingSinceMs,
+      this.#executor.nowMs,
+    );
     this.#connections.step(connection, "PAUSED");
     this.#paused.push(connection);
   }
@@ -288,12 +340,14 @@ export class Scheduler {
     this.#costlyWaits = false;
     for (const connection of paused) {
       if (!isPaused[connection.state]) continue;
-      const awaitsTurn = work > WORK_OF_PAUSED || counters.outstanding > mostWaiting || this.#awaitsTurn(connection);
+      const awaitsTurn =
+        work > WORK_OF_PAUSED || counters.outstanding > mostWaiting || this.#awaitsTurn(connection);
       if (!awaitsTurn && isRunnable(connection.queue.head)) this.#executor.advance(connection);
       if (awaitsTurn || !this.#mayResume(connection)) {
         again ||= awaitsTurn || isRunnable(connection.queue.head);
         this.#costlyWaits ||= isCostly(connection.account.deferred);
-        // Its answers may wait for a lease, and its pings for those answers. It has accepted all earlier output.
+        // Its answers may wait for a lease, and its pings for those answers. It has accepted all
+        // earlier output.
         if (!awaitsTurn && connection.outputOfTurn > 0 && !connection.writing) heard(connection);
         waiting.push(connection);
         continue;
@@ -301,13 +355,17 @@ export class Scheduler {
       heard(connection);
       this.#resume(connection);
       work += connection.account.work;
-      again ||= connection.account.work > WORK_OF_TURN.value || isCostly(connection.account.deferred);
+      again ||=
+        connection.account.work > WORK_OF_TURN.value || isCostly(connection.account.deferred);
     }
     this.#paused = waiting.concat(this.#paused);
     return again;
   }
 
-  /** Whether the connection has had its share of this turn, or its next request does not fit into it. */
+  /**
+   * Whether the connection has had its share of this turn, or its next request does not fit into
+   * it.
+   */
   #awaitsTurn({ account: { turn, work, deferred }, queue }: ClientConnection): boolean {
     if (turn === this.#turn && work > WORK_OF_TURN.value) return true;
     return this.#isFull && (isRunnable(queue.head) || isCostly(deferred));
@@ -317,7 +375,13 @@ export class Scheduler {
     const { deferred } = connection.account;
     if (deferred !== null) {
       if (this.#executor.isBlocked(connection)) return false;
-      if (isCostly(deferred) && kindOf(deferred.op) === RequestKind.write && this.#costlyWrites > 0) return false;
+      if (
+        isCostly(deferred) &&
+        kindOf(deferred.op) === RequestKind.write &&
+        this.#costlyWrites > 0
+      ) {
+        return false;
+      }
     }
     return this.#limits.allows(connection);
   }
@@ -332,8 +396,11 @@ export class Scheduler {
   }
 
   #executeDeferred(connection: ClientConnection, request: PendingRequest): void {
-    const late = isThrottlable(request.op) && this.#limits.isLate(request.receivedMs, this.#executor.nowMs);
-    if (late && !this.#reads.hasRest(connection)) return this.#executor.throttle(connection, request.xid, request.op);
+    const late =
+      isThrottlable(request.op) && this.#limits.isLate(request.receivedMs, this.#executor.nowMs);
+    if (late && !this.#reads.hasRest(connection)) {
+      return this.#executor.throttle(connection, request.xid, request.op);
+    }
     if (this.#reads.leavesRest(connection, request)) {
       this.#costlyWork += COSTLY_WORK.value;
       return this.defer(connection, request);

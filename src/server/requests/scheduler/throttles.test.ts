@@ -55,7 +55,9 @@ test("request_throttle_max_requests: further requests wait in order, and none is
   clients[0]!.one(...op.create("/n"));
   server.immediate = false;
   for (const client of clients) {
-    client.send(Buffer.concat([1, 2, 3, 4].map((xid) => request(xid, ...op.setData("/n", String(xid))))));
+    client.send(
+      Buffer.concat([1, 2, 3, 4].map((xid) => request(xid, ...op.setData("/n", String(xid))))),
+    );
     expect(server.counters.outstanding).toBeLessThanOrEqual(5);
   }
   expect(server.counters.outstanding).toBe(5);
@@ -64,19 +66,30 @@ test("request_throttle_max_requests: further requests wait in order, and none is
     server.endTurn();
     expect(server.counters.outstanding).toBeLessThanOrEqual(5);
   }
-  for (const client of clients)
-    expect(client.replies().map(({ xid, err }) => [xid, err])).toEqual([1, 2, 3, 4].map((xid) => [xid, 0]));
+  for (const client of clients) {
+    expect(client.replies().map(({ xid, err }) => [xid, err])).toEqual(
+      [1, 2, 3, 4].map((xid) => [xid, 0]),
+    );
+  }
 });
 
 test("throttled_op_wait_time: a request that waited longer is refused in order and not executed", () => {
-  const server = new StandaloneServer({ requestThrottleMaxRequests: 2, throttledOpWaitTimeMs: 100 });
+  const server = new StandaloneServer({
+    requestThrottleMaxRequests: 2,
+    throttledOpWaitTimeMs: 100,
+  });
   const client = server.connect();
   client.one(...op.create("/n"));
   server.immediate = false;
   const send = (first: number) => {
     const write = (xid: number) => request(xid, ...op.setData("/n", String(xid)));
     client.send(
-      Buffer.concat([write(first), write(first + 1), write(first + 2), request(first + 3, ...op.getData("/n"))]),
+      Buffer.concat([
+        write(first),
+        write(first + 1),
+        write(first + 2),
+        request(first + 3, ...op.getData("/n")),
+      ]),
     );
   };
   const finish = () => {
@@ -108,7 +121,10 @@ test("throttled_op_wait_time: a request that waited longer is refused in order a
 });
 
 test("largeRequestThreshold, largeRequestMaxBytes: large requests together take no more memory than allowed", () => {
-  const server = new StandaloneServer({ largeRequestThresholdBytes: 1000, largeRequestMaxBytes: 10_000 });
+  const server = new StandaloneServer({
+    largeRequestThresholdBytes: 1000,
+    largeRequestMaxBytes: 10_000,
+  });
   const first = server.connect();
   const second = server.connect();
   const third = server.connect();
@@ -135,20 +151,23 @@ test("connection_throttle_tokens: sessions above the rate are closed without an 
   expect(server.connect().closed).toBe(false);
 });
 
-function throttle(settings: Partial<typeof LIMIT_DEFAULTS>): { throttle: ConnectionThrottle; clock: { ms: number } } {
+function throttle(settings: Partial<typeof LIMIT_DEFAULTS>): {
+  throttle: ConnectionThrottle;
+  clock: { ms: number };
+} {
   const clock = { ms: 0 };
   const environment = { monotonicMs: () => clock.ms, random: () => 0.01 };
-  return { throttle: new ConnectionThrottle({ ...LIMIT_DEFAULTS, ...settings }, environment), clock };
+  return {
+    throttle: new ConnectionThrottle({ ...LIMIT_DEFAULTS, ...settings }, environment),
+    clock,
+  };
 }
 
 test("with weights, reconnecting costs less than a new session, and a local session least", () => {
   const { throttle: weighted } = throttle({ throttleTokens: 2, throttleWeighted: true });
-  expect(["renewed", "renewed", "renewed", "new"].map((kind) => weighted.admits(kind as "new"))).toEqual([
-    true,
-    true,
-    true,
-    false,
-  ]);
+  expect(
+    ["renewed", "renewed", "renewed", "new"].map((kind) => weighted.admits(kind as "new")),
+  ).toEqual([true, true, true, false]);
 });
 
 test("the weight of local sessions applies if sessions are local", () => {
@@ -167,7 +186,11 @@ test("the weight of local sessions applies if sessions are local", () => {
 });
 
 test("under constant load, refusals become random, and end with the load", () => {
-  const { throttle: blue, clock } = throttle({ throttleTokens: 1, throttleFillTimeMs: 100, throttleFreezeTimeMs: 10 });
+  const { throttle: blue, clock } = throttle({
+    throttleTokens: 1,
+    throttleFillTimeMs: 100,
+    throttleFreezeTimeMs: 10,
+  });
   blue.admits("new");
   clock.ms = 20;
   expect(blue.admits("new")).toBe(false);

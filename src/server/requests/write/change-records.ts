@@ -2,7 +2,13 @@ import type { Acl, SessionId } from "../../../../spec/vocabulary.ts";
 import type { TxnDigest } from "../../../common/protocol/txn.ts";
 import type { DataTree, StoredStat } from "../../tree/data-tree.ts";
 import type { Database } from "../../tree/database.ts";
-import { countsInDigest, DIGEST_VERSION, nodeDigest, pathCrc, TreeDigest } from "../../tree/digest.ts";
+import {
+  countsInDigest,
+  DIGEST_VERSION,
+  nodeDigest,
+  pathCrc,
+  TreeDigest,
+} from "../../tree/digest.ts";
 import { crc32 } from "../../tree/store/crc32.ts";
 import { TextMap } from "../../tree/store/text-map.ts";
 import { NO_NODE, type Znode } from "../../tree/store/znode-records.ts";
@@ -13,7 +19,9 @@ const NO_ACL: readonly Acl[] = [];
 /** 1 MB in total. */
 const RECORDS_KEPT = 4096;
 
-/** A node as it will be after all prepared txns are applied (PrepRequestProcessor's ChangeRecord). */
+/**
+ * A node as it will be after all prepared txns are applied (PrepRequestProcessor's ChangeRecord).
+ */
 export class ChangeRecord implements StoredStat {
   path: string;
   /** The txn that last changed it. */
@@ -36,7 +44,8 @@ export class ChangeRecord implements StoredStat {
   dataLength = 0;
   pathCrc = 0;
   /**
-   * CRC-32 of path and data, and CRC-32 of these with the stat, as included in the tree's digest; 0 if digests are off.
+   * CRC-32 of path and data, and CRC-32 of these with the stat, as included in the tree's digest; 0
+   * if digests are off.
    */
   contentCrc = 0;
   digestCrc = 0;
@@ -86,31 +95,35 @@ interface Checkpoint {
 }
 
 /**
- * The tree as it will be after all prepared txns: records of pending changes on top of the database. There is one
- * record for each node with pending changes. Paths are canonical: the root is "/".
+ * The tree as it will be after all prepared txns: records of pending changes on top of the
+ * database. There is one record for each node with pending changes. Paths are canonical: the root
+ * is "/".
  */
 export class ChangeRecords {
   readonly #database: Database;
   readonly #digesting: boolean;
   readonly #byPath = new TextMap<ChangeRecord>();
-  /** The records with pending changes that have an owner, including those that later records have replaced. */
+  /**
+   * The records with pending changes that have an owner, including those that later records have
+   * replaced.
+   */
   readonly #byOwner = new Map<bigint, Set<ChangeRecord>>();
   /**
-   * The node that each pending change belongs to, and the change's txn, in zxid order; entries before `#first` are
-   * applied.
+   * The node that each pending change belongs to, and the change's txn, in zxid order; entries
+   * before `#first` are applied.
    */
   #queue: ChangeRecord[] = [];
   #zxids: number[] = [];
   #first = 0;
   /**
-   * Records for reuse. With thousands of pending writes, new records would survive V8's young generation and be copied
-   * twice by the garbage collector.
+   * Records for reuse. With thousands of pending writes, new records would survive V8's young
+   * generation and be copied twice by the garbage collector.
    */
   readonly #free: ChangeRecord[] = [];
   readonly #digest = new TreeDigest();
   /**
-   * Sessions whose end is prepared but not applied, with its txn, in zxid order. What they own in the tree no longer
-   * exists, unless it has a record of its own.
+   * Sessions whose end is prepared but not applied, with its txn, in zxid order. What they own in
+   * the tree no longer exists, unless it has a record of its own.
    */
   readonly #ending = new Map<SessionId, number>();
   /** Effect of the pending txns on quotas. */
@@ -124,18 +137,25 @@ export class ChangeRecords {
     this.#digesting = digesting;
   }
 
-  /** The node as it will be; undefined if it will not exist. Do not change the result: see `next`. */
+  /**
+   * The node as it will be; undefined if it will not exist. Do not change the result: see `next`.
+   */
   get(path: string): ChangeRecord | undefined {
     const record = this.#byPath.get(path);
     if (record !== undefined) return record.exists ? record : undefined;
     const { tree } = this.#database;
     const node = tree.get(path);
     if (node === undefined) return undefined;
-    if (this.#ending.size > 0 && this.#ending.has(tree.ephemeralOwner(node) as SessionId)) return undefined;
+    if (this.#ending.size > 0 && this.#ending.has(tree.ephemeralOwner(node) as SessionId)) {
+      return undefined;
+    }
     return this.#fromTree(tree, node, path);
   }
 
-  /** The result of `get` was not changed and is no longer needed. A multi may check tens of thousands of nodes. */
+  /**
+   * The result of `get` was not changed and is no longer needed. A multi may check tens of
+   * thousands of nodes.
+   */
   unused(record: ChangeRecord): void {
     if (record.pending === 0) this.#release(record);
   }
@@ -148,7 +168,10 @@ export class ChangeRecords {
     return record;
   }
 
-  /** Returns the record to change for the txn `zxid`. In a multi this is a copy, so that the change can be reverted. */
+  /**
+   * Returns the record to change for the txn `zxid`. In a multi this is a copy, so that the change
+   * can be reverted.
+   */
   next(record: ChangeRecord, zxid: number): ChangeRecord {
     if (record.pending === 0 || this.#checkpoint === null || record.zxid === zxid) {
       record.zxid = zxid;
@@ -160,8 +183,8 @@ export class ChangeRecords {
   }
 
   /**
-   * Registers a new or changed node. All its fields must be final, except for the digest, which is still that of the
-   * old state.
+   * Registers a new or changed node. All its fields must be final, except for the digest, which is
+   * still that of the old state.
    */
   put(record: ChangeRecord): void {
     this.#startDigest();
@@ -186,14 +209,16 @@ export class ChangeRecords {
   }
 
   /**
-   * Registers that a session's end deletes what it owns in the tree, except for nodes with pending changes, and returns
-   * these nodes. There may be hundreds of thousands, so they get no records.
+   * Registers that a session's end deletes what it owns in the tree, except for nodes with pending
+   * changes, and returns these nodes. There may be hundreds of thousands, so they get no records.
    */
   removeOwned(session: SessionId, zxid: number): OwnedNodes {
     const nodes: OwnedNodes = { oneOfEachParent: [], others: [] };
     if (this.#ending.has(session)) return nodes;
     const { tree, owned } = this.#database;
-    const changing = new Set(Array.from(this.#byOwner.get(session) ?? [], ({ path }) => tree.get(path)));
+    const changing = new Set(
+      Array.from(this.#byOwner.get(session) ?? [], ({ path }) => tree.get(path)),
+    );
     const childrenLost = new Map<Znode, number>();
     let parent = NO_NODE;
     let lost = 0;
@@ -255,7 +280,8 @@ export class ChangeRecords {
     while (this.#first < queue.length && (zxids[this.#first] as number) <= zxid) {
       const record = queue[this.#first++] as ChangeRecord;
       if (--record.pending > 0) continue;
-      // The map may contain another record if the node was deleted and created again, or changed by a multi.
+      // The map may contain another record if the node was deleted and created again, or changed by
+      // a multi.
       if (this.#byPath.get(record.path) === record) this.#byPath.delete(record.path);
       if (record.ephemeralOwner !== NO_OWNER) this.#disown(record);
       this.#release(record);
@@ -342,19 +368,26 @@ export class ChangeRecords {
     if (record.pending++ === 0) {
       const { path, ephemeralOwner: owner } = record;
       const replaced = this.#checkpoint === null ? undefined : this.#byPath.get(path);
-      if (replaced !== undefined && replaced.zxid !== record.zxid) this.#checkpoint?.replaced.push(replaced);
+      if (replaced !== undefined && replaced.zxid !== record.zxid) {
+        this.#checkpoint?.replaced.push(replaced);
+      }
       this.#byPath.set(path, record);
       if (owner !== NO_OWNER) {
         const records = this.#byOwner.get(owner);
-        if (records === undefined) this.#byOwner.set(owner, new Set([record]));
-        else records.add(record);
+        if (records === undefined) {
+          this.#byOwner.set(owner, new Set([record]));
+        } else {
+          records.add(record);
+        }
       }
     }
     this.#queue.push(record);
     this.#zxids.push(record.zxid);
   }
 
-  /** Without pending changes, the future tree is the present one, so its digest is the start value. */
+  /**
+   * Without pending changes, the future tree is the present one, so its digest is the start value.
+   */
   #startDigest(): void {
     if (this.#queue.length > 0) return;
     const digest = this.#database.digest;
@@ -390,8 +423,8 @@ interface Change extends Usage {
 const NOTHING: Readonly<Usage> = { bytes: 0, count: 0 };
 
 /**
- * The future usage of quotas: prepared writes that are not applied yet count too, so that concurrent writes cannot
- * exceed a hard limit.
+ * The future usage of quotas: prepared writes that are not applied yet count too, so that
+ * concurrent writes cannot exceed a hard limit.
  */
 class PendingUsage {
   /** In zxid order. */
@@ -412,8 +445,9 @@ class PendingUsage {
   applied(zxid: number): void {
     const changes = this.changes;
     const left = changes.findIndex((change) => change.zxid > zxid);
-    for (const { quota, bytes, count } of changes.splice(0, left < 0 ? changes.length : left))
+    for (const { quota, bytes, count } of changes.splice(0, left < 0 ? changes.length : left)) {
       this.#count(quota, -bytes, -count);
+    }
   }
 
   /** From now on changes can be reverted. */
@@ -422,7 +456,9 @@ class PendingUsage {
   }
 
   rollBack(): void {
-    for (const { quota, bytes, count } of this.changes.splice(this.#checkpoint)) this.#count(quota, -bytes, -count);
+    for (const { quota, bytes, count } of this.changes.splice(this.#checkpoint)) {
+      this.#count(quota, -bytes, -count);
+    }
   }
 
   reset(): void {
@@ -434,7 +470,10 @@ class PendingUsage {
     const sum = this.#sums.get(quota) ?? { ...NOTHING };
     sum.bytes += bytes;
     sum.count += count;
-    if (sum.bytes === 0 && sum.count === 0) this.#sums.delete(quota);
-    else this.#sums.set(quota, sum);
+    if (sum.bytes === 0 && sum.count === 0) {
+      this.#sums.delete(quota);
+    } else {
+      this.#sums.set(quota, sum);
+    }
   }
 }

@@ -33,10 +33,14 @@ test("its first ephemeral znode makes it a session of the ensemble, once, and th
   const server = new StandaloneServer(LOCAL);
   const client = server.connect();
   server.immediate = false;
-  client.send(Buffer.concat([1, 2, 3].map((xid) => request(xid, ...op.create(`/e${xid}`, { flags: 1 })))));
+  client.send(
+    Buffer.concat([1, 2, 3].map((xid) => request(xid, ...op.create(`/e${xid}`, { flags: 1 })))),
+  );
   server.commit();
   server.endTurn();
-  expect(client.replies().map(({ xid, err }) => [xid, err])).toEqual([1, 2, 3].map((xid) => [xid, ErrorCode.OK]));
+  expect(client.replies().map(({ xid, err }) => [xid, err])).toEqual(
+    [1, 2, 3].map((xid) => [xid, ErrorCode.OK]),
+  );
   expect(server.database.lastProcessedZxid).toBe(4);
   expect(server.database.sessions.has(client.sessionId)).toBe(true);
   expect(server.service.localSessionCount).toBe(0);
@@ -84,7 +88,14 @@ test("requests of a closed session are not treated as those of a local one", () 
   client.one(...op.create("/e", { flags: 1 }));
   client.one(...op.closeSession);
   const body = op.bytesOf(op.create("/late")[1]);
-  server.submit({ sessionId: client.sessionId, cxid: 9, op: 1, body, authInfo: [], owner: server.serverId });
+  server.submit({
+    sessionId: client.sessionId,
+    cxid: 9,
+    op: 1,
+    body,
+    authInfo: [],
+    owner: server.serverId,
+  });
   expect(server.database.tree.get("/late")).toBeUndefined();
 });
 

@@ -15,22 +15,29 @@ export interface LocalSessionsOptions {
   readonly isGlobal: (id: SessionId) => boolean;
   /** The session is established: it was created, or its client reconnected. */
   readonly confirmed: (id: SessionId) => void;
-  /** Answers the client's closeSession; returns false if earlier requests of the session must be answered first. */
+  /**
+   * Answers the client's closeSession; returns false if earlier requests of the session must be
+   * answered first.
+   */
   readonly closed: (request: WriteRequest) => boolean;
   /** The session has expired. */
   readonly expired: (id: SessionId) => void;
 }
 
 /**
- * Sessions that only this server knows (`localSessionsEnabled`; LocalSessionTracker, UpgradeableSessionTracker), so
- * that creating and closing them takes no txn. This class is between a server's clients and its role. Before a session
- * creates its first ephemeral znode, it becomes a session of the ensemble, because every server must know when to
- * delete that znode. A server without a leader can only create local sessions.
+ * Sessions that only this server knows (`localSessionsEnabled`; LocalSessionTracker,
+ * UpgradeableSessionTracker), so that creating and closing them takes no txn. This class is between
+ * a server's clients and its role. Before a session creates its first ephemeral znode, it becomes a
+ * session of the ensemble, because every server must know when to delete that znode. A server
+ * without a leader can only create local sessions.
  */
 export class LocalSessions implements Upstream {
   readonly #options: LocalSessionsOptions;
   readonly #tracker: SessionTracker;
-  /** Sessions whose closeSession went to the leader. A snapshot does not show whether it was committed. */
+  /**
+   * Sessions whose closeSession went to the leader. A snapshot does not show whether it was
+   * committed.
+   */
   readonly #closing = new Set<SessionId>();
   #upstream: Upstream | null = null;
 
@@ -62,8 +69,11 @@ export class LocalSessions implements Upstream {
     for (const id of this.#closing) this.#tracker.forget(id);
     this.#closing.clear();
     for (const { id } of [...this.#tracker.views()]) {
-      if (this.#options.isGlobal(id)) this.#tracker.forget(id);
-      else if (!this.#tracker.isLocal(id)) this.#tracker.keepLocal(id);
+      if (this.#options.isGlobal(id)) {
+        this.#tracker.forget(id);
+      } else if (!this.#tracker.isLocal(id)) {
+        this.#tracker.keepLocal(id);
+      }
     }
     return this;
   }
@@ -72,8 +82,12 @@ export class LocalSessions implements Upstream {
     const { op, sessionId } = request;
     if (op === OpCode.createSession) return this.#create(request);
     if (this.#tracker.isLocal(sessionId)) {
-      if (op === OpCode.closeSession && this.#options.closed(request)) return this.#tracker.forget(sessionId);
-      if (this.#options.upgrades && this.mode !== "read-only" && createsEphemeral(request)) this.#upgrade(request);
+      if (op === OpCode.closeSession && this.#options.closed(request)) {
+        return this.#tracker.forget(sessionId);
+      }
+      if (this.#options.upgrades && this.mode !== "read-only" && createsEphemeral(request)) {
+        this.#upgrade(request);
+      }
     }
     if (op === OpCode.closeSession && this.#tracker.has(sessionId)) this.#closing.add(sessionId);
     this.#role.submit(request);
@@ -83,12 +97,19 @@ export class LocalSessions implements Upstream {
     this.#role.sync(request);
   }
 
-  /** The leader does not know a local session, but its answer comes after all earlier writes of that session. */
+  /**
+   * The leader does not know a local session, but its answer comes after all earlier writes of that
+   * session.
+   */
   revalidate(sessionId: SessionId, timeoutMs: number): void {
     const nowMs = this.#options.environment.monotonicMs();
-    const lives = this.has(sessionId) && this.#tracker.revalidate(sessionId, timeoutMs, this.serverId, nowMs);
-    if (lives && this.mode === "read-only") this.#options.confirmed(sessionId);
-    else this.#role.revalidate(sessionId, timeoutMs);
+    const lives =
+      this.has(sessionId) && this.#tracker.revalidate(sessionId, timeoutMs, this.serverId, nowMs);
+    if (lives && this.mode === "read-only") {
+      this.#options.confirmed(sessionId);
+    } else {
+      this.#role.revalidate(sessionId, timeoutMs);
+    }
   }
 
   touch(sessionId: SessionId, timeoutMs: number): void {
@@ -107,7 +128,9 @@ export class LocalSessions implements Upstream {
 
   keepAlive(sessions: readonly HeardSession[]): void {
     const nowMs = this.#options.environment.monotonicMs();
-    for (const { sessionId, timeoutMs } of sessions) this.#tracker.touch(sessionId, timeoutMs, nowMs);
+    for (const { sessionId, timeoutMs } of sessions) {
+      this.#tracker.touch(sessionId, timeoutMs, nowMs);
+    }
     this.#role.keepAlive(sessions);
   }
 
@@ -122,8 +145,8 @@ export class LocalSessions implements Upstream {
   }
 
   /**
-   * These sessions have unanswered writes, which an observer's last master may still pass on. The leader cannot refuse them,
-   * because a local session has no moves. So the session ends.
+   * These sessions have unanswered writes, which an observer's last master may still pass on. The
+   * leader cannot refuse them, because a local session has no moves. So the session ends.
    */
   lostWritesOf(sessionIds: Iterable<SessionId>): void {
     if (this.#upstream?.mode === "observer") for (const id of sessionIds) this.#tracker.forget(id);
@@ -161,12 +184,16 @@ export function isEphemeral(flags: number): boolean {
 
 function createsEphemeral({ op, body }: WriteRequest): boolean {
   // The flags are at the end of the record.
-  if (op === OpCode.create || op === OpCode.create2)
+  if (op === OpCode.create || op === OpCode.create2) {
     return body.length >= 4 && isEphemeral(body.readInt32BE(body.length - 4));
+  }
   if (op !== OpCode.multi) return false;
   try {
     const ops = readMultiRequest(new JuteReader(body, 0, body.length));
-    return ops.some((one) => (one.type === OpCode.create || one.type === OpCode.create2) && isEphemeral(one.flags));
+    return ops.some(
+      (one) =>
+        (one.type === OpCode.create || one.type === OpCode.create2) && isEphemeral(one.flags),
+    );
   } catch (error) {
     if (error instanceof JuteError) return false;
     throw error;

@@ -6,7 +6,14 @@ import type { SubTxn, TxnBody } from "../../../common/protocol/txn.ts";
 import { type AclGrowth, checkAcl, fixupAcl } from "../../tree/acl/acl.ts";
 import { OPEN_ACL } from "../../tree/acl/acl-cache.ts";
 import type { Database } from "../../tree/database.ts";
-import { CONTAINER_OWNER, highHalf, isValidTtl, kindOfOwner, lowHalf, ttlOwner } from "../../tree/ephemeral-owner.ts";
+import {
+  CONTAINER_OWNER,
+  highHalf,
+  isValidTtl,
+  kindOfOwner,
+  lowHalf,
+  ttlOwner,
+} from "../../tree/ephemeral-owner.ts";
 import { areLimits, STATS_NAME } from "../../tree/quota.ts";
 import { NO_NODE } from "../../tree/store/znode-records.ts";
 import type { ServingConfig } from "../serving-options.ts";
@@ -26,15 +33,24 @@ export interface CreateOp {
 }
 
 /** Nodes that cannot be deleted (ZKDatabase.isSpecialPath). */
-const SPECIAL_PATHS: ReadonlySet<string> = new Set(["/", "/zookeeper", "/zookeeper/quota", "/zookeeper/config"]);
+const SPECIAL_PATHS: ReadonlySet<string> = new Set([
+  "/",
+  "/zookeeper",
+  "/zookeeper/quota",
+  "/zookeeper/config",
+]);
 const SEQUENCE_DIGITS = 10;
 const NO_VALUE = -1;
-/** For each new quota, up to the whole tree is counted. Those after the first of a multi may count so many nodes. */
+/**
+ * For each new quota, up to the whole tree is counted. Those after the first of a multi may count
+ * so many nodes.
+ */
 const MOST_COUNTED_NODES = 1_000_000;
 
 /**
- * Prepares one change of one node: performs the checks in ZooKeeper's order, stopping at the first error, then updates
- * the change records and creates the txn. Every method returns either the txn's body, or an error without any change.
+ * Prepares one change of one node: performs the checks in ZooKeeper's order, stopping at the first
+ * error, then updates the change records and creates the txn. Every method returns either the txn's
+ * body, or an error without any change.
  */
 export class PrepareChange {
   readonly #database: Database;
@@ -43,7 +59,9 @@ export class PrepareChange {
   readonly #aclGrowth: AclGrowth = { left: 0 };
   /** Number of quotas that the present request has set. */
   #newQuotas = 0;
-  /** The limit of this server because of which the present request failed; null if there is none. */
+  /**
+   * The limit of this server because of which the present request failed; null if there is none.
+   */
   exceeded: string | null = null;
 
   constructor(database: Database, records: ChangeRecords, config: ServingConfig) {
@@ -59,7 +77,10 @@ export class PrepareChange {
     this.exceeded = null;
   }
 
-  /** `denied`: an error of the session, which is reported only if the flags are valid. `ttlMs`: only for createTTL. */
+  /**
+   * `denied`: an error of the session, which is reported only if the flags are valid. `ttlMs`: only
+   * for createTTL.
+   */
   create(
     asked: CreateType,
     op: CreateOp,
@@ -92,9 +113,11 @@ export class PrepareChange {
     const { enforceQuota } = this.#config;
     if (isBadLimit(path, data)) return ErrorCode.BADARGUMENTS;
     if (enforceQuota && this.#exceedsQuota(path, size, 1)) return ErrorCode.QUOTAEXCEEDED;
-    const ephemeral = op.flags === CreateFlags.ephemeral || op.flags === CreateFlags.ephemeralSequential;
+    const ephemeral =
+      op.flags === CreateFlags.ephemeral || op.flags === CreateFlags.ephemeralSequential;
     this.exceeded = this.#limitFor(path, ephemeral ? sessionId : null);
-    // Not QUOTAEXCEEDED, which older clients do not know: it ends the connection thread of kazoo 2.8.
+    // Not QUOTAEXCEEDED, which older clients do not know: it ends the connection thread of kazoo
+    // 2.8.
     if (this.exceeded !== null) return ErrorCode.BADARGUMENTS;
 
     if (enforceQuota) this.#use(path, size, 1, zxid);
@@ -130,7 +153,9 @@ export class PrepareChange {
 
   delete(path: string, version: number, ids: readonly Id[], zxid: number): SubTxn | ErrorCode {
     const slash = path.lastIndexOf("/");
-    if (slash === -1 || path.includes("\0") || SPECIAL_PATHS.has(path)) return ErrorCode.BADARGUMENTS;
+    if (slash === -1 || path.includes("\0") || SPECIAL_PATHS.has(path)) {
+      return ErrorCode.BADARGUMENTS;
+    }
     const parent = this.#records.get(parentPath(path, slash));
     if (parent === undefined) return ErrorCode.NONODE;
     if (!this.#allows(parent.acl, Perms.DELETE, ids)) return ErrorCode.NOAUTH;
@@ -142,7 +167,10 @@ export class PrepareChange {
     return { type: OpCode.delete, path };
   }
 
-  /** Requested by the leader itself when the container seemed to be empty; the condition is checked again. */
+  /**
+   * Requested by the leader itself when the container seemed to be empty; the condition is checked
+   * again.
+   */
   deleteContainer(path: string, mzxid: number | null, zxid: number): SubTxn | ErrorCode {
     const slash = path.lastIndexOf("/");
     if (slash === -1 || SPECIAL_PATHS.has(path)) return ErrorCode.BADARGUMENTS;
@@ -152,7 +180,8 @@ export class PrepareChange {
     if (node.childCount > 0) return ErrorCode.NOTEMPTY;
     const kind = this.#kindOf(node);
     if (kind !== "container" && kind !== "ttl") return ErrorCode.BADVERSION;
-    // The decision was about the committed node with this mzxid, and a write may have been under way.
+    // The decision was about the committed node with this mzxid, and a write may have been under
+    // way.
     if (mzxid !== null && mzxid !== node.mzxid) return ErrorCode.BADVERSION;
     this.#remove(parent, node, zxid);
     return { type: OpCode.deleteContainer, path };
@@ -173,7 +202,9 @@ export class PrepareChange {
     const size = data === null ? 0 : data.length;
     const { enforceQuota } = this.#config;
     if (isBadLimit(path, data)) return ErrorCode.BADARGUMENTS;
-    if (enforceQuota && this.#exceedsQuota(path, size - node.dataLength, 0)) return ErrorCode.QUOTAEXCEEDED;
+    if (enforceQuota && this.#exceedsQuota(path, size - node.dataLength, 0)) {
+      return ErrorCode.QUOTAEXCEEDED;
+    }
     if (version !== NO_VALUE && version !== node.version) return ErrorCode.BADVERSION;
     if (enforceQuota) this.#use(path, size - node.dataLength, 0, zxid);
     const next = this.#records.next(node, zxid);
@@ -186,7 +217,13 @@ export class PrepareChange {
     return { type: OpCode.setData, path, data, version: next.version };
   }
 
-  setAcl(path: string, wanted: readonly Acl[], version: number, ids: readonly Id[], zxid: number): TxnBody | ErrorCode {
+  setAcl(
+    path: string,
+    wanted: readonly Acl[],
+    version: number,
+    ids: readonly Id[],
+    zxid: number,
+  ): TxnBody | ErrorCode {
     if (validatePath(path) !== null) return ErrorCode.BADARGUMENTS;
     const acl = fixupAcl(wanted, ids, this.#aclGrowth, this.#config.aclSchemes);
     if (acl === null) return ErrorCode.INVALIDACL;
@@ -213,16 +250,21 @@ export class PrepareChange {
   }
 
   /**
-   * Deletes the ephemeral nodes of a session that ends: those in the tree, which it returns, and those at `pending`,
-   * which are created or changed by txns that are not applied yet (ZOOKEEPER-1208). Their parents lose the children
-   * immediately, so that they can be deleted by the next request.
+   * Deletes the ephemeral nodes of a session that ends: those in the tree, which it returns, and
+   * those at `pending`, which are created or changed by txns that are not applied yet
+   * (ZOOKEEPER-1208). Their parents lose the children immediately, so that they can be deleted by
+   * the next request.
    */
-  endSession(sessionId: SessionId, zxid: number): { nodes: OwnedNodes; pending: readonly string[] } {
+  endSession(
+    sessionId: SessionId,
+    zxid: number,
+  ): { nodes: OwnedNodes; pending: readonly string[] } {
     const { tree } = this.#database;
     const nodes = this.#records.removeOwned(sessionId, zxid);
     if (this.#config.enforceQuota) {
-      for (const node of nodes.oneOfEachParent.concat(nodes.others))
+      for (const node of nodes.oneOfEachParent.concat(nodes.others)) {
         this.#use(tree.path(node), -tree.dataLength(node), -1, zxid);
+      }
     }
     const pending = this.#records.pendingOf(sessionId);
     for (const node of pending) {
@@ -232,15 +274,24 @@ export class PrepareChange {
     return { nodes, pending: pending.map(({ path }) => path) };
   }
 
-  /** The limit that forbids this new node; null if none does. Nodes of writes in progress are not counted. */
+  /**
+   * The limit that forbids this new node; null if none does. Nodes of writes in progress are not
+   * counted.
+   */
   #limitFor(path: string, owner: SessionId | null): string | null {
     const { maxEphemeralBytes: most } = this.#config;
     const { owned } = this.#database;
-    if (owner !== null && owned.ephemeralPathBytes >= most && owned.pathBytesOf(owner) >= most)
-      return `the paths of its session's ephemeral nodes have reached ${most} bytes (zoetrope.maxEphemeralBytes)`;
+    if (owner !== null && owned.ephemeralPathBytes >= most && owned.pathBytesOf(owner) >= most) {
+      return (
+        `the paths of its session's ephemeral nodes have reached ${most} bytes ` +
+        "(zoetrope.maxEphemeralBytes)"
+      );
+    }
     if (!isOfQuota(path, STATS_NAME)) return null;
     const counted = this.#newQuotas++ * this.#database.nodeCount;
-    return counted > MOST_COUNTED_NODES ? "its multi sets too many quotas for a tree of this size" : null;
+    return counted > MOST_COUNTED_NODES
+      ? "its multi sets too many quotas for a tree of this size"
+      : null;
   }
 
   #exceedsQuota(path: string, bytes: number, count: number): boolean {
@@ -264,17 +315,20 @@ export class PrepareChange {
   }
 
   /**
-   * The opcode and the flags must agree. Apache takes some contradictions and logs txns that stop the server for good
-   * (createTTL with a mode that has none).
+   * The opcode and the flags must agree. Apache takes some contradictions and logs txns that stop
+   * the server for good (createTTL with a mode that has none).
    */
   #modeError(type: CreateType, flags: number, ttlMs: number | null): ErrorCode {
-    if (flags < CreateFlags.persistent || flags > CreateFlags.persistentSequentialWithTTL)
+    if (flags < CreateFlags.persistent || flags > CreateFlags.persistentSequentialWithTTL) {
       return ErrorCode.BADARGUMENTS;
+    }
     const isTtl = flags >= CreateFlags.persistentWithTTL;
     if (isTtl && !this.#config.extendedTypesEnabled) return ErrorCode.UNIMPLEMENTED;
     if (isTtl !== (type === OpCode.createTTL)) return ErrorCode.BADARGUMENTS;
     if (isTtl && (ttlMs === null || !isValidTtl(ttlMs))) return ErrorCode.BADARGUMENTS;
-    if ((flags === CreateFlags.container) !== (type === OpCode.createContainer)) return ErrorCode.BADARGUMENTS;
+    if ((flags === CreateFlags.container) !== (type === OpCode.createContainer)) {
+      return ErrorCode.BADARGUMENTS;
+    }
     return ErrorCode.OK;
   }
 
@@ -321,5 +375,7 @@ function parentPath(path: string, slash: number): string {
 /** The format `%010d` of a signed counter: a sign takes one of the ten characters. */
 function sequenceSuffix(cversion: number): string {
   const digits = String(Math.abs(cversion));
-  return cversion < 0 ? `-${digits.padStart(SEQUENCE_DIGITS - 1, "0")}` : digits.padStart(SEQUENCE_DIGITS, "0");
+  return cversion < 0
+    ? `-${digits.padStart(SEQUENCE_DIGITS - 1, "0")}`
+    : digits.padStart(SEQUENCE_DIGITS, "0");
 }

@@ -49,7 +49,10 @@ test("a txn contains the request's number, the time, and the resulting versions 
 test("an error txn has no digest", () => {
   const { server, client } = stage();
   client.one(...op.remove("/none"));
-  expect(last(server)).toMatchObject({ body: { type: OpCode.error, err: ErrorCode.NONODE }, digest: null });
+  expect(last(server)).toMatchObject({
+    body: { type: OpCode.error, err: ErrorCode.NONODE },
+    digest: null,
+  });
 });
 
 test("the digest is right if a leader's first write is outside it", () => {
@@ -57,8 +60,18 @@ test("the digest is right if a leader's first write is outside it", () => {
     const server = new StandaloneServer();
     const client = server.connect();
     // An earlier leadership has left the digest of a txn that was never committed.
-    const lost = { sessionId: client.sessionId, cxid: 9, authInfo: [], owner: server.serverId, op: OpCode.create };
-    server.prepare.prepare({ ...lost, body: recordOf(op.create("/lost")) }, (server.zxid + 1) as Zxid, 0);
+    const lost = {
+      sessionId: client.sessionId,
+      cxid: 9,
+      authInfo: [],
+      owner: server.serverId,
+      op: OpCode.create,
+    };
+    server.prepare.prepare(
+      { ...lost, body: recordOf(op.create("/lost")) },
+      (server.zxid + 1) as Zxid,
+      0,
+    );
     server.prepare.reset();
     server.immediate = immediate;
     client.ask(...op.setData("/zookeeper/quota", "x"));
@@ -99,7 +112,10 @@ test("in a multi, later ops see earlier ones, all share one zxid, and each Stat 
 
 test("creates of containers and TTL nodes are answered as create2 in a multi", () => {
   const client = new StandaloneServer({ extendedTypesEnabled: true }).connect();
-  const ops = [op.create("/c", { type: OpCode.createContainer, flags: 4 }), op.createTtl("/t", 5, 1000)];
+  const ops = [
+    op.create("/c", { type: OpCode.createContainer, flags: 4 }),
+    op.createTtl("/t", 5, 1000),
+  ];
   expect(results(client, ops)).toMatchObject([{ type: OpCode.create2 }, { type: OpCode.create2 }]);
 });
 
@@ -113,12 +129,24 @@ test("an empty multi succeeds and is a txn", () => {
 test("if one op fails, all fail (0 before it, its code, -2 after it), and nothing changes", () => {
   const { server, client } = stage();
   const before = server.database.digest;
-  const ops = [op.create("/m/a"), op.setData("/m", "x", 0), op.remove("/none"), op.create("/m/b"), op.create("/m/c")];
+  const ops = [
+    op.create("/m/a"),
+    op.setData("/m", "x", 0),
+    op.remove("/none"),
+    op.create("/m/b"),
+    op.create("/m/c"),
+  ];
   expect(results(client, ops)).toEqual(
-    [ErrorCode.OK, ErrorCode.OK, ErrorCode.NONODE, -2, -2].map((err) => ({ type: OpCode.error, err })),
+    [ErrorCode.OK, ErrorCode.OK, ErrorCode.NONODE, -2, -2].map((err) => ({
+      type: OpCode.error,
+      err,
+    })),
   );
   expect(server.database.digest).toEqual(before);
-  expect(last(server).body).toMatchObject({ type: OpCode.multi, txns: [0, 0, -101, -2, -2].map((err) => ({ err })) });
+  expect(last(server).body).toMatchObject({
+    type: OpCode.multi,
+    txns: [0, 0, -101, -2, -2].map((err) => ({ err })),
+  });
 });
 
 test("sequence numbers are never reused, whatever was deleted in the meantime", () => {
@@ -139,7 +167,14 @@ test("a failed multi does not affect later txns, including the parent's counter"
   client.one(...op.create("/m/0"));
   server.immediate = false;
   client.ask(...op.setData("/m", "pending", 0));
-  client.ask(...op.multi([op.create("/m/a"), op.remove("/m/0"), op.setData("/m", "lost", 1), op.check("/m", 9)]));
+  client.ask(
+    ...op.multi([
+      op.create("/m/a"),
+      op.remove("/m/0"),
+      op.setData("/m", "lost", 1),
+      op.check("/m", 9),
+    ]),
+  );
   client.ask(...op.create("/m/s-", { flags: 2 }));
   client.ask(...op.setData("/m", "kept", 1));
   client.ask(...op.remove("/m/a"));
@@ -164,7 +199,10 @@ test("a pending change counts until it is applied itself", () => {
   server.commit(1);
   client.ask(...op.setData("/m", "3", 2));
   client.ask(...op.create("/m/s-", { flags: 2 }));
-  expect(server.entries.slice(-2).map(bodyOf)).toMatchObject([{ version: 3 }, { path: "/m/s-0000000001" }]);
+  expect(server.entries.slice(-2).map(bodyOf)).toMatchObject([
+    { version: 3 },
+    { path: "/m/s-0000000001" },
+  ]);
   server.commit();
 });
 
@@ -186,7 +224,10 @@ test("closeSession lists the session's nodes, including those that are created b
   client.ask(...op.remove("/m/gone"));
   client.ask(...op.closeSession);
   const body = bodyOf(server.entries.at(-1));
-  expect(body.type === OpCode.closeSession && [...(body.paths ?? [])].sort()).toEqual(["/m/new", "/m/old"]);
+  expect(body.type === OpCode.closeSession && [...(body.paths ?? [])].sort()).toEqual([
+    "/m/new",
+    "/m/old",
+  ]);
   server.commit();
   expect(server.database.ephemeralsOf(client.sessionId)).toEqual([]);
   expect(server.database.tree.get("/m/new")).toBeUndefined();
@@ -195,8 +236,9 @@ test("closeSession lists the session's nodes, including those that are created b
 test("nodes of an ending session can be created again, changed and deleted before its end is applied", () => {
   const { server, client } = stage();
   const other = server.connect();
-  for (const name of ["kept", "again", "twice", "written", "gone"])
+  for (const name of ["kept", "again", "twice", "written", "gone"]) {
     client.one(...op.create(`/m/${name}`, { flags: 1 }));
+  }
   server.immediate = false;
   other.ask(...op.setData("/m/written", "x"));
   other.ask(...op.remove("/m/gone"));
@@ -214,7 +256,10 @@ test("nodes of an ending session can be created again, changed and deleted befor
   server.commit();
   server.endTurn();
   expect(other.replies().map(({ err }) => err)).toEqual([0, 0, ErrorCode.NONODE, 0, 0, 0]);
-  expect(server.database.tree.childNames(server.database.tree.get("/m")!).sort()).toEqual(["again", "written"]);
+  expect(server.database.tree.childNames(server.database.tree.get("/m")!).sort()).toEqual([
+    "again",
+    "written",
+  ]);
   expect(server.database.ephemeralCount).toBe(1);
 });
 
@@ -223,8 +268,16 @@ test("requests of a session after its closeSession are refused, so that none of 
   server.immediate = false;
   const from = { sessionId: client.sessionId, authInfo: [], owner: server.serverId };
   server.submit({ ...from, cxid: 8, op: OpCode.closeSession, body: Buffer.alloc(0) });
-  server.submit({ ...from, cxid: 9, op: OpCode.create, body: recordOf(op.create("/late", { flags: 1 })) });
-  expect(bodyOf(server.entries.at(-1))).toEqual({ type: OpCode.error, err: ErrorCode.SESSIONEXPIRED });
+  server.submit({
+    ...from,
+    cxid: 9,
+    op: OpCode.create,
+    body: recordOf(op.create("/late", { flags: 1 })),
+  });
+  expect(bodyOf(server.entries.at(-1))).toEqual({
+    type: OpCode.error,
+    err: ErrorCode.SESSIONEXPIRED,
+  });
   server.commit();
   expect(server.database.tree.get("/late")).toBeUndefined();
 });
@@ -245,15 +298,26 @@ test("only the owner of a session can write for it, or close it", () => {
   const { server, client } = stage();
   const from = { sessionId: client.sessionId, cxid: 5, authInfo: [], owner: 9 as ServerId };
   server.submit({ ...from, op: OpCode.create, body: recordOf(op.create("/x")) });
-  expect(bodyOf(server.entries.at(-1))).toEqual({ type: OpCode.error, err: ErrorCode.SESSIONMOVED });
+  expect(bodyOf(server.entries.at(-1))).toEqual({
+    type: OpCode.error,
+    err: ErrorCode.SESSIONMOVED,
+  });
   server.submit({ ...from, cxid: 0, op: OpCode.closeSession, body: Buffer.alloc(0) });
-  expect(bodyOf(server.entries.at(-1))).toEqual({ type: OpCode.error, err: ErrorCode.SESSIONMOVED });
+  expect(bodyOf(server.entries.at(-1))).toEqual({
+    type: OpCode.error,
+    err: ErrorCode.SESSIONMOVED,
+  });
 });
 
 test("an empty or invalid write from another server is refused as moved, too", () => {
   const { server, client } = stage();
   const invalid = op.create("/x", { flags: 99 });
-  for (const request of [op.multi([]), invalid, op.multi([invalid]), op.plain(OpCode.setData, "/cut")]) {
+  for (const request of [
+    op.multi([]),
+    invalid,
+    op.multi([invalid]),
+    op.plain(OpCode.setData, "/cut"),
+  ]) {
     const from = { sessionId: client.sessionId, cxid: 5, authInfo: [], owner: 9 as ServerId };
     server.submit({ ...from, op: request[0], body: recordOf(request) });
     expect(last(server).body).toEqual({ type: OpCode.error, err: ErrorCode.SESSIONMOVED });
@@ -313,7 +377,10 @@ test("an invalid request from another server becomes an error txn and does not s
       authInfo: [],
       owner: server.serverId,
     });
-    expect(bodyOf(server.entries.at(-1))).toEqual({ type: OpCode.error, err: ErrorCode.UNIMPLEMENTED });
+    expect(bodyOf(server.entries.at(-1))).toEqual({
+      type: OpCode.error,
+      err: ErrorCode.UNIMPLEMENTED,
+    });
   }
 });
 
@@ -341,7 +408,9 @@ const change: fc.Arbitrary<op.RawRequest> = fc.oneof(
     .tuple(name, flags, fc.constantFrom("", "data"))
     .map(([path, mode, data]) => op.create(path, { flags: mode, data })),
   fc.tuple(name, version).map(([path, expected]) => op.remove(path, expected)),
-  fc.tuple(name, version, fc.string()).map(([path, expected, data]) => op.setData(path, data, expected)),
+  fc
+    .tuple(name, version, fc.string())
+    .map(([path, expected, data]) => op.setData(path, data, expected)),
   fc.tuple(name, version).map(([path, expected]) => op.check(path, expected)),
 );
 const topLevel = change.filter(([type]) => type !== OpCode.check);
@@ -351,7 +420,10 @@ const setAcl = fc
 const step = fc.oneof(
   { weight: 6, arbitrary: topLevel.map((request) => ({ request })) },
   { weight: 1, arbitrary: setAcl.map((request) => ({ request })) },
-  { weight: 3, arbitrary: fc.array(change, { maxLength: 5 }).map((ops) => ({ request: op.multi(ops) })) },
+  {
+    weight: 3,
+    arbitrary: fc.array(change, { maxLength: 5 }).map((ops) => ({ request: op.multi(ops) })),
+  },
   { weight: 1, arbitrary: fc.constant({ request: op.closeSession }) },
   // This node does not count in the digest.
   { weight: 1, arbitrary: fc.constant({ request: op.setData("/zookeeper/quota", "x") }) },
@@ -360,43 +432,61 @@ const step = fc.oneof(
 
 const QUOTA: readonly op.RawRequest[] = [
   op.create("/zookeeper/quota/a"),
-  op.create("/zookeeper/quota/a/zookeeper_limits", { data: "count=-1,bytes=-1=;byteHardLimit=9;countHardLimit=3" }),
+  op.create("/zookeeper/quota/a/zookeeper_limits", {
+    data: "count=-1,bytes=-1=;byteHardLimit=9;countHardLimit=3",
+  }),
   op.create("/zookeeper/quota/a/zookeeper_stats", { data: "count=0,bytes=0" }),
 ];
 
 test.each([
   ["", false],
   [", and nobody gets past a quota by writing faster", true],
-])("txns are the same to the byte, with the right digest, whenever earlier ones are applied%s", (_, enforceQuota) => {
-  fc.assert(
-    fc.property(fc.array(step, { maxLength: 60 }), (steps) => {
-      const eager = new StandaloneServer({ enforceQuota });
-      const lazy = new StandaloneServer({ enforceQuota });
-      if (enforceQuota)
-        for (const server of [eager, lazy]) for (const request of QUOTA) server.connect().one(...request);
-      const servers = [eager, lazy];
-      const sessions = servers.map((server) => [server.connect().sessionId, server.connect().sessionId]);
-      lazy.immediate = false;
-      for (const [cxid, made] of steps.entries()) {
-        if ("commits" in made) {
-          lazy.commit(made.commits);
-          continue;
+])(
+  "txns are the same to the byte, with the right digest, whenever earlier ones are applied%s",
+  (_, enforceQuota) => {
+    fc.assert(
+      fc.property(fc.array(step, { maxLength: 60 }), (steps) => {
+        const eager = new StandaloneServer({ enforceQuota });
+        const lazy = new StandaloneServer({ enforceQuota });
+        if (enforceQuota) {
+          for (const server of [eager, lazy]) {
+            for (const request of QUOTA) server.connect().one(...request);
+          }
         }
-        const [type, write] = made.request;
-        for (const [at, server] of servers.entries()) {
-          const sessionId = sessions[at]?.[cxid % 2] ?? (0n as never);
-          const body = recordOf([type, write]);
-          server.submit({ sessionId, cxid, op: type, body, authInfo: [], owner: server.serverId });
+        const servers = [eager, lazy];
+        const sessions = servers.map((server) => [
+          server.connect().sessionId,
+          server.connect().sessionId,
+        ]);
+        lazy.immediate = false;
+        for (const [cxid, made] of steps.entries()) {
+          if ("commits" in made) {
+            lazy.commit(made.commits);
+            continue;
+          }
+          const [type, write] = made.request;
+          for (const [at, server] of servers.entries()) {
+            const sessionId = sessions[at]?.[cxid % 2] ?? (0n as never);
+            const body = recordOf([type, write]);
+            server.submit({
+              sessionId,
+              cxid,
+              op: type,
+              body,
+              authInfo: [],
+              owner: server.serverId,
+            });
+          }
         }
-      }
-      lazy.commit();
-      // Each commit also asserts that the txn's digest equals the tree's.
-      expect(lazy.entries.map(sorted)).toEqual(eager.entries.map(sorted));
-      expect(lazy.database.digest).toEqual(eager.database.digest);
-    }),
-    { numRuns: 200 },
-  );
-});
+        lazy.commit();
+        // Each commit also asserts that the txn's digest equals the tree's.
+        expect(lazy.entries.map(sorted)).toEqual(eager.entries.map(sorted));
+        expect(lazy.database.digest).toEqual(eager.database.digest);
+      }),
+      { numRuns: 200 },
+    );
+  },
+);
 
 /** The entry, with the paths of a closeSession sorted, because their order is unspecified. */
 function sorted(entry: Buffer): Buffer | Txn {

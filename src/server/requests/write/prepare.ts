@@ -35,8 +35,9 @@ import { PrepareChange } from "./prepare-change.ts";
 import { maxTxnBytes } from "./txn-size.ts";
 
 /**
- * Returns the text of the configuration that a reconfig requests, as it will be from this zxid on. The reason for a
- * refusal is logged only if the client may change the configuration: others could fill the log.
+ * Returns the text of the configuration that a reconfig requests, as it will be from this zxid on.
+ * The reason for a refusal is logged only if the client may change the configuration: others could
+ * fill the log.
  */
 export type Reconfigure = (ask: ReconfigAsk, zxid: Zxid, mayChange: boolean) => string | ErrorCode;
 
@@ -44,7 +45,10 @@ export interface Prepared {
   readonly txn: Txn;
   /** Header, record and digest, as written to the log and to PROPOSAL. */
   readonly entry: Buffer;
-  /** For the log: the limit of this server because of which the request failed; null if there is none. */
+  /**
+   * For the log: the limit of this server because of which the request failed; null if there is
+   * none.
+   */
   readonly exceeded: string | null;
 }
 
@@ -56,12 +60,16 @@ export interface EntryKeeper {
 const WRITER_SLAB_BYTES = 65_536;
 /** Maximum number of closed sessions that are remembered. */
 const MOST_ENDED = 100_000;
-/** Bytes that the txn of one node can have in addition to its request: header, digest, and a sequence number. */
+/**
+ * Bytes that the txn of one node can have in addition to its request: header, digest, and a
+ * sequence number.
+ */
 const MOST_ADDED_BYTES = 128;
 
 /**
- * Turns requests into txns, based on the future tree (PrepRequestProcessor). Only for leaders and standalone servers. A
- * failed request becomes an error txn, which has a position in the order, so every server answers it in the same way.
+ * Turns requests into txns, based on the future tree (PrepRequestProcessor). Only for leaders and
+ * standalone servers. A failed request becomes an error txn, which has a position in the order, so
+ * every server answers it in the same way.
  */
 export class Prepare {
   readonly #database: Database;
@@ -76,8 +84,8 @@ export class Prepare {
   readonly #reconfigure: Reconfigure;
   readonly #localSessions: boolean;
   /**
-   * Only with local sessions: closed sessions, whose late requests must not be mistaken for those of another server's
-   * local session.
+   * Only with local sessions: closed sessions, whose late requests must not be mistaken for those
+   * of another server's local session.
    */
   readonly #ended = new Set<SessionId>();
   readonly #writer = new JuteWriter(WRITER_SLAB_BYTES);
@@ -100,17 +108,19 @@ export class Prepare {
     this.records = new ChangeRecords(database, config.digestEnabled);
     this.#change = new PrepareChange(database, this.records, config);
     this.#maxTxnBytes = maxTxnBytes(config);
-    // Excludes the extra size, because a server with a smaller setting must be able to read the end of a session too.
+    // Excludes the extra size, because a server with a smaller setting must be able to read the end
+    // of a session too.
     this.#maxListBytes = config.juteMaxBuffer - MOST_ADDED_BYTES;
   }
 
   /**
-   * Always returns a txn that every server can read. `timeMs`: wall clock, becomes ctime and mtime. Calls must be in
-   * zxid order, and each txn must be applied in that order too, unless `reset` is called.
+   * Always returns a txn that every server can read. `timeMs`: wall clock, becomes ctime and mtime.
+   * Calls must be in zxid order, and each txn must be applied in that order too, unless `reset` is
+   * called.
    */
   prepare(request: WriteRequest, zxid: Zxid, timeMs: number): Prepared {
-    // The request's bytes are valid only during the call. The data of a multi is in many places of its entry, so it
-    // refers to a copy.
+    // The request's bytes are valid only during the call. The data of a multi is in many places of
+    // its entry, so it refers to a copy.
     const bytes = request.op === OpCode.multi ? Buffer.from(request.body) : request.body;
     this.#reader.reset(bytes, 0, bytes.length);
     const left = this.#maxTxnBytes - MOST_ADDED_BYTES - bytes.length;
@@ -118,15 +128,22 @@ export class Prepare {
     this.records.lastContentCrc = 0;
     let body: TxnBody | ErrorCode;
     try {
-      // The request is longer than this server accepts from a client: it came through a server with higher limits.
+      // The request is longer than this server accepts from a client: it came through a server with
+      // higher limits.
       body = left < 0 ? ErrorCode.MARSHALLINGERROR : this.#body(request, zxid, timeMs);
     } catch (error) {
       if (!(error instanceof JuteError)) throw error;
       body = ErrorCode.MARSHALLINGERROR;
     }
-    // A new connection may wait with the same xid, and would take any other result for that of its own write.
-    if (request.cxid > 0 && mayLackSessionCheck(body) && this.#check(request) === ErrorCode.SESSIONMOVED)
+    // A new connection may wait with the same xid, and would take any other result for that of its
+    // own write.
+    if (
+      request.cxid > 0 &&
+      mayLackSessionCheck(body) &&
+      this.#check(request) === ErrorCode.SESSIONMOVED
+    ) {
       body = ErrorCode.SESSIONMOVED;
+    }
     const writer = this.#writer;
     let txn = this.#encode(request, zxid, timeMs, body);
     if (request.op === OpCode.multi) {
@@ -140,8 +157,11 @@ export class Prepare {
     }
     const entry = this.#memory.keep(zxid, writer.bytes());
     // A writer that grew for a large entry is not kept for small ones.
-    if (writer.offset > WRITER_SLAB_BYTES) writer.take();
-    else writer.reset();
+    if (writer.offset > WRITER_SLAB_BYTES) {
+      writer.take();
+    } else {
+      writer.reset();
+    }
     takeDataFrom(entry, txn);
     return { txn, entry, exceeded: this.#change.exceeded };
   }
@@ -153,7 +173,9 @@ export class Prepare {
 
   #encode(request: WriteRequest, zxid: Zxid, timeMs: number, body: TxnBody | ErrorCode): Txn {
     const failed = typeof body === "number";
-    const made: TxnBody = failed ? { type: OpCode.error, err: body as ErrorCode } : (body as TxnBody);
+    const made: TxnBody = failed
+      ? { type: OpCode.error, err: body as ErrorCode }
+      : (body as TxnBody);
     const digest = failed ? null : this.records.digest();
     // A multi has several checksums.
     const contentCrc = request.op === OpCode.multi ? 0 : this.records.lastContentCrc;
@@ -177,7 +199,11 @@ export class Prepare {
         return request.cxid === MOVE_CXID ? ErrorCode.SESSIONMOVED : ErrorCode.UNIMPLEMENTED;
       case OpCode.deleteContainer: {
         const path = this.#reader.ustring() ?? "";
-        return this.#change.deleteContainer(path, this.#reader.remaining >= 8 ? this.#reader.long() : null, zxid);
+        return this.#change.deleteContainer(
+          path,
+          this.#reader.remaining >= 8 ? this.#reader.long() : null,
+          zxid,
+        );
       }
       case OpCode.reconfig:
         return this.#reconfig(request, zxid);
@@ -186,7 +212,9 @@ export class Prepare {
       case OpCode.setACL: {
         const { path, acl, version } = SetACLRequest.read(this.#reader);
         const denied = this.#check(request);
-        return denied === ErrorCode.OK ? this.#change.setAcl(path, acl, version, request.authInfo, zxid) : denied;
+        return denied === ErrorCode.OK
+          ? this.#change.setAcl(path, acl, version, request.authInfo, zxid)
+          : denied;
       }
       default:
         return this.#single(request, zxid, timeMs);
@@ -194,8 +222,8 @@ export class Prepare {
   }
 
   /**
-   * The permission to change the configuration is checked last, so an invalid request gets its specific error from any
-   * client.
+   * The permission to change the configuration is checked last, so an invalid request gets its
+   * specific error from any client.
    */
   #reconfig(request: WriteRequest, zxid: Zxid): TxnBody | ErrorCode {
     const ask = ReconfigRequest.read(this.#reader);
@@ -217,11 +245,29 @@ export class Prepare {
       case OpCode.create2:
       case OpCode.createContainer: {
         const create = CreateRequest.read(this.#reader);
-        return change.create(op, create, null, sessionId, this.#check(request, create.flags), authInfo, zxid, timeMs);
+        return change.create(
+          op,
+          create,
+          null,
+          sessionId,
+          this.#check(request, create.flags),
+          authInfo,
+          zxid,
+          timeMs,
+        );
       }
       case OpCode.createTTL: {
         const create = CreateTTLRequest.read(this.#reader);
-        return change.create(op, create, create.ttl, sessionId, this.#check(request), authInfo, zxid, timeMs);
+        return change.create(
+          op,
+          create,
+          create.ttl,
+          sessionId,
+          this.#check(request),
+          authInfo,
+          zxid,
+          timeMs,
+        );
       }
       case OpCode.delete: {
         const { path, version } = DeleteRequest.read(this.#reader);
@@ -231,7 +277,9 @@ export class Prepare {
       case OpCode.setData: {
         const { path, data, version } = SetDataRequest.read(this.#reader);
         const denied = this.#check(request);
-        return denied === ErrorCode.OK ? change.setData(path, data, version, authInfo, zxid, timeMs) : denied;
+        return denied === ErrorCode.OK
+          ? change.setData(path, data, version, authInfo, zxid, timeMs)
+          : denied;
       }
       default:
         return ErrorCode.UNIMPLEMENTED;
@@ -241,7 +289,8 @@ export class Prepare {
   /** Whether this session may write through that server. `flags`: of a create. */
   #check({ sessionId, owner }: WriteRequest, flags = 0): ErrorCode {
     const denied = this.#tracker.check(sessionId, owner);
-    const mayBeLocal = this.#localSessions && !this.#tracker.has(sessionId) && !this.#ended.has(sessionId);
+    const mayBeLocal =
+      this.#localSessions && !this.#tracker.has(sessionId) && !this.#ended.has(sessionId);
     if (denied !== ErrorCode.SESSIONEXPIRED || !mayBeLocal) return denied;
     return isEphemeral(flags) ? ErrorCode.EPHEMERALONLOCALSESSION : ErrorCode.OK;
   }
@@ -271,8 +320,8 @@ export class Prepare {
   }
 
   /**
-   * Prepares all ops or none. If one fails, every op becomes an error: 0 before it, its own code, -2 after it. The
-   * caller keeps or reverts the changes.
+   * Prepares all ops or none. If one fails, every op becomes an error: 0 before it, its own code,
+   * -2 after it. The caller keeps or reverts the changes.
    */
   #multi(request: WriteRequest, zxid: Zxid, timeMs: number): TxnBody | ErrorCode {
     const ops = readMultiRequest(this.#reader);
@@ -292,7 +341,9 @@ export class Prepare {
 
   /** A session that has expired has no owner any more, so the leader itself can close it. */
   #closeSession({ sessionId, owner }: WriteRequest, zxid: Zxid): TxnBody | ErrorCode {
-    if (this.#tracker.check(sessionId, owner) === ErrorCode.SESSIONMOVED) return ErrorCode.SESSIONMOVED;
+    if (this.#tracker.check(sessionId, owner) === ErrorCode.SESSIONMOVED) {
+      return ErrorCode.SESSIONMOVED;
+    }
     const { nodes, pending } = this.#change.endSession(sessionId, zxid);
     this.#tracker.setClosing(sessionId);
     if (this.#localSessions) this.#remember(sessionId);
@@ -310,7 +361,10 @@ export class Prepare {
   }
 }
 
-type ChangeOp = Exclude<MultiOp, { readonly type: typeof OpCode.getData | typeof OpCode.getChildren }>;
+type ChangeOp = Exclude<
+  MultiOp,
+  { readonly type: typeof OpCode.getData | typeof OpCode.getChildren }
+>;
 
 function isRead(op: MultiOp): boolean {
   return op.type === OpCode.getData || op.type === OpCode.getChildren;
@@ -319,22 +373,30 @@ function isRead(op: MultiOp): boolean {
 function failedMulti(length: number, culprit: number, code: ErrorCode): SubTxn[] {
   return Array.from({ length }, (_, index) => {
     if (index === culprit) return { type: OpCode.error, err: code };
-    return { type: OpCode.error, err: index < culprit ? ErrorCode.OK : ErrorCode.RUNTIMEINCONSISTENCY };
+    return {
+      type: OpCode.error,
+      err: index < culprit ? ErrorCode.OK : ErrorCode.RUNTIMEINCONSISTENCY,
+    };
   });
 }
 
 const LENGTH_BYTES = 4;
 
 /**
- * The paths listed in a closeSession txn. The servers that apply it delete these and all other nodes of the session, so
- * a shorter list has the same result. The list is needed when a log is replayed over a fuzzy snapshot in which some
- * nodes are already missing: the parent's pzxid must still be updated (ZOOKEEPER-3145), for which one child per parent
- * is sufficient.
+ * The paths listed in a closeSession txn. The servers that apply it delete these and all other
+ * nodes of the session, so a shorter list has the same result. The list is needed when a log is
+ * replayed over a fuzzy snapshot in which some nodes are already missing: the parent's pzxid must
+ * still be updated (ZOOKEEPER-3145), for which one child per parent is sufficient.
  *
- * Returns all paths if they fit into `maxBytes`; otherwise one child of each parent, then others while there is room.
- * `pending`: nodes that are not in the tree yet.
+ * Returns all paths if they fit into `maxBytes`; otherwise one child of each parent, then others
+ * while there is room. `pending`: nodes that are not in the tree yet.
  */
-function closingPaths(tree: DataTree, nodes: OwnedNodes, pending: readonly string[], maxBytes: number): string[] {
+function closingPaths(
+  tree: DataTree,
+  nodes: OwnedNodes,
+  pending: readonly string[],
+  maxBytes: number,
+): string[] {
   const paths: string[] = [];
   let left = maxBytes;
   const fits = (pathBytes: number): boolean => {
@@ -343,8 +405,12 @@ function closingPaths(tree: DataTree, nodes: OwnedNodes, pending: readonly strin
     left -= size;
     return true;
   };
-  for (const node of nodes.oneOfEachParent) if (fits(tree.pathBytes(node))) paths.push(tree.path(node));
-  for (const path of oneOfEachParentFirst(pending)) if (fits(Buffer.byteLength(path))) paths.push(path);
+  for (const node of nodes.oneOfEachParent) {
+    if (fits(tree.pathBytes(node))) paths.push(tree.path(node));
+  }
+  for (const path of oneOfEachParentFirst(pending)) {
+    if (fits(Buffer.byteLength(path))) paths.push(path);
+  }
   for (const node of nodes.others) {
     if (!fits(tree.pathBytes(node))) break;
     paths.push(tree.path(node));
@@ -369,5 +435,7 @@ function mayLackSessionCheck(body: TxnBody | ErrorCode): boolean {
   if (typeof body === "number") return true;
   if (body.type !== OpCode.multi) return false;
   const [first] = body.txns;
-  return first === undefined || (first.type === OpCode.error && first.err !== ErrorCode.SESSIONMOVED);
+  return (
+    first === undefined || (first.type === OpCode.error && first.err !== ErrorCode.SESSIONMOVED)
+  );
 }

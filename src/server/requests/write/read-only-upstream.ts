@@ -5,15 +5,16 @@ export interface ReadOnlyOptions {
   /** Answers NOTREADONLY. */
   refused(request: WriteRequest): void;
   /**
-   * Closes the connection without an answer. After "no such session", the client would give up a session that may still
-   * exist.
+   * Closes the connection without an answer. After "no such session", the client would give up a
+   * session that may still exist.
    */
   unknown(sessionId: SessionId): void;
 }
 
 /**
- * Replaces the role while this server has no leader (ReadOnlyZooKeeperServer). Reads are answered from the tree as
- * usual, and all other requests are refused. `LocalSessions` creates and closes the sessions.
+ * Replaces the role while this server has no leader (ReadOnlyZooKeeperServer). Reads are answered
+ * from the tree as usual, and all other requests are refused. `LocalSessions` creates and closes
+ * the sessions.
  */
 export class ReadOnlyUpstream implements Upstream {
   readonly asksQuorum = false;

@@ -7,8 +7,8 @@ import type { ApplyResult, Database } from "../../tree/database.ts";
 import { beginReply, endReply } from "../connection/reply.ts";
 
 /**
- * Whether the write was refused because the session moved to another server. The client does not get this error; its
- * connection is closed instead.
+ * Whether the write was refused because the session moved to another server. The client does not
+ * get this error; its connection is closed instead.
  */
 export function saysSessionMoved(txn: Txn): boolean {
   const { body } = txn;
@@ -20,10 +20,15 @@ export function saysSessionMoved(txn: Txn): boolean {
 }
 
 /**
- * Writes the reply to the write that became this txn, and returns its length in bytes (the writing half of
- * FinalRequestProcessor).
+ * Writes the reply to the write that became this txn, and returns its length in bytes (the writing
+ * half of FinalRequestProcessor).
  */
-export function writeTxnReply(writer: JuteWriter, txn: Txn, result: ApplyResult, database: Database): number {
+export function writeTxnReply(
+  writer: JuteWriter,
+  txn: Txn,
+  result: ApplyResult,
+  database: Database,
+): number {
   const { body } = txn;
   const start = beginReply(writer, txn.cxid, txn.zxid);
   const err = body.type === OpCode.error ? body.err : result.err;
@@ -31,7 +36,12 @@ export function writeTxnReply(writer: JuteWriter, txn: Txn, result: ApplyResult,
   return endReply(writer, start, err);
 }
 
-function writeRecord(writer: JuteWriter, type: number, result: ApplyResult, database: Database): void {
+function writeRecord(
+  writer: JuteWriter,
+  type: number,
+  result: ApplyResult,
+  database: Database,
+): void {
   switch (type) {
     case OpCode.create:
       return writer.ustring(result.path);
@@ -66,8 +76,11 @@ function writeResult(writer: JuteWriter, result: ApplyResult): void {
     case OpCode.setData:
     case OpCode.check:
       writeMultiHeader(writer, result.type, ErrorCode.OK);
-      if (result.type === OpCode.create) writer.ustring(result.path);
-      else if (result.type === OpCode.setData) result.writeStat(writer);
+      if (result.type === OpCode.create) {
+        writer.ustring(result.path);
+      } else if (result.type === OpCode.setData) {
+        result.writeStat(writer);
+      }
       return;
     case OpCode.create2:
     case OpCode.createContainer:

@@ -21,13 +21,16 @@ function stage(limits: Partial<ServingConfig>): { server: StandaloneServer; clie
 
 describe("every txn can be read by any server with the same settings:", () => {
   const limits = { juteMaxBuffer: 4096, juteMaxBufferExtra: 1024 };
-  const longest = (server: StandaloneServer): number => Math.max(...server.entries.map((entry) => entry.length));
+  const longest = (server: StandaloneServer): number =>
+    Math.max(...server.entries.map((entry) => entry.length));
 
   test("a session with more nodes than a txn can list is closed, and all its nodes are deleted", () => {
     const server = new StandaloneServer(limits);
     const client = server.connect();
     for (const parent of ["/a", "/b"]) client.one(...op.create(parent));
-    for (let i = 0; i < 300; i++) client.one(...op.create(`${i < 290 ? "/a" : "/b"}/ephemeral-${i}`, { flags: 1 }));
+    for (let i = 0; i < 300; i++) {
+      client.one(...op.create(`${i < 290 ? "/a" : "/b"}/ephemeral-${i}`, { flags: 1 }));
+    }
     const { zxid } = server;
     client.ask(...op.closeSession);
     expect(longest(server)).toBeLessThanOrEqual(4096);
@@ -35,7 +38,8 @@ describe("every txn can be read by any server with the same settings:", () => {
     const body = bodyOf(server.entries.at(-1));
     const paths = body.type === OpCode.closeSession ? (body.paths ?? []) : [];
     expect(new Set(paths.map((path) => path.slice(0, 2)))).toEqual(new Set(["/a", "/b"]));
-    // On a server whose snapshot no longer contains the children, the parents must have the same stat afterwards.
+    // On a server whose snapshot no longer contains the children, the parents must have the same
+    // stat afterwards.
     const { tree } = server.database;
     expect(["/a", "/b"].map((path) => tree.pzxid(tree.get(path)!))).toEqual([zxid + 1, zxid + 1]);
   });
@@ -58,7 +62,9 @@ describe("every txn can be read by any server with the same settings:", () => {
     expect(client.one(...op.create("/m/x", { acl: acl(10) })).err).toBe(ErrorCode.INVALIDACL);
     expect(client.one(...op.setAcl("/m", acl(10))).err).toBe(ErrorCode.INVALIDACL);
     const ops = Array.from({ length: 10 }, (_, i) => op.create(`/m/${i}`, { acl: acl(1) }));
-    expect(readMultiResponse(new JuteReader(client.one(...op.multi(ops)).body)).at(-1)).toMatchObject({
+    expect(
+      readMultiResponse(new JuteReader(client.one(...op.multi(ops)).body)).at(-1),
+    ).toMatchObject({
       type: OpCode.error,
     });
     expect(client.one(...op.create("/m/x", { acl: acl(2) })).err).toBe(ErrorCode.OK);
@@ -70,6 +76,9 @@ describe("every txn can be read by any server with the same settings:", () => {
     const from = { sessionId: client.sessionId, cxid: 5, authInfo: [], owner: server.serverId };
     const body = op.bytesOf(op.create("/m/long", { data: Buffer.alloc(5100) })[1]);
     server.submit({ ...from, op: OpCode.create, body });
-    expect(bodyOf(server.entries.at(-1))).toEqual({ type: OpCode.error, err: ErrorCode.MARSHALLINGERROR });
+    expect(bodyOf(server.entries.at(-1))).toEqual({
+      type: OpCode.error,
+      err: ErrorCode.MARSHALLINGERROR,
+    });
   });
 });

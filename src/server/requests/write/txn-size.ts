@@ -1,22 +1,32 @@
 /**
- * Maximum size of a txn. Apache ZooKeeper reads no record, from its log or from a leader, that is longer than
- * jute.maxbuffer plus jute.maxbuffer.extrasize (BinaryInputArchive.checkLength), but it writes longer ones, and then
- * cannot start. Here the limit is enforced when a txn is created; reading has no limit.
+ * Maximum size of a txn. Apache ZooKeeper reads no record, from its log or from a leader, that is
+ * longer than jute.maxbuffer plus jute.maxbuffer.extrasize (BinaryInputArchive.checkLength), but it
+ * writes longer ones, and then cannot start. Here the limit is enforced when a txn is created;
+ * reading has no limit.
  */
 import type { ServingConfig } from "../serving-options.ts";
 
 const LEAST_EXTRA_BYTES = 1024;
-/** Minimum for the size limit of a learner's packets, because another server of the ensemble may have higher limits. */
+/**
+ * Minimum for the size limit of a learner's packets, because another server of the ensemble may
+ * have higher limits.
+ */
 const LEAST_PACKET_BYTES = 64 * 2 ** 20;
 
 type Limits = Pick<ServingConfig, "juteMaxBuffer" | "juteMaxBufferExtra">;
 
-/** Size of the longest txn entry (header, record, digest) that every server with these settings can read. */
+/**
+ * Size of the longest txn entry (header, record, digest) that every server with these settings can
+ * read.
+ */
 export function maxTxnBytes({ juteMaxBuffer, juteMaxBufferExtra }: Limits): number {
   return juteMaxBuffer + Math.max(juteMaxBufferExtra ?? juteMaxBuffer, LEAST_EXTRA_BYTES);
 }
 
-/** Size of the longest packet that a leader accepts from a learner: a client's request with the client's identities. */
+/**
+ * Size of the longest packet that a leader accepts from a learner: a client's request with the
+ * client's identities.
+ */
 export function maxLearnerPacketBytes(limits: Limits): number {
   return Math.max(LEAST_PACKET_BYTES, 2 * maxTxnBytes(limits));
 }

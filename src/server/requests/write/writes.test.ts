@@ -2,11 +2,22 @@ import { expect, test } from "vitest";
 import { ErrorCode, errorName } from "../../../common/protocol/error-codes.ts";
 import { JuteReader } from "../../../common/protocol/jute/jute-reader.ts";
 import { OpCode, Perms } from "../../../common/protocol/opcodes.ts";
-import { Create2Response, CreateResponse, GetACLResponse, Stat } from "../../../common/protocol/records.ts";
+import {
+  Create2Response,
+  CreateResponse,
+  GetACLResponse,
+  Stat,
+} from "../../../common/protocol/records.ts";
 import type { RawClient } from "../../../testing/support/raw-client.ts";
 import * as op from "../../../testing/support/raw-requests.ts";
 import { StandaloneServer } from "../../../testing/support/standalone-server.ts";
-import { CONTRADICTIONS, onlyPerms, READ_ONLY, STAGE, WRITE_ERRORS } from "../../../testing/support/write-errors.ts";
+import {
+  CONTRADICTIONS,
+  onlyPerms,
+  READ_ONLY,
+  STAGE,
+  WRITE_ERRORS,
+} from "../../../testing/support/write-errors.ts";
 
 /** A server with the nodes that the error tables refer to. */
 function stage(): { server: StandaloneServer; client: RawClient } {
@@ -46,7 +57,9 @@ test("paths with surrogates in Java's encoding are refused", () => {
 
 test("create returns the path, create2 and createContainer the path and a Stat", () => {
   const { server, client } = stage();
-  expect(CreateResponse.read(new JuteReader(client.one(...op.create("/x", { data: null })).body))).toEqual({
+  expect(
+    CreateResponse.read(new JuteReader(client.one(...op.create("/x", { data: null })).body)),
+  ).toEqual({
     path: "/x",
   });
   const reply = client.one(...op.create("/y", { type: OpCode.create2, data: "abc" }));
@@ -70,13 +83,20 @@ test("create returns the path, create2 and createContainer the path and a Stat",
   const container = client.one(...op.create("/c", { type: OpCode.createContainer, flags: 4 }));
   expect(Create2Response.read(new JuteReader(container.body)).stat.ephemeralOwner).toBe(0n);
   const ephemeral = client.one(...op.create("/e", { type: OpCode.create2, flags: 1 }));
-  expect(Create2Response.read(new JuteReader(ephemeral.body)).stat.ephemeralOwner).toBe(client.sessionId);
+  expect(Create2Response.read(new JuteReader(ephemeral.body)).stat.ephemeralOwner).toBe(
+    client.sessionId,
+  );
 });
 
 test("setData and setACL return the new Stat; delete and closeSession return nothing", () => {
   const { client } = stage();
   const stat = (request: op.RawRequest) => Stat.read(new JuteReader(client.one(...request).body));
-  expect(stat(op.setData("/a", "longer", 0))).toMatchObject({ version: 1, dataLength: 6, aversion: 0, numChildren: 1 });
+  expect(stat(op.setData("/a", "longer", 0))).toMatchObject({
+    version: 1,
+    dataLength: 6,
+    aversion: 0,
+    numChildren: 1,
+  });
   expect(stat(op.setData("/a", null, 1))).toMatchObject({ version: 2, dataLength: 0 });
   expect(stat(op.setAcl("/a", READ_ONLY, 0))).toMatchObject({ version: 2, aversion: 1 });
   expect(client.one(...op.remove("/a/b", 0)).body).toHaveLength(0);
@@ -88,7 +108,8 @@ test("setData and setACL return the new Stat; delete and closeSession return not
 test("sequence numbers count the parent's creates, including txns that are not applied yet", () => {
   const { server, client } = stage();
   server.immediate = false;
-  const path = (flags: number) => client.send(Buffer.alloc(0)).ask(...op.create("/s/n-", { flags }));
+  const path = (flags: number) =>
+    client.send(Buffer.alloc(0)).ask(...op.create("/s/n-", { flags }));
   client.ask(...op.create("/s"));
   path(2);
   client.ask(...op.create("/s/other"));
@@ -110,7 +131,9 @@ test("sequence numbers count the parent's creates, including txns that are not a
 
 test("the name of a sequential node can consist of its number alone", () => {
   const { client } = stage();
-  expect(new JuteReader(client.one(...op.create("/a/", { flags: 2 })).body).ustring()).toBe("/a/0000000001");
+  expect(new JuteReader(client.one(...op.create("/a/", { flags: 2 })).body).ustring()).toBe(
+    "/a/0000000001",
+  );
 });
 
 test("checks see txns that are prepared but not applied yet", () => {
@@ -147,18 +170,26 @@ test("identities of the connection: digest users, expanded `auth`, unrestricted 
   const ok = { zxid: 0, err: ErrorCode.OK, xid: -4 };
   expect(alice.one(...op.auth("digest", "alice:secret"), -4)).toMatchObject(ok);
   expect(bob.one(...op.auth("digest", "bob:secret"), -4)).toMatchObject(ok);
-  expect(alice.one(...op.create("/hers", { acl: [{ perms: 31, scheme: "auth", id: "ignored" }] })).err).toBe(0);
+  expect(
+    alice.one(...op.create("/hers", { acl: [{ perms: 31, scheme: "auth", id: "ignored" }] })).err,
+  ).toBe(0);
   expect(bob.one(...op.setData("/hers", "")).err).toBe(ErrorCode.NOAUTH);
   expect(alice.one(...op.setData("/hers", "")).err).toBe(ErrorCode.OK);
   const { acl } = GetACLResponse.read(new JuteReader(alice.one(...op.getAcl("/hers")).body));
-  expect(acl).toEqual([{ perms: 31, scheme: "digest", id: expect.stringMatching(/^alice:.{28}$/) }]);
+  expect(acl).toEqual([
+    { perms: 31, scheme: "digest", id: expect.stringMatching(/^alice:.{28}$/) },
+  ]);
   expect(root.one(...op.auth("digest", "super:test"), -4)).toMatchObject(ok);
   expect(root.one(...op.setData("/hers", "")).err).toBe(ErrorCode.OK);
 });
 
 test.each(["world", "nope", ""])("auth by scheme %j fails and closes the connection", (scheme) => {
   const client = new StandaloneServer().connect();
-  expect(client.one(...op.auth(scheme, "x"), -4)).toMatchObject({ xid: -4, zxid: 0, err: ErrorCode.AUTHFAILED });
+  expect(client.one(...op.auth(scheme, "x"), -4)).toMatchObject({
+    xid: -4,
+    zxid: 0,
+    err: ErrorCode.AUTHFAILED,
+  });
   expect(client.closed).toBe(true);
 });
 
@@ -200,6 +231,8 @@ test("hard quotas are enforced only if this is enabled", () => {
     const exceeded = enforceQuota ? ErrorCode.QUOTAEXCEEDED : ErrorCode.OK;
     expect(client.one(...op.create("/q/big", { data: "123456" })).err).toBe(exceeded);
     expect(client.one(...op.setData("/q/one", "12345678901")).err).toBe(exceeded);
-    expect(client.one(...op.setData("/q/one", "1234567890", enforceQuota ? 0 : 1)).err).toBe(ErrorCode.OK);
+    expect(client.one(...op.setData("/q/one", "1234567890", enforceQuota ? 0 : 1)).err).toBe(
+      ErrorCode.OK,
+    );
   }
 });

@@ -1,6 +1,7 @@
 /**
- * ACL lists, each stored once per tree under a key that nodes refer to (ReferenceCountedACLCache). Lists are equal if
- * their entries are equal and in the same order. Keys are never reused, so that a running snapshot can rely on them.
+ * ACL lists, each stored once per tree under a key that nodes refer to (ReferenceCountedACLCache).
+ * Lists are equal if their entries are equal and in the same order. Keys are never reused, so that
+ * a running snapshot can rely on them.
  */
 
 import type { Acl } from "../../../../spec/vocabulary.ts";
@@ -95,6 +96,8 @@ function isOpen(acl: readonly Acl[]): boolean {
 /** The lengths before each text make the result unambiguous. */
 function textOf(acl: readonly Acl[]): string {
   let text = "";
-  for (const { perms, scheme, id } of acl) text += `${perms} ${scheme.length} ${id.length} ${scheme}${id}`;
+  for (const { perms, scheme, id } of acl) {
+    text += `${perms} ${scheme.length} ${id.length} ${scheme}${id}`;
+  }
   return text;
 }

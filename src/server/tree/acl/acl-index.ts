@@ -1,6 +1,6 @@
 /**
- * Index of an ACL by identity. A check then costs one lookup per identity of the client instead of comparing each
- * with up to forty thousand entries.
+ * Index of an ACL by identity. A check then costs one lookup per identity of the client instead of
+ * comparing each with up to forty thousand entries.
  */
 
 import type { Acl, Id } from "../../../../spec/vocabulary.ts";
@@ -8,19 +8,28 @@ import { Perms } from "../../../common/protocol/opcodes.ts";
 import { grantedToIp, type IpPatterns, parseIpPatterns } from "./ip-pattern.ts";
 
 const MOST_ADDRESSES_KEPT = 1024;
-/** A check may go through so many entries or identities. One multi can cause a million checks for its events. */
+/**
+ * A check may go through so many entries or identities. One multi can cause a million checks for
+ * its events.
+ */
 const FEW = 16;
 
 /** Indexes are garbage-collected together with their lists. */
 const indexes = new WeakMap<readonly Acl[], AclIndex>();
-const identityIndexes = new WeakMap<readonly Id[], { special: Id[]; named: Map<string, Set<string>> }>();
+const identityIndexes = new WeakMap<
+  readonly Id[],
+  { special: Id[]; named: Map<string, Set<string>> }
+>();
 
 /** The permissions that the list grants to somebody with these identities. */
 export function granted(acl: readonly Acl[], ids: readonly Id[]): number {
   return indexOf(acl).granted(acl.length <= FEW && ids.length > FEW ? relevantTo(acl, ids) : ids);
 }
 
-/** Called when a list is stored. Otherwise a few short reads would have to parse millions of addresses at once. */
+/**
+ * Called when a list is stored. Otherwise a few short reads would have to parse millions of
+ * addresses at once.
+ */
 export function indexIfCostly(acl: readonly Acl[]): void {
   if (acl.length > FEW && acl.some(({ scheme }) => scheme === "ip")) indexOf(acl);
 }
@@ -40,13 +49,18 @@ function relevantTo(acl: readonly Acl[], ids: readonly Id[]): readonly Id[] {
   if (index === undefined) {
     index = { special: [], named: new Map() };
     for (const { scheme, id } of ids) {
-      if (scheme === "ip" || scheme === "super") index.special.push({ scheme, id });
-      else index.named.set(scheme, (index.named.get(scheme) ?? new Set<string>()).add(id));
+      if (scheme === "ip" || scheme === "super") {
+        index.special.push({ scheme, id });
+      } else {
+        index.named.set(scheme, (index.named.get(scheme) ?? new Set<string>()).add(id));
+      }
     }
     identityIndexes.set(ids, index);
   }
   let relevant = index.special;
-  for (const entry of acl) if (index.named.get(entry.scheme)?.has(entry.id)) relevant = [...relevant, entry];
+  for (const entry of acl) {
+    if (index.named.get(entry.scheme)?.has(entry.id)) relevant = [...relevant, entry];
+  }
   return relevant;
 }
 
@@ -66,10 +80,14 @@ class AclIndex {
   constructor(acl: readonly Acl[]) {
     this.#patterns = parseIpPatterns(acl.filter(({ scheme }) => scheme === "ip"));
     for (const entry of acl) {
-      if (entry.scheme === "world" && entry.id === "anyone") this.#anyone |= entry.perms;
-      else if (entry.scheme !== "ip") {
+      if (entry.scheme === "world" && entry.id === "anyone") {
+        this.#anyone |= entry.perms;
+      } else if (entry.scheme !== "ip") {
         const ofScheme = this.#byId.get(entry.scheme) ?? new Map<string, number>();
-        this.#byId.set(entry.scheme, ofScheme.set(entry.id, (ofScheme.get(entry.id) ?? 0) | entry.perms));
+        this.#byId.set(
+          entry.scheme,
+          ofScheme.set(entry.id, (ofScheme.get(entry.id) ?? 0) | entry.perms),
+        );
       }
     }
   }
@@ -81,8 +99,11 @@ class AclIndex {
     if (known !== undefined) return known;
     let perms = this.#anyone;
     for (const { scheme, id } of ids) {
-      if (scheme === "super") perms |= Perms.ALL;
-      else perms |= scheme === "ip" ? this.#toAddress(id) : (this.#byId.get(scheme)?.get(id) ?? 0);
+      if (scheme === "super") {
+        perms |= Perms.ALL;
+      } else {
+        perms |= scheme === "ip" ? this.#toAddress(id) : (this.#byId.get(scheme)?.get(id) ?? 0);
+      }
     }
     if (ids.length > FEW) this.#byClient = (this.#byClient ?? new WeakMap()).set(ids, perms);
     this.#askedFor = ids;

@@ -39,12 +39,16 @@ describe("a check", () => {
     expect(checkAcl(from("10.1.0.0/16"), Perms.READ, [address])).toBe(true);
     expect(checkAcl(from("10.2.0.0/16"), Perms.READ, [address])).toBe(false);
     expect(checkAcl(from("99.9.9.9/0"), Perms.READ, [address])).toBe(true);
-    expect(checkAcl(from("10.1.2.3/32"), Perms.READ, [{ scheme: "ip", id: "::ffff:10.1.2.3" }])).toBe(true);
+    expect(
+      checkAcl(from("10.1.2.3/32"), Perms.READ, [{ scheme: "ip", id: "::ffff:10.1.2.3" }]),
+    ).toBe(true);
     expect(checkAcl(from("10.1.2.3"), Perms.READ, [{ scheme: "ip", id: "fe80::1" }])).toBe(false);
   });
 
   test('accepts only "anyone" for the scheme world', () => {
-    expect(checkAcl([{ perms: 31, scheme: "world", id: "someone" }], Perms.READ, [address])).toBe(false);
+    expect(checkAcl([{ perms: 31, scheme: "world", id: "someone" }], Perms.READ, [address])).toBe(
+      false,
+    );
   });
 });
 
@@ -79,13 +83,19 @@ describe("what a node stores", () => {
   });
 
   test("is refused if `auth` would make it longer than a txn can be", () => {
-    const acl = Array.from({ length: 1000 }, (_, i) => ({ perms: Perms.ALL, scheme: "auth", id: String(i) }));
+    const acl = Array.from({ length: 1000 }, (_, i) => ({
+      perms: Perms.ALL,
+      scheme: "auth",
+      id: String(i),
+    }));
     const ids = Array.from({ length: 50 }, (_, i) => ({ scheme: "digest", id: `user${i}:hash` }));
     expect(fixupAcl(acl, ids, plenty())).toBeNull();
     const one = acl.slice(0, 1);
     const growth = plenty();
     expect(fixupAcl(one, ids, growth)).toHaveLength(50);
-    expect(2 ** 20 - growth.left).toBe(ids.reduce((sum, { id }) => sum + 12 + "digest".length + id.length, 0));
+    expect(2 ** 20 - growth.left).toBe(
+      ids.reduce((sum, { id }) => sum + 12 + "digest".length + id.length, 0),
+    );
   });
 
   test("is refused when the list is missing", () => {
@@ -93,13 +103,20 @@ describe("what a node stores", () => {
   });
 
   test("can contain valid digests and addresses", () => {
-    const acl = [allFor(ann), { perms: 1, scheme: "ip", id: "10.0.0.0/8" }, { perms: 1, scheme: "ip", id: "10.0.0.1" }];
+    const acl = [
+      allFor(ann),
+      { perms: 1, scheme: "ip", id: "10.0.0.0/8" },
+      { perms: 1, scheme: "ip", id: "10.0.0.1" },
+    ];
     expect(fixupAcl(acl, [], plenty())).toEqual(acl);
   });
 });
 
 test("getACL without ADMIN permission shows users but no hashes", () => {
-  expect(redactAcl([allFor(ann, 5), ...OPEN_ACL])).toEqual([{ perms: 5, scheme: "digest", id: "ann:x" }, ...OPEN_ACL]);
+  expect(redactAcl([allFor(ann, 5), ...OPEN_ACL])).toEqual([
+    { perms: 5, scheme: "digest", id: "ann:x" },
+    ...OPEN_ACL,
+  ]);
 });
 
 test.each([2, 100])(
@@ -118,7 +135,12 @@ test.each([2, 100])(
     const acl = [allFor(address), ...Array(count - 1).fill(allFor(ann))];
     for (const _ of [1, 2]) {
       looks = 0;
-      expect(clients.map((ids) => checkAcl(acl, Perms.READ, ids))).toEqual([true, false, true, true]);
+      expect(clients.map((ids) => checkAcl(acl, Perms.READ, ids))).toEqual([
+        true,
+        false,
+        true,
+        true,
+      ]);
     }
     expect(looks).toBe(0);
   },
@@ -126,7 +148,9 @@ test.each([2, 100])(
 
 test("the addresses of a long list are parsed when it is stored, not when it is checked", () => {
   const cache = new AclCache();
-  const acl = cache.list(cache.use(Array.from({ length: 100 }, (_, i) => allFor({ scheme: "ip", id: `10.1.2.${i}` }))));
+  const acl = cache.list(
+    cache.use(Array.from({ length: 100 }, (_, i) => allFor({ scheme: "ip", id: `10.1.2.${i}` }))),
+  );
   for (const entry of acl) Object.assign(entry, { id: "unreadable" });
   expect(checkAcl(acl, Perms.READ, [address])).toBe(true);
 });

@@ -15,8 +15,8 @@ const PERMS_AND_LENGTHS_BYTES = 12;
 export { OPEN_ACL } from "./acl-cache.ts";
 
 /**
- * `perms`: bits of Perms, of which one must be granted. An empty list allows everything, and so does an id of scheme
- * "super".
+ * `perms`: bits of Perms, of which one must be granted. An empty list allows everything, and so
+ * does an id of scheme "super".
  */
 export function checkAcl(acl: readonly Acl[], perms: number, ids: readonly Id[]): boolean {
   if (acl.length === 0) return true;
@@ -45,10 +45,10 @@ export interface AclGrowth {
 }
 
 /**
- * The list that a create or setACL stores: without duplicates, and with "auth" replaced by the connection's
- * authenticated ids. Returns null for INVALIDACL: the list is empty, a scheme is not in `schemes`, a scheme rejects its
- * id, "auth" is used without authentication, or the expansion exceeds `growth` (a thousand entries of a client with
- * fifty identities become fifty thousand).
+ * The list that a create or setACL stores: without duplicates, and with "auth" replaced by the
+ * connection's authenticated ids. Returns null for INVALIDACL: the list is empty, a scheme is not
+ * in `schemes`, a scheme rejects its id, "auth" is used without authentication, or the expansion
+ * exceeds `growth` (a thousand entries of a client with fifty identities become fifty thousand).
  */
 export function fixupAcl(
   acl: readonly Acl[] | null,
@@ -64,10 +64,13 @@ export function fixupAcl(
     if (entry.scheme === "auth") {
       const authenticated = ids.filter(({ scheme }) => scheme !== "ip" && schemes.includes(scheme));
       if (authenticated.length === 0) return null;
-      for (const id of authenticated)
+      for (const id of authenticated) {
         growth.left -= PERMS_AND_LENGTHS_BYTES + id.scheme.length + Buffer.byteLength(id.id);
+      }
       if (growth.left < 0) return null;
-      for (const id of authenticated) fixed.push({ perms: entry.perms, scheme: id.scheme, id: id.id });
+      for (const id of authenticated) {
+        fixed.push({ perms: entry.perms, scheme: id.scheme, id: id.id });
+      }
     } else {
       if (entry.scheme !== "world" && !schemes.includes(entry.scheme)) return null;
       if (!isStorable(entry)) return null;
@@ -90,9 +93,13 @@ function withoutDuplicates(acl: readonly Acl[]): readonly Acl[] {
   });
 }
 
-/** The list as getACL returns it to a client without ADMIN permission: digests are replaced by "x". */
+/**
+ * The list as getACL returns it to a client without ADMIN permission: digests are replaced by "x".
+ */
 export function redactAcl(acl: readonly Acl[]): readonly Acl[] {
-  return acl.map((entry) => (entry.scheme === "digest" ? { ...entry, id: `${entry.id.split(":", 1)[0]}:x` } : entry));
+  return acl.map((entry) =>
+    entry.scheme === "digest" ? { ...entry, id: `${entry.id.split(":", 1)[0]}:x` } : entry,
+  );
 }
 
 function isAnyone(entry: Acl): boolean {
@@ -123,7 +130,9 @@ function isPrincipal(id: string): boolean {
   return !id.includes("@") || /^[^/@]*(\/[^/@]*)?@[^/@]*$/.test(id);
 }
 
-/** Two parts separated by a colon, counted like Java's split, which ignores empty parts at the end. */
+/**
+ * Two parts separated by a colon, counted like Java's split, which ignores empty parts at the end.
+ */
 function isDigestId(id: string): boolean {
   const colon = id.indexOf(":");
   if (colon < 0) return false;

@@ -1,7 +1,8 @@
 import { expect, test } from "vitest";
 import { grantedToIp, isIpPattern, parseIpPatterns } from "./ip-pattern.ts";
 
-const matchesIp = (id: string, address: string) => grantedToIp(parseIpPatterns([{ perms: 1, id }]), address) === 1;
+const matchesIp = (id: string, address: string) =>
+  grantedToIp(parseIpPatterns([{ perms: 1, id }]), address) === 1;
 
 test.each([
   ["10.1.2.3", "10.1.2.3", true],

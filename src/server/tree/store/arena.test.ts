@@ -15,7 +15,11 @@ function holds(arena: Arena, ref: number, size: number, letter: number): boolean
 }
 
 test("cells never overlap, in whatever order they are allocated and freed", () => {
-  const size = fc.oneof(fc.nat({ max: 300 }), fc.nat({ max: 9000 }), fc.constantFrom(0, 8192, 8193, 20_000));
+  const size = fc.oneof(
+    fc.nat({ max: 300 }),
+    fc.nat({ max: 9000 }),
+    fc.constantFrom(0, 8192, 8193, 20_000),
+  );
   const step = fc.oneof(fc.record({ allocate: size }), fc.record({ free: fc.nat() }));
   fc.assert(
     fc.property(fc.array(step, { maxLength: 300, size: "max" }), (steps) => {
@@ -23,7 +27,11 @@ test("cells never overlap, in whatever order they are allocated and freed", () =
       const cells: { ref: number; size: number; letter: number }[] = [];
       steps.forEach((each, index) => {
         if ("allocate" in each) {
-          const cell = { ref: arena.allocate(each.allocate), size: each.allocate, letter: index & 255 };
+          const cell = {
+            ref: arena.allocate(each.allocate),
+            size: each.allocate,
+            letter: index & 255,
+          };
           fill(arena, cell.ref, cell.size, cell.letter);
           cells.push(cell);
         } else if (cells.length > 0) {
@@ -31,7 +39,9 @@ test("cells never overlap, in whatever order they are allocated and freed", () =
           arena.free(cell!.ref);
         }
       });
-      for (const { ref, size: bytes, letter } of cells) expect(holds(arena, ref, bytes, letter)).toBe(true);
+      for (const { ref, size: bytes, letter } of cells) {
+        expect(holds(arena, ref, bytes, letter)).toBe(true);
+      }
     }),
   );
 });

@@ -1,10 +1,11 @@
 /**
- * Memory for names and data: one cell per node, outside the JavaScript heap. A cell is a number ("ref"); its bytes are
- * in `slab(ref)` from `offset(ref)` on.
+ * Memory for names and data: one cell per node, outside the JavaScript heap. A cell is a number
+ * ("ref"); its bytes are in `slab(ref)` from `offset(ref)` on.
  *
- * Small cells are in slabs of 64 KiB, each divided into cells of one size (a slab allocator): a freed cell fits the
- * next one exactly, so nothing needs compaction, and an empty slab returns to the pool for any size. At most an eighth
- * of a cell is wasted, plus rounding to 16 bytes. Each cell above 8 KiB has its own slab.
+ * Small cells are in slabs of 64 KiB, each divided into cells of one size (a slab allocator): a
+ * freed cell fits the next one exactly, so nothing needs compaction, and an empty slab returns to
+ * the pool for any size. At most an eighth of a cell is wasted, plus rounding to 16 bytes. Each
+ * cell above 8 KiB has its own slab.
  */
 import { assert } from "../../../common/assert.ts";
 
@@ -45,7 +46,10 @@ class Slab {
   sizeClass = UNUSED;
   /** Cells in use. */
   used = 0;
-  /** Unit of the first free cell, or -1. The first two bytes of a free cell hold the unit of the next free cell + 1. */
+  /**
+   * Unit of the first free cell, or -1. The first two bytes of a free cell hold the unit of the
+   * next free cell + 1.
+   */
   free = -1;
   /** Units from here on have never been allocated. */
   fresh = 0;
@@ -57,7 +61,10 @@ const NO_BYTES = Buffer.alloc(0);
 
 export class Arena {
   readonly #slabs: Slab[] = [];
-  /** Memory by slab number. It is separate from the bookkeeping, so that reading a cell touches only this array. */
+  /**
+   * Memory by slab number. It is separate from the bookkeeping, so that reading a cell touches only
+   * this array.
+   */
   readonly #bytes: Buffer[] = [];
   /** Per size class: the slabs that have free cells. */
   readonly #partial: number[][] = SIZES.map(() => []);
@@ -113,16 +120,21 @@ export class Arena {
       slab.partialAt = partial.length;
       partial.push(number);
     }
-    // The last slab with free cells is kept: otherwise creating and deleting one node repeatedly would allocate and
-    // free a slab each time.
+    // The last slab with free cells is kept: otherwise creating and deleting one node repeatedly
+    // would allocate and free a slab each time.
     if (slab.used === 0 && partial.length > 1) this.#retire(number, slab);
   }
 
-  /** Whether a cell of this size would be in the same size class, so that it can be rewritten in place. */
+  /**
+   * Whether a cell of this size would be in the same size class, so that it can be rewritten in
+   * place.
+   */
   fits(ref: number, size: number): boolean {
     const number = ref >>> UNIT_BITS;
     const slab = this.#slabs[number]!;
-    if (slab.sizeClass === LARGE) return size > MAX_SMALL_BYTES && roundLarge(size) === this.#bytes[number]!.length;
+    if (slab.sizeClass === LARGE) {
+      return size > MAX_SMALL_BYTES && roundLarge(size) === this.#bytes[number]!.length;
+    }
     return size <= MAX_SMALL_BYTES && CLASS_OF[(size + UNIT_BYTES - 1) >>> 4] === slab.sizeClass;
   }
 

@@ -1,18 +1,29 @@
 /**
- * Prefetches what a group of reads will need from a tree that is larger than the CPU caches. A single read waits for
- * memory four times in sequence: index, record, next record of the chain, cell. Here each step is done for all reads of
- * the group before the next step, so that the processor waits for about a dozen cache misses at once.
+ * Prefetches what a group of reads will need from a tree that is larger than the CPU caches. A
+ * single read waits for memory four times in sequence: index, record, next record of the chain,
+ * cell. Here each step is done for all reads of the group before the next step, so that the
+ * processor waits for about a dozen cache misses at once.
  *
- * This affects only the time that the reads take. A path that does not exist, or is deleted before it is read, only
- * costs the lookup.
+ * This affects only the time that the reads take. A path that does not exist, or is deleted before
+ * it is read, only costs the lookup.
  */
 
 import { threshold } from "../../../common/threshold.ts";
 import { crc32 } from "./crc32.ts";
-import { CELL, DATA_LENGTH, NAME_LENGTH, NEXT_IN_BUCKET, NO_NODE, PATH_CRC, type Znode } from "./znode-records.ts";
+import {
+  CELL,
+  DATA_LENGTH,
+  NAME_LENGTH,
+  NEXT_IN_BUCKET,
+  NO_NODE,
+  PATH_CRC,
+  type Znode,
+} from "./znode-records.ts";
 import type { ZnodeStore } from "./znode-store.ts";
 
-/** Reads per group. Their data, 20 to 60 KB, stays in the core's own cache until they are answered. */
+/**
+ * Reads per group. Their data, 20 to 60 KB, stays in the core's own cache until they are answered.
+ */
 export const GROUP = 96;
 /** Smaller trees fit into the caches. Records and cells take 250 bytes per node. */
 const LARGE_TREE_NODES = threshold("large tree", 4096, 1);
@@ -39,7 +50,10 @@ export class CacheWarmer {
     return this.#store.count >= LARGE_TREE_NODES.value;
   }
 
-  /** Announces a lookup of the path `bytes[start, end)`. At most GROUP calls between two calls of `warm`. */
+  /**
+   * Announces a lookup of the path `bytes[start, end)`. At most GROUP calls between two calls of
+   * `warm`.
+   */
   expect(bytes: Uint8Array, start: number, end: number): void {
     if (this.#count < GROUP) this.#crcs[this.#count++] = crc32(bytes, start, end, 0);
   }
@@ -57,7 +71,10 @@ export class CacheWarmer {
     for (let i = 0; i < this.#count; i++) this.#nodes[i] = this.#store.firstWith(this.#crcs[i]!);
   }
 
-  /** No branch depends on the values read: a misprediction would stop the overlapping of cache misses. */
+  /**
+   * No branch depends on the values read: a misprediction would stop the overlapping of cache
+   * misses.
+   */
   #touchRecords(): void {
     let sink = this.#sink;
     for (let i = 0; i < this.#count; i++) {

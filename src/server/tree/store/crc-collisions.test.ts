@@ -23,9 +23,13 @@ test("names with the same CRC-32 are found and removed without a search through 
   expect(new Set(names.map((name) => crc32(name, 0, name.length, 0))).size).toBe(1);
   expect(new Set(names.map(String)).size).toBe(names.length);
   const store = new CountingStore(true);
-  const nodes = names.map((name) => store.append(ROOT, name, 0, name.length, Buffer.alloc(0), 0, 0));
+  const nodes = names.map((name) =>
+    store.append(ROOT, name, 0, name.length, Buffer.alloc(0), 0, 0),
+  );
   expect(store.indexAppended()).toBe(NO_NODE);
-  for (const [at, name] of names.entries()) expect(store.find(name, 0, name.length)).toBe(nodes[at]);
+  for (const [at, name] of names.entries()) {
+    expect(store.find(name, 0, name.length)).toBe(nodes[at]);
+  }
   for (const [at, name] of names.entries()) {
     if (at % 2 === 0) store.remove(store.findChild(ROOT, name, 0, name.length));
   }
@@ -56,5 +60,7 @@ test("among equal CRCs, a search for a child builds no path, and only exact path
   expect(store.findChild(child, last, 0, last.length)).toBe(NO_NODE);
   expect(built.mock.calls.length).toBe(0);
   expect([`${last}`, `${last}${last}`].map(find)).toEqual([parent, child]);
-  for (const path of [`${last}/`, `/${last}`, `x${last.subarray(1)}`, `/none${last}`]) expect(find(path)).toBe(NO_NODE);
+  for (const path of [`${last}/`, `/${last}`, `x${last.subarray(1)}`, `/none${last}`]) {
+    expect(find(path)).toBe(NO_NODE);
+  }
 });

@@ -19,7 +19,9 @@ test("words count as their big-endian bytes", () => {
       const bytes = Buffer.alloc(values.length * 4);
       for (const [i, value] of values.entries()) bytes.writeInt32BE(value, i * 4);
       const words = Int32Array.from([7, ...values]);
-      expect(crc32Words(words, 1, values.length, before) >>> 0).toBe(zlibCrc32(bytes, before >>> 0));
+      expect(crc32Words(words, 1, values.length, before) >>> 0).toBe(
+        zlibCrc32(bytes, before >>> 0),
+      );
     }),
   );
 });

@@ -1,21 +1,26 @@
 /**
- * CRC-32 (the polynomial of zlib and java.util.zip.CRC32), which can be continued: `crc32(b, crc32(a, 0))` is the
- * checksum of a followed by b. It is used for the digest, and as the hash of paths in the index. Values are signed
- * 32-bit integers.
+ * CRC-32 (the polynomial of zlib and java.util.zip.CRC32), which can be continued: `crc32(b,
+ * crc32(a, 0))` is the checksum of a followed by b. It is used for the digest, and as the hash of
+ * paths in the index. Values are signed 32-bit integers.
  *
- * Short input is computed in JavaScript, because a native call costs more (measured: 100 bytes take 90 ns here and 200
- * ns through node:zlib; 1 KB takes 1.3 µs and 0.66 µs).
+ * Short input is computed in JavaScript, because a native call costs more (measured: 100 bytes take
+ * 90 ns here and 200 ns through node:zlib; 1 KB takes 1.3 µs and 0.66 µs).
  */
 import { crc32 as nativeCrc32 } from "node:zlib";
 
 const NATIVE_FROM_BYTES = 256;
 
-/** Eight tables of 256 words ("slicing by 8"): table k advances the checksum of a byte by k more bytes. */
+/**
+ * Eight tables of 256 words ("slicing by 8"): table k advances the checksum of a byte by k more
+ * bytes.
+ */
 const TABLES = ((): Int32Array[] => {
   const tables = Array.from({ length: 8 }, () => new Int32Array(256));
   for (let byte = 0; byte < 256; byte++) {
     let word = byte;
-    for (let bit = 0; bit < 8; bit++) word = (word & 1) !== 0 ? (word >>> 1) ^ 0xedb88320 : word >>> 1;
+    for (let bit = 0; bit < 8; bit++) {
+      word = (word & 1) !== 0 ? (word >>> 1) ^ 0xedb88320 : word >>> 1;
+    }
     tables[0]![byte] = word;
   }
   for (let k = 1; k < 8; k++) {

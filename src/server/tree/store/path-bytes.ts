@@ -1,7 +1,9 @@
 /** Up to this length, a loop is faster than a native call. */
 const SHORT_UNITS = 128;
 
-/** UTF-8 bytes of one path at a time, in a reused buffer, for hashing and comparing in the index. */
+/**
+ * UTF-8 bytes of one path at a time, in a reused buffer, for hashing and comparing in the index.
+ */
 export class PathBytes {
   bytes: Buffer = Buffer.allocUnsafe(512);
   length = 0;

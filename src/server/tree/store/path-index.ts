@@ -1,10 +1,16 @@
 /**
- * Hash index from the CRC-32 of a path to its nodes, which are chained through their records. Linear hashing: an
- * insertion splits at most two buckets, so growing never causes a pause.
+ * Hash index from the CRC-32 of a path to its nodes, which are chained through their records.
+ * Linear hashing: an insertion splits at most two buckets, so growing never causes a pause.
  */
 
 import { threshold } from "../../../common/threshold.ts";
-import { NEXT_IN_BUCKET, NO_NODE, PATH_CRC, type Znode, type ZnodeRecords } from "./znode-records.ts";
+import {
+  NEXT_IN_BUCKET,
+  NO_NODE,
+  PATH_CRC,
+  type Znode,
+  type ZnodeRecords,
+} from "./znode-records.ts";
 
 const FIRST_BUCKETS = 64;
 
@@ -29,8 +35,8 @@ export class PathIndex {
   }
 
   /**
-   * Adds a node whose PATH_CRC is set. Returns false if the chain is full, since searching a longer one would be too
-   * slow.
+   * Adds a node whose PATH_CRC is set. Returns false if the chain is full, since searching a longer
+   * one would be too slow.
    */
   add(node: Znode): boolean {
     if (this.#isFull(this.first(this.#records.word(node, PATH_CRC)))) return false;
@@ -53,7 +59,9 @@ export class PathIndex {
       this.#heads[bucket] = next;
       return;
     }
-    while (records.word(here, NEXT_IN_BUCKET) !== node) here = records.word(here, NEXT_IN_BUCKET) as Znode;
+    while (records.word(here, NEXT_IN_BUCKET) !== node) {
+      here = records.word(here, NEXT_IN_BUCKET) as Znode;
+    }
     records.setWord(here, NEXT_IN_BUCKET, next);
   }
 
@@ -79,7 +87,11 @@ export class PathIndex {
 
   #isFull(chain: Znode): boolean {
     let length = 0;
-    for (let node = chain; node !== NO_NODE; node = this.#records.word(node, NEXT_IN_BUCKET) as Znode) {
+    for (
+      let node = chain;
+      node !== NO_NODE;
+      node = this.#records.word(node, NEXT_IN_BUCKET) as Znode
+    ) {
       if (++length === MOST_IN_CHAIN.value) return true;
     }
     return false;

@@ -4,7 +4,10 @@ import { RadixTree } from "./radix-tree.ts";
 import { TextMap } from "./text-map.ts";
 
 const key = fc.string({ unit: fc.constantFrom("a", "b", "中"), maxLength: 5 });
-const steps = fc.array(fc.record({ key, sets: fc.boolean(), probe: key }), { maxLength: 200, size: "max" });
+const steps = fc.array(fc.record({ key, sets: fc.boolean(), probe: key }), {
+  maxLength: 200,
+  size: "max",
+});
 
 test.each([
   { name: "RadixTree", create: () => new RadixTree<number>(), prefix: "", numRuns: 100 },
@@ -20,11 +23,20 @@ test.each([
       const tested = create();
       const map = new Map<string, number>();
       for (const [at, { key, sets, probe }] of steps.entries()) {
-        if (sets) for (const each of [tested, map]) each.set(prefix + key, at);
-        else expect(tested.delete(prefix + key)).toBe(map.delete(prefix + key));
-        expect([tested.get(prefix + probe), tested.size]).toEqual([map.get(prefix + probe), map.size]);
-        if (tested instanceof RadixTree)
-          expect(tested.prefixesOf(probe)).toEqual([...map.keys()].filter((key) => probe.startsWith(key)).sort());
+        if (sets) {
+          for (const each of [tested, map]) each.set(prefix + key, at);
+        } else {
+          expect(tested.delete(prefix + key)).toBe(map.delete(prefix + key));
+        }
+        expect([tested.get(prefix + probe), tested.size]).toEqual([
+          map.get(prefix + probe),
+          map.size,
+        ]);
+        if (tested instanceof RadixTree) {
+          expect(tested.prefixesOf(probe)).toEqual(
+            [...map.keys()].filter((key) => probe.startsWith(key)).sort(),
+          );
+        }
       }
       expect(new Map(tested.entries())).toEqual(map);
     }),

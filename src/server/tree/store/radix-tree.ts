@@ -1,7 +1,8 @@
 /**
- * A map from texts to values that uses no hash, and that finds the keys with which a text begins. Each operation takes
- * time proportional to the length of a key. It is a PATRICIA tree (Morrison 1968): a search looks only at the characters
- * in which keys differ, and compares the whole key at the end. There are at most two nodes for each key.
+ * A map from texts to values that uses no hash, and that finds the keys with which a text begins.
+ * Each operation takes time proportional to the length of a key. It is a PATRICIA tree (Morrison
+ * 1968): a search looks only at the characters in which keys differ, and compares the whole key at
+ * the end. There are at most two nodes for each key.
  */
 
 interface Entry<V> {
@@ -37,7 +38,9 @@ export class RadixTree<V> {
       node = attach(node, key, { depth: common, entry: null, children: null });
       attach(node, similar, below);
     }
-    if (node.depth < key.length) node = attach(node, key, { depth: key.length, entry: null, children: null });
+    if (node.depth < key.length) {
+      node = attach(node, key, { depth: key.length, entry: null, children: null });
+    }
     if (node.entry === null) this.size++;
     node.entry = { key, value };
   }
@@ -51,8 +54,11 @@ export class RadixTree<V> {
     while (node !== this.#root && node.entry === null && (node.children?.size ?? 0) < 2) {
       const parent = this.#descend(key, node.depth - 1);
       const only = anyChild(node);
-      if (only === undefined) parent.children?.delete(key.charCodeAt(parent.depth));
-      else attach(parent, key, only);
+      if (only === undefined) {
+        parent.children?.delete(key.charCodeAt(parent.depth));
+      } else {
+        attach(parent, key, only);
+      }
       node = parent;
     }
     return true;
@@ -68,7 +74,11 @@ export class RadixTree<V> {
   prefixesOf(text: string): string[] {
     const keys: string[] = [];
     let compared = 0;
-    for (let node: Node<V> | undefined = this.#root; node !== undefined; node = childFor(node, text)) {
+    for (
+      let node: Node<V> | undefined = this.#root;
+      node !== undefined;
+      node = childFor(node, text)
+    ) {
       if (node.entry === null) continue;
       compared = commonLength(text, node.entry.key, compared);
       if (compared < node.depth) break;

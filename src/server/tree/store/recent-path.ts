@@ -5,8 +5,8 @@ import { NO_NODE, type Znode } from "./znode-records.ts";
 export const LONG_PATH_BYTES = threshold("long path", 1024, 4);
 
 /**
- * The long path that was found last. To find a path, the name of each of its levels is compared, and there may be half a
- * million. A write finds its path several times.
+ * The long path that was found last. To find a path, the name of each of its levels is compared,
+ * and there may be half a million. A write finds its path several times.
  */
 export class RecentPath {
   #node: Znode = NO_NODE;

@@ -3,12 +3,15 @@ import { RadixTree } from "./radix-tree.ts";
 
 /** V8 uses the length of a longer string as its hash (String::kMaxHashCalcLength). */
 const LONGEST_HASHED = threshold("hashed text", 16_383, 3);
-/** A Map stops the process while it grows, for seconds if it has millions of keys. With more than 2^23 it can throw. */
+/**
+ * A Map stops the process while it grows, for seconds if it has millions of keys. With more than
+ * 2^23 it can throw.
+ */
 const MOST_KEYS = threshold("keys of a map", 2 ** 19, 3);
 
 /**
- * A Map for keys that clients choose, such as paths. In a plain Map, all very long keys of the same length collide, so
- * that each lookup compares megabytes.
+ * A Map for keys that clients choose, such as paths. In a plain Map, all very long keys of the same
+ * length collide, so that each lookup compares megabytes.
  */
 export class TextMap<V> {
   /** Nearly always just one. */
@@ -25,9 +28,14 @@ export class TextMap<V> {
 
   set(key: string, value: V): void {
     if (key.length > LONGEST_HASHED.value) return void this.#long.set(key, value);
-    const found = this.#short.find((map) => map.has(key)) ?? this.#short.find((map) => map.size < MOST_KEYS.value);
-    if (found === undefined) this.#short.push(new Map([[key, value]]));
-    else found.set(key, value);
+    const found =
+      this.#short.find((map) => map.has(key)) ??
+      this.#short.find((map) => map.size < MOST_KEYS.value);
+    if (found === undefined) {
+      this.#short.push(new Map([[key, value]]));
+    } else {
+      found.set(key, value);
+    }
   }
 
   /** Returns false if there was no such key. */

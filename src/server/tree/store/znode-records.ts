@@ -1,12 +1,16 @@
 /**
- * The records of znodes: 32 words each (two cache lines) in pages of integers, numbered from 1 (the root). There is no
- * JavaScript object per node, so even a million znodes add no work for the garbage collector.
+ * The records of znodes: 32 words each (two cache lines) in pages of integers, numbered from 1 (the
+ * root). There is no JavaScript object per node, so even a million znodes add no work for the
+ * garbage collector.
  */
 
 /** Handle of a node. Valid until the node is deleted; do not keep it across an `apply`. */
 export type Znode = number & { readonly __brand: "Znode" };
 
-/** Offsets in a record, in words. The first 15 are the stat, in the order in which the digest reads it. */
+/**
+ * Offsets in a record, in words. The first 15 are the stat, in the order in which the digest reads
+ * it.
+ */
 export const CZXID = 0;
 export const MZXID = 2;
 export const PZXID = 4;
@@ -29,7 +33,10 @@ export const PATH_BYTES = 20;
 export const PATH_CRC = 21;
 /** CRC-32 of path and data. */
 export const CONTENT_CRC = 22;
-/** CRC-32 of path, data and stat, as added to the tree's digest; 0 if the node is not part of the digest. */
+/**
+ * CRC-32 of path, data and stat, as added to the tree's digest; 0 if the node is not part of the
+ * digest.
+ */
 export const DIGEST = 23;
 export const PARENT = 24;
 /** Stored next to the CRCs, so that following a chain stays in the same cache line. */
@@ -41,8 +48,8 @@ export const FIRST_CHILD = 28;
 export const NEXT_OWNED = 29;
 export const PREVIOUS_OWNED = 30;
 /**
- * Bit 0: the node is below /zookeeper and not part of the digest. Other bits: number of snapshots started before the
- * node was created.
+ * Bit 0: the node is below /zookeeper and not part of the digest. Other bits: number of snapshots
+ * started before the node was created.
  */
 export const MARKS = 31;
 
@@ -114,7 +121,8 @@ export class ZnodeRecords {
   }
 
   /**
-   * Frees all records but keeps the first page, filled with zeros, because the tree is usually loaded again at once.
+   * Frees all records but keeps the first page, filled with zeros, because the tree is usually
+   * loaded again at once.
    */
   releaseAll(): void {
     const first = this.#pages[0];

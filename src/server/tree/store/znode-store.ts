@@ -1,6 +1,7 @@
 /**
- * Storage of znodes: each has a record of integers and a cell of the arena for name and data. Siblings are linked to
- * each other, and an index maps paths to nodes. The rest of this folder refers to nodes by number.
+ * Storage of znodes: each has a record of integers and a cell of the arena for name and data.
+ * Siblings are linked to each other, and an index maps paths to nodes. The rest of this folder
+ * refers to nodes by number.
  */
 
 import { assert } from "../../../common/assert.ts";
@@ -37,7 +38,10 @@ const SHORT_BYTES = 64;
 const SYSTEM_ROOT = Buffer.from("/zookeeper");
 const SYSTEM_ROOT_CRC = crc32(SYSTEM_ROOT, 0, SYSTEM_ROOT.length, 0);
 
-/** An iteration over the tree that lasts several turns of the event loop and must be told about removals. */
+/**
+ * An iteration over the tree that lasts several turns of the event loop and must be told about
+ * removals.
+ */
 export interface TreeCursor {
   removing(node: Znode): void;
   replacingAcl(node: Znode, oldKey: number): void;
@@ -145,8 +149,11 @@ export class ZnodeStore extends ZnodeRecords {
       const ref = this.word(here, CELL);
       const from = this.arena.offset(ref);
       const cell = this.arena.slab(ref);
-      if (length > SHORT_BYTES) cell.copy(target, at, from, from + length);
-      else for (let i = 0; i < length; i++) target[at + i] = cell[from + i]!;
+      if (length > SHORT_BYTES) {
+        cell.copy(target, at, from, from + length);
+      } else {
+        for (let i = 0; i < length; i++) target[at + i] = cell[from + i]!;
+      }
       target[--at] = SLASH;
     }
     return at;
@@ -201,7 +208,10 @@ export class ZnodeStore extends ZnodeRecords {
     return this.#index.first(crc);
   }
 
-  /** The node with the path `bytes[start, end)`; NO_NODE if there is none. Paths are compared byte by byte. */
+  /**
+   * The node with the path `bytes[start, end)`; NO_NODE if there is none. Paths are compared byte
+   * by byte.
+   */
   find(bytes: Uint8Array, start: number, end: number): Znode {
     const length = end - start;
     if (length === 0 || (length === 1 && bytes[start] === SLASH)) return ROOT;
@@ -224,7 +234,11 @@ export class ZnodeStore extends ZnodeRecords {
     while (node !== NO_NODE) {
       const page = this.page(node);
       const at = this.at(node);
-      if (page[at + PATH_CRC] === crc && page[at + PATH_BYTES] === length && this.#hasPath(node, bytes, end)) {
+      if (
+        page[at + PATH_CRC] === crc &&
+        page[at + PATH_BYTES] === length &&
+        this.#hasPath(node, bytes, end)
+      ) {
         return node;
       }
       node = page[at + NEXT_IN_BUCKET]! as Znode;
@@ -242,12 +256,23 @@ export class ZnodeStore extends ZnodeRecords {
   }
 
   #crowdedKey(node: Znode): string {
-    return childKey(this.parent(node), this.cellBytes(node), this.cellOffset(node), this.dataOffset(node));
+    return childKey(
+      this.parent(node),
+      this.cellBytes(node),
+      this.cellOffset(node),
+      this.dataOffset(node),
+    );
   }
 
   /** The child whose name is `bytes[slash + 1, end)`. */
   findChild(parent: Znode, bytes: Uint8Array, slash: number, end: number): Znode {
-    return this.#childWith(crc32(bytes, slash, end, this.word(parent, PATH_CRC)), parent, bytes, slash, end);
+    return this.#childWith(
+      crc32(bytes, slash, end, this.word(parent, PATH_CRC)),
+      parent,
+      bytes,
+      slash,
+      end,
+    );
   }
 
   #childWith(crc: number, parent: Znode, bytes: Uint8Array, slash: number, end: number): Znode {
@@ -266,15 +291,24 @@ export class ZnodeStore extends ZnodeRecords {
       }
       node = page[at + NEXT_IN_BUCKET]! as Znode;
     }
-    return this.#crowded.size === 0 ? NO_NODE : (this.#crowded.get(childKey(parent, bytes, slash + 1, end)) ?? NO_NODE);
+    return this.#crowded.size === 0
+      ? NO_NODE
+      : (this.#crowded.get(childKey(parent, bytes, slash + 1, end)) ?? NO_NODE);
   }
 
   /**
-   * Adds a child named `bytes[slash + 1, end)`, which must not exist yet, with a stat of zeros. It is inserted before
-   * its siblings, so that a running snapshot does not meet new nodes among those still to be visited. `contentCrc`:
-   * CRC-32 of path and data if known, else 0.
+   * Adds a child named `bytes[slash + 1, end)`, which must not exist yet, with a stat of zeros. It
+   * is inserted before its siblings, so that a running snapshot does not meet new nodes among those
+   * still to be visited. `contentCrc`: CRC-32 of path and data if known, else 0.
    */
-  insert(parent: Znode, bytes: Uint8Array, slash: number, end: number, data: Uint8Array | null, contentCrc = 0): Znode {
+  insert(
+    parent: Znode,
+    bytes: Uint8Array,
+    slash: number,
+    end: number,
+    data: Uint8Array | null,
+    contentCrc = 0,
+  ): Znode {
     const pathCrc = crc32(bytes, slash, end, this.word(parent, PATH_CRC));
     const node = this.#enter(parent, bytes, slash, end, pathCrc, data === null ? -1 : data.length);
     this.#addToIndex(node);
@@ -285,8 +319,8 @@ export class ZnodeStore extends ZnodeRecords {
   }
 
   /**
-   * For the loader, after `reset` and before any `remove`. Like `insert`, with the data at `source[from, to)` (`to` is -1
-   * for null), but the node cannot be found before `indexAppended`.
+   * For the loader, after `reset` and before any `remove`. Like `insert`, with the data at
+   * `source[from, to)` (`to` is -1 for null), but the node cannot be found before `indexAppended`.
    */
   append(
     parent: Znode,
@@ -303,16 +337,23 @@ export class ZnodeStore extends ZnodeRecords {
     if (to > from) {
       const cell = this.cellBytes(node);
       const at = this.dataOffset(node);
-      if (to - from > SHORT_BYTES) source.copy(cell, at, from, to);
-      else for (let i = 0; i < to - from; i++) cell[at + i] = source[from + i]!;
+      if (to - from > SHORT_BYTES) {
+        source.copy(cell, at, from, to);
+      } else {
+        for (let i = 0; i < to - from; i++) cell[at + i] = source[from + i]!;
+      }
     }
-    this.setWord(node, CONTENT_CRC, to < 0 || !this.#digest ? pathCrc : crc32(source, from, to, pathCrc));
+    this.setWord(
+      node,
+      CONTENT_CRC,
+      to < 0 || !this.#digest ? pathCrc : crc32(source, from, to, pathCrc),
+    );
     return node;
   }
 
   /**
-   * Enters the appended nodes into the index. That is faster for all at once, since their number is known and the
-   * processor can wait for several cache misses at a time.
+   * Enters the appended nodes into the index. That is faster for all at once, since their number is
+   * known and the processor can wait for several cache misses at a time.
    * @returns a node whose path occurs twice, which leaves the store unusable; otherwise NO_NODE
    */
   indexAppended(): Znode {
@@ -321,14 +362,21 @@ export class ZnodeStore extends ZnodeRecords {
       const node = (ROOT + this.#count - this.#appended) as Znode;
       const slash = this.cellOffset(node) - 1;
       const end = this.dataOffset(node);
-      if (this.#childWith(this.pathCrc(node), this.parent(node), this.cellBytes(node), slash, end) !== NO_NODE)
+      if (
+        this.#childWith(this.pathCrc(node), this.parent(node), this.cellBytes(node), slash, end) !==
+        NO_NODE
+      ) {
         return node;
+      }
       this.#addToIndex(node);
     }
     return NO_NODE;
   }
 
-  /** `node` or the one above it that has the path `bytes[start, end)`; NO_NODE if none has. It needs no index. */
+  /**
+   * `node` or the one above it that has the path `bytes[start, end)`; NO_NODE if none has. It needs
+   * no index.
+   */
   findAbove(node: Znode, bytes: Uint8Array, start: number, end: number): Znode {
     let here = node;
     while (this.pathBytes(here) > end - start) here = this.parent(here);
@@ -340,7 +388,14 @@ export class ZnodeStore extends ZnodeRecords {
   }
 
   /** Adds a child without its data, and reserves room for the data after the name. */
-  #enter(parent: Znode, bytes: Uint8Array, slash: number, end: number, pathCrc: number, dataLength: number): Znode {
+  #enter(
+    parent: Znode,
+    bytes: Uint8Array,
+    slash: number,
+    end: number,
+    pathCrc: number,
+    dataLength: number,
+  ): Znode {
     const node = this.take();
     const length = end - slash - 1;
     const page = this.page(node);
@@ -367,7 +422,9 @@ export class ZnodeStore extends ZnodeRecords {
   remove(node: Znode): void {
     assert(node !== ROOT && this.firstChild(node) === NO_NODE, "Only leaves are removed.");
     for (const cursor of this.cursors) cursor.removing(node);
-    if (this.#crowded.size === 0 || !this.#crowded.delete(this.#crowdedKey(node))) this.#index.remove(node);
+    if (this.#crowded.size === 0 || !this.#crowded.delete(this.#crowdedKey(node))) {
+      this.#index.remove(node);
+    }
     this.#recent.removed(node);
     this.#unlink(node);
     this.arena.free(this.word(node, CELL));
@@ -421,7 +478,10 @@ export class ZnodeStore extends ZnodeRecords {
   }
 
   #isSystemRoot(node: Znode): boolean {
-    return this.word(node, PATH_CRC) === SYSTEM_ROOT_CRC && this.#hasPath(node, SYSTEM_ROOT, SYSTEM_ROOT.length);
+    return (
+      this.word(node, PATH_CRC) === SYSTEM_ROOT_CRC &&
+      this.#hasPath(node, SYSTEM_ROOT, SYSTEM_ROOT.length)
+    );
   }
 
   #hasPath(node: Znode, bytes: Uint8Array, end: number): boolean {
@@ -459,8 +519,11 @@ export class ZnodeStore extends ZnodeRecords {
     this.childLists.changed(parent, this.nameLength(node), -1);
     const next = this.nextSibling(node);
     const previous = this.word(node, PREVIOUS_SIBLING) as Znode;
-    if (previous === NO_NODE) this.setWord(parent, FIRST_CHILD, next);
-    else this.setWord(previous, NEXT_SIBLING, next);
+    if (previous === NO_NODE) {
+      this.setWord(parent, FIRST_CHILD, next);
+    } else {
+      this.setWord(previous, NEXT_SIBLING, next);
+    }
     if (next !== NO_NODE) this.setWord(next, PREVIOUS_SIBLING, previous);
     this.setWord(parent, CHILD_COUNT, this.word(parent, CHILD_COUNT) - 1);
   }
@@ -482,7 +545,10 @@ class ChildLists {
   /** Total length of the long names among a node's children, if there are any. */
   readonly #longNames = new Map<Znode, number>();
 
-  /** Estimated size of the encoded list of a node with `count` children. The true size is less than three times this. */
+  /**
+   * Estimated size of the encoded list of a node with `count` children. The true size is less than
+   * three times this.
+   */
   bytes(parent: Znode, count: number): number {
     return count * CHILD_BYTES + (this.#longNames.get(parent) ?? 0);
   }
@@ -492,7 +558,10 @@ class ChildLists {
     if (parent === this.listed) this.listed = NO_NODE;
     if (nameBytes <= SHORT_NAME_BYTES) return;
     const bytes = (this.#longNames.get(parent) ?? 0) + change * nameBytes;
-    if (bytes === 0) this.#longNames.delete(parent);
-    else this.#longNames.set(parent, bytes);
+    if (bytes === 0) {
+      this.#longNames.delete(parent);
+    } else {
+      this.#longNames.set(parent, bytes);
+    }
   }
 }

@@ -15,11 +15,19 @@ function world() {
   const relativeZxid = txns.zxid;
   const told: string[] = [];
   const watches = new WatchTable<typeof client>(() => undefined);
-  const resume = (lists: Partial<Record<"dataWatches" | "existWatches" | "childWatches", string[]>>): string[] => {
+  const resume = (
+    lists: Partial<Record<"dataWatches" | "existWatches" | "childWatches", string[]>>,
+  ): string[] => {
     const none = { dataWatches: null, existWatches: null, childWatches: null };
-    const pieces = setWatches(database.tree, watches, client, { relativeZxid, ...none, ...lists }, (_, type, path) => {
-      told.push(`${type} ${path}`);
-    });
+    const pieces = setWatches(
+      database.tree,
+      watches,
+      client,
+      { relativeZxid, ...none, ...lists },
+      (_, type, path) => {
+        told.push(`${type} ${path}`);
+      },
+    );
     expect(pieces.next().done).toBe(true);
     return told.splice(0);
   };
@@ -28,7 +36,9 @@ function world() {
 
 test("watches on unchanged nodes are registered again", () => {
   const { watches, resume } = world();
-  expect(resume({ dataWatches: ["/old"], existWatches: ["/none"], childWatches: ["/old"] })).toEqual([]);
+  expect(
+    resume({ dataWatches: ["/old"], existWatches: ["/none"], childWatches: ["/old"] }),
+  ).toEqual([]);
   expect(watches.has(client, "/old", "data")).toBe(true);
   expect(watches.has(client, "/old", "child")).toBe(true);
   expect(watches.has(client, "/none", "data")).toBe(true);
@@ -39,7 +49,11 @@ test("missed changes are reported at once in the order of the lists, and these w
   database.apply(txns.create("/old/child"));
   database.apply(txns.setData("/old", "x", 1));
   database.apply(txns.create("/new"));
-  const lists = { dataWatches: ["/old", "/gone"], existWatches: ["/new"], childWatches: ["/old", "/gone"] };
+  const lists = {
+    dataWatches: ["/old", "/gone"],
+    existWatches: ["/new"],
+    childWatches: ["/old", "/gone"],
+  };
   expect(resume(lists)).toEqual([
     `${EventType.dataChanged} /old`,
     `${EventType.deleted} /gone`,
@@ -74,8 +88,8 @@ test("persistent watches are registered without reporting earlier changes", () =
     () => expect.unreachable(),
   );
   pieces.next();
-  expect([watches.has(client, "/p", "persistent"), watches.has(client, "/r", "persistentRecursive")]).toEqual([
-    true,
-    true,
-  ]);
+  expect([
+    watches.has(client, "/p", "persistent"),
+    watches.has(client, "/r", "persistentRecursive"),
+  ]).toEqual([true, true]);
 });

@@ -4,7 +4,10 @@ import { type WatchKind, type WatchTable, weightOf } from "./watch-table.ts";
 
 type Paths = readonly (string | null)[] | null;
 
-/** The watches that a client sends after it reconnected (setWatches, setWatches2). A null list is empty. */
+/**
+ * The watches that a client sends after it reconnected (setWatches, setWatches2). A null list is
+ * empty.
+ */
 export interface SetWatchesLists {
   /** The last zxid that the client has seen; it knows all changes up to there. */
   readonly relativeZxid: number;
@@ -22,8 +25,8 @@ const WATCHES_OF_PIECE = 1000;
  * Registers the watches that still apply, and reports the events that the client missed
  * (DataTree.setWatches). A node that was created and deleted in the meantime is not noticed.
  *
- * There may be tens of thousands, so the caller may apply txns after each piece: a path that changes before its turn has
- * been missed too.
+ * There may be tens of thousands, so the caller may apply txns after each piece: a path that
+ * changes before its turn has been missed too.
  */
 export function* setWatches<W extends object>(
   tree: DataTree,
@@ -37,8 +40,11 @@ export function* setWatches<W extends object>(
     for (const path of paths ?? []) {
       if (path === null) continue;
       const event = missed(path);
-      if (event === null) watches.add(watcher, path, kind);
-      else missedEvent(watcher, event, path);
+      if (event === null) {
+        watches.add(watcher, path, kind);
+      } else {
+        missedEvent(watcher, event, path);
+      }
       left -= weightOf(path);
       if (left > 0) continue;
       left = WATCHES_OF_PIECE;

@@ -1,7 +1,8 @@
 /**
- * Watch registrations as records of integers: each is in the list of its path and in the list of its watcher, and is
- * found through a hash of the pair. A registration takes 32 bytes. The table grows by one bucket with each record (Litwin's
- * linear hashing) and records are in pages, so they are never copied.
+ * Watch registrations as records of integers: each is in the list of its path and in the list of
+ * its watcher, and is found through a hash of the pair. A registration takes 32 bytes. The table
+ * grows by one bucket with each record (Litwin's linear hashing) and records are in pages, so they
+ * are never copied.
  */
 
 import { assert } from "../../../common/assert.ts";
@@ -11,7 +12,10 @@ import { TextMap } from "../store/text-map.ts";
 const PATH = 0;
 /** The watcher's number, and below it the bits of the registration. */
 const WATCHER = 1;
-/** The first record of the bucket that has this record's number. It has nothing to do with the rest of the record. */
+/**
+ * The first record of the bucket that has this record's number. It has nothing to do with the rest
+ * of the record.
+ */
 const BUCKET = 2;
 const NEXT_OF_PATH = 3;
 const PREVIOUS_OF_PATH = 4;
@@ -39,7 +43,9 @@ class Numbers {
 }
 
 const BYTES_OF_RECORD = 4 << RECORD_BITS;
-/** A string's header, and its entries in a Map and two arrays, which are two thirds full on average. */
+/**
+ * A string's header, and its entries in a Map and two arrays, which are two thirds full on average.
+ */
 const BYTES_OF_PATH = 96;
 
 /** V8 needs two bytes for each character if one of them is not in Latin-1. */
@@ -66,7 +72,10 @@ export class WatchRecords<W extends object> {
   readonly #firstOfWatcher: number[] = [];
   /** Per watcher: the last event for which it was collected. */
   readonly #gathered: number[] = [];
-  /** Per watcher: memory used by its records, and by the paths that it has watched for longer than any other. */
+  /**
+   * Per watcher: memory used by its records, and by the paths that it has watched for longer than
+   * any other.
+   */
   readonly #bytes: number[] = [];
   #gathering = 0;
   readonly #bytesOfBits: (bits: number) => number;
@@ -87,7 +96,8 @@ export class WatchRecords<W extends object> {
 
   /** `bits` is less than 16. */
   setBits(record: number, bits: number): void {
-    this.#bytes[this.#watcherOf(record)]! += this.#bytesOfBits(bits) - this.#bytesOfBits(this.bits(record));
+    this.#bytes[this.#watcherOf(record)]! +=
+      this.#bytesOfBits(bits) - this.#bytesOfBits(this.bits(record));
     this.#set(record, WATCHER, (this.#word(record, WATCHER) & ~KINDS) | bits);
   }
 
@@ -131,10 +141,15 @@ export class WatchRecords<W extends object> {
 
   /** Watched paths with the first record of each. */
   *paths(): Generator<readonly [string, number]> {
-    for (const [path, number] of this.#numberOfPath.entries()) yield [path, this.#firstOfPath[number]!];
+    for (const [path, number] of this.#numberOfPath.entries()) {
+      yield [path, this.#firstOfPath[number]!];
+    }
   }
 
-  /** Number of paths or watchers that have a record with one of these bits. Takes a few ms per million records. */
+  /**
+   * Number of paths or watchers that have a record with one of these bits. Takes a few ms per
+   * million records.
+   */
   countDistinct(what: "paths" | "watchers", mask: number): number {
     const seen = new Uint8Array(this.#records);
     let count = 0;
@@ -173,7 +188,9 @@ export class WatchRecords<W extends object> {
       this.#bytes[watcher]! -= bytes;
       if (heir !== 0) this.#bytes[this.#watcherOf(heir)]! += bytes;
     }
-    if (this.#unlink(record, NEXT_OF_PATH, PREVIOUS_OF_PATH, this.#firstOfPath, path)) this.#forgetPath(path);
+    if (this.#unlink(record, NEXT_OF_PATH, PREVIOUS_OF_PATH, this.#firstOfPath, path)) {
+      this.#forgetPath(path);
+    }
     if (this.#unlink(record, NEXT_OF_WATCHER, PREVIOUS_OF_WATCHER, this.#firstOfWatcher, watcher)) {
       this.#forgetWatcher(watcher);
     }
@@ -193,8 +210,12 @@ export class WatchRecords<W extends object> {
     const copy = new WatchRecords<W>(this.#bytesOfBits);
     for (const watcher of this.#numberOfWatcher.keys()) {
       const records: number[] = [];
-      for (let at = this.firstOfWatcher(watcher); at !== 0; at = this.nextOfWatcher(at)) records.push(at);
-      for (const record of records.reverse()) copy.setBits(copy.ensure(watcher, this.path(record)), this.bits(record));
+      for (let at = this.firstOfWatcher(watcher); at !== 0; at = this.nextOfWatcher(at)) {
+        records.push(at);
+      }
+      for (const record of records.reverse()) {
+        copy.setBits(copy.ensure(watcher, this.path(record)), this.bits(record));
+      }
     }
     return copy;
   }
@@ -249,14 +270,19 @@ export class WatchRecords<W extends object> {
 
   #findPair(watcher: number, path: number): number {
     let record = this.#word(this.#bucketOf(watcher, path), BUCKET);
-    while (record !== 0 && (this.#watcherOf(record) !== watcher || this.#word(record, PATH) !== path))
+    while (
+      record !== 0 &&
+      (this.#watcherOf(record) !== watcher || this.#word(record, PATH) !== path)
+    ) {
       record = this.#word(record, NEXT_IN_BUCKET);
+    }
     return record;
   }
 
   #insert(watcher: number, path: number): number {
     const record = this.#takeRecord();
-    this.#bytes[watcher]! += BYTES_OF_RECORD + (this.#firstOfPath[path] === 0 ? bytesOfPath(this.#paths[path]!) : 0);
+    this.#bytes[watcher]! +=
+      BYTES_OF_RECORD + (this.#firstOfPath[path] === 0 ? bytesOfPath(this.#paths[path]!) : 0);
     this.#set(record, PATH, path);
     this.#set(record, WATCHER, watcher << KIND_BITS);
     this.#link(record, NEXT_OF_PATH, PREVIOUS_OF_PATH, this.#firstOfPath, path);
@@ -279,8 +305,11 @@ export class WatchRecords<W extends object> {
     const after = this.#word(record, next);
     const before = this.#word(record, previous);
     if (after !== 0) this.#set(after, previous, before);
-    if (before !== 0) this.#set(before, next, after);
-    else heads[list] = after;
+    if (before !== 0) {
+      this.#set(before, next, after);
+    } else {
+      heads[list] = after;
+    }
     return heads[list] === 0;
   }
 

@@ -126,9 +126,13 @@ describe("a persistent watch", () => {
 describe("checkWatches and removeWatches", () => {
   test("removing a standard watch leaves the persistent ones", () => {
     const { watches, take } = table();
-    for (const kind of ["data", "persistent", "persistentRecursive"] as const) watches.add(ann, "/a", kind);
+    for (const kind of ["data", "persistent", "persistentRecursive"] as const) {
+      watches.add(ann, "/a", kind);
+    }
     expect(watches.remove(ann, "/a", "data")).toBe(true);
-    for (const selection of ["data", "child"] as const) expect(watches.remove(ann, "/a", selection)).toBe(false);
+    for (const selection of ["data", "child"] as const) {
+      expect(watches.remove(ann, "/a", selection)).toBe(false);
+    }
     expect(watches.remove(ann, "/a", "persistent")).toBe(true);
     watches.nodeCreated("/a/b", ZXID);
     expect(take()).toEqual(["ann: created /a/b"]);
@@ -178,12 +182,19 @@ test("the operator sees paths, watchers and counts of data watches", () => {
   watches.add(bob, "/a", "persistent");
   watches.add(bob, "/b", "child");
   expect([...watches.dataWatchersByPath()]).toEqual([["/a", [bob, ann]]]);
-  expect([watches.countWithDataWatches("paths"), watches.countWithDataWatches("watchers")]).toEqual([1, 2]);
+  expect([watches.countWithDataWatches("paths"), watches.countWithDataWatches("watchers")]).toEqual(
+    [1, 2],
+  );
   expect(watches.dataWatchCount).toBe(2);
   expect(watches.watchCount).toBe(4);
 });
 
-const ENTRIES = { data: ["d"], child: ["c"], persistent: ["pd", "pc"], persistentRecursive: ["rd"] };
+const ENTRIES = {
+  data: ["d"],
+  child: ["c"],
+  persistent: ["pd", "pc"],
+  persistentRecursive: ["rd"],
+};
 
 /** A simple reference implementation: a set of registrations. */
 class PlainWatches {
@@ -202,23 +213,31 @@ class PlainWatches {
 
   remove(watcher: Connection, path: string, selection: WatchSelection): boolean {
     const known = this.key(watcher, path);
-    const gone = [...known].filter((bit) => selection === "any" || ENTRIES[selection].includes(bit));
+    const gone = [...known].filter(
+      (bit) => selection === "any" || ENTRIES[selection].includes(bit),
+    );
     for (const bit of gone) known.delete(bit);
     return gone.length > 0;
   }
 
   removeWatcher(watcher: Connection): void {
-    for (const [key, known] of this.registered) if (key.startsWith(`${watcher.name} `)) known.clear();
+    for (const [key, known] of this.registered) {
+      if (key.startsWith(`${watcher.name} `)) known.clear();
+    }
   }
 
   trigger(path: string, type: string, watchers: readonly Connection[]): string[] {
     const told: string[] = [];
     for (const watcher of watchers) {
       const own = this.key(watcher, path);
-      const here = { deleted: ["d", "c", "pd", "pc", "rd"], childrenChanged: ["c", "pc"] }[type] ?? ["d", "pd", "rd"];
+      const here = { deleted: ["d", "c", "pd", "pc", "rd"], childrenChanged: ["c", "pc"] }[
+        type
+      ] ?? ["d", "pd", "rd"];
       const above = type === "childrenChanged" ? [] : ["rd"];
       const hears = here.some((bit) => own.has(bit));
-      const hearsAbove = ancestors(path).some((other) => above.some((bit) => this.key(watcher, other).has(bit)));
+      const hearsAbove = ancestors(path).some((other) =>
+        above.some((bit) => this.key(watcher, other).has(bit)),
+      );
       if (hears || hearsAbove) told.push(`${watcher.name}: ${type} ${path}`);
       for (const bit of here) if (bit === "d" || bit === "c") own.delete(bit);
     }
@@ -244,11 +263,25 @@ test("the table behaves like a simple set of registrations", () => {
   const watcher = fc.constantFrom(...connections);
   const path = fc.constantFrom("/", "/a", "/b", "/a/a", "/a/b", "/a/a/a");
   const kind = fc.constantFrom<WatchKind[]>("data", "child", "persistent", "persistentRecursive");
-  const selection = fc.constantFrom<WatchSelection[]>("data", "child", "persistent", "persistentRecursive", "any");
-  const type = fc.constantFrom(EventType.created, EventType.deleted, EventType.dataChanged, EventType.childrenChanged);
+  const selection = fc.constantFrom<WatchSelection[]>(
+    "data",
+    "child",
+    "persistent",
+    "persistentRecursive",
+    "any",
+  );
+  const type = fc.constantFrom(
+    EventType.created,
+    EventType.deleted,
+    EventType.dataChanged,
+    EventType.childrenChanged,
+  );
   const step = fc.oneof(
     { weight: 5, arbitrary: fc.record({ do: fc.constant("add" as const), watcher, path, kind }) },
-    { weight: 1, arbitrary: fc.record({ do: fc.constant("remove" as const), watcher, path, selection }) },
+    {
+      weight: 1,
+      arbitrary: fc.record({ do: fc.constant("remove" as const), watcher, path, selection }),
+    },
     { weight: 1, arbitrary: fc.record({ do: fc.constant("close" as const), watcher }) },
     { weight: 4, arbitrary: fc.record({ do: fc.constant("trigger" as const), path, type }) },
   );

@@ -1,9 +1,11 @@
 /**
- * The watches on this server (WatchManager, its two tables and WatcherModeManager in one). A registration is a record
- * of integers in two lists, one per path and one per watcher. An event costs time only for the watchers it reaches, a
- * closing connection only for its own registrations, and watches need no JavaScript objects.
+ * The watches on this server (WatchManager, its two tables and WatcherModeManager in one). A
+ * registration is a record of integers in two lists, one per path and one per watcher. An event
+ * costs time only for the watchers it reaches, a closing connection only for its own registrations,
+ * and watches need no JavaScript objects.
  *
- * As from 3.9 on, the kinds of watches of one connection on one path are independent of each other (ZOOKEEPER-4466, -4471).
+ * As from 3.9 on, the kinds of watches of one connection on one path are independent of each other
+ * (ZOOKEEPER-4466, -4471).
  */
 
 import type { Zxid } from "../../../../spec/vocabulary.ts";
@@ -28,10 +30,15 @@ export type WatchKind = "data" | "child" | "persistent" | "persistentRecursive";
 export type WatchSelection = WatchKind | "any";
 
 /**
- * Called while a txn is applied, once for each event, with everybody who is to receive it. Must not apply another txn, but
- * may remove watchers.
+ * Called while a txn is applied, once for each event, with everybody who is to receive it. Must not
+ * apply another txn, but may remove watchers.
  */
-export type WatchSink<W> = (watchers: readonly W[], type: EventType, path: string, zxid: Zxid) => void;
+export type WatchSink<W> = (
+  watchers: readonly W[],
+  type: EventType,
+  path: string,
+  zxid: Zxid,
+) => void;
 
 /** Bits of a registration: one per kind. Standard watches are removed after one event. */
 const DATA = 1;
@@ -66,7 +73,10 @@ export function weightOf(path: string): number {
 export class WatchTable<W extends object> implements WatchTriggers {
   readonly #sink: WatchSink<W>;
   #records = new WatchRecords<W>(bytesOfBits);
-  /** Recipients of the present event. They are collected first, because the sink may change the table. */
+  /**
+   * Recipients of the present event. They are collected first, because the sink may change the
+   * table.
+   */
   readonly #reached: W[] = [];
   #dataWatches = 0;
   #childWatches = 0;
@@ -99,7 +109,10 @@ export class WatchTable<W extends object> implements WatchTriggers {
     return this.#records.bytesOf(watcher);
   }
 
-  /** The most bytes by which the table can have grown since the last call, besides the characters of paths. */
+  /**
+   * The most bytes by which the table can have grown since the last call, besides the characters of
+   * paths.
+   */
   takeGrowth(): number {
     const bytes = this.#added * MOST_BYTES_OF_WATCH;
     this.#added = 0;
@@ -121,14 +134,17 @@ export class WatchTable<W extends object> implements WatchTriggers {
   }
 
   /**
-   * Called when the connection closed: the watcher gets no more events. If there are thousands of registrations to
-   * remove, `sweep` continues with them.
+   * Called when the connection closed: the watcher gets no more events. If there are thousands of
+   * registrations to remove, `sweep` continues with them.
    */
   removeWatcher(watcher: W): void {
     if (!this.#removeSome(watcher)) this.#leaving.add(watcher);
   }
 
-  /** To be called at the end of each turn. Returns whether registrations of removed watchers are left for the next. */
+  /**
+   * To be called at the end of each turn. Returns whether registrations of removed watchers are
+   * left for the next.
+   */
   sweep(): boolean {
     for (const watcher of this.#leaving) {
       if (!this.#removeSome(watcher)) break;
@@ -147,7 +163,10 @@ export class WatchTable<W extends object> implements WatchTriggers {
     this.trigger(parentOf(path), EventType.childrenChanged, zxid);
   }
 
-  /** Triggers NodeDeleted, once for a watcher in both tables, then NodeChildrenChanged on the parent. */
+  /**
+   * Triggers NodeDeleted, once for a watcher in both tables, then NodeChildrenChanged on the
+   * parent.
+   */
   nodeDeleted(path: string, zxid: Zxid): void {
     if (this.#records.count === 0) return;
     this.trigger(path, EventType.deleted, zxid);
@@ -165,8 +184,9 @@ export class WatchTable<W extends object> implements WatchTriggers {
     records.startGathering();
     this.#gather(path, reachedBy(type), type);
     if (this.#recursive.size > 0 && type !== EventType.childrenChanged) {
-      for (const above of this.#recursive.prefixesOf(path))
+      for (const above of this.#recursive.prefixesOf(path)) {
         if (above === "/" || path[above.length] === "/") this.#gather(above, RECURSIVE, type);
+      }
     }
     const reached = this.#reached;
     if (reached.length === 0) return;
@@ -204,11 +224,14 @@ export class WatchTable<W extends object> implements WatchTriggers {
     const records = this.#records;
     const first = records.firstOfWatcher(watcher);
     let count = 0;
-    for (let at = first; at !== 0; at = records.nextOfWatcher(at)) count += one(records.bits(at) & DATA_TABLE);
+    for (let at = first; at !== 0; at = records.nextOfWatcher(at)) {
+      count += one(records.bits(at) & DATA_TABLE);
+    }
     // A growing array would leave twice its size as garbage.
     const paths = new Array<string>(count);
-    for (let at = first; at !== 0; at = records.nextOfWatcher(at))
+    for (let at = first; at !== 0; at = records.nextOfWatcher(at)) {
       if ((records.bits(at) & DATA_TABLE) !== 0) paths[--count] = records.path(at);
+    }
     return paths;
   }
 
@@ -257,20 +280,26 @@ export class WatchTable<W extends object> implements WatchTriggers {
     this.#childWatches += one(bits & CHILD_TABLE) - one(before & CHILD_TABLE);
     const recursive = one(bits & RECURSIVE) - one(before & RECURSIVE);
     if (recursive !== 0) this.#countRecursive(this.#records.path(record), recursive);
-    if (bits === 0) this.#records.remove(record);
-    else this.#records.setBits(record, bits);
+    if (bits === 0) {
+      this.#records.remove(record);
+    } else {
+      this.#records.setBits(record, bits);
+    }
   }
 
   #countRecursive(path: string, change: number): void {
     const count = (this.#recursive.get(path) ?? 0) + change;
-    if (count === 0) this.#recursive.delete(path);
-    else this.#recursive.set(path, count);
+    if (count === 0) {
+      this.#recursive.delete(path);
+    } else {
+      this.#recursive.set(path, count);
+    }
   }
 }
 
 /**
- * Bits of the registrations on the path itself that an event reaches. Recursive watches never receive
- * NodeChildrenChanged.
+ * Bits of the registrations on the path itself that an event reaches. Recursive watches never
+ * receive NodeChildrenChanged.
  */
 function reachedBy(type: EventType): number {
   if (type === EventType.deleted) return DATA_TABLE | CHILD_TABLE;
