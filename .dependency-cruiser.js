@@ -113,11 +113,11 @@ const LAYERS = {
     ],
   },
   // The same workloads, nemeses and checker with servers in this process.
-  "linearizability/simulation": {
+  "linearizability/simulator": {
     imports: [...TESTING, ...TOOLING, "src/cli/backup", "model-tests", "linearizability"],
   },
   // One real server among peers that run in this process.
-  "linearizability/peers": { imports: [...TESTING, ...TOOLING, "model-tests", "linearizability"] },
+  "linearizability/zab": { imports: [...TESTING, ...TOOLING, "model-tests", "linearizability"] },
   bench: { imports: ["spec", "src/", "model-tests", "linearizability"] },
   test: { imports: ["spec", "src/", "model-tests", "linearizability", "bench"] },
   scripts: { imports: ["spec", "src/", "model-tests", "linearizability/", "bench", "test"] },

@@ -12,11 +12,11 @@ const PROJECTS = {
    * Transcripts, saved regressions, generated paths, small searches, and one run of real processes.
    */
   core: [
-    "model-tests/{scenarios,checker}/*.test.ts",
+    "model-tests/{transcripts,checker}/*.test.ts",
     "model-tests/conformance/paths/{paths,recovery}.test.ts",
     "model-tests/conformance/parity/shape.test.ts",
     "model-tests/models/{zab,tree}.test.ts",
-    "linearizability/simulation/regressions.test.ts",
+    "linearizability/simulator/regressions.test.ts",
     "linearizability/checker/end-to-end.test.ts",
   ],
   /** Tests that need processes, a browser, other software or Linux. */
@@ -36,7 +36,7 @@ const PROJECTS = {
   /** Searches, simulations and whatever else is generated from models and charts. */
   models: [
     "model-tests/**/*.test.ts",
-    "linearizability/{checker/self-test,simulation}/**/*.test.ts",
+    "linearizability/{checker/self-test,simulator}/**/*.test.ts",
     "scripts/{chart-coverage,diagrams}/*.test.ts",
   ],
 };

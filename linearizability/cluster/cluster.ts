@@ -6,7 +6,7 @@
 import { createWriteStream, mkdirSync, type WriteStream } from "node:fs";
 import { join } from "node:path";
 import type { ClientWorld } from "../../src/client/io.ts";
-import { systemWorld } from "../../src/client/system/system-world.ts";
+import { systemWorld } from "../../src/client/system/system-runtime.ts";
 import { Random } from "../../src/testing/random.ts";
 import { exchange } from "../../src/testing/support/tcp-client.ts";
 import { CpuAdjustedClock } from "./cpu-adjusted-clock.ts";

@@ -2,7 +2,7 @@
  * Production's chart of a contender, with its client, its caller and the servers as simple models.
  * Time passes in fifths of the session timeout. Other contenders are one node, which may stand
  * before this one's. Faults are not bounded. The code that performs the chart's effects is checked
- * in linearizability/simulation/recipes.
+ * in linearizability/simulator/recipes.
  */
 import type { SnapshotFrom } from "xstate";
 import {

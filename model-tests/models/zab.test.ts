@@ -6,8 +6,8 @@ import {
 } from "../../spec/invariants/zab.invariants.ts";
 import { explore } from "../checker/explorer.ts";
 import type { Words } from "../checker/model.ts";
-import { ZAB_PRODUCTION_MUTANTS } from "../mutants/zab-mutants.ts";
-import { TruncatingSender } from "../mutants/zab-recovery-mutants.ts";
+import { ZAB_PRODUCTION_MUTANTS } from "../model-mutants/zab-mutants.ts";
+import { TruncatingSender } from "../model-mutants/zab-recovery-mutants.ts";
 import { PRODUCTION } from "./zab/server/member.ts";
 import { MC1, ONE_CRASH } from "./zab/zab-checks.ts";
 import { zabModel } from "./zab/zab-model.ts";

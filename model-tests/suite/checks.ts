@@ -1,6 +1,13 @@
 /** All checks and mutants, by name. New models must be added here. */
 
 import type { Check, Mutant } from "../checker/check.ts";
+import { CLIENT_MUTANTS } from "../model-mutants/client-mutants.ts";
+import { CONTENDER_MUTANTS } from "../model-mutants/contender-mutants.ts";
+import { ELECTION_MUTANTS } from "../model-mutants/election-mutants.ts";
+import { JOINED_MUTANTS } from "../model-mutants/joined-mutants.ts";
+import { LOGIN_MUTANTS } from "../model-mutants/login-mutants.ts";
+import { RECONFIG_MUTANTS } from "../model-mutants/reconfig-mutants.ts";
+import { ZAB_PRODUCTION_MUTANTS } from "../model-mutants/zab-mutants.ts";
 import { CLIENT_CHECKS } from "../models/client-checks.ts";
 import { CONTENDER_CHECKS } from "../models/contender-model.ts";
 import { ELECTION_CHECKS } from "../models/election/election-checks.ts";
@@ -14,13 +21,6 @@ import { ZAB_COUNTS } from "../models/zab-tla/zab-counts.ts";
 import { boundsText, createModel } from "../models/zab-tla/zab-model.ts";
 import { ZAB_MUTANTS } from "../models/zab-tla/zab-mutants.ts";
 import { SPECIFIED } from "../models/zab-tla/zab-rules.ts";
-import { CLIENT_MUTANTS } from "../mutants/client-mutants.ts";
-import { CONTENDER_MUTANTS } from "../mutants/contender-mutants.ts";
-import { ELECTION_MUTANTS } from "../mutants/election-mutants.ts";
-import { JOINED_MUTANTS } from "../mutants/joined-mutants.ts";
-import { LOGIN_MUTANTS } from "../mutants/login-mutants.ts";
-import { RECONFIG_MUTANTS } from "../mutants/reconfig-mutants.ts";
-import { ZAB_PRODUCTION_MUTANTS } from "../mutants/zab-mutants.ts";
 
 /** ZooKeeper's protocol specification. Its known state counts verify the explorer. */
 const zabTla: Check[] = ZAB_COUNTS.map(

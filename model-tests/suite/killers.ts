@@ -27,19 +27,19 @@ import {
 } from "../../spec/invariants/zab.invariants.ts";
 import { formatTable } from "../../src/cli/table.ts";
 import type { Mutant } from "../checker/check.ts";
+import { DEPOSED_SYNC } from "../model-mutants/client-mutants.ts";
+import { CONTENDER_MUTANTS } from "../model-mutants/contender-mutants.ts";
+import { ELECTION_MUTANTS } from "../model-mutants/election-mutants.ts";
+import { JOINED_MUTANTS } from "../model-mutants/joined-mutants.ts";
+import { LOGIN_MUTANTS } from "../model-mutants/login-mutants.ts";
+import { RECONFIG_MUTANTS } from "../model-mutants/reconfig-mutants.ts";
+import { REPLAY_MUTANTS } from "../model-mutants/replay-mutants.ts";
+import { ZAB_PRODUCTION_MUTANTS } from "../model-mutants/zab-mutants.ts";
 import { CALLER_IS_ANSWERED, CLEANS_UP } from "../models/contender-model.ts";
 import { IDENTITY_MUTANTS } from "../models/identity-model.ts";
 import { LOGIN_IS_INVISIBLE, MEMBERS_GET_THROUGH } from "../models/login/login-model.ts";
 import { ZAB_INVARIANTS } from "../models/zab-tla/zab-invariants.ts";
 import { ZAB_MUTANTS } from "../models/zab-tla/zab-mutants.ts";
-import { DEPOSED_SYNC } from "../mutants/client-mutants.ts";
-import { CONTENDER_MUTANTS } from "../mutants/contender-mutants.ts";
-import { ELECTION_MUTANTS } from "../mutants/election-mutants.ts";
-import { JOINED_MUTANTS } from "../mutants/joined-mutants.ts";
-import { LOGIN_MUTANTS } from "../mutants/login-mutants.ts";
-import { RECONFIG_MUTANTS } from "../mutants/reconfig-mutants.ts";
-import { REPLAY_MUTANTS } from "../mutants/replay-mutants.ts";
-import { ZAB_PRODUCTION_MUTANTS } from "../mutants/zab-mutants.ts";
 
 export interface Family {
   readonly name: string;

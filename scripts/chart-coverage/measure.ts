@@ -10,8 +10,8 @@
  */
 
 import type { AnyMachineSnapshot, AnyStateMachine } from "xstate";
-import { scheduleOf } from "../../linearizability/simulation/generate.ts";
-import { simulate } from "../../linearizability/simulation/simulate.ts";
+import { scheduleOf } from "../../linearizability/simulator/generate.ts";
+import { simulate } from "../../linearizability/simulator/simulate.ts";
 import { ChartCoverage, LiveCoverage } from "../../model-tests/checker/chart-coverage.ts";
 import { explore } from "../../model-tests/checker/explorer.ts";
 import type { FiredCounts } from "../../model-tests/checker/model.ts";
@@ -182,6 +182,6 @@ export const UNCOVERED_TRANSITIONS: Readonly<Record<string, Readonly<Record<stri
   },
   storage: {
     "open.ready.scrub.verifying DAMAGE_FOUND#0":
-      "after three repairs in a row; model-tests/simulator/repair.test.ts takes it",
+      "after three repairs in a row; model-tests/scenarios/repair.test.ts takes it",
   },
 };

@@ -15,7 +15,7 @@ export type Check = { readonly name: string; readonly seconds: number } & (
 
 // biome-ignore lint/suspicious/noTemplateCurlyInString: expanded by the shell
 const SEED = "${TEST_SEED:-1}";
-const SIMULATE = `node build/linearizability/simulation/main.js --threads 1 --from ${SEED}`;
+const SIMULATE = `node build/linearizability/simulator/main.js --threads 1 --from ${SEED}`;
 const SEARCH = "node build/model-tests/suite/main.js";
 
 /** These come first. If one fails, the others do not start. */
@@ -34,27 +34,27 @@ export const DEEP: readonly Check[] = [
   { name: "servers", seconds: 250, command: `${SEARCH} servers` },
   { name: "mutants", seconds: 250, command: `${SEARCH} --mutants` },
   { name: "proof", seconds: 80, command: "node build/model-tests/proof/main.js" },
-  { name: "rules", seconds: 600, command: "node build/scripts/mutation/main.js rules --jobs 1" },
+  { name: "rules", seconds: 600, command: "node build/scripts/mutants/main.js rules --jobs 1" },
   {
     name: "zab",
     seconds: 90,
-    command: `node build/linearizability/peers/main.js --seconds 75 --seed ${SEED}`,
+    command: `node build/linearizability/zab/main.js --seconds 75 --seed ${SEED}`,
   },
   { name: "faults", seconds: 200, tests: ["test/faults/"] },
   {
     name: "sessions",
     seconds: 130,
-    tests: ["model-tests/simulator/leases", "model-tests/simulator/moves"],
+    tests: ["model-tests/scenarios/leases", "model-tests/scenarios/moves"],
   },
-  { name: "partitions", seconds: 60, tests: ["model-tests/simulator/partitions"] },
-  { name: "calm", seconds: 70, tests: ["linearizability/simulation/calm"] },
+  { name: "partitions", seconds: 60, tests: ["model-tests/scenarios/partitions"] },
+  { name: "calm", seconds: 70, tests: ["linearizability/simulator/calm"] },
   {
     name: "storage",
     seconds: 80,
-    tests: ["model-tests/models/storage-search", "model-tests/simulator/hostile-disks"],
+    tests: ["model-tests/models/storage-search", "model-tests/scenarios/hostile-disks"],
   },
-  { name: "scenes", seconds: 110, tests: ["model-tests/simulator/"] },
-  { name: "recipes", seconds: 110, tests: ["linearizability/simulation/recipes/"] },
+  { name: "scenes", seconds: 110, tests: ["model-tests/scenarios/"] },
+  { name: "recipes", seconds: 110, tests: ["linearizability/simulator/recipes/"] },
   { name: "replay", seconds: 45, tests: ["model-tests/conformance/replay/"] },
   { name: "parity", seconds: 50, tests: ["model-tests/conformance/parity/"] },
   { name: "checkers", seconds: 100, tests: ["model-tests/", "linearizability/"] },

@@ -6,7 +6,7 @@ import { readFileSync } from "node:fs";
 import { describe, expect, test } from "vitest";
 import { charts } from "../../spec/charts.ts";
 import { inCheckout } from "../../src/testing/support/checkout.ts";
-import { LabWorld } from "../../src/web/lab/world.ts";
+import { LabWorld } from "../../src/web/lab/lab-ensemble.ts";
 import { storedAtlas } from "../../src/web/report/viewer-document.tsx";
 import { AT_ONCE, type Chart, isWithin, type Place } from "../../src/web/viewer/atlas.ts";
 import { canClose, canOpen, closedIn, layoutWith } from "../../src/web/viewer/layout-choice.ts";

@@ -17,7 +17,7 @@ export const TOOLS: ReadonlyMap<string, readonly [main: string, summary: string]
   ],
   [
     "mutation-score",
-    ["scripts/mutation/score-main.ts", "measure which share of random mutants the checks kill"],
+    ["scripts/mutants/score-main.ts", "measure which share of random mutants the checks kill"],
   ],
   ["fuzz", ["test/fuzz/main.ts", "send requests with hostile sizes, counts and orders"]],
   ["bench-clients", ["bench/clients/main.ts", "compare the client with other clients"]],

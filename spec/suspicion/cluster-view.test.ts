@@ -1,5 +1,5 @@
 /**
- * Server 2 of five, and what it concludes. `model-tests/simulator/partitions.test.ts` shows what
+ * Server 2 of five, and what it concludes. `model-tests/scenarios/partitions.test.ts` shows what
  * all of them achieve together.
  */
 import { describe, expect, test } from "vitest";

@@ -1,7 +1,7 @@
 /** `zoetrope server [-Dzookeeper.KEY=VALUE …] CONFIG`: runs one server in this process. */
 import { jvmFlagsFor } from "../host/config/jvm-flags.ts";
 import { startFailure } from "../host/config/load-config.ts";
-import { processReportLog } from "../host/logging/report-log.ts";
+import { processReportLog } from "../host/logging/logger.ts";
 import { startServer } from "../host/start-server.ts";
 import { commandLine, runnable } from "./command-line.ts";
 

@@ -18,10 +18,10 @@ import { diagnosticsObserver } from "./diagnostics.ts";
 import { BadArguments } from "./errors.ts";
 import type { ClientIoEffect, ClientWorld } from "./io.ts";
 import type { ClientObserver } from "./observer.ts";
+import { worldOf } from "./runtime-registry.ts";
 import { digestLogin, type SaslCredentials } from "./system/digest-login.ts";
 import type { TlsOptions } from "./system/socket.ts";
-import { worldWith } from "./system/system-world.ts";
-import { worldOf } from "./world-registry.ts";
+import { worldWith } from "./system/system-runtime.ts";
 import { ZooKeeper } from "./zookeeper.ts";
 
 export interface ClientOptions {

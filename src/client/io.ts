@@ -55,7 +55,7 @@ export interface Wait {
 }
 
 /**
- * Network and clock for clients: the real ones (system-world.ts), or an in-memory ensemble
+ * Network and clock for clients: the real ones (system-runtime.ts), or an in-memory ensemble
  * (src/testing).
  */
 export interface ClientWorld {

@@ -13,7 +13,7 @@ import {
   type ScriptedClientWorld,
   SESSION,
   STAT,
-} from "../testing/support/scripted-client-world.ts";
+} from "../testing/support/scripted-client-runtime.ts";
 import type { ReplyInfo, RequestInfo } from "./observer.ts";
 import type { WatchedEvent } from "./watches.ts";
 

@@ -9,8 +9,8 @@ import { execa } from "execa";
 import { type Browser, chromium, type Page } from "playwright-core";
 import { afterAll, beforeAll, describe, expect, test } from "vitest";
 import { builtPage, LAB } from "../../scripts/web/build.ts";
+import { LabWorld } from "../../src/web/lab/lab-ensemble.ts";
 import { SCENES } from "../../src/web/lab/scenes.ts";
-import { LabWorld } from "../../src/web/lab/world.ts";
 
 const executablePath = (await execa("which", ["chromium"], { reject: false })).stdout;
 const MAX_BYTES = 1024 * 1024;

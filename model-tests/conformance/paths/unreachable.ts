@@ -17,7 +17,7 @@ const QUIET =
 
 const LISTS =
   "all servers have one list here; " +
-  "model-tests/simulator/growth.test.ts has servers whose lists differ";
+  "model-tests/scenarios/growth.test.ts has servers whose lists differ";
 
 export const UNREACHABLE: Readonly<Record<string, Readonly<Record<string, string>>>> = {
   election: { " MEMBERSHIP_CHANGED#0": LISTS },

@@ -2,6 +2,7 @@
 import { describe, expect, test, vi } from "vitest";
 import { randomTrace } from "../../checker/random-walk.ts";
 import { runMutant } from "../../checker/run-mutants.ts";
+import { JOINED_MUTANTS } from "../../model-mutants/joined-mutants.ts";
 import {
   BOTH,
   BREAK,
@@ -11,7 +12,6 @@ import {
   START,
 } from "../../models/joined/joined-checks.ts";
 import { type JoinedModel, joinedModel } from "../../models/joined/joined-model.ts";
-import { JOINED_MUTANTS } from "../../mutants/joined-mutants.ts";
 import { replayJoined } from "./replay-file.ts";
 
 const SEED = Number(process.env["TEST_SEED"] ?? 1);

@@ -1,5 +1,5 @@
 import { expect, test } from "vitest";
-import { World } from "../../simulator/world.ts";
+import { World } from "../../scenarios/scenario-ensemble.ts";
 import { checkTraces } from "./check.ts";
 import { TraceRecorder } from "./recorder.ts";
 

@@ -1,5 +1,5 @@
 import { beforeAll, describe, expect, test } from "vitest";
-import { World } from "../../simulator/world.ts";
+import { World } from "../../scenarios/scenario-ensemble.ts";
 import { checkTraces, type TraceSource } from "./check.ts";
 import { TraceRecorder } from "./recorder.ts";
 import { disk, packet, step, Tampered, txn } from "./tampering.ts";

@@ -14,7 +14,7 @@ import { SimEnsemble } from "../../../src/testing/host/sim-ensemble.ts";
 import type { SimServer } from "../../../src/testing/host/sim-server.ts";
 import { REFINEMENT } from "../../refinement/actor.ts";
 import { Refinement } from "../../refinement/refinement.ts";
-import { configOf } from "../../simulator/world.ts";
+import { configOf } from "../../scenarios/scenario-ensemble.ts";
 import { leadAsApache, serveObserversAsApache } from "./apache.ts";
 import type { Habit } from "./client-wire.ts";
 import { CommitGhost, hasListedRole, leads } from "./commit-ghost.ts";

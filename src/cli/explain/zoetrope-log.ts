@@ -1,4 +1,4 @@
-/** Reads the log of a Zoetrope server (src/host/logging/report-log.ts). */
+/** Reads the log of a Zoetrope server (src/host/logging/logger.ts). */
 import { LAST_WORDS_OF_CHANGE } from "../../common/incidents/incidents.ts";
 import type { LogRecord } from "./log-record.ts";
 

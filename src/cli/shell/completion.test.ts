@@ -6,7 +6,7 @@ import {
   connected,
   ScriptedClientWorld,
   type ScriptedReply,
-} from "../../testing/support/scripted-client-world.ts";
+} from "../../testing/support/scripted-client-runtime.ts";
 import { complete } from "./completion.ts";
 
 const COMMANDS = ["create", "get", "getAcl", "ls"];

@@ -14,7 +14,7 @@ import {
   ScriptedClientWorld,
   SESSION,
   STAT,
-} from "../../testing/support/scripted-client-world.ts";
+} from "../../testing/support/scripted-client-runtime.ts";
 import { AuthFailed, ClientClosed, ConnectionLoss, SessionExpired } from "../errors.ts";
 import type { WatchedEvent } from "../watches.ts";
 import { frame } from "./request.ts";

@@ -5,9 +5,9 @@
 import { describe, expect, test } from "vitest";
 import type { ServerId } from "../../../spec/vocabulary.ts";
 import { joinLogs, LogReader } from "../../cli/explain/log-reader.ts";
-import { formatReport } from "../../host/logging/report-log.ts";
+import { formatReport } from "../../host/logging/logger.ts";
+import { type Action, LabWorld } from "../../web/lab/lab-ensemble.ts";
 import { serverStatus } from "../../web/lab/server-status.ts";
-import { type Action, LabWorld } from "../../web/lab/world.ts";
 import type { TracedEvent } from "../telemetry/trace.schema.ts";
 import { type Incident, incidentsOf } from "./incidents.ts";
 import { type Cause, type Life, LifeReader } from "./lives.ts";

@@ -1,5 +1,5 @@
 import { expect, test } from "vitest";
-import { World } from "../../../model-tests/simulator/world.ts";
+import { World } from "../../../model-tests/scenarios/scenario-ensemble.ts";
 import {
   MOST_NAMESPACES,
   NamespaceSizes,

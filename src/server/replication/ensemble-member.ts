@@ -42,7 +42,7 @@ import { PacketLink } from "./packet-link.ts";
 import { Peer, ROLE_PARTS } from "./peer.ts";
 import type { PeerChart } from "./peer-chart.ts";
 import type { Replica } from "./replica.ts";
-import type { ElectionWorld, RoleClients, RoleLinks, RoleWorld } from "./role-world.ts";
+import type { ElectionWorld, RoleClients, RoleLinks, RoleWorld } from "./role-services.ts";
 import { beatMsOf, Suspicion } from "./suspicion/suspicion.ts";
 
 export interface EnsembleMemberOptions {

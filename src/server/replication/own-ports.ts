@@ -14,7 +14,7 @@ import {
   type ServerSpec,
 } from "../config/ensemble/server-address.ts";
 import type { EnsembleMembership } from "./membership/ensemble-membership.ts";
-import type { LearnerPort } from "./role-world.ts";
+import type { LearnerPort } from "./role-services.ts";
 
 export type OwnPort = "client" | "election" | LearnerPort;
 type Listen = Extract<Effect, { type: "listen" }>;

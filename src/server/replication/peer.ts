@@ -27,7 +27,7 @@ import { LearnerBroadcast } from "./learner/learner-broadcast.ts";
 import { LearnerHistory } from "./learner/learner-history.ts";
 import { LearnerRole } from "./learner/learner-role.ts";
 import type { PeerChart, PeerFunctions } from "./peer-chart.ts";
-import type { RoleWorld } from "./role-world.ts";
+import type { RoleWorld } from "./role-services.ts";
 
 // The classes that roles create. The model checker's mutants replace one of them.
 

@@ -6,7 +6,7 @@ import type { ClientWorld } from "../../client/io.ts";
 import type { Report } from "../../common/io/environment.ts";
 import { CLIENT_PORT } from "../ensemble-config.ts";
 import { Random } from "../random.ts";
-import { clientWorld, type SimClientOptions } from "./client-world.ts";
+import { clientWorld, type SimClientOptions } from "./client-runtime.ts";
 import { VirtualClock } from "./clock.ts";
 import { type NetworkOptions, SimNetwork } from "./network.ts";
 import { SimServer, type SimServerOptions } from "./sim-server.ts";

@@ -4,7 +4,7 @@
  */
 import { counterOf, epochOf } from "../../../spec/vocabulary.ts";
 import type { TxnState } from "../../testing/host/log-watch.ts";
-import type { LabWorld } from "./world.ts";
+import type { LabWorld } from "./lab-ensemble.ts";
 
 const COLUMNS = 12;
 const MEANINGS: Readonly<Record<TxnState, string>> = {

@@ -8,6 +8,7 @@ import { Lanes } from "../player/lanes.tsx";
 import { ShellPanel } from "../player/shell.tsx";
 import { phasesOf, secondsText } from "../player/state-texts.ts";
 import { type Atlas, atlasOfPage } from "../viewer/atlas.ts";
+import { allCables, LabWorld } from "./lab-ensemble.ts";
 import { Logs } from "./logs.tsx";
 import { linkOf, scenarioOf } from "./scenario-text.ts";
 import { ScenePlayer } from "./scene-player.tsx";
@@ -15,7 +16,6 @@ import type { Scene } from "./scenes.ts";
 import { ServerPanel } from "./server-panel.tsx";
 import { LabSession, type Pace } from "./session.ts";
 import { Stage } from "./stage.tsx";
-import { allCables, LabWorld } from "./world.ts";
 
 const PACES: readonly (readonly [string, Pace])[] = [
   ["automatic", "auto"],

@@ -2,7 +2,7 @@
  * A scenario as text: the seed, the number of servers, and all actions with their times. It is
  * short enough for a link.
  */
-import type { Action } from "./world.ts";
+import type { Action } from "./lab-ensemble.ts";
 
 export interface TimedAction {
   readonly atMs: number;

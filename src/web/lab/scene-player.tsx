@@ -1,7 +1,7 @@
 /** Shows a prepared scene step by step, at the reader's pace. */
 import { useState } from "preact/hooks";
+import type { Action, LabWorld } from "./lab-ensemble.ts";
 import { SCENES, type Scene } from "./scenes.ts";
-import type { Action, LabWorld } from "./world.ts";
 
 export interface ScenePlayerProps {
   readonly world: LabWorld;

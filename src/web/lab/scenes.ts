@@ -1,7 +1,7 @@
 /** Prepared scenes: scripted scenarios with explanations. */
 import type { TxnState } from "../../testing/host/log-watch.ts";
+import { type Action, allCables, type LabWorld } from "./lab-ensemble.ts";
 import { serverStatus } from "./server-status.ts";
-import { type Action, allCables, type LabWorld } from "./world.ts";
 
 interface SceneStep {
   readonly say: string;

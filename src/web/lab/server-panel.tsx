@@ -2,7 +2,7 @@
 import { ServerStory } from "../player/server-story.tsx";
 import { secondsText } from "../player/state-texts.ts";
 import type { Atlas } from "../viewer/atlas.ts";
-import type { Action, LabWorld } from "./world.ts";
+import type { Action, LabWorld } from "./lab-ensemble.ts";
 
 export interface ServerPanelProps {
   readonly world: LabWorld;

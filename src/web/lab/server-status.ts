@@ -1,6 +1,6 @@
 /** State of a server for its circle in the picture. */
 import { counterOf, epochOf } from "../../../spec/vocabulary.ts";
-import type { LabWorld } from "./world.ts";
+import type { LabWorld } from "./lab-ensemble.ts";
 
 export interface ServerStatus {
   readonly kind: "leader" | "follower" | "looking" | "joining" | "paused" | "down" | "stopped";

@@ -1,8 +1,8 @@
 /** State of the page: a simulated ensemble, its shell, and the pace of time. */
 import { Shell } from "../../client/shell/shell.ts";
 import type { ConsoleLine } from "../player/shell.tsx";
+import { type Action, LabWorld } from "./lab-ensemble.ts";
 import { FIRST_SCENARIO, type Scenario, type TimedAction } from "./scenario-text.ts";
-import { type Action, LabWorld } from "./world.ts";
 
 /** Virtual ms per real ms; "auto" is slow while something happens and real time otherwise. */
 export type Pace = "auto" | number;

@@ -1,7 +1,8 @@
 /** Picture of the ensemble: servers in a circle, cables between them, and messages in transit. */
+
+import { cableOf, type LabWorld, SHELL, WRITER } from "./lab-ensemble.ts";
 import type { Message } from "./messages.ts";
 import { type ServerStatus, serverStatus } from "./server-status.ts";
-import { cableOf, type LabWorld, SHELL, WRITER } from "./world.ts";
 
 export interface StageProps {
   readonly world: LabWorld;

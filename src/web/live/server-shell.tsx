@@ -1,17 +1,17 @@
 /** zkCli's commands, executed by the selected server. */
 import { useEffect, useReducer, useState } from "preact/hooks";
 import type { ClientWorld } from "../../client/io.ts";
+import { registerWorld } from "../../client/runtime-registry.ts";
 import { Shell } from "../../client/shell/shell.ts";
-import { registerWorld } from "../../client/world-registry.ts";
 import { type ConsoleLine, ShellPanel } from "../player/shell.tsx";
-import { worldAt } from "./remote-world.ts";
+import { worldAt } from "./remote-runtime.ts";
 
 const SESSION_TIMEOUT_MS = 30_000;
 
 interface Session {
   readonly shell: Shell;
   readonly lines: ConsoleLine[];
-  /** Stored here because the registry refers to it only weakly (src/client/world-registry.ts). */
+  /** Stored here because the registry refers to it only weakly (src/client/runtime-registry.ts). */
   readonly world: ClientWorld;
 }
 

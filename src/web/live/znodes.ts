@@ -3,7 +3,7 @@
  * selected node.
  */
 import { connect, type Stat, type ZooKeeper, ZooKeeperError } from "../../client/index.ts";
-import { worldAt } from "./remote-world.ts";
+import { worldAt } from "./remote-runtime.ts";
 import { type ShownValue, shownValue } from "./value.ts";
 
 export interface OpenNode {

@@ -23,7 +23,7 @@ import {
   PASSWORD,
   replyFrame,
   SESSION,
-} from "../../../../src/testing/support/scripted-client-world.ts";
+} from "../../../../src/testing/support/scripted-client-runtime.ts";
 import { listedIn } from "../pair-graph.ts";
 import { type ChartEffect, RecordingRig, type Reference } from "../replay.ts";
 

@@ -15,7 +15,7 @@ import {
 } from "../../../../src/server/replication/election/election-port.ts";
 import { ElectionRole } from "../../../../src/server/replication/election/election-role.ts";
 import { EnsembleMembership } from "../../../../src/server/replication/membership/ensemble-membership.ts";
-import type { ElectionWorld } from "../../../../src/server/replication/role-world.ts";
+import type { ElectionWorld } from "../../../../src/server/replication/role-services.ts";
 import { parsedConfig } from "./isolated-server.ts";
 
 export interface Electorate {

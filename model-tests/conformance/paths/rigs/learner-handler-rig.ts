@@ -18,8 +18,8 @@ import { PacketType, packetName } from "../../../../src/common/protocol/quorum/q
 import { LearnerInfo } from "../../../../src/common/protocol/records.ts";
 import { LeaderRole } from "../../../../src/server/replication/leader/leader-role.ts";
 import type { PeerChart } from "../../../../src/server/replication/peer-chart.ts";
-import type { RoleWorld } from "../../../../src/server/replication/role-world.ts";
-import { restingPeer, TestRoleWorld } from "../../../../src/testing/support/role-world.ts";
+import type { RoleWorld } from "../../../../src/server/replication/role-services.ts";
+import { restingPeer, TestRoleWorld } from "../../../../src/testing/support/role-services.ts";
 import { listedIn } from "../pair-graph.ts";
 import { type ChartEffect, RecordingRig, type Reference } from "../replay.ts";
 import { PacketReader, packet } from "./isolated-server.ts";

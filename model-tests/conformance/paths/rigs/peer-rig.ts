@@ -137,7 +137,7 @@ export class PeerRig extends RecordingRig {
         return this.#elect(event.leader);
       case "TREE_DIFFERS":
       case "EPOCH_OVERTAKEN":
-        // model-tests/simulator/repair.test.ts causes them with heartbeats.
+        // model-tests/scenarios/repair.test.ts causes them with heartbeats.
         world.act(() => world.server.member.peer.send(event));
         return null;
       case "LEADER_MISSED":

@@ -17,7 +17,7 @@ import {
 import type { Effect } from "../../../../src/common/io/inputs-and-effects.ts";
 import { OpCode } from "../../../../src/common/protocol/opcodes.ts";
 import type { SimServer } from "../../../../src/testing/host/sim-server.ts";
-import { World } from "../../../simulator/world.ts";
+import { World } from "../../../scenarios/scenario-ensemble.ts";
 import { listedIn } from "../pair-graph.ts";
 import { type ChartEffect, RecordingRig, type Reference } from "../replay.ts";
 import type { Line } from "./isolated-server.ts";

@@ -22,7 +22,7 @@ import { EnsembleMembership } from "../../../../src/server/replication/membershi
 import { JointConfiguration } from "../../../../src/server/replication/membership/joint-configuration.ts";
 import { LiveReconfiguration } from "../../../../src/server/replication/membership/live-reconfiguration.ts";
 import { Peer, ROLE_PARTS, type RoleParts } from "../../../../src/server/replication/peer.ts";
-import type { RoleWorld } from "../../../../src/server/replication/role-world.ts";
+import type { RoleWorld } from "../../../../src/server/replication/role-services.ts";
 import type { ChartState } from "../../../checker/chart-machine.ts";
 import { StoredCharts } from "./chart-slot.ts";
 import { isChange } from "./configurations.ts";

@@ -18,7 +18,7 @@ import type { Peer } from "../../../../src/server/replication/peer.ts";
 import {
   FIXED_MEMBERSHIP,
   type RoleMembership,
-} from "../../../../src/server/replication/role-world.ts";
+} from "../../../../src/server/replication/role-services.ts";
 import type { Reconfigure } from "../../../../src/server/requests/write/prepare.ts";
 import type { ChartState } from "../../../checker/chart-machine.ts";
 import type { StoredCharts } from "./chart-slot.ts";

@@ -9,7 +9,7 @@ import type {
   LogVisitor,
   RareFact,
 } from "../../../../src/server/persistence/storage-facts.ts";
-import type { RoleLog } from "../../../../src/server/replication/role-world.ts";
+import type { RoleLog } from "../../../../src/server/replication/role-services.ts";
 import type { ModelDisk, Recovered } from "./model-disk.ts";
 import { entryOf } from "./values.ts";
 

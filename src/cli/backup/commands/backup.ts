@@ -9,7 +9,7 @@ import type { Reporter } from "../../../common/io/environment.ts";
 import { lockDirectories } from "../../../host/disk/directory-lock.ts";
 import { markAsBackup } from "../../../host/disk/directory-marks.ts";
 import type { DiskDirs } from "../../../host/disk/disk.ts";
-import { processReportLog } from "../../../host/logging/report-log.ts";
+import { processReportLog } from "../../../host/logging/logger.ts";
 import { purge } from "../../../server/persistence/purge.ts";
 import { commandLine, type OptionsOf } from "../../command-line.ts";
 import { Backup, type PassResult } from "../backup.ts";

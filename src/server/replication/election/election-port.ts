@@ -18,7 +18,7 @@ import type { EnsembleIdentity } from "../membership/ensemble-identity.ts";
 import type { EnsembleMembership } from "../membership/ensemble-membership.ts";
 import { PeerConfigurations } from "../membership/peer-configurations.ts";
 import { implausibleVote } from "../plausibility-checks.ts";
-import type { RoleNotifications } from "../role-world.ts";
+import type { RoleNotifications } from "../role-services.ts";
 import { FailureDetector } from "../suspicion/failure-detector.ts";
 import { ElectionChannels } from "./election-channels.ts";
 import type { ElectionRole } from "./election-role.ts";

@@ -10,7 +10,7 @@ import {
 import { isVoter, type QuorumConfig, votersOf } from "../../../../spec/quorum.ts";
 import type { Epoch, PeerState, ServerId, Vote, Zxid } from "../../../../spec/vocabulary.ts";
 import type { RunningChart } from "../../../common/charts/chart-runners.ts";
-import type { ElectionWorld, RoleElection } from "../role-world.ts";
+import type { ElectionWorld, RoleElection } from "../role-services.ts";
 
 export class ElectionRole implements RoleElection {
   readonly chart: RunningChart<typeof electionMachine>;

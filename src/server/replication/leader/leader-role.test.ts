@@ -10,7 +10,7 @@ import type { Effects } from "../../../common/io/inputs-and-effects.ts";
 import { JuteWriter } from "../../../common/protocol/jute/jute-writer.ts";
 import { PacketType, writeQuorumPacket } from "../../../common/protocol/quorum/quorum-packet.ts";
 import { LearnerInfo } from "../../../common/protocol/records.ts";
-import { restingPeer, TestRoleWorld } from "../../../testing/support/role-world.ts";
+import { restingPeer, TestRoleWorld } from "../../../testing/support/role-services.ts";
 import { LeaderRole } from "./leader-role.ts";
 
 const INIT_LIMIT_MS = 20_000;

@@ -5,7 +5,7 @@ import { Timers } from "../../../common/io/timers.ts";
 import { JuteWriter } from "../../../common/protocol/jute/jute-writer.ts";
 import { PacketType, writeQuorumPacket } from "../../../common/protocol/quorum/quorum-packet.ts";
 import { LearnerInfo } from "../../../common/protocol/records.ts";
-import { TestRoleWorld } from "../../../testing/support/role-world.ts";
+import { TestRoleWorld } from "../../../testing/support/role-services.ts";
 import { LearnerHandler } from "./learner-handler.ts";
 
 const EPOCH = 1 as Epoch;

@@ -35,7 +35,7 @@ import {
 import { LearnerInfo } from "../../../common/protocol/records.ts";
 import type { PacketLink } from "../packet-link.ts";
 import { implausibleHistory } from "../plausibility-checks.ts";
-import type { RoleWorld } from "../role-world.ts";
+import type { RoleWorld } from "../role-services.ts";
 
 /** The peer chart's hot events that come from a learner. Packets are valid only during the call. */
 export interface LearnerFunctions {

@@ -10,7 +10,7 @@ import type { Effects } from "../../../common/io/inputs-and-effects.ts";
 import type { LogVisitor } from "../../persistence/storage-facts.ts";
 import type { PacketLink } from "../packet-link.ts";
 import type { PeerChart, PeerFunctions } from "../peer-chart.ts";
-import type { RoleWorld } from "../role-world.ts";
+import type { RoleWorld } from "../role-services.ts";
 import type { HistorySender, HistorySenderOptions, LogStretch } from "./history-sender.ts";
 import type { SyncedLearnerView } from "./leader-view.ts";
 import { LearnerAdmission } from "./learner-admission.ts";

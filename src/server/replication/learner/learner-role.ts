@@ -31,7 +31,7 @@ import { type HotPacket, LeaderConnection } from "../leader-connection.ts";
 import { ObserverMaster } from "../observer/observer-master.ts";
 import type { PacketLink } from "../packet-link.ts";
 import type { PeerChart } from "../peer-chart.ts";
-import type { RoleWorld } from "../role-world.ts";
+import type { RoleWorld } from "../role-services.ts";
 import type { LearnerBroadcast, LearnerBroadcastState } from "./learner-broadcast.ts";
 import type { LearnerHistory, LearnerHistoryState } from "./learner-history.ts";
 

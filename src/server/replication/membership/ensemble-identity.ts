@@ -17,7 +17,7 @@ import type { Environment, Reporter } from "../../../common/io/environment.ts";
 import type { ServerConfig } from "../../config/config.ts";
 import { IDENTITY_FILE } from "../../persistence/identity-file.ts";
 import type { Storage } from "../../persistence/storage.ts";
-import type { RoleIdentity } from "../role-world.ts";
+import type { RoleIdentity } from "../role-services.ts";
 
 export interface EnsembleIdentityOptions {
   readonly config: Pick<ServerConfig, "serverId" | "dataDir">;

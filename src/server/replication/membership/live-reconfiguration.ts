@@ -48,7 +48,7 @@ import type { Database } from "../../tree/database.ts";
 import type { OwnPorts } from "../own-ports.ts";
 import type { Peer } from "../peer.ts";
 import type { Replica } from "../replica.ts";
-import type { RoleMembership } from "../role-world.ts";
+import type { RoleMembership } from "../role-services.ts";
 import type { EnsembleMembership } from "./ensemble-membership.ts";
 import { forgetConfigurationsCommand, refusalToRunStandalone } from "./standalone-history.ts";
 

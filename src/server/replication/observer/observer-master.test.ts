@@ -8,7 +8,7 @@ import {
   writeQuorumPacket,
 } from "../../../common/protocol/quorum/quorum-packet.ts";
 import { LearnerInfo } from "../../../common/protocol/records.ts";
-import { restingPeer, TestRoleWorld } from "../../../testing/support/role-world.ts";
+import { restingPeer, TestRoleWorld } from "../../../testing/support/role-services.ts";
 import type { LearnerRole } from "../learner/learner-role.ts";
 import { ObserverMaster } from "./observer-master.ts";
 

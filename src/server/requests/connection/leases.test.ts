@@ -1,4 +1,4 @@
-/** The times of a lease. model-tests/simulator/leases.test.ts checks what they guarantee. */
+/** The times of a lease. model-tests/scenarios/leases.test.ts checks what they guarantee. */
 import { expect, test } from "vitest";
 import { Timers } from "../../../common/io/timers.ts";
 import { ping } from "../../../testing/support/raw-requests.ts";

@@ -1,0 +1,195 @@
+/**
+ * `npm run simulate`: runs whole ensembles with clients and faults in virtual time, and shrinks
+ * what fails.
+ */
+import { randomInt } from "node:crypto";
+import { existsSync, mkdirSync, writeFileSync } from "node:fs";
+import { availableParallelism } from "node:os";
+import { join, relative } from "node:path";
+import { setFlagsFromString } from "node:v8";
+import { Option } from "@commander-js/extra-typings";
+import { execa } from "execa";
+import { TraceRecorder } from "../../model-tests/conformance/traces/recorder.ts";
+import {
+  atLeast,
+  commandLine,
+  integer,
+  type OptionsOf,
+  runTool,
+  UsageError,
+} from "../../src/cli/command-line.ts";
+import { readJsonFile, writeJsonFile } from "../../src/cli/json-files.ts";
+import { formatTable } from "../../src/cli/table.ts";
+import { inCheckout } from "../../src/testing/support/checkout.ts";
+import { argsOf, quoted } from "../cluster/shell.ts";
+import { BROKEN_OFF, Campaign } from "./campaign.ts";
+import { scheduleOf } from "./generate.ts";
+import { ACT_NAMES, describeSchedule, Schedule } from "./schedule.ts";
+import { shrink } from "./shrink.ts";
+import { type Outcome, simulate } from "./simulate.ts";
+
+const PROGRESS_MS = 15_000;
+/** A longer list of what has not occurred only shows that a search was short. */
+const FEW = 12;
+const MOST_SEED = 2 ** 31 - 1;
+const OF_A_SEARCH = ["seconds", "runs", "from", "keepGoing"];
+
+const command = commandLine(
+  "npm run simulate --",
+  `Searches for bugs in short runs of whole ensembles in virtual time. It generates settings, requests, faults and delays, and
+  aims faults at the states of the charts. A reference model judges every answer and txn.
+  The first failure is shrunk to a few steps, and saved with its story and a film.
+
+  Exit code: 0 nothing failed, 1 a run did, 2 wrong usage.`,
+)
+  .option("--seconds <n>", "how much CPU time to use, in all threads together", atLeast(1), 240)
+  .addOption(
+    new Option("--runs <n>", "makes so many runs instead")
+      .argParser(integer(1))
+      .conflicts("seconds"),
+  )
+  .option("--from <n>", "the first seed (default: a random one)", integer(0, MOST_SEED))
+  .option(
+    "--threads <n>",
+    "number of runs at the same time",
+    integer(1),
+    Math.min(4, availableParallelism()),
+  )
+  .addOption(new Option("--focus <act>", "every run has this act or fault").choices(ACT_NAMES))
+  .option("--keep-going", "lists all failures, and shrinks none")
+  .option("--counts", "shows how often each rule, excuse, act and result has occurred")
+  .optionsGroup("One run:")
+  .addOption(
+    new Option("--seed <n>", "the run of this seed")
+      .argParser(integer(0, MOST_SEED))
+      .conflicts(OF_A_SEARCH),
+  )
+  .addOption(
+    new Option("--schedule <file>", "the run of a saved schedule").conflicts([
+      ...OF_A_SEARCH,
+      "seed",
+    ]),
+  )
+  .option("--verbose", "shows its faults, requests, answers and logs, and shrinks nothing")
+  .optionsGroup("After a failure:")
+  .option("--no-explain", "only says how to repeat it")
+  .option("--shrink-seconds <n>", "how long to look for a smaller schedule", atLeast(0), 30)
+  .option("--out <dir>", "directory for its files", "runs");
+
+type Options = OptionsOf<typeof command>;
+
+async function main(options: Options): Promise<number> {
+  const { seed, schedule: file, verbose } = options;
+  if (seed === undefined && file === undefined) {
+    if (verbose) throw new UsageError("--verbose shows one run, so it needs --seed or --schedule.");
+    return search(options);
+  }
+  if (file !== undefined && !existsSync(file)) throw new UsageError(`There is no file ${file}.`);
+  const schedule = file === undefined ? scheduleOf(seed!, options) : readJsonFile(Schedule, file);
+  if (verbose) console.log(describeSchedule(schedule).join("\n"));
+  const outcome = await simulate(schedule, verbose ? { tell: console.log } : {});
+  if (options.counts) printCounts(outcome.counts);
+  console.log(`${totalsOf(outcome.counts)}: ${verdictOf(outcome)}`);
+  if (outcome.failures.length > 0 && !verbose && options.explain) {
+    await explain(schedule, outcome, options);
+  }
+  return Math.sign(outcome.failures.length);
+}
+
+async function search(options: Options): Promise<number> {
+  const { from = randomInt(1e9), runs, seconds, threads, focus, keepGoing = false } = options;
+  const campaign = new Campaign();
+  const failing: [Schedule, Outcome][] = [];
+  const totals = () =>
+    `${grouped(campaign.runs)} runs in ${cpuSeconds().toFixed(1)} CPU seconds, ` +
+    `${totalsOf(campaign.counts)}`;
+  console.log(
+    `Seeds from ${from} on, for ${runs === undefined ? `${seconds} CPU seconds` : `${runs} runs`}.`,
+  );
+  const progress = setInterval(() => console.log(totals()), PROGRESS_MS).unref();
+  await campaign.run({
+    from,
+    threads,
+    focus,
+    goesOn: (begun) =>
+      (keepGoing || failing.length === 0) &&
+      (runs === undefined ? cpuSeconds() < seconds : begun < runs),
+    failed: (schedule, outcome) => {
+      failing.push([schedule, outcome]);
+      console.log(
+        `\n${verdictOf(outcome)}\n  replay: ` +
+          `npm run simulate -- ${quoted(...argsOf({ seed: schedule.seed, focus }))} --verbose\n`,
+      );
+    },
+  });
+  clearInterval(progress);
+  if (options.counts) printCounts(campaign.counts);
+  for (const [kind, names] of failing.length === 0 || keepGoing
+    ? Object.entries(campaign.missing)
+    : []) {
+    const list =
+      names.length > FEW && !options.counts
+        ? `${names.length} (--counts lists them)`
+        : names.join("; ");
+    if (names.length > 0) console.log(`These ${kind} have never occurred: ${list}`);
+  }
+  console.log(`${totals()}; ${failing.length} failed`);
+  const [first] = failing;
+  if (first && !keepGoing && options.explain && first[1].failures[0]!.name !== BROKEN_OFF) {
+    await explain(...first, options);
+  }
+  return Math.sign(failing.length);
+}
+
+function verdictOf({ failures: [first] }: Outcome): string {
+  return first === undefined ? "ok" : `VIOLATION of ${first.name}\n  ${first.detail}`;
+}
+
+const grouped = (count = 0): string => count.toLocaleString("en");
+const cpuSeconds = (): number => (process.cpuUsage().user + process.cpuUsage().system) / 1e6;
+const totalsOf = (counts: Outcome["counts"]): string =>
+  `${grouped(counts.get("AnswerFollowsModel"))} answers, ` +
+  `${grouped(counts.get("TxnFollowsModel"))} txns`;
+
+function printCounts(counts: Outcome["counts"]): void {
+  console.log(
+    formatTable([...counts].sort().map(([name, count]) => [name, grouped(count)])).join("\n"),
+  );
+}
+
+/** Shrinks the schedule, and writes a folder with all that is known about the smallest. */
+async function explain(
+  failing: Schedule,
+  outcome: Outcome,
+  { out, shrinkSeconds }: Options,
+): Promise<void> {
+  console.log(`\nShrinking ${failing.steps.length} steps, for ${shrinkSeconds} s at most.`);
+  const schedule = await shrink(failing, outcome, shrinkSeconds * 1000);
+  const folder = join(out, `simulated-${failing.seed}`);
+  const traces = new TraceRecorder();
+  const story = describeSchedule(schedule);
+  const verdict = verdictOf(await simulate(schedule, { traces, tell: (line) => story.push(line) }));
+  mkdirSync(folder, { recursive: true });
+  writeJsonFile(Schedule, join(folder, "schedule.json"), schedule);
+  writeFileSync(join(folder, "story.txt"), `${[...story, verdict].join("\n")}\n`);
+  const files = traces.sources().map(({ file, lines }) => {
+    writeFileSync(join(folder, file), `${[...lines].join("\n")}\n`);
+    return join(folder, file);
+  });
+  const page = ["explain", ...files, "--page", join(folder, "film.html")];
+  const film = await execa(inCheckout("bin/zoetrope"), page, { reject: false });
+  const shown = relative(".", folder);
+  console.log(`${describeSchedule(schedule).join("\n")}\n${verdict}\n`);
+  console.log(`Requests, answers and logs: ${shown}/story.txt`);
+  console.log(film.failed ? `There is no film: ${film.stderr}` : `The film: ${shown}/film.html`);
+  console.log(`Replay: npm run simulate -- --schedule ${shown}/schedule.json --verbose`);
+  console.log("To keep it as a test, copy this schedule to linearizability/simulator/regressions.");
+}
+
+// The profile is flat, so Node 20 would spend a third of the CPU time on optimizing it. Later
+// versions lack one of these flags.
+if (process.versions.node.startsWith("20.")) {
+  setFlagsFromString("--max-inlined-bytecode-size-cumulative=200 --interrupt-budget=500000");
+}
+
+await runTool(command, main);

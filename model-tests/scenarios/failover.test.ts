@@ -1,0 +1,197 @@
+/** The leader dies, and clients of the other servers do not notice. */
+import { expect, test } from "vitest";
+import type { Upstream, WriteRequest } from "../../src/server/requests/upstream.ts";
+import type { Server } from "../../src/server/server.ts";
+import { SHARED, writeInPipelines } from "./pipelines.ts";
+import { World } from "./scenario-ensemble.ts";
+
+interface Outcome {
+  readonly violations: readonly string[];
+  /** Connections that clients of surviving servers lost. */
+  readonly lost: number;
+  /** Bursts of writes that were answered after the leader's death. */
+  readonly answered: number;
+  /** Connections of learners that the next leader refused. */
+  readonly refused: number;
+}
+
+const CLIENTS_PER_SERVER = 2;
+
+/**
+ * Kills the leader `afterMs` after clients, all connected to other servers, have begun to write.
+ */
+async function killLeader(
+  seed: number,
+  afterMs: number,
+  spoil: (server: Server) => void = () => {},
+): Promise<Outcome> {
+  const world = new World({ seed, servers: 3, config: "preAllocSize=64" });
+  world.start();
+  for (const { server } of world.servers) spoil(server as Server);
+  expect(await world.until(() => world.serving().length === 3, 10_000)).toBe(true);
+  const violations: string[] = [];
+  const leader = world.leader()!;
+  await world.get(world.client({ servers: `${leader.name}:2181` }).create(SHARED, ""));
+  let lost = 0;
+  let answered = 0;
+  let dead = false;
+  let working = true;
+  const observer = {
+    stateChanged: (state: string) => {
+      if (state === "disconnected" && working) lost++;
+    },
+  };
+  const work: Promise<void>[] = [];
+  for (const { name } of world.servers.filter((server) => server !== leader)) {
+    for (let i = 0; i < CLIENTS_PER_SERVER; i++) {
+      const zk = world.client({ servers: `${name}:2181`, observer });
+      const options = { world, zk, path: `/${name}-${i}`, pauseMs: 3, working: () => working };
+      work.push(
+        writeInPipelines({
+          ...options,
+          wrong: (violation) => violations.push(violation),
+          answered: () => {
+            if (dead) answered++;
+          },
+        }),
+      );
+    }
+  }
+  await world.run(afterMs);
+  const diedMs = leader.server!.trace.lines().at(-1)!.atMs;
+  leader.crash(false);
+  dead = true;
+  await world.run(300);
+  working = false;
+  await world.run(100);
+  for (const complaint of world.complaints()) violations.push(complaint);
+  const steps = world.servers.flatMap(({ server }) => server?.trace.lines() ?? []);
+  const refused = steps.filter(
+    ({ event, atMs }) => event === "LEADER_CONNECT_FAILED" && atMs > diedMs,
+  ).length;
+  return { violations, lost, answered, refused };
+}
+
+test("clients of surviving servers keep their connection, and every write happens once and in order", async () => {
+  for (let seed = 1; seed <= 6; seed++) {
+    const { violations, lost, answered, refused } = await killLeader(seed, 30 + seed * 0.7);
+    expect({ seed, violations, lost, refused }).toEqual({
+      seed,
+      violations: [],
+      lost: 0,
+      refused: 0,
+    });
+    expect(answered).toBeGreaterThan(20);
+  }
+});
+
+test("a leader whose zxid counter is used up is followed by the next epoch, and no client of any server notices", async () => {
+  const world = new World({ seed: 5, servers: 3, config: "preAllocSize=64" });
+  world.start();
+  expect(await world.until(() => world.serving().length === 3, 10_000)).toBe(true);
+  const violations: string[] = [];
+  await world.get(world.client().create(SHARED, ""));
+  let lost = 0;
+  let answered = 0;
+  let working = true;
+  const observer = { stateChanged: (state: string) => void (state === "disconnected" && lost++) };
+  for (const { name } of world.servers) {
+    const zk = world.client({ servers: `${name}:2181`, observer });
+    void writeInPipelines({
+      world,
+      zk,
+      path: `/${name}`,
+      pauseMs: 3,
+      working: () => working,
+      wrong: (violation) => void violations.push(violation),
+      answered: () => void answered++,
+    });
+  }
+  for (let epoch = 2; epoch < 4; epoch++) {
+    await world.run(40);
+    const before = answered;
+    // Simulates that the zxid counter is exhausted.
+    Object.defineProperty(world.leader()!.server!.member.leaderRole!.broadcast, "exhausted", {
+      value: true,
+    });
+    await world.run(200);
+    expect(world.leader()?.server?.member.peer.context.newEpoch).toBe(epoch);
+    expect(answered).toBeGreaterThan(before + 20);
+  }
+  working = false;
+  await world.run(100);
+  expect({ violations, lost, complaints: world.complaints() }).toEqual({
+    violations: [],
+    lost: 0,
+    complaints: [],
+  });
+});
+
+/**
+ * A planted fault: `pass` receives the requests that are submitted to a new leader while its epoch
+ * begins.
+ */
+function spoiledResubmission(
+  pass: (requests: WriteRequest[], submit: (request: WriteRequest) => void) => void,
+) {
+  return ({ service }: Server): void => {
+    const open = service.open.bind(service);
+    service.open = (upstream: Upstream, epoch?: number) => {
+      const again: WriteRequest[] = [];
+      let opening = true;
+      const submit = upstream.submit.bind(upstream);
+      upstream.submit = (request) => void (opening ? again.push(request) : submit(request));
+      open(upstream, epoch);
+      opening = false;
+      pass(again, submit);
+    };
+  };
+}
+
+test.each([
+  [
+    "what is unanswered is submitted twice",
+    spoiledResubmission((requests, submit) => {
+      for (const request of requests) submit(request);
+      for (const request of requests) submit(request);
+    }),
+  ],
+  [
+    "the order is turned",
+    spoiledResubmission((requests, submit) => {
+      for (const request of requests.toReversed()) submit(request);
+    }),
+  ],
+  [
+    "a txn answers whoever waits for its cxid",
+    ({ service }: Server) => {
+      const committed = service.committed.bind(service);
+      service.committed = (txn, result) => {
+        const waiting = [...service.connections()].find(
+          ({ queue }) => queue.head?.xid === txn.cxid,
+        );
+        committed(waiting === undefined ? txn : { ...txn, sessionId: waiting.sessionId }, result);
+      };
+    },
+  ],
+  [
+    "what the new epoch's history has is not looked for",
+    ({ service, member }: Server) => {
+      const committed = service.committed.bind(service);
+      service.committed = (txn, result) => {
+        if (
+          member.peer.matches("leading.broadcast") ||
+          member.peer.matches("following.broadcast")
+        ) {
+          committed(txn, result);
+        }
+      };
+    },
+  ],
+] as const)("it is noticed if %s", async (_, spoil) => {
+  let noticed = false;
+  for (let seed = 1; seed <= 20 && !noticed; seed++) {
+    noticed = (await killLeader(seed, 30 + seed * 0.7, spoil)).violations.length > 0;
+  }
+  expect(noticed).toBe(true);
+});

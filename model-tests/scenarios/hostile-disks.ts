@@ -1,0 +1,195 @@
+/**
+ * Servers stop, start and lag in any order while clients write, and one server's disk is hostile.
+ * Unlike the nemeses, this waits for nobody to catch up, and it may destroy more than Zab can bear.
+ */
+import assert from "node:assert/strict";
+import type { Database } from "../../src/server/tree/database.ts";
+import type { FakeDisk } from "../../src/testing/host/fake-disk.ts";
+import type { SimServer } from "../../src/testing/host/sim-server.ts";
+import { Random } from "../../src/testing/random.ts";
+import { StorageHarness } from "../../src/testing/support/storage-harness.ts";
+import { World } from "./scenario-ensemble.ts";
+
+const SETTINGS = {
+  preAllocSize: [4],
+  commitLogCount: [1, 1, 2, 500],
+  snapCount: [10, 1000, 1000, 1000],
+};
+
+class Run {
+  readonly world: World;
+  readonly random: Random;
+  readonly victim: SimServer;
+  readonly acknowledged: string[] = [];
+  /** The victim's disk at earlier times. */
+  readonly volumes: FakeDisk[] = [];
+  #writes = 0;
+
+  constructor(seed: number) {
+    this.random = new Random(seed);
+    const config = Object.entries(SETTINGS)
+      .map(([key, values]) => `${key}=${this.random.pick(values)}`)
+      .join("\n");
+    this.world = new World({ seed, servers: 3, tickTimeMs: this.random.pick([200, 2000]), config });
+    this.victim = this.random.pick(this.world.servers);
+  }
+
+  /**
+   * In each round, one server is away, or none. The others may restart, and take some writes.
+   * `lags`: for how many rounds it may stay away.
+   */
+  async rounds(lags: readonly number[], between: () => void): Promise<void> {
+    const { world, random } = this;
+    let absent: SimServer | undefined;
+    // Each run has its own rates, so that in some a server lives through many epochs (swarm
+    // testing).
+    const restarts = new Map(
+      world.servers.map((server) => [
+        server,
+        random.pick(server === this.victim ? [0, 0, 0.3] : [0, 0.3, 1]),
+      ]),
+    );
+    const awayRounds = random.pick(lags);
+    const candidates = random.chance(0.3)
+      ? [...world.servers, undefined]
+      : world.servers.filter((it) => it !== this.victim);
+    for (let round = 0; round < 12; round++) {
+      this.volumes.push(this.victim.disk.clone());
+      if (round % awayRounds === 0 && round > 0) {
+        absent = random.pick(candidates.filter((it) => it !== absent));
+      }
+      for (const server of world.servers) {
+        if (server.running && (server === absent || random.chance(restarts.get(server)!))) {
+          server.crash(false);
+        }
+      }
+      // A leader outlasts a quick restart of its last follower, but not a slow one.
+      await world.run(random.pick([0, 0, 1500]));
+      between();
+      for (const server of world.servers) if (!server.running && server !== absent) server.start();
+      await world.run(700);
+      if (random.chance(0.8)) this.write();
+      await world.run(150);
+    }
+    for (const server of world.servers) if (!server.running) server.start();
+    await world.run(3000);
+    this.write();
+    await world.run(1000);
+  }
+
+  write(): void {
+    const [server] = this.world.serving();
+    if (server === undefined) return;
+    const zk = this.world.client({ servers: `${server.name}:2181` });
+    const paths = Array.from({ length: this.random.int(1, 6) }, () => `/n${this.#writes++}`);
+    const created = paths.map(async (path) =>
+      this.acknowledged.push(await zk.create(path, "x".repeat(900))),
+    );
+    void Promise.allSettled(created).then(() => zk.close());
+  }
+
+  expectAllKept(): void {
+    assert.equal(
+      this.world.serving().length,
+      3,
+      `Not all serve.\n${this.world.complaints().join("\n")}`,
+    );
+    assert(this.acknowledged.length > 0, "Nothing was written.");
+    for (const { name, server } of this.world.servers) {
+      expectIn(server!.database, this.acknowledged, name);
+    }
+  }
+}
+
+function expectIn({ tree }: Database, paths: Iterable<string>, name: string): void {
+  for (const path of paths) assert(tree.get(path) !== undefined, `${name} has lost ${path}.`);
+}
+
+const codesOf = ({ reports }: World, { id }: SimServer) =>
+  reports.flatMap(({ server, report }) => (server === id ? report.data?.["code"] : []));
+
+/** No damage to one server's snapshots and logs loses a write, or spreads. */
+export async function damagedFiles(seed: number): Promise<void> {
+  const run = new Run(seed);
+  const { world, random, victim, volumes } = run;
+  // Obvious damage hides subtle damage, so most runs have only one kind.
+  const kinds = random
+    .shuffled(["removed", "shortened", "flipped", "older"] as const)
+    .slice(0, random.pick([1, 1, 4]));
+  await run.rounds([1, 2, 2, 3], () => {
+    for (const { name, server } of world.serving()) {
+      expectIn(server!.database, run.acknowledged, name);
+    }
+    const area = random.pick(["log", "log", "snap"] as const);
+    const files = [...victim.disk.files(area)].filter(([name]) => /^(log|snapshot)\./.test(name));
+    if (files.length === 0 || random.chance(0.4)) return;
+    const [name, content] = random.pick(random.chance(0.7) ? files.slice(-3) : files);
+    const at = random.below(content.findLastIndex((byte) => byte !== 0) + 1);
+    const flipped = content.map((byte, index) => (index === at ? byte ^ 4 : byte));
+    const older = random.pick(volumes).files(area).get(name);
+    const damaged = { removed: undefined, shortened: content.subarray(0, at), flipped, older }[
+      random.pick(kinds)
+    ];
+    if (damaged === undefined) {
+      victim.disk.remove(area, name);
+    } else {
+      victim.disk.put(area, name, Buffer.from(damaged));
+    }
+  });
+  run.expectAllKept();
+  for (const server of world.servers) {
+    assert(
+      server === victim || !codesOf(world, server).includes("DAMAGED"),
+      `${server.name} counts as damaged.`,
+    );
+  }
+}
+
+/** Whatever volume one server comes back with, the others keep what they have served. */
+export async function oldVolumes(seed: number): Promise<void> {
+  const run = new Run(seed);
+  const { world, random, victim, volumes, acknowledged } = run;
+  const served = new Map(
+    world.servers.flatMap((server) =>
+      server === victim ? [] : [[server, new Set<string>()] as const],
+    ),
+  );
+  await run.rounds([1, 1, 2], () => {
+    // A server that forgets its promise can give one epoch two leaders. Zxids then no longer tell
+    // txns apart, and only the files must keep them.
+    const epochs = world.reports.flatMap(({ report }) =>
+      report.message === "leading" ? report.data!["epoch"] : [],
+    );
+    for (const [{ disk, name }, paths] of served) {
+      const { database } = StorageHarness.started(disk.clone());
+      if (new Set(epochs).size === epochs.length) expectIn(database, paths, name);
+      const stored = Buffer.concat([...disk.files("log").values(), ...disk.files("snap").values()]);
+      for (const path of paths) {
+        assert(stored.includes(`${path}\0`), `${name} has deleted ${path}.`);
+      }
+      for (const path of acknowledged) if (database.tree.get(path) !== undefined) paths.add(path);
+    }
+    if (random.chance(0.7)) return;
+    if (victim.running) victim.crash(false);
+    victim.disk.restore(random.pick(volumes));
+  });
+  for (const { exit } of served.keys()) {
+    if (exit) assert.match(exit.reason, /HISTORY_AT_STAKE.*zoetrope salvage/);
+  }
+}
+
+/** Power failures of all servers in the midst of writes are no damage. */
+export async function powerFailures(seed: number): Promise<void> {
+  const run = new Run(seed);
+  const { world, random } = run;
+  for (let round = 0; round < 6; round++) {
+    world.start();
+    await world.until(() => world.serving().length === 3, 5000);
+    run.write();
+    await world.run(round === 0 ? 100 : random.next() * 16);
+    if (round < 5) for (const server of world.servers) server.crash(true);
+  }
+  await world.run(500);
+  run.expectAllKept();
+  assert.deepEqual(world.complaints(), []);
+}

@@ -1,0 +1,406 @@
+/** An operator makes another server the leader, while clients of all servers write. */
+import { expect, test } from "vitest";
+import type { ServerId } from "../../spec/vocabulary.ts";
+import type { SimServer } from "../../src/testing/host/sim-server.ts";
+import { checkTraces } from "../conformance/traces/check.ts";
+import { TraceRecorder } from "../conformance/traces/recorder.ts";
+import { SHARED, writeInPipelines } from "./pipelines.ts";
+import { World, type WorldOptions } from "./scenario-ensemble.ts";
+
+interface Load {
+  readonly world: World;
+  readonly violations: string[];
+  /** Names of the servers whose clients lost their connection. */
+  readonly lost: string[];
+  /** Number of answered bursts of writes. */
+  answered: number;
+  /** Stops the writers and adds problems reported by servers to `violations`. */
+  stop(): Promise<void>;
+}
+
+/** Two clients on each server. */
+async function loaded(options: Partial<WorldOptions> & { readonly seed: number }): Promise<Load> {
+  const world = new World({ servers: 3, config: "preAllocSize=64", ...options });
+  world.start();
+  expect(await world.until(() => world.serving().length === world.servers.length, 10_000)).toBe(
+    true,
+  );
+  await world.get(world.client().create(SHARED, ""));
+  let working = true;
+  const load: Load = {
+    world,
+    violations: [],
+    lost: [],
+    answered: 0,
+    stop: async () => {
+      working = false;
+      await world.run(100);
+      load.violations.push(...world.complaints());
+    },
+  };
+  for (const { name } of world.servers) {
+    const observer = {
+      stateChanged: (state: string) =>
+        void (state === "disconnected" && working && load.lost.push(name)),
+    };
+    for (const path of [`/${name}-1`, `/${name}-2`]) {
+      void writeInPipelines({
+        world,
+        zk: world.client({ servers: `${name}:2181`, observer }),
+        path,
+        pauseMs: 10,
+        working: () => working,
+        wrong: (violation) => void load.violations.push(violation),
+        answered: () => void load.answered++,
+      });
+    }
+  }
+  await world.run(30);
+  return load;
+}
+
+function order(leader: SimServer, successor: number): void {
+  leader.input({ type: "TRANSFER_ORDERED", successor: successor as ServerId });
+}
+
+/** The reason why the last order was refused. */
+const refusalOf = ({ server }: SimServer): string | null | undefined =>
+  server?.view.leadershipTransfer().refusal;
+
+test("each server becomes the leader in turn, and no client of any server notices", async () => {
+  const recorder = new TraceRecorder();
+  const load = await loaded({ seed: 1, observers: 1, traced: recorder.traced });
+  const { world } = load;
+  for (const successor of [1, 2, 3, 1]) {
+    const before = load.answered;
+    const leader = world.leader()!;
+    if (leader.id === successor) continue;
+    order(leader, successor);
+    await world.run(150);
+    expect({ leads: world.leader()?.id, refusal: refusalOf(leader) }).toEqual({
+      leads: successor,
+      refusal: null,
+    });
+    expect(load.answered).toBeGreaterThan(before + 20);
+    // The observer may have to ask twice for the leader. If it missed an epoch, it would close its
+    // connections.
+    expect(await world.until(() => world.serving().length === 4, 200)).toBe(true);
+  }
+  await load.stop();
+  expect({ violations: load.violations, lost: load.lost }).toEqual({ violations: [], lost: [] });
+  expect(checkTraces(recorder.sources()).violation).toBeNull();
+});
+
+test("if the successor is killed at any moment, the others continue with a leader, and keep their clients unless they miss an epoch", async () => {
+  const leaders = new Set<string>();
+  for (let seed = 1; seed <= 10; seed++) {
+    const load = await loaded({ seed });
+    const { world } = load;
+    const leader = world.leader()!;
+    const successor = world.servers.find((server) => server !== leader)!;
+    order(leader, successor.id);
+    await world.run(seed * 2.7);
+    leaders.add(world.leader() === leader ? "old" : world.leader() === successor ? "new" : "none");
+    successor.crash(seed % 2 === 0);
+    const before = load.answered;
+    await world.run(600);
+    await load.stop();
+    const { violations } = load;
+    const lost = load.lost.filter((name) => name !== successor.name);
+    // Nobody knows whether a session has moved in an epoch that these servers have not served in.
+    const served = world.reports.filter(({ report }) =>
+      ["serving", "leading"].includes(report.message),
+    );
+    const missedEpoch = (name: string): boolean =>
+      served
+        .filter(({ server }) => world.server(server).name === name)
+        .some(({ report }, i) => report.data?.["epoch"] !== i + 1);
+    const others = world.servers.filter((server) => server !== successor).map(({ name }) => name);
+    expect({ seed, violations, lost: new Set(lost), serving: world.serving().length }).toEqual({
+      seed,
+      violations: [],
+      lost: new Set(others.filter(missedEpoch)),
+      serving: 2,
+    });
+    expect(load.answered).toBeGreaterThan(before + 20);
+  }
+  // The successor was killed at every phase of the transfer.
+  expect([...leaders].sort()).toEqual(["new", "none", "old"]);
+});
+
+test.each([
+  ["before", () => true],
+  [
+    "after",
+    ({ server }: SimServer) => server?.member.leaderRole?.broadcast?.outstandingCount === 0,
+  ],
+] as const)(
+  "a successor that stops %s all requests are committed is refused in time, and the epoch continues",
+  async (_, due) => {
+    for (let seed = 1; seed <= 3; seed++) {
+      const load = await loaded({ seed });
+      const { world } = load;
+      const leader = world.leader()!;
+      const epoch = leader.server?.member.peer.context.newEpoch;
+      const successor = world.servers.find((server) => server !== leader)!;
+      order(leader, successor.id);
+      expect(await world.until(() => due(leader), 100)).toBe(true);
+      successor.pause();
+      await world.run(600);
+      const reason = `server ${successor.id} is not caught up: it did not acknowledge everything within 500 ms`;
+      expect(refusalOf(leader)).toBe(reason);
+      successor.resume();
+      const before = load.answered;
+      await world.run(200);
+      expect(load.answered).toBeGreaterThan(before + 20);
+      expect(world.serving().map(({ server }) => server?.member.peer.context.newEpoch)).toEqual([
+        epoch,
+        epoch,
+        epoch,
+      ]);
+      order(leader, successor.id);
+      await world.run(200);
+      expect(world.leader()).toBe(successor);
+      await load.stop();
+      expect({ seed, violations: load.violations, lost: load.lost }).toEqual({
+        seed,
+        violations: [],
+        lost: [],
+      });
+    }
+  },
+);
+
+test.each([3, 5])(
+  "a successor that is slow to begin the election wins it all the same: %i servers",
+  async (servers) => {
+    const load = await loaded({ seed: 2, servers });
+    const { world } = load;
+    const leader = world.leader()!;
+    const successor = world.servers.find((server) => server !== leader)!;
+    order(leader, successor.id);
+    expect(
+      await world.until(
+        () => leader.server?.member.leaderRole?.follower(successor.id as ServerId) === undefined,
+        100,
+      ),
+    ).toBe(true);
+    // Longer than the others wait for a better vote. An Apache server may need as long to end its
+    // role.
+    successor.pause();
+    await world.run(300);
+    successor.resume();
+    await world.run(100);
+    expect({ leads: world.leader()?.id, serving: world.serving().length }).toEqual({
+      leads: successor.id,
+      serving: servers,
+    });
+    await load.stop();
+    expect({ violations: load.violations, lost: load.lost }).toEqual({ violations: [], lost: [] });
+  },
+);
+
+test("a successor that does not begin the election is refused in time, and the epoch continues", async () => {
+  const recorder = new TraceRecorder();
+  // With the default, the leader would miss the successor's heartbeats just before that.
+  const load = await loaded({
+    seed: 2,
+    config: "preAllocSize=64\nzoetrope.suspectAfter=1000",
+    traced: recorder.traced,
+  });
+  const { world } = load;
+  const leader = world.leader()!;
+  const successor = world.servers.find((server) => server !== leader)!;
+  order(leader, successor.id);
+  expect(
+    await world.until(
+      () => leader.server?.transfer.chart.matches("running.transfer.paused.awaitingVote") === true,
+      100,
+    ),
+  ).toBe(true);
+  successor.pause();
+  await world.run(520);
+  expect(refusalOf(leader)).toBe(`server ${successor.id} did not begin an election within 500 ms`);
+  successor.resume();
+  await world.run(100);
+  expect(world.serving().map(({ server }) => server?.member.peer.context.newEpoch)).toEqual([
+    1, 1, 1,
+  ]);
+  await load.stop();
+  expect({
+    violations: load.violations,
+    lost: load.lost.filter((name) => name !== successor.name),
+  }).toEqual({
+    violations: [],
+    lost: [],
+  });
+  expect(checkTraces(recorder.sources()).violation).toBeNull();
+});
+
+test("the old leader counts the successor's first vote, which arrives while it still leads", async () => {
+  const world = new World({ seed: 1, servers: 3 });
+  world.start();
+  expect(await world.until(() => world.serving().length === 3, 10_000)).toBe(true);
+  const leader = world.leader()!;
+  const successor = world.servers.find((server) => server !== leader)!;
+  const { member } = leader.server!;
+  order(leader, successor.id);
+  expect(await world.until(() => !member.peer.matches("leading"), 100)).toBe(true);
+  // An Apache server sends its vote only once in 200 ms.
+  world.network.cut(successor.name, leader.name);
+  await world.run(20);
+  expect(member.election?.chart.context.proposal.leader).toBe(successor.id);
+  expect(member.election?.chart.context.ballots[successor.id]?.vote.leader).toBe(successor.id);
+});
+
+test("a new election connection does not tell the successor that the old leader leads", async () => {
+  const opened = new Set<number>();
+  let writes = 0;
+  const observed: WorldOptions["observed"] = ({ id }, _, effects) => {
+    for (const effect of id === 3 ? effects : []) {
+      if (effect.type === "socket.connect" && effect.to === "election") opened.add(effect.socket);
+      if (effect.type === "socket.write" && opened.has(effect.socket)) writes++;
+    }
+  };
+  const world = new World({ seed: 1, servers: 3, observed });
+  const successor = world.server(1);
+  const leader = world.server(3);
+  // The successor joins late, so the leader's last message to it says who leads.
+  for (const id of [2, 3]) world.server(id).start();
+  expect(await world.until(() => world.leader() === leader, 10_000)).toBe(true);
+  successor.start();
+  await world.run(3000);
+  order(leader, successor.id);
+  expect(
+    await world.until(
+      () => leader.server!.transfer.chart.matches("running.transfer.paused.awaitingVote"),
+      100,
+    ),
+  ).toBe(true);
+  successor.pause();
+  opened.clear();
+  writes = 0;
+  world.network.reset(leader.name, successor.name);
+  await world.run(50);
+  // Only the introduction.
+  expect([opened.size, writes]).toEqual([1, 1]);
+});
+
+test("a leader that is stopped transfers the leadership first: no client of another server notices", async () => {
+  const load = await loaded({ seed: 3 });
+  const { world } = load;
+  for (let turn = 0; turn < 4; turn++) {
+    const leader = world.leader()!;
+    load.lost.length = 0;
+    leader.input({ type: "STOP" });
+    expect(await world.until(() => !leader.running, 100)).toBe(true);
+    expect(leader.exit).toMatchObject({ code: 0 });
+    const before = load.answered;
+    await world.run(30);
+    expect(load.answered).toBeGreaterThan(before + 5);
+    expect(load.lost.filter((name) => name !== leader.name)).toEqual([]);
+    leader.start();
+    // The next round counts the writes of these clients too.
+    expect(await world.until(() => (leader.server?.counters.outstanding ?? 0) > 0, 10_000)).toBe(
+      true,
+    );
+    expect(world.serving().length).toBe(3);
+  }
+  load.lost.length = 0;
+  await load.stop();
+  expect(load.violations).toEqual([]);
+});
+
+test("a leader that is stopped answers the requests that it has read before it disconnects its clients", async () => {
+  const world = new World({ seed: 4, servers: 3 });
+  world.start();
+  expect(await world.until(() => world.serving().length === 3, 10_000)).toBe(true);
+  const leader = world.leader()!;
+  const zk = world.client({ servers: `${leader.name}:2181` });
+  await world.get(zk.create("/node", ""));
+  const writes = Array.from({ length: 50 }, () => zk.setData("/node", ""));
+  expect(await world.until(() => leader.server?.counters.outstanding === 50, 100)).toBe(true);
+  leader.input({ type: "STOP" });
+  const results = await world.get(Promise.all(writes));
+  expect(results.at(-1)?.version).toBe(50);
+  expect(await world.until(() => !leader.running, 100)).toBe(true);
+});
+
+test("a leader stops without a successor if nobody is caught up, if all servers stop, or if it is told again", async () => {
+  const stopped = async (prepare: (world: World, leader: SimServer) => void): Promise<number> => {
+    const load = await loaded({ seed: 5 });
+    const { world } = load;
+    const leader = world.leader()!;
+    prepare(world, leader);
+    const fromMs = world.clock.nowMs;
+    leader.input({ type: "STOP" });
+    expect(await world.until(() => !leader.running, 2000)).toBe(true);
+    expect(leader.exit).toMatchObject({ code: 0 });
+    return world.clock.nowMs - fromMs;
+  };
+  const others = (world: World, leader: SimServer) =>
+    world.servers.filter((server) => server !== leader);
+  expect(
+    await stopped((world, leader) => {
+      for (const server of others(world, leader)) server.pause();
+    }),
+  ).toBeLessThanOrEqual(1000);
+  expect(
+    await stopped((world, leader) => {
+      for (const server of others(world, leader)) server.input({ type: "STOP" });
+    }),
+  ).toBeLessThan(50);
+  expect(await stopped((_, leader) => leader.input({ type: "STOP" }))).toBe(0);
+});
+
+test("a request that cannot be executed is refused with a reason, and nothing changes", async () => {
+  const world = new World({ seed: 1, servers: 3, observers: 1 });
+  world.start();
+  expect(await world.until(() => world.serving().length === 4, 10_000)).toBe(true);
+  const leader = world.leader()!;
+  const follower = world.servers.find((server) => server !== leader)!;
+  const refusals = [leader.id, 4, 9].map((successor) => {
+    order(leader, successor);
+    return refusalOf(leader);
+  });
+  order(follower, follower.id);
+  refusals.push(refusalOf(follower));
+  follower.crash(false);
+  await world.run(10);
+  order(leader, follower.id);
+  refusals.push(refusalOf(leader));
+  expect(refusals).toEqual([
+    `server ${leader.id} already leads`,
+    "server 4 is not a voting member of this ensemble",
+    "server 9 is not a voting member of this ensemble",
+    "this server does not lead",
+    `server ${follower.id} is unreachable`,
+  ]);
+  expect(world.leader()).toBe(leader);
+  expect(
+    await world.get(world.client({ servers: `${leader.name}:2181` }).create("/still", "")),
+  ).toBe("/still");
+});
+
+test("all writes that have waited for a transfer that fails take effect, in order", async () => {
+  const world = new World({ seed: 1, servers: 3 });
+  world.start();
+  expect(await world.until(() => world.serving().length === 3, 10_000)).toBe(true);
+  const leader = world.leader()!;
+  const zk = world.client({ servers: `${leader.name}:2181` });
+  await world.get(zk.create("/a"));
+  const successor = world.servers.find((server) => server !== leader)!;
+  order(leader, successor.id);
+  expect(
+    await world.until(() => leader.server!.transfer.chart.matches("running.transfer.paused"), 100),
+  ).toBe(true);
+  successor.pause();
+  const versions: number[] = [];
+  for (let count = 0; count < 3; count++) {
+    void zk.setData("/a", "").then(({ version }) => versions.push(version));
+  }
+  await world.run(100);
+  expect(versions).toEqual([]);
+  await world.run(600);
+  expect(versions).toEqual([1, 2, 3]);
+});

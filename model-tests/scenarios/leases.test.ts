@@ -1,0 +1,204 @@
+/**
+ * A lock never has two holders: a client hears from a server only while its session cannot expire
+ * (decision 9).
+ */
+import { expect, onTestFinished, test, vi } from "vitest";
+import type { SessionId } from "../../spec/vocabulary.ts";
+import { LeadershipProof } from "../../src/server/replication/leader/leadership-proof.ts";
+import { Leases } from "../../src/server/requests/connection/leases.ts";
+import type { SimServer } from "../../src/testing/host/sim-server.ts";
+import { World } from "./scenario-ensemble.ts";
+
+const SEEDS = Number(process.env["SESSION_SEEDS"] ?? 24);
+const SEED = Number(process.env["TEST_SEED"] ?? 1);
+
+interface Scene {
+  readonly world: World;
+  /** The server of the lock's holder. */
+  readonly home: SimServer;
+  readonly leader: SimServer;
+}
+
+interface Fault {
+  readonly at: "leader" | "follower" | "observer";
+  readonly strike: (scene: Scene) => void;
+  /** Whether the holder must save its session at another server. */
+  readonly saved: boolean;
+}
+
+/** `reset`: the servers that see their links break; for the others, packets vanish. */
+function cutOff(
+  world: World,
+  inside: readonly SimServer[],
+  reset: "all" | "outside" | "none",
+): void {
+  const outside = world.servers.filter((server) => !inside.includes(server));
+  for (const a of inside) {
+    for (const b of outside) {
+      if (reset === "all") world.network.reset(a.name, b.name);
+      world.network.cut(a.name, b.name);
+      world.network.cut(b.name, a.name);
+    }
+  }
+  if (reset !== "outside") return;
+  for (const server of outside) {
+    for (const [socket, peer] of server.peers) {
+      if (inside.some(({ name }) => name === peer)) {
+        server.input({ type: "SOCKET_CLOSED", socket, error: "reset" });
+      }
+    }
+  }
+}
+
+/** The holder reaches only its own server. */
+function confine({ world, home }: Scene): void {
+  for (const other of world.servers) if (other !== home) world.network.cut("holder", other.name);
+}
+
+const FAULTS: Readonly<Record<string, Fault>> = {
+  "its follower's links are reset": {
+    at: "follower",
+    saved: true,
+    strike: (s) => cutOff(s.world, [s.home], "all"),
+  },
+  "its follower's packets vanish": {
+    at: "follower",
+    saved: true,
+    strike: (s) => cutOff(s.world, [s.home], "none"),
+  },
+  "its observer's packets vanish": {
+    at: "observer",
+    saved: true,
+    strike: (s) => cutOff(s.world, [s.home], "none"),
+  },
+  "its follower only receives": {
+    at: "follower",
+    saved: true,
+    strike: ({ world, home, leader }) => world.network.cut(home.name, leader.name),
+  },
+  "its follower freezes": { at: "follower", saved: true, strike: ({ home }) => home.pause() },
+  "its observer's master is cut off": {
+    at: "observer",
+    saved: true,
+    strike: ({ world, home }) =>
+      cutOff(world, [home, world.server(home.server!.member.learnsFrom!)], "none"),
+  },
+  "its leader is deposed and does not know": {
+    at: "leader",
+    saved: true,
+    strike: ({ world, leader }) => cutOff(world, [leader], "outside"),
+  },
+  "its follower and the leader are cut off together": {
+    at: "follower",
+    saved: true,
+    strike: ({ world, home, leader }) => cutOff(world, [home, leader], "outside"),
+  },
+  "it is cut off with its follower": {
+    at: "follower",
+    saved: false,
+    strike: (scene) => {
+      confine(scene);
+      cutOff(scene.world, [scene.home], "none");
+    },
+  },
+  "its own packets vanish while events reach it": {
+    at: "follower",
+    saved: false,
+    strike: (scene) => {
+      confine(scene);
+      scene.world.network.cut("holder", scene.home.name);
+    },
+  },
+};
+
+/**
+ * Returns what went wrong. The seed decides the session's timeout, whether the holder is busy, and
+ * all times.
+ */
+async function holdLock({ at, strike, saved }: Fault, seed: number): Promise<string[]> {
+  const timeoutMs = [6000, 4000, 18_000][seed % 3]!;
+  let session = -1n as SessionId;
+  let answeredMs = 0;
+  const world: World = new World({
+    seed,
+    servers: 5,
+    observers: 1,
+    syncLimit: 15,
+    config: "preAllocSize=64\nobserverMasterPort=2191",
+    observed: ({ server }, _, effects) => {
+      for (const { sessionId, socket } of server?.service.connections() ?? []) {
+        if (
+          sessionId === session &&
+          effects.some((it) => it.type === "socket.write" && it.socket === socket)
+        ) {
+          answeredMs = world.clock.nowMs;
+        }
+      }
+    },
+  });
+  world.start();
+  expect(await world.until(() => world.serving().length === 6, 10_000)).toBe(true);
+  const leader = world.leader()!;
+  const home = world.servers.find(({ server }) => server?.view.mode() === at)!;
+  // The leader is tried next, since it may be on the wrong side too.
+  const servers = [...new Set([home, leader, ...world.servers])]
+    .map(({ name }) => `${name}:2181`)
+    .join(",");
+  const holder = world.client({ name: "holder", servers, timeoutMs });
+  await world.get(holder.create("/lock", "", { ephemeral: true }));
+  await world.get(holder.addWatch("/", () => {}));
+  session = holder.sessionId as SessionId;
+  const writer = world.client({ servers: `${leader.name}:2181`, timeoutMs: 40_000 });
+  const work = (): void => {
+    if (!saved) writer.setData("/", "").catch(() => {});
+    if (seed % 2 === 0) holder.exists("/lock").catch(() => {});
+    world.clock.after(timeoutMs / 30, work);
+  };
+  work();
+  await world.run(timeoutMs * (1 + world.random.next()));
+  strike({ world, home, leader });
+  const isFree = () =>
+    world.serving().some(({ server }) => !server?.database.sessions.has(session));
+  if (!(await world.until(isFree, 3 * timeoutMs))) {
+    return saved ? world.complaints() : ["the session never expired"];
+  }
+  return [
+    ...(saved ? ["the session expired"] : []),
+    ...(holder.state === "connected" ? ["the lock has two holders"] : []),
+    ...(world.clock.nowMs - answeredMs < (2 * timeoutMs) / 3
+      ? ["the holder got an answer too late"]
+      : []),
+  ];
+}
+
+test.for(Object.entries(FAULTS))(
+  "the holder of a lock is told in time if %s",
+  { timeout: 300_000 },
+  async ([, fault]) => {
+    for (let seed = SEED; seed < SEED + SEEDS; seed++) {
+      expect({ seed, wrong: await holdLock(fault, seed) }).toEqual({ seed, wrong: [] });
+    }
+  },
+);
+
+test.for([
+  [
+    "output never waits for a lease",
+    "its own packets vanish while events reach it",
+    () => vi.spyOn(Leases.prototype, "holdsOutput").mockReturnValue(false),
+  ],
+  [
+    "a leader confirms without a quorum",
+    "its follower and the leader are cut off together",
+    () =>
+      vi
+        .spyOn(LeadershipProof.prototype, "confirm")
+        .mockImplementation((_, complete) => complete()),
+  ],
+] as const)("two holders are noticed if %s", { timeout: 300_000 }, async ([, fault, plant]) => {
+  const planted = plant();
+  onTestFinished(() => planted.mockRestore());
+  const wrong: string[] = [];
+  for (let seed = 1; seed <= SEEDS; seed++) wrong.push(...(await holdLock(FAULTS[fault]!, seed)));
+  expect(wrong).toContain("the lock has two holders");
+});

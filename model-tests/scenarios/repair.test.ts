@@ -1,0 +1,521 @@
+/**
+ * Damaged files and wrong trees (decision 14). `npm run simulate -- --focus bit-rot` combines
+ * damage with other faults.
+ */
+import { describe, expect, test } from "vitest";
+import type { DiskArea } from "../../src/common/io/disk-io.ts";
+import type { Txn } from "../../src/common/protocol/txn.ts";
+import { healthOf } from "../../src/server/admin/health.ts";
+import type { SimServer } from "../../src/testing/host/sim-server.ts";
+import { fingerprint, setDataTxn } from "../../src/testing/support/storage-harness.ts";
+import { checkTraces } from "../conformance/traces/check.ts";
+import { TraceRecorder } from "../conformance/traces/recorder.ts";
+import { World, type WorldOptions } from "./scenario-ensemble.ts";
+
+async function written(options: Partial<WorldOptions> = {}, count = 12) {
+  const world = new World({ seed: 1, servers: 3, config: "preAllocSize=4", ...options });
+  world.start();
+  await allServe(world);
+  const paths = await write(world, count);
+  const leader = world.leader() ?? world.server(1);
+  return { world, leader, followers: world.servers.filter((it) => it !== leader), paths };
+}
+
+async function write(world: World, count: number, servers?: string): Promise<string[]> {
+  const zk = world.client(servers === undefined ? {} : { servers });
+  const paths: string[] = [];
+  while (paths.length < count) {
+    paths.push(await world.get(zk.create("/n", "data", { sequential: true })));
+  }
+  await world.get(zk.close());
+  await world.run(20);
+  return paths;
+}
+
+async function allServe(world: World, withinMs = 2000): Promise<void> {
+  const isDone = await world.until(() => world.serving().length === world.servers.length, withinMs);
+  expect(isDone, world.complaints().join("\n")).toBe(true);
+}
+
+async function expectKept(world: World, paths: readonly string[]): Promise<void> {
+  for (const { name } of world.serving()) {
+    const zk = world.client({ servers: `${name}:2181` });
+    for (const path of paths) {
+      expect(String((await world.get(zk.getData(path))).data), `${name} ${path}`).toBe("data");
+    }
+    await world.get(zk.close());
+  }
+  await world.run(50);
+  expect(
+    new Set(world.serving().map(({ server }) => fingerprint(server!.database))).size,
+  ).toBeLessThanOrEqual(1);
+}
+
+const codes = ({ reports }: SimServer): unknown[] => reports.map(({ data }) => data?.["code"]);
+const filesOf = ({ disk }: SimServer) => new Map([...disk.files("log"), ...disk.files("snap")]);
+const historyOf = (server: SimServer) =>
+  [...filesOf(server)].filter(([name]) => /^(log|snapshot)\./.test(name));
+
+function change(
+  { disk }: SimServer,
+  prefix: string,
+  how: (bytes: Buffer, end: number) => Buffer,
+): void {
+  const area: DiskArea = prefix === "log." ? "log" : "snap";
+  const [name, content] = [...disk.files(area)].findLast(
+    ([one]) => one === prefix || (prefix.endsWith(".") && one.startsWith(prefix)),
+  )!;
+  disk.put(area, name, how(Buffer.from(content), content.findLastIndex((byte) => byte !== 0) + 1));
+}
+
+const flipped = (bytes: Buffer, at: number): Buffer => bytes.fill(bytes[at]! ^ 4, at, at + 1);
+const flip = (prefix: string) => (server: SimServer) =>
+  change(server, prefix, (bytes, end) => flipped(bytes, end >> 1));
+const put = (file: string, text: string) => (server: SimServer) =>
+  server.disk.put("snap", file, Buffer.from(text));
+
+const DAMAGES = {
+  "a bit in the middle of the log": flip("log."),
+  "a bit in the last record": (server) =>
+    change(server, "log.", (bytes, end) => flipped(bytes, end - 9)),
+  "a bit in the log's header": (server) => change(server, "log.", (bytes) => flipped(bytes, 1)),
+  "a last record that looks torn": (server) =>
+    change(server, "log.", (bytes, end) => bytes.fill(0, end - 20)),
+  "half of the log cut off": (server) =>
+    change(server, "log.", (bytes, end) => bytes.subarray(0, end >> 1)),
+  "a removed log": ({ disk }) =>
+    [...disk.files("log").keys()].forEach((name) => void disk.remove("log", name)),
+  "a bit in the only snapshot": flip("snapshot."),
+  "a removed snapshot": ({ disk }) => disk.remove("snap", "snapshot.0"),
+  "an empty currentEpoch": put("currentEpoch", ""),
+  "a currentEpoch that is too high": put("currentEpoch", "9"),
+  "a currentEpoch that cannot be read": ({ disk }) => {
+    disk.fault = (effect) => {
+      if (effect.type === "disk.rename" && effect.to === "currentEpoch") disk.fault = null;
+      return effect.type === "disk.read" && effect.file === "currentEpoch" ? { code: "EIO" } : null;
+    };
+  },
+  "a sector that cannot be read": ({ disk }) => {
+    disk.fault = (effect) => {
+      if (effect.type === "disk.rename" && effect.area === "log") disk.fault = null;
+      return effect.type === "disk.read" && effect.area === "log" ? { code: "EIO" } : null;
+    };
+  },
+} satisfies Record<string, (server: SimServer) => void>;
+
+describe.for(Object.entries(DAMAGES))("%s", ([, damage]) => {
+  test("is repaired within a second, under the same leader, and no file is deleted", async () => {
+    const { world, leader, followers, paths } = await written({ observers: 1 });
+    for (const victim of [followers[0]!, followers[2]!]) {
+      victim.crash(false);
+      damage(victim);
+      victim.disk.put("snap", "snapshot-5.tmp", Buffer.alloc(9));
+      const before = historyOf(victim);
+      victim.start();
+      await allServe(world, 1000);
+      expect(codes(victim)).toEqual(expect.arrayContaining(["DAMAGED", "SET_ASIDE"]));
+      const aside = [...filesOf(victim)].map(([name, bytes]) => [
+        name.replace(/^damaged-[^-]+-/, "aside "),
+        bytes,
+      ]);
+      expect(aside).toEqual(
+        expect.arrayContaining(before.map(([name, bytes]) => [`aside ${name}`, bytes])),
+      );
+      expect(victim.server?.view.damage()).toBeNull();
+      expect(filesOf(victim).has("snapshot-5.tmp")).toBe(false);
+    }
+    expect(leader.server?.member.peer.context.currentEpoch).toBe(1);
+    leader.crash(false);
+    followers[0]!.crash(true);
+    followers[0]!.start();
+    expect(await world.until(() => world.serving().length === 3, 5000)).toBe(true);
+    await expectKept(world, paths);
+    expect(followers[0]!.server?.counters.repairs).toBe(0);
+    expect(world.complaints().filter((line) => !line.includes('"DAMAGED"'))).toEqual([]);
+  });
+
+  test("does not let a server that lags behind win, while the only intact copy is away", async () => {
+    const { world, leader, followers } = await written();
+    const [victim, lagging] = followers as [SimServer, SimServer];
+    lagging.crash(false);
+    const paths = await write(world, 30, `${leader.name}:2181`);
+    for (const server of [leader, victim]) server.crash(false);
+    damage(victim);
+    const before = filesOf(victim);
+    for (const server of [victim, lagging]) server.start();
+    expect(await world.until(() => world.serving().length > 0, 12_000)).toBe(false);
+    expect(filesOf(victim)).toEqual(before);
+    expect(healthOf(victim.server!.view).ready.why).toContain(
+      "no vote until a quorum of intact servers",
+    );
+    expect(victim.reports.find(({ level }) => level === "error")?.message).toMatch(
+      /up to at least 0x10000002[a-f]/,
+    );
+    leader.start();
+    await allServe(world, 5000);
+    await expectKept(world, paths);
+  });
+
+  test("on a majority gives no service, and changes no file", async () => {
+    const { world, leader, followers } = await written();
+    for (const server of world.servers) server.crash(false);
+    followers.forEach(damage);
+    const before = followers.map(filesOf);
+    world.start();
+    expect(await world.until(() => world.serving().length > 0, 12_000)).toBe(false);
+    expect(followers.map(filesOf)).toEqual(before);
+    expect(healthOf(leader.server!.view).ready.why).toContain("Without a history and a vote");
+  });
+});
+
+test("a power failure at any moment of a repair gives the server no vote before it has the history", async () => {
+  const unreached = new Set([
+    "repairing",
+    "following.synchronization",
+    "following.broadcast",
+  ] as const);
+  for (let ms = 0; ms < 60; ms += 0.5) {
+    const { world, leader, followers } = await written({ seed: 1 + 2 * ms }, 2);
+    const [victim, lagging] = followers as [SimServer, SimServer];
+    victim.crash(false);
+    flip("log.")(victim);
+    victim.start();
+    await world.run(ms);
+    for (const phase of unreached) {
+      if (victim.server!.member.peer.matches(phase)) unreached.delete(phase);
+    }
+    const last = leader.server!.database.lastProcessedZxid;
+    victim.crash(true);
+    for (const other of [leader, lagging]) other.pause();
+    victim.start();
+    await world.run(100);
+    const { currentEpoch, lastZxid, acceptedEpoch } = victim.server!.member.peer.context;
+    expect(currentEpoch === -1 || lastZxid === last, `after ${ms} ms`).toBe(true);
+    expect(acceptedEpoch).toBe(1);
+    for (const other of [leader, lagging]) other.resume();
+    await allServe(world, 5000);
+  }
+  expect([...unreached]).toEqual([]);
+});
+
+test.for(["acceptedEpoch", "acceptedEpoch.copy"])(
+  "a damaged %s is restored from its twin",
+  async (file) => {
+    const { world, followers } = await written();
+    const victim = followers[0]!;
+    for (const damage of [put(file, "x"), put(file, "0"), () => victim.disk.remove("snap", file)]) {
+      victim.crash(false);
+      damage(victim);
+      victim.start();
+      await allServe(world);
+      expect(String(filesOf(victim).get(file))).toBe("1");
+    }
+    expect(
+      [...filesOf(victim)]
+        .filter(([name]) => name.startsWith("damaged-"))
+        .map(([, it]) => String(it)),
+    ).toEqual(["x"]);
+    expect(world.complaints()).toEqual([]);
+  },
+);
+
+test.for([1, 4])(
+  "server %i joins a new epoch if its acceptedEpoch has become too high",
+  async (id) => {
+    const recorder = new TraceRecorder();
+    const { world, paths } = await written({ observers: 1, traced: recorder.traced });
+    world.server(id).crash(false);
+    put("acceptedEpoch", "57")(world.server(id));
+    world.server(id).start();
+    await allServe(world, 4000);
+    await expectKept(world, paths);
+    expect(world.leader()?.server?.member.peer.context.currentEpoch).toBe(58);
+    expect(checkTraces(recorder.sources()).violation).toBeNull();
+  },
+);
+
+test.for([
+  ["has lost both files with its promise", 3, ["acceptedEpoch", "acceptedEpoch.copy"]],
+  ["is one of two", 2, []],
+  ["is standalone", 1, []],
+] as const)("a damaged server that %s stops, and names the file", async ([, servers, removed]) => {
+  const { world } = await written({ servers });
+  const victim = world.server(1);
+  victim.crash(false);
+  flip("log.")(victim);
+  for (const file of removed) victim.disk.remove("snap", file);
+  const before = filesOf(victim);
+  victim.start();
+  await world.run(1000);
+  expect(victim.running).toBe(false);
+  expect(victim.reports.at(-1)?.message).toMatch(
+    /CORRUPT_RECORD: log\/log\.\w+ is damaged at offset \d+.*backup/,
+  );
+  expect(filesOf(victim)).toEqual(before);
+});
+
+test("the traces of a repair follow the charts", async () => {
+  const recorder = new TraceRecorder();
+  const { world, followers } = await written({ traced: recorder.traced });
+  corrupt(followers[0]!, "/n0000000003");
+  await write(world, 1);
+  await world.run(1000);
+  expect(followers[0]!.server?.counters.repairs).toBe(1);
+  expect(checkTraces(recorder.sources()).violation).toBeNull();
+});
+
+test("a leader does not send a learner a log whose damage hides the end of an epoch", async () => {
+  const { world, leader, followers } = await written({
+    config: "preAllocSize=4\ncommitLogCount=1",
+  });
+  const [lagging, other] = followers as [SimServer, SimServer];
+  lagging.crash(false);
+  const paths = await write(world, 40, `${leader.name}:2181`);
+  for (const server of [leader, other]) server.crash(false);
+  for (const server of [leader, other]) server.start();
+  expect(await world.until(() => world.serving().length === 2, 5000)).toBe(true);
+  await write(world, 3, `${leader.name}:2181`);
+  const { disk } = world.leader()!;
+  const [name, bytes] = [...disk.files("log")][0]!;
+  disk.put("log", name, flipped(Buffer.from(bytes), bytes.length - 200));
+  lagging.start();
+  await allServe(world);
+  await expectKept(world, paths);
+  expect(world.complaints()).toEqual([]);
+});
+
+test.for([
+  [
+    "cut off",
+    ({ disk }, name, bytes) => disk.put("log", name, bytes.subarray(0, bytes.length - 1000)),
+  ],
+  ["removed", ({ disk }, name) => disk.remove("log", name)],
+] satisfies [string, (server: SimServer, name: string, bytes: Buffer) => void][])(
+  "a server whose log of an earlier epoch is %s does not lead, although no zxid shows a gap",
+  async ([, damage]) => {
+    const { world, paths } = await written({}, 30);
+    const restart = async (between = (): void => {}) => {
+      for (const server of world.servers) server.crash(false);
+      between();
+      world.start();
+      await allServe(world);
+    };
+    await restart();
+    await write(world, 2);
+    const victim = world.server(3);
+    await restart(() => damage(victim, ...[...victim.disk.files("log")][0]!));
+    expect(victim.reports.find(({ level }) => level === "error")?.data).toMatchObject({
+      cause: "LOG_GAP",
+    });
+    await expectKept(world, paths);
+  },
+);
+
+test("a server that alone has the history of a later epoch does not make the leader step down", async () => {
+  const { world, leader, followers } = await written();
+  followers[0]!.crash(false);
+  for (const file of ["acceptedEpoch", "currentEpoch"]) put(file, "1001")(followers[0]!);
+  followers[0]!.start();
+  await world.run(2500);
+  expect(world.leader()).toBe(leader);
+  expect(codes(leader).filter((code) => code === "OTHER_HISTORY")).toHaveLength(1);
+});
+
+/** As a bug or a fault of the memory might. */
+function corrupt({ server }: SimServer, path: string, data = "wrong"): void {
+  const { database } = server!;
+  const before = database.lastProcessedZxid;
+  const { body, ...header } = setDataTxn(before, 0).txn;
+  database.apply({ ...header, body: { ...body, path, data: Buffer.from(data) } } as Txn);
+}
+
+describe("a tree that differs", () => {
+  test.for([
+    ["a follower", 3, ({ followers }) => followers[0]!],
+    ["the leader", 3, ({ leader }) => leader],
+    ["the leader of five", 5, ({ leader }) => leader],
+    ["an observer", 3, ({ world }) => world.server(4)],
+  ] satisfies [string, number, (it: Awaited<ReturnType<typeof written>>) => SimServer][])(
+    "is given up by %s, and by nobody else",
+    async ([, servers, choose]) => {
+      const ensemble = await written({ servers, observers: 1 });
+      const { world, paths } = ensemble;
+      const victim = choose(ensemble);
+      corrupt(victim, paths[3]!);
+      const zk = world.client();
+      await world.get(zk.exists("/"));
+      expect(await world.until(() => codes(victim).includes("DAMAGED"), 400)).toBe(true);
+      await allServe(world);
+      await expectKept(world, paths);
+      expect(world.servers.filter(({ server }) => server?.counters.repairs !== 0)).toEqual([
+        victim,
+      ]);
+    },
+  );
+
+  test("stays without a vote after a power failure", async () => {
+    const { world, leader, followers, paths } = await written();
+    const [victim, other] = followers as [SimServer, SimServer];
+    corrupt(victim, paths[3]!);
+    await world.get(world.client({ servers: `${leader.name}:2181` }).exists("/"));
+    expect(await world.until(() => codes(victim).includes("DAMAGED"), 400)).toBe(true);
+    for (const server of world.servers) server.crash(true);
+    for (const server of [victim, other]) server.start();
+    expect(await world.until(() => world.serving().length > 0, 10_000)).toBe(false);
+    leader.start();
+    await allServe(world, 10_000);
+    await expectKept(world, paths);
+  });
+
+  test("is not outvoted by a server that has copied the leader's", async () => {
+    const { world, leader, followers, paths } = await written();
+    const [right, copying] = followers as [SimServer, SimServer];
+    copying.crash(false);
+    flip("log.")(copying);
+    corrupt(leader, paths[3]!);
+    await write(world, 1, `${leader.name}:2181`);
+    copying.start();
+    await allServe(world);
+    await write(world, 1);
+    await world.run(1000);
+    expect(codes(right)).not.toContain("DAMAGED");
+  });
+
+  test("is only reported if no quorum agrees with each other", async () => {
+    const { world, followers, paths } = await written();
+    for (const follower of followers) corrupt(follower, paths[3]!, follower.name);
+    await write(world, 3);
+    await world.run(2000);
+    expect(world.servers.map(({ server }) => server?.counters.repairs)).toEqual([0, 0, 0]);
+    expect(world.complaints().filter((line) => line.includes("digest mismatch"))).toHaveLength(2);
+  });
+});
+
+describe("under a lasting fault of the disk", () => {
+  const megabyte = Buffer.alloc(1_000_000, "x");
+
+  test("a follower stops collecting txns, and joins again when the disk answers", async () => {
+    const { world, leader, followers, paths } = await written();
+    const victim = followers[0]!;
+    victim.isDiskStalled = true;
+    const zk = world.client({ servers: `${leader.name}:2181` });
+    for (let i = 0; i < 80; i++) {
+      await world.get(zk.setData("/", megabyte));
+      await world.run(500);
+    }
+    expect(codes(victim)).toContain("DISK_BEHIND");
+    expect(victim.server!.storage.lastAppended - victim.server!.storage.durable).toBeLessThan(50);
+    expect(healthOf(victim.server!.view).ready).toEqual({
+      ok: false,
+      why: expect.stringContaining("Its disk hangs."),
+    });
+    victim.isDiskStalled = false;
+    await allServe(world, 10_000);
+    await expectKept(world, paths);
+  });
+
+  test("the syncs of a follower that joins do not grow with the tree", async () => {
+    const syncs = [0, 0];
+    for (const [at, megabytes] of [10, 20].entries()) {
+      const { world, leader, followers } = await written({
+        config: "preAllocSize=4\ncommitLogCount=1",
+      });
+      const victim = followers[0]!;
+      victim.crash(false);
+      const zk = world.client({ servers: `${leader.name}:2181` });
+      for (let i = 0; i < megabytes; i++) await world.get(zk.create(`/large${i}`, megabyte));
+      victim.disk.fault = (effect) => {
+        if (effect.type === "disk.write" && effect.sync && effect.file.startsWith("snapshot")) {
+          syncs[at]!++;
+        }
+        return null;
+      };
+      victim.start();
+      await allServe(world);
+    }
+    expect(syncs).toEqual([1, 1]);
+  });
+
+  test("the scrubber gives up if every new snapshot is damaged", async () => {
+    const { world, leader } = await written({ servers: 1, tickTimeMs: 100 });
+    for (let round = 0; round < 100; round++) {
+      await write(world, 1);
+      change(leader, "snapshot.", (bytes) => bytes.fill(7, 20, 30));
+      await world.run(100);
+    }
+    expect(codes(leader).filter((code) => code === "SCRUB_REPAIRED")).toHaveLength(3);
+    expect(healthOf(leader.server!.view).ready.why).toContain("damages every new copy");
+  });
+});
+
+describe.for([1, 3])("among %i servers, the scrubber", (servers) => {
+  test.for([
+    ["the log that is being written", flip("log.")],
+    ["the end of that log", DAMAGES["a last record that looks torn"]],
+    ["the snapshot", flip("snapshot.")],
+    ["a snapshot that is removed", DAMAGES["a removed snapshot"]],
+    ["a log that is removed", DAMAGES["a removed log"]],
+    ...(servers === 1
+      ? []
+      : [
+          ["currentEpoch", put("currentEpoch", "")] as const,
+          ["acceptedEpoch", put("acceptedEpoch", "3")] as const,
+        ]),
+  ] as const)(
+    "finds damage to %s once, and the server then starts from its own files",
+    async ([, damage]) => {
+      const { world, paths } = await written({ servers });
+      const victim = world.server(1);
+      damage(victim);
+      await world.run(70_000);
+      expect(victim.server?.counters).toMatchObject({
+        scrubFindings: 1,
+        elections: servers === 1 ? 0 : 1,
+      });
+      expect(victim.server?.counters.scrubRounds).toBeGreaterThan(1);
+      for (const server of world.servers) server.crash(true);
+      world.start();
+      await allServe(world);
+      await expectKept(world, paths);
+      expect(codes(victim)).not.toContain("DAMAGED");
+    },
+  );
+
+  test("finds nothing in whole files, while snapshots are taken and purged", async () => {
+    const { world } = await written({
+      servers,
+      tickTimeMs: 100,
+      config: "preAllocSize=4\nsnapCount=20",
+    });
+    const purging = world.server(1);
+    for (let round = 0; round < 30; round++) {
+      await write(world, 15);
+      await world.run(150);
+      // An input begins a turn. Outside of one, the host would not perform the effects of the
+      // purge.
+      purging.input({ type: "TURN_ENDED" });
+      purging.server!.storage.purge();
+    }
+    await world.run(150);
+    expect(codes(purging).filter((code) => code === "PURGE").length).toBeGreaterThan(10);
+    expect(filesOf(purging).has("snapshot.0")).toBe(false);
+    expect(purging.server?.counters.scrubRounds).toBeGreaterThan(1);
+    expect(purging.server?.counters.scrubFindings).toBe(0);
+    expect(world.complaints()).toEqual([]);
+  });
+});
+
+test.for([1, 2, 3, 4, 5])(
+  "a server that has found its log too short still knows after a power failure (%i)",
+  async (seed) => {
+    const { world, leader } = await written({ seed });
+    for (const server of world.servers) server.crash(false);
+    change(leader, "log.", (bytes, end) => bytes.subarray(0, end - 5));
+    for (const start of ["first", "second"]) {
+      leader.start();
+      await world.run(200);
+      expect(leader.server!.storage.damage, start).toContain("lastCommitted says");
+      leader.crash(true);
+    }
+  },
+);

@@ -1,0 +1,64 @@
+/**
+ * After a restart or a broken connection, the ensemble must serve again after some round trips, not
+ * only after a timeout.
+ */
+import { expect, test } from "vitest";
+import { World } from "./scenario-ensemble.ts";
+
+const SOON_MS = 450;
+
+// Regression test: a leader could be elected by voters that learned of a better candidate a moment
+// later. It then waited for initLimit, or its voters waited for a connection to it. With these
+// seeds this took 1 to 10 s.
+test("an ensemble whose servers start one by one serves shortly after the last start", async () => {
+  const late: string[] = [];
+  for (const seed of [10, 36, 39, 45, 49, 61, 67, 69, 79]) {
+    const world = new World({
+      seed,
+      servers: seed % 4 === 0 ? 5 : 3,
+      network: { minDelayMs: 4, maxDelayMs: 12 },
+    });
+    const waiting = world.random.shuffled(world.servers);
+    for (const server of waiting) {
+      await world.run(world.random.next() * 60);
+      server.start();
+    }
+    if (!(await world.until(() => world.serving().length === world.servers.length, SOON_MS))) {
+      late.push(`seed ${seed}`);
+    }
+  }
+  expect(late).toEqual([]);
+});
+
+test("a follower reconnects at once when its connections to the leader break", async () => {
+  const tookMs: number[] = [];
+  for (let seed = 1; seed <= 20; seed++) {
+    const world = new World({ seed, servers: 3 });
+    world.start();
+    expect(await world.until(() => world.serving().length === 3, 10_000)).toBe(true);
+    const brokenMs = world.clock.nowMs;
+    world.network.reset("s1", "s3");
+    expect(await world.until(() => world.serving().length < 3, 100)).toBe(true);
+    expect(await world.until(() => world.serving().length === 3, 10_000)).toBe(true);
+    tookMs.push(Math.round(world.clock.nowMs - brokenMs));
+  }
+  expect(Math.max(...tookMs), tookMs.join(" ")).toBeLessThan(60);
+});
+
+test("a sync that waits for a quorum is answered as soon as a follower joins", async () => {
+  const world = new World({ seed: 1, servers: 3, config: "zoetrope.suspectAfter=0" });
+  world.start();
+  await world.until(() => world.serving().length === 3, 10_000);
+  const [silent, late] = world.servers.filter((server) => server !== world.leader());
+  const zk = world.client({ servers: `${world.leader()!.name}:2181` });
+  await world.get(zk.connected());
+  late!.crash(false);
+  await world.run(10);
+  const synced = zk.sync("/");
+  // It answers no ping, but still tells who leads.
+  world.network.path(silent!.name, world.leader()!.name, 2888).forth.disturb({ hold: true });
+  await world.run(10);
+  late!.start();
+  await world.until(() => world.serving().length === 3, 10_000);
+  await world.get(synced, 20);
+});

@@ -1,0 +1,67 @@
+/** Bugs that can be planted in the source, one per line of the files in `mutants/`. */
+import { existsSync, readdirSync, readFileSync } from "node:fs";
+import * as S from "effect/Schema";
+import { NEMESES, NONE } from "../../linearizability/nemeses/index.ts";
+import { WORKLOADS } from "../../linearizability/workloads/index.ts";
+import { UsageError } from "../../src/cli/command-line.ts";
+import { decodeJson, readJsonFile, readLines } from "../../src/cli/json-files.ts";
+import { inCheckout } from "../../src/testing/support/checkout.ts";
+
+const nameIn = (all: readonly { readonly name: string }[]) =>
+  S.Literal(...all.map(({ name }) => name));
+
+const SourceMutant = S.Struct({
+  name: S.String,
+  /** The check that must kill it (checks.ts); default: simulate. */
+  check: S.optional(S.String),
+  /** A seed of the simulator that once killed it. It is tried first, and only saves time. */
+  seed: S.optional(S.Int),
+  file: S.String,
+  /** It occurs exactly once in the file. */
+  before: S.String,
+  after: S.String,
+  /** What goes wrong. */
+  how: S.optional(S.String),
+  /**
+   * For the check `faults`: the run, and the ids of the properties of which one must be reported.
+   */
+  faults: S.optional(
+    S.Struct({
+      workloads: S.Array(nameIn(WORKLOADS)),
+      nemesis: S.String.pipe(
+        S.filter((list) => list.split(",").every(S.is(nameIn([...NEMESES, { name: NONE }])))),
+      ),
+      seed: S.Int,
+      breaks: S.Array(S.String),
+    }),
+  ),
+});
+export type SourceMutant = typeof SourceMutant.Type;
+
+const FOLDER = inCheckout("scripts/mutants/catalog");
+export const GROUPS = readdirSync(FOLDER).map((name) => name.replace(".jsonl", ""));
+
+/** `source`: the name of a group, or a file with a JSON array or JSON lines. */
+export function mutantsOf(source: string): readonly SourceMutant[] {
+  const file = GROUPS.includes(source) ? `${FOLDER}/${source}.jsonl` : source;
+  if (!existsSync(file)) {
+    throw new UsageError(`${source} is no file, and none of ${GROUPS.join(", ")}.`);
+  }
+  if (!file.endsWith(".jsonl")) return readJsonFile(S.Array(SourceMutant), file);
+  return [...readLines(file)].map((line, at) => decodeJson(SourceMutant, line, file, at + 1));
+}
+
+/**
+ * The file with the bug.
+ * @throws UsageError if the code has changed, so that the mutant no longer fits
+ */
+export function mutatedSource({ name, file, before, after }: SourceMutant): string {
+  if (!existsSync(inCheckout(file))) {
+    throw new UsageError(`The mutant "${name}" is in ${file}, which does not exist.`);
+  }
+  const parts = readFileSync(inCheckout(file), "utf8").split(before);
+  if (parts.length !== 2) {
+    throw new UsageError(`The mutant "${name}" needs this exactly once in ${file}: ${before}`);
+  }
+  return parts.join(after);
+}
