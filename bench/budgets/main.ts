@@ -37,19 +37,19 @@ const command = commandLine(
   .option("--logs", "print the servers' logs");
 
 const CULPRIT = fileURLToPath(new URL("./costly-process.js", import.meta.url));
-const MOST_WAIT_MS = 100;
+const MAX_WAIT_MS = 100;
 /**
  * A client with many outstanding requests may at most double the 99th percentile of another
  * client's waits.
  */
-const MOST_RATIO = 2;
+const MAX_RATIO = 2;
 const BUSY = [
   { name: "busy-reads", sends: "reads", what: "has 10,000 reads outstanding" },
   { name: "busy-writes", sends: "writes", what: "has 10,000 writes outstanding" },
 ] as const;
 const MIB = 2 ** 20;
 /** The sum of all memory limits, and the same amount for garbage that V8 has not collected yet. */
-const MOST_GROWTH_BYTES = 1024 * MIB;
+const MAX_GROWTH_BYTES = 1024 * MIB;
 /** Neither the speed of the disk nor the memory of the machine must influence the result. */
 const SETTINGS = [
   "forceSync=no",
@@ -132,7 +132,7 @@ async function compare(
     (await separate.leader()).clientPort,
   );
   prioritize(constants.priority.PRIORITY_NORMAL);
-  const fair = measured.every(({ aloneMs, besideMs }) => besideMs <= MOST_RATIO * aloneMs);
+  const fair = measured.every(({ aloneMs, besideMs }) => besideMs <= MAX_RATIO * aloneMs);
   const shown = measured.map(({ kind, aloneMs, besideMs, workMs }, at) => {
     const ratio = (besideMs / aloneMs).toFixed(1);
     const waits = `${besideMs.toFixed(1)} ms (server works ${workMs.toFixed(1)} ms)`;
@@ -193,8 +193,8 @@ async function judge(cost: Cost, ensemble: Ensemble): Promise<boolean> {
   prioritize(constants.priority.PRIORITY_NORMAL);
   const running = ensemble.running.length === ensemble.servers.length;
   const fair =
-    isFair(waits, cost.budget?.ms ?? MOST_WAIT_MS) &&
-    most - before < MOST_GROWTH_BYTES &&
+    isFair(waits, cost.budget?.ms ?? MAX_WAIT_MS) &&
+    most - before < MAX_GROWTH_BYTES &&
     running &&
     answers !== null;
   const growth = [most - before, after - before].map((bytes) => `${Math.round(bytes / MIB)} MB`);

@@ -12,7 +12,7 @@ const BARS = "▁▂▃▄▅▆▇█";
 /** Number of comparisons per line. */
 const SHOWN = 24;
 /** Smallest range of the bars' scale, so that noise looks flat. */
-const LEAST_SPAN = 0.2;
+const MIN_SPAN = 0.2;
 
 export function entryOf(
   changes: readonly Change[],
@@ -61,7 +61,7 @@ export function trend(entries: readonly HistoryEntry[]): string {
 
 function bars(values: readonly number[]): string {
   const least = Math.min(...values);
-  const span = Math.max(Math.max(...values) - least, LEAST_SPAN);
+  const span = Math.max(Math.max(...values) - least, MIN_SPAN);
   return values
     .map((value) => BARS[Math.min(7, Math.floor(((value - least) / span) * 8))])
     .join("");

@@ -9,7 +9,7 @@ import { type System, startSystem, stopSystem } from "../systems/system.ts";
 import type { LookOptions, Measured, Sides } from "./in-turns.ts";
 import { estimateOf } from "./statistics.ts";
 
-const MOST_PAIRS = 60;
+const MAX_PAIRS = 60;
 
 interface Start {
   readonly cpuMs: number;
@@ -42,7 +42,7 @@ export async function lookAtStarts(
   doing("starting single servers");
   // The first two starts fill the caches.
   await Promise.all([startOnce(now, dataDir), startOnce(before, dataDir)]);
-  while (pairs.length < MOST_PAIRS && goesOn(measured()) && !measured().every(isDecided)) {
+  while (pairs.length < MAX_PAIRS && goesOn(measured()) && !measured().every(isDecided)) {
     const order = pairs.length % 2 === 0 ? [now, before] : [before, now];
     const starts = await Promise.all(order.map((system) => startOnce(system, dataDir)));
     if (order[0] === before) starts.reverse();

@@ -11,7 +11,7 @@ import type { Change } from "../results.ts";
  * Smaller changes are not reported: the layout of the code in memory alone can cause them between
  * two builds.
  */
-const LEAST_NAMED = 0.05;
+const MIN_NAMED = 0.05;
 /** Changes of this size must be reported. */
 const MUST_BE_NAMED = Math.log1p(0.1);
 /** A change is suspected if it differs from zero by this many standard errors. */
@@ -28,7 +28,7 @@ const FEWEST_BLOCKS = 5;
 /**
  * Two processes of the same program differ by at least this much, which more turns cannot reduce.
  */
-const LEAST_ERROR = 0.008;
+const MIN_ERROR = 0.008;
 const RESAMPLED = 100;
 
 export type Estimate = Pick<Change, "change" | "error">;
@@ -38,7 +38,7 @@ export function estimateOf(blocks: readonly (readonly number[])[]): Estimate {
   if (blocks.length === 0) return { change: Number.NaN, error: Number.POSITIVE_INFINITY };
   const change = Math.expm1(midmean(blocks.flat()));
   if (blocks.length < FEWEST_BLOCKS) return { change, error: Number.POSITIVE_INFINITY };
-  return { change, error: Math.hypot(LEAST_ERROR, bootstrapped(blocks) * doubtOf(blocks.length)) };
+  return { change, error: Math.hypot(MIN_ERROR, bootstrapped(blocks) * doubtOf(blocks.length)) };
 }
 
 /**
@@ -58,7 +58,7 @@ export type Verdict = Change["verdict"];
 export function judge({ change, error }: Estimate): Verdict {
   const log = Math.log1p(change);
   const size = Math.abs(log);
-  if (size > Math.max(Math.log1p(LEAST_NAMED), SUSPECTED_ERRORS * error)) {
+  if (size > Math.max(Math.log1p(MIN_NAMED), SUSPECTED_ERRORS * error)) {
     return log > 0 ? "slower" : "faster";
   }
   return isSmall({ change, error }) ? "same" : "undecided";
@@ -82,7 +82,7 @@ function isSmall({ change, error }: Estimate): boolean {
 /** Whether a second measurement shows the same change. */
 function confirms({ change, error }: Estimate, suspected: Verdict): boolean {
   const log = Math.log1p(change) * (suspected === "faster" ? -1 : 1);
-  return log > Math.max(Math.log1p(LEAST_NAMED), CONFIRMED_ERRORS * error);
+  return log > Math.max(Math.log1p(MIN_NAMED), CONFIRMED_ERRORS * error);
 }
 
 /** Whether a second measurement has enough data. */

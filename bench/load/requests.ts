@@ -24,8 +24,8 @@ const READS: readonly number[] = [OpCode.getData, OpCode.exists, OpCode.getChild
  */
 const READS_IN_RING = 4096;
 const MIXED_IN_RING = 1024;
-const LEAST_IN_RING = 128;
-const MOST_IN_RING = 500_000;
+const MIN_IN_RING = 128;
+const MAX_IN_RING = 500_000;
 const BYTES_IN_RING = 16 * 2 ** 20;
 
 /** The requests of a load. */
@@ -95,7 +95,7 @@ export function ringOf(
     case "mix": {
       const least = readPercent === 100 ? READS_IN_RING : writesInRing(valueBytes);
       // The requests for a large tree touch so many znodes that these are in no cache.
-      const length = Math.max(least, Math.min(Math.ceil(nodes / 4), MOST_IN_RING));
+      const length = Math.max(least, Math.min(Math.ceil(nodes / 4), MAX_IN_RING));
       // Evenly distributed, so that short runs have the right percentage too.
       const reads = (xid: number) =>
         Math.floor(((xid + 1) * readPercent) / 100) > Math.floor((xid * readPercent) / 100);
@@ -106,11 +106,11 @@ export function ringOf(
     case "exists":
       return ring(READS_IN_RING, () => op.exists(anyPath()));
     case "children":
-      return ring(LEAST_IN_RING, () => op.getChildren(PARENT_OF_MANY));
+      return ring(MIN_IN_RING, () => op.getChildren(PARENT_OF_MANY));
     case "list":
-      return ring(LEAST_IN_RING, () => op.getChildren(ROOT));
+      return ring(MIN_IN_RING, () => op.getChildren(ROOT));
     case "ephemerals":
-      return ring(2 * LEAST_IN_RING, (xid) => {
+      return ring(2 * MIN_IN_RING, (xid) => {
         const path = `${PARENT_OF_EPHEMERALS}/${session}-${xid >> 1}`;
         return xid % 2 === 0 ? op.create(path, { data, flags: EPHEMERAL }) : op.remove(path);
       });
@@ -123,7 +123,7 @@ export function ringOf(
         op.multi([op.check(anyPath()), op.setData(anyPath(), data), op.setData(anyPath(), data)]),
       );
     case "multi7":
-      return ring(2 * LEAST_IN_RING, (xid) => {
+      return ring(2 * MIN_IN_RING, (xid) => {
         if (xid % 4 !== 0) return op.getData(anyPath());
         const changes = ["a", "b", "c"].flatMap((name) => {
           const path = `${PARENT_OF_EPHEMERALS}/${session}-${xid >> 3}${name}`;
@@ -177,7 +177,7 @@ function parentRing(path: string, children = 0): RequestRing {
 
 /** Number of requests with a value in a ring. */
 function writesInRing(valueBytes: number): number {
-  return Math.max(LEAST_IN_RING, Math.min(MIXED_IN_RING, Math.floor(BYTES_IN_RING / valueBytes)));
+  return Math.max(MIN_IN_RING, Math.min(MIXED_IN_RING, Math.floor(BYTES_IN_RING / valueBytes)));
 }
 
 /** All frames share one writer, because a ring may have a million. */

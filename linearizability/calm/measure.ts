@@ -102,7 +102,7 @@ async function write(
 ): Promise<number> {
   const zk = connect(addresses, {
     sessionTimeoutMs: 40_000,
-    world: cluster.clientWorld(addresses),
+    runtime: cluster.clientRuntime(addresses),
   });
   const data = Buffer.alloc(1000);
   for (let done = 0; done < nodes; done += NODES_AT_ONCE) {
@@ -146,11 +146,11 @@ class User {
       this.hasExpired ||= state === "expired";
     };
     const oneSession = { renewSession: false, localExpiry: false, shuffle: false };
-    const world = cluster.clientWorld(addresses);
+    const runtime = cluster.clientRuntime(addresses);
     this.zk = connect(addresses, {
       ...oneSession,
       sessionTimeoutMs,
-      world,
+      runtime,
       observer: { stateChanged },
     });
     this.#cluster = cluster;

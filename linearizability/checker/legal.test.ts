@@ -19,7 +19,7 @@ function runWorld(options: WorldOptions, operations: number) {
   return { history: historyOf(lines), logs: [serverLogOf(1, [logOf(world.txns)])] };
 }
 
-function worldOf(seed: number): WorldOptions {
+function runtimeOf(seed: number): WorldOptions {
   const mix = everything(1 + (seed % 3));
   const load = { mix, procs: 2 + (seed % 4), pipeline: 1 + (seed % 5) };
   return { seed, ...load, breaks: 0.02, expires: 0.3, finalReads: true };
@@ -34,7 +34,7 @@ function alarms({ violations, doubts }: Pick<Verdict, "violations" | "doubts">):
 
 test("a hundred valid histories with broken connections and expired sessions cause no false alarm", () => {
   for (let seed = 1; seed <= 100; seed++) {
-    const { history, logs } = runWorld(worldOf(seed), 150);
+    const { history, logs } = runWorld(runtimeOf(seed), 150);
     expect(history.ending).toBe("whole");
     const verdict = checkHistory(history, { logs, tickTimeMs: TICK_MS });
     expect([seed, alarms(verdict)]).toEqual([seed, []]);
@@ -44,7 +44,7 @@ test("a hundred valid histories with broken connections and expired sessions cau
 
 test("two hundred valid histories without logs cause no false alarm", () => {
   for (let seed = 1; seed <= 200; seed++) {
-    const { history } = runWorld({ ...worldOf(seed), writesReturn: true }, 150);
+    const { history } = runWorld({ ...runtimeOf(seed), writesReturn: true }, 150);
     const verdict = checkByWitness(history, { logs: null, tickTimeMs: TICK_MS });
     expect([seed, alarms(verdict)]).toEqual([seed, []]);
   }

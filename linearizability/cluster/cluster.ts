@@ -5,8 +5,8 @@
 
 import { createWriteStream, mkdirSync, type WriteStream } from "node:fs";
 import { join } from "node:path";
-import type { ClientWorld } from "../../src/client/io.ts";
-import { systemWorld } from "../../src/client/system/system-runtime.ts";
+import type { ClientRuntime } from "../../src/client/io.ts";
+import { systemRuntime } from "../../src/client/system/system-runtime.ts";
 import { Random } from "../../src/testing/random.ts";
 import { exchange } from "../../src/testing/support/tcp-client.ts";
 import { CpuAdjustedClock } from "./cpu-adjusted-clock.ts";
@@ -107,8 +107,8 @@ export class Cluster extends Ensemble implements Testbed {
     return Math.floor(this.servers.length / 2) + 1;
   }
 
-  clientWorld(): ClientWorld {
-    return systemWorld;
+  clientRuntime(): ClientRuntime {
+    return systemRuntime;
   }
 
   memberLine({ ports }: ServerProcess): string {

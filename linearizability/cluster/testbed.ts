@@ -3,7 +3,7 @@
  * the simulator (`SimulatedCluster`) with production's objects on the simulated host.
  */
 import { setTimeout as wait } from "node:timers/promises";
-import type { ClientWorld } from "../../src/client/io.ts";
+import type { ClientRuntime } from "../../src/client/io.ts";
 import type { Wire } from "../../src/testing/host/wire.ts";
 import type { Random } from "../../src/testing/random.ts";
 
@@ -155,7 +155,7 @@ export interface Testbed {
   readonly network: Routes;
   readonly disks: Disks;
   /** Sockets and timers for a client with this connect string. */
-  clientWorld(addresses: string): ClientWorld;
+  clientRuntime(addresses: string): ClientRuntime;
   /** The role as last observed. */
   role(server: Machine): Role;
   /** Waits for a leader; rejects if none appears. */

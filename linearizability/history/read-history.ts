@@ -14,7 +14,7 @@ import { OPS, Op, Operations, Outcome } from "./operations.ts";
  * Minimum size of an operation's two lines, to estimate the number of operations: columns that are
  * large enough from the start need not be copied, and unused memory costs nothing.
  */
-const LEAST_BYTES = 300;
+const MIN_BYTES = 300;
 const NO_HEADER =
   "expected a history: lines of JSON, " +
   'of which the first begins with {"kind":"header" (docs/history-format.md).';
@@ -25,7 +25,7 @@ const OF_JEPSEN = " For a history of Jepsen, add --model register or --model kv.
  * system errors.
  */
 export function readHistoryFile(file: string): History {
-  const builder = new HistoryBuilder(file, Math.ceil(statSync(file).size / LEAST_BYTES));
+  const builder = new HistoryBuilder(file, Math.ceil(statSync(file).size / MIN_BYTES));
   const [first = ""] = readLines(file);
   if (!/^\s*\{.*"kind"/.test(first)) {
     throw new FileFormatError(

@@ -101,7 +101,7 @@ async function reconfigured(
     connect(addresses, {
       renewSession: false,
       localExpiry: false,
-      world: cluster.clientWorld(addresses),
+      runtime: cluster.clientRuntime(addresses),
     });
   const untilMs = time.nowMs() + CHANGED_WITHIN_MS;
   let zk = open();

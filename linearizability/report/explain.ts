@@ -19,10 +19,10 @@ import { moment } from "./numbers.ts";
 
 const MAX_REQUEST = 90;
 /** Each example of a violation can take seconds. */
-const MOST_EXPLAINED = 4;
-const MOST_TRIED = 3;
+const MAX_EXPLAINED = 4;
+const MAX_TRIED = 3;
 /** A story names this many faults and changes of leader, within this many µs before and after. */
-const MOST_NEAR = 5;
+const MAX_NEAR = 5;
 const NEAR = 10_000_000;
 
 interface Placed {
@@ -54,7 +54,7 @@ export function explain(judgement: Judgement): Explanation[] {
     (it.rule !== "search" && it === violations.find(({ property }) => property === it.property));
   return violations
     .filter(isFirst)
-    .slice(0, MOST_EXPLAINED)
+    .slice(0, MAX_EXPLAINED)
     .map((violation) => explanationOf(judgement, violation));
 }
 
@@ -86,7 +86,7 @@ function bestExample(
   const sizeOf = ({ proof }: Minimal) => proof?.ops.length ?? Number.POSITIVE_INFINITY;
   return violations
     .filter(({ anomaly }) => anomaly === first.anomaly)
-    .slice(0, MOST_TRIED)
+    .slice(0, MAX_TRIED)
     .map((violation) => ({ violation, minimal: minimise(history, violation, options) }))
     .reduce((best, other) => (sizeOf(other.minimal) < sizeOf(best.minimal) ? other : best));
 }
@@ -302,7 +302,7 @@ function surroundingsOf(history: History, moment: number): string {
   const near = [...faults, ...leaders]
     .filter((happening) => distance(happening) <= NEAR)
     .sort((a, b) => distance(a) - distance(b))
-    .slice(0, MOST_NEAR)
+    .slice(0, MAX_NEAR)
     .sort((a, b) => a.from - b.from);
   if (near.length === 0) return "No fault and no new leader within ten seconds before or after.";
   const when = ({ from, to }: Happening): string => {

@@ -17,7 +17,7 @@ const OUTCOMES = ["info", "ok", "fail"];
 /** With more events in view, their lines are faint. */
 const FEW_EVENTS = 40;
 /** Of more operations or events in view, only a sample is drawn. */
-const MOST_DRAWN = 6000;
+const MAX_DRAWN = 6000;
 
 /** In µs. */
 type Period = readonly [from: number, to: number];
@@ -292,7 +292,7 @@ function Operations({ view, tops, ops }: Layout & Pick<LanesData, "ops">) {
 }
 
 function sampleOf<T>(all: readonly T[], stays: (item: T) => boolean = () => false): T[] {
-  const every = Math.ceil(all.length / MOST_DRAWN);
+  const every = Math.ceil(all.length / MAX_DRAWN);
   return all.filter((item, at) => at % every === 0 || stays(item));
 }
 

@@ -13,7 +13,7 @@ import { shrink } from "./shrink.ts";
 const MAX_CONE = 3000;
 const MAX_MS = 8000;
 const NEARBY = 6;
-const MOST_DRAWN = 14;
+const MAX_DRAWN = 14;
 
 export interface Minimal {
   /**
@@ -82,11 +82,11 @@ export function minimise(
     .filter((i) => operations.path[i] === operations.path[culprit])
     .slice(0, 3);
   const drawn =
-    proof.ops.length <= MOST_DRAWN
+    proof.ops.length <= MAX_DRAWN
       ? proof.ops
       : [...new Set([...spokenOf, ...core, ...ofZnode, ...ofSessions, ...earlier])].slice(
           0,
-          MOST_DRAWN,
+          MAX_DRAWN,
         );
   return { proof, ops: ascending(drawn) };
 }

@@ -10,7 +10,7 @@ import type { RecordedClient } from "./recorded-client.ts";
 import type { Recorder } from "./recorder.ts";
 
 /** Maximum number of nodes that are read on every server; parents come first. */
-const MOST_NODES = 3000;
+const MAX_NODES = 3000;
 /**
  * Servers remember the digest of every 128th txn; after this many further txns there is a common
  * one.
@@ -61,8 +61,8 @@ async function readAll(client: RecordedClient): Promise<void> {
   const { zk } = client;
   await zk.sync("/");
   let level = ["/"];
-  for (let read = 0; level.length > 0 && read < MOST_NODES; read += level.length) {
-    const nodes = level.slice(0, MOST_NODES - read);
+  for (let read = 0; level.length > 0 && read < MAX_NODES; read += level.length) {
+    const nodes = level.slice(0, MAX_NODES - read);
     const children = await Promise.all(
       nodes.map(async (path) => {
         const [names] = await Promise.all([

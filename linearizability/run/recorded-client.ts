@@ -16,7 +16,7 @@ import {
   type ZooKeeper,
   ZooKeeperError,
 } from "../../src/client/index.ts";
-import type { Reporter } from "../../src/common/io/environment.ts";
+import type { Logger } from "../../src/common/io/environment.ts";
 import type { Random } from "../../src/testing/random.ts";
 import type { Testbed } from "../cluster/testbed.ts";
 import type {
@@ -38,7 +38,7 @@ export interface RecordedClientOptions {
   readonly timeoutMs: number;
   readonly random: Random;
   readonly readOnly: boolean;
-  readonly cluster: Pick<Testbed, "network" | "clientWorld" | "sandbox">;
+  readonly cluster: Pick<Testbed, "network" | "clientRuntime" | "sandbox">;
   /** Whether it works above the root of the sandbox. */
   readonly isOutside?: boolean;
 }
@@ -125,9 +125,9 @@ export class RecordedClient {
       notified: (event, zxid, connection) => this.#notified(event, zxid, connection),
       stateChanged: (state, connection) => this.#stateChanged(state, connection),
     };
-    const given = cluster.clientWorld(addresses);
-    const world = { ...given, environment: { ...given.environment, random: random.next } };
-    const report: Reporter = ({ level, message, data }) => {
+    const given = cluster.clientRuntime(addresses);
+    const runtime = { ...given, environment: { ...given.environment, random: random.next } };
+    const logger: Logger = ({ level, message, data }) => {
       if (level === "error") this.#broken = String(data?.["reason"] ?? message);
     };
     // A lane of the history is one session, and the checker holds the servers to what they say of
@@ -137,9 +137,9 @@ export class RecordedClient {
       ...oneSession,
       sessionTimeoutMs: timeoutMs,
       readOnly,
-      world,
+      runtime,
       observer,
-      report,
+      logger,
       backoff: BACKOFF,
     });
     for (const wrap of CLIENT_OPERATIONS) {

@@ -29,7 +29,7 @@ import { QUIET_MS, type RunPlan } from "./tiers.ts";
  * Minimum number of operations per second that all workloads request together; more than the
  * required floor (tiers.ts).
  */
-const LEAST_PER_SECOND = 420;
+const MIN_PER_SECOND = 420;
 /** Shorter than a fault lasts, so that a paused server misses the end of sessions. */
 const SESSION_MS = 3000;
 const FLUSH_MS = 100;
@@ -136,7 +136,7 @@ export async function run(options: RunOptions): Promise<RunResult> {
       signal,
       say,
       // A given ensemble gets no further clients when it is slow.
-      leastPerSecond: given ? 0 : LEAST_PER_SECOND * plan.load,
+      leastPerSecond: given ? 0 : MIN_PER_SECOND * plan.load,
       sessionMs: SESSION_MS,
       faults: (context) => faults(options, { cluster, recorder, random, nemeses }, context),
     });

@@ -36,7 +36,7 @@ export class Disaster {
       source: lookInto(this.#source.process.disk),
       target: directoryOn(this.#disk),
       aside: () => directoryOn(new FakeDisk({ random })),
-      report: () => {},
+      logger: () => {},
     });
   }
 
@@ -59,7 +59,7 @@ export class Disaster {
         sessionTimeoutMs: 30_000,
         renewSession: false,
         localExpiry: false,
-        world: cluster.clientWorld(addresses),
+        runtime: cluster.clientRuntime(addresses),
       });
     const old = open();
     await old.create(`${LOCK}-before`, null, { ephemeral: true });

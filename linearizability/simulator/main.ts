@@ -31,7 +31,7 @@ import { type Outcome, simulate } from "./simulate.ts";
 const PROGRESS_MS = 15_000;
 /** A longer list of what has not occurred only shows that a search was short. */
 const FEW = 12;
-const MOST_SEED = 2 ** 31 - 1;
+const MAX_SEED = 2 ** 31 - 1;
 const OF_A_SEARCH = ["seconds", "runs", "from", "keepGoing"];
 
 const command = commandLine(
@@ -48,7 +48,7 @@ const command = commandLine(
       .argParser(integer(1))
       .conflicts("seconds"),
   )
-  .option("--from <n>", "the first seed (default: a random one)", integer(0, MOST_SEED))
+  .option("--from <n>", "the first seed (default: a random one)", integer(0, MAX_SEED))
   .option(
     "--threads <n>",
     "number of runs at the same time",
@@ -61,7 +61,7 @@ const command = commandLine(
   .optionsGroup("One run:")
   .addOption(
     new Option("--seed <n>", "the run of this seed")
-      .argParser(integer(0, MOST_SEED))
+      .argParser(integer(0, MAX_SEED))
       .conflicts(OF_A_SEARCH),
   )
   .addOption(

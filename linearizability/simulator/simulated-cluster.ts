@@ -6,10 +6,10 @@
 import { hasListedRole } from "../../model-tests/models/servers/commit-ghost.ts";
 import { peerStates } from "../../spec/peer/peer.machine.ts";
 import type { ServerId } from "../../spec/vocabulary.ts";
-import type { ClientWorld } from "../../src/client/io.ts";
+import type { ClientRuntime } from "../../src/client/io.ts";
 import { parseConfig, type ServerConfig, withMyId } from "../../src/server/config/config.ts";
 import type { Server } from "../../src/server/server.ts";
-import { clientWorld } from "../../src/testing/host/client-runtime.ts";
+import { clientRuntime } from "../../src/testing/host/client-runtime.ts";
 import { Random } from "../../src/testing/random.ts";
 import type { Disks, Lift, LinkKind, Machine, Role, Testbed } from "../cluster/testbed.ts";
 import { ROLE_OF_MODE } from "../cluster/testbed.ts";
@@ -192,10 +192,10 @@ export class SimulatedCluster implements Testbed {
     return this.time.nowMs();
   }
 
-  clientWorld(addresses: string): ClientWorld {
+  clientRuntime(addresses: string): ClientRuntime {
     const { clock, woken } = this.time;
     const host = () => addresses.slice(0, addresses.indexOf("."));
-    return clientWorld({ clock, network: this.network, random: this.#random, host, told: woken });
+    return clientRuntime({ clock, network: this.network, random: this.#random, host, told: woken });
   }
 
   role({ process }: SimulatedMachine): Role {

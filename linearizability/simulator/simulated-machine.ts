@@ -2,7 +2,7 @@
 
 import type { ServerId, SessionId } from "../../spec/vocabulary.ts";
 import type { DiskArea } from "../../src/common/io/disk-io.ts";
-import type { Report } from "../../src/common/io/environment.ts";
+import type { LogMessage } from "../../src/common/io/environment.ts";
 import type { Input } from "../../src/common/io/inputs-and-effects.ts";
 import { OpCode } from "../../src/common/protocol/opcodes.ts";
 import type { ServerConfig } from "../../src/server/config/config.ts";
@@ -38,7 +38,7 @@ export interface MachineOptions {
   /** A process has started, and has not taken its first step yet. */
   started(machine: SimulatedMachine, server: Server): void;
   ended(machine: SimulatedMachine, how: string, expected: boolean): void;
-  reported(machine: SimulatedMachine, report: Report): void;
+  reported(machine: SimulatedMachine, logMessage: LogMessage): void;
   readonly traced: ((server: number, line: string) => void) | undefined;
 }
 
@@ -105,16 +105,16 @@ export class SimulatedMachine implements Machine {
         }
         return delayMs;
       },
-      report: (report) => {
+      logger: (logMessage) => {
         // An operation that a fault has delayed may end long after that fault.
         oracle.excuses.note(
           this.id,
           "slow disk",
           this.#diskDelays.size > 0 ? 0 : this.#delayedUntilMs - clock.nowMs,
         );
-        this.#isRepairing ||= report.data?.["code"] === "DAMAGED";
-        oracle.reported(this.id, report);
-        options.reported(this, report);
+        this.#isRepairing ||= logMessage.data?.["code"] === "DAMAGED";
+        oracle.reported(this.id, logMessage);
+        options.reported(this, logMessage);
       },
       observed: ({ server }, input, effects) => {
         if (input.type === "DISK_FAILED" && (input.code === "EIO" || input.code === "ENOSPC")) {

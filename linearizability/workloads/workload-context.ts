@@ -14,7 +14,7 @@ export interface WorkloadContextOptions {
   readonly seed: number;
   /** Connect string of the links that all clients share. */
   readonly addresses: string;
-  readonly cluster: Pick<Testbed, "time" | "network" | "clientWorld" | "sandbox">;
+  readonly cluster: Pick<Testbed, "time" | "network" | "clientRuntime" | "sandbox">;
   /** Those that the servers do not have. */
   readonly missingRequests?: ReadonlySet<OptionalRequest>;
   /** Session timeout of clients that do not choose their own. */

@@ -114,7 +114,7 @@ class Player {
             parseConfig(`${configOf(id, ports, "/data")}commitLogCount=${1.5 * MANY}`, "zoo.cfg"),
             String(id),
           ).config,
-          report: ({ level, message, data }) => {
+          logger: ({ level, message, data }) => {
             if (level === "error" && data?.["code"] !== "DISK_STALLED") {
               this.#judge.suffers(
                 "NoUnexpectedMessage",

@@ -107,7 +107,7 @@ class LatePeer extends Peer {
 
   protected override perform(effect: Parameters<Peer["perform"]>[0]): void {
     super.perform(effect);
-    const state = this.world.state as ModelState;
+    const state = this.services.state as ModelState;
     if (effect.type === "learner.open") state.tree = [...state.tree, ...txnsOf(this.uncommitted)];
   }
 }

@@ -1,49 +1,49 @@
 import { expect, test } from "vitest";
-import { World } from "./scenario-ensemble.ts";
+import { ScenarioEnsemble } from "./scenario-ensemble.ts";
 
 test("empty containers and expired TTL nodes are deleted on every server, and no others", async () => {
-  const world = new World({
+  const ensemble = new ScenarioEnsemble({
     seed: 4,
     servers: 3,
     config: "extendedTypesEnabled=true\nznode.container.checkIntervalMs=5000",
   });
-  world.start();
-  expect(await world.until(() => world.serving().length === 3, 10_000)).toBe(true);
-  const zk = world.client({ timeoutMs: 20_000 });
+  ensemble.start();
+  expect(await ensemble.until(() => ensemble.serving().length === 3, 10_000)).toBe(true);
+  const zk = ensemble.client({ timeoutMs: 20_000 });
   const nothing = Buffer.alloc(0);
   for (const path of ["/used", "/full", "/fresh"]) {
-    await world.get(zk.create(path, nothing, { container: true }));
+    await ensemble.get(zk.create(path, nothing, { container: true }));
   }
-  for (const path of ["/used/x", "/full/x"]) await world.get(zk.create(path));
-  await world.get(zk.delete("/used/x"));
-  await world.get(zk.create("/short", nothing, { ttlMs: 100 }));
-  await world.get(zk.create("/long", nothing, { ttlMs: 3_600_000 }));
-  await world.run(11_000);
-  const names = [...(await world.get(zk.getChildren("/")))].sort();
+  for (const path of ["/used/x", "/full/x"]) await ensemble.get(zk.create(path));
+  await ensemble.get(zk.delete("/used/x"));
+  await ensemble.get(zk.create("/short", nothing, { ttlMs: 100 }));
+  await ensemble.get(zk.create("/long", nothing, { ttlMs: 3_600_000 }));
+  await ensemble.run(11_000);
+  const names = [...(await ensemble.get(zk.getChildren("/")))].sort();
   expect(names).toEqual(["fresh", "full", "long", "zookeeper"]);
-  const digests = world.servers.map(({ server }) => JSON.stringify(server?.database.digest));
+  const digests = ensemble.servers.map(({ server }) => JSON.stringify(server?.database.digest));
   expect(new Set(digests).size).toBe(1);
-  expect(world.complaints()).toEqual([]);
+  expect(ensemble.complaints()).toEqual([]);
 });
 
 test("the check is as frequent as it is set, whatever the tick, and removes unused containers if that is set", async () => {
   const config = ["checkIntervalMs=100", "maxNeverUsedIntervalMs=500"].map(
     (line) => `znode.container.${line}\n`,
   );
-  const world = new World({
+  const ensemble = new ScenarioEnsemble({
     seed: 4,
     servers: 3,
     tickTimeMs: 10_000,
     config: `${config.join("")}extendedTypesEnabled=true`,
   });
-  world.start();
-  expect(await world.until(() => world.serving().length === 3, 10_000)).toBe(true);
-  const zk = world.client({ timeoutMs: 20_000 });
-  await world.get(zk.create("/unused", "", { container: true }));
-  await world.get(zk.create("/short", "", { ttlMs: 10 }));
+  ensemble.start();
+  expect(await ensemble.until(() => ensemble.serving().length === 3, 10_000)).toBe(true);
+  const zk = ensemble.client({ timeoutMs: 20_000 });
+  await ensemble.get(zk.create("/unused", "", { container: true }));
+  await ensemble.get(zk.create("/short", "", { ttlMs: 10 }));
   for (const left of [["unused"], []]) {
-    await world.run(350);
-    expect([...(await world.get(zk.getChildren("/")))].sort()).toEqual([...left, "zookeeper"]);
+    await ensemble.run(350);
+    expect([...(await ensemble.get(zk.getChildren("/")))].sort()).toEqual([...left, "zookeeper"]);
   }
 });
 
@@ -51,27 +51,27 @@ test.for(["refreshed", "created anew"])(
   "a TTL node that is %s at any moment around its expiry lives for its whole time",
   async (how) => {
     const config = "extendedTypesEnabled=true\nznode.container.checkIntervalMs=20";
-    const world = new World({
+    const ensemble = new ScenarioEnsemble({
       seed: 4,
       servers: 3,
       config,
       disk: { minDelayMs: 10, maxDelayMs: 30 },
     });
-    world.start();
-    await world.until(() => world.serving().length === 3, 10_000);
-    const zk = world.client();
+    ensemble.start();
+    await ensemble.until(() => ensemble.serving().length === 3, 10_000);
+    const zk = ensemble.client();
     const outcomes = new Set<string>();
     for (let afterMs = 400; afterMs < 540; afterMs += 5) {
-      const path = await world.get(zk.create(`/n${afterMs}`, "", { ttlMs: 500 }));
-      await world.run(afterMs);
+      const path = await ensemble.get(zk.create(`/n${afterMs}`, "", { ttlMs: 500 }));
+      await ensemble.run(afterMs);
       const writes =
         how === "refreshed"
           ? [zk.setData(path, "")]
           : [zk.delete(path), zk.create(path, "", { ttlMs: 500 })];
-      const settled = await world.get(Promise.allSettled(writes));
+      const settled = await ensemble.get(Promise.allSettled(writes));
       outcomes.add(settled[0]!.status);
-      await world.run(150);
-      expect((await world.get(zk.exists(path))) !== null, path).toBe(
+      await ensemble.run(150);
+      expect((await ensemble.get(zk.exists(path))) !== null, path).toBe(
         settled.at(-1)!.status === "fulfilled",
       );
     }

@@ -3,7 +3,7 @@ import { expect, test } from "vitest";
 import type { Upstream, WriteRequest } from "../../src/server/requests/upstream.ts";
 import type { Server } from "../../src/server/server.ts";
 import { SHARED, writeInPipelines } from "./pipelines.ts";
-import { World } from "./scenario-ensemble.ts";
+import { ScenarioEnsemble } from "./scenario-ensemble.ts";
 
 interface Outcome {
   readonly violations: readonly string[];
@@ -25,13 +25,13 @@ async function killLeader(
   afterMs: number,
   spoil: (server: Server) => void = () => {},
 ): Promise<Outcome> {
-  const world = new World({ seed, servers: 3, config: "preAllocSize=64" });
-  world.start();
-  for (const { server } of world.servers) spoil(server as Server);
-  expect(await world.until(() => world.serving().length === 3, 10_000)).toBe(true);
+  const ensemble = new ScenarioEnsemble({ seed, servers: 3, config: "preAllocSize=64" });
+  ensemble.start();
+  for (const { server } of ensemble.servers) spoil(server as Server);
+  expect(await ensemble.until(() => ensemble.serving().length === 3, 10_000)).toBe(true);
   const violations: string[] = [];
-  const leader = world.leader()!;
-  await world.get(world.client({ servers: `${leader.name}:2181` }).create(SHARED, ""));
+  const leader = ensemble.leader()!;
+  await ensemble.get(ensemble.client({ servers: `${leader.name}:2181` }).create(SHARED, ""));
   let lost = 0;
   let answered = 0;
   let dead = false;
@@ -42,10 +42,10 @@ async function killLeader(
     },
   };
   const work: Promise<void>[] = [];
-  for (const { name } of world.servers.filter((server) => server !== leader)) {
+  for (const { name } of ensemble.servers.filter((server) => server !== leader)) {
     for (let i = 0; i < CLIENTS_PER_SERVER; i++) {
-      const zk = world.client({ servers: `${name}:2181`, observer });
-      const options = { world, zk, path: `/${name}-${i}`, pauseMs: 3, working: () => working };
+      const zk = ensemble.client({ servers: `${name}:2181`, observer });
+      const options = { ensemble, zk, path: `/${name}-${i}`, pauseMs: 3, working: () => working };
       work.push(
         writeInPipelines({
           ...options,
@@ -57,15 +57,15 @@ async function killLeader(
       );
     }
   }
-  await world.run(afterMs);
+  await ensemble.run(afterMs);
   const diedMs = leader.server!.trace.lines().at(-1)!.atMs;
   leader.crash(false);
   dead = true;
-  await world.run(300);
+  await ensemble.run(300);
   working = false;
-  await world.run(100);
-  for (const complaint of world.complaints()) violations.push(complaint);
-  const steps = world.servers.flatMap(({ server }) => server?.trace.lines() ?? []);
+  await ensemble.run(100);
+  for (const complaint of ensemble.complaints()) violations.push(complaint);
+  const steps = ensemble.servers.flatMap(({ server }) => server?.trace.lines() ?? []);
   const refused = steps.filter(
     ({ event, atMs }) => event === "LEADER_CONNECT_FAILED" && atMs > diedMs,
   ).length;
@@ -86,19 +86,19 @@ test("clients of surviving servers keep their connection, and every write happen
 });
 
 test("a leader whose zxid counter is used up is followed by the next epoch, and no client of any server notices", async () => {
-  const world = new World({ seed: 5, servers: 3, config: "preAllocSize=64" });
-  world.start();
-  expect(await world.until(() => world.serving().length === 3, 10_000)).toBe(true);
+  const ensemble = new ScenarioEnsemble({ seed: 5, servers: 3, config: "preAllocSize=64" });
+  ensemble.start();
+  expect(await ensemble.until(() => ensemble.serving().length === 3, 10_000)).toBe(true);
   const violations: string[] = [];
-  await world.get(world.client().create(SHARED, ""));
+  await ensemble.get(ensemble.client().create(SHARED, ""));
   let lost = 0;
   let answered = 0;
   let working = true;
   const observer = { stateChanged: (state: string) => void (state === "disconnected" && lost++) };
-  for (const { name } of world.servers) {
-    const zk = world.client({ servers: `${name}:2181`, observer });
+  for (const { name } of ensemble.servers) {
+    const zk = ensemble.client({ servers: `${name}:2181`, observer });
     void writeInPipelines({
-      world,
+      ensemble,
       zk,
       path: `/${name}`,
       pauseMs: 3,
@@ -108,19 +108,19 @@ test("a leader whose zxid counter is used up is followed by the next epoch, and 
     });
   }
   for (let epoch = 2; epoch < 4; epoch++) {
-    await world.run(40);
+    await ensemble.run(40);
     const before = answered;
     // Simulates that the zxid counter is exhausted.
-    Object.defineProperty(world.leader()!.server!.member.leaderRole!.broadcast, "exhausted", {
+    Object.defineProperty(ensemble.leader()!.server!.member.leaderRole!.broadcast, "exhausted", {
       value: true,
     });
-    await world.run(200);
-    expect(world.leader()?.server?.member.peer.context.newEpoch).toBe(epoch);
+    await ensemble.run(200);
+    expect(ensemble.leader()?.server?.member.peer.context.newEpoch).toBe(epoch);
     expect(answered).toBeGreaterThan(before + 20);
   }
   working = false;
-  await world.run(100);
-  expect({ violations, lost, complaints: world.complaints() }).toEqual({
+  await ensemble.run(100);
+  expect({ violations, lost, complaints: ensemble.complaints() }).toEqual({
     violations: [],
     lost: 0,
     complaints: [],

@@ -8,7 +8,7 @@ import { PacketType } from "../../src/common/protocol/quorum/quorum-packet.ts";
 import { PacketLink } from "../../src/server/replication/packet-link.ts";
 import { Server } from "../../src/server/server.ts";
 import { Random } from "../../src/testing/random.ts";
-import { World } from "./scenario-ensemble.ts";
+import { ScenarioEnsemble } from "./scenario-ensemble.ts";
 
 type Packet = readonly [type: number, zxid: number, data: Buffer | null];
 
@@ -102,9 +102,15 @@ test.each(SEEDS)("no server throws (repeat with TEST_SEED=%i GARBLED_SEEDS=1)", 
   const count = garblePackets(random);
   const thrown = garbleBytes(random);
   const config = `preAllocSize=16\nsnapCount=40\n${random.pick(SETTINGS)}`;
-  const world = new World({ seed, servers: 3, observers: 1, tickTimeMs: 200, config });
-  world.start();
-  const clients = world.servers.map(({ name }) => world.client({ servers: `${name}:2181` }));
+  const ensemble = new ScenarioEnsemble({
+    seed,
+    servers: 3,
+    observers: 1,
+    tickTimeMs: 200,
+    config,
+  });
+  ensemble.start();
+  const clients = ensemble.servers.map(({ name }) => ensemble.client({ servers: `${name}:2181` }));
   for (let round = 0; round < 150; round++) {
     const zk = random.pick(clients);
     const path = random.pick(["/a", "/a/b", "/c"]);
@@ -115,13 +121,13 @@ test.each(SEEDS)("no server throws (repeat with TEST_SEED=%i GARBLED_SEEDS=1)", 
       () => zk.sync(path),
     ]);
     request().catch(() => {});
-    const server = random.pick(world.servers);
+    const server = random.pick(ensemble.servers);
     if (server.server === null) {
       server.start();
     } else if (random.chance(0.05)) {
       server.crash(false);
     }
-    await world.run(random.pick([1, 5, 100]));
+    await ensemble.run(random.pick([1, 5, 100]));
     if (thrown.length > 0) throw thrown[0];
   }
   expect(count()).toBeGreaterThan(0);

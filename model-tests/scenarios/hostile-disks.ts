@@ -8,7 +8,7 @@ import type { FakeDisk } from "../../src/testing/host/fake-disk.ts";
 import type { SimServer } from "../../src/testing/host/sim-server.ts";
 import { Random } from "../../src/testing/random.ts";
 import { StorageHarness } from "../../src/testing/support/storage-harness.ts";
-import { World } from "./scenario-ensemble.ts";
+import { ScenarioEnsemble } from "./scenario-ensemble.ts";
 
 const SETTINGS = {
   preAllocSize: [4],
@@ -17,7 +17,7 @@ const SETTINGS = {
 };
 
 class Run {
-  readonly world: World;
+  readonly ensemble: ScenarioEnsemble;
   readonly random: Random;
   readonly victim: SimServer;
   readonly acknowledged: string[] = [];
@@ -30,8 +30,13 @@ class Run {
     const config = Object.entries(SETTINGS)
       .map(([key, values]) => `${key}=${this.random.pick(values)}`)
       .join("\n");
-    this.world = new World({ seed, servers: 3, tickTimeMs: this.random.pick([200, 2000]), config });
-    this.victim = this.random.pick(this.world.servers);
+    this.ensemble = new ScenarioEnsemble({
+      seed,
+      servers: 3,
+      tickTimeMs: this.random.pick([200, 2000]),
+      config,
+    });
+    this.victim = this.random.pick(this.ensemble.servers);
   }
 
   /**
@@ -39,48 +44,49 @@ class Run {
    * `lags`: for how many rounds it may stay away.
    */
   async rounds(lags: readonly number[], between: () => void): Promise<void> {
-    const { world, random } = this;
+    const { ensemble, random } = this;
     let absent: SimServer | undefined;
     // Each run has its own rates, so that in some a server lives through many epochs (swarm
     // testing).
     const restarts = new Map(
-      world.servers.map((server) => [
+      ensemble.servers.map((server) => [
         server,
         random.pick(server === this.victim ? [0, 0, 0.3] : [0, 0.3, 1]),
       ]),
     );
     const awayRounds = random.pick(lags);
     const candidates = random.chance(0.3)
-      ? [...world.servers, undefined]
-      : world.servers.filter((it) => it !== this.victim);
+      ? [...ensemble.servers, undefined]
+      : ensemble.servers.filter((it) => it !== this.victim);
     for (let round = 0; round < 12; round++) {
       this.volumes.push(this.victim.disk.clone());
       if (round % awayRounds === 0 && round > 0) {
         absent = random.pick(candidates.filter((it) => it !== absent));
       }
-      for (const server of world.servers) {
+      for (const server of ensemble.servers) {
         if (server.running && (server === absent || random.chance(restarts.get(server)!))) {
           server.crash(false);
         }
       }
       // A leader outlasts a quick restart of its last follower, but not a slow one.
-      await world.run(random.pick([0, 0, 1500]));
+      await ensemble.run(random.pick([0, 0, 1500]));
       between();
-      for (const server of world.servers) if (!server.running && server !== absent) server.start();
-      await world.run(700);
+      for (const server of ensemble.servers)
+        if (!server.running && server !== absent) server.start();
+      await ensemble.run(700);
       if (random.chance(0.8)) this.write();
-      await world.run(150);
+      await ensemble.run(150);
     }
-    for (const server of world.servers) if (!server.running) server.start();
-    await world.run(3000);
+    for (const server of ensemble.servers) if (!server.running) server.start();
+    await ensemble.run(3000);
     this.write();
-    await world.run(1000);
+    await ensemble.run(1000);
   }
 
   write(): void {
-    const [server] = this.world.serving();
+    const [server] = this.ensemble.serving();
     if (server === undefined) return;
-    const zk = this.world.client({ servers: `${server.name}:2181` });
+    const zk = this.ensemble.client({ servers: `${server.name}:2181` });
     const paths = Array.from({ length: this.random.int(1, 6) }, () => `/n${this.#writes++}`);
     const created = paths.map(async (path) =>
       this.acknowledged.push(await zk.create(path, "x".repeat(900))),
@@ -90,12 +96,12 @@ class Run {
 
   expectAllKept(): void {
     assert.equal(
-      this.world.serving().length,
+      this.ensemble.serving().length,
       3,
-      `Not all serve.\n${this.world.complaints().join("\n")}`,
+      `Not all serve.\n${this.ensemble.complaints().join("\n")}`,
     );
     assert(this.acknowledged.length > 0, "Nothing was written.");
-    for (const { name, server } of this.world.servers) {
+    for (const { name, server } of this.ensemble.servers) {
       expectIn(server!.database, this.acknowledged, name);
     }
   }
@@ -105,19 +111,19 @@ function expectIn({ tree }: Database, paths: Iterable<string>, name: string): vo
   for (const path of paths) assert(tree.get(path) !== undefined, `${name} has lost ${path}.`);
 }
 
-const codesOf = ({ reports }: World, { id }: SimServer) =>
-  reports.flatMap(({ server, report }) => (server === id ? report.data?.["code"] : []));
+const codesOf = ({ logMessages }: ScenarioEnsemble, { id }: SimServer) =>
+  logMessages.flatMap(({ server, logMessage }) => (server === id ? logMessage.data?.["code"] : []));
 
 /** No damage to one server's snapshots and logs loses a write, or spreads. */
 export async function damagedFiles(seed: number): Promise<void> {
   const run = new Run(seed);
-  const { world, random, victim, volumes } = run;
+  const { ensemble, random, victim, volumes } = run;
   // Obvious damage hides subtle damage, so most runs have only one kind.
   const kinds = random
     .shuffled(["removed", "shortened", "flipped", "older"] as const)
     .slice(0, random.pick([1, 1, 4]));
   await run.rounds([1, 2, 2, 3], () => {
-    for (const { name, server } of world.serving()) {
+    for (const { name, server } of ensemble.serving()) {
       expectIn(server!.database, run.acknowledged, name);
     }
     const area = random.pick(["log", "log", "snap"] as const);
@@ -137,9 +143,9 @@ export async function damagedFiles(seed: number): Promise<void> {
     }
   });
   run.expectAllKept();
-  for (const server of world.servers) {
+  for (const server of ensemble.servers) {
     assert(
-      server === victim || !codesOf(world, server).includes("DAMAGED"),
+      server === victim || !codesOf(ensemble, server).includes("DAMAGED"),
       `${server.name} counts as damaged.`,
     );
   }
@@ -148,17 +154,17 @@ export async function damagedFiles(seed: number): Promise<void> {
 /** Whatever volume one server comes back with, the others keep what they have served. */
 export async function oldVolumes(seed: number): Promise<void> {
   const run = new Run(seed);
-  const { world, random, victim, volumes, acknowledged } = run;
+  const { ensemble, random, victim, volumes, acknowledged } = run;
   const served = new Map(
-    world.servers.flatMap((server) =>
+    ensemble.servers.flatMap((server) =>
       server === victim ? [] : [[server, new Set<string>()] as const],
     ),
   );
   await run.rounds([1, 1, 2], () => {
     // A server that forgets its promise can give one epoch two leaders. Zxids then no longer tell
     // txns apart, and only the files must keep them.
-    const epochs = world.reports.flatMap(({ report }) =>
-      report.message === "leading" ? report.data!["epoch"] : [],
+    const epochs = ensemble.logMessages.flatMap(({ logMessage }) =>
+      logMessage.message === "leading" ? logMessage.data!["epoch"] : [],
     );
     for (const [{ disk, name }, paths] of served) {
       const { database } = StorageHarness.started(disk.clone());
@@ -181,15 +187,15 @@ export async function oldVolumes(seed: number): Promise<void> {
 /** Power failures of all servers in the midst of writes are no damage. */
 export async function powerFailures(seed: number): Promise<void> {
   const run = new Run(seed);
-  const { world, random } = run;
+  const { ensemble, random } = run;
   for (let round = 0; round < 6; round++) {
-    world.start();
-    await world.until(() => world.serving().length === 3, 5000);
+    ensemble.start();
+    await ensemble.until(() => ensemble.serving().length === 3, 5000);
     run.write();
-    await world.run(round === 0 ? 100 : random.next() * 16);
-    if (round < 5) for (const server of world.servers) server.crash(true);
+    await ensemble.run(round === 0 ? 100 : random.next() * 16);
+    if (round < 5) for (const server of ensemble.servers) server.crash(true);
   }
-  await world.run(500);
+  await ensemble.run(500);
   run.expectAllKept();
-  assert.deepEqual(world.complaints(), []);
+  assert.deepEqual(ensemble.complaints(), []);
 }

@@ -4,10 +4,10 @@
  */
 import { assert } from "../../src/common/assert.ts";
 import type { SimServer } from "../../src/testing/host/sim-server.ts";
-import { World, type WorldOptions } from "./scenario-ensemble.ts";
+import { ScenarioEnsemble, type ScenarioOptions } from "./scenario-ensemble.ts";
 
-export async function serving(servers: number, options: Partial<WorldOptions> = {}) {
-  const world = new World({
+export async function serving(servers: number, options: Partial<ScenarioOptions> = {}) {
+  const ensemble = new ScenarioEnsemble({
     seed: 1,
     servers,
     initLimit: 10,
@@ -15,17 +15,17 @@ export async function serving(servers: number, options: Partial<WorldOptions> = 
     config: "preAllocSize=64",
     ...options,
   });
-  world.start();
+  ensemble.start();
   assert(
-    await world.until(() => world.serving().length === world.servers.length, 10_000),
+    await ensemble.until(() => ensemble.serving().length === ensemble.servers.length, 10_000),
     "All servers serve.",
   );
-  await world.run(100 + world.random.below(200));
-  const leader = world.leader() as SimServer;
+  await ensemble.run(100 + ensemble.random.below(200));
+  const leader = ensemble.leader() as SimServer;
   return {
-    world,
+    ensemble,
     leader,
-    followers: world.servers.filter((it) => it !== leader && it.id <= servers),
+    followers: ensemble.servers.filter((it) => it !== leader && it.id <= servers),
   };
 }
 
@@ -33,9 +33,12 @@ export const epochOf = (server: SimServer | undefined): number =>
   server?.server?.member.peer.context.newEpoch ?? 0;
 
 /** Ms until a new leader is established. */
-export async function untilReplaced(world: World, withinMs = 30_000): Promise<number> {
-  const sinceMs = world.clock.nowMs;
-  const epoch = epochOf(world.leader());
-  await world.until(() => epochOf(world.leader()) > epoch, withinMs);
-  return world.clock.nowMs - sinceMs;
+export async function untilReplaced(
+  ensemble: ScenarioEnsemble,
+  withinMs = 30_000,
+): Promise<number> {
+  const sinceMs = ensemble.clock.nowMs;
+  const epoch = epochOf(ensemble.leader());
+  await ensemble.until(() => epochOf(ensemble.leader()) > epoch, withinMs);
+  return ensemble.clock.nowMs - sinceMs;
 }

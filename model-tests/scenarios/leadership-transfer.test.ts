@@ -5,10 +5,10 @@ import type { SimServer } from "../../src/testing/host/sim-server.ts";
 import { checkTraces } from "../conformance/traces/check.ts";
 import { TraceRecorder } from "../conformance/traces/recorder.ts";
 import { SHARED, writeInPipelines } from "./pipelines.ts";
-import { World, type WorldOptions } from "./scenario-ensemble.ts";
+import { ScenarioEnsemble, type ScenarioOptions } from "./scenario-ensemble.ts";
 
 interface Load {
-  readonly world: World;
+  readonly ensemble: ScenarioEnsemble;
   readonly violations: string[];
   /** Names of the servers whose clients lost their connection. */
   readonly lost: string[];
@@ -19,34 +19,36 @@ interface Load {
 }
 
 /** Two clients on each server. */
-async function loaded(options: Partial<WorldOptions> & { readonly seed: number }): Promise<Load> {
-  const world = new World({ servers: 3, config: "preAllocSize=64", ...options });
-  world.start();
-  expect(await world.until(() => world.serving().length === world.servers.length, 10_000)).toBe(
-    true,
-  );
-  await world.get(world.client().create(SHARED, ""));
+async function loaded(
+  options: Partial<ScenarioOptions> & { readonly seed: number },
+): Promise<Load> {
+  const ensemble = new ScenarioEnsemble({ servers: 3, config: "preAllocSize=64", ...options });
+  ensemble.start();
+  expect(
+    await ensemble.until(() => ensemble.serving().length === ensemble.servers.length, 10_000),
+  ).toBe(true);
+  await ensemble.get(ensemble.client().create(SHARED, ""));
   let working = true;
   const load: Load = {
-    world,
+    ensemble,
     violations: [],
     lost: [],
     answered: 0,
     stop: async () => {
       working = false;
-      await world.run(100);
-      load.violations.push(...world.complaints());
+      await ensemble.run(100);
+      load.violations.push(...ensemble.complaints());
     },
   };
-  for (const { name } of world.servers) {
+  for (const { name } of ensemble.servers) {
     const observer = {
       stateChanged: (state: string) =>
         void (state === "disconnected" && working && load.lost.push(name)),
     };
     for (const path of [`/${name}-1`, `/${name}-2`]) {
       void writeInPipelines({
-        world,
-        zk: world.client({ servers: `${name}:2181`, observer }),
+        ensemble,
+        zk: ensemble.client({ servers: `${name}:2181`, observer }),
         path,
         pauseMs: 10,
         working: () => working,
@@ -55,7 +57,7 @@ async function loaded(options: Partial<WorldOptions> & { readonly seed: number }
       });
     }
   }
-  await world.run(30);
+  await ensemble.run(30);
   return load;
 }
 
@@ -70,21 +72,21 @@ const refusalOf = ({ server }: SimServer): string | null | undefined =>
 test("each server becomes the leader in turn, and no client of any server notices", async () => {
   const recorder = new TraceRecorder();
   const load = await loaded({ seed: 1, observers: 1, traced: recorder.traced });
-  const { world } = load;
+  const { ensemble } = load;
   for (const successor of [1, 2, 3, 1]) {
     const before = load.answered;
-    const leader = world.leader()!;
+    const leader = ensemble.leader()!;
     if (leader.id === successor) continue;
     order(leader, successor);
-    await world.run(150);
-    expect({ leads: world.leader()?.id, refusal: refusalOf(leader) }).toEqual({
+    await ensemble.run(150);
+    expect({ leads: ensemble.leader()?.id, refusal: refusalOf(leader) }).toEqual({
       leads: successor,
       refusal: null,
     });
     expect(load.answered).toBeGreaterThan(before + 20);
     // The observer may have to ask twice for the leader. If it missed an epoch, it would close its
     // connections.
-    expect(await world.until(() => world.serving().length === 4, 200)).toBe(true);
+    expect(await ensemble.until(() => ensemble.serving().length === 4, 200)).toBe(true);
   }
   await load.stop();
   expect({ violations: load.violations, lost: load.lost }).toEqual({ violations: [], lost: [] });
@@ -95,28 +97,32 @@ test("if the successor is killed at any moment, the others continue with a leade
   const leaders = new Set<string>();
   for (let seed = 1; seed <= 10; seed++) {
     const load = await loaded({ seed });
-    const { world } = load;
-    const leader = world.leader()!;
-    const successor = world.servers.find((server) => server !== leader)!;
+    const { ensemble } = load;
+    const leader = ensemble.leader()!;
+    const successor = ensemble.servers.find((server) => server !== leader)!;
     order(leader, successor.id);
-    await world.run(seed * 2.7);
-    leaders.add(world.leader() === leader ? "old" : world.leader() === successor ? "new" : "none");
+    await ensemble.run(seed * 2.7);
+    leaders.add(
+      ensemble.leader() === leader ? "old" : ensemble.leader() === successor ? "new" : "none",
+    );
     successor.crash(seed % 2 === 0);
     const before = load.answered;
-    await world.run(600);
+    await ensemble.run(600);
     await load.stop();
     const { violations } = load;
     const lost = load.lost.filter((name) => name !== successor.name);
     // Nobody knows whether a session has moved in an epoch that these servers have not served in.
-    const served = world.reports.filter(({ report }) =>
-      ["serving", "leading"].includes(report.message),
+    const served = ensemble.logMessages.filter(({ logMessage }) =>
+      ["serving", "leading"].includes(logMessage.message),
     );
     const missedEpoch = (name: string): boolean =>
       served
-        .filter(({ server }) => world.server(server).name === name)
-        .some(({ report }, i) => report.data?.["epoch"] !== i + 1);
-    const others = world.servers.filter((server) => server !== successor).map(({ name }) => name);
-    expect({ seed, violations, lost: new Set(lost), serving: world.serving().length }).toEqual({
+        .filter(({ server }) => ensemble.server(server).name === name)
+        .some(({ logMessage }, i) => logMessage.data?.["epoch"] !== i + 1);
+    const others = ensemble.servers
+      .filter((server) => server !== successor)
+      .map(({ name }) => name);
+    expect({ seed, violations, lost: new Set(lost), serving: ensemble.serving().length }).toEqual({
       seed,
       violations: [],
       lost: new Set(others.filter(missedEpoch)),
@@ -139,28 +145,28 @@ test.each([
   async (_, due) => {
     for (let seed = 1; seed <= 3; seed++) {
       const load = await loaded({ seed });
-      const { world } = load;
-      const leader = world.leader()!;
+      const { ensemble } = load;
+      const leader = ensemble.leader()!;
       const epoch = leader.server?.member.peer.context.newEpoch;
-      const successor = world.servers.find((server) => server !== leader)!;
+      const successor = ensemble.servers.find((server) => server !== leader)!;
       order(leader, successor.id);
-      expect(await world.until(() => due(leader), 100)).toBe(true);
+      expect(await ensemble.until(() => due(leader), 100)).toBe(true);
       successor.pause();
-      await world.run(600);
+      await ensemble.run(600);
       const reason = `server ${successor.id} is not caught up: it did not acknowledge everything within 500 ms`;
       expect(refusalOf(leader)).toBe(reason);
       successor.resume();
       const before = load.answered;
-      await world.run(200);
+      await ensemble.run(200);
       expect(load.answered).toBeGreaterThan(before + 20);
-      expect(world.serving().map(({ server }) => server?.member.peer.context.newEpoch)).toEqual([
+      expect(ensemble.serving().map(({ server }) => server?.member.peer.context.newEpoch)).toEqual([
         epoch,
         epoch,
         epoch,
       ]);
       order(leader, successor.id);
-      await world.run(200);
-      expect(world.leader()).toBe(successor);
+      await ensemble.run(200);
+      expect(ensemble.leader()).toBe(successor);
       await load.stop();
       expect({ seed, violations: load.violations, lost: load.lost }).toEqual({
         seed,
@@ -175,12 +181,12 @@ test.each([3, 5])(
   "a successor that is slow to begin the election wins it all the same: %i servers",
   async (servers) => {
     const load = await loaded({ seed: 2, servers });
-    const { world } = load;
-    const leader = world.leader()!;
-    const successor = world.servers.find((server) => server !== leader)!;
+    const { ensemble } = load;
+    const leader = ensemble.leader()!;
+    const successor = ensemble.servers.find((server) => server !== leader)!;
     order(leader, successor.id);
     expect(
-      await world.until(
+      await ensemble.until(
         () => leader.server?.member.leaderRole?.follower(successor.id as ServerId) === undefined,
         100,
       ),
@@ -188,10 +194,10 @@ test.each([3, 5])(
     // Longer than the others wait for a better vote. An Apache server may need as long to end its
     // role.
     successor.pause();
-    await world.run(300);
+    await ensemble.run(300);
     successor.resume();
-    await world.run(100);
-    expect({ leads: world.leader()?.id, serving: world.serving().length }).toEqual({
+    await ensemble.run(100);
+    expect({ leads: ensemble.leader()?.id, serving: ensemble.serving().length }).toEqual({
       leads: successor.id,
       serving: servers,
     });
@@ -208,22 +214,22 @@ test("a successor that does not begin the election is refused in time, and the e
     config: "preAllocSize=64\nzoetrope.suspectAfter=1000",
     traced: recorder.traced,
   });
-  const { world } = load;
-  const leader = world.leader()!;
-  const successor = world.servers.find((server) => server !== leader)!;
+  const { ensemble } = load;
+  const leader = ensemble.leader()!;
+  const successor = ensemble.servers.find((server) => server !== leader)!;
   order(leader, successor.id);
   expect(
-    await world.until(
+    await ensemble.until(
       () => leader.server?.transfer.chart.matches("running.transfer.paused.awaitingVote") === true,
       100,
     ),
   ).toBe(true);
   successor.pause();
-  await world.run(520);
+  await ensemble.run(520);
   expect(refusalOf(leader)).toBe(`server ${successor.id} did not begin an election within 500 ms`);
   successor.resume();
-  await world.run(100);
-  expect(world.serving().map(({ server }) => server?.member.peer.context.newEpoch)).toEqual([
+  await ensemble.run(100);
+  expect(ensemble.serving().map(({ server }) => server?.member.peer.context.newEpoch)).toEqual([
     1, 1, 1,
   ]);
   await load.stop();
@@ -238,17 +244,17 @@ test("a successor that does not begin the election is refused in time, and the e
 });
 
 test("the old leader counts the successor's first vote, which arrives while it still leads", async () => {
-  const world = new World({ seed: 1, servers: 3 });
-  world.start();
-  expect(await world.until(() => world.serving().length === 3, 10_000)).toBe(true);
-  const leader = world.leader()!;
-  const successor = world.servers.find((server) => server !== leader)!;
+  const ensemble = new ScenarioEnsemble({ seed: 1, servers: 3 });
+  ensemble.start();
+  expect(await ensemble.until(() => ensemble.serving().length === 3, 10_000)).toBe(true);
+  const leader = ensemble.leader()!;
+  const successor = ensemble.servers.find((server) => server !== leader)!;
   const { member } = leader.server!;
   order(leader, successor.id);
-  expect(await world.until(() => !member.peer.matches("leading"), 100)).toBe(true);
+  expect(await ensemble.until(() => !member.peer.matches("leading"), 100)).toBe(true);
   // An Apache server sends its vote only once in 200 ms.
-  world.network.cut(successor.name, leader.name);
-  await world.run(20);
+  ensemble.network.cut(successor.name, leader.name);
+  await ensemble.run(20);
   expect(member.election?.chart.context.proposal.leader).toBe(successor.id);
   expect(member.election?.chart.context.ballots[successor.id]?.vote.leader).toBe(successor.id);
 });
@@ -256,23 +262,23 @@ test("the old leader counts the successor's first vote, which arrives while it s
 test("a new election connection does not tell the successor that the old leader leads", async () => {
   const opened = new Set<number>();
   let writes = 0;
-  const observed: WorldOptions["observed"] = ({ id }, _, effects) => {
+  const observed: ScenarioOptions["observed"] = ({ id }, _, effects) => {
     for (const effect of id === 3 ? effects : []) {
       if (effect.type === "socket.connect" && effect.to === "election") opened.add(effect.socket);
       if (effect.type === "socket.write" && opened.has(effect.socket)) writes++;
     }
   };
-  const world = new World({ seed: 1, servers: 3, observed });
-  const successor = world.server(1);
-  const leader = world.server(3);
+  const ensemble = new ScenarioEnsemble({ seed: 1, servers: 3, observed });
+  const successor = ensemble.server(1);
+  const leader = ensemble.server(3);
   // The successor joins late, so the leader's last message to it says who leads.
-  for (const id of [2, 3]) world.server(id).start();
-  expect(await world.until(() => world.leader() === leader, 10_000)).toBe(true);
+  for (const id of [2, 3]) ensemble.server(id).start();
+  expect(await ensemble.until(() => ensemble.leader() === leader, 10_000)).toBe(true);
   successor.start();
-  await world.run(3000);
+  await ensemble.run(3000);
   order(leader, successor.id);
   expect(
-    await world.until(
+    await ensemble.until(
       () => leader.server!.transfer.chart.matches("running.transfer.paused.awaitingVote"),
       100,
     ),
@@ -280,31 +286,31 @@ test("a new election connection does not tell the successor that the old leader 
   successor.pause();
   opened.clear();
   writes = 0;
-  world.network.reset(leader.name, successor.name);
-  await world.run(50);
+  ensemble.network.reset(leader.name, successor.name);
+  await ensemble.run(50);
   // Only the introduction.
   expect([opened.size, writes]).toEqual([1, 1]);
 });
 
 test("a leader that is stopped transfers the leadership first: no client of another server notices", async () => {
   const load = await loaded({ seed: 3 });
-  const { world } = load;
+  const { ensemble } = load;
   for (let turn = 0; turn < 4; turn++) {
-    const leader = world.leader()!;
+    const leader = ensemble.leader()!;
     load.lost.length = 0;
     leader.input({ type: "STOP" });
-    expect(await world.until(() => !leader.running, 100)).toBe(true);
+    expect(await ensemble.until(() => !leader.running, 100)).toBe(true);
     expect(leader.exit).toMatchObject({ code: 0 });
     const before = load.answered;
-    await world.run(30);
+    await ensemble.run(30);
     expect(load.answered).toBeGreaterThan(before + 5);
     expect(load.lost.filter((name) => name !== leader.name)).toEqual([]);
     leader.start();
     // The next round counts the writes of these clients too.
-    expect(await world.until(() => (leader.server?.counters.outstanding ?? 0) > 0, 10_000)).toBe(
+    expect(await ensemble.until(() => (leader.server?.counters.outstanding ?? 0) > 0, 10_000)).toBe(
       true,
     );
-    expect(world.serving().length).toBe(3);
+    expect(ensemble.serving().length).toBe(3);
   }
   load.lost.length = 0;
   await load.stop();
@@ -312,53 +318,55 @@ test("a leader that is stopped transfers the leadership first: no client of anot
 });
 
 test("a leader that is stopped answers the requests that it has read before it disconnects its clients", async () => {
-  const world = new World({ seed: 4, servers: 3 });
-  world.start();
-  expect(await world.until(() => world.serving().length === 3, 10_000)).toBe(true);
-  const leader = world.leader()!;
-  const zk = world.client({ servers: `${leader.name}:2181` });
-  await world.get(zk.create("/node", ""));
+  const ensemble = new ScenarioEnsemble({ seed: 4, servers: 3 });
+  ensemble.start();
+  expect(await ensemble.until(() => ensemble.serving().length === 3, 10_000)).toBe(true);
+  const leader = ensemble.leader()!;
+  const zk = ensemble.client({ servers: `${leader.name}:2181` });
+  await ensemble.get(zk.create("/node", ""));
   const writes = Array.from({ length: 50 }, () => zk.setData("/node", ""));
-  expect(await world.until(() => leader.server?.counters.outstanding === 50, 100)).toBe(true);
+  expect(await ensemble.until(() => leader.server?.counters.outstanding === 50, 100)).toBe(true);
   leader.input({ type: "STOP" });
-  const results = await world.get(Promise.all(writes));
+  const results = await ensemble.get(Promise.all(writes));
   expect(results.at(-1)?.version).toBe(50);
-  expect(await world.until(() => !leader.running, 100)).toBe(true);
+  expect(await ensemble.until(() => !leader.running, 100)).toBe(true);
 });
 
 test("a leader stops without a successor if nobody is caught up, if all servers stop, or if it is told again", async () => {
-  const stopped = async (prepare: (world: World, leader: SimServer) => void): Promise<number> => {
+  const stopped = async (
+    prepare: (ensemble: ScenarioEnsemble, leader: SimServer) => void,
+  ): Promise<number> => {
     const load = await loaded({ seed: 5 });
-    const { world } = load;
-    const leader = world.leader()!;
-    prepare(world, leader);
-    const fromMs = world.clock.nowMs;
+    const { ensemble } = load;
+    const leader = ensemble.leader()!;
+    prepare(ensemble, leader);
+    const fromMs = ensemble.clock.nowMs;
     leader.input({ type: "STOP" });
-    expect(await world.until(() => !leader.running, 2000)).toBe(true);
+    expect(await ensemble.until(() => !leader.running, 2000)).toBe(true);
     expect(leader.exit).toMatchObject({ code: 0 });
-    return world.clock.nowMs - fromMs;
+    return ensemble.clock.nowMs - fromMs;
   };
-  const others = (world: World, leader: SimServer) =>
-    world.servers.filter((server) => server !== leader);
+  const others = (ensemble: ScenarioEnsemble, leader: SimServer) =>
+    ensemble.servers.filter((server) => server !== leader);
   expect(
-    await stopped((world, leader) => {
-      for (const server of others(world, leader)) server.pause();
+    await stopped((ensemble, leader) => {
+      for (const server of others(ensemble, leader)) server.pause();
     }),
   ).toBeLessThanOrEqual(1000);
   expect(
-    await stopped((world, leader) => {
-      for (const server of others(world, leader)) server.input({ type: "STOP" });
+    await stopped((ensemble, leader) => {
+      for (const server of others(ensemble, leader)) server.input({ type: "STOP" });
     }),
   ).toBeLessThan(50);
   expect(await stopped((_, leader) => leader.input({ type: "STOP" }))).toBe(0);
 });
 
 test("a request that cannot be executed is refused with a reason, and nothing changes", async () => {
-  const world = new World({ seed: 1, servers: 3, observers: 1 });
-  world.start();
-  expect(await world.until(() => world.serving().length === 4, 10_000)).toBe(true);
-  const leader = world.leader()!;
-  const follower = world.servers.find((server) => server !== leader)!;
+  const ensemble = new ScenarioEnsemble({ seed: 1, servers: 3, observers: 1 });
+  ensemble.start();
+  expect(await ensemble.until(() => ensemble.serving().length === 4, 10_000)).toBe(true);
+  const leader = ensemble.leader()!;
+  const follower = ensemble.servers.find((server) => server !== leader)!;
   const refusals = [leader.id, 4, 9].map((successor) => {
     order(leader, successor);
     return refusalOf(leader);
@@ -366,7 +374,7 @@ test("a request that cannot be executed is refused with a reason, and nothing ch
   order(follower, follower.id);
   refusals.push(refusalOf(follower));
   follower.crash(false);
-  await world.run(10);
+  await ensemble.run(10);
   order(leader, follower.id);
   refusals.push(refusalOf(leader));
   expect(refusals).toEqual([
@@ -376,31 +384,34 @@ test("a request that cannot be executed is refused with a reason, and nothing ch
     "this server does not lead",
     `server ${follower.id} is unreachable`,
   ]);
-  expect(world.leader()).toBe(leader);
+  expect(ensemble.leader()).toBe(leader);
   expect(
-    await world.get(world.client({ servers: `${leader.name}:2181` }).create("/still", "")),
+    await ensemble.get(ensemble.client({ servers: `${leader.name}:2181` }).create("/still", "")),
   ).toBe("/still");
 });
 
 test("all writes that have waited for a transfer that fails take effect, in order", async () => {
-  const world = new World({ seed: 1, servers: 3 });
-  world.start();
-  expect(await world.until(() => world.serving().length === 3, 10_000)).toBe(true);
-  const leader = world.leader()!;
-  const zk = world.client({ servers: `${leader.name}:2181` });
-  await world.get(zk.create("/a"));
-  const successor = world.servers.find((server) => server !== leader)!;
+  const ensemble = new ScenarioEnsemble({ seed: 1, servers: 3 });
+  ensemble.start();
+  expect(await ensemble.until(() => ensemble.serving().length === 3, 10_000)).toBe(true);
+  const leader = ensemble.leader()!;
+  const zk = ensemble.client({ servers: `${leader.name}:2181` });
+  await ensemble.get(zk.create("/a"));
+  const successor = ensemble.servers.find((server) => server !== leader)!;
   order(leader, successor.id);
   expect(
-    await world.until(() => leader.server!.transfer.chart.matches("running.transfer.paused"), 100),
+    await ensemble.until(
+      () => leader.server!.transfer.chart.matches("running.transfer.paused"),
+      100,
+    ),
   ).toBe(true);
   successor.pause();
   const versions: number[] = [];
   for (let count = 0; count < 3; count++) {
     void zk.setData("/a", "").then(({ version }) => versions.push(version));
   }
-  await world.run(100);
+  await ensemble.run(100);
   expect(versions).toEqual([]);
-  await world.run(600);
+  await ensemble.run(600);
   expect(versions).toEqual([1, 2, 3]);
 });

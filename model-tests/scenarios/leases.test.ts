@@ -7,13 +7,13 @@ import type { SessionId } from "../../spec/vocabulary.ts";
 import { LeadershipProof } from "../../src/server/replication/leader/leadership-proof.ts";
 import { Leases } from "../../src/server/requests/connection/leases.ts";
 import type { SimServer } from "../../src/testing/host/sim-server.ts";
-import { World } from "./scenario-ensemble.ts";
+import { ScenarioEnsemble } from "./scenario-ensemble.ts";
 
 const SEEDS = Number(process.env["SESSION_SEEDS"] ?? 24);
 const SEED = Number(process.env["TEST_SEED"] ?? 1);
 
 interface Scene {
-  readonly world: World;
+  readonly ensemble: ScenarioEnsemble;
   /** The server of the lock's holder. */
   readonly home: SimServer;
   readonly leader: SimServer;
@@ -28,16 +28,16 @@ interface Fault {
 
 /** `reset`: the servers that see their links break; for the others, packets vanish. */
 function cutOff(
-  world: World,
+  ensemble: ScenarioEnsemble,
   inside: readonly SimServer[],
   reset: "all" | "outside" | "none",
 ): void {
-  const outside = world.servers.filter((server) => !inside.includes(server));
+  const outside = ensemble.servers.filter((server) => !inside.includes(server));
   for (const a of inside) {
     for (const b of outside) {
-      if (reset === "all") world.network.reset(a.name, b.name);
-      world.network.cut(a.name, b.name);
-      world.network.cut(b.name, a.name);
+      if (reset === "all") ensemble.network.reset(a.name, b.name);
+      ensemble.network.cut(a.name, b.name);
+      ensemble.network.cut(b.name, a.name);
     }
   }
   if (reset !== "outside") return;
@@ -51,54 +51,55 @@ function cutOff(
 }
 
 /** The holder reaches only its own server. */
-function confine({ world, home }: Scene): void {
-  for (const other of world.servers) if (other !== home) world.network.cut("holder", other.name);
+function confine({ ensemble, home }: Scene): void {
+  for (const other of ensemble.servers)
+    if (other !== home) ensemble.network.cut("holder", other.name);
 }
 
 const FAULTS: Readonly<Record<string, Fault>> = {
   "its follower's links are reset": {
     at: "follower",
     saved: true,
-    strike: (s) => cutOff(s.world, [s.home], "all"),
+    strike: (s) => cutOff(s.ensemble, [s.home], "all"),
   },
   "its follower's packets vanish": {
     at: "follower",
     saved: true,
-    strike: (s) => cutOff(s.world, [s.home], "none"),
+    strike: (s) => cutOff(s.ensemble, [s.home], "none"),
   },
   "its observer's packets vanish": {
     at: "observer",
     saved: true,
-    strike: (s) => cutOff(s.world, [s.home], "none"),
+    strike: (s) => cutOff(s.ensemble, [s.home], "none"),
   },
   "its follower only receives": {
     at: "follower",
     saved: true,
-    strike: ({ world, home, leader }) => world.network.cut(home.name, leader.name),
+    strike: ({ ensemble, home, leader }) => ensemble.network.cut(home.name, leader.name),
   },
   "its follower freezes": { at: "follower", saved: true, strike: ({ home }) => home.pause() },
   "its observer's master is cut off": {
     at: "observer",
     saved: true,
-    strike: ({ world, home }) =>
-      cutOff(world, [home, world.server(home.server!.member.learnsFrom!)], "none"),
+    strike: ({ ensemble, home }) =>
+      cutOff(ensemble, [home, ensemble.server(home.server!.member.learnsFrom!)], "none"),
   },
   "its leader is deposed and does not know": {
     at: "leader",
     saved: true,
-    strike: ({ world, leader }) => cutOff(world, [leader], "outside"),
+    strike: ({ ensemble, leader }) => cutOff(ensemble, [leader], "outside"),
   },
   "its follower and the leader are cut off together": {
     at: "follower",
     saved: true,
-    strike: ({ world, home, leader }) => cutOff(world, [home, leader], "outside"),
+    strike: ({ ensemble, home, leader }) => cutOff(ensemble, [home, leader], "outside"),
   },
   "it is cut off with its follower": {
     at: "follower",
     saved: false,
     strike: (scene) => {
       confine(scene);
-      cutOff(scene.world, [scene.home], "none");
+      cutOff(scene.ensemble, [scene.home], "none");
     },
   },
   "its own packets vanish while events reach it": {
@@ -106,7 +107,7 @@ const FAULTS: Readonly<Record<string, Fault>> = {
     saved: false,
     strike: (scene) => {
       confine(scene);
-      scene.world.network.cut("holder", scene.home.name);
+      scene.ensemble.network.cut("holder", scene.home.name);
     },
   },
 };
@@ -119,7 +120,7 @@ async function holdLock({ at, strike, saved }: Fault, seed: number): Promise<str
   const timeoutMs = [6000, 4000, 18_000][seed % 3]!;
   let session = -1n as SessionId;
   let answeredMs = 0;
-  const world: World = new World({
+  const ensemble: ScenarioEnsemble = new ScenarioEnsemble({
     seed,
     servers: 5,
     observers: 1,
@@ -131,41 +132,41 @@ async function holdLock({ at, strike, saved }: Fault, seed: number): Promise<str
           sessionId === session &&
           effects.some((it) => it.type === "socket.write" && it.socket === socket)
         ) {
-          answeredMs = world.clock.nowMs;
+          answeredMs = ensemble.clock.nowMs;
         }
       }
     },
   });
-  world.start();
-  expect(await world.until(() => world.serving().length === 6, 10_000)).toBe(true);
-  const leader = world.leader()!;
-  const home = world.servers.find(({ server }) => server?.view.mode() === at)!;
+  ensemble.start();
+  expect(await ensemble.until(() => ensemble.serving().length === 6, 10_000)).toBe(true);
+  const leader = ensemble.leader()!;
+  const home = ensemble.servers.find(({ server }) => server?.view.mode() === at)!;
   // The leader is tried next, since it may be on the wrong side too.
-  const servers = [...new Set([home, leader, ...world.servers])]
+  const servers = [...new Set([home, leader, ...ensemble.servers])]
     .map(({ name }) => `${name}:2181`)
     .join(",");
-  const holder = world.client({ name: "holder", servers, timeoutMs });
-  await world.get(holder.create("/lock", "", { ephemeral: true }));
-  await world.get(holder.addWatch("/", () => {}));
+  const holder = ensemble.client({ name: "holder", servers, timeoutMs });
+  await ensemble.get(holder.create("/lock", "", { ephemeral: true }));
+  await ensemble.get(holder.addWatch("/", () => {}));
   session = holder.sessionId as SessionId;
-  const writer = world.client({ servers: `${leader.name}:2181`, timeoutMs: 40_000 });
+  const writer = ensemble.client({ servers: `${leader.name}:2181`, timeoutMs: 40_000 });
   const work = (): void => {
     if (!saved) writer.setData("/", "").catch(() => {});
     if (seed % 2 === 0) holder.exists("/lock").catch(() => {});
-    world.clock.after(timeoutMs / 30, work);
+    ensemble.clock.after(timeoutMs / 30, work);
   };
   work();
-  await world.run(timeoutMs * (1 + world.random.next()));
-  strike({ world, home, leader });
+  await ensemble.run(timeoutMs * (1 + ensemble.random.next()));
+  strike({ ensemble, home, leader });
   const isFree = () =>
-    world.serving().some(({ server }) => !server?.database.sessions.has(session));
-  if (!(await world.until(isFree, 3 * timeoutMs))) {
-    return saved ? world.complaints() : ["the session never expired"];
+    ensemble.serving().some(({ server }) => !server?.database.sessions.has(session));
+  if (!(await ensemble.until(isFree, 3 * timeoutMs))) {
+    return saved ? ensemble.complaints() : ["the session never expired"];
   }
   return [
     ...(saved ? ["the session expired"] : []),
     ...(holder.state === "connected" ? ["the lock has two holders"] : []),
-    ...(world.clock.nowMs - answeredMs < (2 * timeoutMs) / 3
+    ...(ensemble.clock.nowMs - answeredMs < (2 * timeoutMs) / 3
       ? ["the holder got an answer too late"]
       : []),
   ];

@@ -16,7 +16,7 @@ import { LeaderRole } from "../../src/server/replication/leader/leader-role.ts";
 import { EnsembleIdentity } from "../../src/server/replication/membership/ensemble-identity.ts";
 import type { SimServer } from "../../src/testing/host/sim-server.ts";
 import { epochOf, serving, untilReplaced } from "./leader-change.ts";
-import { World } from "./scenario-ensemble.ts";
+import { ScenarioEnsemble } from "./scenario-ensemble.ts";
 
 const SEED = Number(process.env["TEST_SEED"] ?? 1);
 const SEEDS = Array.from(
@@ -36,31 +36,31 @@ const idOf = ({ server }: SimServer) => server?.member.identity.id;
 
 /** s1 to s3 have the node /0, and s4 to s6 have /1 and a later epoch. */
 async function twoEnsembles(seed: number, settings: string) {
-  const world = new World({ seed, servers: 6 });
-  const groups = [world.servers.slice(0, 3), world.servers.slice(3)] as const;
+  const ensemble = new ScenarioEnsemble({ seed, servers: 6 });
+  const groups = [ensemble.servers.slice(0, 3), ensemble.servers.slice(3)] as const;
   for (const group of groups) {
     for (const [at, server] of group.entries()) configure(server, at + 1, namesOf(group), settings);
   }
   /** By "from address": where it leads instead. */
   const detours = new Map<string, string>();
-  const connect = world.network.connect.bind(world.network);
-  world.network.connect = (address, end) =>
+  const connect = ensemble.network.connect.bind(ensemble.network);
+  ensemble.network.connect = (address, end) =>
     connect(detours.get(`${end.host} ${address}`) ?? address, end);
   const restart = async (servers: readonly SimServer[]): Promise<boolean> => {
     for (const server of servers) server.crash(false);
     for (const server of servers) server.start();
-    return world.until(() => world.serving().length === 6, 20_000);
+    return ensemble.until(() => ensemble.serving().length === 6, 20_000);
   };
-  await restart(world.servers);
+  await restart(ensemble.servers);
   await restart(groups[1]);
   for (const [at, [first]] of groups.entries()) {
-    const zk = world.client({ servers: `${first!.name}:2181` });
-    await world.get(zk.create(`/${at}`, ""));
-    await world.get(zk.close());
+    const zk = ensemble.client({ servers: `${first!.name}:2181` });
+    await ensemble.get(zk.create(`/${at}`, ""));
+    await ensemble.get(zk.close());
   }
-  await world.run(100);
+  await ensemble.run(100);
   return {
-    world,
+    ensemble,
     mislead(from: SimServer, meant: SimServer, found: SimServer, ports = [2888, 3888]): void {
       for (const port of ports) {
         detours.set(`${from.name} ${meant.name}:${port}`, `${found.name}:${port}`);
@@ -71,15 +71,15 @@ async function twoEnsembles(seed: number, settings: string) {
      * serve.
      */
     async outcome(): Promise<string> {
-      const ended = world.servers.filter(({ exit }) => exit !== null);
+      const ended = ensemble.servers.filter(({ exit }) => exit !== null);
       detours.clear();
-      await restart(world.servers);
+      await restart(ensemble.servers);
       const nodesOf = async (server: SimServer) => {
-        if (ended.includes(server) || !world.serving().includes(server)) return "-";
-        const children = await world.client({ servers: `${server.name}:2181` }).getChildren("/");
+        if (ended.includes(server) || !ensemble.serving().includes(server)) return "-";
+        const children = await ensemble.client({ servers: `${server.name}:2181` }).getChildren("/");
         return children.filter((name) => name !== "zookeeper").join("+");
       };
-      return (await world.get(Promise.all(world.servers.map(nodesOf)))).join("");
+      return (await ensemble.get(Promise.all(ensemble.servers.map(nodesOf)))).join("");
     },
   };
 }
@@ -87,8 +87,8 @@ async function twoEnsembles(seed: number, settings: string) {
 /** Servers stop and start at random, each time with other wrong addresses. */
 async function confused(seed: number): Promise<string> {
   const settings = ["", "zoetrope.suspectAfter=0", "reconfigEnabled=true"][seed % 3]!;
-  const { world, mislead, outcome } = await twoEnsembles(seed, settings);
-  const { random, servers } = world;
+  const { ensemble, mislead, outcome } = await twoEnsembles(seed, settings);
+  const { random, servers } = ensemble;
   for (let round = 0; round < 12; round++) {
     const server = random.pick(servers);
     server.crash(false);
@@ -102,7 +102,7 @@ async function confused(seed: number): Promise<string> {
       mislead(server, meant, found, random.pick([[2888, 3888], [2888, 3888], [2888], [3888]]));
     }
     if (random.chance(0.7) && server.exit === null) server.start();
-    await world.run(random.below(700));
+    await ensemble.run(random.below(700));
   }
   return outcome();
 }
@@ -136,16 +136,16 @@ test.for([true, false])(
   "a server does not join a leader on that leader's word; ids differ: %s",
   async (differ) => {
     if (!differ) withoutIdentities();
-    const { world, mislead, outcome } = await twoEnsembles(1, "");
-    for (const id of [1, 2, 3, 6]) world.server(id).crash(false);
-    await world.run(1000);
-    expect(world.leader()?.name).toBe("s5");
-    mislead(world.server(3), world.server(2), world.server(5));
-    world.server(3).start();
-    await world.run(10_000);
-    expect(world.server(3).server?.member.peer.matches("looking")).toBe(true);
+    const { ensemble, mislead, outcome } = await twoEnsembles(1, "");
+    for (const id of [1, 2, 3, 6]) ensemble.server(id).crash(false);
+    await ensemble.run(1000);
+    expect(ensemble.leader()?.name).toBe("s5");
+    mislead(ensemble.server(3), ensemble.server(2), ensemble.server(5));
+    ensemble.server(3).start();
+    await ensemble.run(10_000);
+    expect(ensemble.server(3).server?.member.peer.matches("looking")).toBe(true);
     expect(
-      world.server(3).reports.filter(({ data }) => data?.["code"] === "FOREIGN_SERVER"),
+      ensemble.server(3).logMessages.filter(({ data }) => data?.["code"] === "FOREIGN_SERVER"),
     ).toHaveLength(Number(differ));
     expect(await outcome()).toBe("000111");
   },
@@ -154,9 +154,9 @@ test.for([true, false])(
 test.for(["missing", "damaged"])(
   "a server whose id is %s gets it back, also as the leader",
   async (how) => {
-    const { world, leader } = await serving(3);
+    const { ensemble, leader } = await serving(3);
     const id = idOf(leader);
-    for (const server of world.servers) server.crash(false);
+    for (const server of ensemble.servers) server.crash(false);
     const bytes = Buffer.from(leader.disk.files("snap").get("ensembleId")!);
     bytes[0] = bytes[0] === 0x30 ? 0x31 : 0x30;
     if (how === "missing") {
@@ -164,32 +164,32 @@ test.for(["missing", "damaged"])(
     } else {
       leader.disk.put("snap", "ensembleId", bytes);
     }
-    world.start();
-    await world.run(1000);
+    ensemble.start();
+    await ensemble.run(1000);
     expect(id).toMatch(/^[0-9a-f]{16}$/);
-    expect([world.leader(), ...world.servers.map(idOf)]).toEqual([leader, id, id, id]);
+    expect([ensemble.leader(), ...ensemble.servers.map(idOf)]).toEqual([leader, id, id, id]);
   },
 );
 
 test("an id is chosen without an election as soon as a quorum knows of ids, as at the end of an upgrade", async () => {
   const likeApache = vi.spyOn(LeaderRole.prototype, "identitiesOf").mockReturnValue(new Map());
   onTestFinished(() => likeApache.mockRestore());
-  const { world, leader, followers } = await serving(3, {
+  const { ensemble, leader, followers } = await serving(3, {
     observers: 1,
     config: "observerMasterPort=2191",
   });
   likeApache.mockRestore();
   for (const follower of followers) follower.isDiskStalled = true;
-  await world.run(4000);
-  expect(world.servers.map(idOf)).toEqual(Array(4).fill(null));
+  await ensemble.run(4000);
+  expect(ensemble.servers.map(idOf)).toEqual(Array(4).fill(null));
   for (const follower of followers) follower.isDiskStalled = false;
-  await world.run(4000);
-  expect([epochOf(world.leader()), idOf(leader)?.length]).toEqual([1, 16]);
-  expect(world.servers.map(idOf)).toEqual(Array(4).fill(idOf(leader)));
+  await ensemble.run(4000);
+  expect([epochOf(ensemble.leader()), idOf(leader)?.length]).toEqual([1, 16]);
+  expect(ensemble.servers.map(idOf)).toEqual(Array(4).fill(idOf(leader)));
 });
 
 test("a server that is in no configuration changes nothing, even if it knows the id", async () => {
-  const { world, leader } = await serving(3);
+  const { ensemble, leader } = await serving(3);
   const epoch = epochOf(leader);
   const sender = { sid: 99, ensemble: idOf(leader) };
   const vote = { leader: 99, zxid: 0, electionEpoch: 1, peerEpoch: epoch };
@@ -209,7 +209,7 @@ test("a server that is in no configuration changes nothing, even if it knows the
     agreed: -1,
     dissent: null,
   };
-  for (const { name } of world.servers) {
+  for (const { name } of ensemble.servers) {
     const writer = new JuteWriter();
     writeInitialMessage(writer, {
       sid: 99,
@@ -232,37 +232,39 @@ test("a server that is in no configuration changes nothing, even if it knows the
         sender,
       } as Heartbeat);
       stream.write(writer.take());
-      world.clock.after(5, send);
+      ensemble.clock.after(5, send);
     };
-    const stream = world.network.connect(`${name}:3888`, {
+    const stream = ensemble.network.connect(`${name}:3888`, {
       host: "stranger",
       connected: send,
       data() {},
       closed() {},
     });
   }
-  await world.run(5000);
-  expect(epochOf(world.leader())).toBe(epoch);
-  for (const id of [2, 3]) world.server(id).crash(false);
+  await ensemble.run(5000);
+  expect(epochOf(ensemble.leader())).toBe(epoch);
+  for (const id of [2, 3]) ensemble.server(id).crash(false);
   expect(
-    await world.until(() => world.server(1).server!.member.peer.context.leader === 99, 2000),
+    await ensemble.until(() => ensemble.server(1).server!.member.peer.context.leader === 99, 2000),
   ).toBe(false);
 });
 
 test("servers that list themselves as 0.0.0.0 keep each other's addresses, through elections and a reconfig", async () => {
-  const world = new World({ seed: 1, servers: 3 });
-  for (const server of world.servers) {
-    const hosts = world.servers.map((it) => (it === server ? "0.0.0.0" : it.name));
+  const ensemble = new ScenarioEnsemble({ seed: 1, servers: 3 });
+  for (const server of ensemble.servers) {
+    const hosts = ensemble.servers.map((it) => (it === server ? "0.0.0.0" : it.name));
     configure(server, server.id, hosts, "reconfigEnabled=true\nskipACL=yes");
   }
-  world.start();
-  await world.run(1000);
-  await world.get(world.client().reconfig({ joining: ["server.4=s4:2888:3888:observer;2181"] }));
+  ensemble.start();
+  await ensemble.run(1000);
+  await ensemble.get(
+    ensemble.client().reconfig({ joining: ["server.4=s4:2888:3888:observer;2181"] }),
+  );
   for (let round = 0; round < 4; round++) {
-    const leader = world.leader()!;
+    const leader = ensemble.leader()!;
     leader.crash(false);
-    expect(await untilReplaced(world)).toBeLessThan(1000);
+    expect(await untilReplaced(ensemble)).toBeLessThan(1000);
     leader.start();
-    expect(await world.until(() => world.serving().length === 3, 2000)).toBe(true);
+    expect(await ensemble.until(() => ensemble.serving().length === 3, 2000)).toBe(true);
   }
 });

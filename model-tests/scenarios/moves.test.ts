@@ -15,7 +15,7 @@ import { SessionTracker } from "../../src/server/sessions/session-tracker.ts";
 import type { SimServer } from "../../src/testing/host/sim-server.ts";
 import { connectFrame, RawClient, replyIn, request } from "../../src/testing/support/raw-client.ts";
 import * as op from "../../src/testing/support/raw-requests.ts";
-import { World } from "./scenario-ensemble.ts";
+import { ScenarioEnsemble } from "./scenario-ensemble.ts";
 
 const SEEDS = Number(process.env["SESSION_SEEDS"] ?? 24);
 const SEED = Number(process.env["TEST_SEED"] ?? 1);
@@ -24,19 +24,19 @@ const greeting = (sessionId: bigint, lastZxidSeen = 0) =>
   connectFrame({ sessionId, lastZxidSeen, timeOut: 40_000 });
 
 /** A connection that its client never closes, as if the FIN were lost. */
-async function dial(world: World, { name }: SimServer) {
+async function dial(ensemble: ScenarioEnsemble, { name }: SimServer) {
   const client = new RawClient((bytes) => stream.write(bytes));
-  const stream = world.network.connect(`${name}:2181`, {
+  const stream = ensemble.network.connect(`${name}:2181`, {
     host: "client",
     connected: () => {},
     data: (chunk) => void client.received.push(chunk),
     closed: () => {},
   });
-  await world.run(10);
+  await ensemble.run(10);
   /** Returns the frames that arrive soon afterwards. */
   return async (...frames: Buffer[]): Promise<Buffer[]> => {
     client.send(Buffer.concat(frames));
-    await world.run(40);
+    await ensemble.run(40);
     return client.frames();
   };
 }
@@ -45,12 +45,12 @@ const headerOf = (reply: Buffer | undefined) => replyIn(reply!);
 const sessionIn = ([response]: Buffer[]) =>
   ConnectResponse.read(new JuteReader(response!)).sessionId;
 
-async function ensemble(seed: number, settings = ""): Promise<World> {
+async function startEnsemble(seed: number, settings = ""): Promise<ScenarioEnsemble> {
   const config = `preAllocSize=64\nobserverMasterPort=2191\n${settings}`;
-  const world = new World({ seed, servers: 5, observers: 1, config });
-  world.start();
-  expect(await world.until(() => world.serving().length === 6, 10_000)).toBe(true);
-  return world;
+  const ensemble = new ScenarioEnsemble({ seed, servers: 5, observers: 1, config });
+  ensemble.start();
+  expect(await ensemble.until(() => ensemble.serving().length === 6, 10_000)).toBe(true);
+  return ensemble;
 }
 
 const SET_OLD = request(3, ...op.setData("/", "old"));
@@ -66,15 +66,15 @@ const LATE = {
 /** What happens after the client has moved, before the frozen server continues. */
 const MEANWHILE = {
   nothing: async () => {},
-  "the links of the server break": async (world: World, frozen: SimServer) => {
-    for (const other of world.servers) {
-      if (other !== frozen) world.network.reset(frozen.name, other.name);
+  "the links of the server break": async (ensemble: ScenarioEnsemble, frozen: SimServer) => {
+    for (const other of ensemble.servers) {
+      if (other !== frozen) ensemble.network.reset(frozen.name, other.name);
     }
   },
-  "syncLimit passes": (world: World) => world.run(6000),
-  "the leader dies": async (world: World) => {
-    world.leader()!.crash(false);
-    await world.run(500);
+  "syncLimit passes": (ensemble: ScenarioEnsemble) => ensemble.run(6000),
+  "the leader dies": async (ensemble: ScenarioEnsemble) => {
+    ensemble.leader()!.crash(false);
+    await ensemble.run(500);
   },
 } as const;
 
@@ -85,30 +85,30 @@ async function moveAway(
   meanwhile: keyof typeof MEANWHILE,
   seed: number,
 ) {
-  const world = await ensemble(seed);
-  const frozen = world.servers.find(({ server }) => server?.view.mode() === from)!;
-  const master = world.server(frozen.server!.member.learnsFrom!);
-  let old = await dial(world, frozen);
+  const ensemble = await startEnsemble(seed);
+  const frozen = ensemble.servers.find(({ server }) => server?.view.mode() === from)!;
+  const master = ensemble.server(frozen.server!.member.learnsFrom!);
+  let old = await dial(ensemble, frozen);
   const sessionId = sessionIn(await old(greeting(0n)));
   frozen.pause();
-  if (late === "a write behind a ConnectRequest") old = await dial(world, frozen);
+  if (late === "a write behind a ConnectRequest") old = await dial(ensemble, frozen);
   await old(...LATE[late](sessionId));
   // The frozen server then learns of the move only with its next synchronization.
   const missesMove = seed % 2 === 1 && meanwhile !== "nothing";
-  if (missesMove) world.network.reset(frozen.name, master.name);
+  if (missesMove) ensemble.network.reset(frozen.name, master.name);
   const target =
-    seed % 4 < 2 ? master : world.servers.find((it) => it !== frozen && it !== master)!;
-  const moved = await dial(world, target);
+    seed % 4 < 2 ? master : ensemble.servers.find((it) => it !== frozen && it !== master)!;
+  const moved = await dial(ensemble, target);
   await moved(greeting(sessionId));
   expect(headerOf((await moved(request(4, ...op.setData("/", "new"))))[0]).err).toBe(ErrorCode.OK);
-  await MEANWHILE[meanwhile](world, frozen);
+  await MEANWHILE[meanwhile](ensemble, frozen);
   frozen.resume();
-  await world.run(3000);
-  expect(world.complaints()).toEqual([]);
-  const leader = world.leader()!;
+  await ensemble.run(3000);
+  expect(ensemble.complaints()).toEqual([]);
+  const leader = ensemble.leader()!;
   if (!leader.server!.database.sessions.has(sessionId)) return "no session";
   return String(
-    (await world.get(world.client({ servers: `${leader.name}:2181` }).getData("/"))).data,
+    (await ensemble.get(ensemble.client({ servers: `${leader.name}:2181` }).getData("/"))).data,
   );
 }
 
@@ -133,16 +133,16 @@ test.for(
 );
 
 test("a write behind a ConnectRequest that is older than the last move is refused, and succeeds on the next connection", async () => {
-  const world = await ensemble(1);
+  const ensemble = await startEnsemble(1);
   const at = async (id: number, ...frames: Buffer[]) =>
-    (await dial(world, world.server(id)))(...frames);
+    (await dial(ensemble, ensemble.server(id)))(...frames);
   const sessionId = sessionIn(await at(1, greeting(0n)));
   await at(2, greeting(sessionId));
   const { err, zxid } = headerOf((await at(3, greeting(sessionId), SET_OLD))[1]);
   expect(err).toBe(ErrorCode.CONNECTIONLOSS);
   expect(headerOf((await at(4, greeting(sessionId, zxid), SET_OLD))[1]).err).toBe(ErrorCode.OK);
   // A client that waits for the answer is evidently there.
-  const patient = await dial(world, world.server(5));
+  const patient = await dial(ensemble, ensemble.server(5));
   await patient(greeting(sessionId));
   expect(headerOf((await patient(SET_OLD))[0]).err).toBe(ErrorCode.OK);
 });
@@ -169,76 +169,76 @@ test.for([
 test.for([true, false])(
   "an observer keeps its clients only if the next leader records moves: %s",
   async (records) => {
-    const world = await ensemble(1);
+    const ensemble = await startEnsemble(1);
     const client = await dial(
-      world,
-      world.servers.find(({ server }) => server?.view.mode() === "observer")!,
+      ensemble,
+      ensemble.servers.find(({ server }) => server?.view.mode() === "observer")!,
     );
     await client(greeting(0n));
     const next = vi.spyOn(ObserverMaster.prototype, "recordsMoves", "get").mockReturnValue(records);
     onTestFinished(() => next.mockRestore());
-    world.leader()!.crash(false);
-    await world.run(3000);
+    ensemble.leader()!.crash(false);
+    await ensemble.run(3000);
     expect(await client(SET_OLD)).toHaveLength(records ? 1 : 0);
   },
 );
 
 test("a local session ends if its observer's last master may still have its write", async () => {
-  const world = await ensemble(1, "localSessionsEnabled=true");
-  const observer = world.servers.find(({ server }) => server?.view.mode() === "observer")!;
-  const master = world.server(observer.server!.member.learnsFrom!);
+  const ensemble = await startEnsemble(1, "localSessionsEnabled=true");
+  const observer = ensemble.servers.find(({ server }) => server?.view.mode() === "observer")!;
+  const master = ensemble.server(observer.server!.member.learnsFrom!);
   const connect = async (id: bigint) => {
-    const send = await dial(world, observer);
+    const send = await dial(ensemble, observer);
     return { send, id: sessionIn(await send(greeting(id))) };
   };
   const writer = await connect(0n);
   const idle = await connect(0n);
   master.pause();
   await writer.send(SET_OLD);
-  world.network.reset(observer.name, master.name);
-  await world.run(3000);
+  ensemble.network.reset(observer.name, master.name);
+  await ensemble.run(3000);
   expect([(await connect(writer.id)).id, (await connect(idle.id)).id]).toEqual([0n, idle.id]);
 });
 
 test("a local session is not resumed while the leader has its write from before a broken link", async () => {
-  const world = await ensemble(1, "localSessionsEnabled=true");
-  const follower = world.server(1);
-  const old = await dial(world, follower);
+  const ensemble = await startEnsemble(1, "localSessionsEnabled=true");
+  const follower = ensemble.server(1);
+  const old = await dial(ensemble, follower);
   const sessionId = sessionIn(await old(greeting(0n)));
-  const leader = world.leader()!;
-  for (const server of world.servers) {
-    if (server !== follower) world.network.stall(server.name, leader.name, 1500);
+  const leader = ensemble.leader()!;
+  for (const server of ensemble.servers) {
+    if (server !== follower) ensemble.network.stall(server.name, leader.name, 1500);
   }
   await old(SET_OLD);
-  world.network.reset(follower.name, leader.name);
-  await world.run(500);
-  const resumed = await dial(world, follower);
+  ensemble.network.reset(follower.name, leader.name);
+  await ensemble.run(500);
+  const resumed = await dial(ensemble, follower);
   expect(await resumed(greeting(sessionId))).toEqual([]);
-  await world.run(1500);
+  await ensemble.run(1500);
   expect(sessionIn(await resumed())).toBe(sessionId);
 });
 
 test.for([true, false])(
   "a follower keeps its clients only if the last leader recorded moves: %s",
   async (recorded) => {
-    const world = await ensemble(1);
-    const follower = world.server(1);
-    const client = await dial(world, follower);
+    const ensemble = await startEnsemble(1);
+    const follower = ensemble.server(1);
+    const client = await dial(ensemble, follower);
     await client(greeting(0n));
     follower.server!.member.roles.learner!.connection.recordsMoves = recorded;
-    world.leader()!.crash(false);
-    await world.run(500);
+    ensemble.leader()!.crash(false);
+    await ensemble.run(500);
     expect(await client(SET_OLD)).toHaveLength(recorded ? 1 : 0);
   },
 );
 
 test("a client that returns is not answered before a quorum has its move", async () => {
-  const world = await ensemble(1);
-  const leader = world.leader()!;
-  const sessionId = sessionIn(await (await dial(world, world.server(1)))(greeting(0n)));
-  const others = world.servers.filter((server) => server !== leader);
+  const ensemble = await startEnsemble(1);
+  const leader = ensemble.leader()!;
+  const sessionId = sessionIn(await (await dial(ensemble, ensemble.server(1)))(greeting(0n)));
+  const others = ensemble.servers.filter((server) => server !== leader);
   for (const server of others) server.pause();
-  const client = await dial(world, leader);
+  const client = await dial(ensemble, leader);
   expect(await client(greeting(sessionId))).toEqual([]);
   for (const server of others) server.resume();
   expect(await client(SET_OLD)).toHaveLength(2);
@@ -247,30 +247,30 @@ test("a client that returns is not answered before a quorum has its move", async
 test.for([true, false])(
   "a write that an observer master has dropped takes no answer from a later one; the leader records moves: %s",
   async (recorded) => {
-    const world = await ensemble(1);
-    const observer = world.server(6);
-    const master = world.server(observer.server!.member.learnsFrom!);
-    const old = await dial(world, master);
+    const ensemble = await startEnsemble(1);
+    const observer = ensemble.server(6);
+    const master = ensemble.server(observer.server!.member.learnsFrom!);
+    const old = await dial(ensemble, master);
     const sessionId = sessionIn(await old(greeting(0n)));
     if (!recorded) {
       const { revalidateFor } = Primary.prototype;
       const apache = vi.spyOn(Primary.prototype, "revalidateFor");
       apache.mockImplementation(function (this: Primary, owner, id, timeoutMs, answer) {
         if (id === sessionId) {
-          answer(this.tracker.revalidate(id, timeoutMs, owner, world.clock.nowMs));
+          answer(this.tracker.revalidate(id, timeoutMs, owner, ensemble.clock.nowMs));
         } else {
           revalidateFor.call(this, owner, id, timeoutMs, answer);
         }
       });
       onTestFinished(() => apache.mockRestore());
     }
-    world.leader()!.pause();
-    await (await dial(world, observer))(greeting(sessionId));
+    ensemble.leader()!.pause();
+    await (await dial(ensemble, observer))(greeting(sessionId));
     await old(SET_OLD);
-    world.leader()!.resume();
-    await world.run(100);
+    ensemble.leader()!.resume();
+    await ensemble.run(100);
 
-    const returned = await dial(world, master);
+    const returned = await dial(ensemble, master);
     await returned(greeting(sessionId, master.server!.database.lastProcessedZxid));
     const replies = await returned(request(3, ...op.create("/n-", { flags: 2 })));
     // Under Apache's leader, the server cannot know whose txn it is, and closes the connection.
@@ -281,30 +281,33 @@ test.for([true, false])(
 );
 
 test("an idle connection stays when its session moves, and reads, but cannot write", async () => {
-  const world = await ensemble(1);
-  const first = await dial(world, world.server(1));
-  const second = await dial(world, world.server(2));
+  const ensemble = await startEnsemble(1);
+  const first = await dial(ensemble, ensemble.server(1));
+  const second = await dial(ensemble, ensemble.server(2));
   await second(greeting(sessionIn(await first(greeting(0n)))));
   const errorOf = async (send: typeof first, frame: Buffer) => headerOf((await send(frame))[0]).err;
   expect(await errorOf(first, request(1, ...op.getData("/")))).toBe(ErrorCode.OK);
-  expect([await first(SET_OLD), world.server(1).server!.service.connectionCount]).toEqual([[], 0]);
+  expect([await first(SET_OLD), ensemble.server(1).server!.service.connectionCount]).toEqual([
+    [],
+    0,
+  ]);
   expect(await errorOf(second, SET_OLD)).toBe(ErrorCode.OK);
 });
 
 test.for(["leader", "follower", "observer"])(
   "while its move to a %s waits for the disks, a client gets its session and its pings, and nothing else",
   async (mode) => {
-    const world = await ensemble(1);
-    const old = await dial(world, world.server(2));
+    const ensemble = await startEnsemble(1);
+    const old = await dial(ensemble, ensemble.server(2));
     const sessionId = sessionIn(await old(greeting(0n)));
-    for (const server of world.servers) server.isDiskStalled = true;
+    for (const server of ensemble.servers) server.isDiskStalled = true;
     await old(SET_OLD);
     const moved = await dial(
-      world,
-      world.servers.find(({ server }) => server?.view.mode() === mode)!,
+      ensemble,
+      ensemble.servers.find(({ server }) => server?.view.mode() === mode)!,
     );
     await moved(greeting(sessionId));
-    await world.run(200);
+    await ensemble.run(200);
     expect(sessionIn(await moved())).toBe(sessionId);
     const early = await moved(
       request(4, ...op.getData("/")),
@@ -312,8 +315,8 @@ test.for(["leader", "follower", "observer"])(
       request(-2, ...op.ping),
     );
     expect(early.map((reply) => headerOf(reply).xid)).toEqual([-2]);
-    for (const server of world.servers) server.isDiskStalled = false;
-    await world.run(100);
+    for (const server of ensemble.servers) server.isDiskStalled = false;
+    await ensemble.run(100);
     const [read, written] = await moved();
     expect([read?.includes("old"), headerOf(written).err]).toEqual([true, ErrorCode.OK]);
   },

@@ -22,14 +22,14 @@ describe.for([
         !cut.some((link) => link.includes(a) && link.includes(b));
       const hasQuorum = (a: number) =>
         ids.filter((b) => a === b || works(a, b)).length > servers / 2;
-      const { world, leader } = await serving(servers, { seed: broken });
+      const { ensemble, leader } = await serving(servers, { seed: broken });
       for (const [a, b] of cut) {
-        world.network.cut(`s${a}`, `s${b}`);
-        if (!directed) world.network.cut(`s${b}`, `s${a}`);
+        ensemble.network.cut(`s${a}`, `s${b}`);
+        if (!directed) ensemble.network.cut(`s${b}`, `s${a}`);
       }
-      const tookMs = await untilReplaced(world, 4000);
+      const tookMs = await untilReplaced(ensemble, 4000);
       const isReplaced = tookMs < 3999;
-      const staysMs = isReplaced ? await untilReplaced(world, 2000) : 2000;
+      const staysMs = isReplaced ? await untilReplaced(ensemble, 2000) : 2000;
       if (isReplaced !== (!hasQuorum(leader.id) && ids.some(hasQuorum)) || staysMs < 1999) {
         wrong.push(
           `leader ${leader.id}, without ` +

@@ -4,10 +4,10 @@
  * and in the order of its session. The version of a shared node must never decrease for any client.
  */
 import type { ZooKeeper } from "../../src/client/zookeeper.ts";
-import type { World } from "./scenario-ensemble.ts";
+import type { ScenarioEnsemble } from "./scenario-ensemble.ts";
 
 export interface PipelineOptions {
-  readonly world: World;
+  readonly ensemble: ScenarioEnsemble;
   readonly zk: ZooKeeper;
   /** Path of the client's own node. */
   readonly path: string;
@@ -25,7 +25,7 @@ export const SHARED = "/shared";
 
 /** Writes until the session ends or the work is over. */
 export async function writeInPipelines(options: PipelineOptions): Promise<void> {
-  const { world, zk, path, pauseMs, working, wrong, answered = () => {} } = options;
+  const { ensemble, zk, path, pauseMs, working, wrong, answered = () => {} } = options;
   const own = new OwnNode(path, wrong);
   let sharedVersion = 0;
   const shared = async (write: boolean): Promise<void> => {
@@ -48,7 +48,7 @@ export async function writeInPipelines(options: PipelineOptions): Promise<void> 
         if (lost !== undefined) throw lost.reason;
         answered();
         await new Promise<void>(
-          (wake) => void world.clock.after(world.random.next() * pauseMs, wake),
+          (wake) => void ensemble.clock.after(ensemble.random.next() * pauseMs, wake),
         );
       }
     } catch (error) {

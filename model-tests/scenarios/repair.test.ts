@@ -10,48 +10,61 @@ import type { SimServer } from "../../src/testing/host/sim-server.ts";
 import { fingerprint, setDataTxn } from "../../src/testing/support/storage-harness.ts";
 import { checkTraces } from "../conformance/traces/check.ts";
 import { TraceRecorder } from "../conformance/traces/recorder.ts";
-import { World, type WorldOptions } from "./scenario-ensemble.ts";
+import { ScenarioEnsemble, type ScenarioOptions } from "./scenario-ensemble.ts";
 
-async function written(options: Partial<WorldOptions> = {}, count = 12) {
-  const world = new World({ seed: 1, servers: 3, config: "preAllocSize=4", ...options });
-  world.start();
-  await allServe(world);
-  const paths = await write(world, count);
-  const leader = world.leader() ?? world.server(1);
-  return { world, leader, followers: world.servers.filter((it) => it !== leader), paths };
+async function written(options: Partial<ScenarioOptions> = {}, count = 12) {
+  const ensemble = new ScenarioEnsemble({
+    seed: 1,
+    servers: 3,
+    config: "preAllocSize=4",
+    ...options,
+  });
+  ensemble.start();
+  await allServe(ensemble);
+  const paths = await write(ensemble, count);
+  const leader = ensemble.leader() ?? ensemble.server(1);
+  return { ensemble, leader, followers: ensemble.servers.filter((it) => it !== leader), paths };
 }
 
-async function write(world: World, count: number, servers?: string): Promise<string[]> {
-  const zk = world.client(servers === undefined ? {} : { servers });
+async function write(
+  ensemble: ScenarioEnsemble,
+  count: number,
+  servers?: string,
+): Promise<string[]> {
+  const zk = ensemble.client(servers === undefined ? {} : { servers });
   const paths: string[] = [];
   while (paths.length < count) {
-    paths.push(await world.get(zk.create("/n", "data", { sequential: true })));
+    paths.push(await ensemble.get(zk.create("/n", "data", { sequential: true })));
   }
-  await world.get(zk.close());
-  await world.run(20);
+  await ensemble.get(zk.close());
+  await ensemble.run(20);
   return paths;
 }
 
-async function allServe(world: World, withinMs = 2000): Promise<void> {
-  const isDone = await world.until(() => world.serving().length === world.servers.length, withinMs);
-  expect(isDone, world.complaints().join("\n")).toBe(true);
+async function allServe(ensemble: ScenarioEnsemble, withinMs = 2000): Promise<void> {
+  const isDone = await ensemble.until(
+    () => ensemble.serving().length === ensemble.servers.length,
+    withinMs,
+  );
+  expect(isDone, ensemble.complaints().join("\n")).toBe(true);
 }
 
-async function expectKept(world: World, paths: readonly string[]): Promise<void> {
-  for (const { name } of world.serving()) {
-    const zk = world.client({ servers: `${name}:2181` });
+async function expectKept(ensemble: ScenarioEnsemble, paths: readonly string[]): Promise<void> {
+  for (const { name } of ensemble.serving()) {
+    const zk = ensemble.client({ servers: `${name}:2181` });
     for (const path of paths) {
-      expect(String((await world.get(zk.getData(path))).data), `${name} ${path}`).toBe("data");
+      expect(String((await ensemble.get(zk.getData(path))).data), `${name} ${path}`).toBe("data");
     }
-    await world.get(zk.close());
+    await ensemble.get(zk.close());
   }
-  await world.run(50);
+  await ensemble.run(50);
   expect(
-    new Set(world.serving().map(({ server }) => fingerprint(server!.database))).size,
+    new Set(ensemble.serving().map(({ server }) => fingerprint(server!.database))).size,
   ).toBeLessThanOrEqual(1);
 }
 
-const codes = ({ reports }: SimServer): unknown[] => reports.map(({ data }) => data?.["code"]);
+const codes = ({ logMessages }: SimServer): unknown[] =>
+  logMessages.map(({ data }) => data?.["code"]);
 const filesOf = ({ disk }: SimServer) => new Map([...disk.files("log"), ...disk.files("snap")]);
 const historyOf = (server: SimServer) =>
   [...filesOf(server)].filter(([name]) => /^(log|snapshot)\./.test(name));
@@ -105,14 +118,14 @@ const DAMAGES = {
 
 describe.for(Object.entries(DAMAGES))("%s", ([, damage]) => {
   test("is repaired within a second, under the same leader, and no file is deleted", async () => {
-    const { world, leader, followers, paths } = await written({ observers: 1 });
+    const { ensemble, leader, followers, paths } = await written({ observers: 1 });
     for (const victim of [followers[0]!, followers[2]!]) {
       victim.crash(false);
       damage(victim);
       victim.disk.put("snap", "snapshot-5.tmp", Buffer.alloc(9));
       const before = historyOf(victim);
       victim.start();
-      await allServe(world, 1000);
+      await allServe(ensemble, 1000);
       expect(codes(victim)).toEqual(expect.arrayContaining(["DAMAGED", "SET_ASIDE"]));
       const aside = [...filesOf(victim)].map(([name, bytes]) => [
         name.replace(/^damaged-[^-]+-/, "aside "),
@@ -128,41 +141,41 @@ describe.for(Object.entries(DAMAGES))("%s", ([, damage]) => {
     leader.crash(false);
     followers[0]!.crash(true);
     followers[0]!.start();
-    expect(await world.until(() => world.serving().length === 3, 5000)).toBe(true);
-    await expectKept(world, paths);
+    expect(await ensemble.until(() => ensemble.serving().length === 3, 5000)).toBe(true);
+    await expectKept(ensemble, paths);
     expect(followers[0]!.server?.counters.repairs).toBe(0);
-    expect(world.complaints().filter((line) => !line.includes('"DAMAGED"'))).toEqual([]);
+    expect(ensemble.complaints().filter((line) => !line.includes('"DAMAGED"'))).toEqual([]);
   });
 
   test("does not let a server that lags behind win, while the only intact copy is away", async () => {
-    const { world, leader, followers } = await written();
+    const { ensemble, leader, followers } = await written();
     const [victim, lagging] = followers as [SimServer, SimServer];
     lagging.crash(false);
-    const paths = await write(world, 30, `${leader.name}:2181`);
+    const paths = await write(ensemble, 30, `${leader.name}:2181`);
     for (const server of [leader, victim]) server.crash(false);
     damage(victim);
     const before = filesOf(victim);
     for (const server of [victim, lagging]) server.start();
-    expect(await world.until(() => world.serving().length > 0, 12_000)).toBe(false);
+    expect(await ensemble.until(() => ensemble.serving().length > 0, 12_000)).toBe(false);
     expect(filesOf(victim)).toEqual(before);
     expect(healthOf(victim.server!.view).ready.why).toContain(
       "no vote until a quorum of intact servers",
     );
-    expect(victim.reports.find(({ level }) => level === "error")?.message).toMatch(
+    expect(victim.logMessages.find(({ level }) => level === "error")?.message).toMatch(
       /up to at least 0x10000002[a-f]/,
     );
     leader.start();
-    await allServe(world, 5000);
-    await expectKept(world, paths);
+    await allServe(ensemble, 5000);
+    await expectKept(ensemble, paths);
   });
 
   test("on a majority gives no service, and changes no file", async () => {
-    const { world, leader, followers } = await written();
-    for (const server of world.servers) server.crash(false);
+    const { ensemble, leader, followers } = await written();
+    for (const server of ensemble.servers) server.crash(false);
     followers.forEach(damage);
     const before = followers.map(filesOf);
-    world.start();
-    expect(await world.until(() => world.serving().length > 0, 12_000)).toBe(false);
+    ensemble.start();
+    expect(await ensemble.until(() => ensemble.serving().length > 0, 12_000)).toBe(false);
     expect(followers.map(filesOf)).toEqual(before);
     expect(healthOf(leader.server!.view).ready.why).toContain("Without a history and a vote");
   });
@@ -175,12 +188,12 @@ test("a power failure at any moment of a repair gives the server no vote before 
     "following.broadcast",
   ] as const);
   for (let ms = 0; ms < 60; ms += 0.5) {
-    const { world, leader, followers } = await written({ seed: 1 + 2 * ms }, 2);
+    const { ensemble, leader, followers } = await written({ seed: 1 + 2 * ms }, 2);
     const [victim, lagging] = followers as [SimServer, SimServer];
     victim.crash(false);
     flip("log.")(victim);
     victim.start();
-    await world.run(ms);
+    await ensemble.run(ms);
     for (const phase of unreached) {
       if (victim.server!.member.peer.matches(phase)) unreached.delete(phase);
     }
@@ -188,12 +201,12 @@ test("a power failure at any moment of a repair gives the server no vote before 
     victim.crash(true);
     for (const other of [leader, lagging]) other.pause();
     victim.start();
-    await world.run(100);
+    await ensemble.run(100);
     const { currentEpoch, lastZxid, acceptedEpoch } = victim.server!.member.peer.context;
     expect(currentEpoch === -1 || lastZxid === last, `after ${ms} ms`).toBe(true);
     expect(acceptedEpoch).toBe(1);
     for (const other of [leader, lagging]) other.resume();
-    await allServe(world, 5000);
+    await allServe(ensemble, 5000);
   }
   expect([...unreached]).toEqual([]);
 });
@@ -201,13 +214,13 @@ test("a power failure at any moment of a repair gives the server no vote before 
 test.for(["acceptedEpoch", "acceptedEpoch.copy"])(
   "a damaged %s is restored from its twin",
   async (file) => {
-    const { world, followers } = await written();
+    const { ensemble, followers } = await written();
     const victim = followers[0]!;
     for (const damage of [put(file, "x"), put(file, "0"), () => victim.disk.remove("snap", file)]) {
       victim.crash(false);
       damage(victim);
       victim.start();
-      await allServe(world);
+      await allServe(ensemble);
       expect(String(filesOf(victim).get(file))).toBe("1");
     }
     expect(
@@ -215,7 +228,7 @@ test.for(["acceptedEpoch", "acceptedEpoch.copy"])(
         .filter(([name]) => name.startsWith("damaged-"))
         .map(([, it]) => String(it)),
     ).toEqual(["x"]);
-    expect(world.complaints()).toEqual([]);
+    expect(ensemble.complaints()).toEqual([]);
   },
 );
 
@@ -223,13 +236,13 @@ test.for([1, 4])(
   "server %i joins a new epoch if its acceptedEpoch has become too high",
   async (id) => {
     const recorder = new TraceRecorder();
-    const { world, paths } = await written({ observers: 1, traced: recorder.traced });
-    world.server(id).crash(false);
-    put("acceptedEpoch", "57")(world.server(id));
-    world.server(id).start();
-    await allServe(world, 4000);
-    await expectKept(world, paths);
-    expect(world.leader()?.server?.member.peer.context.currentEpoch).toBe(58);
+    const { ensemble, paths } = await written({ observers: 1, traced: recorder.traced });
+    ensemble.server(id).crash(false);
+    put("acceptedEpoch", "57")(ensemble.server(id));
+    ensemble.server(id).start();
+    await allServe(ensemble, 4000);
+    await expectKept(ensemble, paths);
+    expect(ensemble.leader()?.server?.member.peer.context.currentEpoch).toBe(58);
     expect(checkTraces(recorder.sources()).violation).toBeNull();
   },
 );
@@ -239,16 +252,16 @@ test.for([
   ["is one of two", 2, []],
   ["is standalone", 1, []],
 ] as const)("a damaged server that %s stops, and names the file", async ([, servers, removed]) => {
-  const { world } = await written({ servers });
-  const victim = world.server(1);
+  const { ensemble } = await written({ servers });
+  const victim = ensemble.server(1);
   victim.crash(false);
   flip("log.")(victim);
   for (const file of removed) victim.disk.remove("snap", file);
   const before = filesOf(victim);
   victim.start();
-  await world.run(1000);
+  await ensemble.run(1000);
   expect(victim.running).toBe(false);
-  expect(victim.reports.at(-1)?.message).toMatch(
+  expect(victim.logMessages.at(-1)?.message).toMatch(
     /CORRUPT_RECORD: log\/log\.\w+ is damaged at offset \d+.*backup/,
   );
   expect(filesOf(victim)).toEqual(before);
@@ -256,32 +269,32 @@ test.for([
 
 test("the traces of a repair follow the charts", async () => {
   const recorder = new TraceRecorder();
-  const { world, followers } = await written({ traced: recorder.traced });
+  const { ensemble, followers } = await written({ traced: recorder.traced });
   corrupt(followers[0]!, "/n0000000003");
-  await write(world, 1);
-  await world.run(1000);
+  await write(ensemble, 1);
+  await ensemble.run(1000);
   expect(followers[0]!.server?.counters.repairs).toBe(1);
   expect(checkTraces(recorder.sources()).violation).toBeNull();
 });
 
 test("a leader does not send a learner a log whose damage hides the end of an epoch", async () => {
-  const { world, leader, followers } = await written({
+  const { ensemble, leader, followers } = await written({
     config: "preAllocSize=4\ncommitLogCount=1",
   });
   const [lagging, other] = followers as [SimServer, SimServer];
   lagging.crash(false);
-  const paths = await write(world, 40, `${leader.name}:2181`);
+  const paths = await write(ensemble, 40, `${leader.name}:2181`);
   for (const server of [leader, other]) server.crash(false);
   for (const server of [leader, other]) server.start();
-  expect(await world.until(() => world.serving().length === 2, 5000)).toBe(true);
-  await write(world, 3, `${leader.name}:2181`);
-  const { disk } = world.leader()!;
+  expect(await ensemble.until(() => ensemble.serving().length === 2, 5000)).toBe(true);
+  await write(ensemble, 3, `${leader.name}:2181`);
+  const { disk } = ensemble.leader()!;
   const [name, bytes] = [...disk.files("log")][0]!;
   disk.put("log", name, flipped(Buffer.from(bytes), bytes.length - 200));
   lagging.start();
-  await allServe(world);
-  await expectKept(world, paths);
-  expect(world.complaints()).toEqual([]);
+  await allServe(ensemble);
+  await expectKept(ensemble, paths);
+  expect(ensemble.complaints()).toEqual([]);
 });
 
 test.for([
@@ -293,31 +306,31 @@ test.for([
 ] satisfies [string, (server: SimServer, name: string, bytes: Buffer) => void][])(
   "a server whose log of an earlier epoch is %s does not lead, although no zxid shows a gap",
   async ([, damage]) => {
-    const { world, paths } = await written({}, 30);
+    const { ensemble, paths } = await written({}, 30);
     const restart = async (between = (): void => {}) => {
-      for (const server of world.servers) server.crash(false);
+      for (const server of ensemble.servers) server.crash(false);
       between();
-      world.start();
-      await allServe(world);
+      ensemble.start();
+      await allServe(ensemble);
     };
     await restart();
-    await write(world, 2);
-    const victim = world.server(3);
+    await write(ensemble, 2);
+    const victim = ensemble.server(3);
     await restart(() => damage(victim, ...[...victim.disk.files("log")][0]!));
-    expect(victim.reports.find(({ level }) => level === "error")?.data).toMatchObject({
+    expect(victim.logMessages.find(({ level }) => level === "error")?.data).toMatchObject({
       cause: "LOG_GAP",
     });
-    await expectKept(world, paths);
+    await expectKept(ensemble, paths);
   },
 );
 
 test("a server that alone has the history of a later epoch does not make the leader step down", async () => {
-  const { world, leader, followers } = await written();
+  const { ensemble, leader, followers } = await written();
   followers[0]!.crash(false);
   for (const file of ["acceptedEpoch", "currentEpoch"]) put(file, "1001")(followers[0]!);
   followers[0]!.start();
-  await world.run(2500);
-  expect(world.leader()).toBe(leader);
+  await ensemble.run(2500);
+  expect(ensemble.leader()).toBe(leader);
   expect(codes(leader).filter((code) => code === "OTHER_HISTORY")).toHaveLength(1);
 });
 
@@ -334,60 +347,62 @@ describe("a tree that differs", () => {
     ["a follower", 3, ({ followers }) => followers[0]!],
     ["the leader", 3, ({ leader }) => leader],
     ["the leader of five", 5, ({ leader }) => leader],
-    ["an observer", 3, ({ world }) => world.server(4)],
+    ["an observer", 3, ({ ensemble }) => ensemble.server(4)],
   ] satisfies [string, number, (it: Awaited<ReturnType<typeof written>>) => SimServer][])(
     "is given up by %s, and by nobody else",
     async ([, servers, choose]) => {
-      const ensemble = await written({ servers, observers: 1 });
-      const { world, paths } = ensemble;
-      const victim = choose(ensemble);
+      const started = await written({ servers, observers: 1 });
+      const { ensemble, paths } = started;
+      const victim = choose(started);
       corrupt(victim, paths[3]!);
-      const zk = world.client();
-      await world.get(zk.exists("/"));
-      expect(await world.until(() => codes(victim).includes("DAMAGED"), 400)).toBe(true);
-      await allServe(world);
-      await expectKept(world, paths);
-      expect(world.servers.filter(({ server }) => server?.counters.repairs !== 0)).toEqual([
+      const zk = ensemble.client();
+      await ensemble.get(zk.exists("/"));
+      expect(await ensemble.until(() => codes(victim).includes("DAMAGED"), 400)).toBe(true);
+      await allServe(ensemble);
+      await expectKept(ensemble, paths);
+      expect(ensemble.servers.filter(({ server }) => server?.counters.repairs !== 0)).toEqual([
         victim,
       ]);
     },
   );
 
   test("stays without a vote after a power failure", async () => {
-    const { world, leader, followers, paths } = await written();
+    const { ensemble, leader, followers, paths } = await written();
     const [victim, other] = followers as [SimServer, SimServer];
     corrupt(victim, paths[3]!);
-    await world.get(world.client({ servers: `${leader.name}:2181` }).exists("/"));
-    expect(await world.until(() => codes(victim).includes("DAMAGED"), 400)).toBe(true);
-    for (const server of world.servers) server.crash(true);
+    await ensemble.get(ensemble.client({ servers: `${leader.name}:2181` }).exists("/"));
+    expect(await ensemble.until(() => codes(victim).includes("DAMAGED"), 400)).toBe(true);
+    for (const server of ensemble.servers) server.crash(true);
     for (const server of [victim, other]) server.start();
-    expect(await world.until(() => world.serving().length > 0, 10_000)).toBe(false);
+    expect(await ensemble.until(() => ensemble.serving().length > 0, 10_000)).toBe(false);
     leader.start();
-    await allServe(world, 10_000);
-    await expectKept(world, paths);
+    await allServe(ensemble, 10_000);
+    await expectKept(ensemble, paths);
   });
 
   test("is not outvoted by a server that has copied the leader's", async () => {
-    const { world, leader, followers, paths } = await written();
+    const { ensemble, leader, followers, paths } = await written();
     const [right, copying] = followers as [SimServer, SimServer];
     copying.crash(false);
     flip("log.")(copying);
     corrupt(leader, paths[3]!);
-    await write(world, 1, `${leader.name}:2181`);
+    await write(ensemble, 1, `${leader.name}:2181`);
     copying.start();
-    await allServe(world);
-    await write(world, 1);
-    await world.run(1000);
+    await allServe(ensemble);
+    await write(ensemble, 1);
+    await ensemble.run(1000);
     expect(codes(right)).not.toContain("DAMAGED");
   });
 
   test("is only reported if no quorum agrees with each other", async () => {
-    const { world, followers, paths } = await written();
+    const { ensemble, followers, paths } = await written();
     for (const follower of followers) corrupt(follower, paths[3]!, follower.name);
-    await write(world, 3);
-    await world.run(2000);
-    expect(world.servers.map(({ server }) => server?.counters.repairs)).toEqual([0, 0, 0]);
-    expect(world.complaints().filter((line) => line.includes("digest mismatch"))).toHaveLength(2);
+    await write(ensemble, 3);
+    await ensemble.run(2000);
+    expect(ensemble.servers.map(({ server }) => server?.counters.repairs)).toEqual([0, 0, 0]);
+    expect(ensemble.complaints().filter((line) => line.includes("digest mismatch"))).toHaveLength(
+      2,
+    );
   });
 });
 
@@ -395,13 +410,13 @@ describe("under a lasting fault of the disk", () => {
   const megabyte = Buffer.alloc(1_000_000, "x");
 
   test("a follower stops collecting txns, and joins again when the disk answers", async () => {
-    const { world, leader, followers, paths } = await written();
+    const { ensemble, leader, followers, paths } = await written();
     const victim = followers[0]!;
     victim.isDiskStalled = true;
-    const zk = world.client({ servers: `${leader.name}:2181` });
+    const zk = ensemble.client({ servers: `${leader.name}:2181` });
     for (let i = 0; i < 80; i++) {
-      await world.get(zk.setData("/", megabyte));
-      await world.run(500);
+      await ensemble.get(zk.setData("/", megabyte));
+      await ensemble.run(500);
     }
     expect(codes(victim)).toContain("DISK_BEHIND");
     expect(victim.server!.storage.lastAppended - victim.server!.storage.durable).toBeLessThan(50);
@@ -410,20 +425,20 @@ describe("under a lasting fault of the disk", () => {
       why: expect.stringContaining("Its disk hangs."),
     });
     victim.isDiskStalled = false;
-    await allServe(world, 10_000);
-    await expectKept(world, paths);
+    await allServe(ensemble, 10_000);
+    await expectKept(ensemble, paths);
   });
 
   test("the syncs of a follower that joins do not grow with the tree", async () => {
     const syncs = [0, 0];
     for (const [at, megabytes] of [10, 20].entries()) {
-      const { world, leader, followers } = await written({
+      const { ensemble, leader, followers } = await written({
         config: "preAllocSize=4\ncommitLogCount=1",
       });
       const victim = followers[0]!;
       victim.crash(false);
-      const zk = world.client({ servers: `${leader.name}:2181` });
-      for (let i = 0; i < megabytes; i++) await world.get(zk.create(`/large${i}`, megabyte));
+      const zk = ensemble.client({ servers: `${leader.name}:2181` });
+      for (let i = 0; i < megabytes; i++) await ensemble.get(zk.create(`/large${i}`, megabyte));
       victim.disk.fault = (effect) => {
         if (effect.type === "disk.write" && effect.sync && effect.file.startsWith("snapshot")) {
           syncs[at]!++;
@@ -431,17 +446,17 @@ describe("under a lasting fault of the disk", () => {
         return null;
       };
       victim.start();
-      await allServe(world);
+      await allServe(ensemble);
     }
     expect(syncs).toEqual([1, 1]);
   });
 
   test("the scrubber gives up if every new snapshot is damaged", async () => {
-    const { world, leader } = await written({ servers: 1, tickTimeMs: 100 });
+    const { ensemble, leader } = await written({ servers: 1, tickTimeMs: 100 });
     for (let round = 0; round < 100; round++) {
-      await write(world, 1);
+      await write(ensemble, 1);
       change(leader, "snapshot.", (bytes) => bytes.fill(7, 20, 30));
-      await world.run(100);
+      await ensemble.run(100);
     }
     expect(codes(leader).filter((code) => code === "SCRUB_REPAIRED")).toHaveLength(3);
     expect(healthOf(leader.server!.view).ready.why).toContain("damages every new copy");
@@ -464,56 +479,56 @@ describe.for([1, 3])("among %i servers, the scrubber", (servers) => {
   ] as const)(
     "finds damage to %s once, and the server then starts from its own files",
     async ([, damage]) => {
-      const { world, paths } = await written({ servers });
-      const victim = world.server(1);
+      const { ensemble, paths } = await written({ servers });
+      const victim = ensemble.server(1);
       damage(victim);
-      await world.run(70_000);
+      await ensemble.run(70_000);
       expect(victim.server?.counters).toMatchObject({
         scrubFindings: 1,
         elections: servers === 1 ? 0 : 1,
       });
       expect(victim.server?.counters.scrubRounds).toBeGreaterThan(1);
-      for (const server of world.servers) server.crash(true);
-      world.start();
-      await allServe(world);
-      await expectKept(world, paths);
+      for (const server of ensemble.servers) server.crash(true);
+      ensemble.start();
+      await allServe(ensemble);
+      await expectKept(ensemble, paths);
       expect(codes(victim)).not.toContain("DAMAGED");
     },
   );
 
   test("finds nothing in whole files, while snapshots are taken and purged", async () => {
-    const { world } = await written({
+    const { ensemble } = await written({
       servers,
       tickTimeMs: 100,
       config: "preAllocSize=4\nsnapCount=20",
     });
-    const purging = world.server(1);
+    const purging = ensemble.server(1);
     for (let round = 0; round < 30; round++) {
-      await write(world, 15);
-      await world.run(150);
+      await write(ensemble, 15);
+      await ensemble.run(150);
       // An input begins a turn. Outside of one, the host would not perform the effects of the
       // purge.
       purging.input({ type: "TURN_ENDED" });
       purging.server!.storage.purge();
     }
-    await world.run(150);
+    await ensemble.run(150);
     expect(codes(purging).filter((code) => code === "PURGE").length).toBeGreaterThan(10);
     expect(filesOf(purging).has("snapshot.0")).toBe(false);
     expect(purging.server?.counters.scrubRounds).toBeGreaterThan(1);
     expect(purging.server?.counters.scrubFindings).toBe(0);
-    expect(world.complaints()).toEqual([]);
+    expect(ensemble.complaints()).toEqual([]);
   });
 });
 
 test.for([1, 2, 3, 4, 5])(
   "a server that has found its log too short still knows after a power failure (%i)",
   async (seed) => {
-    const { world, leader } = await written({ seed });
-    for (const server of world.servers) server.crash(false);
+    const { ensemble, leader } = await written({ seed });
+    for (const server of ensemble.servers) server.crash(false);
     change(leader, "log.", (bytes, end) => bytes.subarray(0, end - 5));
     for (const start of ["first", "second"]) {
       leader.start();
-      await world.run(200);
+      await ensemble.run(200);
       expect(leader.server!.storage.damage, start).toContain("lastCommitted says");
       leader.crash(true);
     }

@@ -14,7 +14,7 @@ import { SimEnsemble } from "../../src/testing/host/sim-ensemble.ts";
 import type { SimServer } from "../../src/testing/host/sim-server.ts";
 import { poisonedMemory } from "../../src/testing/support/poisoned-memory.ts";
 
-export interface WorldOptions {
+export interface ScenarioOptions {
   readonly seed: number;
   /** Number of voters. */
   readonly servers: number;
@@ -40,7 +40,7 @@ export interface WorldOptions {
   readonly traced?: (server: number, line: string) => void;
 }
 
-export interface WorldClientOptions {
+export interface ScenarioClientOptions {
   readonly timeoutMs?: number;
   readonly servers?: string;
   readonly name?: string;
@@ -48,11 +48,11 @@ export interface WorldClientOptions {
   readonly observer?: ClientObserver;
 }
 
-export class World extends SimEnsemble {
-  readonly #options: WorldOptions;
+export class ScenarioEnsemble extends SimEnsemble {
+  readonly #options: ScenarioOptions;
   #clients = 0;
 
-  constructor(options: WorldOptions) {
+  constructor(options: ScenarioOptions) {
     super(options.seed, options.network ?? { minDelayMs: 0.1, maxDelayMs: 1 });
     this.#options = options;
     const { observed, traced, disk = { minDelayMs: 0.1, maxDelayMs: 2 } } = options;
@@ -82,7 +82,7 @@ export class World extends SimEnsemble {
     this.server(id).configure(configOf(id, members, this.#options));
   }
 
-  client(options: WorldClientOptions = {}): ZooKeeper {
+  client(options: ScenarioClientOptions = {}): ZooKeeper {
     this.#clients++;
     const host = options.name ?? `c${this.#clients}`;
     return connect(options.servers ?? this.connectString, {
@@ -91,7 +91,7 @@ export class World extends SimEnsemble {
       sessionTimeoutMs: options.timeoutMs ?? 10_000,
       readOnly: options.readOnly ?? false,
       shuffle: false,
-      world: this.clientWorld({ host: () => host }),
+      runtime: this.clientRuntime({ host: () => host }),
       ...(options.observer === undefined ? {} : { observer: options.observer }),
     });
   }
@@ -136,14 +136,14 @@ export class World extends SimEnsemble {
    * events.
    */
   complaints(): string[] {
-    return this.reports
+    return this.logMessages
       .filter(
-        ({ report }) =>
-          report.level === "error" || report.message.startsWith("an event that its chart"),
+        ({ logMessage }) =>
+          logMessage.level === "error" || logMessage.message.startsWith("an event that its chart"),
       )
       .map(
-        ({ atMs, server, report }) =>
-          `${atMs.toFixed(1)} s${server} ${report.message} ${JSON.stringify(report.data)}`,
+        ({ atMs, server, logMessage }) =>
+          `${atMs.toFixed(1)} s${server} ${logMessage.message} ${JSON.stringify(logMessage.data)}`,
       );
   }
 }
@@ -159,7 +159,7 @@ async function settled(): Promise<void> {
 export function configOf(
   id: number,
   members: readonly number[],
-  options: Omit<WorldOptions, "seed">,
+  options: Omit<ScenarioOptions, "seed">,
 ): ServerConfig {
   const lines = [
     `tickTime=${options.tickTimeMs ?? 2000}`,

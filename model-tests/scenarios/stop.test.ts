@@ -3,18 +3,18 @@
  */
 import { expect, test } from "vitest";
 import type { SimServer } from "../../src/testing/host/sim-server.ts";
-import { World } from "./scenario-ensemble.ts";
+import { ScenarioEnsemble } from "./scenario-ensemble.ts";
 
 const CONFIG = "preAllocSize=64\nsnapCount=8";
 
 /** Starts `server`, runs `steps` events, and stops it. @returns its state at that time */
-function stoppedAfter(world: World, server: SimServer, steps: number): string {
+function stoppedAfter(ensemble: ScenarioEnsemble, server: SimServer, steps: number): string {
   server.start();
-  for (let step = 0; step < steps; step++) world.clock.next(world.clock.nowMs + 1000);
+  for (let step = 0; step < steps; step++) ensemble.clock.next(ensemble.clock.nowMs + 1000);
   const state = server.server?.member.peer.state ?? "";
   server.input({ type: "STOP" });
   for (let step = 0; server.running && step < 100; step++) {
-    world.clock.next(world.clock.nowMs + 1000);
+    ensemble.clock.next(ensemble.clock.nowMs + 1000);
   }
   expect(server.exit).toMatchObject({ code: 0 });
   return state;
@@ -24,32 +24,32 @@ test.each([
   ["a server by itself", 1, "standalone"],
   ["a member of an ensemble", 3, "following.broadcast"],
 ] as const)("%s can be stopped at any moment of its start", async (_, servers, last) => {
-  const world = new World({ seed: 6, servers, config: CONFIG });
-  world.start();
-  expect(await world.until(() => world.serving().length === servers, 10_000)).toBe(true);
-  const zk = world.client({ timeoutMs: 20_000 });
-  for (let i = 0; i < 12; i++) await world.get(zk.create(`/n${i}`, Buffer.from(String(i))));
-  const server = world.server(1);
+  const ensemble = new ScenarioEnsemble({ seed: 6, servers, config: CONFIG });
+  ensemble.start();
+  expect(await ensemble.until(() => ensemble.serving().length === servers, 10_000)).toBe(true);
+  const zk = ensemble.client({ timeoutMs: 20_000 });
+  for (let i = 0; i < 12; i++) await ensemble.get(zk.create(`/n${i}`, Buffer.from(String(i))));
+  const server = ensemble.server(1);
   const states = new Set<string>();
   for (let steps = 0; steps < 400 && !states.has(last); steps++) {
     server.crash(true);
-    states.add(stoppedAfter(world, server, steps));
+    states.add(stoppedAfter(ensemble, server, steps));
   }
   expect([...states]).toContain("recovering");
   expect([...states]).toContain(last);
   server.start();
-  expect(await world.until(() => world.serving().length === servers, 30_000)).toBe(true);
-  expect(await world.get(zk.getChildren("/"))).toHaveLength(13);
-  expect(world.complaints()).toEqual([]);
+  expect(await ensemble.until(() => ensemble.serving().length === servers, 30_000)).toBe(true);
+  expect(await ensemble.get(zk.getChildren("/"))).toHaveLength(13);
+  expect(ensemble.complaints()).toEqual([]);
 });
 
 test("a disk error during a start is reported with the file, and the next start succeeds", async () => {
-  const world = new World({ seed: 8, servers: 1, config: CONFIG });
-  world.start();
-  expect(await world.until(() => world.serving().length === 1, 10_000)).toBe(true);
-  const zk = world.client({ timeoutMs: 20_000 });
-  for (let i = 0; i < 12; i++) await world.get(zk.create(`/n${i}`, Buffer.from(String(i))));
-  const server = world.server(1);
+  const ensemble = new ScenarioEnsemble({ seed: 8, servers: 1, config: CONFIG });
+  ensemble.start();
+  expect(await ensemble.until(() => ensemble.serving().length === 1, 10_000)).toBe(true);
+  const zk = ensemble.client({ timeoutMs: 20_000 });
+  for (let i = 0; i < 12; i++) await ensemble.get(zk.create(`/n${i}`, Buffer.from(String(i))));
+  const server = ensemble.server(1);
   const failed = new Set<string>();
   for (let at = 0; ; at++) {
     server.crash(true);
@@ -63,7 +63,7 @@ test("a disk error during a start is reported with the file, and the next start 
     };
     server.start();
     expect(
-      await world.until(() => server.exit !== null || world.serving().length === 1, 10_000),
+      await ensemble.until(() => server.exit !== null || ensemble.serving().length === 1, 10_000),
     ).toBe(true);
     server.disk.fault = null;
     if (server.exit === null && isOnlyMark) continue;
@@ -74,5 +74,5 @@ test("a disk error during a start is reported with the file, and the next start 
     );
   }
   expect([...failed].sort()).toEqual(["disk.list", "disk.read", "disk.truncate"]);
-  expect(await world.get(zk.getChildren("/"))).toHaveLength(13);
+  expect(await ensemble.get(zk.getChildren("/"))).toHaveLength(13);
 });

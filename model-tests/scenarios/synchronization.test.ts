@@ -6,10 +6,10 @@ import type { SimServer } from "../../src/testing/host/sim-server.ts";
 import { checkTraces } from "../conformance/traces/check.ts";
 import { TraceRecorder } from "../conformance/traces/recorder.ts";
 import { before } from "../refinement/intercept.ts";
-import { World } from "./scenario-ensemble.ts";
+import { ScenarioEnsemble } from "./scenario-ensemble.ts";
 
-const serving = (world: World, servers: readonly SimServer[], withinMs = 30_000) =>
-  world.until(() => servers.every((server) => world.serving().includes(server)), withinMs);
+const serving = (ensemble: ScenarioEnsemble, servers: readonly SimServer[], withinMs = 30_000) =>
+  ensemble.until(() => servers.every((server) => ensemble.serving().includes(server)), withinMs);
 
 function wipe(server: SimServer): void {
   for (const area of ["log", "snap"] as const) {
@@ -20,112 +20,112 @@ function wipe(server: SimServer): void {
 // After a SNAP, a server's log has a gap, possibly with uncommitted txns before it. As a leader, it
 // must not send anything from this log.
 test("a leader whose log has a gap sends a snapshot to a learner that is far behind", async () => {
-  const world = new World({
+  const ensemble = new ScenarioEnsemble({
     seed: 3,
     servers: 3,
     observers: 1,
     config: "commitLogCount=5\npreAllocSize=64",
   });
-  const [s1, s2, s3, s4] = world.servers as [SimServer, SimServer, SimServer, SimServer];
-  world.start();
-  expect(await serving(world, world.servers)).toBe(true);
-  const zk = world.client({ servers: "s1:2181" });
-  for (let i = 0; i < 3; i++) await world.get(zk.create(`/a${i}`, Buffer.from("1")));
+  const [s1, s2, s3, s4] = ensemble.servers as [SimServer, SimServer, SimServer, SimServer];
+  ensemble.start();
+  expect(await serving(ensemble, ensemble.servers)).toBe(true);
+  const zk = ensemble.client({ servers: "s1:2181" });
+  for (let i = 0; i < 3; i++) await ensemble.get(zk.create(`/a${i}`, Buffer.from("1")));
   s4.crash(true);
-  for (let i = 0; i < 3; i++) await world.get(zk.create(`/b${i}`, Buffer.from("1")));
+  for (let i = 0; i < 3; i++) await ensemble.get(zk.create(`/b${i}`, Buffer.from("1")));
   s3.crash(true);
-  expect(await world.until(() => world.leader() === s2, 30_000)).toBe(true);
-  expect(await serving(world, [s1, s2])).toBe(true);
-  const writer = world.client({ servers: "s1:2181" });
+  expect(await ensemble.until(() => ensemble.leader() === s2, 30_000)).toBe(true);
+  expect(await serving(ensemble, [s1, s2])).toBe(true);
+  const writer = ensemble.client({ servers: "s1:2181" });
   const big = Buffer.alloc(100_000, "x");
-  for (let i = 0; i < 20; i++) await world.get(writer.create(`/c${i}`, big));
+  for (let i = 0; i < 20; i++) await ensemble.get(writer.create(`/c${i}`, big));
   s3.start();
-  expect(await serving(world, [s3])).toBe(true);
+  expect(await serving(ensemble, [s3])).toBe(true);
   s2.crash(true);
-  expect(await world.until(() => world.leader() === s3, 30_000)).toBe(true);
-  const last = world.client({ servers: "s1:2181" });
-  for (let i = 0; i < 10; i++) await world.get(last.create(`/d${i}`, Buffer.from("1")));
+  expect(await ensemble.until(() => ensemble.leader() === s3, 30_000)).toBe(true);
+  const last = ensemble.client({ servers: "s1:2181" });
+  for (let i = 0; i < 10; i++) await ensemble.get(last.create(`/d${i}`, Buffer.from("1")));
   const { snapsSent, diffsSent } = s3.server!.counters;
   s4.start();
-  expect(await serving(world, [s4])).toBe(true);
+  expect(await serving(ensemble, [s4])).toBe(true);
   expect(s3.server?.counters).toMatchObject({ snapsSent: snapsSent + 1, diffsSent });
   expect(s4.server?.database.digest).toEqual(s3.server?.database.digest);
-  expect(world.complaints()).toEqual([]);
+  expect(ensemble.complaints()).toEqual([]);
 });
 
 // Txns that were committed before the snapshot do not connect to those after it.
 test("a leader that received a snapshot itself does not send txns across the gap that this left", async () => {
-  const world = new World({
+  const ensemble = new ScenarioEnsemble({
     seed: 3,
     servers: 3,
     observers: 1,
     config: "commitLogCount=15\npreAllocSize=64",
   });
-  const [s1, s2, s3, s4] = world.servers as [SimServer, SimServer, SimServer, SimServer];
-  world.start();
-  expect(await serving(world, world.servers)).toBe(true);
-  const zk = world.client({ servers: "s1:2181" });
-  for (let i = 0; i < 3; i++) await world.get(zk.create(`/a${i}`, Buffer.from("1")));
+  const [s1, s2, s3, s4] = ensemble.servers as [SimServer, SimServer, SimServer, SimServer];
+  ensemble.start();
+  expect(await serving(ensemble, ensemble.servers)).toBe(true);
+  const zk = ensemble.client({ servers: "s1:2181" });
+  for (let i = 0; i < 3; i++) await ensemble.get(zk.create(`/a${i}`, Buffer.from("1")));
   s4.crash(true);
   s3.crash(true);
-  expect(await world.until(() => world.leader() === s2, 30_000)).toBe(true);
-  expect(await serving(world, [s1, s2])).toBe(true);
-  const writer = world.client({ servers: "s1:2181" });
+  expect(await ensemble.until(() => ensemble.leader() === s2, 30_000)).toBe(true);
+  expect(await serving(ensemble, [s1, s2])).toBe(true);
+  const writer = ensemble.client({ servers: "s1:2181" });
   const big = Buffer.alloc(100_000, "x");
-  for (let i = 0; i < 20; i++) await world.get(writer.create(`/b${i}`, big));
+  for (let i = 0; i < 20; i++) await ensemble.get(writer.create(`/b${i}`, big));
   s3.start();
-  expect(await serving(world, [s3])).toBe(true);
+  expect(await serving(ensemble, [s3])).toBe(true);
   expect(s2.server?.counters.snapsSent).toBe(1);
   s2.crash(true);
-  expect(await world.until(() => world.leader() === s3, 30_000)).toBe(true);
-  const last = world.client({ servers: "s1:2181" });
-  await world.get(last.create("/c", Buffer.from("1")));
+  expect(await ensemble.until(() => ensemble.leader() === s3, 30_000)).toBe(true);
+  const last = ensemble.client({ servers: "s1:2181" });
+  await ensemble.get(last.create("/c", Buffer.from("1")));
   s4.start();
-  expect(await serving(world, [s4])).toBe(true);
+  expect(await serving(ensemble, [s4])).toBe(true);
   expect(s4.server?.database.digest).toEqual(s3.server?.database.digest);
-  expect(world.complaints()).toEqual([]);
+  expect(ensemble.complaints()).toEqual([]);
 });
 
 test("txns that only a deposed leader had logged do not return if it loses the next leader while it truncates its log", async () => {
-  const world = new World({ seed: 13, servers: 3, config: "preAllocSize=64" });
-  world.start();
-  expect(await serving(world, world.servers)).toBe(true);
-  const deposed = world.leader()!;
-  const others = world.servers.filter((server) => server !== deposed);
-  const zk = world.client({ servers: `${deposed.name}:2181` });
-  await world.get(zk.create("/a"));
+  const ensemble = new ScenarioEnsemble({ seed: 13, servers: 3, config: "preAllocSize=64" });
+  ensemble.start();
+  expect(await serving(ensemble, ensemble.servers)).toBe(true);
+  const deposed = ensemble.leader()!;
+  const others = ensemble.servers.filter((server) => server !== deposed);
+  const zk = ensemble.client({ servers: `${deposed.name}:2181` });
+  await ensemble.get(zk.create("/a"));
   for (const other of others) {
-    world.network.cut(deposed.name, other.name);
-    world.network.cut(other.name, deposed.name);
+    ensemble.network.cut(deposed.name, other.name);
+    ensemble.network.cut(other.name, deposed.name);
   }
   zk.create("/alone").catch(() => {});
   const hasIt = () =>
     deposed.server!.storage.lastAppended > deposed.server!.database.lastProcessedZxid;
   const peer = () => deposed.server!.member.peer;
-  expect(await world.until(() => hasIt() && peer().matches("looking"), 60_000)).toBe(true);
-  expect(await serving(world, others, 60_000)).toBe(true);
-  world.network.heal();
-  expect(await world.until(() => peer().state.includes(".truncating"), 120_000)).toBe(true);
-  for (const other of others) world.network.reset(deposed.name, other.name);
-  expect(await world.until(() => peer().matches("looking"), 30_000)).toBe(true);
+  expect(await ensemble.until(() => hasIt() && peer().matches("looking"), 60_000)).toBe(true);
+  expect(await serving(ensemble, others, 60_000)).toBe(true);
+  ensemble.network.heal();
+  expect(await ensemble.until(() => peer().state.includes(".truncating"), 120_000)).toBe(true);
+  for (const other of others) ensemble.network.reset(deposed.name, other.name);
+  expect(await ensemble.until(() => peer().matches("looking"), 30_000)).toBe(true);
   expect(hasIt()).toBe(false);
-  expect(await serving(world, world.servers)).toBe(true);
-  expect(deposed.server?.database.digest).toEqual(world.leader()?.server?.database.digest);
+  expect(await serving(ensemble, ensemble.servers)).toBe(true);
+  expect(deposed.server?.database.digest).toEqual(ensemble.leader()?.server?.database.digest);
 });
 
 // The snapshot is fuzzy: its later slices contain txns that the learner has not received yet.
 test("a snapshot taken while the tree changes causes no digest mismatch", async () => {
-  const world = new World({ seed: 5, servers: 3, config: "preAllocSize=64" });
-  world.start();
-  expect(await serving(world, world.servers)).toBe(true);
-  const zk = world.client({ servers: "s3:2181" });
+  const ensemble = new ScenarioEnsemble({ seed: 5, servers: 3, config: "preAllocSize=64" });
+  ensemble.start();
+  expect(await serving(ensemble, ensemble.servers)).toBe(true);
+  const zk = ensemble.client({ servers: "s3:2181" });
   const value = Buffer.alloc(6000, "x");
   for (let i = 0; i < 2000; i += 200) {
-    await world.get(
+    await ensemble.get(
       Promise.all(Array.from({ length: 200 }, (_, j) => zk.create(`/n${i + j}`, value))),
     );
   }
-  const follower = world.server(1);
+  const follower = ensemble.server(1);
   follower.crash(true);
   wipe(follower);
   let working = true;
@@ -134,26 +134,26 @@ test("a snapshot taken while the tree changes causes no digest mismatch", async 
   };
   const workers = Array.from({ length: 8 }, work);
   follower.start();
-  expect(await serving(world, [follower])).toBe(true);
-  await world.run(100);
+  expect(await serving(ensemble, [follower])).toBe(true);
+  await ensemble.run(100);
   working = false;
-  await world.get(Promise.all(workers));
-  await world.run(1000);
-  expect(world.leader()?.server?.counters.snapsSent).toBe(1);
-  expect(follower.server?.database.digest).toEqual(world.leader()?.server?.database.digest);
-  expect(world.complaints()).toEqual([]);
+  await ensemble.get(Promise.all(workers));
+  await ensemble.run(1000);
+  expect(ensemble.leader()?.server?.counters.snapsSent).toBe(1);
+  expect(follower.server?.database.digest).toEqual(ensemble.leader()?.server?.database.digest);
+  expect(ensemble.complaints()).toEqual([]);
 });
 
 test("syncEnabled=false: an observer does not change its disk, and is synchronized after each start", async () => {
   const recorder = new TraceRecorder();
-  const world = new World({
+  const ensemble = new ScenarioEnsemble({
     seed: 17,
     servers: 3,
     observers: 1,
     config: "preAllocSize=64",
     traced: recorder.traced,
   });
-  const observer = world.server(4);
+  const observer = ensemble.server(4);
   // A start removes the padding of the last log.
   const content = () => {
     const files = [...observer.disk.files("snap"), ...observer.disk.files("log")];
@@ -162,52 +162,54 @@ test("syncEnabled=false: an observer does not change its disk, and is synchroniz
       .map(([name, bytes]) => [name, String(bytes).replace(/\0+$/, "")]);
   };
   const isCurrent = () => {
-    const { lastProcessedZxid } = world.leader()!.server!.database;
+    const { lastProcessedZxid } = ensemble.leader()!.server!.database;
     return observer.server!.database.lastProcessedZxid === lastProcessedZxid;
   };
   const write = async (path: string) => {
     // Writes through the observer, which must answer its own clients.
-    await world.get(world.client({ servers: "s4:2181" }).create(path, Buffer.alloc(1000)));
-    expect(await world.until(isCurrent, 10_000)).toBe(true);
-    expect(observer.server?.database.digest).toEqual(world.leader()?.server?.database.digest);
+    await ensemble.get(ensemble.client({ servers: "s4:2181" }).create(path, Buffer.alloc(1000)));
+    expect(await ensemble.until(isCurrent, 10_000)).toBe(true);
+    expect(observer.server?.database.digest).toEqual(ensemble.leader()?.server?.database.digest);
   };
-  world.start();
-  expect(await serving(world, world.servers)).toBe(true);
+  ensemble.start();
+  expect(await serving(ensemble, ensemble.servers)).toBe(true);
   await write("/logged");
   // The observer answers before its log is synced, and the next start would remove a torn record.
-  await world.run(100);
+  await ensemble.run(100);
   observer.configure({ ...observer.server!.config, syncEnabled: false });
   observer.crash(true);
   const before = content();
   for (let start = 1; start <= 2; start++) {
     observer.start();
-    expect(await serving(world, [observer])).toBe(true);
+    expect(await serving(ensemble, [observer])).toBe(true);
     await write(`/start${start}`);
     // The history in the observer's memory is sufficient for the next leader to send only the
     // missing txns.
-    world.leader()!.crash(true);
-    expect(await world.until(() => world.leader() !== undefined, 30_000)).toBe(true);
-    expect(await serving(world, [observer])).toBe(true);
-    expect(world.leader()?.server?.counters.snapsSent).toBe(0);
+    ensemble.leader()!.crash(true);
+    expect(await ensemble.until(() => ensemble.leader() !== undefined, 30_000)).toBe(true);
+    expect(await serving(ensemble, [observer])).toBe(true);
+    expect(ensemble.leader()?.server?.counters.snapsSent).toBe(0);
     await write(`/leader${start}`);
-    for (const server of world.servers) if (!server.running) server.start();
-    expect(await serving(world, world.servers)).toBe(true);
+    for (const server of ensemble.servers) if (!server.running) server.start();
+    expect(await serving(ensemble, ensemble.servers)).toBe(true);
     observer.crash(true);
     expect(content()).toEqual(before);
   }
   // Without anything on the disk, the whole tree is sent.
   wipe(observer);
   observer.start();
-  expect(await serving(world, [observer])).toBe(true);
+  expect(await serving(ensemble, [observer])).toBe(true);
   await write("/wiped");
   expect([...observer.disk.files("log").keys()]).toEqual([]);
   expect(checkTraces(recorder.sources()).violation).toBeNull();
-  expect(world.complaints()).toEqual([]);
+  expect(ensemble.complaints()).toEqual([]);
 });
 
 test("if a server does not answer at one address, the next one is tried", async () => {
-  const world = new World({ seed: 19, servers: 3 });
-  const list = world.servers.map(({ id }) => `server.${id}=lost${id}:2888:3888|s${id}:2889:3889`);
+  const ensemble = new ScenarioEnsemble({ seed: 19, servers: 3 });
+  const list = ensemble.servers.map(
+    ({ id }) => `server.${id}=lost${id}:2888:3888|s${id}:2889:3889`,
+  );
   const lines = [
     "tickTime=2000",
     "initLimit=5",
@@ -217,69 +219,76 @@ test("if a server does not answer at one address, the next one is tried", async 
     ...list,
   ];
   const parsed = parseConfig([...lines, "multiAddress.enabled=true"].join("\n"), "zoo.cfg");
-  for (const server of world.servers) {
+  for (const server of ensemble.servers) {
     server.configure(withMyId(parsed, String(server.id)).config);
     // Connections to the first address are neither accepted nor refused.
     for (const port of [2888, 3888]) {
-      world.network.listen(`lost${server.id}:${port}`, "lost", () => expect.fail());
+      ensemble.network.listen(`lost${server.id}:${port}`, "lost", () => expect.fail());
     }
-    for (const { id } of world.servers) world.network.cut(server.name, `lost${id}`);
+    for (const { id } of ensemble.servers) ensemble.network.cut(server.name, `lost${id}`);
   }
-  world.start();
-  expect(await serving(world, world.servers, 5000)).toBe(true);
-  world.leader()!.crash(true);
+  ensemble.start();
+  expect(await serving(ensemble, ensemble.servers, 5000)).toBe(true);
+  ensemble.leader()!.crash(true);
   expect(
-    await world.until(() => world.leader() !== undefined && world.serving().length === 2, 5000),
+    await ensemble.until(
+      () => ensemble.leader() !== undefined && ensemble.serving().length === 2,
+      5000,
+    ),
   ).toBe(true);
-  await world.get(world.client().create("/a"));
-  expect(world.complaints()).toEqual([]);
+  await ensemble.get(ensemble.client().create("/a"));
+  expect(ensemble.complaints()).toEqual([]);
 });
 
 // Every connection attempt lasts until its own timeout, and there may be many.
 test("a follower whose leader does not answer connections starts a new election after initLimit", async () => {
-  const world = new World({ seed: 7, servers: 3, config: "preAllocSize=64" });
+  const ensemble = new ScenarioEnsemble({ seed: 7, servers: 3, config: "preAllocSize=64" });
   // Votes of s3 reach s1, but not the other way round.
-  world.network.cut("s1", "s3");
-  world.start();
-  const follower = world.server(1);
+  ensemble.network.cut("s1", "s3");
+  ensemble.start();
+  const follower = ensemble.server(1);
   const following = () => follower.server?.member.peer.matches("following") === true;
-  expect(await world.until(following, 10_000)).toBe(true);
-  const sinceMs = world.clock.nowMs;
-  expect(await world.until(() => !following(), 300_000)).toBe(true);
-  expect(world.clock.nowMs - sinceMs).toBeLessThan(6 * 2000);
+  expect(await ensemble.until(following, 10_000)).toBe(true);
+  const sinceMs = ensemble.clock.nowMs;
+  expect(await ensemble.until(() => !following(), 300_000)).toBe(true);
+  expect(ensemble.clock.nowMs - sinceMs).toBeLessThan(6 * 2000);
 });
 
 // The server has only what one leader sent it, which may be less than it had acknowledged before,
 // so it must not vote.
 test("a server that lost its disk gets no vote by receiving a snapshot", async () => {
-  const world = new World({ seed: 11, servers: 3, config: "preAllocSize=64\ndb.autocreate=false" });
-  const [s1, s2, s3] = world.servers as [SimServer, SimServer, SimServer];
-  for (const server of world.servers) server.disk.put("data", "initialize", Buffer.alloc(0));
-  world.start();
-  expect(await serving(world, world.servers)).toBe(true);
-  const zk = world.client({ servers: "s1:2181" });
-  for (let i = 0; i < 3; i++) await world.get(zk.create(`/a${i}`, Buffer.from("1")));
+  const ensemble = new ScenarioEnsemble({
+    seed: 11,
+    servers: 3,
+    config: "preAllocSize=64\ndb.autocreate=false",
+  });
+  const [s1, s2, s3] = ensemble.servers as [SimServer, SimServer, SimServer];
+  for (const server of ensemble.servers) server.disk.put("data", "initialize", Buffer.alloc(0));
+  ensemble.start();
+  expect(await serving(ensemble, ensemble.servers)).toBe(true);
+  const zk = ensemble.client({ servers: "s1:2181" });
+  for (let i = 0; i < 3; i++) await ensemble.get(zk.create(`/a${i}`, Buffer.from("1")));
   s2.crash(true);
   wipe(s2);
   s2.start();
   const snapshotThere = () =>
     [...s2.disk.files("snap").keys()].some((name) => /^snapshot\.[0-9a-f]+$/.test(name));
-  expect(await world.until(snapshotThere, 30_000)).toBe(true);
+  expect(await ensemble.until(snapshotThere, 30_000)).toBe(true);
   expect(String(s2.disk.files("snap").get("currentEpoch"))).toBe("-1");
-  for (const server of world.servers) server.crash(true);
+  for (const server of ensemble.servers) server.crash(true);
   // With its vote, these two would be a quorum.
   s1.start();
   s2.start();
-  await world.run(30_000);
-  expect(world.leader()).toBeUndefined();
+  await ensemble.run(30_000);
+  expect(ensemble.leader()).toBeUndefined();
   s3.start();
-  expect(await serving(world, world.servers)).toBe(true);
-  for (const server of world.servers) server.crash(true);
+  expect(await serving(ensemble, ensemble.servers)).toBe(true);
+  for (const server of ensemble.servers) server.crash(true);
   s1.start();
   s2.start();
-  expect(await serving(world, [s1, s2])).toBe(true);
+  expect(await serving(ensemble, [s1, s2])).toBe(true);
   expect(s2.server?.database.digest).toEqual(s1.server?.database.digest);
-  expect(world.complaints()).toEqual([]);
+  expect(ensemble.complaints()).toEqual([]);
 });
 
 test.each([false, true])(
@@ -287,7 +296,7 @@ test.each([false, true])(
   async (digests) => {
     const config = `digest.enabled=${digests}\nsnapCount=4`;
     const disk = { minDelayMs: 1, maxDelayMs: 1 };
-    const world = new World({
+    const ensemble = new ScenarioEnsemble({
       seed: 1,
       servers: 3,
       tickTimeMs: 50,
@@ -296,42 +305,42 @@ test.each([false, true])(
       config,
       disk,
     });
-    world.start();
-    expect(await world.until(() => world.serving().length === 3, 10_000)).toBe(true);
-    const { database, member } = world.server(3).server!;
-    const zk = world.client({ servers: "s3:2181", timeoutMs: 1000 });
+    ensemble.start();
+    expect(await ensemble.until(() => ensemble.serving().length === 3, 10_000)).toBe(true);
+    const { database, member } = ensemble.server(3).server!;
+    const zk = ensemble.client({ servers: "s3:2181", timeoutMs: 1000 });
     const paths = Array.from({ length: 600 }, (_, at) => `/n${at}`);
-    await world.get(
+    await ensemble.get(
       paths.reduce((all, path) => all.create(path, "old"), zk.transaction()).commit(),
     );
-    await world.run(100);
+    await ensemble.run(100);
     // The next snapshot takes a millisecond for each node.
     database.sliceBytes = 1;
-    for (let count = 0; count < 5; count++) await world.get(zk.setData("/", ""));
+    for (let count = 0; count < 5; count++) await ensemble.get(zk.setData("/", ""));
 
     const isolate = () => {
       for (const other of ["s1", "s2"]) {
-        world.network.cut("s3", other);
-        world.network.cut(other, "s3");
+        ensemble.network.cut("s3", other);
+        ensemble.network.cut(other, "s3");
       }
     };
     isolate();
     const written = paths.reduce((all, path) => all.setData(path, "uncommitted"), zk.transaction());
     written.commit().catch(() => {});
     expect(
-      await world.until(
-        () => member.peer.matches("looking") && world.leader()?.name === "s2",
+      await ensemble.until(
+        () => member.peer.matches("looking") && ensemble.leader()?.name === "s2",
         10_000,
       ),
     ).toBe(true);
     // It applies its whole log when it has found the new leader, but reaches that leader only after
     // the snapshot.
-    world.network.heal();
-    expect(await world.until(() => member.peer.matches("following"), 10_000)).toBe(true);
+    ensemble.network.heal();
+    expect(await ensemble.until(() => member.peer.matches("following"), 10_000)).toBe(true);
     isolate();
-    await world.run(1000);
-    world.network.heal();
-    expect(await world.until(() => world.serving().length === 3, 20_000)).toBe(true);
+    await ensemble.run(1000);
+    ensemble.network.heal();
+    expect(await ensemble.until(() => ensemble.serving().length === 3, 20_000)).toBe(true);
     expect(
       paths.filter((path) => String(database.tree.data(database.tree.get(path)!)) !== "old"),
     ).toEqual([]);
@@ -340,7 +349,7 @@ test.each([false, true])(
 
 test("after a truncation, no snapshot begins before the epoch is established", async () => {
   const disk = { minDelayMs: 1, maxDelayMs: 1 };
-  const world = new World({
+  const ensemble = new ScenarioEnsemble({
     seed: 1,
     servers: 3,
     tickTimeMs: 50,
@@ -348,37 +357,37 @@ test("after a truncation, no snapshot begins before the epoch is established", a
     config: "snapCount=8",
     disk,
   });
-  world.start();
-  expect(await serving(world, world.servers)).toBe(true);
-  const { member } = world.server(3).server!;
-  const early = world.client({ servers: "s3:2181", timeoutMs: 1000 });
-  await world.get(early.create("/a"));
+  ensemble.start();
+  expect(await serving(ensemble, ensemble.servers)).toBe(true);
+  const { member } = ensemble.server(3).server!;
+  const early = ensemble.client({ servers: "s3:2181", timeoutMs: 1000 });
+  await ensemble.get(early.create("/a"));
   // The truncation then loads a snapshot with a digest.
-  for (let count = 0; count < 10; count++) await world.get(early.setData("/a", ""));
-  await world.run(100);
+  for (let count = 0; count < 10; count++) await ensemble.get(early.setData("/a", ""));
+  await ensemble.run(100);
   for (const other of ["s1", "s2"]) {
-    world.network.cut("s3", other);
-    world.network.cut(other, "s3");
+    ensemble.network.cut("s3", other);
+    ensemble.network.cut(other, "s3");
   }
   early.create("/truncated").catch(() => {});
   expect(
-    await world.until(
-      () => member.peer.matches("looking") && world.leader()?.name === "s2",
+    await ensemble.until(
+      () => member.peer.matches("looking") && ensemble.leader()?.name === "s2",
       10_000,
     ),
   ).toBe(true);
-  const zk = world.client({ servers: "s2:2181", timeoutMs: 1000 });
-  for (let count = 0; count < 20; count++) await world.get(zk.setData("/a", ""));
-  world.network.heal();
+  const zk = ensemble.client({ servers: "s2:2181", timeoutMs: 1000 });
+  for (let count = 0; count < 20; count++) await ensemble.get(zk.setData("/a", ""));
+  ensemble.network.heal();
   expect(
-    await world.until(
+    await ensemble.until(
       () => member.peer.matches("following.synchronization.awaitingUpToDate"),
       10_000,
     ),
   ).toBe(true);
-  const { database } = world.server(3).server!;
+  const { database } = ensemble.server(3).server!;
   expect(database.exact).toBe(false);
-  expect(await serving(world, world.servers)).toBe(true);
+  expect(await serving(ensemble, ensemble.servers)).toBe(true);
   expect(database.exact).toBe(true);
 });
 
@@ -390,8 +399,8 @@ test.for([
 ])(
   "a snapshot with a txn that the next leader lacks loses nothing ($sender leads)",
   async ({ sender, isRepaired }) => {
-    const world = new World({ seed: 1, servers: 5, config: "preAllocSize=4" });
-    const [s1, s2, s3, s4, s5] = world.servers as [
+    const ensemble = new ScenarioEnsemble({ seed: 1, servers: 5, config: "preAllocSize=4" });
+    const [s1, s2, s3, s4, s5] = ensemble.servers as [
       SimServer,
       SimServer,
       SimServer,
@@ -402,16 +411,19 @@ test.for([
     const crash = (...servers: SimServer[]) => servers.map((server) => server.crash(true));
     const reaches = async ({ server }: SimServer, ...states: PeerStateName[]) =>
       expect(
-        await world.until(() => states.some((state) => server!.member.peer.matches(state)), 5000),
+        await ensemble.until(
+          () => states.some((state) => server!.member.peer.matches(state)),
+          5000,
+        ),
       ).toBe(true);
     start(s2, s3, s4, s5);
-    const zk = world.client({ servers: "s5:2181" });
+    const zk = ensemble.client({ servers: "s5:2181" });
     await reaches(s5, "leading.broadcast");
-    await world.get(zk.create("/kept", null));
-    await world.run(50);
+    await ensemble.get(zk.create("/kept", null));
+    await ensemble.run(50);
     crash(s2, s3, s4);
     void zk.create("/lone", null).catch(() => {});
-    await world.run(10);
+    await ensemble.run(10);
     crash(s5);
 
     start(s5, s2, s1);
@@ -438,7 +450,7 @@ test.for([
     crash(s4, s1);
 
     start(s1, s2, s3);
-    await serving(world, [s1, s2, s3], 5000);
+    await serving(ensemble, [s1, s2, s3], 5000);
     expect(
       [s1, s2, s3].map(
         ({ server, exit }) => exit?.reason ?? server!.database.tree.get("/kept") !== undefined,

@@ -3,7 +3,7 @@
  * only after a timeout.
  */
 import { expect, test } from "vitest";
-import { World } from "./scenario-ensemble.ts";
+import { ScenarioEnsemble } from "./scenario-ensemble.ts";
 
 const SOON_MS = 450;
 
@@ -13,17 +13,19 @@ const SOON_MS = 450;
 test("an ensemble whose servers start one by one serves shortly after the last start", async () => {
   const late: string[] = [];
   for (const seed of [10, 36, 39, 45, 49, 61, 67, 69, 79]) {
-    const world = new World({
+    const ensemble = new ScenarioEnsemble({
       seed,
       servers: seed % 4 === 0 ? 5 : 3,
       network: { minDelayMs: 4, maxDelayMs: 12 },
     });
-    const waiting = world.random.shuffled(world.servers);
+    const waiting = ensemble.random.shuffled(ensemble.servers);
     for (const server of waiting) {
-      await world.run(world.random.next() * 60);
+      await ensemble.run(ensemble.random.next() * 60);
       server.start();
     }
-    if (!(await world.until(() => world.serving().length === world.servers.length, SOON_MS))) {
+    if (
+      !(await ensemble.until(() => ensemble.serving().length === ensemble.servers.length, SOON_MS))
+    ) {
       late.push(`seed ${seed}`);
     }
   }
@@ -33,32 +35,32 @@ test("an ensemble whose servers start one by one serves shortly after the last s
 test("a follower reconnects at once when its connections to the leader break", async () => {
   const tookMs: number[] = [];
   for (let seed = 1; seed <= 20; seed++) {
-    const world = new World({ seed, servers: 3 });
-    world.start();
-    expect(await world.until(() => world.serving().length === 3, 10_000)).toBe(true);
-    const brokenMs = world.clock.nowMs;
-    world.network.reset("s1", "s3");
-    expect(await world.until(() => world.serving().length < 3, 100)).toBe(true);
-    expect(await world.until(() => world.serving().length === 3, 10_000)).toBe(true);
-    tookMs.push(Math.round(world.clock.nowMs - brokenMs));
+    const ensemble = new ScenarioEnsemble({ seed, servers: 3 });
+    ensemble.start();
+    expect(await ensemble.until(() => ensemble.serving().length === 3, 10_000)).toBe(true);
+    const brokenMs = ensemble.clock.nowMs;
+    ensemble.network.reset("s1", "s3");
+    expect(await ensemble.until(() => ensemble.serving().length < 3, 100)).toBe(true);
+    expect(await ensemble.until(() => ensemble.serving().length === 3, 10_000)).toBe(true);
+    tookMs.push(Math.round(ensemble.clock.nowMs - brokenMs));
   }
   expect(Math.max(...tookMs), tookMs.join(" ")).toBeLessThan(60);
 });
 
 test("a sync that waits for a quorum is answered as soon as a follower joins", async () => {
-  const world = new World({ seed: 1, servers: 3, config: "zoetrope.suspectAfter=0" });
-  world.start();
-  await world.until(() => world.serving().length === 3, 10_000);
-  const [silent, late] = world.servers.filter((server) => server !== world.leader());
-  const zk = world.client({ servers: `${world.leader()!.name}:2181` });
-  await world.get(zk.connected());
+  const ensemble = new ScenarioEnsemble({ seed: 1, servers: 3, config: "zoetrope.suspectAfter=0" });
+  ensemble.start();
+  await ensemble.until(() => ensemble.serving().length === 3, 10_000);
+  const [silent, late] = ensemble.servers.filter((server) => server !== ensemble.leader());
+  const zk = ensemble.client({ servers: `${ensemble.leader()!.name}:2181` });
+  await ensemble.get(zk.connected());
   late!.crash(false);
-  await world.run(10);
+  await ensemble.run(10);
   const synced = zk.sync("/");
   // It answers no ping, but still tells who leads.
-  world.network.path(silent!.name, world.leader()!.name, 2888).forth.disturb({ hold: true });
-  await world.run(10);
+  ensemble.network.path(silent!.name, ensemble.leader()!.name, 2888).forth.disturb({ hold: true });
+  await ensemble.run(10);
   late!.start();
-  await world.until(() => world.serving().length === 3, 10_000);
-  await world.get(synced, 20);
+  await ensemble.until(() => ensemble.serving().length === 3, 10_000);
+  await ensemble.get(synced, 20);
 });

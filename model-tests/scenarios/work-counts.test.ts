@@ -62,9 +62,9 @@ test("the work of three servers is what docs/evidence/work-counts.md says", asyn
   const told = (): void => {
     clock.told = true;
   };
-  const world = sim.clientWorld({ host: () => "client", living, told });
+  const runtime = sim.clientRuntime({ host: () => "client", living, told });
   const clientOf = (id: number) =>
-    connect(`s${id}:${CLIENT_PORT}`, { world, sessionTimeoutMs: 600_000 });
+    connect(`s${id}:${CLIENT_PORT}`, { runtime, sessionTimeoutMs: 600_000 });
   const waitUntil = (atMs: number) => clock.until(() => false, atMs - clock.nowMs);
   const steps = () => sim.servers.map(({ server }) => server!.counters.chartSteps);
   const rows = [["work", "server", ...COLUMNS]];

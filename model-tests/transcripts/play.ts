@@ -3,7 +3,7 @@
  *
  * | command | meaning |
  * | --- | --- |
- * | `servers N`, `observers N`, `listed N`, `config KEY=VALUE` | configuration, before the first `start`; see `WorldOptions` |
+ * | `servers N`, `observers N`, `listed N`, `config KEY=VALUE` | configuration, before the first `start`; see `ScenarioOptions` |
  * | `start [ID…]`, `restart ID` | start servers (by default all) |
  * | `crash ID`, `power-loss ID` | kill -9; with `power-loss`, unsynced data is lost |
  * | `pause ID`, `resume ID`, `wipe ID` | SIGSTOP, SIGCONT, empty the disk of a stopped server |
@@ -22,7 +22,7 @@
 import { formatZxid, type ServerId } from "../../spec/vocabulary.ts";
 import type { ZooKeeper } from "../../src/client/zookeeper.ts";
 import type { SimServer } from "../../src/testing/host/sim-server.ts";
-import { World } from "../scenarios/scenario-ensemble.ts";
+import { ScenarioEnsemble } from "../scenarios/scenario-ensemble.ts";
 import { Recorder } from "./recorder.ts";
 
 const SERVING_WITHIN_MS = 60_000;
@@ -46,7 +46,7 @@ class Player {
   #servers = 3;
   #observers = 0;
   #listed: number | null = null;
-  #world: World | null = null;
+  #ensemble: ScenarioEnsemble | null = null;
 
   take(): string[] {
     return this.#recorder.take();
@@ -78,7 +78,7 @@ class Player {
       case "power-loss":
         return this.#one(args).crash(name === "power-loss");
       case "lead":
-        return this.world
+        return this.ensemble
           .leader()
           ?.input({ type: "TRANSFER_ORDERED", successor: Number(args[0]) as ServerId });
       case "stop":
@@ -90,13 +90,13 @@ class Player {
       case "wipe":
         return wipe(this.#one(args));
       case "cut":
-        return this.world.network.cut(args[0] ?? "", args[1] ?? "");
+        return this.ensemble.network.cut(args[0] ?? "", args[1] ?? "");
       case "heal":
-        return this.world.network.heal();
+        return this.ensemble.network.heal();
       case "reset":
-        return this.world.network.reset(args[0] ?? "", args[1] ?? "");
+        return this.ensemble.network.reset(args[0] ?? "", args[1] ?? "");
       case "run":
-        return this.world.run(Number(args[0]));
+        return this.ensemble.run(Number(args[0]));
       case "until":
         return this.#untilServing(this.#those(args.slice(1)));
       case "quiet":
@@ -109,8 +109,8 @@ class Player {
     }
   }
 
-  get world(): World {
-    this.#world ??= new World({
+  get ensemble(): ScenarioEnsemble {
+    this.#ensemble ??= new ScenarioEnsemble({
       seed: 1,
       servers: this.#servers,
       observers: this.#observers,
@@ -123,29 +123,31 @@ class Player {
       disk: { minDelayMs: 1, maxDelayMs: 1 },
       observed: this.#recorder.observed,
     });
-    return this.#world;
+    return this.#ensemble;
   }
 
   #one(args: readonly string[]): SimServer {
-    return this.world.server(Number(args[0]));
+    return this.ensemble.server(Number(args[0]));
   }
 
   #those(args: readonly string[]): readonly SimServer[] {
-    return args.length === 0 ? this.world.servers : args.map((id) => this.world.server(Number(id)));
+    return args.length === 0
+      ? this.ensemble.servers
+      : args.map((id) => this.ensemble.server(Number(id)));
   }
 
   async #untilServing(servers: readonly SimServer[]): Promise<void> {
     const serving = (): boolean =>
       servers.every(({ server }) => server !== null && server.view.mode() !== null);
-    if (!(await this.world.until(serving, SERVING_WITHIN_MS))) {
+    if (!(await this.ensemble.until(serving, SERVING_WITHIN_MS))) {
       this.#recorder.line("not everybody serves");
     }
     // Allows time for the effects of the last synchronization packets.
-    await this.world.run(20);
+    await this.ensemble.run(20);
   }
 
   #trees(): void {
-    for (const { id, server } of this.world.servers) {
+    for (const { id, server } of this.ensemble.servers) {
       if (server === null) continue;
       const { database } = server;
       const { hi, lo } = database.digest ?? { hi: 0, lo: 0 };
@@ -160,7 +162,7 @@ class Player {
     const [op, path = "/", ...data] = args;
     if (op === "connect") {
       const servers = args.slice(1).map((id) => `s${id}:2181`);
-      const zk = this.world.client({
+      const zk = this.ensemble.client({
         name,
         timeoutMs: SESSION_TIMEOUT_MS,
         servers: servers.join(","),
@@ -172,9 +174,9 @@ class Player {
     if (zk === undefined) throw new Error(`${name} has not connected.`);
     if (op === "vanish") {
       // Blocks all traffic of the client for good.
-      for (const server of this.world.servers) {
-        this.world.network.cut(name, server.name);
-        this.world.network.cut(server.name, name);
+      for (const server of this.ensemble.servers) {
+        this.ensemble.network.cut(name, server.name);
+        this.ensemble.network.cut(server.name, name);
       }
       return;
     }
@@ -247,8 +249,8 @@ class Player {
       (error: Error) => this.#recorder.line(`${what}: ${error.name}`),
     );
     if (!waits) return;
-    await this.world.get(outcome, ANSWER_WITHIN_MS);
-    await this.world.run(20);
+    await this.ensemble.get(outcome, ANSWER_WITHIN_MS);
+    await this.ensemble.run(20);
   }
 }
 

@@ -6,7 +6,7 @@ import { readFileSync } from "node:fs";
 import { describe, expect, test } from "vitest";
 import { charts } from "../../spec/charts.ts";
 import { inCheckout } from "../../src/testing/support/checkout.ts";
-import { LabWorld } from "../../src/web/lab/lab-ensemble.ts";
+import { LabEnsemble } from "../../src/web/lab/lab-ensemble.ts";
 import { storedAtlas } from "../../src/web/report/viewer-document.tsx";
 import { AT_ONCE, type Chart, isWithin, type Place } from "../../src/web/viewer/atlas.ts";
 import { canClose, canOpen, closedIn, layoutWith } from "../../src/web/viewer/layout-choice.ts";
@@ -96,14 +96,14 @@ describe.for(atlas.views)("the view $name", (view) => {
 });
 
 test("a walk by hand can repeat each step of running servers", async () => {
-  const world = new LabWorld({ seed: 3, servers: 3 });
-  await world.run(1000);
-  world.act({ do: "kill", server: 3 });
-  await world.run(3000);
+  const ensemble = new LabEnsemble({ seed: 3, servers: 3 });
+  await ensemble.run(1000);
+  ensemble.act({ do: "kill", server: 3 });
+  await ensemble.run(3000);
   const steps = [1, 2]
-    .flatMap((server) => world.film.story(server)?.steps ?? [])
+    .flatMap((server) => ensemble.film.story(server)?.steps ?? [])
     .filter(({ from }) => from !== "");
-  world.stop();
+  ensemble.stop();
   expect(new Set(steps.map(({ to }) => to)).size).toBeGreaterThan(20);
   for (const step of steps) {
     const chart = chartOf(step.chart.replace(/^learner\..*/, "learner-handler"));

@@ -69,7 +69,7 @@ export type StorageEffect =
  * Each repair keeps a copy of the data. A disk that damages every new copy must not be filled with
  * them.
  */
-export const MOST_REPAIRS = 3;
+export const MAX_REPAIRS = 3;
 
 const storageSetup = setup({
   types: {
@@ -81,7 +81,7 @@ const storageSetup = setup({
   guards: {
     damaged: ({ event }) => event.type === "RECOVERY_ENDED" && event.damage !== null,
     owesPurge: ({ context }) => context.owesPurge,
-    repairsFail: ({ context }) => context.badRounds >= MOST_REPAIRS,
+    repairsFail: ({ context }) => context.badRounds >= MAX_REPAIRS,
   },
 });
 

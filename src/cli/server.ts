@@ -24,13 +24,13 @@ export const serverCommand = runnable(command, (file, { D = [] }) => serve(file,
  * could not start or its disk failed, 2 for violated assertions.
  */
 async function serve(file: string, given: readonly string[]): Promise<number> {
-  const report = processReportLog();
+  const logger = processReportLog();
   try {
     const { properties, warnings } = jvmFlagsFor(file, given);
-    for (const message of warnings) report({ level: "warn", message });
-    const server = await startServer(file, report, properties);
+    for (const message of warnings) logger({ level: "warn", message });
+    const server = await startServer(file, logger, properties);
     const stop = (reason: string): void => {
-      report({ level: "info", message: "the server stops", data: { reason } });
+      logger({ level: "info", message: "the server stops", data: { reason } });
       server.stop();
     };
     process.on("SIGTERM", stop).on("SIGINT", stop);
@@ -43,7 +43,7 @@ async function serve(file: string, given: readonly string[]): Promise<number> {
   } catch (error) {
     const sentence = startFailure(error);
     if (sentence === null) throw error;
-    report({ level: "error", message: sentence });
+    logger({ level: "error", message: sentence });
     return 1;
   } finally {
     // An open IPC channel would keep the process alive.

@@ -1,5 +1,5 @@
 /** Opens a session. */
-import type { Reporter } from "../common/io/environment.ts";
+import type { Logger } from "../common/io/environment.ts";
 import {
   type ArgumentType,
   FLAG,
@@ -16,12 +16,12 @@ import { ConnectionCore } from "./connection/connection-core.ts";
 import type { BackoffOptions, SessionCredentials } from "./connection/connection-options.ts";
 import { diagnosticsObserver } from "./diagnostics.ts";
 import { BadArguments } from "./errors.ts";
-import type { ClientIoEffect, ClientWorld } from "./io.ts";
+import type { ClientIoEffect, ClientRuntime } from "./io.ts";
 import type { ClientObserver } from "./observer.ts";
-import { worldOf } from "./runtime-registry.ts";
+import { runtimeOf } from "./runtime-registry.ts";
 import { digestLogin, type SaslCredentials } from "./system/digest-login.ts";
 import type { TlsOptions } from "./system/socket.ts";
-import { worldWith } from "./system/system-runtime.ts";
+import { runtimeWith } from "./system/system-runtime.ts";
 import { ZooKeeper } from "./zookeeper.ts";
 
 export interface ClientOptions {
@@ -67,9 +67,9 @@ export interface ClientOptions {
    * The network and clock to use. Default is the real network, or the in-memory ensemble that the
    * connect string names.
    */
-  readonly world?: ClientWorld;
+  readonly runtime?: ClientRuntime;
   readonly observer?: ClientObserver;
-  readonly report?: Reporter;
+  readonly logger?: Logger;
 }
 
 const OPTIONS: Readonly<Record<keyof ClientOptions, ArgumentType>> = {
@@ -84,9 +84,9 @@ const OPTIONS: Readonly<Record<keyof ClientOptions, ArgumentType>> = {
   tls: OBJECT,
   sasl: OBJECT,
   session: OBJECT,
-  world: OBJECT,
+  runtime: OBJECT,
   observer: OBJECT,
-  report: FUNCTION,
+  logger: FUNCTION,
 };
 
 const DEFAULT_TIMEOUT_MS = 30_000;
@@ -125,8 +125,8 @@ export function connect(connectString: string, options: ClientOptions = {}): Zoo
         "Use tls.key and tls.cert: openssl pkcs12 -nodes -in FILE",
     );
   }
-  const world = options.world ?? worldOf(servers) ?? worldWith(options.tls);
-  const { environment } = world;
+  const runtime = options.runtime ?? runtimeOf(servers) ?? runtimeWith(options.tls);
+  const { environment } = runtime;
   const { sasl } = options;
   return new ZooKeeper((hooks) => {
     let perform: (effect: ClientIoEffect) => void = () => {};
@@ -146,10 +146,10 @@ export function connect(connectString: string, options: ClientOptions = {}): Zoo
       environment,
       perform: (effect) => perform(effect),
       observer: diagnosticsObserver(() => environment.monotonicMs(), options.observer),
-      report: options.report ?? (() => {}),
+      logger: options.logger ?? (() => {}),
       ...hooks,
     });
-    perform = world.open(core);
+    perform = runtime.open(core);
     return core;
   });
 }

@@ -9,7 +9,7 @@ export type { BackoffOptions, SessionCredentials } from "./connection/connection
 export type { RequestDiagnostics, StateDiagnostics } from "./diagnostics.ts";
 export * from "./errors.ts";
 export type { WatchOptions } from "./events.ts";
-export type { ClientWorld, ServerAddress } from "./io.ts";
+export type { ClientRuntime, ServerAddress } from "./io.ts";
 export type { Limits, WaitOptions } from "./limit.ts";
 export type { ClientObserver, ConnectionInfo, ReplyInfo, RequestInfo } from "./observer.ts";
 export {

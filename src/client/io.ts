@@ -58,7 +58,7 @@ export interface Wait {
  * Network and clock for clients: the real ones (system-runtime.ts), or an in-memory ensemble
  * (src/testing).
  */
-export interface ClientWorld {
+export interface ClientRuntime {
   readonly environment: ClientEnvironment;
   /** @returns the function that performs the effects of this client */
   open(client: ClientInputs): (effect: ClientIoEffect) => void;

@@ -12,7 +12,7 @@ import type { DataResult, MultiResult, Stat } from "./replies.ts";
 /** Number of children that are deleted at a time. */
 const DELETES_AT_ONCE = 256;
 /** A node that has children again so often is kept alive by somebody. */
-const MOST_ROUNDS = 10;
+const MAX_ROUNDS = 10;
 
 /** What the operations of several requests are made of. */
 export interface BasicOperations {
@@ -81,7 +81,7 @@ export async function deleteAll(zk: BasicOperations, path: string): Promise<void
   // Most nodes are leaves, and a leaf can be deleted without permission to read it.
   for (let round = 1; ; round++) {
     const isDeleted = zk.delete(path).then(() => true, unless([NoNode], true));
-    if (await isDeleted.catch(unless(round < MOST_ROUNDS ? [NotEmpty] : [], false))) return;
+    if (await isDeleted.catch(unless(round < MAX_ROUNDS ? [NotEmpty] : [], false))) return;
     const names = await zk.getChildren(path).catch(unless([NoNode], []));
     for (let at = 0; at < names.length; at += DELETES_AT_ONCE) {
       const deletions = names

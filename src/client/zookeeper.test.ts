@@ -10,7 +10,7 @@ import {
   data,
   eventFrame,
   replyFrame,
-  type ScriptedClientWorld,
+  type ScriptedClientRuntime,
   SESSION,
   STAT,
 } from "../testing/support/scripted-client-runtime.ts";
@@ -21,10 +21,10 @@ const turn = (): Promise<void> => new Promise((resolve) => setImmediate(resolve)
 
 describe("requests and replies", () => {
   test("all requests of a turn are sent with one write", () => {
-    const world = connected();
-    for (let i = 0; i < 500; i++) void world.zk.exists(`/${i}`);
-    expect(world.sent()).toHaveLength(500);
-    expect(world.socket.writes).toBe(2);
+    const runtime = connected();
+    for (let i = 0; i < 500; i++) void runtime.zk.exists(`/${i}`);
+    expect(runtime.sent()).toHaveLength(500);
+    expect(runtime.socket.writes).toBe(2);
   });
 
   test("replies are the same however the stream is divided", async () => {
@@ -32,22 +32,22 @@ describe("requests and replies", () => {
       fc.asyncProperty(
         fc.array(fc.integer({ min: 1, max: 200 }), { minLength: 1, maxLength: 60 }),
         async (cuts) => {
-          const world = connected();
-          const reads = ["/a", "/b", "/c", "/d"].map((path) => world.zk.getData(path));
+          const runtime = connected();
+          const reads = ["/a", "/b", "/c", "/d"].map((path) => runtime.zk.getData(path));
           const stream = Buffer.concat(
-            world
+            runtime
               .sent()
               .map(({ xid }, i) => replyFrame(xid, { body: data(`value ${i}`), zxid: 10 + i })),
           );
           let at = 0;
           for (const cut of cuts) {
-            world.receive(stream.subarray(at, at + cut));
+            runtime.receive(stream.subarray(at, at + cut));
             at += cut;
           }
-          world.receive(stream.subarray(at));
+          runtime.receive(stream.subarray(at));
           const values = (await Promise.all(reads)).map((result) => result.data?.toString());
           expect(values).toEqual(["value 0", "value 1", "value 2", "value 3"]);
-          expect(world.zk.lastZxid).toBe(13);
+          expect(runtime.zk.lastZxid).toBe(13);
         },
       ),
       { numRuns: 50 },
@@ -55,10 +55,10 @@ describe("requests and replies", () => {
   });
 
   test("exists resolves with null for a missing node; other reads reject with the path", async () => {
-    const world = connected();
-    const missing = world.zk.exists("/none");
-    const read = world.zk.getData("/none");
-    for (const request of world.sent()) world.reply(request, { err: ErrorCode.NONODE });
+    const runtime = connected();
+    const missing = runtime.zk.exists("/none");
+    const read = runtime.zk.getData("/none");
+    for (const request of runtime.sent()) runtime.reply(request, { err: ErrorCode.NONODE });
     expect(await missing).toBe(null);
     await expect(read).rejects.toMatchObject({
       name: "NoNode",
@@ -69,9 +69,9 @@ describe("requests and replies", () => {
   });
 
   test("a failed multi is rejected with the code of the failed op, and has the result of each op", async () => {
-    const world = connected();
-    const multi = world.zk.transaction().create("/a").check("/b", 4).delete("/c").commit();
-    world.reply(world.sent()[0], {
+    const runtime = connected();
+    const multi = runtime.zk.transaction().create("/a").check("/b", 4).delete("/c").commit();
+    runtime.reply(runtime.sent()[0], {
       body: (writer) => {
         for (const code of [0, ErrorCode.BADVERSION, ErrorCode.RUNTIMEINCONSISTENCY]) {
           writer.int(-1);
@@ -88,43 +88,43 @@ describe("requests and replies", () => {
   });
 
   test("request numbers restart at 1 after 2^31 - 1, because negative numbers are reserved", () => {
-    const world = connected();
-    world.core.stream.lastXid = 2 ** 31 - 2;
-    for (let i = 0; i < 2; i++) void world.zk.exists("/x").catch(() => {});
-    expect(world.sent().map(({ xid }) => xid)).toEqual([2 ** 31 - 1, 1]);
+    const runtime = connected();
+    runtime.core.stream.lastXid = 2 ** 31 - 2;
+    for (let i = 0; i < 2; i++) void runtime.zk.exists("/x").catch(() => {});
+    expect(runtime.sent().map(({ xid }) => xid)).toEqual([2 ** 31 - 1, 1]);
   });
 
   test("an argument of the wrong type fails alone and leaves no incomplete frame", async () => {
-    const world = connected();
+    const runtime = connected();
     const acl = [{ perms: 31 }] as unknown as readonly Acl[];
-    expect(() => world.zk.create("/x", null, { acl })).toThrow(TypeError);
-    expect(() => world.zk.setData("/x", 42 as unknown as string)).toThrow(
+    expect(() => runtime.zk.create("/x", null, { acl })).toThrow(TypeError);
+    expect(() => runtime.zk.setData("/x", 42 as unknown as string)).toThrow(
       "Data is bytes, text or null",
     );
-    const read = world.zk.exists("/y");
-    const requests = world.sent();
+    const read = runtime.zk.exists("/y");
+    const requests = runtime.sent();
     expect(requests.map(({ op }) => op)).toEqual([OpCode.exists]);
-    world.reply(requests[0], { body: (writer) => Stat.write(writer, STAT) });
+    runtime.reply(requests[0], { body: (writer) => Stat.write(writer, STAT) });
     expect(await read).toEqual(STAT);
   });
 
   test("an invalid path is refused before it is sent", async () => {
-    const world = connected();
-    await expect(world.zk.getData("/a//b")).rejects.toMatchObject({
+    const runtime = connected();
+    await expect(runtime.zk.getData("/a//b")).rejects.toMatchObject({
       name: "BadArguments",
       message: 'Invalid path string "/a//b" caused by empty node name specified @3',
     });
-    await expect(world.zk.create("x")).rejects.toThrow("Path must start with / character");
-    expect(world.sent()).toEqual([]);
-    void world.zk.create("/queue/", null, { sequential: true });
-    expect(world.sent()).toHaveLength(1);
+    await expect(runtime.zk.create("x")).rejects.toThrow("Path must start with / character");
+    expect(runtime.sent()).toEqual([]);
+    void runtime.zk.create("/queue/", null, { sequential: true });
+    expect(runtime.sent()).toHaveLength(1);
   });
 
   test("data is a copy that does not keep the received chunk in memory", async () => {
-    const world = connected();
-    const read = world.zk.getData("/x");
-    const reply = replyFrame(world.sent()[0]!.xid, { body: data("before") });
-    world.receive(reply);
+    const runtime = connected();
+    const read = runtime.zk.getData("/x");
+    const reply = replyFrame(runtime.sent()[0]!.xid, { body: data("before") });
+    runtime.receive(reply);
     reply.fill(0);
     expect((await read).data?.toString()).toBe("before");
   });
@@ -132,25 +132,25 @@ describe("requests and replies", () => {
 
 describe("watches", () => {
   /** Sets one watch of each one-shot kind and confirms them. */
-  function watching(world: ScriptedClientWorld, seen: string[]): void {
+  function watching(runtime: ScriptedClientRuntime, seen: string[]): void {
     const tell = (name: string) => (event: WatchedEvent) =>
       seen.push(`${name} ${event.type} ${event.path}`);
-    void world.zk.getData("/data", tell("data"));
-    void world.zk.exists("/exist", tell("exist"));
-    void world.zk.getChildren("/child", tell("child"));
-    const [first, second, third] = world.sent();
-    world.reply(first, { zxid: 0x10, body: data("x") });
-    world.reply(second, { zxid: 0x11, err: ErrorCode.NONODE });
-    world.reply(third, { zxid: 0x12, body: (writer) => writer.vectorCount(0) });
+    void runtime.zk.getData("/data", tell("data"));
+    void runtime.zk.exists("/exist", tell("exist"));
+    void runtime.zk.getChildren("/child", tell("child"));
+    const [first, second, third] = runtime.sent();
+    runtime.reply(first, { zxid: 0x10, body: data("x") });
+    runtime.reply(second, { zxid: 0x11, err: ErrorCode.NONODE });
+    runtime.reply(third, { zxid: 0x12, body: (writer) => writer.vectorCount(0) });
   }
 
   test("fire once, in order with the replies", async () => {
-    const world = connected();
+    const runtime = connected();
     const seen: string[] = [];
-    watching(world, seen);
-    const write = world.zk.setData("/data", "y").then(() => seen.push("reply"));
-    const [request] = world.sent();
-    world.receive(
+    watching(runtime, seen);
+    const write = runtime.zk.setData("/data", "y").then(() => seen.push("reply"));
+    const [request] = runtime.sent();
+    runtime.receive(
       Buffer.concat([
         eventFrame(EventType.dataChanged, "/data"),
         replyFrame(request!.xid, { body: (writer) => Stat.write(writer, STAT) }),
@@ -164,39 +164,39 @@ describe("watches", () => {
   });
 
   test("both kinds of watches receive the deletion of their node, and end with it", async () => {
-    const world = connected();
+    const runtime = connected();
     const seen: string[] = [];
-    void world.zk.getData("/x", (event) => seen.push(`data ${event.type}`));
-    void world.zk.getChildren("/x", (event) => seen.push(`child ${event.type}`));
-    const [first, second] = world.sent();
-    world.reply(first, { body: data("x") });
-    world.reply(second, { body: (writer) => writer.vectorCount(0) });
-    world.event(EventType.deleted, "/x");
+    void runtime.zk.getData("/x", (event) => seen.push(`data ${event.type}`));
+    void runtime.zk.getChildren("/x", (event) => seen.push(`child ${event.type}`));
+    const [first, second] = runtime.sent();
+    runtime.reply(first, { body: data("x") });
+    runtime.reply(second, { body: (writer) => writer.vectorCount(0) });
+    runtime.event(EventType.deleted, "/x");
     await turn();
     expect(seen).toEqual(["data NodeDeleted", "child NodeDeleted"]);
-    expect(world.core.stream.watches.size).toBe(0);
+    expect(runtime.core.stream.watches.size).toBe(0);
   });
 
   test("a failed read sets no watch, except exists of a missing node", () => {
-    const world = connected();
-    void world.zk.getData("/none", () => {}).catch(() => {});
-    world.reply(world.sent()[0], { err: ErrorCode.NONODE });
-    expect(world.core.stream.watches.size).toBe(0);
-    void world.zk.exists("/none", () => {});
-    world.reply(world.sent()[0], { err: ErrorCode.NONODE });
-    expect(world.core.stream.watches.paths("exist")).toEqual(["/none"]);
+    const runtime = connected();
+    void runtime.zk.getData("/none", () => {}).catch(() => {});
+    runtime.reply(runtime.sent()[0], { err: ErrorCode.NONODE });
+    expect(runtime.core.stream.watches.size).toBe(0);
+    void runtime.zk.exists("/none", () => {});
+    runtime.reply(runtime.sent()[0], { err: ErrorCode.NONODE });
+    expect(runtime.core.stream.watches.paths("exist")).toEqual(["/none"]);
   });
 
   test("are set again on a new connection before requests are sent, with the last zxid seen", () => {
-    const world = connected();
-    watching(world, []);
+    const runtime = connected();
+    watching(runtime, []);
     // The zxid of an event does not count: its txn may have caused more events, which were lost
     // with the connection.
-    world.event(EventType.dataChanged, "/other", 0x99);
-    world.moveOn();
-    void world.zk.exists("/later").catch(() => {});
-    expect(world.serve().lastZxidSeen).toBe(0x12);
-    const [again, later] = world.sent();
+    runtime.event(EventType.dataChanged, "/other", 0x99);
+    runtime.moveOn();
+    void runtime.zk.exists("/later").catch(() => {});
+    expect(runtime.serve().lastZxidSeen).toBe(0x12);
+    const [again, later] = runtime.sent();
     expect(again).toMatchObject({ xid: Xid.setWatches, op: OpCode.setWatches });
     expect(SetWatches.read(again!.record)).toEqual({
       relativeZxid: 0x12,
@@ -205,31 +205,32 @@ describe("watches", () => {
       childWatches: ["/child"],
     });
     expect(later!.op).toBe(OpCode.exists);
-    world.reply(again, {});
-    world.reply(later, { err: ErrorCode.NONODE });
-    expect(world.zk.state).toBe("connected");
+    runtime.reply(again, {});
+    runtime.reply(later, { err: ErrorCode.NONODE });
+    expect(runtime.zk.state).toBe("connected");
   });
 
   test("persistent ones are set again with setWatches2 and keep firing", async () => {
-    const world = connected();
+    const runtime = connected();
     const seen: string[] = [];
-    void world.zk.addWatch("/p", (event) => seen.push(`p ${event.type} ${event.path}`));
-    void world.zk.addWatch("/r", (event) => seen.push(`r ${event.type} ${event.path}`), {
+    void runtime.zk.addWatch("/p", (event) => seen.push(`p ${event.type} ${event.path}`));
+    void runtime.zk.addWatch("/r", (event) => seen.push(`r ${event.type} ${event.path}`), {
       recursive: true,
     });
-    for (const request of world.sent()) world.reply(request, { body: (writer) => writer.int(0) });
-    for (let i = 0; i < 2; i++) world.event(EventType.childrenChanged, "/p");
-    world.event(EventType.created, "/r/a/b");
-    world.event(EventType.created, "/rr");
+    for (const request of runtime.sent())
+      runtime.reply(request, { body: (writer) => writer.int(0) });
+    for (let i = 0; i < 2; i++) runtime.event(EventType.childrenChanged, "/p");
+    runtime.event(EventType.created, "/r/a/b");
+    runtime.event(EventType.created, "/rr");
     await turn();
     expect(seen).toEqual([
       "p NodeChildrenChanged /p",
       "p NodeChildrenChanged /p",
       "r NodeCreated /r/a/b",
     ]);
-    world.moveOn();
-    world.serve();
-    const [again] = world.sent();
+    runtime.moveOn();
+    runtime.serve();
+    const [again] = runtime.sent();
     expect(again!.op).toBe(OpCode.setWatches2);
     expect(SetWatches2.read(again!.record)).toMatchObject({
       persistentWatches: ["/p"],
@@ -238,71 +239,71 @@ describe("watches", () => {
   });
 
   test("are set again in several requests if they exceed a server's frame limit", () => {
-    const world = connected();
+    const runtime = connected();
     const paths = Array.from({ length: 300 }, (_, i) => `/${String(i).padStart(1000, "x")}`);
-    for (const path of paths) void world.zk.exists(path, () => {});
-    for (const request of world.sent()) world.reply(request, { err: ErrorCode.NONODE });
-    world.moveOn();
-    world.serve();
-    const again = world.sent();
+    for (const path of paths) void runtime.zk.exists(path, () => {});
+    for (const request of runtime.sent()) runtime.reply(request, { err: ErrorCode.NONODE });
+    runtime.moveOn();
+    runtime.serve();
+    const again = runtime.sent();
     expect(again).toHaveLength(3);
     expect(again.flatMap(({ record }) => SetWatches.read(record).existWatches)).toEqual(paths);
-    for (const request of again) world.reply(request);
-    expect(world.zk.state).toBe("connected");
+    for (const request of again) runtime.reply(request);
+    expect(runtime.zk.state).toBe("connected");
   });
 
   test("get a last event when they are removed, and are not set again", async () => {
-    const world = connected();
+    const runtime = connected();
     const seen: string[] = [];
-    watching(world, seen);
-    const removal = world.zk.removeWatches("/data", "data");
-    world.reply(world.sent()[0]);
+    watching(runtime, seen);
+    const removal = runtime.zk.removeWatches("/data", "data");
+    runtime.reply(runtime.sent()[0]);
     await removal;
     await turn();
     expect(seen).toEqual(["data DataWatchRemoved /data"]);
-    await expect(world.zk.removeWatches("/data", "data")).rejects.toMatchObject({
+    await expect(runtime.zk.removeWatches("/data", "data")).rejects.toMatchObject({
       name: "NoWatcher",
     });
-    expect(world.core.stream.watches.paths("data")).toEqual([]);
+    expect(runtime.core.stream.watches.paths("data")).toEqual([]);
   });
 
   test("are removed after a lost connection only if that is wanted", async () => {
-    const world = connected();
-    watching(world, []);
-    const { watches } = world.core.stream;
-    const kept = world.zk.removeWatches("/data", "data");
-    const removed = world.zk.removeWatches("/data", "data", undefined, { local: true });
-    world.moveOn();
+    const runtime = connected();
+    watching(runtime, []);
+    const { watches } = runtime.core.stream;
+    const kept = runtime.zk.removeWatches("/data", "data");
+    const removed = runtime.zk.removeWatches("/data", "data", undefined, { local: true });
+    runtime.moveOn();
     await expect(kept).rejects.toMatchObject({ name: "ConnectionLoss" });
     await removed;
     expect(watches.paths("data")).toEqual([]);
   });
 
   test("are removed without a request if another watcher still needs the server's watch", async () => {
-    const world = connected();
+    const runtime = connected();
     const one = () => {};
     const other = () => {};
-    void world.zk.getData("/x", one);
-    void world.zk.getData("/x", other);
-    for (const request of world.sent()) world.reply(request, { body: data("x") });
-    await world.zk.removeWatches("/x", "data", one);
-    expect(world.sent()).toEqual([]);
-    expect(world.core.stream.watches.has("/x", ["data"], other)).toBe(true);
+    void runtime.zk.getData("/x", one);
+    void runtime.zk.getData("/x", other);
+    for (const request of runtime.sent()) runtime.reply(request, { body: data("x") });
+    await runtime.zk.removeWatches("/x", "data", one);
+    expect(runtime.sent()).toEqual([]);
+    expect(runtime.core.stream.watches.has("/x", ["data"], other)).toBe(true);
   });
 });
 
 describe("a chroot", () => {
   test("is added to requested paths and removed from answers and events", async () => {
-    const world = connected("a:1,b:2/app");
+    const runtime = connected("a:1,b:2/app");
     const seen: WatchedEvent[] = [];
-    const created = world.zk.create("/n-", null, { sequential: true });
-    const root = world.zk.getChildren("/", (event) => seen.push(event));
-    const multi = world.zk.multi([{ type: "create", path: "/m" }]);
-    const requests = world.sent();
+    const created = runtime.zk.create("/n-", null, { sequential: true });
+    const root = runtime.zk.getChildren("/", (event) => seen.push(event));
+    const multi = runtime.zk.multi([{ type: "create", path: "/m" }]);
+    const requests = runtime.sent();
     expect(requests.slice(0, 2).map(({ record }) => record.ustring())).toEqual(["/app/n-", "/app"]);
-    world.reply(requests[0], { body: (writer) => writer.ustring("/app/n-0000000000") });
-    world.reply(requests[1], { body: (writer) => writer.vectorCount(0) });
-    world.reply(requests[2], {
+    runtime.reply(requests[0], { body: (writer) => writer.ustring("/app/n-0000000000") });
+    runtime.reply(requests[1], { body: (writer) => writer.vectorCount(0) });
+    runtime.reply(requests[2], {
       body: (writer) => {
         writer.int(OpCode.create2);
         writer.bool(false);
@@ -317,10 +318,10 @@ describe("a chroot", () => {
     expect(await created).toBe("/n-0000000000");
     expect(await root).toEqual([]);
     expect(await multi).toEqual([{ type: "create", path: "/m", stat: STAT }]);
-    world.moveOn();
-    world.serve();
-    expect(SetWatches.read(world.sent()[0]!.record).childWatches).toEqual(["/app"]);
-    world.event(EventType.childrenChanged, "/app");
+    runtime.moveOn();
+    runtime.serve();
+    expect(SetWatches.read(runtime.sent()[0]!.record).childWatches).toEqual(["/app"]);
+    runtime.event(EventType.childrenChanged, "/app");
     await turn();
     expect(seen).toEqual([{ type: "NodeChildrenChanged", state: "SyncConnected", path: "/" }]);
   });
@@ -330,18 +331,18 @@ describe("the observer", () => {
   test("receives each operation with its xid, zxid, error and connection, including lost ones", async () => {
     const replies: ReplyInfo[] = [];
     const states: string[] = [];
-    const world = connected("a:1,b:2", {
+    const runtime = connected("a:1,b:2", {
       observer: {
         replied: (reply: ReplyInfo) => replies.push(reply),
         stateChanged: (state: string) => states.push(state),
       },
     });
-    const read = world.zk.getData("/x");
-    const xid = world.zk.lastXid;
-    const lost = world.zk.create("/y").catch(() => {});
-    world.reply(world.sent()[0], { zxid: 0x55, err: ErrorCode.NONODE });
+    const read = runtime.zk.getData("/x");
+    const xid = runtime.zk.lastXid;
+    const lost = runtime.zk.create("/y").catch(() => {});
+    runtime.reply(runtime.sent()[0], { zxid: 0x55, err: ErrorCode.NONODE });
     await read.catch(() => {});
-    world.moveOn();
+    runtime.moveOn();
     await lost;
     const connection = { sessionId: SESSION, generation: 1, server: "a:1" };
     expect(replies).toEqual([
@@ -364,15 +365,15 @@ describe("the observer", () => {
       (kind: string) =>
       ({ xid, op, generation }: RequestInfo) =>
         seen.push(`${kind} ${xid} op ${op} on ${generation}`);
-    const world = connected("a:1,b:2", {
+    const runtime = connected("a:1,b:2", {
       observer: { requested: note("asked"), replied: note("told") },
     });
-    const read = world.zk.getData("/x", () => {});
-    world.reply(world.sent()[0], { body: data("one") });
+    const read = runtime.zk.getData("/x", () => {});
+    runtime.reply(runtime.sent()[0], { body: data("one") });
     await read;
-    world.moveOn();
-    world.serve();
-    world.reply(world.sent()[0]);
+    runtime.moveOn();
+    runtime.serve();
+    runtime.reply(runtime.sent()[0]);
     const { getData, setWatches } = OpCode;
     expect(seen).toEqual([
       `asked 1 op ${getData} on 1`,

@@ -7,7 +7,7 @@
 import { performance } from "node:perf_hooks";
 import type { Zxid } from "../../spec/vocabulary.ts";
 import type { Cryptography } from "../common/io/cryptography.ts";
-import type { Environment, Reporter } from "../common/io/environment.ts";
+import type { Environment, Logger } from "../common/io/environment.ts";
 import type { Effect, Effects, Input } from "../common/io/inputs-and-effects.ts";
 import { PRODUCT_VERSION } from "../common/version.ts";
 import type { ServerConfig } from "../server/config/config.ts";
@@ -41,7 +41,7 @@ export interface RunningServer {
  * Maximum number of inputs collected per turn. With many thousands of readable sockets, more would
  * fill V8's young generation and survive it.
  */
-const MOST_INPUTS_OF_TURN = 1024;
+const MAX_INPUTS_OF_TURN = 1024;
 
 const environment: Environment = {
   monotonicMs: () => performance.now(),
@@ -71,13 +71,13 @@ const cryptography: Cryptography = {
  * Locks the data directories and starts a server with them.
  * @throws StartError if another server uses them, or they do not belong together
  */
-export async function runServer(config: ServerConfig, report: Reporter): Promise<RunningServer> {
+export async function runServer(config: ServerConfig, logger: Logger): Promise<RunningServer> {
   const release = await lockDirectories([config.dataDir, config.dataLogDir], {
     purpose: config.file,
-    warn: (message) => report({ level: "warn", message }),
+    warn: (message) => logger({ level: "warn", message }),
   });
   const dirs = diskDirs(config.dataDir, config.dataLogDir);
-  const lostLog = await claimDirectories(dirs, report, { isMember: !config.standalone }).catch(
+  const lostLog = await claimDirectories(dirs, logger, { isMember: !config.standalone }).catch(
     (error: unknown) => {
       release();
       throw error;
@@ -85,20 +85,20 @@ export async function runServer(config: ServerConfig, report: Reporter): Promise
   );
   const voters = config.servers.filter(({ kind }) => kind === "participant").map(({ id }) => id);
   const data = { server: config.serverId, voters, config: config.file, pid: process.pid };
-  report({ level: "info", message: `Zoetrope ${PRODUCT_VERSION} starts`, data });
+  logger({ level: "info", message: `Zoetrope ${PRODUCT_VERSION} starts`, data });
   if (config.sessionSecret === null) {
     const message =
       "Without zoetrope.sessionSecretFile, any client can take over any session, " +
       "as in Apache ZooKeeper.";
-    report({ level: "info", message });
+    logger({ level: "info", message });
   }
   let end: (code: number) => void = () => {};
   const ended = new Promise<number>((resolve) => {
     end = resolve;
   }).finally(release);
   // It outlasts a restore, which replaces the host.
-  const audit = config.auditEnabled ? openAuditLog(config, report) : null;
-  let host = new ServerHost(config, report, audit, lostLog);
+  const audit = config.auditEnabled ? openAuditLog(config, logger) : null;
+  let host = new ServerHost(config, logger, audit, lostLog);
   let replacing = false;
   /** The beginning of the last restored history, which the server may not have loaded yet. */
   let restored = 0;
@@ -119,7 +119,7 @@ export async function runServer(config: ServerConfig, report: Reporter): Promise
         return zxid;
       } finally {
         replacing = false;
-        host = new ServerHost(config, report, audit);
+        host = new ServerHost(config, logger, audit);
         run();
       }
     };
@@ -144,7 +144,7 @@ class ServerHost {
   readonly #server: Server;
   readonly #sockets: Sockets;
   readonly #disk: NodeDisk;
-  readonly #report: Reporter;
+  readonly #logger: Logger;
   readonly #trace: LineFile | null;
   readonly #audit: AuditLog | null;
   /** Functions that clear the running timers. */
@@ -168,18 +168,18 @@ class ServerHost {
   #performing = false;
   #exited = false;
 
-  constructor(config: ServerConfig, report: Reporter, audit: AuditLog | null, lostLog?: LostLog) {
-    this.#report = report;
+  constructor(config: ServerConfig, logger: Logger, audit: AuditLog | null, lostLog?: LostLog) {
+    this.#logger = logger;
     let end: (code: number) => void = () => {};
     this.ended = new Promise((resolve) => {
       end = resolve;
     });
     this.#end = end;
     const trace =
-      config.traceFile === null ? null : new LineFile(config.traceFile, "trace", report);
+      config.traceFile === null ? null : new LineFile(config.traceFile, "trace", logger);
     this.#audit = audit;
     this.#trace = trace;
-    const files = new MembershipFiles(config, report);
+    const files = new MembershipFiles(config, logger);
     this.#server = new Server({
       config,
       environment,
@@ -193,12 +193,12 @@ class ServerHost {
     });
     this.#sockets = new Sockets({
       deliver: this.input,
-      report,
+      logger,
       transports: transportsFor(
         config,
         () => this.#server.view.members(),
         cryptography,
-        report,
+        logger,
         this.#server.trace.sink,
       ),
       clientBacklog: config.clientPortListenBacklog,
@@ -214,7 +214,7 @@ class ServerHost {
 
   start(): void {
     const { config } = this.#server;
-    const closeHttpServices = openHttpServices(this.#server, config, this.#report, {
+    const closeHttpServices = openHttpServices(this.#server, config, this.#logger, {
       orderSnapshot: () => this.input({ type: "SNAPSHOT_ORDERED" }),
       transferLeadership: (successor) => this.input({ type: "TRANSFER_ORDERED", successor }),
       replaceTree: (database, epoch) => this.replaceTree(database, epoch),
@@ -224,9 +224,9 @@ class ServerHost {
         this.#audit?.flush();
       },
     });
-    this.#closers = [closeHttpServices, warnWhileNotServing(this.#server.view, this.#report)];
+    this.#closers = [closeHttpServices, warnWhileNotServing(this.#server.view, this.#logger)];
     if (config.kerberos !== null) {
-      this.#closers.push(watchKeytab(config.kerberos.keytab, this.#report));
+      this.#closers.push(watchKeytab(config.kerberos.keytab, this.#logger));
     }
     this.input({ type: "STARTED" });
   }
@@ -250,7 +250,7 @@ class ServerHost {
     } finally {
       this.#stepping = false;
     }
-    if (++this.#inputsOfTurn >= MOST_INPUTS_OF_TURN && !this.#performing) {
+    if (++this.#inputsOfTurn >= MAX_INPUTS_OF_TURN && !this.#performing) {
       this.#turnEndDue = true;
       this.#endTurn();
     } else if (!this.#turnEndDue) {
@@ -308,8 +308,8 @@ class ServerHost {
         return this.#setTimer(effect.id, effect.delayMs);
       case "timer.clear":
         return this.#clearTimer(effect.id);
-      case "report":
-        return this.#report(effect.report);
+      case "logger.write":
+        return this.#logger(effect.logMessage);
       case "process.exit":
         return this.#exit(effect.code);
       default:
@@ -352,7 +352,7 @@ class ServerHost {
       .lines()
       .slice(-10)
       .map((line) => `${line.chart}: ${line.from} --${line.event}--> ${line.to}`);
-    this.#report({
+    this.#logger({
       level: "error",
       message: "the server stops on an internal error",
       data: { error: stack, lastSteps },

@@ -1,9 +1,9 @@
 /** `zoetrope/server`: runs a server in this process, configured by a zoo.cfg. */
-import type { Reporter } from "../common/io/environment.ts";
+import type { Logger } from "../common/io/environment.ts";
 import { loadConfig, prepareDirectories } from "./config/load-config.ts";
 import { type RunningServer, runServer } from "./server-host.ts";
 
-export type { Report, Reporter } from "../common/io/environment.ts";
+export type { Logger, LogMessage as Report } from "../common/io/environment.ts";
 export { ConfigError } from "../server/config/config.ts";
 export type { AuthProvider } from "../server/config/security/auth-providers.ts";
 export { StartError } from "./config/load-config.ts";
@@ -20,11 +20,11 @@ export type { RunningServer } from "./server-host.ts";
  */
 export async function startServer(
   file: string,
-  report: Reporter = () => {},
+  logger: Logger = () => {},
   properties: ReadonlyMap<string, string> = new Map(),
 ): Promise<RunningServer> {
   const { config, warnings } = loadConfig(file, properties);
-  for (const message of warnings) report({ level: "warn", message });
+  for (const message of warnings) logger({ level: "warn", message });
   prepareDirectories(config);
-  return runServer(config, report);
+  return runServer(config, logger);
 }

@@ -1,6 +1,6 @@
 import type { TraceSink } from "../common/charts/chart-trace.ts";
 import type { Cryptography } from "../common/io/cryptography.ts";
-import type { Reporter } from "../common/io/environment.ts";
+import type { Logger } from "../common/io/environment.ts";
 import type { ServerConfig } from "../server/config/config.ts";
 import { endpointsOf, type ServerSpec } from "../server/config/ensemble/server-address.ts";
 import { withLogins } from "./net/quorum-auth.ts";
@@ -17,7 +17,7 @@ export function transportsFor(
   config: ServerConfig,
   members: () => readonly ServerSpec[],
   cryptography: Cryptography,
-  report: Reporter,
+  logger: Logger,
   traced?: TraceSink,
 ): Transports {
   const { clientTls, quorumTls, clientPortUnification, sslQuorum, portUnification } = config;
@@ -31,11 +31,11 @@ export function transportsFor(
   let secureClient = plain;
   if (config.secureClientPort !== null || clientPortUnification) {
     const options = {
-      context: contextOf(clientTls, "ssl.", report),
+      context: contextOf(clientTls, "ssl.", logger),
       settings: clientTls,
       connects: "plain",
       acceptedHosts: clientTls.clientHostnameVerification === true ? () => [] : null,
-      report,
+      logger,
     } as const;
     secureClient = new TlsTransport({ ...options, accepts: "tls", called: "secureClientPort" });
     if (clientPortUnification) {
@@ -46,7 +46,7 @@ export function transportsFor(
   if (sslQuorum || portUnification) {
     const verified = quorumTls.clientHostnameVerification ?? quorumTls.hostnameVerification;
     quorum = new TlsTransport({
-      context: contextOf(quorumTls, "ssl.quorum.", report),
+      context: contextOf(quorumTls, "ssl.quorum.", logger),
       settings: { ...quorumTls, clientAuth: "need" },
       accepts: portUnification ? "both" : "tls",
       connects: sslQuorum ? "tls" : "plain",
@@ -56,13 +56,13 @@ export function transportsFor(
               .flatMap(endpointsOf)
               .map(({ host }) => host)
         : null,
-      report,
+      logger,
       called: "ports for servers",
     });
   }
   const { quorumAuth: auth } = config;
   const between = (port: "election" | "quorum"): Transport =>
-    auth === null ? quorum : withLogins(quorum, { auth, port, cryptography, report, traced });
+    auth === null ? quorum : withLogins(quorum, { auth, port, cryptography, logger, traced });
   const learners = between("quorum");
   return {
     client,

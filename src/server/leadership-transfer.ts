@@ -11,7 +11,7 @@ import { canLead, isQuorum, isVoter } from "../../spec/quorum.ts";
 import type { ServerId } from "../../spec/vocabulary.ts";
 import { required } from "../common/assert.ts";
 import type { Charts, RunningChart } from "../common/charts/chart-runners.ts";
-import type { Environment, Reporter } from "../common/io/environment.ts";
+import type { Environment, Logger } from "../common/io/environment.ts";
 import type { Effects } from "../common/io/inputs-and-effects.ts";
 import { PacketType } from "../common/protocol/quorum/quorum-packet.ts";
 import type { ServerConfig } from "./config/config.ts";
@@ -31,7 +31,7 @@ export interface LeadershipTransferOptions {
   readonly service: ClientService;
   readonly charts: Charts;
   readonly environment: Environment;
-  readonly report: Reporter;
+  readonly logger: Logger;
   /** The effects array of the present step. */
   effects(): Effects;
   /** Ends the process. */
@@ -175,7 +175,7 @@ export class LeadershipTransfer {
   }
 
   #perform(effect: TransferEffect): void {
-    const { member, report, effects, stop } = this.#options;
+    const { member, logger, effects, stop } = this.#options;
     const { refusal } = this.chart.context;
     const successor = this.chart.context.successor as ServerId;
     switch (effect.type) {
@@ -207,14 +207,14 @@ export class LeadershipTransfer {
       case "refusal.report":
         // Not a warning: all servers may be stopping, and an operator who ordered it gets the
         // reason as the answer.
-        return report({
+        return logger({
           level: "info",
           message: "the leadership was not transferred",
           data: { to: successor, reason: refusal },
         });
       case "leader.stepDown":
         this.#paused = null;
-        report({ level: "info", message: "transferring the leadership", data: { to: successor } });
+        logger({ level: "info", message: "transferring the leadership", data: { to: successor } });
         return member.peer.send({ type: "LEADERSHIP_TRANSFERRED", successor });
       case "vote.deliver":
         // After a reconfig, an Apache server counts its rounds from the start.

@@ -12,7 +12,7 @@ import { assert } from "../common/assert.ts";
 import { ChartRunners } from "../common/charts/chart-runners.ts";
 import { type ChartSteps, ChartTrace } from "../common/charts/chart-trace.ts";
 import type { Cryptography } from "../common/io/cryptography.ts";
-import type { Environment, Report, Reporter } from "../common/io/environment.ts";
+import type { Environment, Logger, LogMessage } from "../common/io/environment.ts";
 import type {
   Effects,
   Input,
@@ -124,7 +124,7 @@ export class Server implements OperatedServer {
       if (chart === "peer" && from !== to) {
         this.peerSinceMs = environment.monotonicMs();
         if (peerStates.hasTag(from, "established")) {
-          report({ level: "info", ...endOfRole(from, event, this.member) });
+          logger({ level: "info", ...endOfRole(from, event, this.member) });
         }
       }
       this.trace.record(chart, from, event, to, content);
@@ -133,14 +133,15 @@ export class Server implements OperatedServer {
       digest: config.digestEnabled,
       extendedTypes: config.extendedTypesEnabled,
     });
-    const report: Reporter = (line) => void this.#effects.push({ type: "report", report: line });
+    const logger: Logger = (line) =>
+      void this.#effects.push({ type: "logger.write", logMessage: line });
     this.#audit =
       options.audited === undefined ? null : new Audit(options.audited, userOf(options.host));
     const timers = this.#timers;
     const unexpected = (chart: string, state: string, event: string): void => {
       this.counters.unexpectedEvents++;
       tracer?.unexpected(chart, state, event);
-      report({
+      logger({
         level: "warn",
         message: "an event that its chart does not expect",
         data: { chart, state, event },
@@ -153,7 +154,7 @@ export class Server implements OperatedServer {
       database: this.database,
       environment,
       cryptography: options.cryptography,
-      report,
+      logger,
       config,
       counters: this.counters,
       audit: this.#audit,
@@ -167,7 +168,7 @@ export class Server implements OperatedServer {
       database: this.database,
       effects: () => this.#effects,
       replayed: (txn, entry) => committedLog.add(txn.zxid, entry),
-      report,
+      logger,
       // Snapshots divide their work by elapsed time, so they need a clock that runs during a step.
       environment: options.environment,
       config: storageConfig(config),
@@ -187,7 +188,7 @@ export class Server implements OperatedServer {
       storage: this.storage,
       service: this.service,
       committedLog,
-      report,
+      logger,
       counters: this.counters,
       environment,
       tracer,
@@ -196,7 +197,7 @@ export class Server implements OperatedServer {
       config,
       service: this.service,
       environment,
-      report,
+      logger,
       effects: () => this.#effects,
     };
     this.member = new EnsembleMember({
@@ -394,7 +395,7 @@ export class Server implements OperatedServer {
     const { clientPort, secureClientPort, observerMasterPort } = this.config;
     if (port === "observerMaster") {
       const message = `cannot serve observers on the observerMasterPort ${observerMasterPort}: ${error}`;
-      effects.push({ type: "report", report: { level: "warn", message } });
+      effects.push({ type: "logger.write", logMessage: { level: "warn", message } });
       return;
     }
     const number = {
@@ -403,7 +404,7 @@ export class Server implements OperatedServer {
       election: this.#ownElectionPort(),
     }[port];
     const reason = `cannot listen on the ${port} port ${number}: ${error}`;
-    effects.push({ type: "report", report: { level: "error", message: reason } });
+    effects.push({ type: "logger.write", logMessage: { level: "error", message: reason } });
     effects.push({ type: "process.exit", code: 1, reason });
   }
 
@@ -441,7 +442,7 @@ function endOfRole(
   from: string,
   event: { readonly type: string },
   { learnsFrom, observed, peer }: EnsembleMember,
-): Pick<Report, "message" | "data"> {
+): Pick<LogMessage, "message" | "data"> {
   const reason = "reason" in event ? event.reason : event.type;
   if (peerStates.matches(from, "leading")) {
     return { message: "leading no longer", data: { reason } };

@@ -14,8 +14,8 @@ import { isQuorum } from "../../spec/quorum.ts";
 import type { SessionId } from "../../spec/vocabulary.ts";
 import { type ClientOptions, connect } from "../client/connect.ts";
 import { SessionExpired } from "../client/errors.ts";
-import type { ClientInputs, ClientWorld } from "../client/io.ts";
-import { registerWorld } from "../client/runtime-registry.ts";
+import type { ClientInputs, ClientRuntime } from "../client/io.ts";
+import { registerRuntime } from "../client/runtime-registry.ts";
 import { unless } from "../client/trees.ts";
 import type { ZooKeeper } from "../client/zookeeper.ts";
 import { sessionPassword } from "../common/protocol/session-password.ts";
@@ -169,7 +169,7 @@ export class TestEnsemble implements AsyncDisposable {
     const name = `ensemble-${++ensembles}.test`;
     const hosts = this.#sim.servers.map((server) => `${server.name}.${name}`);
     let opened = 0;
-    const world = this.#sim.clientWorld({
+    const runtime = this.#sim.clientRuntime({
       host: (client) => {
         this.#hosts.set(client, `client-${++opened}`);
         return `client-${opened}`;
@@ -182,8 +182,8 @@ export class TestEnsemble implements AsyncDisposable {
       },
     });
     // Keeps the environment alive as long as the ensemble, since the registry refers to it weakly.
-    this.#world = world;
-    this.#release = registerWorld([...hosts, ...(options.hosts ?? [])], world);
+    this.#runtime = runtime;
+    this.#release = registerRuntime([...hosts, ...(options.hosts ?? [])], runtime);
     for (const [index, gateway] of gateways.entries()) {
       gateway.open(this.#sim.network, clock, `s${index + 1}:${CLIENT_PORT}`);
     }
@@ -200,14 +200,14 @@ export class TestEnsemble implements AsyncDisposable {
     if (options.clock === "running") this.#stopClock = everyMoment((ms) => this.advance(ms));
   }
 
-  readonly #world: ClientWorld;
+  readonly #runtime: ClientRuntime;
   readonly #internalAddress: string;
 
   // ---- clients
 
   /** Creates a client that uses the ensemble's clock, even if `connectString` has real ports. */
   connect(options: ClientOptions = {}): ZooKeeper {
-    return connect(this.#internalAddress, { world: this.#world, ...options });
+    return connect(this.#internalAddress, { runtime: this.#runtime, ...options });
   }
 
   /**
@@ -358,8 +358,8 @@ export class TestEnsemble implements AsyncDisposable {
 
   /** Messages that a server has logged, including the reason if it stopped by itself. */
   log(server: number): readonly string[] {
-    const { reports, exit } = this.#sim.server(server);
-    const lines = reports.map(
+    const { logMessages, exit } = this.#sim.server(server);
+    const lines = logMessages.map(
       ({ level, message, data }) =>
         `${level} ${message}${data === undefined ? "" : ` ${JSON.stringify(data)}`}`,
     );

@@ -186,7 +186,7 @@ async function reachedBy(trustStoreLocation: string, chains: typeof CLIENTS): Pr
     accepts: "tls",
     connects: "tls",
     acceptedHosts: null,
-    report: () => {},
+    logger: () => {},
     called: "",
   });
   const reached: string[] = [];

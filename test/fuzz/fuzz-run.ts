@@ -12,7 +12,7 @@ import { StandaloneServer } from "../../src/testing/support/standalone-server.ts
 import { HostileRequests } from "./hostile-requests.ts";
 
 const HOSTILE_CLIENTS = 5;
-const MOST_PIPELINED = 12;
+const MAX_PIPELINED = 12;
 const MIB = 2 ** 20;
 const MEMORY_BYTES = 48 * MIB;
 /** The memory that one turn may add before the limits are checked: one answer for each client. */
@@ -102,7 +102,7 @@ class FuzzRun {
       server.unexpected.length === 0,
       `events that no chart expects: ${server.unexpected.join()}`,
     );
-    const errors = server.reports.filter(({ level }) => level === "error");
+    const errors = server.logMessages.filter(({ level }) => level === "error");
     this.#must(errors.length === 0, `errors: ${JSON.stringify(errors.slice(0, 3))}`);
   }
 
@@ -114,7 +114,7 @@ class FuzzRun {
       return;
     }
     const frames: Buffer[] = [];
-    for (let left = this.#random.below(MOST_PIPELINED); left >= 0; left--) {
+    for (let left = this.#random.below(MAX_PIPELINED); left >= 0; left--) {
       const [type, write] = this.#hostile.next();
       frames.push(request(++this.requests, type, write));
     }

@@ -13,7 +13,7 @@ const NAMES = ["a", "b", "é", "\u001b[2J", "\u202e", "%s", "zookeeper", ".", ""
  * The maximum size of a request: slightly above the server's limit, which is therefore exceeded now
  * and then.
  */
-const MOST_BYTES = 1_060_000;
+const MAX_BYTES = 1_060_000;
 
 export class HostileRequests {
   readonly #random: Random;
@@ -28,7 +28,7 @@ export class HostileRequests {
     const [type, write] = request;
     const writer = new JuteWriter();
     write(writer);
-    const record = Buffer.from(writer.take().subarray(0, MOST_BYTES));
+    const record = Buffer.from(writer.take().subarray(0, MAX_BYTES));
     if (record.length >= 4 && this.#random.chance(0.15)) {
       const at = this.#random.below(Math.min(record.length - 3, 200));
       record.writeInt32BE(this.#random.pick(HOSTILE_INTS), at);

@@ -9,7 +9,7 @@ import { execa } from "execa";
 import { type Browser, chromium, type Page } from "playwright-core";
 import { afterAll, beforeAll, describe, expect, test } from "vitest";
 import { builtPage, LAB } from "../../scripts/web/build.ts";
-import { LabWorld } from "../../src/web/lab/lab-ensemble.ts";
+import { LabEnsemble } from "../../src/web/lab/lab-ensemble.ts";
 import { SCENES } from "../../src/web/lab/scenes.ts";
 
 const executablePath = (await execa("which", ["chromium"], { reject: false })).stdout;
@@ -103,7 +103,7 @@ describe.skipIf(executablePath === "")("the lab (needs chromium)", () => {
   test("the servers have the same traces as in Node.js", async () => {
     const hash = createHash("sha256");
     let lines = 0;
-    const world = new LabWorld({
+    const ensemble = new LabEnsemble({
       seed: SEED,
       servers: 3,
       traced: (server, line) => {
@@ -111,13 +111,15 @@ describe.skipIf(executablePath === "")("the lab (needs chromium)", () => {
         hash.update(`${server} ${line}`);
       },
     });
-    await world.run(UNTIL_MS);
-    world.stop();
+    await ensemble.run(UNTIL_MS);
+    ensemble.stop();
     const told = await page.evaluate(
       async ([seed, untilMs]) => {
-        const { zoetrope } = globalThis as unknown as { zoetrope: { LabWorld: typeof LabWorld } };
+        const { zoetrope } = globalThis as unknown as {
+          zoetrope: { LabEnsemble: typeof LabEnsemble };
+        };
         const trace: string[] = [];
-        const inPage = new zoetrope.LabWorld({
+        const inPage = new zoetrope.LabEnsemble({
           seed,
           servers: 3,
           traced: (id, line) => trace.push(`${id} ${line}`),

@@ -15,7 +15,7 @@ const NODEEXISTS = -110;
  * Maximum number of unanswered requests per session. A server that keeps up with the rate never
  * reaches it.
  */
-const MOST_UNANSWERED = 100_000;
+const MAX_UNANSWERED = 100_000;
 /**
  * Precision of the platform's timers. A request that is late by less counts from the time when it
  * was sent.
@@ -122,7 +122,7 @@ function openAll(
       const port = ports[i % ports.length] as number;
       const ring = shared ?? ringOf(work, i);
       const first = shared === null ? 0 : Math.floor((i * ring.length) / sessions);
-      const limit = ratePerSecond === null ? outstanding : MOST_UNANSWERED;
+      const limit = ratePerSecond === null ? outstanding : MAX_UNANSWERED;
       return LoadSession.open({
         host: hosts?.[i % ports.length],
         port,

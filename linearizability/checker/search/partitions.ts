@@ -30,7 +30,7 @@ interface Told {
 }
 
 /** Maximum number of operations in a partition joined by a list. */
-const MOST_JOINED = 300;
+const MAX_JOINED = 300;
 
 /** The paths that affect the operation's effect or answer. Empty if the search cannot judge it. */
 function pathsOf(operations: Operations, i: number): string[] {
@@ -63,7 +63,7 @@ export function partition(history: History): Partition[] {
   }
   const sizeOf = (path: string): number =>
     sizes.get(joined.groups.root(joined.groups.of(path))) ?? 0;
-  const split = new Set([...listed].filter((path) => sizeOf(path) > MOST_JOINED));
+  const split = new Set([...listed].filter((path) => sizeOf(path) > MAX_JOINED));
   if (split.size === 0) return partsOf(operations, joined, new Map());
   const grouping = grouped(
     operations,

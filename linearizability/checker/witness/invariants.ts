@@ -45,10 +45,10 @@ export function checkInvariants(history: History, timeline: Timeline, findings: 
   const { operations } = history;
   const sessions = new Sessions(history, timeline);
   for (const all of sessions.operations.values()) {
-    const world = sessions.worldOf(all);
+    const world = sessions.runtimeOf(all);
     for (const { name, sentence, holds } of OF_A_SESSION) {
       if (holds(world)) continue;
-      const ops = culprits(all, (some) => !holds(sessions.worldOf(some)));
+      const ops = culprits(all, (some) => !holds(sessions.runtimeOf(some)));
       const [property, anomaly] = REPORTED_AS[name];
       const facts = [
         ...ops.map((i) => sessions.describe(i)),
@@ -132,7 +132,7 @@ class Sessions {
     }
   }
 
-  worldOf(ops: readonly number[]): RecordedWorld {
+  runtimeOf(ops: readonly number[]): RecordedWorld {
     const { session: sessions, xid, conn, zxid, outcome, op } = this.#history.operations;
     const expiry = this.#expiries.get(sessions[ops[0]!]!);
     const rows = [...ops.map((i) => this.#rows.get(i)), expiry].filter((row) => row !== undefined);

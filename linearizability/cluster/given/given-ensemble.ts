@@ -7,7 +7,7 @@ import { mkdirSync, readdirSync, readFileSync, statSync, writeFileSync } from "n
 import { basename, join } from "node:path";
 import { UsageError } from "../../../src/cli/command-line.ts";
 import { askFourLetterWord } from "../../../src/cli/four-letter-query.ts";
-import { systemWorld } from "../../../src/client/system/system-runtime.ts";
+import { systemRuntime } from "../../../src/client/system/system-runtime.ts";
 import { messageOf } from "../../../src/common/errors.ts";
 import { lengthWithoutZeros } from "../../../src/server/persistence/log/log-format.ts";
 import { exchange } from "../../../src/testing/support/tcp-client.ts";
@@ -191,7 +191,7 @@ export class GivenEnsemble implements Testbed, AsyncDisposable {
   readonly memberLine = unavailable;
   readonly transfer = unavailable;
   readonly drift = unavailable;
-  readonly clientWorld = () => systemWorld;
+  readonly clientRuntime = () => systemRuntime;
   readonly digests = digestsOf;
   /** Other clients may write at any time, so the servers need not come to one zxid. */
   readonly lastZxid = async () => null;

@@ -203,7 +203,7 @@ export class Files {
     );
     harness.storage.recover();
     harness.settle();
-    const complaint = harness.reports.find(
+    const complaint = harness.logMessages.find(
       ({ level }) => level !== "info" && level !== "debug",
     )?.message;
     const last = database.lastProcessedZxid;

@@ -8,7 +8,7 @@ import { before } from "../../../model-tests/refinement/intercept.ts";
 import { Refinement } from "../../../model-tests/refinement/refinement.ts";
 import { LONGEST_WITHOUT_LEADER_MS } from "../../../spec/invariants/service.invariants.ts";
 import { counterOf, epochOf, type SessionId, type Zxid } from "../../../spec/vocabulary.ts";
-import type { Report } from "../../../src/common/io/environment.ts";
+import type { LogMessage } from "../../../src/common/io/environment.ts";
 import { decodeTxn, type Txn } from "../../../src/common/protocol/txn.ts";
 import type { ServerConfig } from "../../../src/server/config/config.ts";
 import { isServed } from "../../../src/server/requests/connection/connection-table.ts";
@@ -203,7 +203,7 @@ export class Oracle implements Facts {
     );
   }
 
-  reported(id: number, { level, message, data }: Report): void {
+  reported(id: number, { level, message, data }: LogMessage): void {
     const isUnreadable = UNREADABLE.test(`${message} ${data?.["reason"]}`);
     const code = String(
       isUnreadable

@@ -15,8 +15,8 @@ import type { SimulatedCluster } from "../simulated-cluster.ts";
 import { type RecipeModel, Stage } from "./stage.ts";
 
 const ACTORS = 3;
-const MOST_COMMANDS = 200;
-const MOST_STRIKES = 10;
+const MAX_COMMANDS = 200;
+const MAX_STRIKES = 10;
 const FAULT_MS = 8000;
 const SESSION_MS = 1500;
 
@@ -145,11 +145,11 @@ function scheduleFor(seed: number, strikes: number): Schedule {
 
 /** @param seen receives what the runs have come upon */
 export function recipeProperty(modelOf: (stage: Stage) => RecipeModel, seen: Map<string, number>) {
-  const commands = fc.commands(commandsOf(), { maxCommands: MOST_COMMANDS, size: "max" });
+  const commands = fc.commands(commandsOf(), { maxCommands: MAX_COMMANDS, size: "max" });
   const seeds = fc.noShrink(fc.noBias(fc.nat(1e9)));
   return fc.asyncProperty(
     seeds,
-    fc.noBias(fc.nat(MOST_STRIKES)),
+    fc.noBias(fc.nat(MAX_STRIKES)),
     commands,
     async (seed, strikes, drawn) => {
       const workloadOf = (cluster: SimulatedCluster): Workload => {

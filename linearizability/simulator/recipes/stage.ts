@@ -320,7 +320,7 @@ export class Stage {
   #connect({ addresses }: ClientRoutes): ZooKeeper {
     const zk = connect(addresses, {
       sessionTimeoutMs: this.sessionMs,
-      world: this.#cluster.clientWorld(addresses),
+      runtime: this.#cluster.clientRuntime(addresses),
     });
     zk.onState((state) => state === "Expired" && this.note("a session has expired"));
     return zk;

@@ -14,7 +14,7 @@ import { brief, Run } from "./replay.ts";
 import { UNREACHABLE } from "./unreachable.ts";
 
 /** Maximum number of steps that a path may continue after its target. */
-const MOST_BEYOND = 2;
+const MAX_BEYOND = 2;
 
 /** How often a pair is tried again in other situations. */
 const REPETITIONS = { afterTaken: 2, beforeTaken: 10 };
@@ -122,7 +122,7 @@ class Coverer {
       if (next === undefined) {
         this.#queue.shift();
       } else {
-        this.#walk([...place.events, next], MOST_BEYOND);
+        this.#walk([...place.events, next], MAX_BEYOND);
       }
       if (this.#over) return;
     }

@@ -27,7 +27,7 @@ import { electionPhase } from "./real-voter.ts";
 
 const ELECTION_PORT = 3888;
 export const QUORUM_PORT = 2888;
-const MOST_ANSWERS = 2000;
+const MAX_ANSWERS = 2000;
 
 export class RealMember {
   readonly id: number;
@@ -264,7 +264,7 @@ export class RealMember {
     done: (lines: readonly Line[]) => boolean = () => false,
   ): void {
     this.#lone.takeLines();
-    for (let i = 0; i < MOST_ANSWERS && !done(this.#lone.lines); i++) {
+    for (let i = 0; i < MAX_ANSWERS && !done(this.#lone.lines); i++) {
       if (!this.#lone.answer(which)) break;
       this.look();
     }

@@ -1,5 +1,5 @@
 import { expect, test } from "vitest";
-import { World } from "../../scenarios/scenario-ensemble.ts";
+import { ScenarioEnsemble } from "../../scenarios/scenario-ensemble.ts";
 import { checkTraces } from "./check.ts";
 import { TraceRecorder } from "./recorder.ts";
 
@@ -7,23 +7,23 @@ test("the traces of reconfigs are accepted, and a leader that hides its removal 
   timeout: 60_000,
 }, async () => {
   const recorder = new TraceRecorder();
-  const world = new World({
+  const ensemble = new ScenarioEnsemble({
     seed: 1,
     servers: 4,
     config: "reconfigEnabled=true\nskipACL=yes",
     traced: recorder.traced,
   });
-  world.start();
+  ensemble.start();
   const allServe = async () =>
-    expect(await world.until(() => world.serving().length === 4, 10_000)).toBe(true);
+    expect(await ensemble.until(() => ensemble.serving().length === 4, 10_000)).toBe(true);
   await allServe();
-  const zk = world.client({ servers: "s2:2181" });
+  const zk = ensemble.client({ servers: "s2:2181" });
   for (const change of [
     { joining: ["server.1=s1:2888:3888:observer;2181"] },
-    { leaving: [`${world.leader()?.id}`] },
+    { leaving: [`${ensemble.leader()?.id}`] },
   ]) {
-    await world.get(zk.reconfig(change));
-    await world.run(100);
+    await ensemble.get(zk.reconfig(change));
+    await ensemble.run(100);
     await allServe();
   }
 

@@ -1,5 +1,5 @@
 import { beforeAll, describe, expect, test } from "vitest";
-import { World } from "../../scenarios/scenario-ensemble.ts";
+import { ScenarioEnsemble } from "../../scenarios/scenario-ensemble.ts";
 import { checkTraces, type TraceSource } from "./check.ts";
 import { TraceRecorder } from "./recorder.ts";
 import { disk, packet, step, Tampered, txn } from "./tampering.ts";
@@ -10,13 +10,18 @@ let recorded: readonly TraceSource[];
 
 beforeAll(async () => {
   const recorder = new TraceRecorder();
-  const world = new World({ seed: 4, servers: 3, tickTimeMs: 200, traced: recorder.traced });
-  world.start();
-  const zk = world.client();
-  expect(await world.until(() => world.serving().length === 3, 10_000)).toBe(true);
-  for (let i = 0; i < 20; i++) await world.get(zk.create(`/n${i}`));
-  await world.get(zk.close());
-  await world.run(1000);
+  const ensemble = new ScenarioEnsemble({
+    seed: 4,
+    servers: 3,
+    tickTimeMs: 200,
+    traced: recorder.traced,
+  });
+  ensemble.start();
+  const zk = ensemble.client();
+  expect(await ensemble.until(() => ensemble.serving().length === 3, 10_000)).toBe(true);
+  for (let i = 0; i < 20; i++) await ensemble.get(zk.create(`/n${i}`));
+  await ensemble.get(zk.close());
+  await ensemble.run(1000);
   recorded = recorder.sources();
 }, 60_000);
 

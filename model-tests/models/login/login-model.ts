@@ -19,13 +19,13 @@ import {
 } from "./login-end.ts";
 import { allSettings, MEMBER, type ServerSettings } from "./login-settings.ts";
 
-const MOST_FORGERIES = 5;
+const MAX_FORGERIES = 5;
 
 export const LOGIN_BOUNDS = {
   servers:
     "2 servers, all settings and ports, right and wrong passwords, 1 split packet, " +
     "1 timeout or break",
-  impostor: `a server at either end, all settings and ports, ${MOST_FORGERIES} packets of an impostor`,
+  impostor: `a server at either end, all settings and ports, ${MAX_FORGERIES} packets of an impostor`,
 } as const;
 export type LoginPeers = keyof typeof LOGIN_BOUNDS;
 
@@ -219,7 +219,7 @@ function* stepsOf(
   const ended = () => step("End", "of the stream", end.step(own, { type: "ENDED" }), upTo(-1));
   if (parties[1 - lane] === null) {
     yield ended();
-    if (read === MOST_FORGERIES) return;
+    if (read === MAX_FORGERIES) return;
     const possible = own.holdsInput
       ? { ...forgeries(own.sent), ...recorded }
       : { "a message": MESSAGE };

@@ -3,7 +3,7 @@
  * late connection.
  */
 import type { ConnectionCore } from "../../../src/client/connection/connection-core.ts";
-import type { ClientIoEffect, ClientWorld } from "../../../src/client/io.ts";
+import type { ClientIoEffect, ClientRuntime } from "../../../src/client/io.ts";
 import { ErrorCode } from "../../../src/common/protocol/error-codes.ts";
 import type { VirtualClock } from "../../../src/testing/host/clock.ts";
 
@@ -33,14 +33,14 @@ export class ClientWire {
 
   constructor(
     core: ConnectionCore,
-    world: ClientWorld,
+    runtime: ClientRuntime,
     clock: VirtualClock,
     habit: Habit | undefined,
   ) {
     this.#core = core;
     this.#clock = clock;
     this.#habit = habit;
-    this.#perform = world.open({
+    this.#perform = runtime.open({
       socketConnected: (socket) => core.socketConnected(socket),
       socketData: (socket, chunk) => {
         this.heardMs = clock.nowMs;

@@ -6,7 +6,7 @@
 
 import { peerStates } from "../../../spec/peer/peer.machine.ts";
 import { epochOf, formatZxid, type Zxid } from "../../../spec/vocabulary.ts";
-import type { Report } from "../../../src/common/io/environment.ts";
+import type { LogMessage } from "../../../src/common/io/environment.ts";
 import type { Effect, Input } from "../../../src/common/io/inputs-and-effects.ts";
 import type { ServerConfig } from "../../../src/server/config/config.ts";
 import { isServed } from "../../../src/server/requests/connection/connection-table.ts";
@@ -358,8 +358,8 @@ class Run implements FaultTarget {
     const seen = this.#servers[id - 1]!;
     this.#ghost.stepped(server);
     for (const effect of effects) {
-      if (effect.type === "report") {
-        this.#reported(id, effect.report);
+      if (effect.type === "logger.write") {
+        this.#reported(id, effect.logMessage);
       } else if (!effect.type.startsWith("timer.")) {
         seen.hasWorked = true;
       }
@@ -411,7 +411,7 @@ class Run implements FaultTarget {
     this.#changed ||= seen.clients > 0;
   }
 
-  #reported(id: number, { level, message, data }: Report): void {
+  #reported(id: number, { level, message, data }: LogMessage): void {
     if (
       data?.["code"] === "DISK_STALLED" &&
       this.#nowMs < this.#servers[id - 1]!.diskStalledUntilMs

@@ -122,7 +122,7 @@ export class ScriptedClient {
     const { name, ensemble, happened } = options;
     this.name = name;
     this.#options = options;
-    const world = ensemble.clientWorld({ host: () => name });
+    const runtime = ensemble.clientRuntime({ host: () => name });
     let lastPhase = "";
     this.#core = new ConnectionCore({
       servers: options.servers.map((id) => ({ host: `s${id}`, port: CLIENT_PORT })),
@@ -133,11 +133,11 @@ export class ScriptedClient {
       maxFrameBytes: 1_000_000,
       backoff: { firstMs: 25, longestMs: 200 },
       session: undefined,
-      environment: world.environment,
+      environment: runtime.environment,
       perform: (effect) => this.wire.perform(effect),
       deliver: () => {},
       stateChanged: () => {},
-      report: ({ level, message, data }) => {
+      logger: ({ level, message, data }) => {
         if (level === "error") {
           throw new Error(`${name} reports: ${message} ${JSON.stringify(data)}`);
         }
@@ -159,7 +159,7 @@ export class ScriptedClient {
         },
       },
     });
-    this.wire = new ClientWire(this.#core, world, ensemble.clock, options.habit);
+    this.wire = new ClientWire(this.#core, runtime, ensemble.clock, options.habit);
     this.#core.start();
   }
 

@@ -26,7 +26,7 @@ function backupOf(server: StorageHarness, disk = emptyDisk()) {
     source: lookInto(server.disk),
     target: directoryOn(disk),
     aside: () => directoryOn(aside),
-    report: ({ data }) => told.push(data?.["code"]),
+    logger: ({ data }) => told.push(data?.["code"]),
   });
   const stateAt = async (zxid: number | null) =>
     fingerprint((await lookInto(disk).treeAt(zxid as Zxid)).database);

@@ -6,7 +6,7 @@
  * also removed from the copy, and the history of a different ensemble is refused.
  */
 import { formatZxid, NO_ZXID, type Zxid } from "../../../spec/vocabulary.ts";
-import type { Reporter } from "../../common/io/environment.ts";
+import type { Logger } from "../../common/io/environment.ts";
 import { TXN_HEADER_BYTES } from "../../common/protocol/txn.ts";
 import {
   type LogFile,
@@ -43,7 +43,7 @@ export interface BackupOptions {
   readonly target: DataDirectory;
   /** Where to keep what the ensemble has given up after a txn. */
   readonly aside: (after: Zxid) => DataDirectory;
-  readonly report: Reporter;
+  readonly logger: Logger;
 }
 
 export interface PassResult {
@@ -60,7 +60,7 @@ export class Backup {
   readonly #source: DataDirectory;
   readonly #target: DataDirectory;
   readonly #aside: (after: Zxid) => DataDirectory;
-  readonly #report: Reporter;
+  readonly #logger: Logger;
   #place: Place | null = null;
   /** The last txn or snapshot of the copy, which the next record must follow. */
   #last: Zxid = NO_ZXID;
@@ -71,11 +71,11 @@ export class Backup {
   /** Incomplete snapshots that were reported. */
   readonly #unusable = new Set<string>();
 
-  constructor({ source, target, aside, report }: BackupOptions) {
+  constructor({ source, target, aside, logger }: BackupOptions) {
     this.#source = source;
     this.#target = target;
     this.#aside = aside;
-    this.#report = report;
+    this.#logger = logger;
   }
 
   /**
@@ -125,7 +125,7 @@ export class Backup {
         source: formatZxid(common),
         copy: formatZxid(this.#last),
       };
-      this.#report({
+      this.#logger({
         level: "info",
         message:
           "The source has fewer txns than the copy, which waits until the source has caught up.",
@@ -204,7 +204,7 @@ export class Backup {
     const message =
       "The ensemble continued without the last txns of the copy, so they are set aside. " +
       "This may happen only to txns that were never acknowledged.";
-    this.#report({ level: "warn", message, data });
+    this.#logger({ level: "warn", message, data });
     const { disk } = this.#target;
     const oldest = snapshots.at(-1)?.zxid ?? zxid;
     for (const { name, zxid: at } of await this.#target.snapshots()) {
@@ -282,7 +282,7 @@ export class Backup {
         (file.zxid >= zxid || (file.zxid >= previous && follows(file.zxid, zxid)));
       if (!leads || !(await this.#copySnapshot(file))) continue;
       const data = { code: "COPY_GAP", after: formatZxid(this.#last), upTo: formatZxid(file.zxid) };
-      this.#report({
+      this.#logger({
         level: "warn",
         message: "Txns are missing in the source: the copy continues from a snapshot.",
         data,
@@ -293,7 +293,7 @@ export class Backup {
       return true;
     }
     const data = { code: "COPY_WAITS", after: formatZxid(this.#last), next: formatZxid(zxid) };
-    this.#report({
+    this.#logger({
       level: "warn",
       message: "Txns are missing in the source: the copy waits for its next snapshot.",
       data,
@@ -334,7 +334,7 @@ export class Backup {
     if (await copySnapshot(this.#source.disk, this.#target.disk, file)) return true;
     this.#unusable.add(known);
     const data = { code: "SNAPSHOT_SKIPPED", file: file.name };
-    this.#report({
+    this.#logger({
       level: "warn",
       message: `${file.name} of the source is incomplete and is not copied.`,
       data,

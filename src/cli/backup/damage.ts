@@ -6,7 +6,7 @@
 import type { RecoveryEvent } from "../../../spec/storage/recovery-setup.ts";
 import { NO_ZXID, type Zxid } from "../../../spec/vocabulary.ts";
 import type { DiskEffect } from "../../common/io/disk-io.ts";
-import type { Report } from "../../common/io/environment.ts";
+import type { LogMessage } from "../../common/io/environment.ts";
 import { timeOfEntry } from "../../common/protocol/txn.ts";
 import { CommitMark } from "../../server/persistence/commit-mark.ts";
 import { logsFrom } from "../../server/persistence/file-names.ts";
@@ -37,12 +37,12 @@ export interface Verdict {
   /** The last txn that a replay reaches; NO_ZXID if there is no snapshot to begin with. */
   readonly reach: Zxid;
   /** What the server would log on the way, such as snapshots that it skips. */
-  readonly warnings: readonly Report[];
+  readonly warnings: readonly LogMessage[];
 }
 
 export async function verdictOn({ disk }: DataDirectory, config: StorageConfig): Promise<Verdict> {
   const database = new Database({ extendedTypes: true, digest: config.digestEnabled });
-  const warnings: Report[] = [];
+  const warnings: LogMessage[] = [];
   let hasSnapshot = false;
   const fact = await new Promise<StorageFact>((resolve) => {
     const push = (effect: DiskEffect): void => {
@@ -72,7 +72,7 @@ export async function verdictOn({ disk }: DataDirectory, config: StorageConfig):
       config: { ...config, appliesOnlyCommitted: false },
       environment: { monotonicMs: () => 0, wallMs: () => 0, random: () => 0 },
       effects: () => ({ push }),
-      report: (report) => report.level !== "info" && warnings.push(report),
+      logger: (logMessage) => logMessage.level !== "info" && warnings.push(logMessage),
       stepped: (_chart, _from, { type }) => {
         hasSnapshot ||= type === ("SNAPSHOT_LOADED" satisfies RecoveryEvent["type"]);
       },

@@ -5,7 +5,7 @@
  */
 import { epochOf, formatZxid, NO_ZXID, type Zxid } from "../../../spec/vocabulary.ts";
 import type { DiskArea } from "../../common/io/disk-io.ts";
-import type { Report } from "../../common/io/environment.ts";
+import type { LogMessage } from "../../common/io/environment.ts";
 import { JuteError } from "../../common/protocol/jute/jute-reader.ts";
 import { OpCode } from "../../common/protocol/opcodes.ts";
 import { decodeTxn, type TxnBody, timeOfEntry } from "../../common/protocol/txn.ts";
@@ -57,7 +57,7 @@ export interface TreeAt {
    */
   readonly mayLackEphemerals: boolean;
   /** Messages for the operator: snapshots that could not be used, digests that differ. */
-  readonly remarks: readonly Report[];
+  readonly remarks: readonly LogMessage[];
 }
 
 export class DataDirectory {
@@ -209,7 +209,7 @@ export class DataDirectory {
         `The history here ends at ${formatZxid(last)}, before ${formatZxid(limit)}.`,
       );
     }
-    const remarks: Report[] = [];
+    const remarks: LogMessage[] = [];
     const snapshots = await this.snapshots();
     const earlier = snapshots.filter((file) => file.zxid <= limit);
     for (const file of earlier) {
@@ -224,8 +224,10 @@ export class DataDirectory {
       }
       database.lastProcessedZxid = file.zxid;
       const unusable = earlier.filter((one) => one.zxid > file.zxid);
-      const ofReplay: Report[] = [];
-      await this.#replay(database, verdict, limit, unusable, (report) => ofReplay.push(report));
+      const ofReplay: LogMessage[] = [];
+      await this.#replay(database, verdict, limit, unusable, (logMessage) =>
+        ofReplay.push(logMessage),
+      );
       if (zxid !== null && database.lastProcessedZxid < zxid) {
         const before = formatZxid(database.lastProcessedZxid);
         throw new Refusal(
@@ -317,7 +319,7 @@ export class DataDirectory {
    * A leader that sends a snapshot does not truncate the log, which may end with txns that the
    * leader never had.
    */
-  async #doubtsAbout(zxid: Zxid): Promise<Report[]> {
+  async #doubtsAbout(zxid: Zxid): Promise<LogMessage[]> {
     const last = await this.#walkAfter(zxid, (logged) => epochOf(logged.zxid) === epochOf(zxid));
     const received = (await this.snapshots()).findLast((file) => file.zxid > last);
     if (
@@ -344,12 +346,12 @@ export class DataDirectory {
     { digest }: Extract<SnapshotVerdict, { type: "whole" }>,
     limit: Zxid,
     unusable: readonly SnapshotFile[],
-    report: (report: Report) => void,
+    logger: (logMessage: LogMessage) => void,
   ): Promise<void> {
     const logs = await this.logs();
     if (logsFrom(logs, limit).length === 0) return;
     // A torn end of the log is left unchanged, since this directory may belong to a server.
-    const options = { disk: this.disk, database, logs, limit, unusable, digest, report };
+    const options = { disk: this.disk, database, logs, limit, unusable, digest, logger };
     const mark = await finished(new CommitMark(options.disk).load());
     await finished(new LogReplay({ ...options, mark, committed: null, replayed: () => {} }).run());
   }

@@ -18,7 +18,7 @@ const OTHER_TIMES = /\d{4}-\d\d-\d\dT\S+|[A-Z][a-z]{2} +\d+ \d\d:\d\d:\d\d/g;
 /** The prefix of `zoetrope start`. */
 const STARTED = /^\[(\d+)\] /;
 /** Maximum number of sources that are told apart in one file. */
-const MOST_SOURCES = 100;
+const MAX_SOURCES = 100;
 
 /** Reads the lines of one file. */
 export class LogReader {
@@ -81,7 +81,7 @@ export class LogReader {
   #serverOf(source: string, id: number | null): number {
     const known = this.#sources.get(source);
     if (known !== undefined && (id === null || id === known)) return known;
-    if (this.#sources.size >= MOST_SOURCES) this.#sources.clear();
+    if (this.#sources.size >= MAX_SOURCES) this.#sources.clear();
     const server = id ?? -1 - this.#sources.size;
     this.#sources.set(source, server);
     // If a log begins after a rotation, the server id appears only later.

@@ -17,7 +17,7 @@ export type Role = "leading" | "following" | "observing";
  * Maximum number of steps and processes kept per file and server, so that memory is bounded; the
  * latest are kept.
  */
-const MOST_KEPT = 20_000;
+const MAX_KEPT = 20_000;
 
 /** The state before the first step of a log that begins while the process is running. */
 export const UNKNOWN_STATE = "";
@@ -188,11 +188,11 @@ export class LogRecord {
 
   /** Counts a new step or process, and forgets the oldest half if there are too many. */
   #keep(): void {
-    if (++this.#kept <= 2 * MOST_KEPT) return;
-    while (this.#kept > MOST_KEPT) {
+    if (++this.#kept <= 2 * MAX_KEPT) return;
+    while (this.#kept > MAX_KEPT) {
       const [oldest] = this.#lives;
       if (oldest === undefined) return;
-      this.#kept -= oldest.steps.splice(0, this.#kept - MOST_KEPT).length;
+      this.#kept -= oldest.steps.splice(0, this.#kept - MAX_KEPT).length;
       if (oldest.steps.length > 0 || this.#lives.length === 1) continue;
       this.#lives.shift();
       this.#kept--;

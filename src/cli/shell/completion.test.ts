@@ -4,7 +4,7 @@ import { ErrorCode } from "../../common/protocol/error-codes.ts";
 import { TestEnsemble } from "../../testing/index.ts";
 import {
   connected,
-  ScriptedClientWorld,
+  ScriptedClientRuntime,
   type ScriptedReply,
 } from "../../testing/support/scripted-client-runtime.ts";
 import { complete } from "./completion.ts";
@@ -16,9 +16,9 @@ async function completed(
   line: string,
   reply: ScriptedReply,
 ): Promise<{ candidates: string[]; word: string }> {
-  const world = connected();
-  const result = complete(line, COMMANDS, world.zk);
-  for (const request of world.sent()) world.reply(request, reply);
+  const runtime = connected();
+  const result = complete(line, COMMANDS, runtime.zk);
+  for (const request of runtime.sent()) runtime.reply(request, reply);
   const [candidates, word] = await result;
   return { candidates, word };
 }
@@ -66,6 +66,6 @@ test("the children of a large node are not all listed", async () => {
 
 test("a missing node has no completions", async () => {
   expect((await completed("ls /none/x", { err: ErrorCode.NONODE })).candidates).toEqual([]);
-  const offline = new ScriptedClientWorld("a:1");
+  const offline = new ScriptedClientRuntime("a:1");
   expect(await complete("ls /a", COMMANDS, offline.zk)).toEqual([[], "/a"]);
 });

@@ -15,7 +15,7 @@ export async function complete(
 }
 
 /** More paths than this are not listed one by one. */
-const MOST_LISTED = 200;
+const MAX_LISTED = 200;
 
 async function paths(word: string, zk: ZooKeeper): Promise<string[]> {
   if (zk.state !== "connected" && zk.state !== "readOnly") return [];
@@ -48,13 +48,13 @@ async function pathsBelow(parent: string, prefix: string, zk: ZooKeeper): Promis
 function shortened(sorted: string[], word: string): string[] {
   const first = sorted[0];
   const last = sorted.at(-1);
-  if (sorted.length <= MOST_LISTED || first === undefined || last === undefined) return sorted;
+  if (sorted.length <= MAX_LISTED || first === undefined || last === undefined) return sorted;
   let length = 0;
   while (length < first.length && first[length] === last[length]) length++;
   if (length > word.length) return [first.slice(0, length)];
   return [
-    ...sorted.slice(0, MOST_LISTED / 2),
-    `… ${sorted.length - MOST_LISTED} more`,
-    ...sorted.slice(-MOST_LISTED / 2),
+    ...sorted.slice(0, MAX_LISTED / 2),
+    `… ${sorted.length - MAX_LISTED} more`,
+    ...sorted.slice(-MAX_LISTED / 2),
   ];
 }

@@ -61,7 +61,7 @@ type OldWatcher = (event: Event) => void;
 /** Data, ACL or mode, recognised by its type. */
 type Part = Buffer | readonly ACL[] | number | null | undefined;
 
-const MOST_BYTES = 1024 * 1024;
+const MAX_BYTES = 1024 * 1024;
 
 const STATES: Readonly<Record<SessionState, readonly State[]>> = {
   Disconnected: [State.DISCONNECTED],
@@ -520,8 +520,8 @@ function createArguments(given: readonly unknown[]) {
 function copyOf(data: Buffer | null | undefined): Buffer | null {
   if (data === null || data === undefined) return null;
   if (!Buffer.isBuffer(data)) throw new Error("data must be a valid buffer, null or undefined.");
-  if (data.length > MOST_BYTES) {
-    throw new Error(`data must be equal of smaller than ${MOST_BYTES} bytes.`);
+  if (data.length > MAX_BYTES) {
+    throw new Error(`data must be equal of smaller than ${MAX_BYTES} bytes.`);
   }
   return Buffer.from(data);
 }

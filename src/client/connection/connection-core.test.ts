@@ -11,7 +11,7 @@ import {
   outcomes,
   PASSWORD,
   replyFrame,
-  ScriptedClientWorld,
+  ScriptedClientRuntime,
   SESSION,
   STAT,
 } from "../../testing/support/scripted-client-runtime.ts";
@@ -23,121 +23,121 @@ const turn = (): Promise<void> => new Promise((resolve) => setImmediate(resolve)
 
 describe("a new list of servers", () => {
   test("if the present server is in the list, the connection remains", () => {
-    const world = new ScriptedClientWorld("a:1,b:2");
-    world.serve();
-    world.zk.updateServerList("c:3,a:1");
-    expect([world.zk.state, world.zk.server]).toEqual(["connected", "a:1"]);
+    const runtime = new ScriptedClientRuntime("a:1,b:2");
+    runtime.serve();
+    runtime.zk.updateServerList("c:3,a:1");
+    expect([runtime.zk.state, runtime.zk.server]).toEqual(["connected", "a:1"]);
   });
 
   test("if the present server is not in the list, the session continues on another one, and pending requests are lost", async () => {
-    const world = new ScriptedClientWorld("a:1,b:2");
-    world.serve();
-    const list = outcomes(world.zk.exists("/x"));
-    world.endTurn();
-    world.zk.updateServerList("c:3");
-    expect(world.socket.server).toBe("c:3");
-    expect(world.serve().sessionId).toBe(SESSION);
+    const runtime = new ScriptedClientRuntime("a:1,b:2");
+    runtime.serve();
+    const list = outcomes(runtime.zk.exists("/x"));
+    runtime.endTurn();
+    runtime.zk.updateServerList("c:3");
+    expect(runtime.socket.server).toBe("c:3");
+    expect(runtime.serve().sessionId).toBe(SESSION);
     await turn();
     expect(list).toEqual(["0 ConnectionLoss"]);
-    expect(world.states).toEqual(["SyncConnected", "Disconnected", "SyncConnected"]);
+    expect(runtime.states).toEqual(["SyncConnected", "Disconnected", "SyncConnected"]);
   });
 
   test("the chroot remains", () => {
-    const world = new ScriptedClientWorld("a:1/app");
-    world.zk.updateServerList("b:2");
-    world.zk.updateServerList("b:2/app");
-    expect(() => world.zk.updateServerList("b:2/other")).toThrow(
+    const runtime = new ScriptedClientRuntime("a:1/app");
+    runtime.zk.updateServerList("b:2");
+    runtime.zk.updateServerList("b:2/app");
+    expect(() => runtime.zk.updateServerList("b:2/other")).toThrow(
       'cannot change from "/app" to "/other"',
     );
-    expect(() => world.zk.updateServerList("")).toThrow("at least one server");
+    expect(() => runtime.zk.updateServerList("")).toThrow("at least one server");
   });
 });
 
 describe("opening a session", () => {
   test("the first connection requests a new session and uses the granted timeout", () => {
-    const world = new ScriptedClientWorld("a:1", { sessionTimeoutMs: 9000 });
-    const request = world.serve({ timeOut: 6000 });
+    const runtime = new ScriptedClientRuntime("a:1", { sessionTimeoutMs: 9000 });
+    const request = runtime.serve({ timeOut: 6000 });
     expect(request).toMatchObject({
       sessionId: 0n,
       timeOut: 9000,
       lastZxidSeen: 0,
       readOnly: false,
     });
-    expect(world.zk.state).toBe("connected");
-    expect(world.zk.sessionId).toBe(SESSION);
-    expect(world.zk.sessionTimeoutMs).toBe(6000);
-    expect(world.zk.server).toBe("a:1");
-    expect(world.states).toEqual(["SyncConnected"]);
+    expect(runtime.zk.state).toBe("connected");
+    expect(runtime.zk.sessionId).toBe(SESSION);
+    expect(runtime.zk.sessionTimeoutMs).toBe(6000);
+    expect(runtime.zk.server).toBe("a:1");
+    expect(runtime.states).toEqual(["SyncConnected"]);
   });
 
   test("requests made before there is a connection are sent after the handshake, in one write", async () => {
-    const world = new ScriptedClientWorld("a:1");
-    const first = world.zk.getData("/x");
-    const second = world.zk.create("/y", "why");
-    world.endTurn();
-    world.serve();
-    const requests = world.sent();
+    const runtime = new ScriptedClientRuntime("a:1");
+    const first = runtime.zk.getData("/x");
+    const second = runtime.zk.create("/y", "why");
+    runtime.endTurn();
+    runtime.serve();
+    const requests = runtime.sent();
     expect(requests.map(({ op }) => op)).toEqual([OpCode.getData, OpCode.create]);
-    expect(world.socket.writes).toBe(2); // the handshake, then the requests
-    world.reply(requests[0], { body: data("ex") });
-    world.reply(requests[1], { body: (writer) => writer.ustring("/y") });
+    expect(runtime.socket.writes).toBe(2); // the handshake, then the requests
+    runtime.reply(requests[0], { body: data("ex") });
+    runtime.reply(requests[1], { body: (writer) => writer.ustring("/y") });
     expect((await first).data?.toString()).toBe("ex");
     expect(await second).toBe("/y");
   });
 
   test("requests wait until every server was tried, then all fail in order", async () => {
-    const world = new ScriptedClientWorld("a:1,b:2");
-    const list = outcomes(world.zk.exists("/x"), world.zk.exists("/y"));
-    world.refuse();
+    const runtime = new ScriptedClientRuntime("a:1,b:2");
+    const list = outcomes(runtime.zk.exists("/x"), runtime.zk.exists("/y"));
+    runtime.refuse();
     await turn();
     expect(list).toEqual([]);
-    world.advance(1000);
-    expect(world.socket.server).toBe("b:2");
-    world.refuse();
+    runtime.advance(1000);
+    expect(runtime.socket.server).toBe("b:2");
+    runtime.refuse();
     await turn();
     expect(list).toEqual(["0 ConnectionLoss", "1 ConnectionLoss"]);
-    world.advance(1000);
-    world.serve();
-    expect(world.sent()).toEqual([]);
+    runtime.advance(1000);
+    runtime.serve();
+    expect(runtime.sent()).toEqual([]);
   });
 
   test.each([false, true])(
     "after a lost connection, requests wait for another full round (read-only: %s)",
     async (readOnly) => {
-      const world = new ScriptedClientWorld("a:1,b:2", { readOnly });
-      world.serve({ readOnly });
-      world.disconnect("ECONNRESET");
-      const list = outcomes(world.zk.exists("/x"));
-      world.advance(1000);
-      world.refuse();
+      const runtime = new ScriptedClientRuntime("a:1,b:2", { readOnly });
+      runtime.serve({ readOnly });
+      runtime.disconnect("ECONNRESET");
+      const list = outcomes(runtime.zk.exists("/x"));
+      runtime.advance(1000);
+      runtime.refuse();
       await turn();
       expect(list).toEqual([]);
-      world.advance(1000);
-      world.refuse();
+      runtime.advance(1000);
+      runtime.refuse();
       await turn();
       expect(list).toEqual(["0 ConnectionLoss"]);
     },
   );
 
   test("a server that does not answer gets an equal share of T", () => {
-    const world = new ScriptedClientWorld("a:1,b:2,c:3", { sessionTimeoutMs: 30_000 });
-    world.accept();
-    world.advance(9_999);
-    expect(world.socket.server).toBe("a:1");
-    world.advance(1_001);
-    expect(world.sockets.map(({ state }) => state)).toEqual(["destroyed", "connecting"]);
-    expect(world.socket.server).toBe("b:2");
+    const runtime = new ScriptedClientRuntime("a:1,b:2,c:3", { sessionTimeoutMs: 30_000 });
+    runtime.accept();
+    runtime.advance(9_999);
+    expect(runtime.socket.server).toBe("a:1");
+    runtime.advance(1_001);
+    expect(runtime.sockets.map(({ state }) => state)).toEqual(["destroyed", "connecting"]);
+    expect(runtime.socket.server).toBe("b:2");
   });
 
   test("the delay between attempts is random and grows up to a limit", () => {
-    const world = new ScriptedClientWorld("a:1", { backoff: { firstMs: 100, longestMs: 400 } });
+    const runtime = new ScriptedClientRuntime("a:1", { backoff: { firstMs: 100, longestMs: 400 } });
     const delays: number[] = [];
     for (let i = 0; i < 5; i++) {
-      world.refuse();
-      const before = world.sockets.length;
+      runtime.refuse();
+      const before = runtime.sockets.length;
       let waited = 0;
-      while (world.sockets.length === before) {
-        world.advance(1);
+      while (runtime.sockets.length === before) {
+        runtime.advance(1);
         waited++;
       }
       delays.push(waited);
@@ -148,37 +148,37 @@ describe("opening a session", () => {
 
 describe("a connection is lost", () => {
   test("pending requests fail in order, and the next server continues the session", async () => {
-    const world = connected();
-    const list = outcomes(world.zk.create("/a"), world.zk.create("/b"));
-    const [first] = world.sent();
-    const unsent = outcomes(world.zk.create("/c"));
-    world.reply(first, { zxid: 0x500, body: (writer) => writer.ustring("/a") });
-    world.disconnect("ECONNRESET");
+    const runtime = connected();
+    const list = outcomes(runtime.zk.create("/a"), runtime.zk.create("/b"));
+    const [first] = runtime.sent();
+    const unsent = outcomes(runtime.zk.create("/c"));
+    runtime.reply(first, { zxid: 0x500, body: (writer) => writer.ustring("/a") });
+    runtime.disconnect("ECONNRESET");
     await turn();
     expect(list).toEqual(["0 /a", "1 ConnectionLoss"]);
     expect(unsent).toEqual(["0 ConnectionLoss"]);
-    expect(world.zk.state).toBe("disconnected");
-    world.advance(1000);
-    expect(world.socket.server).toBe("b:2");
-    expect(world.serve()).toMatchObject({
+    expect(runtime.zk.state).toBe("disconnected");
+    runtime.advance(1000);
+    expect(runtime.socket.server).toBe("b:2");
+    expect(runtime.serve()).toMatchObject({
       sessionId: SESSION,
       passwd: PASSWORD,
       lastZxidSeen: 0x500,
     });
-    expect(world.states).toEqual(["SyncConnected", "Disconnected", "SyncConnected"]);
-    expect(world.zk.generation).toBe(2);
-    expect(world.sent()).toEqual([]);
+    expect(runtime.states).toEqual(["SyncConnected", "Disconnected", "SyncConnected"]);
+    expect(runtime.zk.generation).toBe(2);
+    expect(runtime.sent()).toEqual([]);
   });
 
   test("a reply out of order ends the connection, and no request gets the answer of another", async () => {
-    const world = connected();
-    const list = outcomes(world.zk.exists("/a"), world.zk.exists("/b"));
-    const [, second] = world.sent();
-    world.reply(second, { body: (writer) => Stat.write(writer, STAT) });
+    const runtime = connected();
+    const list = outcomes(runtime.zk.exists("/a"), runtime.zk.exists("/b"));
+    const [, second] = runtime.sent();
+    runtime.reply(second, { body: (writer) => Stat.write(writer, STAT) });
     await turn();
     expect(list).toEqual(["0 ConnectionLoss", "1 ConnectionLoss"]);
-    expect(world.socket.state).toBe("destroyed");
-    expect(world.reports.at(-1)).toMatchObject({ level: "error", data: { server: "a:1" } });
+    expect(runtime.socket.state).toBe("destroyed");
+    expect(runtime.logMessages.at(-1)).toMatchObject({ level: "error", data: { server: "a:1" } });
   });
 
   const rubbish: readonly (readonly [string, (xid: number) => Buffer])[] = [
@@ -196,156 +196,156 @@ describe("a connection is lost", () => {
     ["an answer to credentials never sent", () => replyFrame(Xid.auth)],
   ];
   test.each(rubbish)("%s ends the connection, but not the process", async (_name, bytes) => {
-    const world = connected();
-    const list = outcomes(world.zk.getData("/a"), world.zk.getData("/b"));
-    world.receive(bytes(world.sent()[0]!.xid));
+    const runtime = connected();
+    const list = outcomes(runtime.zk.getData("/a"), runtime.zk.getData("/b"));
+    runtime.receive(bytes(runtime.sent()[0]!.xid));
     await turn();
     expect(list).toEqual(["0 ConnectionLoss", "1 ConnectionLoss"]);
-    expect(world.zk.state).toBe("disconnected");
-    world.advance(1000);
-    world.serve();
-    expect(world.zk.state).toBe("connected");
+    expect(runtime.zk.state).toBe("disconnected");
+    runtime.advance(1000);
+    runtime.serve();
+    expect(runtime.zk.state).toBe("connected");
   });
 
   test("an invalid handshake counts as a failed attempt to connect", () => {
-    const world = new ScriptedClientWorld("a:1,b:2");
-    world.accept();
-    world.receive(frame((writer) => writer.int(1)));
-    expect(world.zk.state).toBe("disconnected");
-    world.advance(1000);
-    world.serve();
-    expect(world.zk.server).toBe("b:2");
+    const runtime = new ScriptedClientRuntime("a:1,b:2");
+    runtime.accept();
+    runtime.receive(frame((writer) => writer.int(1)));
+    expect(runtime.zk.state).toBe("disconnected");
+    runtime.advance(1000);
+    runtime.serve();
+    expect(runtime.zk.server).toBe("b:2");
   });
 
   test("only a ConnectResponse can end the session, not another reply during the handshake", () => {
-    const world = connected("a:1,b:2");
-    world.moveOn();
-    world.accept();
-    world.connectRequest();
+    const runtime = connected("a:1,b:2");
+    runtime.moveOn();
+    runtime.accept();
+    runtime.connectRequest();
     // Answer of a read-only 3.8 server to a request to open a session.
-    world.receive(replyFrame(0, { zxid: 0, err: ErrorCode.NOTREADONLY }));
-    expect(world.zk.state).toBe("disconnected");
-    world.advance(1000);
-    expect(world.serve().sessionId).toBe(SESSION);
+    runtime.receive(replyFrame(0, { zxid: 0, err: ErrorCode.NOTREADONLY }));
+    expect(runtime.zk.state).toBe("disconnected");
+    runtime.advance(1000);
+    expect(runtime.serve().sessionId).toBe(SESSION);
   });
 
   test("events of a closed socket are ignored", () => {
-    const world = connected();
-    const old = world.socket.id;
-    world.moveOn();
-    world.serve();
-    world.core.socketData(old, replyFrame(1));
-    world.core.socketClosed(old);
-    expect(world.zk.state).toBe("connected");
-    expect(world.reports.filter(({ level }) => level === "error")).toEqual([]);
+    const runtime = connected();
+    const old = runtime.socket.id;
+    runtime.moveOn();
+    runtime.serve();
+    runtime.core.socketData(old, replyFrame(1));
+    runtime.core.socketClosed(old);
+    expect(runtime.zk.state).toBe("connected");
+    expect(runtime.logMessages.filter(({ level }) => level === "error")).toEqual([]);
   });
 });
 
 describe("keeping the session alive", () => {
   test("a ping is sent every third of T, even while watch events arrive", () => {
-    const world = connected("a:1", { sessionTimeoutMs: 30_000 });
+    const runtime = connected("a:1", { sessionTimeoutMs: 30_000 });
     for (let i = 0; i < 30; i++) {
-      world.advance(1000);
-      world.event(EventType.dataChanged, "/x");
+      runtime.advance(1000);
+      runtime.event(EventType.dataChanged, "/x");
     }
-    expect(world.frames().map(({ xid, op }) => [xid, op])).toEqual([
+    expect(runtime.frames().map(({ xid, op }) => [xid, op])).toEqual([
       [Xid.ping, OpCode.ping],
       [Xid.ping, OpCode.ping],
       [Xid.ping, OpCode.ping],
     ]);
-    expect(world.zk.state).toBe("connected");
+    expect(runtime.zk.state).toBe("connected");
   });
 
   test("the client moves to another server two thirds of T after the last answer", () => {
-    const world = connected("a:1,b:2", { sessionTimeoutMs: 30_000 });
-    world.advance(7_000);
-    world.event(EventType.dataChanged, "/x");
-    world.advance(19_999);
-    expect(world.zk.state).toBe("connected");
-    world.advance(1);
-    expect(world.zk.state).toBe("disconnected");
-    expect(world.socket.state).toBe("destroyed");
-    world.advance(1000);
-    expect(world.socket.server).toBe("b:2");
-    expect(world.serve().sessionId).toBe(SESSION);
+    const runtime = connected("a:1,b:2", { sessionTimeoutMs: 30_000 });
+    runtime.advance(7_000);
+    runtime.event(EventType.dataChanged, "/x");
+    runtime.advance(19_999);
+    expect(runtime.zk.state).toBe("connected");
+    runtime.advance(1);
+    expect(runtime.zk.state).toBe("disconnected");
+    expect(runtime.socket.state).toBe("destroyed");
+    runtime.advance(1000);
+    expect(runtime.socket.server).toBe("b:2");
+    expect(runtime.serve().sessionId).toBe(SESSION);
   });
 
   test("the answer to a ping counts as an answer", () => {
-    const world = connected("a:1,b:2", { sessionTimeoutMs: 30_000 });
+    const runtime = connected("a:1,b:2", { sessionTimeoutMs: 30_000 });
     for (let i = 0; i < 100; i++) {
-      world.advance(10_000);
-      for (const ping of world.frames()) world.reply(ping, { zxid: 1 });
+      runtime.advance(10_000);
+      for (const ping of runtime.frames()) runtime.reply(ping, { zxid: 1 });
     }
-    expect(world.zk.state).toBe("connected");
-    expect(world.sockets).toHaveLength(1);
+    expect(runtime.zk.state).toBe("connected");
+    expect(runtime.sockets).toHaveLength(1);
   });
 });
 
 describe("the end of a session", () => {
   test("a disconnected client does not report an expired session until a server does (S9)", async () => {
-    const world = connected("a:1,b:2");
+    const runtime = connected("a:1,b:2");
     const seen: WatchedEvent[] = [];
-    void world.zk.getData("/x", (event) => seen.push(event));
-    world.reply(world.sent()[0], { body: data("x") });
-    world.disconnect();
+    void runtime.zk.getData("/x", (event) => seen.push(event));
+    runtime.reply(runtime.sent()[0], { body: data("x") });
+    runtime.disconnect();
     for (let i = 0; i < 200; i++) {
-      world.advance(10_000);
-      if (world.socket.state === "connecting") world.refuse();
+      runtime.advance(10_000);
+      if (runtime.socket.state === "connecting") runtime.refuse();
     }
-    expect(world.states).toEqual(["SyncConnected", "Disconnected"]);
-    while (world.socket.state !== "connecting") world.advance(100);
-    const waiting = outcomes(world.zk.exists("/y"));
-    world.accept();
-    world.connectRequest();
-    world.expire();
+    expect(runtime.states).toEqual(["SyncConnected", "Disconnected"]);
+    while (runtime.socket.state !== "connecting") runtime.advance(100);
+    const waiting = outcomes(runtime.zk.exists("/y"));
+    runtime.accept();
+    runtime.connectRequest();
+    runtime.expire();
     await turn();
-    expect(world.states).toEqual(["SyncConnected", "Disconnected", "Expired"]);
+    expect(runtime.states).toEqual(["SyncConnected", "Disconnected", "Expired"]);
     expect(waiting).toEqual(["0 SessionExpired"]);
     expect(seen).toEqual([{ type: "None", state: "Expired", path: null }]);
-    await expect(world.zk.exists("/z")).rejects.toBeInstanceOf(SessionExpired);
-    await expect(world.zk.connected()).rejects.toBeInstanceOf(SessionExpired);
-    expect(world.armedTimers).toBe(0);
+    await expect(runtime.zk.exists("/z")).rejects.toBeInstanceOf(SessionExpired);
+    await expect(runtime.zk.connected()).rejects.toBeInstanceOf(SessionExpired);
+    expect(runtime.armedTimers).toBe(0);
   });
 
   test("`close` waits for earlier answers, then ends the session; later operations are refused", async () => {
-    const world = connected();
-    const list = outcomes(world.zk.create("/a"), world.zk.close());
-    await expect(world.zk.create("/b")).rejects.toBeInstanceOf(ClientClosed);
-    const requests = world.sent();
+    const runtime = connected();
+    const list = outcomes(runtime.zk.create("/a"), runtime.zk.close());
+    await expect(runtime.zk.create("/b")).rejects.toBeInstanceOf(ClientClosed);
+    const requests = runtime.sent();
     expect(requests.map(({ op }) => op)).toEqual([OpCode.create, OpCode.closeSession]);
-    world.reply(requests[0], { body: (writer) => writer.ustring("/a") });
-    world.reply(requests[1]);
+    runtime.reply(requests[0], { body: (writer) => writer.ustring("/a") });
+    runtime.reply(requests[1]);
     await turn();
     expect(list).toEqual(["0 /a", "1 ok"]);
-    expect(world.socket.state).toBe("destroyed");
-    expect(world.armedTimers).toBe(0);
-    expect(world.states.at(-1)).toBe("Closed");
-    await world.zk.close();
+    expect(runtime.socket.state).toBe("destroyed");
+    expect(runtime.armedTimers).toBe(0);
+    expect(runtime.states.at(-1)).toBe("Closed");
+    await runtime.zk.close();
   });
 
   test("`close` without a connection ends at once", async () => {
-    const world = new ScriptedClientWorld("a:1");
-    const list = outcomes(world.zk.create("/a"), world.zk.close());
+    const runtime = new ScriptedClientRuntime("a:1");
+    const list = outcomes(runtime.zk.create("/a"), runtime.zk.close());
     await turn();
     expect(list).toEqual(["0 ClientClosed", "1 ok"]);
-    expect(world.socket.state).toBe("destroyed");
-    expect(world.armedTimers).toBe(0);
+    expect(runtime.socket.state).toBe("destroyed");
+    expect(runtime.armedTimers).toBe(0);
   });
 
   test("`close` waits at most a third of T for a silent server", async () => {
-    const world = connected("a:1", { sessionTimeoutMs: 30_000 });
-    const list = outcomes(world.zk.create("/a"), world.zk.close());
-    world.endTurn();
-    world.advance(10_000);
+    const runtime = connected("a:1", { sessionTimeoutMs: 30_000 });
+    const list = outcomes(runtime.zk.create("/a"), runtime.zk.close());
+    runtime.endTurn();
+    runtime.advance(10_000);
     await turn();
     expect(list).toEqual(["0 ConnectionLoss", "1 ok"]);
-    expect(world.zk.state).toBe("closed");
+    expect(runtime.zk.state).toBe("closed");
   });
 
   test("an existing session can be continued with its id and password", () => {
     const session = { id: 77n as SessionId, password: PASSWORD };
-    const world = new ScriptedClientWorld("a:1", { session });
-    expect(world.serve({ sessionId: 77n as SessionId })).toMatchObject({
+    const runtime = new ScriptedClientRuntime("a:1", { session });
+    expect(runtime.serve({ sessionId: 77n as SessionId })).toMatchObject({
       sessionId: 77n,
       passwd: PASSWORD,
     });
@@ -354,94 +354,94 @@ describe("the end of a session", () => {
 
 describe("credentials", () => {
   test("are sent before all other requests on each connection", async () => {
-    const world = new ScriptedClientWorld("a:1,b:2");
-    const added = world.zk.addAuth("digest", "user:secret");
-    void world.zk.exists("/x").catch(() => {});
-    world.serve();
-    let requests = world.sent();
+    const runtime = new ScriptedClientRuntime("a:1,b:2");
+    const added = runtime.zk.addAuth("digest", "user:secret");
+    void runtime.zk.exists("/x").catch(() => {});
+    runtime.serve();
+    let requests = runtime.sent();
     expect(requests.map(({ xid, op }) => [xid, op])).toEqual([
       [Xid.auth, OpCode.auth],
       [1, OpCode.exists],
     ]);
-    world.reply(requests[0], { zxid: 0 });
+    runtime.reply(requests[0], { zxid: 0 });
     await added;
-    world.moveOn();
-    world.serve();
-    requests = world.sent();
+    runtime.moveOn();
+    runtime.serve();
+    requests = runtime.sent();
     expect(requests.map(({ op }) => op)).toEqual([OpCode.auth]);
     expect([requests[0]!.record.int(), requests[0]!.record.ustring()]).toEqual([0, "digest"]);
   });
 
   test("are matched correctly with their answers after a reconnection", async () => {
-    const world = new ScriptedClientWorld("a:1,b:2");
-    const lost = outcomes(world.zk.addAuth("digest", "ann:secret"));
-    world.serve();
-    world.sent();
-    world.moveOn();
-    world.serve();
-    const list = outcomes(world.zk.addAuth("digest", "bob:secret"));
-    const requests = world.sent();
+    const runtime = new ScriptedClientRuntime("a:1,b:2");
+    const lost = outcomes(runtime.zk.addAuth("digest", "ann:secret"));
+    runtime.serve();
+    runtime.sent();
+    runtime.moveOn();
+    runtime.serve();
+    const list = outcomes(runtime.zk.addAuth("digest", "bob:secret"));
+    const requests = runtime.sent();
     expect(requests.map(({ op }) => op)).toEqual([OpCode.auth, OpCode.auth]);
-    for (const request of requests) world.reply(request, { zxid: 0 });
+    for (const request of requests) runtime.reply(request, { zxid: 0 });
     await turn();
     expect([lost, list]).toEqual([["0 ConnectionLoss"], ["0 ok"]]);
   });
 
   test("after a failed login, every operation is rejected with the reason", async () => {
-    const world = connected();
-    const list = outcomes(world.zk.addAuth("nonsense", "x"), world.zk.create("/a"));
-    world.reply(world.sent()[0], { zxid: 0, err: ErrorCode.AUTHFAILED });
+    const runtime = connected();
+    const list = outcomes(runtime.zk.addAuth("nonsense", "x"), runtime.zk.create("/a"));
+    runtime.reply(runtime.sent()[0], { zxid: 0, err: ErrorCode.AUTHFAILED });
     await turn();
     expect(list).toEqual(["0 AuthFailed", "1 AuthFailed"]);
-    expect(world.states.at(-1)).toBe("AuthFailed");
-    await expect(world.zk.exists("/x")).rejects.toBeInstanceOf(AuthFailed);
-    await expect(world.zk.addAuth("digest", "a:b")).rejects.toBeInstanceOf(AuthFailed);
-    await world.zk.close();
-    expect(world.zk.state).toBe("closed");
+    expect(runtime.states.at(-1)).toBe("AuthFailed");
+    await expect(runtime.zk.exists("/x")).rejects.toBeInstanceOf(AuthFailed);
+    await expect(runtime.zk.addAuth("digest", "a:b")).rejects.toBeInstanceOf(AuthFailed);
+    await runtime.zk.close();
+    expect(runtime.zk.state).toBe("closed");
   });
 });
 
 describe("read-only", () => {
   test("the session id of a read-only server is not sent to the next server", () => {
-    const world = new ScriptedClientWorld("a:1,b:2", { readOnly: true });
-    expect(world.serve({ readOnly: true, sessionId: 5n as SessionId })).toMatchObject({
+    const runtime = new ScriptedClientRuntime("a:1,b:2", { readOnly: true });
+    expect(runtime.serve({ readOnly: true, sessionId: 5n as SessionId })).toMatchObject({
       readOnly: true,
     });
-    expect(world.zk.state).toBe("readOnly");
-    expect(world.states).toEqual(["ConnectedReadOnly"]);
-    world.moveOn();
-    expect(world.serve()).toMatchObject({ sessionId: 0n });
+    expect(runtime.zk.state).toBe("readOnly");
+    expect(runtime.states).toEqual(["ConnectedReadOnly"]);
+    runtime.moveOn();
+    expect(runtime.serve()).toMatchObject({ sessionId: 0n });
   });
 
   test("the client looks for a server that accepts writes, and moves there", async () => {
-    const world = new ScriptedClientWorld("a:1,b:2,c:3", {
+    const runtime = new ScriptedClientRuntime("a:1,b:2,c:3", {
       readOnly: true,
       sessionTimeoutMs: 30_000,
     });
-    world.serve({ readOnly: true });
-    const main = world.socket;
+    runtime.serve({ readOnly: true });
+    const main = runtime.socket;
     const ask = (answer: string): void => {
-      world.advance(10_000);
+      runtime.advance(10_000);
       for (const xid of frames(main)) {
-        if (xid === Xid.ping) world.core.socketData(main.id, replyFrame(xid));
+        if (xid === Xid.ping) runtime.core.socketData(main.id, replyFrame(xid));
       }
-      world.accept();
-      world.receive(Buffer.from(answer));
+      runtime.accept();
+      runtime.receive(Buffer.from(answer));
     };
     ask("ro");
-    expect(world.zk.state).toBe("readOnly");
-    expect(world.socket.server).toBe("b:2");
-    const list = outcomes(world.zk.exists("/x"));
+    expect(runtime.zk.state).toBe("readOnly");
+    expect(runtime.socket.server).toBe("b:2");
+    const list = outcomes(runtime.zk.exists("/x"));
     ask("rw");
-    expect(world.zk.state).toBe("connecting");
-    expect(world.socket.server).toBe("c:3");
-    world.serve();
+    expect(runtime.zk.state).toBe("connecting");
+    expect(runtime.socket.server).toBe("c:3");
+    runtime.serve();
     await turn();
     expect(list).toEqual(["0 ConnectionLoss"]);
-    expect(world.states).toEqual(["ConnectedReadOnly", "Disconnected", "SyncConnected"]);
+    expect(runtime.states).toEqual(["ConnectedReadOnly", "Disconnected", "SyncConnected"]);
   });
 
-  function frames({ received }: ScriptedClientWorld["socket"]): number[] {
+  function frames({ received }: ScriptedClientRuntime["socket"]): number[] {
     const xids: number[] = [];
     while (received.next()) xids.push(received.bytes.readInt32BE(received.start));
     return xids;
@@ -449,16 +449,16 @@ describe("read-only", () => {
 });
 
 test("a lost operation is a ConnectionLoss that applications can tell apart", async () => {
-  const world = connected();
-  const write = world.zk.create("/a");
-  world.disconnect();
+  const runtime = connected();
+  const write = runtime.zk.create("/a");
+  runtime.disconnect();
   await expect(write).rejects.toBeInstanceOf(ConnectionLoss);
 });
 
 test("a client that is closed without a connection leaves no timer that keeps the process alive", async () => {
-  const world = new ScriptedClientWorld("a:1", { localExpiry: true });
-  world.serve();
-  world.zk.updateServerList("b:2");
-  await world.zk.close();
-  expect([world.zk.state, world.armedTimers]).toEqual(["closed", 0]);
+  const runtime = new ScriptedClientRuntime("a:1", { localExpiry: true });
+  runtime.serve();
+  runtime.zk.updateServerList("b:2");
+  await runtime.zk.close();
+  expect([runtime.zk.state, runtime.armedTimers]).toEqual(["closed", 0]);
 });

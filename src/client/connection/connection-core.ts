@@ -139,7 +139,7 @@ export class ConnectionCore {
       handlers: this.#handlers(),
       timer: (id, delayMs) => this.#timer(id, delayMs),
       unexpected: (state, event) =>
-        options.report({
+        options.logger({
           level: "error",
           message: `Event ${event} is not expected in state ${state}`,
         }),
@@ -314,7 +314,7 @@ export class ConnectionCore {
     if (socket === this.#probe?.socket) this.#probe = null;
     if (socket !== this.#socket) return;
     const { server } = this.#connection;
-    this.#options.report({
+    this.#options.logger({
       level: "info",
       message: `Connection to ${server} closed`,
       data: { error: error ?? null },
@@ -361,7 +361,7 @@ export class ConnectionCore {
     } catch (error) {
       if (!(error instanceof JuteError || error instanceof StreamError)) throw error;
       const data = { server: this.#connection.server, reason: error.message };
-      this.#options.report({ level: "error", message: "The server broke the protocol", data });
+      this.#options.logger({ level: "error", message: "The server broke the protocol", data });
       this.#failed(error.message);
       this.#failure = error;
       this.#runner.send({ type: "PROTOCOL_VIOLATED" });
@@ -585,7 +585,7 @@ export class ConnectionCore {
     if (leftMs > 0) {
       return this.#timers.set(id, Math.ceil(leftMs), () => this.#checkSilence(id, limitMs));
     }
-    this.#options.report({
+    this.#options.logger({
       level: "warn",
       message: `${this.#connection.server} is silent, trying another server`,
     });

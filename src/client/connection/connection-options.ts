@@ -1,6 +1,6 @@
 /** Options of a client's connection, fixed when it is created. */
 import type { SessionId } from "../../../spec/vocabulary.ts";
-import type { Reporter } from "../../common/io/environment.ts";
+import type { Logger } from "../../common/io/environment.ts";
 import type { ClientEnvironment, ClientIoEffect, ServerAddress } from "../io.ts";
 import type { ClientObserver } from "../observer.ts";
 import type { ClientLogin } from "../system/digest-login.ts";
@@ -49,5 +49,5 @@ export interface ConnectionCoreOptions {
   readonly deliver: (watchers: ReadonlySet<Watcher>, event: WatchedEvent) => void;
   readonly stateChanged: (state: SessionState) => void;
   readonly observer: ClientObserver | undefined;
-  readonly report: Reporter;
+  readonly logger: Logger;
 }

@@ -40,7 +40,7 @@ const MAX_XID = 2 ** 31 - 1;
  * A read that has lost so many connections may be the reason for that, for example by the size of
  * its reply.
  */
-const MOST_ATTEMPTS = 20;
+const MAX_ATTEMPTS = 20;
 
 /** The operations that can be sent again if their answer was lost. */
 const READS: ReadonlySet<number> = new Set([
@@ -449,7 +449,7 @@ export class RequestStream {
     const { limited } = request;
     if (limited?.limit.isOver) return false;
     const repeats =
-      limited?.limit.retry === true && isRead(request) && limited.attempts < MOST_ATTEMPTS;
+      limited?.limit.retry === true && isRead(request) && limited.attempts < MAX_ATTEMPTS;
     if (code === ErrorCode.SESSIONEXPIRED) return this.#renews && repeats;
     const waits = !this.#wasSent(request) && (this.#holdsRequests || limited?.limit.retry === true);
     return code === ErrorCode.CONNECTIONLOSS && (repeats || waits);

@@ -25,7 +25,7 @@ export interface FollowOptions {
 }
 
 /** Below the servers' default of jute.maxbuffer, with room for the path and the ACL. */
-const MOST_BYTES = 1_000_000;
+const MAX_BYTES = 1_000_000;
 
 /**
  * A copy of data that a recipe writes until it succeeds. Servers answer too much data by closing
@@ -34,10 +34,10 @@ const MOST_BYTES = 1_000_000;
  */
 export function limitedData(path: string, data: Data): Buffer | null {
   const bytes = toBytes(data);
-  if (bytes === null || bytes.length <= MOST_BYTES) return bytes && Buffer.from(bytes);
+  if (bytes === null || bytes.length <= MAX_BYTES) return bytes && Buffer.from(bytes);
   throw new BadArguments(
     path,
-    `The data for ${path} has ${bytes.length} bytes; a recipe takes at most ${MOST_BYTES}`,
+    `The data for ${path} has ${bytes.length} bytes; a recipe takes at most ${MAX_BYTES}`,
   );
 }
 

@@ -1,11 +1,11 @@
 /** The real environment: sockets, timers and the event loop of this process. */
 
-import type { ClientWorld } from "../io.ts";
+import type { ClientRuntime } from "../io.ts";
 import { atTurnEnd, systemEnvironment, Timers } from "./clock.ts";
 import { Sockets, type TlsOptions } from "./socket.ts";
 
 /** `tls`: options of Node's `tls.connect`; undefined: plain connections. */
-export const worldWith = (tls?: TlsOptions): ClientWorld => ({
+export const runtimeWith = (tls?: TlsOptions): ClientRuntime => ({
   environment: systemEnvironment,
   open: (client) => {
     const sockets = new Sockets(client, tls);
@@ -31,4 +31,4 @@ export const worldWith = (tls?: TlsOptions): ClientWorld => ({
 });
 
 /** With plain connections. */
-export const systemWorld: ClientWorld = worldWith();
+export const systemRuntime: ClientRuntime = runtimeWith();

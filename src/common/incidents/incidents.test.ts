@@ -5,8 +5,8 @@
 import { describe, expect, test } from "vitest";
 import type { ServerId } from "../../../spec/vocabulary.ts";
 import { joinLogs, LogReader } from "../../cli/explain/log-reader.ts";
-import { formatReport } from "../../host/logging/logger.ts";
-import { type Action, LabWorld } from "../../web/lab/lab-ensemble.ts";
+import { formatLogMessage } from "../../host/logging/logger.ts";
+import { type Action, LabEnsemble } from "../../web/lab/lab-ensemble.ts";
 import { serverStatus } from "../../web/lab/server-status.ts";
 import type { TracedEvent } from "../telemetry/trace.schema.ts";
 import { type Incident, incidentsOf } from "./incidents.ts";
@@ -19,14 +19,14 @@ interface Plant {
   readonly cause: Cause;
   /** Chooses the affected servers among the leader and its followers. */
   readonly victims: (leader: number, followers: readonly number[]) => readonly number[];
-  readonly act: (world: LabWorld, victim: number) => void;
+  readonly act: (ensemble: LabEnsemble, victim: number) => void;
   /** Ends the fault after a while. */
-  readonly undo?: (world: LabWorld, victim: number) => void;
+  readonly undo?: (ensemble: LabEnsemble, victim: number) => void;
 }
 
-const cables = (world: LabWorld, victim: number, verb: "cut" | "join"): void => {
-  for (const { id } of world.servers) {
-    if (id !== victim) world.act({ do: verb, between: [victim, id] } as Action & { do: "cut" });
+const cables = (ensemble: LabEnsemble, victim: number, verb: "cut" | "join"): void => {
+  for (const { id } of ensemble.servers) {
+    if (id !== victim) ensemble.act({ do: verb, between: [victim, id] } as Action & { do: "cut" });
   }
 };
 const leader = (it: number): readonly number[] => [it];
@@ -36,30 +36,30 @@ const one = (_: number, [first = 0]: readonly number[]): readonly number[] => [f
 
 const kill = {
   cause: "killed",
-  act: (world, server) => world.act({ do: "kill", server }),
-  undo: (world, server) => world.act({ do: "start", server }),
+  act: (ensemble, server) => ensemble.act({ do: "kill", server }),
+  undo: (ensemble, server) => ensemble.act({ do: "start", server }),
 } as const satisfies Partial<Plant>;
 const stop = {
   cause: "stopped",
-  act: (world, server) => world.servers[server - 1]?.input({ type: "STOP" }),
-  undo: (world, server) => world.act({ do: "start", server }),
+  act: (ensemble, server) => ensemble.servers[server - 1]?.input({ type: "STOP" }),
+  undo: (ensemble, server) => ensemble.act({ do: "start", server }),
 } as const satisfies Partial<Plant>;
 const pause = {
   cause: "paused",
-  act: (world, server) => world.act({ do: "pause", server }),
-  undo: (world, server) => world.act({ do: "resume", server }),
+  act: (ensemble, server) => ensemble.act({ do: "pause", server }),
+  undo: (ensemble, server) => ensemble.act({ do: "resume", server }),
 } as const satisfies Partial<Plant>;
 const cut = {
   cause: "cut off",
-  act: (world, server) => cables(world, server, "cut"),
-  undo: (world, server) => cables(world, server, "join"),
+  act: (ensemble, server) => cables(ensemble, server, "cut"),
+  undo: (ensemble, server) => cables(ensemble, server, "join"),
 } as const satisfies Partial<Plant>;
 
 const transfer = {
   cause: "transferred",
-  act: (world, server) => {
+  act: (ensemble, server) => {
     const successor = (server === 1 ? 2 : 1) as ServerId;
-    world.servers[server - 1]?.input({ type: "TRANSFER_ORDERED", successor });
+    ensemble.servers[server - 1]?.input({ type: "TRANSFER_ORDERED", successor });
   },
 } as const satisfies Partial<Plant>;
 
@@ -78,11 +78,11 @@ const PLANTS: readonly Plant[] = [
 ];
 
 /** What the servers' ordinary logs tell. */
-function livesInLogs({ servers, reports }: LabWorld): readonly Life[] {
+function livesInLogs({ servers, logMessages }: LabEnsemble): readonly Life[] {
   const readers = servers.map(({ id }) => {
     const reader = new LogReader();
-    for (const { server, report, atMs } of reports) {
-      if (server === id) reader.line(formatReport(report, atMs).trimEnd());
+    for (const { server, logMessage, atMs } of logMessages) {
+      if (server === id) reader.line(formatLogMessage(logMessage, atMs).trimEnd());
     }
     return reader;
   });
@@ -98,7 +98,7 @@ describe.for([
 ] as const)("%i servers, seed %i", ([servers, seed]) => {
   test.for(PLANTS)("$name", async ({ kind, cause, victims, act, undo }) => {
     const readers = new Map<number, LifeReader>();
-    const world = new LabWorld({
+    const ensemble = new LabEnsemble({
       servers,
       seed,
       traced: (server, line) => {
@@ -108,38 +108,38 @@ describe.for([
       },
     });
     const allServe = () =>
-      world.servers.every(({ server }) => (server?.view.mode() ?? null) !== null);
-    await world.run(30_000, allServe);
+      ensemble.servers.every(({ server }) => (server?.view.mode() ?? null) !== null);
+    await ensemble.run(30_000, allServe);
     expect(allServe()).toBe(true);
-    await world.run(world.clock.nowMs + 2000);
-    const ids = world.servers.map(({ id }) => id);
-    const leading = ids.find((id) => serverStatus(world, id).kind === "leader") ?? 0;
+    await ensemble.run(ensemble.clock.nowMs + 2000);
+    const ids = ensemble.servers.map(({ id }) => id);
+    const leading = ids.find((id) => serverStatus(ensemble, id).kind === "leader") ?? 0;
     const chosen = victims(
       leading,
       ids.filter((id) => id !== leading),
     );
     const log = (server: number, message: string, data: object) =>
-      world.reports.push({
-        atMs: world.clock.nowMs,
+      ensemble.logMessages.push({
+        atMs: ensemble.clock.nowMs,
         server,
-        report: { level: "info", message, data: { ...data } },
+        logMessage: { level: "info", message, data: { ...data } },
       });
     // The host writes these two lines, which the simulation does not contain.
     if (cause === "stopped") {
       for (const victim of chosen) log(victim, "the server stops", { reason: "SIGTERM" });
     }
-    for (const victim of chosen) act(world, victim);
-    await world.run(world.clock.nowMs + 12_000);
+    for (const victim of chosen) act(ensemble, victim);
+    await ensemble.run(ensemble.clock.nowMs + 12_000);
     if (cause === "killed" || cause === "stopped") {
       for (const victim of chosen) {
         log(victim, "Zoetrope 0.1.0 starts", { server: victim, voters: ids });
       }
     }
-    for (const victim of chosen) undo?.(world, victim);
-    await world.run(world.clock.nowMs + 15_000);
-    world.stop();
+    for (const victim of chosen) undo?.(ensemble, victim);
+    await ensemble.run(ensemble.clock.nowMs + 15_000);
+    ensemble.stop();
     const traced = [...readers.values()].flatMap(({ lives }) => lives);
-    for (const lives of [traced, livesInLogs(world)]) {
+    for (const lives of [traced, livesInLogs(ensemble)]) {
       const incidents = incidentsOf(lives);
       const [first] = incidents.filter((incident) => incident.kind === kind);
       const told = incidents.map(sentenceOf).join("\n");

@@ -48,7 +48,7 @@ const JOINED_MS = 60_000;
 const MANY_SESSIONS = 10;
 const SESSIONS_WITHIN_MS = 10_000;
 /** Maximum number of notes kept per server; the latest are kept. */
-const MOST_NOTES = 5000;
+const MAX_NOTES = 5000;
 
 type Occurrence = Pick<Note, "kind" | "server" | "fromMs" | "after"> & {
   readonly count?: number;
@@ -100,7 +100,7 @@ export class NoteBook {
     const begun: Note = { ...occurrence, toMs: fromMs, count, value };
     this.#latest.set(kind, begun);
     this.#notes.push(begun);
-    if (this.#notes.length > 2 * MOST_NOTES) this.#notes.splice(0, MOST_NOTES);
+    if (this.#notes.length > 2 * MAX_NOTES) this.#notes.splice(0, MAX_NOTES);
   }
 }
 

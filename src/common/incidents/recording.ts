@@ -28,7 +28,7 @@ export interface Recording {
 }
 
 /** A page with more steps would be slow. The latest are kept. */
-const MOST_STEPS = 20_000;
+const MAX_STEPS = 20_000;
 
 /** These notes are not repeated, because the servers' states already show them. */
 const SHOWN_ANYWAY: readonly Note["kind"][] = ["leads", "starts", "stops"];
@@ -39,7 +39,7 @@ export function recordingOf(
   notes: readonly Note[] = [],
 ): Recording {
   const times = lives.flatMap(({ steps }) => steps.map(({ atMs }) => atMs)).sort((a, b) => b - a);
-  const sinceMs = times[MOST_STEPS - 1] ?? Number.NEGATIVE_INFINITY;
+  const sinceMs = times[MAX_STEPS - 1] ?? Number.NEGATIVE_INFINITY;
   return {
     incidents: [
       ...incidents.map((incident) => ({

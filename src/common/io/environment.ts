@@ -15,9 +15,9 @@ export interface Environment {
  * A message for the operator. `data` can be serialised as JSON; `code` is stable and can be
  * searched for (`TORN_RECORD`).
  */
-export interface Report {
+export interface LogMessage {
   readonly level: "debug" | "info" | "warn" | "error";
   readonly message: string;
   readonly data?: Readonly<Record<string, unknown>>;
 }
-export type Reporter = (report: Report) => void;
+export type Logger = (logMessage: LogMessage) => void;

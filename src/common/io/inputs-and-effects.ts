@@ -6,7 +6,7 @@
 
 import type { ServerId } from "../../../spec/vocabulary.ts";
 import type { DiskEffect, DiskInput } from "./disk-io.ts";
-import type { Report } from "./environment.ts";
+import type { LogMessage } from "./environment.ts";
 import type { Slab } from "./slab.ts";
 
 /**
@@ -115,7 +115,7 @@ export type Effect =
   | { readonly type: "unlisten"; readonly port: ListenPort }
   | { readonly type: "timer.set"; readonly id: string; readonly delayMs: number }
   | { readonly type: "timer.clear"; readonly id: string }
-  | { readonly type: "report"; readonly report: Report }
+  | { readonly type: "logger.write"; readonly logMessage: LogMessage }
   | { readonly type: "process.exit"; readonly code: number; readonly reason: string };
 
 /**

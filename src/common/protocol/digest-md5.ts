@@ -98,11 +98,11 @@ export function digestResponse(
 }
 
 /** RFC 2831, 2.1.2. */
-const MOST_TOKEN_BYTES = 4096;
+const MAX_TOKEN_BYTES = 4096;
 
 /** Parses `name=value,name="value"` into a map with lower-case names; null if it is malformed. */
 export function parseDirectives(token: Buffer): ReadonlyMap<string, string> | null {
-  if (token.length > MOST_TOKEN_BYTES) return null;
+  if (token.length > MAX_TOKEN_BYTES) return null;
   const text = token.toString("utf8");
   // The lookahead keeps two parts of the pattern from matching the same blanks, which would take
   // quadratic time.

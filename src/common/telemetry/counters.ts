@@ -220,12 +220,12 @@ export type Observed<T> = {
 // Sizes in bytes by the first element of a path (ZooKeeper's write_per_namespace).
 
 /** Further namespaces are counted together, because clients decide how many there are. */
-export const MOST_NAMESPACES = 100;
+export const MAX_NAMESPACES = 100;
 /**
  * Longer names are counted with the further ones, because each is printed five times in every
  * `mntr`.
  */
-const MOST_NAME_CHARACTERS = 255;
+const MAX_NAME_CHARACTERS = 255;
 /** No node can have this name. */
 export const OTHER_NAMESPACES = "/other";
 
@@ -242,7 +242,7 @@ export class NamespaceSizes {
       if (path.length < 2) return;
       const end = path.indexOf("/", 1);
       const name = end < 0 ? path.slice(1) : path.slice(1, end);
-      this.#last = this.#sizesOf(name.length > MOST_NAME_CHARACTERS ? OTHER_NAMESPACES : name);
+      this.#last = this.#sizesOf(name.length > MAX_NAME_CHARACTERS ? OTHER_NAMESPACES : name);
       this.#lastPrefix = `/${name}/`;
     }
     this.#last.add(size);
@@ -259,7 +259,7 @@ export class NamespaceSizes {
   #sizesOf(name: string): Distribution {
     const known = this.#byName.get(name);
     if (known !== undefined) return known;
-    if (this.#byName.size >= MOST_NAMESPACES && name !== OTHER_NAMESPACES) {
+    if (this.#byName.size >= MAX_NAMESPACES && name !== OTHER_NAMESPACES) {
       return this.#sizesOf(OTHER_NAMESPACES);
     }
     const sizes = new Distribution();

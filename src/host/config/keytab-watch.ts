@@ -1,6 +1,6 @@
 import { readFile } from "node:fs/promises";
 import { isDeepStrictEqual } from "node:util";
-import type { Reporter } from "../../common/io/environment.ts";
+import type { Logger } from "../../common/io/environment.ts";
 import { type Keytab, readKeytab } from "../../server/config/security/keytab.ts";
 
 const LOOK_INTERVAL_MS = 1000;
@@ -12,7 +12,7 @@ const LOOK_INTERVAL_MS = 1000;
  */
 export function watchKeytab(
   keytab: Keytab,
-  report: Reporter,
+  logger: Logger,
   intervalMs = LOOK_INTERVAL_MS,
 ): () => void {
   const { file } = keytab;
@@ -22,12 +22,12 @@ export function watchKeytab(
       if (keytab.problem === null && isDeepStrictEqual(keys, keytab.keys)) return;
       keytab.keys = keys;
       keytab.problem = null;
-      report({ level: "info", message: "The changed keytab was read", data: { file } });
+      logger({ level: "info", message: "The changed keytab was read", data: { file } });
     } catch (error) {
       if (keytab.problem === (error as Error).message) return;
       keytab.problem = (error as Error).message;
       const message = "The changed keytab cannot be used; the previous keys stay in use";
-      report({ level: "warn", message, data: { file, error: keytab.problem } });
+      logger({ level: "warn", message, data: { file, error: keytab.problem } });
     }
   };
   let ended = false;

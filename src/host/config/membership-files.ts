@@ -10,7 +10,7 @@
 import { existsSync, rmSync } from "node:fs";
 import { readFile, realpath, stat } from "node:fs/promises";
 import { join } from "node:path";
-import type { Reporter } from "../../common/io/environment.ts";
+import type { Logger } from "../../common/io/environment.ts";
 import type { ServerConfig } from "../../server/config/config.ts";
 import { membershipOf } from "../../server/config/config.ts";
 import {
@@ -33,7 +33,7 @@ const RECORD = "zoetrope.lists";
 export class MembershipFiles {
   readonly history: ConfigurationHistory;
   readonly #config: ServerConfig;
-  readonly #report: Reporter;
+  readonly #logger: Logger;
   readonly #record: string;
   /** The last configuration that the operator gave, in one line. */
   readonly #given: string;
@@ -42,10 +42,10 @@ export class MembershipFiles {
   #written: Promise<void> = Promise.resolve();
 
   /** To be called before recovery. @throws StartError if the record cannot be read */
-  constructor(config: ServerConfig, report: Reporter) {
+  constructor(config: ServerConfig, logger: Logger) {
     const { snap } = diskDirs(config.dataDir, config.dataLogDir);
     this.#config = config;
-    this.#report = report;
+    this.#logger = logger;
     this.#record = join(snap, RECORD);
     this.#configured = oneLine(membershipText(membershipOf(config)));
     // By removing currentEpoch, the operator makes a server forget all earlier configurations.
@@ -69,7 +69,7 @@ export class MembershipFiles {
       const message =
         `The ensemble's new configuration is in force, and could not be written ${where}: ` +
         `${error.message}.`;
-      this.#report({ level: "warn", message });
+      this.#logger({ level: "warn", message });
     };
     this.#written = this.#written
       .then(() =>

@@ -9,7 +9,7 @@ import { rm, writeFile } from "node:fs/promises";
 import { join } from "node:path";
 import { counterOf } from "../../../spec/vocabulary.ts";
 import { messageOf } from "../../common/errors.ts";
-import type { Reporter } from "../../common/io/environment.ts";
+import type { Logger } from "../../common/io/environment.ts";
 import { logsOf, type StoredFile, snapshotsOf } from "../../server/persistence/file-names.ts";
 import type { LostLog } from "../../server/persistence/storage-facts.ts";
 import { StartError } from "../start-error.ts";
@@ -40,7 +40,7 @@ interface Mark {
  */
 export async function claimDirectories(
   dirs: DiskDirs,
-  report: Reporter,
+  logger: Logger,
   { isMember = false } = {},
 ): Promise<LostLog | undefined> {
   if (existsSync(join(dirs.snap, BACKUP))) {
@@ -53,8 +53,8 @@ export async function claimDirectories(
   if (isMember && hasLostLog(dirs)) {
     const message = `${dirs.log} has lost its log. Is it on a persistent volume, and is that mounted?`;
     const givenUp = () =>
-      void mark(dirs, report).catch((error) =>
-        report({ level: "warn", message: messageOf(error) }),
+      void mark(dirs, logger).catch((error) =>
+        logger({ level: "warn", message: messageOf(error) }),
       );
     return { damage: { code: "LOG_LOST", message, file: "log", offset: 0 }, givenUp };
   }
@@ -62,7 +62,7 @@ export async function claimDirectories(
     dirs,
     "Correct dataLogDir or mount its volume; a restored or emptied dataDir needs an empty one.",
   );
-  await mark(dirs, report);
+  await mark(dirs, logger);
   return undefined;
 }
 
@@ -77,12 +77,12 @@ function areLogsLeftBehind({ snap, log }: DiskDirs): boolean {
   return snap !== log && logsOf(filesIn(snap)).length > 0;
 }
 
-async function mark(dirs: DiskDirs, report: Reporter): Promise<void> {
+async function mark(dirs: DiskDirs, logger: Logger): Promise<void> {
   const data = join(dirs.snap, DATA);
   const log = join(dirs.log, LOG);
   const known = markIn(data);
   if (known === null) {
-    warnWithoutLog(dirs, report);
+    warnWithoutLog(dirs, logger);
   } else if (dirs.snap === dirs.log && known.starts > 0 && markIn(log)?.id === known.id) {
     return;
   }
@@ -96,7 +96,7 @@ async function mark(dirs: DiskDirs, report: Reporter): Promise<void> {
     for (const file of [log, data]) await replaceFile(file, `${id} ${starts + 1}\n`);
   } catch (error) {
     // A server with a full disk still serves reads.
-    report({
+    logger({
       level: "warn",
       message: `Cannot record that ${dirs.log} holds the log: ${messageOf(error)}.`,
     });
@@ -146,14 +146,14 @@ function mismatch(dirs: DiskDirs, data: Mark | null, log: Mark | null): string |
 }
 
 /** Without marks, a lost log cannot be told from a snapshot that the operator has put here. */
-function warnWithoutLog(dirs: DiskDirs, report: Reporter): void {
+function warnWithoutLog(dirs: DiskDirs, logger: Logger): void {
   const [newest] = snapshotsOf(filesIn(dirs.snap));
   if (newest === undefined || logsOf(filesIn(dirs.log)).length > 0) return;
   const isRestored = newest.zxid > 0 && counterOf(newest.zxid) === 0;
   const message =
     `There is no log in ${dirs.log}: ` +
     `writes after ${newest.name}, if there were any, are missing. Check dataLogDir.`;
-  if (!isRestored) report({ level: "warn", message });
+  if (!isRestored) logger({ level: "warn", message });
 }
 
 function markIn(file: string): Mark | null {

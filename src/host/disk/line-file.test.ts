@@ -2,7 +2,7 @@ import { mkdtempSync, readFileSync, renameSync, rmSync, statSync, writeFileSync 
 import { tmpdir } from "node:os";
 import { join } from "node:path";
 import { afterAll, expect, onTestFinished, test, vi } from "vitest";
-import type { Report } from "../../common/io/environment.ts";
+import type { LogMessage } from "../../common/io/environment.ts";
 import { LineFile } from "./line-file.ts";
 
 const directory = mkdtempSync(join(tmpdir(), "zoetrope-trace-"));
@@ -39,14 +39,14 @@ test("the incomplete line of a process that was killed is removed", () => {
 });
 
 test("a file that cannot be opened is reported once, and the server continues", () => {
-  const reports: Report[] = [];
-  const file = new LineFile(join(directory, "missing", "trace"), "trace", (report) =>
-    reports.push(report),
+  const logMessages: LogMessage[] = [];
+  const file = new LineFile(join(directory, "missing", "trace"), "trace", (logMessage) =>
+    logMessages.push(logMessage),
   );
   file.add("[1]\n");
   file.flush();
   file.close();
-  expect(reports).toMatchObject([
+  expect(logMessages).toMatchObject([
     { level: "error", message: expect.stringContaining("no trace is written: ENOENT") },
   ]);
 });

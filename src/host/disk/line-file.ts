@@ -15,14 +15,14 @@ import {
   statSync,
   writeSync,
 } from "node:fs";
-import type { Reporter } from "../../common/io/environment.ts";
+import type { Logger } from "../../common/io/environment.ts";
 
 const ROTATION_LOOK_MS = 1000;
 
 export class LineFile {
   readonly #path: string;
   readonly #what: string;
-  readonly #report: Reporter;
+  readonly #logger: Logger;
   readonly #instead: ((lines: string) => void) | undefined;
   #file: number | null;
   #lines = "";
@@ -32,11 +32,11 @@ export class LineFile {
    * `what`: description of the file for messages. `instead` takes the lines once the file has
    * failed.
    */
-  constructor(path: string, what: string, report: Reporter, instead?: (lines: string) => void) {
+  constructor(path: string, what: string, logger: Logger, instead?: (lines: string) => void) {
     this.#instead = instead;
     this.#path = path;
     this.#what = what;
-    this.#report = report;
+    this.#logger = logger;
     this.#file = this.#try(() => open(path));
   }
 
@@ -85,7 +85,7 @@ export class LineFile {
       closeSync(file);
     } catch (error) {
       const message = `the ${this.#what} goes on in the rotated file: ${(error as Error).message}`;
-      this.#report({ level: "warn", message, data: { file: this.#path } });
+      this.#logger({ level: "warn", message, data: { file: this.#path } });
     }
     return this.#file!;
   }
@@ -95,7 +95,7 @@ export class LineFile {
       return act();
     } catch (error) {
       const message = `no ${this.#what} is written: ${(error as Error).message}`;
-      this.#report({ level: "error", message, data: { file: this.#path } });
+      this.#logger({ level: "error", message, data: { file: this.#path } });
       this.#file = null;
       return null;
     }

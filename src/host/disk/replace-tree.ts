@@ -22,7 +22,7 @@ export async function replaceTree(
   environment: Environment,
 ): Promise<void> {
   const disk: DiskClient = new DiskClient(() => ({ push: (effect) => files.perform(effect) }), {
-    report: () => {},
+    logger: () => {},
     environment,
   });
   const files = new NodeDisk(diskDirs(config.dataDir, config.dataLogDir), (input) =>

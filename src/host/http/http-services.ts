@@ -4,7 +4,7 @@ import type { Socket } from "node:net";
 import { join } from "node:path";
 import type { Duplex } from "node:stream";
 import type { ServerId, Zxid } from "../../../spec/vocabulary.ts";
-import type { Reporter } from "../../common/io/environment.ts";
+import type { Logger } from "../../common/io/environment.ts";
 import type { OperatedServer } from "../../server/admin/view.ts";
 import type { ServerConfig } from "../../server/config/config.ts";
 import type { AuditEvent } from "../../server/requests/audit.ts";
@@ -58,12 +58,12 @@ interface ServiceSettings {
 export function openHttpServices(
   server: OperatedServer,
   config: ServerConfig,
-  report: Reporter,
+  logger: Logger,
   acts: HttpServiceActs,
 ): () => void {
-  const https = httpsFor(config, report);
-  const services = servicesOf(server, config, https, acts, report).map((service) =>
-    open(service, config.adminIdleTimeoutMs, report),
+  const https = httpsFor(config, logger);
+  const services = servicesOf(server, config, https, acts, logger).map((service) =>
+    open(service, config.adminIdleTimeoutMs, logger),
   );
   return () => {
     for (const service of services) service.close();
@@ -72,10 +72,10 @@ export function openHttpServices(
 }
 
 /** @throws StartError if the certificates cannot be used */
-function httpsFor(config: ServerConfig, report: Reporter): HttpsOptions | null {
+function httpsFor(config: ServerConfig, logger: Logger): HttpsOptions | null {
   if (!config.adminEnabled || !(config.adminPortUnification || config.adminForceHttps)) return null;
   return {
-    context: new LiveContext(config.quorumTls, "ssl.quorum.", report),
+    context: new LiveContext(config.quorumTls, "ssl.quorum.", logger),
     required: config.adminForceHttps,
     needsCertificate: config.adminNeedClientAuth,
   };
@@ -86,11 +86,11 @@ function servicesOf(
   config: ServerConfig,
   https: HttpsOptions | null,
   acts: HttpServiceActs,
-  report: Reporter,
+  logger: Logger,
 ): ServiceSettings[] {
   const site = siteOf(config, config.adminAddress);
   const restricted = (operation: string, route: HttpRoute): HttpRoute =>
-    forSuperUser(operation, route, { view: server.view, site, audit: acts.audit, report });
+    forSuperUser(operation, route, { view: server.view, site, audit: acts.audit, logger });
   const path = `${config.adminCommandUrl}/snapshot`;
   const directory = join(config.dataDir, "version-2");
   const snapshot = config.adminSnapshotEnabled
@@ -152,11 +152,11 @@ function servicesOf(
 function open(
   { what, key, host, port, routes, site, https, upgrade }: ServiceSettings,
   idleTimeoutMs: number,
-  report: Reporter,
+  logger: Logger,
 ): HttpService {
   const failed = (error: unknown): void => {
     const stack = error instanceof Error ? error.stack : String(error);
-    report({
+    logger({
       level: "error",
       message: "An HTTP request failed.",
       data: { server: what, error: stack },
@@ -174,7 +174,7 @@ function open(
   });
   service.open().then(
     () =>
-      report({
+      logger({
         level: "info",
         message: `${what} listens`,
         data: { host: host ?? "0.0.0.0", port },
@@ -184,7 +184,7 @@ function open(
       const message =
         `The server continues without its ${what} port ${port}: ${reason}. ` +
         `${key} chooses another.`;
-      report({ level: "warn", message });
+      logger({ level: "warn", message });
     },
   );
   return service;

@@ -13,14 +13,14 @@ const INSPECTOR = "https://stately.ai/inspect";
 /** Keeps the connection open while no chart changes. */
 const PING_MS = 10_000;
 /** A receiver that lags behind by this much is disconnected. */
-const MOST_UNSENT_BYTES = 2 ** 22;
+const MAX_UNSENT_BYTES = 2 ** 22;
 
 export function sendInspection(view: ServerView, webSocket: WebSocket): void {
   const inspection = new Inspection({
     server: view.config.serverId,
     wallMs: () => view.wallMs(),
     send: (message) => {
-      if (webSocket.bufferedAmount > MOST_UNSENT_BYTES) {
+      if (webSocket.bufferedAmount > MAX_UNSENT_BYTES) {
         webSocket.terminate();
       } else {
         webSocket.send(JSON.stringify(message, withoutBigInt));

@@ -4,7 +4,7 @@
  * into that ACL.
  */
 import type { Id } from "../../../spec/vocabulary.ts";
-import type { Reporter } from "../../common/io/environment.ts";
+import type { Logger } from "../../common/io/environment.ts";
 import { shorten } from "../../common/untrusted-text.ts";
 import type { ServerView } from "../../server/admin/view.ts";
 import { type AuditEvent, usersOf } from "../../server/requests/audit.ts";
@@ -17,7 +17,7 @@ export interface SuperUserOptions {
   readonly view: ServerView;
   readonly site: Site;
   readonly audit: (event: AuditEvent) => void;
-  readonly report: Reporter;
+  readonly logger: Logger;
 }
 
 type Refusal = readonly [status: number, reason: string];
@@ -31,7 +31,7 @@ export function forSuperUser(
   route: HttpRoute,
   options: SuperUserOptions,
 ): HttpRoute {
-  const { view, site, audit, report } = options;
+  const { view, site, audit, logger } = options;
   return {
     ...route,
     handle: async (request, url, caller) => {
@@ -45,7 +45,7 @@ export function forSuperUser(
       let result: AuditEvent["result"] = "failure";
       try {
         if (refusal !== null) {
-          report({
+          logger({
             level: "warn",
             message: `The command ${operation} is refused: ${refusal[1]}`,
             data: { ip },

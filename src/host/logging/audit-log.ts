@@ -1,6 +1,6 @@
 /** Writes the audit log to a separate file, or to the operator's log on standard output. */
 
-import type { Reporter } from "../../common/io/environment.ts";
+import type { Logger } from "../../common/io/environment.ts";
 import { escapeControls } from "../../common/untrusted-text.ts";
 import type { ServerConfig } from "../../server/config/config.ts";
 import { type AuditEvent, auditLine } from "../../server/requests/audit.ts";
@@ -13,7 +13,7 @@ export interface AuditLog {
   close(): void;
 }
 
-export function openAuditLog(config: ServerConfig, report: Reporter): AuditLog {
+export function openAuditLog(config: ServerConfig, logger: Logger): AuditLog {
   let timeMs = 0;
   let time = "";
   const line = (event: AuditEvent): string => {
@@ -27,7 +27,7 @@ export function openAuditLog(config: ServerConfig, report: Reporter): AuditLog {
   const out =
     config.auditFile === null
       ? new StandardOutput()
-      : new LineFile(config.auditFile, "audit file", report, print);
+      : new LineFile(config.auditFile, "audit file", logger, print);
   return {
     add: (event) => out.add(line(event)),
     flush: () => out.flush(),

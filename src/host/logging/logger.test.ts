@@ -1,27 +1,27 @@
 import { expect, test } from "vitest";
-import type { Report } from "../../common/io/environment.ts";
-import { formatReport, reportLog } from "./logger.ts";
+import type { LogMessage } from "../../common/io/environment.ts";
+import { createLogger, formatLogMessage } from "./logger.ts";
 
 const AT = Date.UTC(2026, 10, 22, 19, 52, 29, 123);
 
-function log(level: Report["level"] = "info") {
+function log(level: LogMessage["level"] = "info") {
   const lines: string[] = [];
   const clock = { nowMs: AT };
   return {
     lines,
     clock,
-    report: reportLog({ level, write: (line) => lines.push(line), nowMs: () => clock.nowMs }),
+    logger: createLogger({ level, write: (line) => lines.push(line), nowMs: () => clock.nowMs }),
   };
 }
 
 test("one line per report: time, level, message, data", () => {
-  const { lines, report } = log();
-  report({
+  const { lines, logger } = log();
+  logger({
     level: "info",
     message: "leading",
     data: { epoch: 3, followers: [1, 2], session: 0x1000012dbfc0000n },
   });
-  report({
+  logger({
     level: "warn",
     message: "log record torn",
     data: { file: "log.1", reason: "bad checksum" },
@@ -33,7 +33,7 @@ test("one line per report: time, level, message, data", () => {
 });
 
 test("data from a client cannot create a log line", () => {
-  const line = formatReport(
+  const line = formatLogMessage(
     { level: "warn", message: "bad\npath", data: { path: "/a\n2026 ERROR all lost" } },
     AT,
   );
@@ -41,7 +41,7 @@ test("data from a client cannot create a log line", () => {
 });
 
 test("data from a client cannot control the terminal", () => {
-  const line = formatReport(
+  const line = formatLogMessage(
     { level: "warn", message: "x", data: { path: "/a\u001b[2J", name: "b \u009b1m" } },
     AT,
   );
@@ -49,18 +49,18 @@ test("data from a client cannot control the terminal", () => {
 });
 
 test("reports below the level are not written", () => {
-  const { lines, report } = log("warn");
-  report({ level: "info", message: "quiet" });
+  const { lines, logger } = log("warn");
+  logger({ level: "info", message: "quiet" });
   expect(lines).toEqual([]);
 });
 
 test("a message that is repeated too often is only counted", () => {
-  const { lines, clock, report } = log();
-  for (let i = 0; i < 50; i++) report({ level: "warn", message: "garbage", data: { i } });
-  report({ level: "warn", message: "another" });
+  const { lines, clock, logger } = log();
+  for (let i = 0; i < 50; i++) logger({ level: "warn", message: "garbage", data: { i } });
+  logger({ level: "warn", message: "another" });
   expect(lines).toHaveLength(21);
   clock.nowMs += 10_000;
-  report({ level: "warn", message: "garbage", data: { i: 50 } });
+  logger({ level: "warn", message: "garbage", data: { i: 50 } });
   expect(lines.slice(21)).toEqual([
     "2026-11-22T19:52:39.123Z WARN  garbage suppressed=30\n",
     "2026-11-22T19:52:39.123Z WARN  garbage i=50\n",
@@ -68,21 +68,21 @@ test("a message that is repeated too often is only counted", () => {
 });
 
 test("messages that differ in a client's text are limited too, and hide no others", () => {
-  const { lines, clock, report } = log();
+  const { lines, clock, logger } = log();
   for (let i = 0; i < 3000; i++) {
-    report({ level: "warn", message: `A client's login is refused: ${i.toString(36)}` });
+    logger({ level: "warn", message: `A client's login is refused: ${i.toString(36)}` });
   }
-  report({ level: "warn", message: "the leader is lost" });
+  logger({ level: "warn", message: "the leader is lost" });
   expect(lines).toHaveLength(201);
   clock.nowMs += 10_000;
-  report({ level: "warn", message: "A client's login is refused: again" });
+  logger({ level: "warn", message: "A client's login is refused: again" });
   expect(lines[201]).toBe("2026-11-22T19:52:39.123Z WARN  A client's login ... suppressed=2800\n");
 });
 
 test("long messages and values are shortened", () => {
   const long = "x".repeat(1_000_000);
   const data = { text: long, list: [long], error: new Error(long), last: 1 };
-  const line = formatReport({ level: "warn", message: long, data }, AT);
+  const line = formatLogMessage({ level: "warn", message: long, data }, AT);
   expect(line.length).toBeLessThan(33_000);
   expect(line).toContain('x... (1000000 characters)" last=1\n');
 });

@@ -4,7 +4,7 @@
  * 22 ms at the start and 9 MB, for a few lines per minute.
  */
 
-import type { Report, Reporter } from "../../common/io/environment.ts";
+import type { Logger, LogMessage } from "../../common/io/environment.ts";
 import { escapeControls } from "../../common/untrusted-text.ts";
 
 const LEVELS = { debug: 0, info: 1, warn: 2, error: 3 } as const;
@@ -29,8 +29,8 @@ interface Repeats {
   count: number;
 }
 
-export interface ReportLogOptions {
-  readonly level: Report["level"];
+export interface LoggerOptions {
+  readonly level: LogMessage["level"];
   readonly write: (line: string) => void;
   /** Present time in ms since 1970. */
   readonly nowMs: () => number;
@@ -40,29 +40,29 @@ export interface ReportLogOptions {
  * A reporter that writes lines. If a message occurs more than 20 times in 10 s, or its first three
  * words more than 200 times, further ones are only counted, and the count is logged later.
  */
-export function reportLog(options: ReportLogOptions): Reporter {
+export function createLogger(options: LoggerOptions): Logger {
   const admitsSame = repeatLimit(MAX_REPEATS, options.write);
   const admitsSimilar = repeatLimit(MAX_SIMILAR, options.write);
-  return (report) => {
-    const { level } = report;
+  return (logMessage) => {
+    const { level } = logMessage;
     if (LEVELS[level] < LEVELS[options.level]) return;
     const nowMs = options.nowMs();
-    const message = shortened(report.message);
+    const message = shortened(logMessage.message);
     if (admitsSame(level, message, nowMs) && admitsSimilar(level, beginningOf(message), nowMs)) {
-      options.write(formatReport(report, nowMs));
+      options.write(formatLogMessage(logMessage, nowMs));
     }
   };
 }
 
 /** Returns a function that counts a message and tells whether it may be written. */
-function repeatLimit(most: number, write: ReportLogOptions["write"]) {
+function repeatLimit(most: number, write: LoggerOptions["write"]) {
   const repeats = new Map<string, Repeats>();
-  return (level: Report["level"], message: string, nowMs: number): boolean => {
+  return (level: LogMessage["level"], message: string, nowMs: number): boolean => {
     const seen = repeats.get(message);
     if (seen !== undefined && nowMs - seen.windowStartMs < WINDOW_MS) return ++seen.count <= most;
     if (seen !== undefined && seen.count > most) {
       write(
-        formatReport(
+        formatLogMessage(
           { level, message, data: { suppressed: seen.count - most } },
           seen.windowStartMs + WINDOW_MS,
         ),
@@ -85,7 +85,7 @@ function shortened(text: string): string {
     : `${text.slice(0, MAX_CHARACTERS - 32)}... (${text.length} characters)`;
 }
 
-export function formatReport({ level, message, data }: Report, wallMs: number): string {
+export function formatLogMessage({ level, message, data }: LogMessage, wallMs: number): string {
   let line =
     `${new Date(wallMs).toISOString()} ${level.toUpperCase().padEnd(5)} ` +
     `${oneLine(shortened(message))}`;
@@ -109,12 +109,12 @@ function oneLine(text: string): string {
 }
 
 /** The log of this process. ZOETROPE_LOG_LEVEL can be debug, info (default), warn or error. */
-export function processReportLog(): Reporter {
+export function processReportLog(): Logger {
   // A closed pipe (`zoetrope server … | head`) ends the log, not the server.
   process.stdout.on("error", () => {});
   const asked = process.env["ZOETROPE_LOG_LEVEL"] ?? "info";
-  return reportLog({
-    level: asked in LEVELS ? (asked as Report["level"]) : "info",
+  return createLogger({
+    level: asked in LEVELS ? (asked as LogMessage["level"]) : "info",
     write: (line) => process.stdout.write(line),
     nowMs: () => Date.now(),
   });

@@ -1,5 +1,5 @@
 import { expect, onTestFinished, test, vi } from "vitest";
-import type { Report } from "../../common/io/environment.ts";
+import type { LogMessage } from "../../common/io/environment.ts";
 import { exampleServer, memberConfig } from "../../testing/support/example-server-view.ts";
 import { warnWhileNotServing } from "./not-serving.ts";
 
@@ -8,18 +8,18 @@ test("a server that cannot serve logs the reason after two checks, then once per
   onTestFinished(() => void vi.useRealTimers());
   const { view } = exampleServer(null, memberConfig);
   let mode: ReturnType<typeof view.mode> = "leader";
-  const reports: Report[] = [];
+  const logMessages: LogMessage[] = [];
   const stop = warnWhileNotServing(
     { ...view, mode: () => mode, unreachable: () => memberConfig.servers.slice(1, 2) },
-    (report) => void reports.push(report),
+    (logMessage) => void logMessages.push(logMessage),
   );
   vi.advanceTimersByTime(60_000);
-  expect(reports).toEqual([]);
+  expect(logMessages).toEqual([]);
   mode = null;
   vi.advanceTimersByTime(10_000);
-  expect(reports).toEqual([]);
+  expect(logMessages).toEqual([]);
   vi.advanceTimersByTime(10_000);
-  expect(reports).toMatchObject([
+  expect(logMessages).toMatchObject([
     {
       level: "warn",
       message: "this server does not serve clients",
@@ -27,12 +27,12 @@ test("a server that cannot serve logs the reason after two checks, then once per
     },
   ]);
   vi.advanceTimersByTime(60_000);
-  expect(reports).toHaveLength(2);
+  expect(logMessages).toHaveLength(2);
   mode = "follower";
   vi.advanceTimersByTime(120_000);
-  expect(reports).toHaveLength(2);
+  expect(logMessages).toHaveLength(2);
   mode = null;
   stop();
   vi.advanceTimersByTime(120_000);
-  expect(reports).toHaveLength(2);
+  expect(logMessages).toHaveLength(2);
 });

@@ -30,7 +30,7 @@ function member(port: "election" | "quorum", password: string | null, inner = pl
       auth,
       port,
       cryptography: simCryptography,
-      report: ({ message }) => log.push(message),
+      logger: ({ message }) => log.push(message),
     }),
   };
 }

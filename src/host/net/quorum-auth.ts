@@ -1,7 +1,7 @@
 /** Connects sockets between servers to their logins (`QuorumLogin`), until these release them. */
 import type { Socket } from "node:net";
 import type { TraceSink } from "../../common/charts/chart-trace.ts";
-import type { Reporter } from "../../common/io/environment.ts";
+import type { Logger } from "../../common/io/environment.ts";
 import {
   type LoginInput,
   type LoginOutput,
@@ -12,7 +12,7 @@ import type { Take } from "./shared-receive-buffer.ts";
 import { closeOnError, type Transport } from "./transport.ts";
 
 export interface QuorumAuthOptions extends QuorumLoginOptions {
-  readonly report: Reporter;
+  readonly logger: Logger;
   readonly traced?: TraceSink | undefined;
 }
 
@@ -22,7 +22,7 @@ interface LoggingIn extends Socket {
 }
 
 export function withLogins(inner: Transport, options: QuorumAuthOptions): Transport {
-  const { auth, port, report, traced } = options;
+  const { auth, port, logger, traced } = options;
   let logins = 0;
   const taking = (take: Take) => (socket: LoggingIn, bytes: Buffer) => {
     // TLS may still deliver records that arrived together with a refused login.
@@ -81,7 +81,7 @@ export function withLogins(inner: Transport, options: QuorumAuthOptions): Transp
           return effect.bytes.length > 0 && take(socket, effect.bytes);
         case "connection.refuse": {
           const message = `A server's login on the ${port} port is refused: ${effect.reason}`;
-          report({
+          logger({
             level: "warn",
             message,
             data: { remote: { host: remoteAddress, port: remotePort } },
@@ -90,7 +90,7 @@ export function withLogins(inner: Transport, options: QuorumAuthOptions): Transp
         }
         case "connection.abandon": {
           const data = { server: `${remoteAddress}:${remotePort}`, user: auth.login?.username };
-          report({
+          logger({
             level: "error",
             message: `Another server ${effect.reason} on its ${port} port`,
             data,

@@ -13,7 +13,7 @@ function sockets(): { sockets: Sockets; inputs: Input[]; told: string[] } {
   const told: string[] = [];
   const made = new Sockets({
     deliver: (input) => void inputs.push(input),
-    report: ({ message }) => void told.push(message),
+    logger: ({ message }) => void told.push(message),
     transports: {
       client: plain,
       secureClient: plain,

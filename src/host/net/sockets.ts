@@ -5,7 +5,7 @@
  */
 import { type AddressInfo, isIP, type Socket, type Server as TcpServer } from "node:net";
 import type { Duplex } from "node:stream";
-import type { Reporter } from "../../common/io/environment.ts";
+import type { Logger } from "../../common/io/environment.ts";
 import type {
   Effect,
   Input,
@@ -23,7 +23,7 @@ type ConnectEffect = Extract<Effect, { type: "socket.connect" }>;
 
 export interface SocketsOptions {
   readonly deliver: (input: Input) => void;
-  readonly report: Reporter;
+  readonly logger: Logger;
   readonly transports: Transports;
   /** Listen backlog of the client port; -1: the system's default. */
   readonly clientBacklog: number;
@@ -108,7 +108,7 @@ export class Sockets {
     const isOpen = () => this.#listeners.get(address)?.server === server;
     server.on("error", (error: NodeJS.ErrnoException) => {
       if (!isOpen()) return;
-      const { bindRetries, report } = this.#options;
+      const { bindRetries, logger } = this.#options;
       if (host !== null && error.code === "EADDRNOTAVAIL") this.#ownAddresses.delete(host);
       const notYetHere = host !== null && isNotYetHere(host, error);
       if (notYetHere && attempt % ATTEMPTS_PER_WARNING === 0) {
@@ -117,7 +117,7 @@ export class Sockets {
         const message =
           `The ${port} port ${number} is not open yet: its host name ${host} ${problem}. ` +
           "It is tried again every second.";
-        report({ level: "warn", message });
+        logger({ level: "warn", message });
       }
       // The previous process may still be using this port. An ensemble must start automatically, so
       // its ports are tried again; for the client port, the error is reported.
@@ -139,7 +139,7 @@ export class Sockets {
       if (isForClients(port)) {
         // Testcontainers and scripts wait for these words of Apache ZooKeeper.
         const message = `binding to port ${host === null ? "0.0.0.0/0.0.0.0" : `/${host}`}:${number}`;
-        this.#options.report({ level: "info", message, data: { setting: `${port}Port` } });
+        this.#options.logger({ level: "info", message, data: { setting: `${port}Port` } });
       }
       this.#deliver({ type: "LISTENING", port });
     });

@@ -4,7 +4,7 @@
  */
 import { unwatchFile, watchFile } from "node:fs";
 import type { SecureContext, SecureContextOptions, Server } from "node:tls";
-import type { Reporter } from "../../common/io/environment.ts";
+import type { Logger } from "../../common/io/environment.ts";
 import { PROTOCOLS } from "../../server/config/keys/tls-keys.ts";
 import type { TlsSettings } from "../../server/config/settings.ts";
 import { StartError } from "../start-error.ts";
@@ -31,16 +31,16 @@ export class LiveContext {
   options: SecureContextOptions;
   readonly #settings: TlsSettings;
   readonly #prefix: TlsPrefix;
-  readonly #report: Reporter;
+  readonly #logger: Logger;
   readonly #servers: Server[] = [];
   #files: readonly string[] = [];
   #settling: NodeJS.Timeout | undefined;
 
   /** @throws StartError if the certificates cannot be used */
-  constructor(settings: TlsSettings, prefix: TlsPrefix, report: Reporter) {
+  constructor(settings: TlsSettings, prefix: TlsPrefix, logger: Logger) {
     this.#settings = settings;
     this.#prefix = prefix;
-    this.#report = report;
+    this.#logger = logger;
     this.options = this.#read();
   }
 
@@ -77,10 +77,10 @@ export class LiveContext {
       const message =
         `The changed files of ${this.#prefix}* cannot be used; ` +
         "the previous certificates stay in use";
-      this.#report({ level: "warn", message, data: { error: (error as Error).message } });
+      this.#logger({ level: "warn", message, data: { error: (error as Error).message } });
       return;
     }
-    this.#report({ level: "info", message: `The certificates of ${this.#prefix}* were reloaded` });
+    this.#logger({ level: "info", message: `The certificates of ${this.#prefix}* were reloaded` });
     for (const server of this.#servers) this.#configure(server);
   }
 
@@ -128,7 +128,7 @@ export class LiveContext {
     if (days >= EXPIRES_SOON_DAYS) return;
     const when = days < 0 ? "has expired" : `expires in ${days} days`;
     const data = { subject: subject.replaceAll("\n", ","), validTo };
-    this.#report({ level: "warn", message: `The certificate of ${this.#prefix}* ${when}`, data });
+    this.#logger({ level: "warn", message: `The certificate of ${this.#prefix}* ${when}`, data });
   }
 }
 

@@ -25,15 +25,15 @@ test.skipIf(!openssl)(
       trustStoreLocation: authority.certificate,
     };
     const told: string[] = [];
-    const report = ({ message }: { message: string }) => told.push(message);
-    const context = new LiveContext(settings, "ssl.", report);
+    const logger = ({ message }: { message: string }) => told.push(message);
+    const context = new LiveContext(settings, "ssl.", logger);
     const transport = new TlsTransport({
       context,
       settings,
       accepts: "tls",
       connects: "tls",
       acceptedHosts: null,
-      report,
+      logger,
       called: "client port",
     });
     const server = transport

@@ -6,7 +6,7 @@ import { join } from "node:path";
 import { connect as connectSecurely } from "node:tls";
 import { expect, onTestFinished, test } from "vitest";
 import { Authority, openssl } from "../../../linearizability/cluster/certificates.ts";
-import type { Report } from "../../common/io/environment.ts";
+import type { LogMessage } from "../../common/io/environment.ts";
 import { DEFAULTS } from "../../server/config/keys/config-keys.ts";
 import { LiveContext } from "./live-context.ts";
 import { TlsTransport } from "./tls-transport.ts";
@@ -18,16 +18,16 @@ test.skipIf(!openssl)(
     onTestFinished(() => rmSync(directory, { recursive: true, force: true }));
     const keyStoreLocation = new Authority(directory).issue("server", "/CN=server");
     const settings = { ...DEFAULTS.quorumTls, keyStoreLocation, detectionTimeoutMs: 100 };
-    const reports: Report[] = [];
-    const report = (line: Report) => void reports.push(line);
-    const context = new LiveContext(settings, "ssl.quorum.", report);
+    const logMessages: LogMessage[] = [];
+    const logger = (line: LogMessage) => void logMessages.push(line);
+    const context = new LiveContext(settings, "ssl.quorum.", logger);
     const options = {
       context,
       settings,
       accepts: "both",
       connects: "tls",
       acceptedHosts: null,
-      report,
+      logger,
     } as const;
     const taken: string[] = [];
     const server = new TlsTransport({ ...options, called: "port for servers" }).server(
@@ -41,7 +41,7 @@ test.skipIf(!openssl)(
     const plain = dial();
     plain.write("hello");
     await once(silent.resume(), "close");
-    expect(reports.map(({ message }) => message)).toContain(
+    expect(logMessages.map(({ message }) => message)).toContain(
       "A connection to the port for servers did not become secure: not a word within 100 ms",
     );
     expect([taken, plain.closed]).toEqual([["hello"], false]);
@@ -63,18 +63,18 @@ test.skipIf(!openssl)(
       keyStoreLocation: authority.issue("server", "/CN=server"),
       trustStoreLocation,
     };
-    const reports: Report[] = [];
-    const report = (line: Report) => void reports.push(line);
-    const context = new LiveContext(server, "ssl.quorum.", report);
+    const logMessages: LogMessage[] = [];
+    const logger = (line: LogMessage) => void logMessages.push(line);
+    const context = new LiveContext(server, "ssl.quorum.", logger);
     // It has reported that the certificate expires soon.
-    reports.length = 0;
+    logMessages.length = 0;
     const settings = { ...server, clientAuth: "need" } as const;
     const options = {
       context,
       settings,
       accepts: "tls",
       connects: "tls",
-      report,
+      logger,
       called: "port for servers",
     } as const;
     const accepted: unknown[] = [];
@@ -95,11 +95,13 @@ test.skipIf(!openssl)(
         rejectUnauthorized: false,
       });
       socket.on("error", () => {});
-      await expect.poll(() => accepted.length + reports.length).toBe(host === "localhost" ? 1 : 2);
+      await expect
+        .poll(() => accepted.length + logMessages.length)
+        .toBe(host === "localhost" ? 1 : 2);
       socket.destroy();
     }
     expect(accepted).toHaveLength(1);
-    expect(reports[0]!.message).toMatch(
+    expect(logMessages[0]!.message).toMatch(
       /certificate of "elsewhere" is refused: it was made for DNS:elsewhere, not for/,
     );
     listening.close();

@@ -4,7 +4,7 @@
  */
 import type { Server, Socket } from "node:net";
 import type { PeerCertificate, TLSSocket, Server as TlsServer } from "node:tls";
-import type { Reporter } from "../../common/io/environment.ts";
+import type { Logger } from "../../common/io/environment.ts";
 import type { TlsPeer } from "../../common/io/inputs-and-effects.ts";
 import type { TlsSettings } from "../../server/config/settings.ts";
 import { lookUpServer } from "../net/name-cache.ts";
@@ -18,7 +18,7 @@ import { refusalOf } from "./peer-certificate.ts";
  * Maximum number of handshakes in progress per port. At this limit, the oldest is cancelled, so
  * that silent clients cannot block the port.
  */
-const MOST_HANDSHAKES = 1000;
+const MAX_HANDSHAKES = 1000;
 const HANDSHAKE_TIMEOUT_MS = 10_000;
 /** Time in ms after which a persistent error is reported again. */
 const REMIND_MS = 60_000;
@@ -42,7 +42,7 @@ export interface TlsTransportOptions {
    * is accepted.
    */
   readonly acceptedHosts: (() => readonly string[]) | null;
-  readonly report: Reporter;
+  readonly logger: Logger;
   /** Name of the port in messages: "client port", "port for servers". */
   readonly called: string;
 }
@@ -75,7 +75,7 @@ export class TlsTransport implements Transport {
     const atMs = performance.now();
     if (told?.reason === reason && atMs - told.atMs < REMIND_MS) return;
     this.#told.set(server, { reason, atMs });
-    this.#options.report({
+    this.#options.logger({
       level: "warn",
       message: `No secure connection to ${server}: ${reason}`,
     });
@@ -222,12 +222,12 @@ class Handshakes {
 
   /** Starts the time limit for the connection's handshake. */
   begin(socket: Socket, limitMs = HANDSHAKE_TIMEOUT_MS): void {
-    if (this.#pending.size >= MOST_HANDSHAKES && !this.#pending.has(socket)) {
+    if (this.#pending.size >= MAX_HANDSHAKES && !this.#pending.has(socket)) {
       const [oldest] = this.#pending.keys() as Iterator<Socket> as IterableIterator<Socket>;
       if (oldest !== undefined) {
         this.#refuse(
           oldest,
-          `${MOST_HANDSHAKES} newer connections have not completed theirs either`,
+          `${MAX_HANDSHAKES} newer connections have not completed theirs either`,
         );
       }
     }
@@ -320,9 +320,9 @@ class Handshakes {
   }
 
   #tell(socket: Socket, reason: string): void {
-    const { called, report } = this.#options;
+    const { called, logger } = this.#options;
     const remote = remoteOf(socket);
-    report({
+    logger({
       level: "warn",
       message: `A connection to the ${called} did not become secure: ${reason}`,
       data: { remote },

@@ -1,7 +1,7 @@
 import { expect, test } from "vitest";
-import { World } from "../../../model-tests/scenarios/scenario-ensemble.ts";
+import { ScenarioEnsemble } from "../../../model-tests/scenarios/scenario-ensemble.ts";
 import {
-  MOST_NAMESPACES,
+  MAX_NAMESPACES,
   NamespaceSizes,
   OTHER_NAMESPACES,
 } from "../../common/telemetry/counters.ts";
@@ -10,15 +10,19 @@ import { FourLetterWords } from "./four-letter-words.ts";
 import { metricsOf } from "./metrics.ts";
 
 test("write sizes are counted by the first element of the path", async () => {
-  const world = new World({ seed: 1, servers: 1, config: "4lw.commands.whitelist=*" });
-  world.start();
-  expect(await world.until(() => world.serving().length === 1, 5000)).toBe(true);
-  const zk = world.client();
-  await world.get(zk.create("/app", "12345"));
-  await world.get(zk.create("/app/node", "1"));
-  await world.get(zk.create("/application"));
-  await world.get(zk.delete("/app/node"));
-  const { server } = world.server(1);
+  const ensemble = new ScenarioEnsemble({
+    seed: 1,
+    servers: 1,
+    config: "4lw.commands.whitelist=*",
+  });
+  ensemble.start();
+  expect(await ensemble.until(() => ensemble.serving().length === 1, 5000)).toBe(true);
+  const zk = ensemble.client();
+  await ensemble.get(zk.create("/app", "12345"));
+  await ensemble.get(zk.create("/app/node", "1"));
+  await ensemble.get(zk.create("/application"));
+  await ensemble.get(zk.delete("/app/node"));
+  const { server } = ensemble.server(1);
   const lines = new FourLetterWords(server!).answer("mntr", Buffer.alloc(0))!.split("\n");
   const found = lines.filter((line) => /^zk_(cnt|sum)_.*_per_namespace/.test(line));
   expect(found).toEqual([
@@ -35,15 +39,15 @@ test("write sizes are counted by the first element of the path", async () => {
 test("the number of namespaces is limited", () => {
   const sizes = new NamespaceSizes();
   for (let round = 0; round < 2; round++) {
-    for (let i = 0; i < 3 * MOST_NAMESPACES; i++) sizes.add(`/n${i}/a`, i);
+    for (let i = 0; i < 3 * MAX_NAMESPACES; i++) sizes.add(`/n${i}/a`, i);
   }
   const counts = Array.from(sizes.entries(), ([name, { count }]) => [name, count]);
-  expect(counts.length).toBe(MOST_NAMESPACES + 1);
+  expect(counts.length).toBe(MAX_NAMESPACES + 1);
   expect(counts.slice(0, 2)).toEqual([
     ["n0", 2],
     ["n1", 2],
   ]);
-  expect(counts.at(-1)).toEqual([OTHER_NAMESPACES, 4 * MOST_NAMESPACES]);
+  expect(counts.at(-1)).toEqual([OTHER_NAMESPACES, 4 * MAX_NAMESPACES]);
 });
 
 test("a very long name is counted with the others", () => {

@@ -24,7 +24,7 @@ import { DigestMd5Login } from "./digest-md5-login.ts";
 const NOTHING: Buffer = Buffer.alloc(0);
 /** Version, sid and length, followed by the addresses. */
 const INTRODUCTION_BYTES = 20;
-const MOST_INTRODUCTION_BYTES = 4096;
+const MAX_INTRODUCTION_BYTES = 4096;
 
 export interface QuorumLoginOptions {
   readonly auth: QuorumAuth;
@@ -109,7 +109,7 @@ export class QuorumLogin {
         const length =
           INTRODUCTION_BYTES +
           (received.length < INTRODUCTION_BYTES ? 0 : received.readUInt32BE(16));
-        if (length > MOST_INTRODUCTION_BYTES) return { type: "BAD_INTRODUCTION" };
+        if (length > MAX_INTRODUCTION_BYTES) return { type: "BAD_INTRODUCTION" };
         if (received.length < length) return null;
         this.#introduction = received.subarray(0, length);
         this.#received = received.subarray(length);

@@ -7,7 +7,7 @@ test("a write that found the disk full is retried one attempt at a time, however
   const outcomes: unknown[] = [];
   let nowMs = 0;
   const disk = new DiskClient(() => attempts, {
-    report: () => {},
+    logger: () => {},
     environment: { monotonicMs: () => nowMs },
   });
   const waitTenSeconds = (): void => {

@@ -1,6 +1,6 @@
 import { assert } from "../../common/assert.ts";
 import type { DiskArea, DiskEffect, DiskInput } from "../../common/io/disk-io.ts";
-import type { Environment, Reporter } from "../../common/io/environment.ts";
+import type { Environment, Logger } from "../../common/io/environment.ts";
 import type { StoredFile } from "./file-names.ts";
 import type { StorageFailure } from "./storage-facts.ts";
 
@@ -38,7 +38,7 @@ export interface WriteOptions {
 }
 
 export interface DiskClientOptions {
-  readonly report: Reporter;
+  readonly logger: Logger;
   readonly environment: Pick<Environment, "monotonicMs">;
 }
 
@@ -223,21 +223,21 @@ export class DiskClient {
   }
 
   #awaitRoom(write: DiskEffect, file: string): void {
-    const { environment, report } = this.#options;
+    const { environment, logger } = this.#options;
     this.#triedMs = environment.monotonicMs();
     if (!this.isFull) {
       this.#fullSinceMs = this.#triedMs;
       const message = "The disk is full: writes wait until there is room, reads continue.";
-      report({ level: "error", message, data: { code: "DISK_FULL", file } });
+      logger({ level: "error", message, data: { code: "DISK_FULL", file } });
     }
     this.#withoutRoom.add(write);
     this.#toRetry.push(write);
   }
 
   #tellRoom(): void {
-    const { environment, report } = this.#options;
+    const { environment, logger } = this.#options;
     const tookMs = Math.round(environment.monotonicMs() - this.#fullSinceMs);
-    report({
+    logger({
       level: "info",
       message: "There is room on the disk again: writes continue.",
       data: { tookMs },

@@ -5,7 +5,7 @@
  * the ends.
  */
 import type { Zxid } from "../../../spec/vocabulary.ts";
-import { MOST_EPOCH_ENDS_BYTES } from "../tree/lineage.ts";
+import { MAX_EPOCH_ENDS_BYTES } from "../tree/lineage.ts";
 import { ADLER_START, adler32 } from "./adler32.ts";
 import type { DiskClient } from "./disk-client.ts";
 import type { SnapshotFile } from "./file-names.ts";
@@ -35,7 +35,7 @@ export function* readEpochEnds(
   snapshots: readonly SnapshotFile[],
 ): Job<Buffer | null> {
   const found = yield* wait<Buffer>((resume) =>
-    disk.read("snap", EPOCH_ENDS_FILE, 0, HEAD_BYTES + MOST_EPOCH_ENDS_BYTES, (_, bytes) =>
+    disk.read("snap", EPOCH_ENDS_FILE, 0, HEAD_BYTES + MAX_EPOCH_ENDS_BYTES, (_, bytes) =>
       resume(null, bytes),
     ),
   );

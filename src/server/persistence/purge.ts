@@ -1,4 +1,4 @@
-import type { Reporter } from "../../common/io/environment.ts";
+import type { Logger } from "../../common/io/environment.ts";
 import type { DiskClient } from "./disk-client.ts";
 import { type LogFile, logsOf, type SnapshotFile, snapshotsOf } from "./file-names.ts";
 import { failureOf, type Job, list, remove } from "./job.ts";
@@ -9,10 +9,10 @@ import { inspectSnapshot } from "./snapshot/snapshot-reader.ts";
  * the only sign that txns are missing in the log before it, so it must outlive that log, even if a
  * crash interrupts the purge. Disk errors are only reported, since no needed file is lost.
  */
-export function* purge(disk: DiskClient, retain: number, report: Reporter): Job {
-  const failure = yield* failureOf(removeOldFiles(disk, retain, report));
+export function* purge(disk: DiskClient, retain: number, logger: Logger): Job {
+  const failure = yield* failureOf(removeOldFiles(disk, retain, logger));
   if (failure !== null) {
-    report({
+    logger({
       level: "warn",
       message: `Purge stopped: ${failure.message}`,
       data: { code: failure.code },
@@ -21,7 +21,7 @@ export function* purge(disk: DiskClient, retain: number, report: Reporter): Job 
 }
 
 /** The same, but a disk error is thrown. */
-export function* removeOldFiles(disk: DiskClient, retain: number, report: Reporter): Job {
+export function* removeOldFiles(disk: DiskClient, retain: number, logger: Logger): Job {
   const snapshots = snapshotsOf(yield* list(disk, "snap"));
   const logs = logsOf(yield* list(disk, "log"));
   const valid: SnapshotFile[] = [];
@@ -37,7 +37,7 @@ export function* removeOldFiles(disk: DiskClient, retain: number, report: Report
   ];
   if (files.length === 0) return;
   const data = { code: "PURGE", files: files.map(({ area, file }) => `${area}/${file}`) };
-  report({ level: "info", message: "Old snapshots and logs are removed.", data });
+  logger({ level: "info", message: "Old snapshots and logs are removed.", data });
   for (const { area, file } of files) yield* remove(disk, area, file);
 }
 

@@ -134,7 +134,9 @@ describe("an incomplete record at the end is removed and reported:", () => {
       expect(server.disk.files("log").get("log.1")!.length).toBe(recordAt(5));
       // A cut within the leading zeros of the checksum cannot be distinguished from padding.
       if (cut > 4) {
-        expect(server.reports).toContainEqual(expect.objectContaining({ data: torn(recordAt(5)) }));
+        expect(server.logMessages).toContainEqual(
+          expect.objectContaining({ data: torn(recordAt(5)) }),
+        );
       }
     });
 

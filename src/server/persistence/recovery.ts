@@ -20,7 +20,7 @@ import {
 import { assert } from "../../common/assert.ts";
 import { ChartRunner } from "../../common/charts/chart-runner.ts";
 import type { ChartSteps } from "../../common/charts/chart-trace.ts";
-import type { Environment, Reporter } from "../../common/io/environment.ts";
+import type { Environment, Logger } from "../../common/io/environment.ts";
 import type { Database } from "../tree/database.ts";
 import { COMMIT_MARK_FILE, type CommitMark } from "./commit-mark.ts";
 import type { DiskClient } from "./disk-client.ts";
@@ -89,7 +89,7 @@ export interface RecoveryOptions {
   readonly config: StorageConfig;
   readonly environment: Environment;
   readonly replayed: ReplayedTxn;
-  readonly report: Reporter;
+  readonly logger: Logger;
   /** Waits until no write is under way. */
   readonly settle: () => Job;
   readonly recovered: (
@@ -250,7 +250,7 @@ export class Recovery {
 
   #skip(file: string, reason: string): RecoveryEvent {
     const message = `snap/${file} is not a usable snapshot: ${reason}. The next older one is tried.`;
-    this.#options.report({
+    this.#options.logger({
       level: "warn",
       message,
       data: { code: "SNAPSHOT_SKIPPED", file: `snap/${file}` },
@@ -296,14 +296,14 @@ export class Recovery {
   }
 
   *#replay(): Job<RecoveryEvent> {
-    const { disk, database, mark, replayed, report, config } = this.#options;
+    const { disk, database, mark, replayed, logger, config } = this.#options;
     const limit = this.#truncateTo;
     const upTo = config.appliesOnlyCommitted && limit === null ? mark.zxid : null;
     let txns = 0;
     const { lastZxid, cuts, beyond, torn } = yield* new LogReplay({
       disk,
       database,
-      report,
+      logger,
       limit,
       logs: this.#logs,
       mark: mark.zxid,
@@ -319,7 +319,7 @@ export class Recovery {
     this.#torn = torn;
     const data = { code: "REPLAYED", txns, lastZxid: formatZxid(lastZxid) };
     if (lastZxid !== NO_ZXID) {
-      report({ level: "info", message: "Snapshot and log are loaded.", data });
+      logger({ level: "info", message: "Snapshot and log are loaded.", data });
     }
     const isWhole = (beyond.at(-1)?.zxid ?? database.lastProcessedZxid) === lastZxid;
     assert(isWhole, "The database stands where the log ends, but for what is kept apart.");
@@ -341,18 +341,18 @@ export class Recovery {
   }
 
   *#setAside(): Job<RecoveryEvent> {
-    const { disk, mark, report } = this.#options;
+    const { disk, mark, logger } = this.#options;
     mark.forget();
     yield* setAside(disk, this.#history, this.#asidePrefix);
     const message =
       "The damaged history is set aside. This server gets its leader's, and then votes again.";
     const data = { code: "SET_ASIDE", files: this.#history.length, as: `${this.#asidePrefix}*` };
-    report({ level: "warn", message, data });
+    logger({ level: "warn", message, data });
     return { type: "FILES_SET_ASIDE" };
   }
 
   *#cut(cut: Cut): Job {
-    const { disk, mark, report } = this.#options;
+    const { disk, mark, logger } = this.#options;
     if (this.#truncateTo !== null) yield* mark.lowerTo(this.#truncateTo);
     // The copy is a precaution, so a full disk does not stop the start.
     if (this.#torn !== null) {
@@ -370,7 +370,7 @@ export class Recovery {
     const message =
       `log/${cut.file} cannot be written to (${failure.code}) and is left as it is; ` +
       "new txns go to another file.";
-    report({ level: "warn", message, data: { code: "LOG_NOT_WRITABLE", file: `log/${cut.file}` } });
+    logger({ level: "warn", message, data: { code: "LOG_NOT_WRITABLE", file: `log/${cut.file}` } });
   }
 
   *#writeEpoch(kind: EpochKind, epoch: Epoch): Job<RecoveryEvent> {
@@ -427,7 +427,7 @@ export class Recovery {
       "That needs a quorum of other servers that are intact; until then its snapshots and logs " +
       "stay as they are. If there is no such quorum, see `zoetrope salvage`.";
     const data = { code: "DAMAGED", cause: code, file, offset };
-    this.#options.report({ level: "error", message: `${message}${had} ${plan}`, data });
+    this.#options.logger({ level: "error", message: `${message}${had} ${plan}`, data });
   }
 
   *#readEpochs(): Job<RecoveryEvent> {
@@ -459,7 +459,7 @@ export class Recovery {
     }
     if (unreadable !== null) {
       const message = `${unreadable.message} It is written again from its twin.`;
-      this.#options.report({
+      this.#options.logger({
         level: "warn",
         message,
         data: { code: "EPOCH_RESTORED", file: unreadable.file },

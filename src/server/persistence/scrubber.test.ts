@@ -103,7 +103,7 @@ test("whole files give no finding, also with a leader's snapshots among them", (
       run.synchronize(run.random.below(3));
     }
     expect(
-      run.server.reports.filter(({ level }) => level !== "info"),
+      run.server.logMessages.filter(({ level }) => level !== "info"),
       `seed ${seed}`,
     ).toEqual([]);
   }
@@ -117,7 +117,7 @@ test("a gap between two logs is found", () => {
     server.storage.scrub();
     server.settle();
   }
-  expect(server.reports.map(({ data }) => data?.["cause"])).toContain("LOG_GAP");
+  expect(server.logMessages.map(({ data }) => data?.["cause"])).toContain("LOG_GAP");
 });
 
 test("a snapshot that is written again while it is being verified gives no finding", () => {

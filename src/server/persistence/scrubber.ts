@@ -4,7 +4,7 @@
  */
 import type { StorageEvent } from "../../../spec/storage/storage.machine.ts";
 import { counterOf, formatZxid, NO_ZXID, type Zxid } from "../../../spec/vocabulary.ts";
-import type { Environment, Reporter } from "../../common/io/environment.ts";
+import type { Environment, Logger } from "../../common/io/environment.ts";
 import type { Database } from "../tree/database.ts";
 import type { DiskClient } from "./disk-client.ts";
 import {
@@ -31,7 +31,7 @@ export interface ScrubberOptions {
   readonly log: Pick<LogWriter, "durable" | "lastAppended" | "roll">;
   readonly database: Pick<Database, "lastProcessedZxid">;
   readonly environment: Pick<Environment, "wallMs">;
-  readonly report: Reporter;
+  readonly logger: Logger;
   readonly counters: StorageCounters | undefined;
   /** Gets the names in the snapshot directory. */
   verifyEpochs(listed: ReadonlySet<string>): void;
@@ -139,7 +139,7 @@ export class Scrubber {
 
   /** In the order of a purge, for the same reason. */
   *setAside(): Job<StorageEvent> {
-    const { disk, environment, report, compression } = this.#options;
+    const { disk, environment, logger, compression } = this.#options;
     const covering = this.#taken;
     const isOld = ({ zxid }: LogFile): boolean => zxid <= this.#at;
     const isNew = (file: SnapshotFile): boolean =>
@@ -155,7 +155,7 @@ export class Scrubber {
     yield* setAside(disk, files, prefix);
     const message =
       "A new snapshot has replaced the damaged file, which is set aside with the older ones.";
-    report({
+    logger({
       level: "warn",
       message,
       data: { code: "SCRUB_REPAIRED", files: files.length, as: `${prefix}*` },
@@ -164,9 +164,9 @@ export class Scrubber {
   }
 
   report({ code, message, file, offset }: StorageFailure, plan: string): void {
-    const { report, counters } = this.#options;
+    const { logger, counters } = this.#options;
     if (counters !== undefined) counters.scrubFindings++;
-    report({
+    logger({
       level: "error",
       message: `${message} ${plan}`,
       data: { code: "SCRUB_FOUND_DAMAGE", cause: code, file, offset },

@@ -235,8 +235,8 @@ class Run {
   }
 
   #hear(): void {
-    const { facts, reports } = this.#server;
-    if (reports.splice(0).some(({ data }) => data?.["code"] === "PURGE")) {
+    const { facts, logMessages } = this.#server;
+    if (logMessages.splice(0).some(({ data }) => data?.["code"] === "PURGE")) {
       const [, secondNewest] = snapshotsOf(
         [...this.disk.files("snap").keys()].map((name) => ({ name, size: 0 })),
       );

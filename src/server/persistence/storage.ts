@@ -10,7 +10,7 @@
 import type { Identity } from "../../../spec/ensemble/identity.ts";
 import { treeDiffers } from "../../../spec/storage/recovery-setup.ts";
 import {
-  MOST_REPAIRS,
+  MAX_REPAIRS,
   type RecoveryOrder,
   type StorageEffect,
   type StorageEvent,
@@ -29,7 +29,7 @@ import { assert } from "../../common/assert.ts";
 import { ChartRunner } from "../../common/charts/chart-runner.ts";
 import type { ChartSteps } from "../../common/charts/chart-trace.ts";
 import type { DiskEffect } from "../../common/io/disk-io.ts";
-import type { Environment, Reporter } from "../../common/io/environment.ts";
+import type { Environment, Logger } from "../../common/io/environment.ts";
 import type { Timers } from "../../common/io/timers.ts";
 import type { Tracer } from "../../common/telemetry/tracer.ts";
 import type { Database } from "../tree/database.ts";
@@ -74,7 +74,7 @@ export interface StorageOptions {
   readonly fact?: (fact: StorageFact) => void;
   /** Called for every txn that recovery applies from the log (to fill the committed log). */
   readonly replayed?: ReplayedTxn;
-  readonly report: Reporter;
+  readonly logger: Logger;
   readonly environment: Environment;
   /**
    * Earliest monotonic time in ms at which the present disk result can have been ready; default:
@@ -132,21 +132,21 @@ export class Storage {
   #snapshotFailure: StorageFailure | null = null;
 
   constructor(options: StorageOptions) {
-    const { config, environment, report, database, counters, stepped } = options;
+    const { config, environment, logger, database, counters, stepped } = options;
     this.#options = options;
     this.#lostLog = options.lostLog;
     this.logsTxns = config.logsTxns;
     this.#tracer = options.tracer ?? null;
     const { fact = () => {} } = options;
     this.listener = { fact, appended: (upTo) => fact({ type: "LOG_APPENDED", upTo }) };
-    this.disk = new DiskClient(options.effects, { report, environment });
+    this.disk = new DiskClient(options.effects, { logger, environment });
     this.#log = new LogWriter({
       disk: this.disk,
       config,
       txnsPerFile: config.snapCount ?? DEFAULT_SNAP_COUNT,
       environment,
       earliestMs: options.earliestMs ?? (() => environment.monotonicMs()),
-      report,
+      logger,
       counters: options.counters ?? null,
       appended: (upTo) => {
         if (this.#tracer !== null) this.#tracer.persisted("LOG_APPENDED", upTo);
@@ -160,7 +160,7 @@ export class Storage {
     this.#scrubber = new Scrubber({
       database,
       environment,
-      report,
+      logger,
       counters,
       disk: this.disk,
       log: this.#log,
@@ -199,12 +199,12 @@ export class Storage {
     if (!this.logsTxns || this.#hasEnded) return;
     // No checksum would tell the next process that these files are wrong.
     this.#epochs.write("currentEpoch", NO_EPOCH, REPAIR_NOTE, () => {
-      if ((this.#options.counters?.repairs ?? 0) < MOST_REPAIRS) {
+      if ((this.#options.counters?.repairs ?? 0) < MAX_REPAIRS) {
         return this.#fact({ type: "NOTE_WRITTEN" });
       }
       this.#fail({
         ...damage,
-        advice: `${MOST_REPAIRS} repairs have not helped. Check this machine's memory.`,
+        advice: `${MAX_REPAIRS} repairs have not helped. Check this machine's memory.`,
       });
     });
   }
@@ -231,7 +231,7 @@ export class Storage {
       this.#snapshotFailure === null
         ? []
         : [`Its last snapshot has failed: ${this.#snapshotFailure.message}.`];
-    if ((this.#context?.badRounds ?? 0) > MOST_REPAIRS) {
+    if ((this.#context?.badRounds ?? 0) > MAX_REPAIRS) {
       found.push("Its disk damages every new copy of its data.");
     }
     return found;
@@ -528,7 +528,7 @@ export class Storage {
   }
 
   #perform(effect: StorageEffect): void {
-    const { config, report } = this.#options;
+    const { config, logger } = this.#options;
     switch (effect.type) {
       case "recovery.start": {
         const { type: _, ...order } = effect;
@@ -551,7 +551,7 @@ export class Storage {
         const ended = (): void => this.#send({ type: "PURGE_ENDED" });
         return void this.#jobs.set(
           "purge",
-          run(purge(this.disk, config.snapRetainCount, report), ended, ended),
+          run(purge(this.disk, config.snapRetainCount, logger), ended, ended),
         );
       }
       case "scrub.verify":
@@ -563,7 +563,7 @@ export class Storage {
       case "scrub.giveUp":
         return this.#scrubber.report(
           effect.damage,
-          `${MOST_REPAIRS} new snapshots have not helped. Replace the disk.`,
+          `${MAX_REPAIRS} new snapshots have not helped. Replace the disk.`,
         );
       case "job.cancel":
         return this.#jobs.get(effect.job)?.();
@@ -588,7 +588,7 @@ export class Storage {
 
   #recover(order: RecoveryOrder): void {
     const { truncateTo, setsAside } = order;
-    const { database, config, environment, report, replayed, stepped, counters, mayRepair } =
+    const { database, config, environment, logger, replayed, stepped, counters, mayRepair } =
       this.#options;
     const sinceMs = environment.monotonicMs();
     this.#committed = NO_ZXID;
@@ -598,7 +598,7 @@ export class Storage {
       database,
       config,
       environment,
-      report,
+      logger,
       stepped,
       disk: this.disk,
       epochs: this.#epochs,
@@ -665,7 +665,7 @@ export class Storage {
     yield* until((settled) => this.disk.whenSettled(settled));
     if (!isAhead || this.#chart.done) return;
     const data = { code: "LOG_REPLACED", zxid: formatZxid(zxid) };
-    this.#options.report({
+    this.#options.logger({
       level: "warn",
       message: "The leader's history ends before this server's log.",
       data,
@@ -730,7 +730,7 @@ export class Storage {
     const failed = ({ failure: { code, message } }: StorageError): void => {
       // A purge may remove a file before it is set aside.
       if (code !== "ENOENT") {
-        this.#options.report({
+        this.#options.logger({
           level: "warn",
           message: `The files are not verified: ${message}`,
           data: { code },
@@ -745,17 +745,17 @@ export class Storage {
   }
 
   #epochRestored(file: string): void {
-    const { report, counters } = this.#options;
+    const { logger, counters } = this.#options;
     if (counters !== undefined) counters.scrubFindings++;
     const message = `snap/${file} had changed on the disk, and has been written again. Check the disk.`;
-    report({ level: "error", message, data: { code: "SCRUB_FOUND_DAMAGE", file: `snap/${file}` } });
+    logger({ level: "error", message, data: { code: "SCRUB_FOUND_DAMAGE", file: `snap/${file}` } });
     this.#fact({ type: "NOTE_WRITTEN" });
   }
 
   /** The server continues without this snapshot: the older ones and the log are still complete. */
   readonly #snapshotFailed = ({ failure }: StorageError): void => {
     const message = `No snapshot was taken: ${failure.message}. The log is kept and continues to grow.`;
-    this.#options.report({ level: "error", message, data: { ...failure } });
+    this.#options.logger({ level: "error", message, data: { ...failure } });
     if (this.#options.counters !== undefined) this.#options.counters.snapshotsFailed++;
     this.#snapshotFailure = failure;
     this.#send({ type: "SNAPSHOT_ENDED" });

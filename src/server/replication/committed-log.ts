@@ -21,7 +21,7 @@ const COMMIT_LOG_COUNT = 500;
  * Five hundred large txns would be half a gigabyte. A learner that is further behind gets them from
  * the log's files.
  */
-const MOST_BYTES = 64 * 2 ** 20;
+const MAX_BYTES = 64 * 2 ** 20;
 
 export class CommittedLog {
   /** Memory for entries until they are removed from this list. */
@@ -47,7 +47,7 @@ export class CommittedLog {
     this.#limit = limit;
     // A learner may get the whole list at once. If that exceeded its limit, it would be
     // disconnected at each attempt.
-    this.#mostBytes = Math.min(MOST_BYTES, learnerMemoryBytes / 4);
+    this.#mostBytes = Math.min(MAX_BYTES, learnerMemoryBytes / 4);
   }
 
   add(zxid: Zxid, entry: Buffer): void {
@@ -69,7 +69,7 @@ export class CommittedLog {
       this.memory.forget(zxids[this.#start] as Zxid);
       this.#start++;
     }
-    if (this.#start > this.#limit || this.#forgottenBytes > MOST_BYTES / 4) {
+    if (this.#start > this.#limit || this.#forgottenBytes > MAX_BYTES / 4) {
       this.#forgottenBytes = 0;
       this.#zxids = zxids.slice(this.#start);
       this.#entries = this.#entries.slice(this.#start);

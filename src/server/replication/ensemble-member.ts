@@ -1,5 +1,5 @@
 /**
- * Implements `RoleWorld` for the peer's roles with the server's storage, tree, clients, timers and
+ * Implements `RoleServices` for the peer's roles with the server's storage, tree, clients, timers and
  * connections to other servers. Passes received data and the passing of time to the roles.
  */
 import { canLead, type QuorumConfig } from "../../../spec/quorum.ts";
@@ -7,7 +7,7 @@ import type { Epoch, ServerId, Zxid } from "../../../spec/vocabulary.ts";
 import { required } from "../../common/assert.ts";
 import { ChartRunners } from "../../common/charts/chart-runners.ts";
 import type { ChartSteps } from "../../common/charts/chart-trace.ts";
-import type { Environment, Reporter } from "../../common/io/environment.ts";
+import type { Environment, Logger } from "../../common/io/environment.ts";
 import type { Effects, ListenPort } from "../../common/io/inputs-and-effects.ts";
 import type { Timers } from "../../common/io/timers.ts";
 import { OpCode } from "../../common/protocol/opcodes.ts";
@@ -42,7 +42,7 @@ import { PacketLink } from "./packet-link.ts";
 import { Peer, ROLE_PARTS } from "./peer.ts";
 import type { PeerChart } from "./peer-chart.ts";
 import type { Replica } from "./replica.ts";
-import type { ElectionWorld, RoleClients, RoleLinks, RoleWorld } from "./role-services.ts";
+import type { ElectionServices, RoleClients, RoleLinks, RoleServices } from "./role-services.ts";
 import { beatMsOf, Suspicion } from "./suspicion/suspicion.ts";
 
 export interface EnsembleMemberOptions {
@@ -52,7 +52,7 @@ export interface EnsembleMemberOptions {
   readonly service: ClientService;
   readonly environment: Environment;
   readonly counters: ServerCounters;
-  readonly report: Reporter;
+  readonly logger: Logger;
   /** The effects array of the present step. */
   effects(): Effects;
   readonly timers: Timers;
@@ -143,9 +143,9 @@ export class EnsembleMember {
       nowMs: () => options.environment.monotonicMs(),
       random: () => options.environment.random(),
     });
-    const world = this.#world();
-    this.election = config.standalone ? null : new ElectionRole(world);
-    this.#peer = new Peer(world);
+    const services = this.#services();
+    this.election = config.standalone ? null : new ElectionRole(services);
+    this.#peer = new Peer(services);
     this.roles = this.#peer.roles;
     this.suspicion = new Suspicion({
       ...options,
@@ -305,9 +305,9 @@ export class EnsembleMember {
   listenFailed(message: string): void {
     // The server tries again if it is elected.
     if (this.roles.leader === null) return this.#earlyLearners.close();
-    const { config, report } = this.#options;
+    const { config, logger } = this.#options;
     const number = config.servers.find((server) => server.id === config.serverId)?.quorumPort;
-    report({ level: "warn", message: `cannot lead without the quorum port ${number}: ${message}` });
+    logger({ level: "warn", message: `cannot lead without the quorum port ${number}: ${message}` });
     this.peer.send({ type: "LISTEN_FAILED", message });
   }
 
@@ -340,8 +340,8 @@ export class EnsembleMember {
 
   // --- the roles' world
 
-  #world(): RoleWorld<typeof ROLE_PARTS> & ElectionWorld {
-    const { config, storage, replica, environment, counters, report, tracer, effects } =
+  #services(): RoleServices<typeof ROLE_PARTS> & ElectionServices {
+    const { config, storage, replica, environment, counters, logger, tracer, effects } =
       this.#options;
     const { tickTimeMs, initLimitTicks, syncLimitTicks } = config;
     const member = this;
@@ -404,12 +404,12 @@ export class EnsembleMember {
       }),
       parts: ROLE_PARTS,
       counters,
-      report,
+      logger,
       tracer,
       nowMs: () => environment.monotonicMs(),
       treeReplaced: () => this.#reconfiguration.treeReplaced(),
       exit: (code, reason) => {
-        report({
+        logger({
           level: "error",
           message: `the server stops: ${reason}`,
           data: whereFilesAre(config),
@@ -465,7 +465,7 @@ export class EnsembleMember {
   }
 
   #clients(): RoleClients {
-    const { config, replica, service, environment, counters, report, unexpected, effects } =
+    const { config, replica, service, environment, counters, logger, unexpected, effects } =
       this.#options;
     const { serverId: self, tickTimeMs } = config;
     const times = { tickTimeMs, containers: config };
@@ -477,7 +477,7 @@ export class EnsembleMember {
       service,
       environment,
       counters,
-      report,
+      logger,
       unexpected,
       reconfig,
     };

@@ -3,7 +3,7 @@
  * (QuorumPeer.processReconfig): the port is then opened at the new address. Existing connections
  * stay.
  */
-import type { Reporter } from "../../common/io/environment.ts";
+import type { Logger } from "../../common/io/environment.ts";
 import type { Effect, Effects } from "../../common/io/inputs-and-effects.ts";
 import type { ServerConfig } from "../config/config.ts";
 import { withOwnWildcard } from "../config/ensemble/membership.ts";
@@ -22,7 +22,7 @@ type Listen = Extract<Effect, { type: "listen" }>;
 export interface OwnPortsOptions {
   readonly config: ServerConfig;
   readonly membership: EnsembleMembership;
-  readonly report: Reporter;
+  readonly logger: Logger;
   effects(): Effects;
 }
 
@@ -58,7 +58,7 @@ export class OwnPorts {
     for (const [port, { at }] of [...this.#open]) {
       const wanted = this.#wanted(port);
       if (JSON.stringify(wanted) === JSON.stringify(at)) continue;
-      this.#options.report({
+      this.#options.logger({
         level: "info",
         message: `the ${port} port moves to ${textOf(wanted)}`,
       });
@@ -76,9 +76,9 @@ export class OwnPorts {
     if (before === null) return false;
     const message = `cannot open the ${port} port at its new address ${textOf(at)}: ${error}`;
     if (before.length === 0) {
-      this.#options.report({ level: "error", message });
+      this.#options.logger({ level: "error", message });
     } else {
-      this.#options.report({
+      this.#options.logger({
         level: "error",
         message: `${message}. It stays at ${textOf(before)}`,
       });

@@ -1,7 +1,7 @@
 /**
  * One server's part in its ensemble: runs the peer chart and performs its effects with the roles
  * and the disk. It has no phase of its own: a role exists between the chart's effects that open and
- * close it. Production and the model checker use this same class, each with its own `RoleWorld`.
+ * close it. Production and the model checker use this same class, each with its own `RoleServices`.
  */
 
 import { refusalToReplace } from "../../../spec/ensemble/committed-txns.ts";
@@ -27,7 +27,7 @@ import { LearnerBroadcast } from "./learner/learner-broadcast.ts";
 import { LearnerHistory } from "./learner/learner-history.ts";
 import { LearnerRole } from "./learner/learner-role.ts";
 import type { PeerChart, PeerFunctions } from "./peer-chart.ts";
-import type { RoleWorld } from "./role-services.ts";
+import type { RoleServices } from "./role-services.ts";
 
 // The classes that roles create. The model checker's mutants replace one of them.
 
@@ -55,7 +55,7 @@ const KEEP_CLIENTS_MS = { participant: 1000, observer: 2000 } as const;
 export class Peer {
   readonly chart: PeerChart;
   readonly roles: Roles = { standalone: null, leader: null, learner: null };
-  readonly world: RoleWorld<RoleParts>;
+  readonly services: RoleServices<RoleParts>;
   /**
    * Txns that the last role has logged but not committed. They are applied when the next role
    * begins.
@@ -74,10 +74,10 @@ export class Peer {
    */
   #leaderSoughtMs = 0;
 
-  constructor(world: RoleWorld<RoleParts>) {
-    this.world = world;
-    const { self, kind, standalone, quorum, limits } = world;
-    this.chart = world.charts.run<typeof peerMachine, PeerEffect, PeerFunctions>(peerMachine, {
+  constructor(services: RoleServices<RoleParts>) {
+    this.services = services;
+    const { self, kind, standalone, quorum, limits } = services;
+    this.chart = services.charts.run<typeof peerMachine, PeerEffect, PeerFunctions>(peerMachine, {
       name: "peer",
       input: () => ({ self, kind, standalone, quorum, initLimitMs: limits.initLimitMs }),
       perform: (effect) => this.perform(effect),
@@ -108,7 +108,7 @@ export class Peer {
         break;
       }
       case "SNAPSHOT_TAKEN":
-        if (this.world.log.logsTxns) this.world.counters.snapshots++;
+        if (this.services.log.logsTxns) this.services.counters.snapshots++;
         if (fact.reason === "sync") chart.send({ type: "SNAPSHOT_TAKEN", zxid: fact.zxid });
         break;
       case "STORAGE_FAILED": {
@@ -144,14 +144,15 @@ export class Peer {
    * `readOnlyAfterMs`.
    */
   tick(): void {
-    const { chart, world } = this;
-    const { readOnlyAfterMs } = world.limits;
-    if (chart.hasTag("established")) return world.log.markCommitted(world.state.lastProcessed);
+    const { chart, services } = this;
+    const { readOnlyAfterMs } = services.limits;
+    if (chart.hasTag("established"))
+      return services.log.markCommitted(services.state.lastProcessed);
     if (readOnlyAfterMs === null || !chart.matches("looking.voting")) return;
-    if (world.nowMs() - this.#electionStartedMs < readOnlyAfterMs) return;
+    if (services.nowMs() - this.#electionStartedMs < readOnlyAfterMs) return;
     // A server that has lost its history would show an empty tree.
     const hasHistory = chart.context.currentEpoch !== NO_EPOCH;
-    if (hasHistory && world.state.lastProcessed <= this.#committed) {
+    if (hasHistory && services.state.lastProcessed <= this.#committed) {
       return chart.send({ type: "LEADER_MISSED" });
     }
     if (this.#doubtTold) return;
@@ -160,7 +161,11 @@ export class Peer {
       ? "this server's last txns may not be committed"
       : "this server has lost its history";
     const message = `read-only clients are not served yet: ${reason}`;
-    world.report({ level: "warn", message, data: { last: formatZxid(world.state.lastProcessed) } });
+    services.logger({
+      level: "warn",
+      message,
+      data: { last: formatZxid(services.state.lastProcessed) },
+    });
   }
 
   /**
@@ -177,8 +182,8 @@ export class Peer {
   }
 
   protected perform(effect: PeerEffect): void {
-    const { world, roles } = this;
-    const { log, state, links, election, clients, membership } = world;
+    const { services, roles } = this;
+    const { log, state, links, election, clients, membership } = services;
     switch (effect.type) {
       case "storage.recover":
         state.committedLog.clear();
@@ -193,9 +198,9 @@ export class Peer {
         return log.writeEpoch("acceptedEpoch", effect.epoch);
       case "currentEpoch.write":
         if (roles.leader === null) {
-          world.identity?.told(learnerOf(roles).connection.identity);
+          services.identity?.told(learnerOf(roles).connection.identity);
         } else {
-          world.identity?.propose(
+          services.identity?.propose(
             effect.epoch,
             roles.leader.identitiesOf(this.chart.context.epochAcked),
           );
@@ -207,7 +212,7 @@ export class Peer {
         );
       case "log.truncate":
         if (this.#keepsHistory(effect.zxid)) return;
-        world.report({
+        services.logger({
           level: "warn",
           message: "truncating the log",
           data: { to: formatZxid(effect.zxid) },
@@ -224,11 +229,11 @@ export class Peer {
         return learnerOf(roles).receiveSnapshot(effect.zxid);
       case "snapshot.take":
         state.received(effect.zxid, learnerOf(roles).connection.epochEnds);
-        world.treeReplaced();
+        services.treeReplaced();
         return log.snapshot("sync");
       case "election.start":
         assert(roles.leader === null && roles.learner === null, "A server that votes has no role.");
-        this.#electionStartedMs = world.nowMs();
+        this.#electionStartedMs = services.nowMs();
         return election.look(effect.zxid, effect.currentEpoch);
       case "role.settle":
         membership.roleEnded();
@@ -254,12 +259,12 @@ export class Peer {
       case "history.log":
         return learnerOf(roles).logHistory();
       case "learner.open":
-        world.counters[this.chart.matches("observing") ? "observerSyncMs" : "followerSyncMs"].add(
-          Math.round(world.nowMs() - this.#leaderSoughtMs),
-        );
+        services.counters[
+          this.chart.matches("observing") ? "observerSyncMs" : "followerSyncMs"
+        ].add(Math.round(services.nowMs() - this.#leaderSoughtMs));
         this.#told("serving", { leader: this.chart.context.leader, epoch: effect.epoch });
         membership.established(effect.epoch);
-        world.identity?.told(learnerOf(roles).connection.identity);
+        services.identity?.told(learnerOf(roles).connection.identity);
         election.established(effect.epoch);
         return learnerOf(roles).open();
       case "learner.close":
@@ -275,7 +280,7 @@ export class Peer {
         return;
       case "learners.listen":
         assert(this.uncommitted.length === 0, "A leader has applied its whole log.");
-        roles.leader = new world.parts.LeaderRole(world, this.chart);
+        roles.leader = new services.parts.LeaderRole(services, this.chart);
         return links.listen("quorum");
       case "learners.close":
         links.unlisten("quorum");
@@ -289,7 +294,7 @@ export class Peer {
       case "broadcast.open":
         this.#told("leading", { epoch: effect.epoch });
         membership.established(effect.epoch);
-        world.identity?.established(
+        services.identity?.established(
           effect.epoch,
           leaderOf(roles).identitiesOf(this.chart.context.synced),
         );
@@ -312,7 +317,7 @@ export class Peer {
         roles.standalone = null;
         return;
       case "server.exit":
-        return world.exit(effect.code, effect.reason);
+        return services.exit(effect.code, effect.reason);
       default:
         effect satisfies never;
     }
@@ -321,18 +326,18 @@ export class Peer {
   // --- the end of a role
 
   #keepClients(): void {
-    const { world } = this;
-    world.clients.suspend(KEEP_CLIENTS_MS[world.kind]);
+    const { services } = this;
+    services.clients.suspend(KEEP_CLIENTS_MS[services.kind]);
   }
 
   /** Memory and disk contain the same txns, so this server may take part in elections again. */
   #settleIfQuiet(): void {
-    const { chart, world } = this;
-    if (!world.log.isQuiet || !chart.matches("settling")) return;
+    const { chart, services } = this;
+    if (!services.log.isQuiet || !chart.matches("settling")) return;
     const lastLogged = this.uncommitted.at(-1)?.zxid ?? NO_ZXID;
     chart.send({
       type: "SETTLED",
-      lastZxid: Math.max(lastLogged, world.state.lastProcessed) as Zxid,
+      lastZxid: Math.max(lastLogged, services.state.lastProcessed) as Zxid,
     });
   }
 
@@ -341,7 +346,7 @@ export class Peer {
    * (ZOOKEEPER-2845).
    */
   protected applyUncommitted(): void {
-    const { state } = this.world;
+    const { state } = this.services;
     state.exact(false);
     for (const { zxid, entry } of this.uncommitted) {
       if (zxid > state.lastProcessed) state.deliver(zxid, entry);
@@ -351,16 +356,16 @@ export class Peer {
 
   /** Stops the server if a TRUNC or SNAP with this zxid would destroy acknowledged writes. */
   #keepsHistory(zxid: Zxid): boolean {
-    const { chart, world, roles } = this;
+    const { chart, services, roles } = this;
     const { lastShared } = learnerOf(roles).connection;
     const replacement = {
-      committed: world.log.committed,
+      committed: services.log.committed,
       zxid,
       epoch: chart.context.newEpoch,
       isObserver: chart.matches("observing"),
       lastShared,
     };
-    const message = world.membership.refusalToJoin ?? refusalToReplace(replacement);
+    const message = services.membership.refusalToJoin ?? refusalToReplace(replacement);
     if (message !== null) chart.send({ type: "STORAGE_FAILED", code: "HISTORY_AT_STAKE", message });
     return message !== null;
   }
@@ -374,14 +379,14 @@ export class Peer {
     commits,
     damaged,
   }: Recovered): void {
-    const { chart, world, roles } = this;
+    const { chart, services, roles } = this;
     if (commits !== undefined) {
       this.uncommitted = commits.beyond;
       this.#committed = Math.max(this.#committed, commits.upTo) as Zxid;
     }
-    if (damaged) world.state.committedLog.clear();
-    world.treeReplaced();
-    const refusal = world.membership.recovered(note ?? null);
+    if (damaged) services.state.committedLog.clear();
+    services.treeReplaced();
+    const refusal = services.membership.recovered(note ?? null);
     if (refusal !== null) {
       return chart.send({ type: "STORAGE_FAILED", code: "OTHER_ENSEMBLE", message: refusal });
     }
@@ -409,23 +414,23 @@ export class Peer {
   // --- a learner's connection
 
   #connectToLeader(leader: ServerId): void {
-    const { world, chart, roles } = this;
-    const link = world.links.connect(leader);
+    const { services, chart, roles } = this;
+    const link = services.links.connect(leader);
     // That leader is only in other servers' configurations, which do not contain its address.
     if (link === null) return chart.send({ type: "LEADER_CONNECT_FAILED" });
-    if (chart.context.connectAttempts === 0) this.#leaderSoughtMs = world.nowMs();
+    if (chart.context.connectAttempts === 0) this.#leaderSoughtMs = services.nowMs();
     // The time limit counts from the election: a host that does not answer connection attempts must
     // not delay the next election, however many attempts there are.
     link.lastHeardMs = this.#leaderSoughtMs;
-    roles.learner = new world.parts.LearnerRole(link, world, chart);
+    roles.learner = new services.parts.LearnerRole(link, services, chart);
   }
 
   #disconnect(): void {
-    const { roles, world } = this;
+    const { roles, services } = this;
     if (roles.learner === null) return;
     const { connection } = roles.learner;
     connection.detach();
-    world.links.close(connection.link);
+    services.links.close(connection.link);
     roles.learner = null;
   }
 
@@ -438,7 +443,7 @@ export class Peer {
           effect.packet,
           effect.epoch,
           0,
-          this.world.identity?.stored,
+          this.services.identity?.stored,
         );
       case "ACKEPOCH":
         return learner.connection.ackEpoch(effect.epoch, effect.zxid);
@@ -450,7 +455,7 @@ export class Peer {
   // --- a server alone
 
   #openStandalone(): void {
-    const { parts, self, quorum, log, state, clients } = this.world;
+    const { parts, self, quorum, log, state, clients } = this.services;
     state.exact(true);
     const broadcast = new parts.LeaderBroadcast(self, quorum, state.lastProcessed, {
       log,
@@ -464,10 +469,10 @@ export class Peer {
   }
 
   #told(what: string, data: { readonly [name: string]: ServerId | Zxid | number | null }): void {
-    const { counters, report, nowMs, self } = this.world;
+    const { counters, logger, nowMs, self } = this.services;
     const tookMs = Math.round(nowMs() - this.#electionStartedMs);
     counters.electionMs.add(tookMs);
-    report({ level: "info", message: what, data: { server: self, ...data, tookMs } });
+    logger({ level: "info", message: what, data: { server: self, ...data, tookMs } });
   }
 }
 

@@ -5,7 +5,7 @@
 import type { OwnComparison } from "../../../spec/suspicion/divergence.ts";
 import { formatZxid, type Zxid } from "../../../spec/vocabulary.ts";
 import { assert } from "../../common/assert.ts";
-import type { Environment, Reporter } from "../../common/io/environment.ts";
+import type { Environment, Logger } from "../../common/io/environment.ts";
 import { JuteError } from "../../common/protocol/jute/jute-reader.ts";
 import { OpCode } from "../../common/protocol/opcodes.ts";
 import { decodeTxn, type Txn, type TxnBody } from "../../common/protocol/txn.ts";
@@ -56,7 +56,7 @@ export interface ReplicaOptions {
   readonly committedLog: CommittedLog;
   readonly counters: ServerCounters;
   readonly environment: Pick<Environment, "wallMs">;
-  readonly report: Reporter;
+  readonly logger: Logger;
   readonly tracer: Tracer | null;
 }
 
@@ -76,7 +76,7 @@ export class Replica implements RoleState {
   readonly #service: ClientService;
   readonly #counters: ServerCounters;
   readonly #environment: Pick<Environment, "wallMs">;
-  readonly #report: Reporter;
+  readonly #logger: Logger;
   readonly #tracer: Tracer | null;
   /** Received txns that wait for their commit, by the low bits of their zxids. */
   readonly #decoded = new Array<{ readonly entry: Buffer; readonly txn: Txn } | null>(
@@ -93,7 +93,7 @@ export class Replica implements RoleState {
     this.#service = options.service;
     this.#counters = options.counters;
     this.#environment = options.environment;
-    this.#report = options.report;
+    this.#logger = options.logger;
     this.#tracer = options.tracer;
   }
 
@@ -193,7 +193,7 @@ export class Replica implements RoleState {
     this.#counters.digestMismatches++;
     if (this.#digestMismatchTold) return;
     this.#digestMismatchTold = true;
-    this.#report({
+    this.#logger({
       level: "error",
       message: "the tree differs from its leader's: digest mismatch",
       data: { zxid: `0x${zxid.toString(16)}`, type },

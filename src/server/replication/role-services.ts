@@ -16,7 +16,7 @@ import type {
   Zxid,
 } from "../../../spec/vocabulary.ts";
 import type { Charts } from "../../common/charts/chart-runners.ts";
-import type { Reporter } from "../../common/io/environment.ts";
+import type { Logger } from "../../common/io/environment.ts";
 import type { ServerCounters } from "../../common/telemetry/counters.ts";
 import type { Tracer } from "../../common/telemetry/tracer.ts";
 import type { Storage } from "../persistence/storage.ts";
@@ -27,7 +27,7 @@ import type { PacketLink } from "./packet-link.ts";
 import type { RoleState } from "./replica.ts";
 
 /** `Parts`: the classes that a role creates. The model checker's mutants replace one of them. */
-export interface RoleWorld<Parts = unknown> {
+export interface RoleServices<Parts = unknown> {
   readonly self: ServerId;
   readonly kind: LearnerKind;
   readonly standalone: boolean;
@@ -51,7 +51,7 @@ export interface RoleWorld<Parts = unknown> {
   readonly charts: Charts;
   readonly parts: Parts;
   readonly counters: ServerCounters;
-  readonly report: Reporter;
+  readonly logger: Logger;
   readonly tracer: Tracer | null;
   /** Monotonic time in ms. */
   nowMs(): number;
@@ -200,7 +200,7 @@ export interface RoleElection {
 }
 
 /** Additional functions that elections need. They do not exist in models with an oracle. */
-export interface ElectionWorld extends Pick<RoleWorld, "self" | "quorum" | "charts"> {
+export interface ElectionServices extends Pick<RoleServices, "self" | "quorum" | "charts"> {
   readonly notifications: RoleNotifications;
   /** This server has elected a leader, which may be itself. */
   elected(leader: ServerId): void;

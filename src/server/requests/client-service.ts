@@ -91,7 +91,7 @@ export class ClientService {
   #proposedUpTo: Zxid = ZERO_ZXID;
 
   constructor(options: ClientServiceOptions) {
-    const { config, counters, database, report } = options;
+    const { config, counters, database, logger } = options;
     this.#options = options;
     const notifications = new Notifications(database, counters, config, (watcher) =>
       this.watches.removeWatcher(watcher),
@@ -120,7 +120,7 @@ export class ClientService {
     this.#authentication = new Authentication(config, options.cryptography, options.environment);
     this.#connections = new Connections(
       counters,
-      report,
+      logger,
       config.sessionlessTimeoutMs,
       (connection) => {
         this.watches.removeWatcher(connection);
@@ -129,7 +129,7 @@ export class ClientService {
     );
     this.memory = new ClientMemory({
       limitBytes: config.clientMemoryBytes,
-      report,
+      logger,
       connections: () => this.#connections.all.values(),
       watchBytes: (connection) => this.watches.bytesOf(connection),
       disconnect: (connection, reason, bytes) =>
@@ -140,7 +140,7 @@ export class ClientService {
       maxIdentities: config.maxIdentities,
       connections: this.#connections,
       counters,
-      report,
+      logger,
       replied: (connection, op, xid, size) => {
         this.#requests.replied(connection, op, xid, 0, size, this.#requests.nowMs);
       },

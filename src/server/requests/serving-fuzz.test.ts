@@ -187,7 +187,7 @@ test("random requests, chunk sizes and times of commits violate no rule", () => 
       server.commit();
       server.endTurn();
       expect(server.unexpected).toEqual([]);
-      expect(server.reports.filter(({ level }) => level === "error")).toEqual([]);
+      expect(server.logMessages.filter(({ level }) => level === "error")).toEqual([]);
       expect(server.counters.outstanding).toBe(0);
       expect([...server.service.connections()]).toEqual([]);
       expect(server.service.watches.watchCount).toBe(0);

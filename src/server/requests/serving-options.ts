@@ -1,4 +1,4 @@
-import type { Environment, Reporter } from "../../common/io/environment.ts";
+import type { Environment, Logger } from "../../common/io/environment.ts";
 import type { ServerCounters } from "../../common/telemetry/counters.ts";
 import type { AuthConfig } from "../auth/authentication.ts";
 import type { BudgetSettings, LimitSettings } from "../config/settings.ts";
@@ -9,7 +9,7 @@ import type { Audit } from "./audit.ts";
 export interface ServingOptions {
   readonly database: Database;
   readonly environment: Environment;
-  readonly report: Reporter;
+  readonly logger: Logger;
   readonly config: ServingConfig;
   readonly counters: ServerCounters;
   /** null if the audit log is disabled. */

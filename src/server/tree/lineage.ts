@@ -2,9 +2,9 @@
 import type { OwnComparison } from "../../../spec/suspicion/divergence.ts";
 import { NO_ZXID, type Zxid } from "../../../spec/vocabulary.ts";
 
-const MOST_EPOCHS = 1000;
+const MAX_EPOCHS = 1000;
 const EPOCH_BYTES = 16;
-export const MOST_EPOCH_ENDS_BYTES = MOST_EPOCHS * EPOCH_BYTES;
+export const MAX_EPOCH_ENDS_BYTES = MAX_EPOCHS * EPOCH_BYTES;
 
 export class Lineage {
   /** The last txn before each epoch, and that epoch's first. */
@@ -15,7 +15,7 @@ export class Lineage {
   #dissent: OwnComparison["dissent"] = null;
 
   epochBegins(after: Zxid, first: Zxid): void {
-    if (this.#epochs.push({ after, first }) > MOST_EPOCHS) this.#epochs.shift();
+    if (this.#epochs.push({ after, first }) > MAX_EPOCHS) this.#epochs.shift();
   }
 
   /**

@@ -46,7 +46,7 @@ const STAT_BYTES = 60;
  */
 const DEFAULT_MAX_FIELD_BYTES = 2 ** 30;
 /** Encoded size of an ACL entry with empty texts: permissions and two lengths. */
-const LEAST_ACL_BYTES = 12;
+const MIN_ACL_BYTES = 12;
 /**
  * ACL of nodes whose ACL is missing in the file (older fuzzy snapshots): nobody has access until
  * replay sets the ACL.
@@ -210,7 +210,7 @@ export class TreeLoader {
   #readAcl(): boolean {
     if (!this.#has(12)) return false;
     const entries = this.#bytes.readInt32BE(this.#at + 8);
-    if (entries < -1 || entries > this.#maxFieldBytes / LEAST_ACL_BYTES) {
+    if (entries < -1 || entries > this.#maxFieldBytes / MIN_ACL_BYTES) {
       throw this.#error("BAD_LENGTH", { length: entries });
     }
     let end = 12;

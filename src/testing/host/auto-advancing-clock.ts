@@ -21,7 +21,7 @@ const PATIENCE_MS = 600_000;
 /** A test that has done nothing for so long, in real ms, is taken to wait for a lock or a loop. */
 const IDLE_MS = 100;
 /** More events than this at one moment indicate an endless loop. */
-const MOST_AT_ONCE = 1_000_000;
+const MAX_AT_ONCE = 1_000_000;
 
 export class AutoAdvancingClock extends VirtualClock {
   /** A client has received something; the application may react before time advances. */
@@ -130,7 +130,7 @@ export class AutoAdvancingClock extends VirtualClock {
   /** Runs all events that are due now. */
   #atOnce(): void {
     for (let count = 0; this.next(this.nowMs); count++) {
-      if (count > MOST_AT_ONCE) {
+      if (count > MAX_AT_ONCE) {
         throw new Error("The ensemble is busy for ever without time passing.");
       }
     }

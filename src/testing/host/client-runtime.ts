@@ -2,7 +2,7 @@
  * The environment of clients in a simulated ensemble, with its network and clock instead of sockets
  * and timers.
  */
-import type { ClientInputs, ClientIoEffect, ClientWorld } from "../../client/io.ts";
+import type { ClientInputs, ClientIoEffect, ClientRuntime } from "../../client/io.ts";
 import type { Random } from "../random.ts";
 import type { Happening, VirtualClock } from "./clock.ts";
 import type { Sockets, Stream } from "./network.ts";
@@ -21,7 +21,7 @@ export interface SimClientOptions {
   told?(): void;
 }
 
-export function clientWorld(options: SimClientOptions): ClientWorld {
+export function clientRuntime(options: SimClientOptions): ClientRuntime {
   const { clock, random } = options;
   return {
     environment: {

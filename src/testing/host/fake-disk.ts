@@ -58,7 +58,7 @@ interface FakeFile {
  * A kernel writes old changes back by itself, so a file that is never synced does not use ever more
  * memory.
  */
-const MOST_UNSYNCED = 1000;
+const MAX_UNSYNCED = 1000;
 const Z_SYNC_FLUSH = 2;
 const SECTOR_BYTES = 512;
 const AREAS = ["log", "snap", "data"] as const;
@@ -392,7 +392,7 @@ function sizeOf(bytes: readonly Buffer[]): number {
 function change(file: FakeFile, made: Change): void {
   file.changes.push(made);
   file.content = applied(file.content, made);
-  if (file.changes.length > MOST_UNSYNCED) {
+  if (file.changes.length > MAX_UNSYNCED) {
     file.durable = applied(file.durable, file.changes.shift()!);
   }
 }

@@ -2,11 +2,11 @@
  * Simulated servers with one clock, network and seed: the basis of the test ensemble, the simulator
  * and the lab.
  */
-import type { ClientWorld } from "../../client/io.ts";
-import type { Report } from "../../common/io/environment.ts";
+import type { ClientRuntime } from "../../client/io.ts";
+import type { LogMessage } from "../../common/io/environment.ts";
 import { CLIENT_PORT } from "../ensemble-config.ts";
 import { Random } from "../random.ts";
-import { clientWorld, type SimClientOptions } from "./client-runtime.ts";
+import { clientRuntime, type SimClientOptions } from "./client-runtime.ts";
 import { VirtualClock } from "./clock.ts";
 import { type NetworkOptions, SimNetwork } from "./network.ts";
 import { SimServer, type SimServerOptions } from "./sim-server.ts";
@@ -18,8 +18,11 @@ export class SimEnsemble {
   readonly random: Random;
   readonly network: SimNetwork;
   readonly servers: SimServer[] = [];
-  readonly reports: { readonly atMs: number; readonly server: number; readonly report: Report }[] =
-    [];
+  readonly logMessages: {
+    readonly atMs: number;
+    readonly server: number;
+    readonly logMessage: LogMessage;
+  }[] = [];
 
   constructor(seed: number, network: Omit<NetworkOptions, Shared>, clock = new VirtualClock()) {
     this.clock = clock;
@@ -28,12 +31,13 @@ export class SimEnsemble {
   }
 
   /** Adds the next server, `s1` first, without starting it. */
-  add(options: Omit<SimServerOptions, Shared | "name" | "report">): void {
+  add(options: Omit<SimServerOptions, Shared | "name" | "logger">): void {
     const { clock, network, random } = this;
     const id = this.servers.length + 1;
-    const report = (report: Report) => this.reports.push({ atMs: clock.nowMs, server: id, report });
+    const logger = (logMessage: LogMessage) =>
+      this.logMessages.push({ atMs: clock.nowMs, server: id, logMessage });
     this.servers.push(
-      new SimServer({ name: `s${id}`, clock, network, random, report, ...options }),
+      new SimServer({ name: `s${id}`, clock, network, random, logger, ...options }),
     );
   }
 
@@ -42,9 +46,9 @@ export class SimEnsemble {
     return this.servers.map(({ name }) => `${name}:${CLIENT_PORT}`).join(",");
   }
 
-  clientWorld(options: Omit<SimClientOptions, Shared>): ClientWorld {
+  clientRuntime(options: Omit<SimClientOptions, Shared>): ClientRuntime {
     const { clock, network, random } = this;
-    return clientWorld({ clock, network, random, ...options });
+    return clientRuntime({ clock, network, random, ...options });
   }
 
   server(id: number): SimServer {

@@ -3,7 +3,7 @@
  * its effects on a virtual clock and a simulated network.
  */
 import type { DiskEffect } from "../../common/io/disk-io.ts";
-import type { Report } from "../../common/io/environment.ts";
+import type { LogMessage } from "../../common/io/environment.ts";
 import type { Effect, Effects, Input, ListenPort } from "../../common/io/inputs-and-effects.ts";
 import type { Slab } from "../../common/io/slab.ts";
 import type { HostFacts } from "../../server/admin/view.ts";
@@ -46,7 +46,7 @@ export interface SimHostOptions {
   readonly aheadMs?: number;
   /** Starts a disk operation, whose result must be passed to `input`. */
   disk(effect: DiskEffect): void;
-  report?(report: Report): void;
+  logger?(logMessage: LogMessage): void;
   exit?(code: number, reason: string): void;
   /** Receives every input with the effects that it caused. */
   readonly observed?: ((input: Input, effects: readonly Effect[]) => void) | undefined;
@@ -217,8 +217,8 @@ export class SimHost {
         this.timers.delete(effect.id);
         return;
       }
-      case "report":
-        return this.#options.report?.(effect.report);
+      case "logger.write":
+        return this.#options.logger?.(effect.logMessage);
       case "process.exit":
         return this.#options.exit?.(effect.code, effect.reason);
       default:

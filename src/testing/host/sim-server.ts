@@ -1,7 +1,7 @@
 /**
  * One machine of a simulated ensemble: a disk, and a server process that can crash and start again.
  */
-import type { Report } from "../../common/io/environment.ts";
+import type { LogMessage } from "../../common/io/environment.ts";
 import type { Effect, Input } from "../../common/io/inputs-and-effects.ts";
 import type { ServerConfig } from "../../server/config/config.ts";
 import type { Server } from "../../server/server.ts";
@@ -19,7 +19,7 @@ export interface SimServerOptions
   readonly startMs?: number;
   /** Duration of one effect on this server's disk in ms. */
   diskDelayMs(): number;
-  report(report: Report): void;
+  logger(logMessage: LogMessage): void;
   /** Receives all inputs and effects of a server, for transcripts and determinism checks. */
   readonly observed?:
     | ((server: SimServer, input: Input, effects: readonly Effect[]) => void)
@@ -31,7 +31,7 @@ export interface SimServerOptions
 export class SimServer {
   readonly name: string;
   readonly disk: FakeDisk;
-  readonly reports: Report[] = [];
+  readonly logMessages: LogMessage[] = [];
   /** Why the server exited by itself, if it did. */
   exit: { readonly code: number; readonly reason: string } | null = null;
   /** While this is true, the disk completes nothing. */
@@ -94,9 +94,9 @@ export class SimServer {
         this.disk.perform(effect);
         this.#driveDisk();
       },
-      report: (report) => {
-        this.reports.push(report);
-        this.#options.report(report);
+      logger: (logMessage) => {
+        this.logMessages.push(logMessage);
+        this.#options.logger(logMessage);
       },
       exit: (code, reason) => {
         this.crash(false);

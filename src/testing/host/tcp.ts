@@ -76,7 +76,7 @@ const RETRANSMIT_MS = 200;
 /** Share of the writes that arrive in two pieces. */
 const SPLIT = 0.1;
 /** With `sliceBytes`, the rest of a write arrives in one piece after so many. */
-const MOST_SLICES = 24;
+const MAX_SLICES = 24;
 const RESET = "connection reset";
 
 export class Connection {
@@ -361,11 +361,7 @@ class Socket implements Stream {
         : random.chance(SPLIT)
           ? 1 + random.below(rest.length)
           : rest.length;
-    for (
-      let slices = sliceBytes > 0 ? MOST_SLICES : 1;
-      slices > 0 && rest.length > size;
-      slices--
-    ) {
+    for (let slices = sliceBytes > 0 ? MAX_SLICES : 1; slices > 0 && rest.length > size; slices--) {
       this.expect(rest.subarray(0, size));
       rest = rest.subarray(size);
     }

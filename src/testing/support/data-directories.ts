@@ -21,7 +21,7 @@ export function directoryOn(disk: FakeDisk, before: () => void = () => {}): Data
     });
   };
   const client: DiskClient = new DiskClient(() => ({ push: perform }), {
-    report: () => {},
+    logger: () => {},
     environment: { monotonicMs: () => 0 },
   });
   disk.attach((input) => client.input(input));

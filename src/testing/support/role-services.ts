@@ -1,12 +1,12 @@
 /**
- * A `RoleWorld` for tests of single roles: a real tree and committed log, a clock, and parts that
+ * A `RoleServices` for tests of single roles: a real tree and committed log, a clock, and parts that
  * the test can replace.
  */
 
 import { type PeerStateName, peerStates } from "../../../spec/peer/peer.machine.ts";
 import type { ServerId } from "../../../spec/vocabulary.ts";
 import { ChartRunners } from "../../common/charts/chart-runners.ts";
-import type { Report } from "../../common/io/environment.ts";
+import type { LogMessage } from "../../common/io/environment.ts";
 import { Timers } from "../../common/io/timers.ts";
 import { ServerCounters } from "../../common/telemetry/counters.ts";
 import { CommittedLog } from "../../server/replication/committed-log.ts";
@@ -14,22 +14,22 @@ import { PacketLink } from "../../server/replication/packet-link.ts";
 import { ROLE_PARTS, type RoleParts } from "../../server/replication/peer.ts";
 import type { PeerChart } from "../../server/replication/peer-chart.ts";
 import { Replica } from "../../server/replication/replica.ts";
-import { FIXED_MEMBERSHIP, type RoleWorld } from "../../server/replication/role-services.ts";
+import { FIXED_MEMBERSHIP, type RoleServices } from "../../server/replication/role-services.ts";
 import { Database } from "../../server/tree/database.ts";
 
 const nothing = (): void => {};
 
-export class TestRoleWorld {
+export class TestRoleServices {
   nowMs = 0;
   readonly database = new Database({ digest: false, extendedTypes: true });
-  readonly reports: Report[] = [];
+  readonly logMessages: LogMessage[] = [];
   /** Sockets that the role has closed. */
   readonly closed: number[] = [];
-  readonly world: RoleWorld<RoleParts>;
+  readonly services: RoleServices<RoleParts>;
 
-  constructor(parts: Partial<RoleWorld<RoleParts>> = {}) {
+  constructor(parts: Partial<RoleServices<RoleParts>> = {}) {
     const counters = new ServerCounters(0);
-    const report = (line: Report): void => void this.reports.push(line);
+    const logger = (line: LogMessage): void => void this.logMessages.push(line);
     const fixed = {
       self: 1 as ServerId,
       kind: "participant",
@@ -52,7 +52,7 @@ export class TestRoleWorld {
         committedLog: new CommittedLog(),
         counters,
         environment: { wallMs: () => 0 },
-        report,
+        logger,
         tracer: null,
         storage: null as never,
         service: null as never,
@@ -70,11 +70,11 @@ export class TestRoleWorld {
       }),
       parts: ROLE_PARTS,
       counters,
-      report,
+      logger,
       tracer: null,
       nowMs: () => this.nowMs,
     };
-    this.world = { ...fixed, ...parts } as unknown as RoleWorld<RoleParts>;
+    this.services = { ...fixed, ...parts } as unknown as RoleServices<RoleParts>;
   }
 
   link(socket: number): PacketLink {

@@ -2,7 +2,7 @@
  * A simulated environment for client tests: the test controls the servers' answers and the clock.
  *
  * ```ts
- * const world = new ScriptedClientWorld("a:1,b:1");
+ * const world = new ScriptedClientRuntime("a:1,b:1");
  * world.serve();                              // accept the socket, answer the handshake
  * const read = world.zk.getData("/x");
  * world.reply(world.sent()[0], { body: ... });
@@ -18,7 +18,7 @@ import type { Stat } from "../../client/replies.ts";
 import type { SessionState } from "../../client/watches.ts";
 import { ZooKeeper } from "../../client/zookeeper.ts";
 import { assert } from "../../common/assert.ts";
-import type { Report } from "../../common/io/environment.ts";
+import type { LogMessage } from "../../common/io/environment.ts";
 import { FrameDecoder } from "../../common/protocol/jute/frame-decoder.ts";
 import { JuteReader } from "../../common/protocol/jute/jute-reader.ts";
 import type { JuteWriter } from "../../common/protocol/jute/jute-writer.ts";
@@ -69,10 +69,10 @@ export const STAT: Stat = {
   pzxid: 3 as Stat["pzxid"],
 };
 
-export class ScriptedClientWorld {
+export class ScriptedClientRuntime {
   readonly zk: ZooKeeper;
   readonly sockets: ScriptedSocket[] = [];
-  readonly reports: Report[] = [];
+  readonly logMessages: LogMessage[] = [];
   readonly states: SessionState[] = [];
   nowMs = 1000;
   /** Result of the next call of `random`. */
@@ -101,9 +101,9 @@ export class ScriptedClientWorld {
         },
         perform: (effect) => this.#perform(effect),
         observer: options.observer,
-        report: (report) => {
-          assert(!report.message.includes("is not expected"), report.message);
-          this.reports.push(report);
+        logger: (logMessage) => {
+          assert(!logMessage.message.includes("is not expected"), logMessage.message);
+          this.logMessages.push(logMessage);
         },
         ...hooks,
         stateChanged: (state) => {
@@ -297,10 +297,10 @@ export function outcomes(...promises: readonly Promise<unknown>[]): string[] {
 export function connected(
   connectString = "a:1,b:2,c:3",
   options: ClientOptions = {},
-): ScriptedClientWorld {
-  const world = new ScriptedClientWorld(connectString, options);
-  world.serve();
-  return world;
+): ScriptedClientRuntime {
+  const runtime = new ScriptedClientRuntime(connectString, options);
+  runtime.serve();
+  return runtime;
 }
 
 /** The body of a GetDataResponse. */

@@ -5,7 +5,7 @@
 import { type ServerId, type SessionId, ZERO_ZXID, type Zxid } from "../../../spec/vocabulary.ts";
 import { assert } from "../../common/assert.ts";
 import { ChartRunners, type Charts } from "../../common/charts/chart-runners.ts";
-import type { Environment, Report } from "../../common/io/environment.ts";
+import type { Environment, LogMessage } from "../../common/io/environment.ts";
 import type { Effect, Effects } from "../../common/io/inputs-and-effects.ts";
 import { Timers } from "../../common/io/timers.ts";
 import { OpCode } from "../../common/protocol/opcodes.ts";
@@ -87,7 +87,7 @@ export class StandaloneServer implements Upstream {
   readonly prepare: Prepare;
   readonly counters = new ServerCounters(0);
   readonly service: ClientService;
-  readonly reports: Report[] = [];
+  readonly logMessages: LogMessage[] = [];
   readonly unexpected: string[] = [];
   readonly serverId = 1 as ServerId;
   mode: Upstream["mode"] = "standalone";
@@ -125,7 +125,7 @@ export class StandaloneServer implements Upstream {
       database: this.database,
       environment: this.time,
       cryptography: simCryptography,
-      report: (report) => void this.reports.push(report),
+      logger: (logMessage) => void this.logMessages.push(logMessage),
       config: full,
       counters: this.counters,
       fourLetterWord: (word) => (word === "ruok" ? "imok" : null),

@@ -2,7 +2,7 @@
 
 import type { SessionId, Zxid } from "../../../spec/vocabulary.ts";
 import type { DiskEffect } from "../../common/io/disk-io.ts";
-import type { Report } from "../../common/io/environment.ts";
+import type { LogMessage } from "../../common/io/environment.ts";
 import { Timers } from "../../common/io/timers.ts";
 import { JuteWriter } from "../../common/protocol/jute/jute-writer.ts";
 import { OpCode } from "../../common/protocol/opcodes.ts";
@@ -87,7 +87,7 @@ export class StorageHarness {
   readonly database: Database;
   readonly storage: Storage;
   readonly facts: StorageFact[] = [];
-  readonly reports: Report[] = [];
+  readonly logMessages: LogMessage[] = [];
   readonly replayed: Zxid[] = [];
   /** Effects in the order of their requests. */
   readonly effects: DiskEffect[] = [];
@@ -116,7 +116,7 @@ export class StorageHarness {
       }),
       fact: (fact) => this.facts.push(fact),
       replayed: (txn) => this.replayed.push(txn.zxid),
-      report: (report) => this.reports.push(report),
+      logger: (logMessage) => this.logMessages.push(logMessage),
       environment: {
         monotonicMs: () => {
           this.#nowMs += this.msPerLook;
@@ -196,7 +196,7 @@ export class StorageHarness {
 
   /** Codes of the reports to the operator. */
   get told(): unknown[] {
-    return this.reports.map((report) => report.data?.["code"]);
+    return this.logMessages.map((logMessage) => logMessage.data?.["code"]);
   }
 
   names(area: "log" | "snap" | "data"): string[] {

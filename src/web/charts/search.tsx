@@ -5,7 +5,7 @@ import type { Subject } from "../viewer/pane.tsx";
 import { focusOf } from "../viewer/viewer.tsx";
 import { linkOf } from "./link.ts";
 
-const MOST_SHOWN = 40;
+const MAX_SHOWN = 40;
 
 interface Hit {
   readonly link: string;
@@ -76,7 +76,7 @@ export function Search({ atlas, near }: { readonly atlas: Atlas; readonly near: 
     return () => removeEventListener("keydown", listen);
   }, []);
   const all = search(atlas, query, near);
-  const hits = all.slice(0, MOST_SHOWN);
+  const hits = all.slice(0, MAX_SHOWN);
   const ask = (text: string): void => {
     setQuery(text);
     setCurrent(0);

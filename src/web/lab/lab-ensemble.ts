@@ -5,8 +5,8 @@
  */
 
 import type { Zxid } from "../../../spec/vocabulary.ts";
-import type { ClientWorld } from "../../client/io.ts";
-import { registerWorld } from "../../client/runtime-registry.ts";
+import type { ClientRuntime } from "../../client/io.ts";
+import { registerRuntime } from "../../client/runtime-registry.ts";
 import { ChartHistory } from "../../common/incidents/chart-history.ts";
 import { memberConfig } from "../../testing/ensemble-config.ts";
 import { LogWatch } from "../../testing/host/log-watch.ts";
@@ -23,7 +23,7 @@ export type Action =
   /** A command line for the shell. */
   | { readonly do: "type"; readonly line: string };
 
-export interface WorldOptions {
+export interface LabOptions {
   readonly seed: number;
   readonly servers: number;
   /** Receives the lines of every server's trace. */
@@ -39,10 +39,10 @@ const NETWORK = { minDelayMs: 4, maxDelayMs: 12 };
 const DISK_MS = 2;
 /** Time after which arrived messages are forgotten. */
 const REMEMBERED_MS = 60_000;
-const MOST_TXNS = 100;
-const MOST_MESSAGES = 4000;
+const MAX_TXNS = 100;
+const MAX_MESSAGES = 4000;
 
-export class LabWorld extends SimEnsemble {
+export class LabEnsemble extends SimEnsemble {
   readonly seed: number;
   readonly film = new ChartHistory();
   readonly messages: Message[] = [];
@@ -54,12 +54,12 @@ export class LabWorld extends SimEnsemble {
   /** The last txns that any server has logged, in order. */
   readonly #txns: Zxid[] = [];
   /** The registry holds it only weakly. */
-  readonly #shellWorld: ClientWorld;
+  readonly #shellRuntime: ClientRuntime;
   readonly #release: () => void;
   /** Whether a client has received something to which the application has not reacted yet. */
   #told = false;
 
-  constructor({ seed, servers, traced }: WorldOptions) {
+  constructor({ seed, servers, traced }: LabOptions) {
     super(seed, { ...NETWORK, observed: (sent) => this.#sent(messageOf(sent)) });
     this.seed = seed;
     for (let id = 1; id <= servers; id++) {
@@ -76,9 +76,9 @@ export class LabWorld extends SimEnsemble {
     const told = (): void => {
       this.#told = true;
     };
-    this.#shellWorld = this.clientWorld({ host: () => SHELL, told });
-    this.#release = registerWorld(hosts, this.#shellWorld);
-    this.writer = new Writer(this, this.clientWorld({ host: () => WRITER, told }));
+    this.#shellRuntime = this.clientRuntime({ host: () => SHELL, told });
+    this.#release = registerRuntime(hosts, this.#shellRuntime);
+    this.writer = new Writer(this, this.clientRuntime({ host: () => WRITER, told }));
     this.logs = this.servers.map((server) => new LogWatch(server, (zxid) => this.#logged(zxid)));
     for (const server of this.servers) server.start();
   }
@@ -177,16 +177,16 @@ export class LabWorld extends SimEnsemble {
   #logged(zxid: Zxid): void {
     if (this.#txns.includes(zxid)) return;
     this.#txns.push(zxid);
-    if (this.#txns.sort((a, b) => a - b).length > MOST_TXNS) this.#txns.shift();
+    if (this.#txns.sort((a, b) => a - b).length > MAX_TXNS) this.#txns.shift();
   }
 
   #sent(message: Message | null): void {
     if (message === null) return;
     this.messages.push(message);
-    if (this.messages.length <= MOST_MESSAGES) return;
+    if (this.messages.length <= MAX_MESSAGES) return;
     const oldestMs = this.clock.nowMs - REMEMBERED_MS;
     const kept = this.messages.findIndex(({ arrivesMs }) => arrivesMs >= oldestMs);
-    this.messages.splice(0, Math.max(kept, MOST_MESSAGES / 2));
+    this.messages.splice(0, Math.max(kept, MAX_MESSAGES / 2));
   }
 }
 
@@ -209,8 +209,8 @@ async function reactions(): Promise<void> {
 }
 
 /** Cuts or joins all cables of a server. */
-export function allCables(world: LabWorld, server: number, verb: "cut" | "join"): Action[] {
-  return world.servers
+export function allCables(ensemble: LabEnsemble, server: number, verb: "cut" | "join"): Action[] {
+  return ensemble.servers
     .filter(({ id }) => id !== server)
     .map(({ id }) => ({ do: verb, between: [server, id] }));
 }

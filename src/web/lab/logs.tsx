@@ -4,7 +4,7 @@
  */
 import { counterOf, epochOf } from "../../../spec/vocabulary.ts";
 import type { TxnState } from "../../testing/host/log-watch.ts";
-import type { LabWorld } from "./lab-ensemble.ts";
+import type { LabEnsemble } from "./lab-ensemble.ts";
 
 const COLUMNS = 12;
 const MEANINGS: Readonly<Record<TxnState, string>> = {
@@ -15,8 +15,8 @@ const MEANINGS: Readonly<Record<TxnState, string>> = {
   replaced: "void after SNAP",
 };
 
-export function Logs({ world }: { readonly world: LabWorld }) {
-  const shown = world.lastTxns(COLUMNS);
+export function Logs({ ensemble }: { readonly ensemble: LabEnsemble }) {
+  const shown = ensemble.lastTxns(COLUMNS);
   return (
     <table class="logs" aria-label="Logs">
       <caption>
@@ -26,7 +26,7 @@ export function Logs({ world }: { readonly world: LabWorld }) {
           </span>
         ))}
       </caption>
-      {world.logs.map((log, at) => (
+      {ensemble.logs.map((log, at) => (
         <tr>
           <th>log {at + 1}</th>
           {Array.from({ length: COLUMNS }, (_, column) => {

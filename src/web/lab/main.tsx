@@ -8,7 +8,7 @@ import { Lanes } from "../player/lanes.tsx";
 import { ShellPanel } from "../player/shell.tsx";
 import { phasesOf, secondsText } from "../player/state-texts.ts";
 import { type Atlas, atlasOfPage } from "../viewer/atlas.ts";
-import { allCables, LabWorld } from "./lab-ensemble.ts";
+import { allCables, LabEnsemble } from "./lab-ensemble.ts";
 import { Logs } from "./logs.tsx";
 import { linkOf, scenarioOf } from "./scenario-text.ts";
 import { ScenePlayer } from "./scene-player.tsx";
@@ -53,31 +53,31 @@ function Lab({ atlas }: { readonly atlas: Atlas }) {
     return () => cancelAnimationFrame(frame);
   }, []);
 
-  const { world } = session;
+  const { ensemble } = session;
   const begin = (next: LabSession): void => {
     session.stop();
     next.pace = session.pace;
     setSession(next);
     select(1);
   };
-  const leader = world.leader();
+  const leader = ensemble.leader();
   const share = async (): Promise<void> => {
     location.hash = linkOf(session.scenario);
     await navigator.clipboard?.writeText(location.href).catch(() => undefined);
     setCopied(true);
     setTimeout(() => setCopied(false), 2000);
   };
-  const isWhole = world.cuts.size === 0;
+  const isWhole = ensemble.cuts.size === 0;
   const switchCables = (): void => {
     const actions = isWhole
-      ? allCables(world, leader!.id, "cut")
-      : [...world.cuts].map(
+      ? allCables(ensemble, leader!.id, "cut")
+      : [...ensemble.cuts].map(
           (cable) =>
             ({ do: "join", between: cable.split("-").map(Number) as [number, number] }) as const,
         );
     for (const action of actions) session.act(action);
   };
-  const hosts = world.servers.map(({ name }) => name);
+  const hosts = ensemble.servers.map(({ name }) => name);
 
   return (
     <main>
@@ -113,7 +113,7 @@ function Lab({ atlas }: { readonly atlas: Atlas }) {
             ))}
           </select>
         </label>
-        <time>{secondsText(world.clock.nowMs)}</time>
+        <time>{secondsText(ensemble.clock.nowMs)}</time>
         <button
           type="button"
           class="danger"
@@ -133,8 +133,8 @@ function Lab({ atlas }: { readonly atlas: Atlas }) {
         <label>
           <input
             type="checkbox"
-            checked={world.writer.isOn}
-            onChange={() => session.act({ do: "writer", isOn: !world.writer.isOn })}
+            checked={ensemble.writer.isOn}
+            onChange={() => session.act({ do: "writer", isOn: !ensemble.writer.isOn })}
           />{" "}
           Write
         </label>
@@ -145,7 +145,7 @@ function Lab({ atlas }: { readonly atlas: Atlas }) {
           {copied ? "Link copied" : "Share"}
         </button>
         <ScenePlayer
-          world={world}
+          ensemble={ensemble}
           scene={scene}
           act={(action) => session.act(action)}
           choose={(chosen) => {
@@ -159,13 +159,13 @@ function Lab({ atlas }: { readonly atlas: Atlas }) {
       <div class="columns">
         <div>
           <Stage
-            world={world}
+            ensemble={ensemble}
             selected={selected}
             named={session.rate <= READABLE}
             select={select}
             toggleCable={(between, isCut) => session.act({ do: isCut ? "cut" : "join", between })}
           />
-          <Logs world={world} />
+          <Logs ensemble={ensemble} />
           <ShellPanel
             lines={session.lines}
             prompt={session.prompt}
@@ -193,7 +193,7 @@ function Lab({ atlas }: { readonly atlas: Atlas }) {
           </div>
           {view === "server" ? (
             <ServerPanel
-              world={world}
+              ensemble={ensemble}
               server={selected}
               atlas={atlas}
               act={(action) => session.act(action)}
@@ -201,16 +201,16 @@ function Lab({ atlas }: { readonly atlas: Atlas }) {
           ) : (
             <Lanes
               lanes={hosts}
-              messages={world.messages
+              messages={ensemble.messages
                 .filter((message) => !message.routine && message.protocol !== "client")
                 .map((message) => ({ ...message, kind: message.protocol }))}
-              marks={world.servers.flatMap(({ id, name }) =>
-                phasesOf(world.film.story(id)?.steps ?? []).map((phase) => ({
+              marks={ensemble.servers.flatMap(({ id, name }) =>
+                phasesOf(ensemble.film.story(id)?.steps ?? []).map((phase) => ({
                   lane: name,
                   ...phase,
                 })),
               )}
-              nowMs={world.clock.nowMs}
+              nowMs={ensemble.clock.nowMs}
               windowMs={LANES_MS}
               timeText={secondsText}
               height={540}
@@ -223,6 +223,6 @@ function Lab({ atlas }: { readonly atlas: Atlas }) {
 }
 
 // For the browser's console and for tests.
-Object.assign(globalThis, { zoetrope: { LabWorld } });
+Object.assign(globalThis, { zoetrope: { LabEnsemble } });
 
 void atlasOfPage().then((atlas) => render(<Lab atlas={atlas} />, document.body));

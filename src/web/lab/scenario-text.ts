@@ -20,7 +20,7 @@ export const FIRST_SCENARIO: Scenario = {
   servers: 5,
   actions: [{ atMs: 0, action: { do: "writer", isOn: true } }],
 };
-const MOST_SERVERS = 7;
+const MAX_SERVERS = 7;
 
 /** `5 servers, seed 1; 1520.25 kill 3; 1600 cut 1-2; 2000 type create /a b` */
 function scenarioText({ seed, servers, actions }: Scenario): string {
@@ -32,7 +32,7 @@ function scenarioText({ seed, servers, actions }: Scenario): string {
 export function parseScenario(text: string): Scenario | null {
   const [first = "", ...lines] = text.split("\n");
   const [, servers, seed] = /^(\d+) servers, seed (\d+)$/.exec(first) ?? [];
-  if (servers === undefined || Number(servers) < 1 || Number(servers) > MOST_SERVERS) return null;
+  if (servers === undefined || Number(servers) < 1 || Number(servers) > MAX_SERVERS) return null;
   const actions: TimedAction[] = [];
   for (const line of lines) {
     const [, at = "", rest = ""] = /^(\d+(?:\.\d+)?) (.+)$/.exec(line) ?? [];

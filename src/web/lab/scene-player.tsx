@@ -1,24 +1,24 @@
 /** Shows a prepared scene step by step, at the reader's pace. */
 import { useState } from "preact/hooks";
-import type { Action, LabWorld } from "./lab-ensemble.ts";
+import type { Action, LabEnsemble } from "./lab-ensemble.ts";
 import { SCENES, type Scene } from "./scenes.ts";
 
 export interface ScenePlayerProps {
-  readonly world: LabWorld;
+  readonly ensemble: LabEnsemble;
   readonly scene: Scene | null;
   choose(scene: Scene | null): void;
   act(action: Action): void;
 }
 
-export function ScenePlayer({ world, scene, choose, act }: ScenePlayerProps) {
+export function ScenePlayer({ ensemble, scene, choose, act }: ScenePlayerProps) {
   const [at, setAt] = useState(0);
   const step = scene?.steps[at];
-  const ready = step?.until?.(world) ?? true;
+  const ready = step?.until?.(ensemble) ?? true;
   const last = scene === null || at === scene.steps.length - 1;
   const next = (): void => {
     const following = scene?.steps[at + 1];
     if (following === undefined) return;
-    for (const action of following.act?.(world) ?? []) act(action);
+    for (const action of following.act?.(ensemble) ?? []) act(action);
     setAt(at + 1);
   };
   return (

@@ -1,14 +1,14 @@
 /** Prepared scenes: scripted scenarios with explanations. */
 import type { TxnState } from "../../testing/host/log-watch.ts";
-import { type Action, allCables, type LabWorld } from "./lab-ensemble.ts";
+import { type Action, allCables, type LabEnsemble } from "./lab-ensemble.ts";
 import { serverStatus } from "./server-status.ts";
 
 interface SceneStep {
   readonly say: string;
   /** Actions at the start of the step. */
-  readonly act?: (world: LabWorld) => readonly Action[];
+  readonly act?: (ensemble: LabEnsemble) => readonly Action[];
   /** Time passes until this condition holds; then the next step can be shown. */
-  readonly until?: (world: LabWorld) => boolean;
+  readonly until?: (ensemble: LabEnsemble) => boolean;
 }
 
 export interface Scene {
@@ -17,32 +17,34 @@ export interface Scene {
   readonly steps: readonly SceneStep[];
 }
 
-const ids = (world: LabWorld): number[] => world.servers.map(({ id }) => id);
-const leaders = (world: LabWorld): number[] =>
-  ids(world).filter((id) => serverStatus(world, id).kind === "leader");
-const leaderOf = (world: LabWorld): number => leaders(world).at(-1) ?? 1;
-const followerOf = (world: LabWorld): number =>
-  ids(world).find((id) => serverStatus(world, id).kind === "follower") ?? 1;
-const serves = (world: LabWorld, id: number): boolean =>
-  ["leader", "follower"].includes(serverStatus(world, id).kind);
-const allServe = (world: LabWorld): boolean =>
-  world.servers.every(({ id, running }) => !running || world.paused.has(id) || serves(world, id));
-const hasTxn = (world: LabWorld, id: number, state: TxnState): boolean =>
-  world.lastTxns(3).some((zxid) => world.logs[id - 1]!.stateOf(zxid) === state);
+const ids = (ensemble: LabEnsemble): number[] => ensemble.servers.map(({ id }) => id);
+const leaders = (ensemble: LabEnsemble): number[] =>
+  ids(ensemble).filter((id) => serverStatus(ensemble, id).kind === "leader");
+const leaderOf = (ensemble: LabEnsemble): number => leaders(ensemble).at(-1) ?? 1;
+const followerOf = (ensemble: LabEnsemble): number =>
+  ids(ensemble).find((id) => serverStatus(ensemble, id).kind === "follower") ?? 1;
+const serves = (ensemble: LabEnsemble, id: number): boolean =>
+  ["leader", "follower"].includes(serverStatus(ensemble, id).kind);
+const allServe = (ensemble: LabEnsemble): boolean =>
+  ensemble.servers.every(
+    ({ id, running }) => !running || ensemble.paused.has(id) || serves(ensemble, id),
+  );
+const hasTxn = (ensemble: LabEnsemble, id: number, state: TxnState): boolean =>
+  ensemble.lastTxns(3).some((zxid) => ensemble.logs[id - 1]!.stateOf(zxid) === state);
 
 /** A server id that a scene needs again in a later step. */
-const remembered = new WeakMap<LabWorld, number>();
-const remember = (world: LabWorld, server: number): number => {
-  remembered.set(world, server);
+const remembered = new WeakMap<LabEnsemble, number>();
+const remember = (ensemble: LabEnsemble, server: number): number => {
+  remembered.set(ensemble, server);
   return server;
 };
-const recall = (world: LabWorld): number => remembered.get(world) ?? 1;
+const recall = (ensemble: LabEnsemble): number => remembered.get(ensemble) ?? 1;
 
 const START: SceneStep = {
   say:
     "Five servers start with empty disks. Each is looking for a leader: it votes for itself and " +
     "tells the others. A better vote (a longer history, then the larger number) wins it over.",
-  until: (world) => leaders(world).length > 0 && allServe(world),
+  until: (ensemble) => leaders(ensemble).length > 0 && allServe(ensemble),
 };
 
 export const SCENES: readonly Scene[] = [
@@ -69,15 +71,15 @@ export const SCENES: readonly Scene[] = [
         say:
           "The leader's process is killed. " +
           "Its connections break, so the others learn of it at once, and look for a new leader.",
-        act: (world) => [{ do: "kill", server: remember(world, leaderOf(world)) }],
-        until: (world) => leaders(world).length > 0 && allServe(world),
+        act: (ensemble) => [{ do: "kill", server: remember(ensemble, leaderOf(ensemble)) }],
+        until: (ensemble) => leaders(ensemble).length > 0 && allServe(ensemble),
       },
       {
         say:
           "There is a new leader and a new epoch. Now the old leader's process starts again. " +
           "It finds the others following somebody and joins them.",
-        act: (world) => [{ do: "start", server: recall(world) }],
-        until: (world) => serves(world, recall(world)),
+        act: (ensemble) => [{ do: "start", server: recall(ensemble) }],
+        until: (ensemble) => serves(ensemble, recall(ensemble)),
       },
       { say: "Everybody is back, with the same history." },
     ],
@@ -89,28 +91,31 @@ export const SCENES: readonly Scene[] = [
       { ...START, say: "Three servers elect a leader." },
       {
         say: "A client connects to the leader. Its session is the first txn in all logs.",
-        act: (world) => [{ do: "type", line: `connect s${remember(world, leaderOf(world))}:2181` }],
-        until: (world) => ids(world).every((id) => hasTxn(world, id, "committed")) && !world.busy(),
+        act: (ensemble) => [
+          { do: "type", line: `connect s${remember(ensemble, leaderOf(ensemble))}:2181` },
+        ],
+        until: (ensemble) =>
+          ids(ensemble).every((id) => hasTxn(ensemble, id, "committed")) && !ensemble.busy(),
       },
       {
         say:
           "The leader's cables are pulled, and the client asks it to create /lost. " +
           "The leader writes the proposal to its log, but no follower can acknowledge it: " +
           "the client gets no answer.",
-        act: (world) => [
-          ...allCables(world, recall(world), "cut"),
+        act: (ensemble) => [
+          ...allCables(ensemble, recall(ensemble), "cut"),
           { do: "type", line: "create /lost x" },
         ],
-        until: (world) =>
-          leaders(world).some((id) => id !== recall(world)) &&
-          hasTxn(world, recall(world), "logged"),
+        until: (ensemble) =>
+          leaders(ensemble).some((id) => id !== recall(ensemble)) &&
+          hasTxn(ensemble, recall(ensemble), "logged"),
       },
       {
         say:
           "The other two are a quorum and have a leader of their own; the old one has stepped " +
           "down, because no quorum answers it. The cables are plugged in again.",
-        act: (world) => allCables(world, recall(world), "join"),
-        until: (world) => allServe(world) && !hasTxn(world, recall(world), "logged"),
+        act: (ensemble) => allCables(ensemble, recall(ensemble), "join"),
+        until: (ensemble) => allServe(ensemble) && !hasTxn(ensemble, recall(ensemble), "logged"),
       },
       {
         say:
@@ -134,16 +139,16 @@ export const SCENES: readonly Scene[] = [
           "Three servers are killed, one after the other. As long as three of five live, writes " +
           "go on; with two, nobody may lead: " +
           "the three others could have agreed on something else.",
-        act: (world) =>
+        act: (ensemble) =>
           [5, 4, 3]
-            .filter((id) => world.servers[id - 1]?.running)
+            .filter((id) => ensemble.servers[id - 1]?.running)
             .map((server) => ({ do: "kill", server })),
-        until: (world) => ids(world).every((id) => !serves(world, id)),
+        until: (ensemble) => ids(ensemble).every((id) => !serves(ensemble, id)),
       },
       {
         say: "The two that are left look for a leader and find no quorum. One more server is enough.",
         act: () => [{ do: "start", server: 3 }],
-        until: (world) => leaders(world).length > 0 && allServe(world),
+        until: (ensemble) => leaders(ensemble).length > 0 && allServe(ensemble),
       },
       { say: "Three of five: the ensemble serves again." },
     ],
@@ -158,11 +163,11 @@ export const SCENES: readonly Scene[] = [
           "One follower's disk now takes 400 ms for each write. " +
           "A client creates a node: two of three have it on disk within milliseconds, " +
           "so it is committed long before the slow one acknowledges.",
-        act: (world) => [
-          { do: "slowDisk", server: followerOf(world), ms: 400 },
+        act: (ensemble) => [
+          { do: "slowDisk", server: followerOf(ensemble), ms: 400 },
           { do: "type", line: "create /fast yes" },
         ],
-        until: (world) => !world.busy(),
+        until: (ensemble) => !ensemble.busy(),
       },
       {
         say:
@@ -180,16 +185,16 @@ export const SCENES: readonly Scene[] = [
         say:
           "The leader is paused, as by a long garbage collection. It still believes that it " +
           "leads. The others hear nothing from it and elect another leader.",
-        act: (world) => [{ do: "pause", server: remember(world, leaderOf(world)) }],
-        until: (world) => leaders(world).some((id) => id !== recall(world)),
+        act: (ensemble) => [{ do: "pause", server: remember(ensemble, leaderOf(ensemble)) }],
+        until: (ensemble) => leaders(ensemble).some((id) => id !== recall(ensemble)),
       },
       {
         say:
           "It wakes up. For a moment there are two leaders, but only one has a quorum: " +
           "what the old one proposes carries an old epoch, and nobody acknowledges it. " +
           "It steps down and follows.",
-        act: (world) => [{ do: "resume", server: recall(world) }],
-        until: (world) => serverStatus(world, recall(world)).kind === "follower",
+        act: (ensemble) => [{ do: "resume", server: recall(ensemble) }],
+        until: (ensemble) => serverStatus(ensemble, recall(ensemble)).kind === "follower",
       },
       { say: "One leader, one history." },
     ],

@@ -2,10 +2,10 @@
 import { ServerStory } from "../player/server-story.tsx";
 import { secondsText } from "../player/state-texts.ts";
 import type { Atlas } from "../viewer/atlas.ts";
-import type { Action, LabWorld } from "./lab-ensemble.ts";
+import type { Action, LabEnsemble } from "./lab-ensemble.ts";
 
 export interface ServerPanelProps {
-  readonly world: LabWorld;
+  readonly ensemble: LabEnsemble;
   readonly server: number;
   readonly atlas: Atlas;
   act(action: Action): void;
@@ -13,12 +13,12 @@ export interface ServerPanelProps {
 
 const SLOW_DISK_MS = 400;
 
-export function ServerPanel({ world, server, atlas, act }: ServerPanelProps) {
-  const member = world.servers[server - 1];
+export function ServerPanel({ ensemble, server, atlas, act }: ServerPanelProps) {
+  const member = ensemble.servers[server - 1];
   const running = member?.running === true;
-  const paused = world.paused.has(server);
-  const slow = world.slow.has(server);
-  const reports = world.reports.filter((it) => it.server === server).slice(-3);
+  const paused = ensemble.paused.has(server);
+  const slow = ensemble.slow.has(server);
+  const logMessages = ensemble.logMessages.filter((it) => it.server === server).slice(-3);
   return (
     <section class="panel" aria-label={`Server ${server}`}>
       <div class="buttons">
@@ -45,10 +45,10 @@ export function ServerPanel({ world, server, atlas, act }: ServerPanelProps) {
           {slow ? "Disk as usual" : "Slow disk"}
         </button>
       </div>
-      <ServerStory key={server} story={running ? world.film.story(server) : null} atlas={atlas}>
-        {reports.map(({ atMs, report }) => (
-          <p key={`${atMs}${report.message}`} class={`report ${report.level}`}>
-            {secondsText(atMs)} {report.message}
+      <ServerStory key={server} story={running ? ensemble.film.story(server) : null} atlas={atlas}>
+        {logMessages.map(({ atMs, logMessage }) => (
+          <p key={`${atMs}${logMessage.message}`} class={`report ${logMessage.level}`}>
+            {secondsText(atMs)} {logMessage.message}
           </p>
         ))}
       </ServerStory>

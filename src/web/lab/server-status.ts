@@ -1,6 +1,6 @@
 /** State of a server for its circle in the picture. */
 import { counterOf, epochOf } from "../../../spec/vocabulary.ts";
-import type { LabWorld } from "./lab-ensemble.ts";
+import type { LabEnsemble } from "./lab-ensemble.ts";
 
 export interface ServerStatus {
   readonly kind: "leader" | "follower" | "looking" | "joining" | "paused" | "down" | "stopped";
@@ -9,8 +9,8 @@ export interface ServerStatus {
   readonly history: string;
 }
 
-export function serverStatus(world: LabWorld, id: number): ServerStatus {
-  const member = world.servers[id - 1];
+export function serverStatus(ensemble: LabEnsemble, id: number): ServerStatus {
+  const member = ensemble.servers[id - 1];
   const server = member?.server ?? null;
   if (member === undefined || server === null) {
     return member?.exit === null || member?.exit === undefined
@@ -19,7 +19,7 @@ export function serverStatus(world: LabWorld, id: number): ServerStatus {
   }
   const zxid = server.view.lastProcessedZxid();
   const history = `txn ${epochOf(zxid)}.${counterOf(zxid)}`;
-  if (world.paused.has(id)) return { kind: "paused", word: "paused", history };
+  if (ensemble.paused.has(id)) return { kind: "paused", word: "paused", history };
   const mode = server.view.mode();
   if (mode === "leader" || mode === "follower") return { kind: mode, word: mode, history };
   const { peer } = server.member;

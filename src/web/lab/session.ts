@@ -1,7 +1,7 @@
 /** State of the page: a simulated ensemble, its shell, and the pace of time. */
 import { Shell } from "../../client/shell/shell.ts";
 import type { ConsoleLine } from "../player/shell.tsx";
-import { type Action, LabWorld } from "./lab-ensemble.ts";
+import { type Action, LabEnsemble } from "./lab-ensemble.ts";
 import { FIRST_SCENARIO, type Scenario, type TimedAction } from "./scenario-text.ts";
 
 /** Virtual ms per real ms; "auto" is slow while something happens and real time otherwise. */
@@ -13,7 +13,7 @@ const USUALLY = 1;
 const LONGEST_FRAME_MS = 100;
 
 export class LabSession {
-  readonly world: LabWorld;
+  readonly ensemble: LabEnsemble;
   readonly lines: ConsoleLine[] = [];
   readonly actions: TimedAction[] = [];
   readonly servers: number;
@@ -26,14 +26,14 @@ export class LabSession {
   #running = false;
 
   constructor({ seed, servers, actions }: Scenario = FIRST_SCENARIO) {
-    this.world = new LabWorld({ seed, servers });
+    this.ensemble = new LabEnsemble({ seed, servers });
     this.servers = servers;
     this.#ahead = [...actions];
   }
 
   get scenario(): Scenario {
     return {
-      seed: this.world.seed,
+      seed: this.ensemble.seed,
       servers: this.servers,
       actions: [...this.actions, ...this.#ahead],
     };
@@ -47,15 +47,15 @@ export class LabSession {
   /** Present pace in virtual ms per real ms. */
   get rate(): number {
     if (this.pace !== "auto") return this.pace;
-    return this.world.busy() ? SLOWLY : USUALLY;
+    return this.ensemble.busy() ? SLOWLY : USUALLY;
   }
 
   act(action: Action): void {
-    this.actions.push({ atMs: this.world.clock.nowMs, action });
+    this.actions.push({ atMs: this.ensemble.clock.nowMs, action });
     if (action.do === "type") {
       this.#type(action.line);
     } else {
-      this.world.act(action);
+      this.ensemble.act(action);
     }
   }
 
@@ -65,21 +65,21 @@ export class LabSession {
   async frame(passedMs: number): Promise<void> {
     if (!this.playing || this.#running) return;
     const passes = Math.min(passedMs, LONGEST_FRAME_MS) * this.rate;
-    const slowly = this.pace === "auto" && !this.world.busy();
+    const slowly = this.pace === "auto" && !this.ensemble.busy();
     // When time runs fast, it stops at the next interesting event.
-    await this.#run(this.world.clock.nowMs + passes, () => slowly && this.world.busy());
+    await this.#run(this.ensemble.clock.nowMs + passes, () => slowly && this.ensemble.busy());
   }
 
   /** Advances time until a chart changes its state. */
   async step(): Promise<void> {
-    const { film, clock } = this.world;
+    const { film, clock } = this.ensemble;
     const before = film.lastStepMs;
     await this.#run(clock.nowMs + LONGEST_STEP_MS, () => film.lastStepMs > before);
   }
 
   stop(): void {
     this.playing = false;
-    this.world.stop();
+    this.ensemble.stop();
   }
 
   async #run(untilMs: number, enough: () => boolean): Promise<void> {
@@ -88,8 +88,9 @@ export class LabSession {
     try {
       for (;;) {
         const next = this.#ahead[0];
-        if (next === undefined || next.atMs > untilMs) return await this.world.run(untilMs, enough);
-        await this.world.run(next.atMs);
+        if (next === undefined || next.atMs > untilMs)
+          return await this.ensemble.run(untilMs, enough);
+        await this.ensemble.run(next.atMs);
         this.#ahead.shift();
         this.act(next.action);
       }
@@ -101,7 +102,7 @@ export class LabSession {
   #type(line: string): void {
     this.lines.push({ kind: "typed", text: line });
     this.#shell ??= new Shell({
-      server: this.world.connectString,
+      server: this.ensemble.connectString,
       timeoutMs: 10_000,
       readOnly: false,
       print: (text) => this.lines.push({ kind: "printed", text }),

@@ -1,11 +1,11 @@
 /** Picture of the ensemble: servers in a circle, cables between them, and messages in transit. */
 
-import { cableOf, type LabWorld, SHELL, WRITER } from "./lab-ensemble.ts";
+import { cableOf, type LabEnsemble, SHELL, WRITER } from "./lab-ensemble.ts";
 import type { Message } from "./messages.ts";
 import { type ServerStatus, serverStatus } from "./server-status.ts";
 
 export interface StageProps {
-  readonly world: LabWorld;
+  readonly ensemble: LabEnsemble;
   readonly selected: number;
   /** Whether to show message names, which requires a slow pace. */
   readonly named: boolean;
@@ -28,11 +28,11 @@ function placeOf(server: number, servers: number): Point {
   return { x: CENTER.x + RADIUS.x * Math.cos(angle), y: CENTER.y + RADIUS.y * Math.sin(angle) };
 }
 
-export function Stage({ world, selected, named, select, toggleCable }: StageProps) {
-  const ids = world.servers.map(({ id }) => id);
+export function Stage({ ensemble, selected, named, select, toggleCable }: StageProps) {
+  const ids = ensemble.servers.map(({ id }) => id);
   const at = (host: string): Point => CLIENTS[host] ?? placeOf(Number(host.slice(1)), ids.length);
-  const { nowMs } = world.clock;
-  const flying = world.messages.filter(
+  const { nowMs } = ensemble.clock;
+  const flying = ensemble.messages.filter(
     (message) => message.sentMs <= nowMs && message.arrivesMs > nowMs,
   );
   const pairs = ids.flatMap((a) => ids.filter((b) => b > a).map((b): [number, number] => [a, b]));
@@ -45,13 +45,13 @@ export function Stage({ world, selected, named, select, toggleCable }: StageProp
           between={between}
           from={placeOf(between[0], ids.length)}
           to={placeOf(between[1], ids.length)}
-          isCut={world.cuts.has(cableOf(between))}
+          isCut={ensemble.cuts.has(cableOf(between))}
           toggle={toggleCable}
         />
       ))}
       {Object.entries(CLIENTS).map(([client, place]) => (
         <g key={client} class="shell">
-          {world.servers
+          {ensemble.servers
             .filter(({ peers }) => [...peers.values()].includes(client))
             .map(({ name }) => (
               <Line key={name} class="shell-cable" from={place} to={at(name)} />
@@ -76,7 +76,7 @@ export function Stage({ world, selected, named, select, toggleCable }: StageProp
         <Server
           key={id}
           id={id}
-          condition={serverStatus(world, id)}
+          condition={serverStatus(ensemble, id)}
           at={placeOf(id, ids.length)}
           selected={id === selected}
           select={select}

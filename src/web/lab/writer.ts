@@ -3,25 +3,25 @@
  * writes that it cannot commit.
  */
 import { connect, type ZooKeeper } from "../../client/index.ts";
-import type { ClientWorld } from "../../client/io.ts";
+import type { ClientRuntime } from "../../client/io.ts";
 import { CLIENT_PORT } from "../../testing/ensemble-config.ts";
 import type { SimEnsemble } from "../../testing/host/sim-ensemble.ts";
 
 const EVERY_MS = 500;
-const MOST_UNANSWERED = 3;
+const MAX_UNANSWERED = 3;
 /** Failures show in the logs. */
 const ignore = (): void => {};
 
 export class Writer {
   isOn = false;
   readonly #ensemble: SimEnsemble;
-  readonly #world: ClientWorld;
+  readonly #runtime: ClientRuntime;
   #client: { readonly zk: ZooKeeper; readonly epoch: number; unanswered: number } | null = null;
   #writes = 0;
 
-  constructor(ensemble: SimEnsemble, world: ClientWorld) {
+  constructor(ensemble: SimEnsemble, runtime: ClientRuntime) {
     this.#ensemble = ensemble;
-    this.#world = world;
+    this.#runtime = runtime;
     this.#repeat();
   }
 
@@ -33,13 +33,13 @@ export class Writer {
     if (this.#client?.epoch !== epoch) {
       this.#client?.zk.close().catch(ignore);
       this.#client = {
-        zk: connect(`${leader.name}:${CLIENT_PORT}`, { world: this.#world }),
+        zk: connect(`${leader.name}:${CLIENT_PORT}`, { runtime: this.#runtime }),
         epoch,
         unanswered: 0,
       };
     }
     const client = this.#client;
-    if (client.unanswered === MOST_UNANSWERED) return;
+    if (client.unanswered === MAX_UNANSWERED) return;
     client.unanswered++;
     void client.zk
       .setData("/", `write ${++this.#writes}`)

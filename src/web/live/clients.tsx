@@ -4,8 +4,8 @@ import { useRepeated } from "./repeat.ts";
 import type { SessionDetails, Source } from "./source.ts";
 
 const REFRESH_MS = 3000;
-const MOST_CLIENTS = 50;
-const MOST_PATHS = 100;
+const MAX_CLIENTS = 50;
+const MAX_PATHS = 100;
 const COLUMNS = ["session", "address", "requests", "waiting", "mean ms", "last"];
 
 export function Clients({ source }: { readonly source: Source }) {
@@ -68,7 +68,7 @@ function ClientTable({ source }: { readonly source: Source }) {
           </tr>
         </thead>
         <tbody>
-          {clients.slice(0, MOST_CLIENTS).map((client) => (
+          {clients.slice(0, MAX_CLIENTS).map((client) => (
             <tr key={client.remote_socket_address}>
               <td>{sessionCell(client.session_id)}</td>
               <td>{client.remote_socket_address}</td>
@@ -82,7 +82,7 @@ function ClientTable({ source }: { readonly source: Source }) {
           ))}
         </tbody>
       </table>
-      {clients.length > MOST_CLIENTS && <p>and {clients.length - MOST_CLIENTS} more</p>}
+      {clients.length > MAX_CLIENTS && <p>and {clients.length - MAX_CLIENTS} more</p>}
       {chosen !== null && (
         <>
           <Paths title="Ephemeral znodes" paths={chosen.has.ephemerals} />
@@ -100,7 +100,7 @@ function Paths({ title, paths }: { readonly title: string; readonly paths: reado
         {title}: {paths.length}
       </h3>
       <ul class="paths">
-        {paths.slice(0, MOST_PATHS).map((path) => (
+        {paths.slice(0, MAX_PATHS).map((path) => (
           <li key={path}>{path}</li>
         ))}
       </ul>

@@ -231,7 +231,7 @@ const BEFORE_LEADERINFO: ReadonlySet<string> = new Set([
   "ACKEPOCH",
 ]);
 /** Limit for an election in which servers voted for a long time. */
-const MOST_MESSAGES = 200;
+const MAX_MESSAGES = 200;
 
 /**
  * The messages by which the present epoch's leader was elected and its learners were synchronized.
@@ -255,12 +255,12 @@ export function lastElection(
     first > 0 &&
     !isPause(first - 1) &&
     isBefore(arrows[first - 1] as Arrow) &&
-    middle - first < MOST_MESSAGES / 2
+    middle - first < MAX_MESSAGES / 2
   ) {
     first--;
   }
   let last = middle;
-  while (!isPause(last) && last - first < MOST_MESSAGES) last++;
+  while (!isPause(last) && last - first < MAX_MESSAGES) last++;
   const messages = arrows.slice(first, last + 1);
   const fromMs = messages[0]?.sentMs ?? 0;
   const toMs = Math.max(...messages.map(({ arrivesMs }) => arrivesMs));

@@ -2,7 +2,7 @@
  * A client in this page whose connections are WebSockets to a server's AdminServer
  * (src/host/http/web-clients.ts).
  */
-import type { ClientSocketId, ClientWorld } from "../../client/io.ts";
+import type { ClientRuntime, ClientSocketId } from "../../client/io.ts";
 
 /**
  * The server accepts messages of up to 1 MiB. Smaller chunks keep the connection responsive while a
@@ -11,7 +11,7 @@ import type { ClientSocketId, ClientWorld } from "../../client/io.ts";
 const MESSAGE_BYTES = 65_536;
 
 /** @param url of the AdminServer, such as `http://127.0.0.1:8080` */
-export function worldAt(url: string): ClientWorld {
+export function worldAt(url: string): ClientRuntime {
   const address = `${url.replace(/^http/, "ws")}/client`;
   return {
     environment: {

@@ -1,7 +1,7 @@
 /** zkCli's commands, executed by the selected server. */
 import { useEffect, useReducer, useState } from "preact/hooks";
-import type { ClientWorld } from "../../client/io.ts";
-import { registerWorld } from "../../client/runtime-registry.ts";
+import type { ClientRuntime } from "../../client/io.ts";
+import { registerRuntime } from "../../client/runtime-registry.ts";
 import { Shell } from "../../client/shell/shell.ts";
 import { type ConsoleLine, ShellPanel } from "../player/shell.tsx";
 import { worldAt } from "./remote-runtime.ts";
@@ -12,7 +12,7 @@ interface Session {
   readonly shell: Shell;
   readonly lines: ConsoleLine[];
   /** Stored here because the registry refers to it only weakly (src/client/runtime-registry.ts). */
-  readonly world: ClientWorld;
+  readonly runtime: ClientRuntime;
 }
 
 export function ServerShell({ url }: { readonly url: string }) {
@@ -20,8 +20,8 @@ export function ServerShell({ url }: { readonly url: string }) {
   const [session, setSession] = useState<Session | null>(null);
   useEffect(() => {
     const name = new URL(url).host.replace(/\W+/g, "-");
-    const world = worldAt(url);
-    const release = registerWorld([name], world);
+    const runtime = worldAt(url);
+    const release = registerRuntime([name], runtime);
     const lines: ConsoleLine[] = [];
     const add = (kind: ConsoleLine["kind"]) => (text: string) => {
       lines.push({ kind, text });
@@ -34,7 +34,7 @@ export function ServerShell({ url }: { readonly url: string }) {
       printError: add("error"),
     };
     const shell = new Shell({ server: name, ...options });
-    setSession({ shell, lines, world });
+    setSession({ shell, lines, runtime });
     return () => {
       void shell.close();
       release();

@@ -60,7 +60,7 @@ const PATIENCE_MS = 3000;
 const ESTIMATES = 50;
 /** How far two clocks may drift apart while so many estimates are made. */
 const DRIFT_MS = 200;
-const MOST_HEARD = 2000;
+const MAX_HEARD = 2000;
 const BROADCASTS_KEPT_MS = 60_000;
 
 export const NOT_ASKED = "Asking the server …";
@@ -151,7 +151,7 @@ export class Source {
     for (const [atMs, way, peer, name, zxid, count] of messages) {
       this.#messages.push({ self, peer, sent: way === "to", name, zxid, count, atMs });
     }
-    this.#messages.splice(0, this.#messages.length - MOST_HEARD);
+    this.#messages.splice(0, this.#messages.length - MAX_HEARD);
     const before = this.#reached;
     this.#reached = answer;
     if (before !== null) this.broadcasts.push(...broadcastBetween(before, answer, this.wallMs));
@@ -185,7 +185,7 @@ export class Source {
   #tells(monotonicMs: number, askedMs: number): void {
     // The process cannot have begun before this. If the known one did, this is another.
     if (this.status !== null && askedMs - monotonicMs > this.#beganMs + DRIFT_MS) {
-      this.#earlier = this.heard().slice(-MOST_HEARD);
+      this.#earlier = this.heard().slice(-MAX_HEARD);
       this.#messages = [];
       this.#began = [];
       this.film.ended(this.status.server, 0);

@@ -9,8 +9,8 @@ export interface ShownValue {
 }
 
 /** Longer values are cut off to keep the page responsive. */
-const MOST_CHARACTERS = 200_000;
-const MOST_BYTES_SHOWN = 4096;
+const MAX_CHARACTERS = 200_000;
+const MAX_BYTES_SHOWN = 4096;
 
 export async function shownValue(data: Uint8Array | null): Promise<ShownValue> {
   if (data === null) return { kind: "null", text: "", isText: true };
@@ -24,10 +24,10 @@ export async function shownValue(data: Uint8Array | null): Promise<ShownValue> {
   }
   const text = asText(data);
   if (text === null) {
-    return { kind: "bytes", text: hexDump(data.subarray(0, MOST_BYTES_SHOWN)), isText: false };
+    return { kind: "bytes", text: hexDump(data.subarray(0, MAX_BYTES_SHOWN)), isText: false };
   }
-  if (text.length > MOST_CHARACTERS) {
-    return { kind: "text, cut off", text: text.slice(0, MOST_CHARACTERS), isText: false };
+  if (text.length > MAX_CHARACTERS) {
+    return { kind: "text, cut off", text: text.slice(0, MAX_CHARACTERS), isText: false };
   }
   return { kind: isJson(text) ? "JSON" : "text", text, isText: true };
 }
@@ -64,7 +64,7 @@ async function gunzipped(data: Uint8Array): Promise<Uint8Array | null> {
   const parts: Uint8Array[] = [];
   let length = 0;
   try {
-    while (length <= MOST_CHARACTERS) {
+    while (length <= MAX_CHARACTERS) {
       const { done, value } = await reader.read();
       if (done) break;
       parts.push(value);

@@ -84,7 +84,7 @@ interface BranchProps {
 }
 
 /** The number of children that are shown at once, because a node may have a million. */
-const MOST_SHOWN = 500;
+const MAX_SHOWN = 500;
 
 function Branch({ znodes, path, name }: BranchProps) {
   const node = znodes.open.get(path);
@@ -111,11 +111,11 @@ function Branch({ znodes, path, name }: BranchProps) {
       {node !== undefined && (
         <div class="children">
           {node.problem !== null && <span class="problem">{node.problem}</span>}
-          {children.slice(0, MOST_SHOWN).map((child) => (
+          {children.slice(0, MAX_SHOWN).map((child) => (
             <Branch key={child} znodes={znodes} path={childOf(path, child)} name={child} />
           ))}
-          {children.length > MOST_SHOWN && (
-            <span>and {children.length - MOST_SHOWN} more: search for them</span>
+          {children.length > MAX_SHOWN && (
+            <span>and {children.length - MAX_SHOWN} more: search for them</span>
           )}
         </div>
       )}

@@ -22,8 +22,8 @@ export interface Selected {
 }
 
 /** The maximum number of nodes that a search visits, and of results. */
-const MOST_SEARCHED = 50_000;
-const MOST_HITS = 200;
+const MAX_SEARCHED = 50_000;
+const MAX_HITS = 200;
 const ASKED_AT_ONCE = 64;
 
 export class Znodes {
@@ -40,7 +40,7 @@ export class Znodes {
   /** @param url of the AdminServer */
   constructor(url: string, changed: () => void) {
     this.#changed = changed;
-    this.zk = connect("page", { world: worldAt(url) });
+    this.zk = connect("page", { runtime: worldAt(url) });
     this.zk.onState(changed);
     this.toggle("/");
   }
@@ -110,9 +110,9 @@ export class Znodes {
     this.#changed();
     if (text === "") return;
     let level = ["/"];
-    let left = MOST_SEARCHED;
+    let left = MAX_SEARCHED;
     const hits: string[] = [];
-    while (level.length > 0 && left > 0 && hits.length < MOST_HITS) {
+    while (level.length > 0 && left > 0 && hits.length < MAX_HITS) {
       const asked = level.splice(0, Math.min(ASKED_AT_ONCE, left));
       left -= asked.length;
       const lists = await Promise.all(
@@ -125,7 +125,7 @@ export class Znodes {
       );
       hits.push(...found.filter((path) => path.toLowerCase().includes(text.toLowerCase())));
       level = level.concat(found);
-      this.hits = hits.slice(0, MOST_HITS);
+      this.hits = hits.slice(0, MAX_HITS);
       this.#changed();
     }
   }

@@ -133,7 +133,7 @@ export class ClientRig extends RecordingRig {
       deliver: () => {},
       stateChanged: (state) => void this.outputs.push(`state ${state}`),
       observer: undefined,
-      report: ({ message }) => {
+      logger: ({ message }) => {
         if (message.includes("is not expected")) this.outputs.push(`unexpected ${message}`);
       },
     });

@@ -15,7 +15,7 @@ import {
 } from "../../../../src/server/replication/election/election-port.ts";
 import { ElectionRole } from "../../../../src/server/replication/election/election-role.ts";
 import { EnsembleMembership } from "../../../../src/server/replication/membership/ensemble-membership.ts";
-import type { ElectionWorld } from "../../../../src/server/replication/role-services.ts";
+import type { ElectionServices } from "../../../../src/server/replication/role-services.ts";
 import { parsedConfig } from "./isolated-server.ts";
 
 export interface Electorate {
@@ -36,7 +36,7 @@ export class IsolatedElectionRole {
     { self, voters, observers }: Electorate,
     options: Pick<ElectionPortOptions, "effects" | "tracer"> &
       ChartRunnersOptions &
-      Pick<ElectionWorld, "elected" | "outvoted">,
+      Pick<ElectionServices, "elected" | "outvoted">,
   ) {
     const lines = [
       "dataDir=/data",
@@ -54,7 +54,7 @@ export class IsolatedElectionRole {
       ...options,
       config,
       membership,
-      report: () => {},
+      logger: () => {},
       messages: new MessageLog(1, () => this.nowMs),
       environment: { monotonicMs: () => this.nowMs, wallMs: () => 0, random: () => 0.5 },
       newSocket: () => {

@@ -30,7 +30,7 @@ interface Learner {
   readonly got: Set<number>;
 }
 
-const MOST_SLICES = 20;
+const MAX_SLICES = 20;
 const FULL_TICK = 2;
 
 export class LeaderSide {
@@ -154,7 +154,7 @@ export class LeaderSide {
     const learner = this.#learners.get(sid);
     if (learner === undefined) return "it has not joined";
     // A long history is sent in slices, one per turn.
-    for (let i = 0; i < MOST_SLICES && this.#world.fire(`learner.${learner.socket}:history`); i++);
+    for (let i = 0; i < MAX_SLICES && this.#world.fire(`learner.${learner.socket}:history`); i++);
     if (!this.#hears(learner, PacketType.NEWLEADER)) return "NEWLEADER was not sent to it yet";
     if (learner.synced) return "it has acknowledged already on this link";
     learner.synced = true;

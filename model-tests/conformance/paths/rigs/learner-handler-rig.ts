@@ -18,8 +18,8 @@ import { PacketType, packetName } from "../../../../src/common/protocol/quorum/q
 import { LearnerInfo } from "../../../../src/common/protocol/records.ts";
 import { LeaderRole } from "../../../../src/server/replication/leader/leader-role.ts";
 import type { PeerChart } from "../../../../src/server/replication/peer-chart.ts";
-import type { RoleWorld } from "../../../../src/server/replication/role-services.ts";
-import { restingPeer, TestRoleWorld } from "../../../../src/testing/support/role-services.ts";
+import type { RoleServices } from "../../../../src/server/replication/role-services.ts";
+import { restingPeer, TestRoleServices } from "../../../../src/testing/support/role-services.ts";
 import { listedIn } from "../pair-graph.ts";
 import { type ChartEffect, RecordingRig, type Reference } from "../replay.ts";
 import { PacketReader, packet } from "./isolated-server.ts";
@@ -69,7 +69,7 @@ export function handlerAlphabet(snapshot: AnyMachineSnapshot): readonly EventObj
 
 export class LearnerHandlerRig extends RecordingRig {
   readonly timers = NAME;
-  readonly #test: TestRoleWorld;
+  readonly #test: TestRoleServices;
   readonly #role: LeaderRole;
   readonly #armed = new Set<string>();
   readonly #reader = new PacketReader();
@@ -78,7 +78,7 @@ export class LearnerHandlerRig extends RecordingRig {
 
   constructor({ epochAnnounced, synchronizing, serving }: HandlerVariant) {
     super();
-    const test = new TestRoleWorld({
+    const test = new TestRoleServices({
       configText: CONFIG,
       limits: {
         tickTimeMs: 2000,
@@ -118,7 +118,7 @@ export class LearnerHandlerRig extends RecordingRig {
       : epochAnnounced === null
         ? "leading.discovery"
         : standing;
-    this.#role = new LeaderRole(test.world, this.#peerChart(state));
+    this.#role = new LeaderRole(test.services, this.#peerChart(state));
     if (serving) this.#role.open(EPOCH);
     this.#role.accepted(test.link(SOCKET), "learner:1234");
   }
@@ -161,7 +161,7 @@ export class LearnerHandlerRig extends RecordingRig {
     const role = this.#role;
     if ((event.type as string).startsWith("xstate.after")) {
       if (!this.#armed.delete(`${NAME}:${event.type}`)) return "that timer does not run";
-      this.#test.world.charts.timers.fire(`${NAME}:${event.type}`);
+      this.#test.services.charts.timers.fire(`${NAME}:${event.type}`);
       return null;
     }
     switch (event.type) {
@@ -211,7 +211,7 @@ export class LearnerHandlerRig extends RecordingRig {
         return null;
       case "HISTORY_SENT": {
         const id = `${NAME}:history`;
-        while (this.#armed.delete(id)) this.#test.world.charts.timers.fire(id);
+        while (this.#armed.delete(id)) this.#test.services.charts.timers.fire(id);
         return this.steps.length > 0 ? null : "it was sent in the same breath as the plan";
       }
       case "LEARNER_SILENT":
@@ -298,6 +298,6 @@ const NO_CLIENTS = {
   open: nothing,
   close: nothing,
   primary: () => PRIMARY,
-} as unknown as RoleWorld["clients"];
+} as unknown as RoleServices["clients"];
 
 const told = (type: string, payload: object): string => `peer ${type} ${JSON.stringify(payload)}`;

@@ -95,7 +95,7 @@ export class ObservedServerRig extends RecordingRig {
       introduction: () => ({ acceptedEpoch: HISTORY.currentEpoch, configVersion: 0 }),
       clients: this.#clients,
       leave: (reason) => out(`leave ${reason}`),
-      report: ({ message }) => out(message.split(" on its")[0] as string),
+      logger: ({ message }) => out(message.split(" on its")[0] as string),
       effects: () => ({ push: ({ type }: Effect) => out(type) }) as unknown as Effects,
       nowMs: () => this.#nowMs,
       random: () => this.#random,

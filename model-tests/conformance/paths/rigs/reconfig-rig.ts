@@ -104,7 +104,7 @@ export class ReconfigRig extends RecordingRig {
       storage: { writeNote: nothing },
       replica: this.#replica,
       environment: { wallMs: () => 0 },
-      report: nothing,
+      logger: nothing,
       membership: this.#membership,
       membershipChanged: nothing,
       ports: { update: nothing },

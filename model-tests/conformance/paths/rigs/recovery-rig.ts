@@ -112,7 +112,7 @@ export class RecoveryRig extends RecordingRig {
       database: new Database(),
       effects: () => ({ push: (effect: DiskEffect) => this.#asked(effect) }),
       fact: (fact) => this.#told(fact),
-      report: () => {},
+      logger: () => {},
       environment: { monotonicMs: () => 0, wallMs: () => 0, random: () => 0.5 },
       config: { ...SMALL_STORAGE, epochFiles, autoCreate, trustEmptySnapshot },
       mayRepair: () => story.repair !== "impossible",

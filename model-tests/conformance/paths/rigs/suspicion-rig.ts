@@ -4,7 +4,7 @@
  */
 import type { AnyMachineSnapshot, EventObject } from "xstate";
 import type { SuspicionEvent } from "../../../../spec/suspicion/suspicion.machine.ts";
-import type { Report } from "../../../../src/common/io/environment.ts";
+import type { LogMessage } from "../../../../src/common/io/environment.ts";
 import { ServerCounters } from "../../../../src/common/telemetry/counters.ts";
 import {
   Suspicion,
@@ -166,7 +166,7 @@ export class SuspicionRig extends RecordingRig {
         send: sender("peer"),
       },
       election: { chart: { matches: () => context.leader === null, send: sender("election") } },
-      report: ({ level, data }: Report) => this.outputs.push(`log ${data?.["code"] ?? level}`),
+      logger: ({ level, data }: LogMessage) => this.outputs.push(`log ${data?.["code"] ?? level}`),
       unexpected: (_: string, state: string, event: string) =>
         this.outputs.push(`unexpected ${event} in ${state}`),
       stepped: (_: string, from: string, event: EventObject, to: string) =>

@@ -17,7 +17,7 @@ import {
 import type { Effect } from "../../../../src/common/io/inputs-and-effects.ts";
 import { OpCode } from "../../../../src/common/protocol/opcodes.ts";
 import type { SimServer } from "../../../../src/testing/host/sim-server.ts";
-import { World } from "../../../scenarios/scenario-ensemble.ts";
+import { ScenarioEnsemble } from "../../../scenarios/scenario-ensemble.ts";
 import { listedIn } from "../pair-graph.ts";
 import { type ChartEffect, RecordingRig, type Reference } from "../replay.ts";
 import type { Line } from "./isolated-server.ts";
@@ -63,7 +63,7 @@ export function transferAlphabet({ dispensable, connected }: TransferVariant) {
 
 export class TransferRig extends RecordingRig {
   readonly timers = "transfer";
-  readonly #world: World;
+  readonly #ensemble: ScenarioEnsemble;
   readonly #leader: SimServer;
   readonly #dispensable: boolean;
   /**
@@ -77,7 +77,7 @@ export class TransferRig extends RecordingRig {
   constructor({ dispensable, connected }: TransferVariant) {
     super();
     this.#dispensable = dispensable;
-    const world = new World({
+    const ensemble = new ScenarioEnsemble({
       seed: 1,
       servers: 3,
       config: "preAllocSize=64",
@@ -88,11 +88,11 @@ export class TransferRig extends RecordingRig {
       },
       traced: (id, line) => void (id === 3 && this.#line(JSON.parse(line) as Line)),
     });
-    this.#world = world;
-    this.#leader = world.server(3);
-    world.start();
-    this.#run([], () => world.serving().length === 3, 1000);
-    if (!dispensable) world.server(2).crash(false);
+    this.#ensemble = ensemble;
+    this.#leader = ensemble.server(3);
+    ensemble.start();
+    this.#run([], () => ensemble.serving().length === 3, 1000);
+    if (!dispensable) ensemble.server(2).crash(false);
     this.#run([1, 2], () => false);
     const remote = { host: "c1", port: 1 };
     this.#leader.input({
@@ -183,13 +183,13 @@ export class TransferRig extends RecordingRig {
         return null;
       case "SUCCESSOR_LOST":
       case "SUCCESSOR_UNREACHABLE":
-        this.#world.server(1).crash(false);
+        this.#ensemble.server(1).crash(false);
         return null;
       case "QUORUM_UNREACHABLE":
         if (chart.matches("running.transfer.paused")) {
           return "the loss of the successor comes first";
         }
-        for (const id of [1, 2]) this.#world.server(id).crash(false);
+        for (const id of [1, 2]) this.#ensemble.server(id).crash(false);
         return null;
       case "CLIENTS_DISCONNECTED":
         leader.input({ type: "SOCKET_CLOSED", socket: CLIENT_SOCKET });
@@ -224,11 +224,11 @@ export class TransferRig extends RecordingRig {
    * Lets these servers run beside the leader until the condition is true and its turn has ended.
    */
   #run(ids: readonly number[], condition: () => boolean, withinMs = PATIENCE_MS): void {
-    const { clock } = this.#world;
-    for (const id of ids) this.#world.server(id).resume();
+    const { clock } = this.#ensemble;
+    for (const id of ids) this.#ensemble.server(id).resume();
     const endMs = clock.nowMs + withinMs;
     while (!condition() && clock.next(endMs));
-    for (const id of [1, 2]) this.#world.server(id).pause();
+    for (const id of [1, 2]) this.#ensemble.server(id).pause();
     while (clock.next(clock.nowMs));
   }
 
@@ -273,8 +273,8 @@ export class TransferRig extends RecordingRig {
     } else if (effect.type === "timer.set" || effect.type === "timer.clear") {
       const delay = effect.type === "timer.set" ? effect.delayMs : "off";
       if (effect.id.startsWith("transfer:")) this.outputs.push(`timer ${effect.id} ${delay}`);
-    } else if (effect.type === "report") {
-      const { message, data } = effect.report;
+    } else if (effect.type === "logger.write") {
+      const { message, data } = effect.logMessage;
       if (message === "the leadership was not transferred") {
         this.outputs.push(`refusal ${data?.["reason"]}`);
       }

@@ -22,7 +22,7 @@ import { EnsembleMembership } from "../../../../src/server/replication/membershi
 import { JointConfiguration } from "../../../../src/server/replication/membership/joint-configuration.ts";
 import { LiveReconfiguration } from "../../../../src/server/replication/membership/live-reconfiguration.ts";
 import { Peer, ROLE_PARTS, type RoleParts } from "../../../../src/server/replication/peer.ts";
-import type { RoleWorld } from "../../../../src/server/replication/role-services.ts";
+import type { RoleServices } from "../../../../src/server/replication/role-services.ts";
 import type { ChartState } from "../../../checker/chart-machine.ts";
 import { StoredCharts } from "./chart-slot.ts";
 import { isChange } from "./configurations.ts";
@@ -94,7 +94,7 @@ export class Member {
     this.tree.applied = (txn) => {
       if (isChange(txn)) this.members.changed(txn);
     };
-    this.peer = new parts.Peer(this.#world());
+    this.peer = new parts.Peer(this.#services());
     this.#resume(state);
   }
 
@@ -265,7 +265,7 @@ export class Member {
 
   // --- the roles' world
 
-  #world(): RoleWorld<RoleParts> {
+  #services(): RoleServices<RoleParts> {
     const { members } = this;
     return {
       self: this.self,
@@ -323,7 +323,7 @@ export class Member {
       counters: COUNTERS,
       // Among correct servers, there is no reason to report an error or to disconnect a learner
       // because of an ack.
-      report: ({ level, message, data }) => {
+      logger: ({ level, message, data }) => {
         if (level === "error" || data?.["reason"] === "ACK") {
           this.alarm("Z10", `${message} (${data?.["reason"]})`);
         }
@@ -399,7 +399,7 @@ export class Member {
     const { roles, chart } = this.peer;
     this.peer.uncommitted = entriesOf(uncommitted);
     if (leader !== null) {
-      roles.leader = new this.parts.LeaderRole(this.peer.world, chart);
+      roles.leader = new this.parts.LeaderRole(this.peer.services, chart);
       roles.leader.resume({
         learners: leader.learners.map(({ from, slot, highestAck, forwarded }) => {
           return {
@@ -422,7 +422,7 @@ export class Member {
     if (learner === null) return;
     const { history, broadcast } = learner;
     const link = this.#leaderLink(learner.leader).asPacketLink;
-    roles.learner = new this.parts.LearnerRole(link, this.peer.world, chart);
+    roles.learner = new this.parts.LearnerRole(link, this.peer.services, chart);
     roles.learner.resume({
       link,
       history: history && { ...history, waiting: entriesOf(history.waiting) },

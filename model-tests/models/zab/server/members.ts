@@ -130,7 +130,7 @@ export class ChangingMembers implements Members {
       storage: { writeNote: (epoch, note) => member.log.writeNote(epoch, note) },
       replica: this.#replica,
       environment: { wallMs: () => 0 },
-      report: nothing,
+      logger: nothing,
       membership: this.#configurations,
       membershipChanged: nothing,
       ports: { update: nothing },

@@ -69,7 +69,7 @@ export function primaryOptions(member: MemberView, counters: ServerCounters): Pr
     service: {} as PrimaryOptions["service"],
     environment: { wallMs: () => 0, monotonicMs: () => 0 } as PrimaryOptions["environment"],
     counters,
-    report: nothing,
+    logger: nothing,
     unexpected: nothing,
     prepare: () => prepare as unknown as Prepare,
     reconfig: member.members.reconfig,

@@ -5,7 +5,7 @@
 import { existsSync } from "node:fs";
 import { setTimeout as sleep } from "node:timers/promises";
 import { formatZxid, NO_ZXID } from "../../../../spec/vocabulary.ts";
-import type { Reporter } from "../../../common/io/environment.ts";
+import type { Logger } from "../../../common/io/environment.ts";
 import { lockDirectories } from "../../../host/disk/directory-lock.ts";
 import { markAsBackup } from "../../../host/disk/directory-marks.ts";
 import type { DiskDirs } from "../../../host/disk/disk.ts";
@@ -44,16 +44,16 @@ export async function backup(
   if (keep !== null && !(Number.isInteger(keep) && keep > 0)) {
     throw new Refusal(`--keep is a number of snapshots, not ${options.keep}.`);
   }
-  const report = processReportLog();
+  const logger = processReportLog();
   const stopped = new AbortController();
   const stop = (): void => stopped.abort();
   process.on("SIGTERM", stop).on("SIGINT", stop);
-  const from = await waitForFiles(source, once, stopped.signal, report);
+  const from = await waitForFiles(source, once, stopped.signal, logger);
   if (from === null) return 0;
   const to = makePrivate(target);
   const release = await lockDirectories([target], {
     purpose: `backup of ${source}`,
-    warn: (message) => report({ level: "warn", message }),
+    warn: (message) => logger({ level: "warn", message }),
   });
   await using original = openDirectory(from);
   await using copy = openDirectory(to);
@@ -69,7 +69,7 @@ export async function backup(
         setAside.push(aside);
         return aside.directory;
       },
-      report,
+      logger,
     });
     for (let first = true; ; first = false) {
       // Copies once more after the request to stop, so that the copy is complete up to that moment.
@@ -77,16 +77,16 @@ export async function backup(
       try {
         const result = await running.pass();
         if (first || result.snapshots.length > 0) {
-          report({ level: "info", message: "Copied.", data: summaryOf(result) });
+          logger({ level: "info", message: "Copied.", data: summaryOf(result) });
         }
         if (keep !== null && result.snapshots.length > 0) {
-          await finished(purge(copy.directory.disk, keep, report));
+          await finished(purge(copy.directory.disk, keep, logger));
         }
       } catch (error) {
         // The server may have removed a file while it was read, or the disk may have free space
         // again later.
         if (last || !(error instanceof DiskRefusal)) throw error;
-        report({ level: "warn", message: error.message });
+        logger({ level: "warn", message: error.message });
       }
       if (last) return 0;
       await delay(EVERY_MS, stopped.signal);
@@ -105,7 +105,7 @@ async function waitForFiles(
   source: string,
   once: boolean,
   ended: AbortSignal,
-  report: Reporter,
+  logger: Logger,
 ): Promise<DiskDirs | null> {
   for (let first = true; !ended.aborted; first = false) {
     try {
@@ -113,7 +113,7 @@ async function waitForFiles(
     } catch (error) {
       if (once || !existsSync(source) || !(error instanceof Refusal)) throw error;
       if (first) {
-        report({
+        logger({
           level: "info",
           message: `${error.message} The copy starts as soon as there is data.`,
         });

@@ -136,7 +136,7 @@ export interface OpenDirectory extends AsyncDisposable {
  */
 export function openDirectory(dirs: DiskDirs): OpenDirectory {
   const client: DiskClient = new DiskClient(() => ({ push: (effect) => disk.perform(effect) }), {
-    report: () => {},
+    logger: () => {},
     environment,
   });
   const disk = new NodeDisk(dirs, (input) => client.input(input), OWNER_ONLY);

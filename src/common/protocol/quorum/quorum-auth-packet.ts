@@ -8,7 +8,7 @@ import { JuteWriter } from "../jute/jute-writer.ts";
 /** -0xa0dbcafecafe1234 in Apache's source. */
 const MAGIC = Buffer.from("5f2435013501edcc", "hex");
 const HEADER_BYTES = MAGIC.length + 8;
-const MOST_TOKEN_BYTES = 65_536;
+const MAX_TOKEN_BYTES = 65_536;
 
 export const QuorumAuthStatus = { inProgress: 0, success: 1, error: -1 } as const;
 
@@ -38,7 +38,7 @@ export function readQuorumAuthPacket(bytes: Buffer): QuorumAuthPacket | null | "
   const reader = new JuteReader(bytes, MAGIC.length);
   const status = reader.int();
   const size = Math.max(0, reader.int());
-  if (size > MOST_TOKEN_BYTES) return "other";
+  if (size > MAX_TOKEN_BYTES) return "other";
   if (bytes.length < HEADER_BYTES + size) return null;
   const token = Buffer.from(bytes.subarray(HEADER_BYTES, HEADER_BYTES + size));
   return { status, token, length: HEADER_BYTES + size };

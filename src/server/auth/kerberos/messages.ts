@@ -55,7 +55,7 @@ const INVALID_FLAG = 0x01;
 /**
  * Maximum number of fields, and of parts of a name: anybody can send a request with many thousands.
  */
-const MOST_VALUES = 16;
+const MAX_VALUES = 16;
 /** Maximum length of a realm, and of each part of a name. */
 const MAX_NAME_BYTES = 255;
 
@@ -141,7 +141,7 @@ function fieldsOf(value: DerValue, outer?: number): Fields {
   const sequence = outer === undefined ? value : readDer(value.content);
   if (sequence.tag !== DerTag.sequence) throw new DerError("A value that is not a sequence.");
   return new Map(
-    derChildren(sequence, MOST_VALUES).map((child) => [
+    derChildren(sequence, MAX_VALUES).map((child) => [
       child.tag - DerTag.context0,
       readDer(child.content),
     ]),
@@ -195,7 +195,7 @@ function encryptedData(value: DerValue): EncryptedData {
 
 /** `name/host@REALM`. */
 function principal(name: DerValue, realm: DerValue): string {
-  const parts = derChildren(field(fieldsOf(name), 1), MOST_VALUES).map(nameText);
+  const parts = derChildren(field(fieldsOf(name), 1), MAX_VALUES).map(nameText);
   if (parts.length === 0) throw new DerError("A principal without a name.");
   return `${parts.join("/")}@${nameText(realm)}`;
 }

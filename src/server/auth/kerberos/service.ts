@@ -17,7 +17,7 @@ const ANONYMOUS = "WELLKNOWN/ANONYMOUS@";
 /** Maximum difference between the clocks of client and server. */
 const MAX_SKEW_MS = 5 * 60_000;
 /** Maximum number of remembered authenticators, some 100 bytes each. */
-const MOST_USED = 500_000;
+const MAX_USED = 500_000;
 
 /** A client that has proved its identity. */
 export interface AcceptedClient {
@@ -121,7 +121,7 @@ export class KerberosService {
 
   #wasUsed(authenticator: Buffer, nowMs: number): boolean {
     for (const [used, untilMs] of this.#used) {
-      if (untilMs > nowMs && this.#used.size < MOST_USED) break;
+      if (untilMs > nowMs && this.#used.size < MAX_USED) break;
       this.#used.delete(used);
     }
     // Ends with a checksum that covers 16 random bytes.

@@ -80,10 +80,10 @@ const MIB = 2 ** 20;
  * A learner sends a client's identities with each write, and a leader accepts no packet with many
  * more.
  */
-const MOST_IDENTITIES = 60_000;
+const MAX_IDENTITIES = 60_000;
 
 /** The key takes an int. */
-const MOST_CLIENT_BYTES = 2000 * MIB;
+const MAX_CLIENT_BYTES = 2000 * MIB;
 /**
  * The heap's limit includes the young generation, and the server needs some of the rest for itself.
  */
@@ -115,7 +115,7 @@ export function budgetsFor({ processBytes, heapBytes }: Memory): Partial<BudgetS
   const inMiB = (bytes: number): number => Math.floor(bytes / MIB) * MIB;
   const freeHeapBytes = Math.max(16 * MIB, heapBytes - OTHER_HEAP_BYTES);
   const clientMemoryBytes = inMiB(
-    Math.min(processBytes / 2, freeHeapBytes * 0.75, MOST_CLIENT_BYTES),
+    Math.min(processBytes / 2, freeHeapBytes * 0.75, MAX_CLIENT_BYTES),
   );
   const learnerBytes = Math.max(64 * MIB, inMiB(processBytes / 4));
   return {
@@ -128,7 +128,7 @@ export function budgetsFor({ processBytes, heapBytes }: Memory): Partial<BudgetS
 export const BUDGET_KEYS: readonly (readonly [string, KeyRule])[] = [
   ["zoetrope.clientMemory", key("clientMemoryBytes", integerFrom(MIB, "bytes"))],
   ["zoetrope.watchMemory", key("watchMemoryBytes", integerFrom(MIB, "bytes"))],
-  ["zoetrope.maxIdentities", key("maxIdentities", integer(1, "identities", MOST_IDENTITIES))],
+  ["zoetrope.maxIdentities", key("maxIdentities", integer(1, "identities", MAX_IDENTITIES))],
   ["zoetrope.maxListBytes", key("maxListBytes", integerFrom(MIB, "bytes"))],
   ["zoetrope.maxEphemeralBytes", key("maxEphemeralBytes", integerFrom(1024, "bytes"))],
   ["zoetrope.learnerMemory", key("learnerMemoryBytes", integerFrom(16 * MIB, "bytes"))],

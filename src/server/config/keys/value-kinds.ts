@@ -143,18 +143,18 @@ const parseBytes = (value: string): number =>
 /**
  * 256 MiB. A frame may consist of one long path, and a JavaScript string cannot be twice as long.
  */
-const MOST_BYTES = 2 ** 28;
+const MAX_BYTES = 2 ** 28;
 
 export const bytes: ValueKind<number> = {
-  expected: `a number of bytes, decimal or 0x…, from 1024 to ${MOST_BYTES}`,
+  expected: `a number of bytes, decimal or 0x…, from 1024 to ${MAX_BYTES}`,
   parse: (value) => {
     const size = parseBytes(value);
-    return size >= 1024 && size <= MOST_BYTES ? size : undefined;
+    return size >= 1024 && size <= MAX_BYTES ? size : undefined;
   },
   instead: (value) => {
     const size = parseBytes(value);
-    return size > MOST_BYTES && size <= INT_MAX
-      ? { value: MOST_BYTES, called: String(MOST_BYTES) }
+    return size > MAX_BYTES && size <= INT_MAX
+      ? { value: MAX_BYTES, called: String(MAX_BYTES) }
       : null;
   },
 };

@@ -6,7 +6,7 @@
 import { type Cut, wayOut } from "../../../../spec/storage/recovery-setup.ts";
 import { formatZxid, ZERO_ZXID, type Zxid } from "../../../../spec/vocabulary.ts";
 import { messageOf } from "../../../common/errors.ts";
-import type { Reporter } from "../../../common/io/environment.ts";
+import type { Logger } from "../../../common/io/environment.ts";
 import { JuteError } from "../../../common/protocol/jute/jute-reader.ts";
 import { decodeTxn, type Txn } from "../../../common/protocol/txn.ts";
 import type { Database } from "../../tree/database.ts";
@@ -37,7 +37,7 @@ export interface LogReplayOptions {
    */
   readonly committed: Zxid | null;
   readonly replayed: ReplayedTxn;
-  readonly report: Reporter;
+  readonly logger: Logger;
 }
 
 export interface Replayed {
@@ -176,7 +176,7 @@ export class LogReplay {
     const message =
       "The tree differs from what the digest in the log or snapshot says. " +
       "Compare this server's data with the others'.";
-    this.#options.report({
+    this.#options.logger({
       level: "error",
       message,
       data: { code: "DIGEST_MISMATCH", zxid: formatZxid(zxid) },
@@ -219,7 +219,7 @@ export class LogReplay {
       offset: length,
       bytes: tail.length,
     };
-    this.#options.report({ level: "warn", message, data });
+    this.#options.logger({ level: "warn", message, data });
   }
 
   /**
@@ -262,7 +262,7 @@ export class LogReplay {
         asked: formatZxid(limit),
         last: formatZxid(this.#last),
       };
-      this.#options.report({
+      this.#options.logger({
         level: "warn",
         message: "The log ends before the zxid at which it should be truncated.",
         data,
@@ -277,7 +277,7 @@ export class LogReplay {
       const message =
         "The snapshot shows parts of txns that the log has lost; " +
         "they come back when this server synchronizes.";
-      this.#options.report({ level: "warn", message, data });
+      this.#options.logger({ level: "warn", message, data });
     }
     return { lastZxid: this.#last, cuts, beyond: this.#beyond, torn: this.#torn };
   }

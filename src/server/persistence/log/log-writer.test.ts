@@ -190,7 +190,7 @@ describe("a disk that fails", () => {
     expect(server.storage.diskIsFull).toBe(false);
     expect(server.last("LOG_APPENDED")).toMatchObject({ upTo: 5 });
     expect(server.last("EPOCH_WRITTEN")).toMatchObject({ epoch: 4 });
-    const told = server.reports.map(({ level, message }) => `${level} ${message}`);
+    const told = server.logMessages.map(({ level, message }) => `${level} ${message}`);
     expect(told.filter((line) => / (room|full)/.test(line))).toEqual([
       "error The disk is full: writes wait until there is room, reads continue.",
       "info There is room on the disk again: writes continue.",

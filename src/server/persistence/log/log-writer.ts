@@ -5,7 +5,7 @@
  */
 import { NO_ZXID, ZERO_ZXID, type Zxid } from "../../../../spec/vocabulary.ts";
 import { assert } from "../../../common/assert.ts";
-import type { Environment, Reporter } from "../../../common/io/environment.ts";
+import type { Environment, Logger } from "../../../common/io/environment.ts";
 import { threshold } from "../../../common/threshold.ts";
 import type { DiskClient } from "../disk-client.ts";
 import { logName } from "../file-names.ts";
@@ -32,7 +32,7 @@ export interface LogWriterOptions {
   readonly environment: Environment;
   /** Earliest monotonic time in ms at which the present disk result can have been ready. */
   readonly earliestMs: () => number;
-  readonly report: Reporter;
+  readonly logger: Logger;
   /** Called when everything up to this zxid is durable. */
   readonly appended: (upTo: Zxid) => void;
   readonly failed: (failure: StorageFailure) => void;
@@ -161,7 +161,7 @@ export class LogWriter {
   roll(): void {
     const file = this.#file;
     if (file === null) return;
-    const { disk, report } = this.#options;
+    const { disk, logger } = this.#options;
     const length = this.#end;
     this.#file = null;
     if (this.#size <= length) return;
@@ -170,7 +170,7 @@ export class LogWriter {
     this.whenDurable(this.#lastWritten, () =>
       disk.truncate("log", file, length, (failure) => {
         if (failure !== null) {
-          report({ level: "warn", message: failure.message, data: { code: failure.code } });
+          logger({ level: "warn", message: failure.message, data: { code: failure.code } });
         }
       }),
     );
@@ -287,7 +287,7 @@ export class LogWriter {
       this.#underWayIsStale = false;
       return;
     }
-    const { environment, earliestMs, config, report, counters } = this.#options;
+    const { environment, earliestMs, config, logger, counters } = this.#options;
     if (counters !== null) counters.fsyncMs.add(Math.floor(environment.monotonicMs() - since));
     counters?.groupTxns.add(group.txns);
     // The disk is not to blame for an answer that had to wait because this server was busy.
@@ -295,7 +295,7 @@ export class LogWriter {
     if (tookMs > config.fsyncWarningThresholdMs) {
       if (counters !== null) counters.slowFsyncs++;
       const data = { code: "SLOW_FSYNC", file: `log/${file}`, tookMs, bytes: group.used };
-      report({
+      logger({
         level: "warn",
         message: "Writing to the log was slow; every client waits for it.",
         data,

@@ -20,7 +20,7 @@ const LOG_SHARE = 0.5;
  * not wait for more operations than this, or than a quarter of the nodes if that is more, however
  * few txns they make up.
  */
-const MOST_OPERATIONS = 1_000_000;
+const MAX_OPERATIONS = 1_000_000;
 /** With slices of 2 ms, a snapshot then takes less than a third of the event loop's time. */
 const PAUSE_MS = 4;
 /** Long beside the usual difference between the clocks of servers. */
@@ -61,7 +61,7 @@ export class SnapshotSchedule {
   #dueTxns = 0;
   #dueBytes = 0;
   /**
-   * The share of LOG_SHARE or MOST_OPERATIONS that the log must reach besides; 0 if the count alone
+   * The share of LOG_SHARE or MAX_OPERATIONS that the log must reach besides; 0 if the count alone
    * decides.
    */
   #leastShare = 0;
@@ -124,6 +124,6 @@ export class SnapshotSchedule {
 
   #isLongToReplay(share: number): boolean {
     const { operations, nodeCount } = this.#database;
-    return Math.max(operations, this.#log.txns) >= share * Math.max(MOST_OPERATIONS, nodeCount / 4);
+    return Math.max(operations, this.#log.txns) >= share * Math.max(MAX_OPERATIONS, nodeCount / 4);
   }
 }

@@ -19,7 +19,7 @@ function channels(self: number) {
     self: self as ServerId,
     addressOf: (id) => (id <= 3 ? { host: `s${id}`, electionPort: 3888, others: [] } : null),
     introduced: (_, addresses) => addresses.length > 0,
-    report: () => {},
+    logger: () => {},
     introductionLimitMs: LIMIT_MS,
     nowMs: () => clock.ms,
     connect: ({ host }) => {

@@ -4,7 +4,7 @@
  * since it replaces all earlier ones.
  */
 import type { ServerId } from "../../../../spec/vocabulary.ts";
-import type { Reporter } from "../../../common/io/environment.ts";
+import type { Logger } from "../../../common/io/environment.ts";
 import { JuteError } from "../../../common/protocol/jute/jute-reader.ts";
 import { JuteWriter } from "../../../common/protocol/jute/jute-writer.ts";
 import { type Heartbeat, writeHeartbeat } from "../../../common/protocol/quorum/heartbeat.ts";
@@ -36,7 +36,7 @@ export interface ElectionChannelsOptions {
    * addresses can be used
    */
   introduced(id: ServerId, addresses: readonly string[]): boolean;
-  readonly report: Reporter;
+  readonly logger: Logger;
   /**
    * Time limit in ms for the introduction of a connecting server (QuorumCnxManager.setSockOpts:
    * tickTime * syncLimit).
@@ -269,7 +269,7 @@ export class ElectionChannels {
           if (!this.#introduced(socket, side, message.initial)) return;
         } else if (message.type === "MALFORMED") {
           if (side.peer !== null) this.#count(side.peer, 1);
-          this.#options.report({
+          this.#options.logger({
             level: "warn",
             message: "an invalid election message was ignored",
             data: { from: side.peer, address: side.address, reason: message.error.message },
@@ -299,7 +299,7 @@ export class ElectionChannels {
       }
     } catch (error) {
       if (!(error instanceof JuteError)) throw error;
-      this.#options.report({
+      this.#options.logger({
         level: "warn",
         message: "a peer sent invalid data on the election port; its connection is closed",
         data: { from: side.peer, address: side.address, reason: error.message },
@@ -316,7 +316,7 @@ export class ElectionChannels {
     if (this.#options.isForeign(sender, address)) return true;
     if (sender.sid === peer) return false;
     const message = "the address of a server leads to another one; correct the list of servers";
-    this.#options.report({
+    this.#options.logger({
       level: "warn",
       message,
       data: { server: peer, address, found: sender.sid },
@@ -373,7 +373,7 @@ export class ElectionChannels {
     if (side.kind !== "incoming") return true;
     const refusal = this.#refusal(sid, addresses);
     if (refusal !== null) {
-      this.#options.report({
+      this.#options.logger({
         level: "warn",
         message: "a server was refused on the election port",
         data: { sid, address: side.address, reason: refusal },

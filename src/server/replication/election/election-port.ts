@@ -3,7 +3,7 @@
  * they count.
  */
 import type { PeerState, ServerId, Vote } from "../../../../spec/vocabulary.ts";
-import type { Environment, Reporter } from "../../../common/io/environment.ts";
+import type { Environment, Logger } from "../../../common/io/environment.ts";
 import type { Effects } from "../../../common/io/inputs-and-effects.ts";
 import type { Heartbeat } from "../../../common/protocol/quorum/heartbeat.ts";
 import {
@@ -33,7 +33,7 @@ export interface ElectionPortOptions {
   readonly membership: EnsembleMembership;
   readonly identity: Pick<EnsembleIdentity, "id" | "refuses">;
   readonly environment: Environment;
-  readonly report: Reporter;
+  readonly logger: Logger;
   effects(): Effects;
   newSocket(): number;
   readonly tracer: Tracer | null;
@@ -76,7 +76,7 @@ export class ElectionPort implements RoleNotifications {
 
   constructor(options: ElectionPortOptions) {
     this.#options = options;
-    this.#configurations = new PeerConfigurations(options.membership, options.report);
+    this.#configurations = new PeerConfigurations(options.membership, options.logger);
     this.channels = this.#openChannels();
   }
 
@@ -152,12 +152,12 @@ export class ElectionPort implements RoleNotifications {
   }
 
   #openChannels(): ElectionChannels {
-    const { config, membership, environment, report, effects, newSocket } = this.#options;
+    const { config, membership, environment, logger, effects, newSocket } = this.#options;
     return new ElectionChannels({
       self: config.serverId,
       addressOf: (id) => membership.addresses.of(id),
       introduced: (id, addresses) => membership.addresses.introduced(id, addresses),
-      report,
+      logger,
       introductionLimitMs: config.tickTimeMs * config.syncLimitTicks,
       nowMs: () => environment.monotonicMs(),
       failed: (id) => membership.addresses.failed(id),

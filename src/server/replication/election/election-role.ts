@@ -10,20 +10,23 @@ import {
 import { isVoter, type QuorumConfig, votersOf } from "../../../../spec/quorum.ts";
 import type { Epoch, PeerState, ServerId, Vote, Zxid } from "../../../../spec/vocabulary.ts";
 import type { RunningChart } from "../../../common/charts/chart-runners.ts";
-import type { ElectionWorld, RoleElection } from "../role-services.ts";
+import type { ElectionServices, RoleElection } from "../role-services.ts";
 
 export class ElectionRole implements RoleElection {
   readonly chart: RunningChart<typeof electionMachine>;
-  readonly #world: ElectionWorld;
+  readonly #services: ElectionServices;
 
-  constructor(world: ElectionWorld) {
-    this.#world = world;
-    this.chart = world.charts.run<typeof electionMachine, ElectionEffect, object>(electionMachine, {
-      name: "election",
-      input: () => ({ self: world.self, quorum: world.quorum }),
-      perform: (effect) => this.#perform(effect),
-      handlers: () => ({}),
-    });
+  constructor(services: ElectionServices) {
+    this.#services = services;
+    this.chart = services.charts.run<typeof electionMachine, ElectionEffect, object>(
+      electionMachine,
+      {
+        name: "election",
+        input: () => ({ self: services.self, quorum: services.quorum }),
+        perform: (effect) => this.#perform(effect),
+        handlers: () => ({}),
+      },
+    );
   }
 
   look(zxid: Zxid, currentEpoch: Epoch): void {
@@ -57,7 +60,7 @@ export class ElectionRole implements RoleElection {
   }
 
   #perform(effect: ElectionEffect): void {
-    const { self, quorum, notifications, elected, outvoted } = this.#world;
+    const { self, quorum, notifications, elected, outvoted } = this.#services;
     switch (effect.type) {
       case "channels.connect":
         for (const id of votersOf(quorum)) notifications.connect(id);
@@ -83,10 +86,10 @@ export class ElectionRole implements RoleElection {
   }
 
   #settledState(vote: Vote): PeerState {
-    const { self, quorum } = this.#world;
+    const { self, quorum } = this.#services;
     // Others would join a leader that has stepped down again and again, for as long as its disk
     // hangs.
-    if (vote.leader === self && !this.#world.isBetweenRoles?.()) return "LEADING";
+    if (vote.leader === self && !this.#services.isBetweenRoles?.()) return "LEADING";
     return isVoter(quorum, self) ? "FOLLOWING" : "OBSERVING";
   }
 }

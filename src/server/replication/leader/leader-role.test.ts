@@ -10,7 +10,7 @@ import type { Effects } from "../../../common/io/inputs-and-effects.ts";
 import { JuteWriter } from "../../../common/protocol/jute/jute-writer.ts";
 import { PacketType, writeQuorumPacket } from "../../../common/protocol/quorum/quorum-packet.ts";
 import { LearnerInfo } from "../../../common/protocol/records.ts";
-import { restingPeer, TestRoleWorld } from "../../../testing/support/role-services.ts";
+import { restingPeer, TestRoleServices } from "../../../testing/support/role-services.ts";
 import { LeaderRole } from "./leader-role.ts";
 
 const INIT_LIMIT_MS = 20_000;
@@ -38,7 +38,7 @@ function introduction(sid = 2, acceptedEpoch = 0): Buffer {
 
 /** A leader at zxid 5 that has started to send its tree to an empty learner. */
 function sendingSnapshot() {
-  const test = new TestRoleWorld({
+  const test = new TestRoleServices({
     limits: {
       tickTimeMs: 2000,
       initLimitMs: INIT_LIMIT_MS,
@@ -49,7 +49,7 @@ function sendingSnapshot() {
     },
   });
   test.database.lastProcessedZxid = 5 as Zxid;
-  const role = new LeaderRole(test.world, restingPeer("leading.discovery"));
+  const role = new LeaderRole(test.services, restingPeer("leading.discovery"));
   const hear = (socket: number, bytes: Buffer): void => role.handler(socket)?.data(bytes);
   role.accepted(test.link(SOCKET), FROM);
   hear(SOCKET, introduction());
@@ -62,9 +62,9 @@ function sendingSnapshot() {
     role,
     effects,
     hear,
-    timers: test.world.charts.timers,
+    timers: test.services.charts.timers,
     closed: test.closed,
-    reports: test.reports,
+    logMessages: test.logMessages,
     accept: (from: string) => role.accepted(test.link(NEWCOMER), from),
     passes: (ms: number) => {
       test.nowMs += ms;
@@ -84,7 +84,7 @@ test("a learner that is receiving a long snapshot is not disconnected, although 
 });
 
 test("a learner that does not read is disconnected when too many bytes wait for it", () => {
-  const { role, closed, reports } = sendingSnapshot();
+  const { role, closed, logMessages } = sendingSnapshot();
   const learner = role.handler(SOCKET)!;
   const proposal = Buffer.alloc(300_000);
   for (let zxid = 6; zxid < 9; zxid++) learner.send(PacketType.PROPOSAL, zxid as Zxid, proposal);
@@ -93,7 +93,7 @@ test("a learner that does not read is disconnected when too many bytes wait for 
   learner.send(PacketType.PROPOSAL, 9 as Zxid, proposal);
   role.flush([]);
   expect(closed).toEqual([SOCKET]);
-  expect(JSON.stringify(reports)).toContain("zoetrope.learnerMemory");
+  expect(JSON.stringify(logMessages)).toContain("zoetrope.learnerMemory");
 });
 
 test("a learner that neither sends nor reads is disconnected after initLimit", () => {
@@ -118,12 +118,12 @@ test("when a learner reconnects, its older connection is closed and no longer co
 });
 
 test("a new connection with the id of a connected learner is refused", () => {
-  const { timers, closed, reports, accept, hear } = sendingSnapshot();
+  const { timers, closed, logMessages, accept, hear } = sendingSnapshot();
   accept("10.6.6.6:1234");
   hear(NEWCOMER, introduction());
   timers.fire(decided);
   expect(closed).toEqual([NEWCOMER]);
-  expect(reports).toContainEqual(
+  expect(logMessages).toContainEqual(
     expect.objectContaining({ data: expect.objectContaining({ sid: 2, from: "10.6.6.6:1234" }) }),
   );
 });
@@ -133,11 +133,11 @@ test.each([
   ["a later epoch than a server without a vote can know", introduction(7, 1000)],
   ["this server's own number", introduction(1)],
 ])("who names %s is refused with his address", (_, bytes) => {
-  const { closed, reports, accept, hear } = sendingSnapshot();
+  const { closed, logMessages, accept, hear } = sendingSnapshot();
   accept("10.6.6.6:1234");
   hear(NEWCOMER, bytes);
   expect(closed).toEqual([NEWCOMER]);
-  expect(reports).toContainEqual(
+  expect(logMessages).toContainEqual(
     expect.objectContaining({
       level: "warn",
       data: expect.objectContaining({ from: "10.6.6.6:1234" }),

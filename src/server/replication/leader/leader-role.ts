@@ -96,7 +96,7 @@ export class LeaderRole extends LearnerMaster<
 
   /** The epoch is established: start serving. */
   open(epoch: Epoch): void {
-    const { state, clients } = this.world;
+    const { state, clients } = this.services;
     assert(this.primary === null, "An epoch is established once.");
     state.exact(true);
     const broadcast = this.#prepare(makeZxid(epoch, 0));
@@ -121,20 +121,20 @@ export class LeaderRole extends LearnerMaster<
 
   /** Called every half tick: sends pings, checks for silent learners, and expires sessions. */
   tick(fullTick: boolean): void {
-    const now = this.world.nowMs();
+    const now = this.services.nowMs();
     // A follower that acknowledges nothing, perhaps because of a full disk, is disconnected if a
     // voter is absent, which could take its place. If all follow it stays, since a new leader would
     // find the same disks, and reads would stop too.
     const present = this.#present();
-    const everybodyFollows = votersOf(this.world.quorum).every((id) => present.has(id));
+    const everybodyFollows = votersOf(this.services.quorum).every((id) => present.has(id));
     this.attend((handler) => {
       if (!handler.streaming || handler.kind === "observer" || everybodyFollows) return false;
       const unackedMs = this.broadcast?.unackedSince(handler.sid) ?? null;
-      return unackedMs !== null && now - unackedMs > this.world.limits.syncLimitMs;
+      return unackedMs !== null && now - unackedMs > this.services.limits.syncLimitMs;
     });
     if (this.primary === null) return;
-    const voters = this.followers().filter((id) => isVoter(this.world.quorum, id));
-    this.world.identity?.catchUp(this.chart.context.newEpoch, this.identitiesOf(voters));
+    const voters = this.followers().filter((id) => isVoter(this.services.quorum, id));
+    this.services.identity?.catchUp(this.chart.context.newEpoch, this.identitiesOf(voters));
     if (fullTick && !this.hasQuorum) {
       this.#peer({ type: "QUORUM_LOST" });
     } else {
@@ -144,7 +144,7 @@ export class LeaderRole extends LearnerMaster<
 
   /** Whether a quorum of synchronized voters follows, including this server. */
   get hasQuorum(): boolean {
-    return this.isFollowedBy(this.world.quorum);
+    return this.isFollowedBy(this.services.quorum);
   }
 
   isFollowedBy(quorum: QuorumConfig, without?: ServerId): boolean {
@@ -185,7 +185,7 @@ export class LeaderRole extends LearnerMaster<
 
   /** The synchronized voters and this server. */
   #present(): ReadonlySet<ServerId> {
-    const present = new Set<ServerId>([this.world.self]);
+    const present = new Set<ServerId>([this.services.self]);
     for (const handler of this.#synced()) present.add(handler.sid);
     return present;
   }
@@ -198,7 +198,7 @@ export class LeaderRole extends LearnerMaster<
     for (const handler of this.streaming()) {
       if (handler.kind === "observer") {
         syncedObservers++;
-      } else if (isVoter(this.world.quorum, handler.sid)) {
+      } else if (isVoter(this.services.quorum, handler.sid)) {
         syncedFollowers++;
       } else {
         syncedNonVotingFollowers++;
@@ -332,7 +332,8 @@ export class LeaderRole extends LearnerMaster<
     const sessionId = reader.int64() as SessionId;
     const timeoutMs = reader.int();
     const { zxid } = packet;
-    if (zxid !== SESSION_CHECK && sessionId !== RENEWAL) this.world.counters.revalidationsAsked++;
+    if (zxid !== SESSION_CHECK && sessionId !== RENEWAL)
+      this.services.counters.revalidationsAsked++;
     const answer = (valid: boolean): void => handler.revalidated(zxid, sessionId, valid);
     if (zxid === SESSION_CHECK) {
       primary.checkSession({ sessionId, timeoutMs }, answer);
@@ -345,7 +346,7 @@ export class LeaderRole extends LearnerMaster<
 
   /** Creates the broadcast core and its primary, which do not serve clients yet. */
   #prepare(lastZxid: Zxid): LeaderBroadcast {
-    const { parts, self, quorum, log, clients } = this.world;
+    const { parts, self, quorum, log, clients } = this.services;
     const broadcast = new parts.LeaderBroadcast(self, quorum, lastZxid, {
       log,
       deliver: (proposal) => this.serving.deliver(proposal),
@@ -382,6 +383,6 @@ export class LeaderRole extends LearnerMaster<
   }
 
   #isVoter(handler: LearnerHandler): boolean {
-    return handler.kind === "participant" && isVoter(this.world.quorum, handler.sid);
+    return handler.kind === "participant" && isVoter(this.services.quorum, handler.sid);
   }
 }

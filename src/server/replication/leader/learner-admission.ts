@@ -4,7 +4,7 @@
  * alive. Apache ZooKeeper accepts the newest connection.
  */
 import type { Epoch, ServerId } from "../../../../spec/vocabulary.ts";
-import type { Reporter } from "../../../common/io/environment.ts";
+import type { Logger } from "../../../common/io/environment.ts";
 import type { Timers } from "../../../common/io/timers.ts";
 import { implausibleAcceptedEpoch } from "../plausibility-checks.ts";
 import type { Introduction, LearnerHandler } from "./learner-handler.ts";
@@ -13,7 +13,7 @@ export interface LearnerAdmissionOptions {
   readonly self: ServerId;
   readonly tickTimeMs: number;
   readonly syncLimitMs: number;
-  readonly report: Reporter;
+  readonly logger: Logger;
   /** All connected learners, including new ones. */
   learners(): Iterable<LearnerHandler>;
   /** The leader's own acceptedEpoch. */
@@ -80,7 +80,7 @@ export class LearnerAdmission {
   }
 
   #refuse(handler: LearnerHandler, sid: ServerId, reason: string): void {
-    this.#options.report({
+    this.#options.logger({
       level: "warn",
       message: "a learner was refused",
       data: { sid, from: handler.from, reason },

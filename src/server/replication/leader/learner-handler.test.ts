@@ -5,7 +5,7 @@ import { Timers } from "../../../common/io/timers.ts";
 import { JuteWriter } from "../../../common/protocol/jute/jute-writer.ts";
 import { PacketType, writeQuorumPacket } from "../../../common/protocol/quorum/quorum-packet.ts";
 import { LearnerInfo } from "../../../common/protocol/records.ts";
-import { TestRoleWorld } from "../../../testing/support/role-services.ts";
+import { TestRoleServices } from "../../../testing/support/role-services.ts";
 import { LearnerHandler } from "./learner-handler.ts";
 
 const EPOCH = 1 as Epoch;
@@ -19,8 +19,8 @@ function connected(unexpected: (message: string) => void) {
     unexpected: (chart, state, event) =>
       unexpected(`${chart} does not expect ${event} in ${state}`),
   });
-  const test = new TestRoleWorld({ charts });
-  const handler = new LearnerHandler(test.link(1), "10.0.0.2:40000", test.world, {
+  const test = new TestRoleServices({ charts });
+  const handler = new LearnerHandler(test.link(1), "10.0.0.2:40000", test.services, {
     recordsMoves: true,
     configText: "",
     progress: { epochAnnounced: EPOCH, synchronizing: true, serving: false },

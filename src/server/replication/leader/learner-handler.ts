@@ -35,7 +35,7 @@ import {
 import { LearnerInfo } from "../../../common/protocol/records.ts";
 import type { PacketLink } from "../packet-link.ts";
 import { implausibleHistory } from "../plausibility-checks.ts";
-import type { RoleWorld } from "../role-services.ts";
+import type { RoleServices } from "../role-services.ts";
 
 /** The peer chart's hot events that come from a learner. Packets are valid only during the call. */
 export interface LearnerFunctions {
@@ -111,22 +111,22 @@ export class LearnerHandler implements ForwardingLink, PingedLink {
    * been passed on.
    */
   #acked: Zxid = NO_ZXID;
-  readonly #world: RoleWorld;
+  readonly #services: RoleServices;
   readonly #leader: HandlersLeader;
 
-  constructor(link: PacketLink, from: string, world: RoleWorld, leader: HandlersLeader) {
+  constructor(link: PacketLink, from: string, services: RoleServices, leader: HandlersLeader) {
     this.link = link;
     this.from = from;
-    this.#world = world;
+    this.#services = services;
     this.#leader = leader;
     link.incoming.limit = MAX_GREETING_BYTES;
-    this.chart = world.charts.run<
+    this.chart = services.charts.run<
       typeof learnerHandlerMachine,
       LearnerHandlerEffect,
       HandlerFunctions
     >(learnerHandlerMachine, {
       name: `learner.${link.socket}`,
-      input: () => ({ ...leader.progress, initLimitMs: world.limits.initLimitMs }),
+      input: () => ({ ...leader.progress, initLimitMs: services.limits.initLimitMs }),
       perform: (effect) => this.#perform(effect),
       handlers: () => this.#handlers(),
     });
@@ -167,7 +167,7 @@ export class LearnerHandler implements ForwardingLink, PingedLink {
 
   /** `chunk` is valid only during this call. */
   data(chunk: Buffer): void {
-    this.link.lastHeardMs = this.#world.nowMs();
+    this.link.lastHeardMs = this.#services.nowMs();
     this.link.incoming.push(chunk);
     try {
       for (
@@ -291,11 +291,15 @@ export class LearnerHandler implements ForwardingLink, PingedLink {
     const info = LearnerInfo.read(new JuteReader(packet.data));
     this.identity ??= identityIn(packet.data.toString("latin1", LEARNER_INFO_BYTES));
     if (
-      this.#world.identity?.refuses(info.serverid as ServerId, this.from, decidedId(this.identity))
+      this.#services.identity?.refuses(
+        info.serverid as ServerId,
+        this.from,
+        decidedId(this.identity),
+      )
     ) {
       return this.refuse(FOREIGN);
     }
-    if ((info.configVersion ?? 0) > this.#world.membership.version) {
+    if ((info.configVersion ?? 0) > this.#services.membership.version) {
       this.chart.send({
         type: "BAD_PACKET",
         reason: "the learner has a newer configuration than its leader",
@@ -326,7 +330,7 @@ export class LearnerHandler implements ForwardingLink, PingedLink {
   }
 
   get #leadersIdentity(): Identity | null {
-    return this.#world.identity?.of(this.chart.context.epoch as Epoch) ?? null;
+    return this.#services.identity?.of(this.chart.context.epoch as Epoch) ?? null;
   }
 
   /**
@@ -353,7 +357,7 @@ export class LearnerHandler implements ForwardingLink, PingedLink {
       case "epochAcked.tell":
         return leader.epochAcked(this, effect.currentEpoch, effect.lastZxid);
       case "newLeaderAcked.tell":
-        this.link.incoming.limit = this.#world.limits.maxPacketBytes;
+        this.link.incoming.limit = this.#services.limits.maxPacketBytes;
         return leader.newLeaderAcked(this);
       case "caughtUp.tell":
         return leader.hot.LEARNER_CAUGHT_UP?.(this);
@@ -362,7 +366,7 @@ export class LearnerHandler implements ForwardingLink, PingedLink {
       case "history.send":
         // The leader may have chosen an id since the learner introduced itself.
         if (
-          this.#world.identity?.refuses(
+          this.#services.identity?.refuses(
             this.sid,
             this.from,
             decidedId(this.identity),
@@ -399,7 +403,7 @@ export class LearnerHandler implements ForwardingLink, PingedLink {
         }
         return;
       case "link.close":
-        return this.#world.links.close(this.link);
+        return this.#services.links.close(this.link);
       default:
         effect satisfies never;
     }

@@ -10,7 +10,7 @@ import type { Effects } from "../../../common/io/inputs-and-effects.ts";
 import type { LogVisitor } from "../../persistence/storage-facts.ts";
 import type { PacketLink } from "../packet-link.ts";
 import type { PeerChart, PeerFunctions } from "../peer-chart.ts";
-import type { RoleWorld } from "../role-services.ts";
+import type { RoleServices } from "../role-services.ts";
 import type { HistorySender, HistorySenderOptions, LogStretch } from "./history-sender.ts";
 import type { SyncedLearnerView } from "./leader-view.ts";
 import { LearnerAdmission } from "./learner-admission.ts";
@@ -31,26 +31,26 @@ export interface Learner {
 export abstract class LearnerMaster<Parts extends MasterParts = MasterParts>
   implements HandlersLeader
 {
-  protected readonly world: RoleWorld<Parts>;
+  protected readonly services: RoleServices<Parts>;
   protected readonly chart: PeerChart;
   /** By the socket of the link. */
   readonly #learners = new Map<number, Learner>();
   readonly #admission: LearnerAdmission;
 
-  constructor(world: RoleWorld<Parts>, chart: PeerChart) {
-    this.world = world;
+  constructor(services: RoleServices<Parts>, chart: PeerChart) {
+    this.services = services;
     this.chart = chart;
     this.#admission = new LearnerAdmission({
-      self: world.self,
-      tickTimeMs: world.limits.tickTimeMs,
-      syncLimitMs: world.limits.syncLimitMs,
-      report: world.report,
+      self: services.self,
+      tickTimeMs: services.limits.tickTimeMs,
+      syncLimitMs: services.limits.syncLimitMs,
+      logger: services.logger,
       acceptedEpoch: () => chart.context.acceptedEpoch,
       learners: () => this.learners().map(({ handler }) => handler),
-      isVoter: (sid) => isVoter(world.quorum, sid),
+      isVoter: (sid) => isVoter(services.quorum, sid),
       ping: (handler) => this.ping(handler),
-      nowMs: () => world.nowMs(),
-      timers: world.charts.timers,
+      nowMs: () => services.nowMs(),
+      timers: services.charts.timers,
     });
   }
 
@@ -68,7 +68,7 @@ export abstract class LearnerMaster<Parts extends MasterParts = MasterParts>
 
   /** The configuration for NEWLEADER. */
   get configText(): string {
-    return this.world.configText;
+    return this.services.configText;
   }
 
   // --- connections
@@ -80,7 +80,7 @@ export abstract class LearnerMaster<Parts extends MasterParts = MasterParts>
 
   protected add(link: PacketLink, from: string, forwarded: boolean): LearnerHandler {
     assert(!this.#learners.has(link.socket), "A link has one handler.");
-    const handler = new this.world.parts.LearnerHandler(link, from, this.world, this);
+    const handler = new this.services.parts.LearnerHandler(link, from, this.services, this);
     this.#learners.set(link.socket, { handler, sender: null, forwarded });
     return handler;
   }
@@ -110,7 +110,7 @@ export abstract class LearnerMaster<Parts extends MasterParts = MasterParts>
     const { handler, sender } = learner;
     // A learner sends nothing while it receives a long history, so accepting data counts as a sign
     // of life.
-    if (!handler.streaming) handler.link.lastHeardMs = this.world.nowMs();
+    if (!handler.streaming) handler.link.lastHeardMs = this.services.nowMs();
     sender?.more();
   }
 
@@ -122,7 +122,7 @@ export abstract class LearnerMaster<Parts extends MasterParts = MasterParts>
   left(handler: LearnerHandler, reason: string): void {
     this.#learners.get(handler.link.socket)?.sender?.cancel();
     this.#learners.delete(handler.link.socket);
-    this.world.report({
+    this.services.logger({
       level: "info",
       message: "a learner left",
       data: { sid: handler.sid, reason },
@@ -131,7 +131,7 @@ export abstract class LearnerMaster<Parts extends MasterParts = MasterParts>
 
   /** Sends what was written to learners in this turn. */
   flush(effects: Effects): void {
-    const { learnerMemoryBytes } = this.world.limits;
+    const { learnerMemoryBytes } = this.services.limits;
     for (const { handler } of this.#learners.values()) {
       handler.link.flush(effects);
       if (handler.link.kept > learnerMemoryBytes) {
@@ -145,8 +145,8 @@ export abstract class LearnerMaster<Parts extends MasterParts = MasterParts>
 
   /** Pings the learners, and ends the connections of those that are silent or `stuck`. */
   protected attend(stuck: (handler: LearnerHandler) => boolean): void {
-    const { initLimitMs, syncLimitMs } = this.world.limits;
-    const now = this.world.nowMs();
+    const { initLimitMs, syncLimitMs } = this.services.limits;
+    const now = this.services.nowMs();
     for (const { handler } of this.learners()) {
       const silentMs = now - handler.link.lastHeardMs;
       const limitMs = handler.streaming ? syncLimitMs : initLimitMs;
@@ -167,7 +167,7 @@ export abstract class LearnerMaster<Parts extends MasterParts = MasterParts>
   sendHistory(handler: LearnerHandler, learnerZxid: Zxid): void {
     const learner = this.#learners.get(handler.link.socket);
     assert(learner?.sender === null, "A connected learner is sent one history.");
-    const { parts, state, report, counters, charts } = this.world;
+    const { parts, state, logger, counters, charts } = this.services;
     // An observer master may lag behind its observer.
     const lastShared = this.chart.matches("leading") ? state.lastUpTo(learnerZxid) : learnerZxid;
     learner.sender = new parts.HistorySender(handler.link, {
@@ -195,7 +195,7 @@ export abstract class LearnerMaster<Parts extends MasterParts = MasterParts>
         } else {
           counters.diffsSent++;
         }
-        report({
+        logger({
           level: "info",
           message: "synchronizing a learner",
           data: {
@@ -219,7 +219,7 @@ export abstract class LearnerMaster<Parts extends MasterParts = MasterParts>
       entry: (zxid, entry) => visitor.entry(zxid, entry),
       end: (outcome) => visitor.end(outcome === "complete"),
     };
-    return this.world.log.readLog(from, to, whole, this.world.state.mostLogBytes);
+    return this.services.log.readLog(from, to, whole, this.services.state.mostLogBytes);
   }
 
   // --- for the operator

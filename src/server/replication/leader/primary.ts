@@ -12,7 +12,7 @@ import {
   type Zxid,
 } from "../../../../spec/vocabulary.ts";
 import { assert } from "../../../common/assert.ts";
-import type { Environment, Reporter } from "../../../common/io/environment.ts";
+import type { Environment, Logger } from "../../../common/io/environment.ts";
 import { JuteWriter } from "../../../common/protocol/jute/jute-writer.ts";
 import { OpCode } from "../../../common/protocol/opcodes.ts";
 import { MOVE_CXID } from "../../../common/protocol/txn.ts";
@@ -46,7 +46,7 @@ export interface PrimaryOptions {
   readonly service: ClientService;
   readonly environment: Environment;
   readonly counters: ServerCounters;
-  readonly report: Reporter;
+  readonly logger: Logger;
   unexpected(chart: string, state: string, event: string): void;
   /** Creates what turns requests into txns. */
   prepare(tracker: SessionTracker): Prepare;
@@ -131,7 +131,7 @@ export class Primary implements Upstream {
     const { txn, entry, exceeded } = this.#prepare.prepare(request, zxid, environment.wallMs());
     if (exceeded !== null) {
       const data = { session: formatSessionId(request.sessionId), server: request.owner };
-      this.#options.report({ level: "warn", message: `A request is refused: ${exceeded}`, data });
+      this.#options.logger({ level: "warn", message: `A request is refused: ${exceeded}`, data });
     }
     const { body } = txn;
     // Before the proposal is sent, because it also needs a quorum of the new configuration.
@@ -308,7 +308,7 @@ export class Primary implements Upstream {
       this.closeSession(id);
     }
     if (expired.length > 0) {
-      this.#options.report({
+      this.#options.logger({
         level: "info",
         message: "sessions expired",
         data: { count: expired.length },

@@ -31,7 +31,7 @@ import { type HotPacket, LeaderConnection } from "../leader-connection.ts";
 import { ObserverMaster } from "../observer/observer-master.ts";
 import type { PacketLink } from "../packet-link.ts";
 import type { PeerChart } from "../peer-chart.ts";
-import type { RoleWorld } from "../role-services.ts";
+import type { RoleServices } from "../role-services.ts";
 import type { LearnerBroadcast, LearnerBroadcastState } from "./learner-broadcast.ts";
 import type { LearnerHistory, LearnerHistoryState } from "./learner-history.ts";
 
@@ -51,7 +51,7 @@ export class LearnerRole implements Upstream {
   readonly serverId: ServerId;
   readonly mode: "follower" | "observer";
   readonly connection: LeaderConnection;
-  protected readonly world: RoleWorld<LearnerParts>;
+  protected readonly services: RoleServices<LearnerParts>;
   protected readonly chart: PeerChart;
   readonly #writer = new JuteWriter(4096);
   /** Exists from the leader's synchronization plan until this server serves. */
@@ -65,20 +65,20 @@ export class LearnerRole implements Upstream {
   /** Those that the leader has not answered, in order. */
   readonly #sessionChecks: ((isAlive: boolean) => void)[] = [];
 
-  constructor(link: PacketLink, world: RoleWorld<LearnerParts>, chart: PeerChart) {
-    this.world = world;
+  constructor(link: PacketLink, services: RoleServices<LearnerParts>, chart: PeerChart) {
+    this.services = services;
     this.chart = chart;
-    this.serverId = world.self;
+    this.serverId = services.self;
     this.mode = chart.matches("observing") ? "observer" : "follower";
     this.connection = new LeaderConnection(link, {
-      self: world.self,
+      self: services.self,
       event: (event) => chart.send(event),
       leadersConfiguration: (text) => {
         this.#configurationOfEpoch = text;
-        world.membership.follows(text);
+        services.membership.follows(text);
       },
       hot: (type, packet) => this.hot(type, packet),
-      nowMs: () => world.nowMs(),
+      nowMs: () => services.nowMs(),
     });
   }
 
@@ -117,7 +117,7 @@ export class LearnerRole implements Upstream {
    * another one.
    */
   get leadersText(): string {
-    const { membership, configText } = this.world;
+    const { membership, configText } = this.services;
     return membership.version > 0 ? configText : this.#configurationOfEpoch;
   }
 
@@ -127,13 +127,13 @@ export class LearnerRole implements Upstream {
       this.history === null && this.broadcast === null,
       "A learner is synchronized once by each leader.",
     );
-    this.world.state.exact(false);
+    this.services.state.exact(false);
     this.history = this.#newHistory(after);
   }
 
   receiveSnapshot(zxid: Zxid): void {
-    const { report, state } = this.world;
-    report({
+    const { logger, state } = this.services;
+    logger({
       level: "info",
       message: "receiving the leader's tree",
       data: { zxid: formatZxid(zxid) },
@@ -142,7 +142,7 @@ export class LearnerRole implements Upstream {
   }
 
   logHistory(): void {
-    const { log, state } = this.world;
+    const { log, state } = this.services;
     // A truncation has loaded the tree again, which ends with an exact one.
     state.exact(false);
     this.synchronizing.logCommitted();
@@ -152,9 +152,9 @@ export class LearnerRole implements Upstream {
 
   /** Synchronization is complete: logs the txns that are still buffered, and serves. */
   open(): void {
-    const { state, clients, servesObservers } = this.world;
+    const { state, clients, servesObservers } = this.services;
     if (servesObservers && this.mode === "follower") {
-      this.observers = new ObserverMaster(this, this.world, this.chart);
+      this.observers = new ObserverMaster(this, this.services, this.chart);
     }
     const broadcast = this.#newBroadcast();
     const rest = this.synchronizing.takeRest();
@@ -184,9 +184,9 @@ export class LearnerRole implements Upstream {
 
   /** Called every half tick: checks whether the leader has been heard in time. */
   tick(): void {
-    const { initLimitMs, syncLimitMs } = this.world.limits;
+    const { initLimitMs, syncLimitMs } = this.services.limits;
     const limitMs = this.broadcast === null ? initLimitMs : syncLimitMs;
-    const silentMs = this.world.nowMs() - this.connection.link.lastHeardMs;
+    const silentMs = this.services.nowMs() - this.connection.link.lastHeardMs;
     if (silentMs > limitMs) {
       this.connection.lost(`nothing heard from the leader for ${Math.round(silentMs)} ms`);
     } else {
@@ -196,8 +196,8 @@ export class LearnerRole implements Upstream {
 
   submit(request: WriteRequest): void {
     if (this.observers?.hasMoved(request.sessionId) === true) return;
-    const { connection, world } = this;
-    const applied = connection.recordsMoves ? world.state.lastProcessed : -1;
+    const { connection, services } = this;
+    const applied = connection.recordsMoves ? services.state.lastProcessed : -1;
     // Only createSession has no identities, because the client has not authenticated yet.
     connection.request(
       request,
@@ -276,12 +276,12 @@ export class LearnerRole implements Upstream {
    * replica reports as a violation by the leader.
    */
   entryOf({ zxid, data }: QuorumPacket): Buffer {
-    return this.world.state.keep(zxid, data ?? NOTHING);
+    return this.services.state.keep(zxid, data ?? NOTHING);
   }
 
   /** A ping may name the ensemble's id. The answer names the one on this server's disk. */
   pinged({ zxid, data }: QuorumPacket): void {
-    const { identity } = this.world;
+    const { identity } = this.services;
     const told = data === null ? undefined : identityIn(String(data));
     if (told !== undefined) identity?.told(told);
     const answer =
@@ -292,7 +292,7 @@ export class LearnerRole implements Upstream {
   }
 
   synced(): void {
-    if (this.observers?.synced() !== true) this.world.clients.synced();
+    if (this.observers?.synced() !== true) this.services.clients.synced();
   }
 
   revalidated(packet: QuorumPacket): void {
@@ -303,14 +303,14 @@ export class LearnerRole implements Upstream {
     if (packet.zxid === SESSION_CHECK) return this.#sessionChecks.shift()?.(valid);
     if (this.observers?.revalidated(packet, sessionId, valid) === true) return;
     if (sessionId === RENEWAL) {
-      this.world.clients.renewed();
+      this.services.clients.renewed();
     } else {
-      this.world.clients.revalidated(sessionId, valid);
+      this.services.clients.revalidated(sessionId, valid);
     }
   }
 
   #newHistory(lastLogged: Zxid): LearnerHistory {
-    const { parts, log, state } = this.world;
+    const { parts, log, state } = this.services;
     return new parts.LearnerHistory({
       lastLogged,
       log: (zxid, entry) => log.append(zxid, entry),
@@ -321,7 +321,7 @@ export class LearnerRole implements Upstream {
   }
 
   #newBroadcast(): LearnerBroadcast {
-    const { parts, log, state } = this.world;
+    const { parts, log, state } = this.services;
     const { observers } = this;
     const deliver = (zxid: Zxid, entry: Buffer): void => state.deliver(zxid, entry);
     const deliverToAll = (zxid: Zxid, entry: Buffer): void => {
@@ -341,7 +341,7 @@ export class LearnerRole implements Upstream {
 
   /** This cannot happen among correct servers. */
   #broken(reason: string): void {
-    this.world.report({
+    this.services.logger({
       level: "error",
       message: "the leader's history does not match this server's",
       data: { reason },

@@ -13,7 +13,7 @@ import {
 } from "../../../../spec/ensemble/identity.ts";
 import type { QuorumConfig } from "../../../../spec/quorum.ts";
 import type { Epoch, ServerId } from "../../../../spec/vocabulary.ts";
-import type { Environment, Reporter } from "../../../common/io/environment.ts";
+import type { Environment, Logger } from "../../../common/io/environment.ts";
 import type { ServerConfig } from "../../config/config.ts";
 import { IDENTITY_FILE } from "../../persistence/identity-file.ts";
 import type { Storage } from "../../persistence/storage.ts";
@@ -24,7 +24,7 @@ export interface EnsembleIdentityOptions {
   readonly storage: Pick<Storage, "identity" | "isIdentityDurable" | "writeIdentity">;
   readonly membership: { readonly quorum: QuorumConfig };
   readonly environment: Pick<Environment, "random" | "monotonicMs">;
-  readonly report: Reporter;
+  readonly logger: Logger;
 }
 
 /** A foreign server calls every second. It is reported once in this time. */
@@ -103,7 +103,7 @@ export class EnsembleIdentity implements RoleIdentity {
   refuses(sid: ServerId, address: string, theirs: string | null, ours = this.id): boolean {
     if (!areForeign(ours, theirs)) return false;
     if (this.troubles.length > 0) return true;
-    const { config, environment, report } = this.#options;
+    const { config, environment, logger } = this.#options;
     const message =
       `Server ${sid} at ${address} belongs to another ensemble, and is ignored. ` +
       "Correct the list of servers that has the wrong address. " +
@@ -111,7 +111,7 @@ export class EnsembleIdentity implements RoleIdentity {
       "and the other may have the last copy: see `zoetrope salvage`.";
     this.#lastReport = { atMs: environment.monotonicMs(), message };
     const file = `${config.dataDir}/version-2/${IDENTITY_FILE}`;
-    report({ level: "error", message, data: { code: "FOREIGN_SERVER", ours, theirs, file } });
+    logger({ level: "error", message, data: { code: "FOREIGN_SERVER", ours, theirs, file } });
     return true;
   }
 }

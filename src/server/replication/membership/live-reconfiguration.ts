@@ -23,7 +23,7 @@ import {
 import { required } from "../../../common/assert.ts";
 import type { Charts, RunningChart } from "../../../common/charts/chart-runners.ts";
 import type { HandlersOf } from "../../../common/charts/hot-handlers.ts";
-import type { Environment, Reporter } from "../../../common/io/environment.ts";
+import type { Environment, Logger } from "../../../common/io/environment.ts";
 import { ErrorCode } from "../../../common/protocol/error-codes.ts";
 import {
   type ConfigurationSettings,
@@ -63,7 +63,7 @@ export interface LiveReconfigurationOptions {
     readonly database: Pick<Database, "configText" | "setConfigText">;
   };
   readonly environment: Pick<Environment, "wallMs">;
-  readonly report: Reporter;
+  readonly logger: Logger;
   readonly membership: EnsembleMembership;
   readonly membershipChanged: (configuration: string) => void;
   readonly ports: Pick<OwnPorts, "update">;
@@ -212,7 +212,7 @@ export class LiveReconfiguration {
    * how to change that.
    */
   #reportStoredConfigurations(): void {
-    const { config, membership, report } = this.#options;
+    const { config, membership, logger } = this.#options;
     if (this.#configured === null) return;
     const found = differences(membership.current, this.#configured);
     this.#configured = null;
@@ -229,21 +229,21 @@ export class LiveReconfiguration {
       "This is normal after a change of the members. " +
       "To use only the configuration in the files, at the risk of losing writes that only " +
       "other servers have, stop this server and run:";
-    report({
+    logger({
       level: "warn",
       message: `${facts.join(" ")} ${advice} ${forgetConfigurationsCommand(config.dataDir)}`,
     });
   }
 
   #adopt(newLeaderText: string): void {
-    const { membership, report } = this.#options;
+    const { membership, logger } = this.#options;
     const before = membership.current;
     membership.adopt(newLeaderText);
     const found = differences(membership.current, before).join("; ");
     const message =
       `the leader's configuration replaces this server's: ${found}. ` +
       "Use reconfig to change the configuration of a running ensemble";
-    if (found !== "") report({ level: "warn", message });
+    if (found !== "") logger({ level: "warn", message });
   }
 
   #established(): void {
@@ -299,9 +299,9 @@ export class LiveReconfiguration {
   }
 
   #newConfigurationText(ask: ReconfigAsk, zxid: Zxid, mayChange: boolean): string | ErrorCode {
-    const { config, membership, peer, report } = this.#options;
+    const { config, membership, peer, logger } = this.#options;
     const refuse = ({ err, reason }: Refusal): ErrorCode => {
-      if (mayChange) report({ level: "warn", message: "a reconfig is refused", data: { reason } });
+      if (mayChange) logger({ level: "warn", message: "a reconfig is refused", data: { reason } });
       return err;
     };
     const next = reconfigured(membership.current, ask, config);
@@ -330,7 +330,7 @@ export class LiveReconfiguration {
   }
 
   #activated(configuration: string): void {
-    const { membership, peer, storage, report } = this.#options;
+    const { membership, peer, storage, logger } = this.#options;
     if (membership.isReplaced(configuration)) return this.#writeConfigNode();
     // After an election, the txns that the last role logged are applied; the next leader decides
     // whether they are committed.
@@ -348,7 +348,7 @@ export class LiveReconfiguration {
     if (appliesUncommitted) return;
     const removed =
       this.#listed === null ? "; this server is no longer in it and can be stopped" : "";
-    report({
+    logger({
       level: "info",
       message: `the configuration has changed${removed}`,
       data: { configuration },

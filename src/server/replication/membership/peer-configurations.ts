@@ -5,7 +5,7 @@
  */
 import type { QuorumConfig } from "../../../../spec/quorum.ts";
 import type { ServerId } from "../../../../spec/vocabulary.ts";
-import type { Reporter } from "../../../common/io/environment.ts";
+import type { Logger } from "../../../common/io/environment.ts";
 import {
   differences,
   MAX_CONFIGURATION_CHARACTERS,
@@ -23,12 +23,12 @@ interface PeerConfiguration {
 
 export class PeerConfigurations {
   readonly #membership: EnsembleMembership;
-  readonly #report: Reporter;
+  readonly #logger: Logger;
   readonly #latest = new Map<ServerId, PeerConfiguration>();
 
-  constructor(membership: EnsembleMembership, report: Reporter) {
+  constructor(membership: EnsembleMembership, logger: Logger) {
     this.#membership = membership;
-    this.#report = report;
+    this.#logger = logger;
   }
 
   /**
@@ -63,7 +63,7 @@ export class PeerConfigurations {
     const { current, addresses } = this.#membership;
     const theirs = text.length > MAX_CONFIGURATION_CHARACTERS ? null : parseMembership(text);
     if (theirs === null) {
-      this.#report({
+      this.#logger({
         level: "warn",
         message: "a server sent a configuration that cannot be read",
         data: { from, text },
@@ -73,7 +73,7 @@ export class PeerConfigurations {
     if (current.servers.some((server) => server.id === from)) addresses.heard(theirs);
     const found = differences(theirs, current);
     if (found.length > 0) {
-      this.#report({
+      this.#logger({
         level: "warn",
         message: `the configuration of server ${from} differs from this server's: ${found.join("; ")}`,
       });

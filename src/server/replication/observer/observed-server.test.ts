@@ -2,7 +2,7 @@ import { expect, test } from "vitest";
 import { PATIENCE_MS, SEARCH_EVERY_MS } from "../../../../spec/ensemble/observed-server.machine.ts";
 import type { Epoch, ServerId, Zxid } from "../../../../spec/vocabulary.ts";
 import { ChartRunners } from "../../../common/charts/chart-runners.ts";
-import type { Report } from "../../../common/io/environment.ts";
+import type { LogMessage } from "../../../common/io/environment.ts";
 import type { Effects } from "../../../common/io/inputs-and-effects.ts";
 import { Timers } from "../../../common/io/timers.ts";
 import { JuteWriter } from "../../../common/protocol/jute/jute-writer.ts";
@@ -20,7 +20,7 @@ function observer(
     leader: null as ServerId | null,
     lookedMs: -1,
     log: [] as string[],
-    reports: [] as Report[],
+    logMessages: [] as LogMessage[],
   };
   const effects = {
     push: (effect: Effects[number]) =>
@@ -56,7 +56,7 @@ function observer(
     },
     introduction: () => ({ acceptedEpoch: 1 as Epoch, configVersion: 0 }),
     effects: () => effects,
-    report: (report) => void state.reports.push(report),
+    logger: (logMessage) => void state.logMessages.push(logMessage),
     clients: {
       pauseRequests: () => void state.log.push("pause"),
       get answered() {
@@ -144,7 +144,7 @@ test("a server that accepts the connection and is silent is left for another one
   expect(state.log).toEqual([]);
   pass(1);
   expect(state.log).toEqual(["leave"]);
-  expect(state.reports[0]?.message).toContain(
+  expect(state.logMessages[0]?.message).toContain(
     "server 1 does not serve observers on its observerMasterPort 2191",
   );
   // The leader may wait for a quorum.
@@ -209,13 +209,13 @@ test("a port that another program uses is named, and tried more and more rarely"
   }
   expect(asked[1]! - asked[0]!).toBeGreaterThanOrEqual(10_000);
   expect(asked[2]! - asked[1]!).toBeGreaterThanOrEqual(20_000);
-  expect(state.reports.map(({ message }) => message)).toEqual(
+  expect(state.logMessages.map(({ message }) => message)).toEqual(
     Array(3).fill(
       "server 3 does not serve observers on its observerMasterPort 2191; " +
         "another program may use this port",
     ),
   );
-  expect(state.reports.map(({ data }) => data)).toEqual([
+  expect(state.logMessages.map(({ data }) => data)).toEqual([
     { answer: "HTTP/1.1 400 Bad Request\r\n\r\n", nextAttemptInMs: 10_000 },
     { answer: "it closed the connection", nextAttemptInMs: 20_000 },
     { answer: "nothing for 5000 ms", nextAttemptInMs: 40_000 },

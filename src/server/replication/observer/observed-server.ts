@@ -13,7 +13,7 @@ import { peerStates } from "../../../../spec/peer/peer.machine.ts";
 import type { Epoch, ServerId, Zxid } from "../../../../spec/vocabulary.ts";
 import type { Charts, RunningChart } from "../../../common/charts/chart-runners.ts";
 import type { HandlersOf } from "../../../common/charts/hot-handlers.ts";
-import type { Reporter } from "../../../common/io/environment.ts";
+import type { Logger } from "../../../common/io/environment.ts";
 import type { Effects } from "../../../common/io/inputs-and-effects.ts";
 import type { ServerConfig } from "../../config/config.ts";
 import { LeaderConnection } from "../leader-connection.ts";
@@ -50,7 +50,7 @@ export interface ObservedServerOptions {
   };
   /** Ends the connection to the master. */
   leave(reason: string): void;
-  readonly report: Reporter;
+  readonly logger: Logger;
   effects(): Effects;
   nowMs(): number;
   /** From 0 to 1, exclusive. */
@@ -60,9 +60,9 @@ export interface ObservedServerOptions {
 /**
  * If another program uses a follower's port, the time until the next attempt doubles up to this.
  */
-const MOST_BETWEEN_MS = 600_000;
+const MAX_BETWEEN_MS = 600_000;
 /** The part of a wrong answer that is reported. */
-const MOST_REPORTED_BYTES = 60;
+const MAX_REPORTED_BYTES = 60;
 
 interface ObservedFunctions {
   TURN_ENDED(): void;
@@ -143,7 +143,7 @@ export class ObservedServer {
   /** `chunk` is valid only during this call. */
   data(socket: number, chunk: Buffer): void {
     if (this.#inquiry?.connection.link.socket !== socket) return;
-    this.#answer += chunk.toString("latin1", 0, MOST_REPORTED_BYTES - this.#answer.length);
+    this.#answer += chunk.toString("latin1", 0, MAX_REPORTED_BYTES - this.#answer.length);
     this.#inquiry.connection.data(chunk);
   }
 
@@ -223,13 +223,13 @@ export class ObservedServer {
   }
 
   #avoid(follower: ServerId, answer: string): void {
-    const { config, report, nowMs } = this.#options;
+    const { config, logger, nowMs } = this.#options;
     const forMs = Math.min(
       2 * (this.#avoided.get(follower)?.forMs ?? SEARCH_EVERY_MS),
-      MOST_BETWEEN_MS,
+      MAX_BETWEEN_MS,
     );
     this.#avoided.set(follower, { forMs, untilMs: nowMs() + forMs });
-    report({
+    logger({
       level: "warn",
       message:
         `server ${follower} does not serve observers on its observerMasterPort ` +

@@ -8,7 +8,7 @@ import {
   writeQuorumPacket,
 } from "../../../common/protocol/quorum/quorum-packet.ts";
 import { LearnerInfo } from "../../../common/protocol/records.ts";
-import { restingPeer, TestRoleWorld } from "../../../testing/support/role-services.ts";
+import { restingPeer, TestRoleServices } from "../../../testing/support/role-services.ts";
 import type { LearnerRole } from "../learner/learner-role.ts";
 import { ObserverMaster } from "./observer-master.ts";
 
@@ -26,11 +26,15 @@ function packet(type: number, zxid: number, write: (writer: JuteWriter) => void)
  * A follower with the observers 4 and 5. `toLeader`: names of the packets that it has passed on.
  */
 function master() {
-  const roles = new TestRoleWorld();
+  const roles = new TestRoleServices();
   const toLeader: string[] = [];
   const link = { send: (type: number) => void toLeader.push(packetName(type)) };
   const follower = { connection: { link }, leadersText: "" } as unknown as LearnerRole;
-  const observers = new ObserverMaster(follower, roles.world, restingPeer("following.broadcast"));
+  const observers = new ObserverMaster(
+    follower,
+    roles.services,
+    restingPeer("following.broadcast"),
+  );
   const hear = (id: number, ...packets: Parameters<typeof packet>): void =>
     observers.handler(id)?.data(packet(...packets));
   const introduce = (id: number, type: number): void => {

@@ -57,11 +57,11 @@ export class ObserverMaster extends LearnerMaster {
   constructor(follower: Follower, ...args: ConstructorParameters<typeof LearnerMaster>) {
     super(...args);
     this.#follower = follower;
-    this.world.links.listen("observerMaster");
+    this.services.links.listen("observerMaster");
   }
 
   close(): void {
-    this.world.links.unlisten("observerMaster");
+    this.services.links.unlisten("observerMaster");
     this.closeLearners("this server has lost its leader");
   }
 
@@ -107,7 +107,7 @@ export class ObserverMaster extends LearnerMaster {
   }
 
   protected ping(handler: LearnerHandler): void {
-    handler.ping(this.world.state.lastProcessed);
+    handler.ping(this.services.state.lastProcessed);
   }
 
   // --- from the leader

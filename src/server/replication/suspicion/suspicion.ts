@@ -17,7 +17,7 @@ import {
   type ChartRunnersOptions,
   type RunningChart,
 } from "../../../common/charts/chart-runners.ts";
-import type { Environment, Reporter } from "../../../common/io/environment.ts";
+import type { Environment, Logger } from "../../../common/io/environment.ts";
 import type { ServerCounters } from "../../../common/telemetry/counters.ts";
 import type { ServerConfig } from "../../config/config.ts";
 import type { Storage } from "../../persistence/storage.ts";
@@ -38,7 +38,7 @@ export interface SuspicionOptions extends Omit<ChartRunnersOptions, "timers"> {
   readonly replica: Pick<Replica, "comparison">;
   readonly environment: Environment;
   readonly counters: ServerCounters;
-  readonly report: Reporter;
+  readonly logger: Logger;
   readonly identity: { readonly id: string | null };
   readonly port: ElectionPort;
   readonly peer: PeerChart;
@@ -54,7 +54,7 @@ export interface SuspicionOptions extends Omit<ChartRunnersOptions, "timers"> {
  * How far the log may fall behind what the other servers commit, on a disk that has failed and on a
  * slow one.
  */
-const MOST_BACKLOG_BYTES = { failed: 32 * 2 ** 20, slow: 256 * 2 ** 20 };
+const MAX_BACKLOG_BYTES = { failed: 32 * 2 ** 20, slow: 256 * 2 ** 20 };
 
 /** Without heartbeats, beats only watch the disk. */
 export function beatMsOf({ suspectAfterMs, standalone, tickTimeMs }: ServerConfig): number {
@@ -181,10 +181,10 @@ export class Suspicion {
    * servers.
    */
   #boundBacklog(): void {
-    const { storage, peer, roles, report } = this.#options;
+    const { storage, peer, roles, logger } = this.#options;
     const bytes = storage.backlogBytes;
     if (
-      bytes <= MOST_BACKLOG_BYTES[this.#disk === "failed" ? "failed" : "slow"] ||
+      bytes <= MAX_BACKLOG_BYTES[this.#disk === "failed" ? "failed" : "slow"] ||
       !peer.hasTag("established")
     ) {
       return;
@@ -192,7 +192,7 @@ export class Suspicion {
     const message =
       "The disk does not keep up with the ensemble. " +
       "This server leaves it until the disk has caught up.";
-    report({ level: "error", message, data: { code: "DISK_BEHIND", bytes } });
+    logger({ level: "error", message, data: { code: "DISK_BEHIND", bytes } });
     peer.send(
       roles.leader === null
         ? { type: "LEADER_LOST", reason: "the disk is too far behind" }
@@ -312,12 +312,12 @@ export class Suspicion {
   }
 
   #perform(effect: SuspicionEffect): void {
-    const { config, peer, election, counters, report } = this.#options;
+    const { config, peer, election, counters, logger } = this.#options;
     switch (effect.type) {
       case "suspicion.report": {
         counters.leaderSuspicions++;
         const data = { leader: effect.leader, reason: FAILINGS[effect.failing] };
-        return report({ level: "warn", message: "the leader is suspected", data });
+        return logger({ level: "warn", message: "the leader is suspected", data });
       }
       case "role.end":
         counters.leaderDesertions++;
@@ -328,7 +328,7 @@ export class Suspicion {
         const { server, epoch } = effect;
         const message =
           "a server has accepted a later epoch and cannot join, so a new epoch begins";
-        report({ level: "warn", message, data: { server, epoch } });
+        logger({ level: "warn", message, data: { server, epoch } });
         return peer.send({ type: "EPOCH_OVERTAKEN", epoch });
       }
       case "threat.report": {
@@ -336,12 +336,12 @@ export class Suspicion {
         const message =
           "A server has the history of a later epoch, as if it alone had been restored from a " +
           "backup. Stop it, or it wins the next election and replaces the data of this ensemble.";
-        return report({ level: "error", message, data: { code: "OTHER_HISTORY", server, epoch } });
+        return logger({ level: "error", message, data: { code: "OTHER_HISTORY", server, epoch } });
       }
       case "election.appoint": {
         counters.leaderAppointments++;
         const data = { leader: effect.vote.leader };
-        report({ level: "info", message: "heartbeats have decided the election", data });
+        logger({ level: "info", message: "heartbeats have decided the election", data });
         if (peer.matches("following")) {
           peer.send({ type: "LEADER_LOST", reason: "the server that was elected does not lead" });
         }
@@ -354,7 +354,7 @@ export class Suspicion {
         const message =
           "Nobody can lead: only this server reaches a quorum, " +
           "and others have a later history. Restore the links of one of them.";
-        return report({
+        return logger({
           level: "error",
           message,
           data: { code: "HISTORY_ELSEWHERE", ahead: [...effect.ahead] },
@@ -362,10 +362,10 @@ export class Suspicion {
       }
       case "stall.report": {
         const data = { code: "DISK_STALLED", sinceMs: this.#waitingBeats * beatMsOf(config) };
-        return report({ level: "error", message: "The disk hangs: a write has not ended.", data });
+        return logger({ level: "error", message: "The disk hangs: a write has not ended.", data });
       }
       case "recovery.report":
-        return report({
+        return logger({
           level: "info",
           message: "The disk works again.",
           data: { code: "DISK_ANSWERED" },

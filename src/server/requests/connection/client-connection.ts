@@ -41,7 +41,7 @@ const NO_SLABS: (Slab | null)[] = [];
 /**
  * A shorter part of shared memory is copied, because it would keep much more than itself in memory.
  */
-const LEAST_SHARED_BYTES = threshold("shared output", 16_384, 30);
+const MIN_SHARED_BYTES = threshold("shared output", 16_384, 30);
 
 /**
  * One client's connection: its chart state, its input and output, and the requests that its session
@@ -243,7 +243,7 @@ export class ClientConnection {
     const length = this.#sharedTo - this.#sharedFrom;
     this.#shared = null;
     this.#chunkBytes -= length;
-    const isShort = length < LEAST_SHARED_BYTES.value;
+    const isShort = length < MIN_SHARED_BYTES.value;
     if (isShort && (writer.offset > 0 || length < WAITING_WRITE_BYTES)) {
       return writer.rawRange(memory, this.#sharedFrom, this.#sharedTo);
     }

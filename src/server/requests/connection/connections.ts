@@ -1,7 +1,7 @@
 import type { ServerConnectionEffect } from "../../../../spec/connection/server-connection.machine.ts";
 import { formatSessionId, type SessionId } from "../../../../spec/vocabulary.ts";
 import { UNEXPECTED } from "../../../common/charts/compiled-table.ts";
-import type { Report, Reporter } from "../../../common/io/environment.ts";
+import type { Logger, LogMessage } from "../../../common/io/environment.ts";
 import type { Effects, SocketId } from "../../../common/io/inputs-and-effects.ts";
 import type { ServerCounters } from "../../../common/telemetry/counters.ts";
 import type { ClientConnection } from "./client-connection.ts";
@@ -35,7 +35,7 @@ export class Connections {
   #written: ClientConnection[] = [];
   readonly #perHost = new Map<string, number>();
   readonly #counters: ServerCounters;
-  readonly #report: Reporter;
+  readonly #logger: Logger;
   readonly #sessionlessTimeoutMs: number;
   readonly #left: (connection: ClientConnection) => void;
   /** Monotonic time in ms at which `sweep` is due. */
@@ -52,13 +52,13 @@ export class Connections {
    */
   constructor(
     counters: ServerCounters,
-    report: Reporter,
+    logger: Logger,
     sessionlessTimeoutMs: number,
     left: (connection: ClientConnection) => void,
   ) {
     this.#sessionlessTimeoutMs = sessionlessTimeoutMs;
     this.#counters = counters;
-    this.#report = report;
+    this.#logger = logger;
     this.#left = left;
   }
 
@@ -90,7 +90,7 @@ export class Connections {
     if (next === UNEXPECTED) {
       this.#counters.unexpectedEvents++;
       const state = connectionTable.states[from];
-      this.#report({
+      this.#logger({
         level: "error",
         message: "An event that a client's connection does not expect",
         data: { state, type },
@@ -105,9 +105,9 @@ export class Connections {
   }
 
   /** Closes the connection without sending anything. */
-  drop(connection: ClientConnection, reason: string, level: Report["level"] = "warn"): void {
+  drop(connection: ClientConnection, reason: string, level: LogMessage["level"] = "warn"): void {
     const { remote, socket } = connection;
-    this.#report({
+    this.#logger({
       level,
       message: `A client's connection is dropped: ${reason}`,
       data: { remote, socket },
@@ -124,7 +124,7 @@ export class Connections {
 
   /** Logs which client has reached a limit, and with how many bytes. */
   warn({ remote, socket, sessionId }: ClientConnection, message: string, bytes: number): void {
-    this.#report({
+    this.#logger({
       level: "warn",
       message,
       data: { remote, socket, session: formatSessionId(sessionId), bytes },

@@ -66,7 +66,7 @@ test("without a confirmation, a client is sent away after half of its timeout, a
   wait(1999);
   expect(client.closed).toBe(false);
   expect(wait(1)).toBe(2);
-  expect([client.closed, server.reports]).toMatchObject([
+  expect([client.closed, server.logMessages]).toMatchObject([
     true,
     [{ level: "warn", data: { count: 1 } }],
   ]);

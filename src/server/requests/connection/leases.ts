@@ -229,6 +229,6 @@ export class Leases {
       count: before - bySession.size,
       waitedMs: Math.round(nowMs - this.#waitBeganMs),
     };
-    this.#options.report({ level: "warn", message, data });
+    this.#options.logger({ level: "warn", message, data });
   }
 }

@@ -55,14 +55,14 @@ describe("a SASL login", () => {
       "ffffffff",
       true,
     ]);
-    expect(server.reports.at(-1)?.message).toContain('SASL user "bob" has a wrong password');
+    expect(server.logMessages.at(-1)?.message).toContain('SASL user "bob" has a wrong password');
   });
 
   test("of a kind that this server does not have is refused, and the log says what is missing", () => {
     const reasonFor = (users: typeof saslUsers | null, token: Buffer): string | undefined => {
       const server = new StandaloneServer({ saslUsers: users });
       expect(server.connect().one(...sasl(token)).err).toBe(ErrorCode.AUTHFAILED);
-      return server.reports.at(-1)?.message;
+      return server.logMessages.at(-1)?.message;
     };
     expect(reasonFor(null, EMPTY)).toContain("this server has no users with passwords");
     expect(reasonFor(saslUsers, Buffer.from("60820100", "hex"))).toContain("Krb5LoginModule");

@@ -1,5 +1,5 @@
 import type { Id } from "../../../../spec/vocabulary.ts";
-import type { Reporter } from "../../../common/io/environment.ts";
+import type { Logger } from "../../../common/io/environment.ts";
 import { ErrorCode } from "../../../common/protocol/error-codes.ts";
 import { JuteReader } from "../../../common/protocol/jute/jute-reader.ts";
 import { OpCode } from "../../../common/protocol/opcodes.ts";
@@ -30,7 +30,7 @@ export interface LoginsOptions {
   readonly maxIdentities: number;
   readonly connections: Connections;
   readonly counters: ServerCounters;
-  readonly report: Reporter;
+  readonly logger: Logger;
   /** Called after a reply of `size` bytes was written to the connection's output. */
   replied(connection: ClientConnection, op: number, xid: number, size: number): void;
 }
@@ -145,10 +145,10 @@ export class Logins {
   }
 
   #refuse(connection: ClientConnection, reason: string): void {
-    const { counters, report, connections } = this.#options;
+    const { counters, logger, connections } = this.#options;
     const { remote, socket, sessionId } = connection;
     counters.authFailed++;
-    report({
+    logger({
       level: "warn",
       message: `A client's login is refused: ${reason}`,
       data: { remote, socket, session: `0x${sessionId.toString(16)}` },

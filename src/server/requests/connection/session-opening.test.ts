@@ -59,7 +59,7 @@ test.each([
   const other = server.accept();
   other.send(Buffer.from(hex, "hex"));
   expect(other.closed).toBe(true);
-  expect(server.reports.map(({ message }) => message)).toEqual([
+  expect(server.logMessages.map(({ message }) => message)).toEqual([
     `A client's connection is dropped: ${reason}`,
   ]);
 });
@@ -278,7 +278,7 @@ test.each([
   const client = server.accept().send(bytes);
   expect(client.received).toEqual([]);
   expect(client.closed).toBe(true);
-  expect(server.reports).toMatchObject([{ data: { remote: { host: "127.0.0.1" } } }]);
+  expect(server.logMessages).toMatchObject([{ data: { remote: { host: "127.0.0.1" } } }]);
   expect(other.one(...ping).err).toBe(ErrorCode.OK);
 });
 

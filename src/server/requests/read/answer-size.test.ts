@@ -26,7 +26,7 @@ test("a multiRead that repeats a list with one long name is refused, and the log
   const client = server.connect();
   const reply = client.one(...op.multi(Array(200).fill(op.getChildren("/a")), OpCode.multiRead));
   expect(reply.err).toBe(ErrorCode.CONNECTIONLOSS);
-  expect(server.reports.at(-1)).toMatchObject({
+  expect(server.logMessages.at(-1)).toMatchObject({
     message: expect.stringContaining("multiRead"),
     data: { socket: client.socket },
   });
@@ -44,7 +44,7 @@ test("a multiRead of 300 nodes of 200 KB, as Pulsar makes them, is answered", ()
 test("a list above the limit is refused without setting a watch, until it is shorter again", () => {
   const server = withLongChildren(3, new StandaloneServer({ maxListBytes: 2 * MIB }));
   expect(server.connect().one(...op.getChildren("/a", true)).err).toBe(ErrorCode.MARSHALLINGERROR);
-  expect(server.reports.at(-1)?.message).toContain("zoetrope.maxListBytes");
+  expect(server.logMessages.at(-1)?.message).toContain("zoetrope.maxListBytes");
   expect(server.service.watches.watchCount).toBe(0);
   server.connect().one(...op.remove(child(0)));
   expect(server.connect().one(...op.getChildren("/a")).err).toBe(ErrorCode.OK);

@@ -1,4 +1,4 @@
-import type { Reporter } from "../../../common/io/environment.ts";
+import type { Logger } from "../../../common/io/environment.ts";
 import type { ClientConnection } from "../connection/client-connection.ts";
 import type { PendingRequest } from "../connection/request-queue.ts";
 
@@ -21,7 +21,7 @@ export interface ClientMemoryOptions {
   /** Memory used by the connection's watches, including their paths. */
   watchBytes(connection: ClientConnection): number;
   disconnect(connection: ClientConnection, reason: string, bytes: number): void;
-  readonly report: Reporter;
+  readonly logger: Logger;
 }
 
 /**
@@ -59,14 +59,14 @@ export class ClientMemory {
 
   look(): void {
     this.traffic = 0;
-    const { limitBytes, connections, disconnect, report } = this.#options;
+    const { limitBytes, connections, disconnect, logger } = this.#options;
     const readers = new Map<Buffer, number>();
     const { totalBytes, largestBytes } = this.#sum(readers);
     if (!this.#hasWarned && totalBytes >= WARNING_SHARE * limitBytes) {
       const message =
         "Clients use most of zoetrope.clientMemory. " +
         "At the limit, the one that uses most is disconnected.";
-      report({
+      logger({
         level: "warn",
         message,
         data: { code: "CLIENT_MEMORY_LOW", totalBytes, largestBytes, limitBytes },

@@ -441,7 +441,7 @@ describe("limits of memory:", () => {
     expect(client.closed).toBe(true);
     for (let turn = 0; turn < 5; turn++) server.endTurn();
     expect(server.service.watches.watchCount).toBe(0);
-    expect(server.reports.at(-1)).toMatchObject({
+    expect(server.logMessages.at(-1)).toMatchObject({
       message: "A client is disconnected: its watches take too much memory (zoetrope.watchMemory)",
       data: { socket: client.socket },
     });
@@ -456,7 +456,7 @@ describe("limits of memory:", () => {
     }
     expect(client.closed).toBe(false);
     expect(
-      server.reports.filter(({ level }) => level === "warn").map(({ message }) => message),
+      server.logMessages.filter(({ level }) => level === "warn").map(({ message }) => message),
     ).toEqual([
       "A client's watches take most of zoetrope.watchMemory",
       expect.stringContaining("Clients use most of zoetrope.clientMemory"),

@@ -25,7 +25,7 @@ export const WORK_OF_WRITE = 1;
  * Maximum number of waiting requests of one client while another waits for single answers. A write
  * must wait until all earlier ones are applied, whoever sent them, which takes some 15 µs for each.
  */
-export const MOST_WAITING_BESIDE_OTHERS = 64;
+export const MAX_WAITING_BESIDE_OTHERS = 64;
 /**
  * Paused connections are resumed in a turn until they have added so many waiting requests. If one
  * turn used up globalOutstandingLimit, the loop would have nothing to do while the disk writes that

@@ -81,7 +81,7 @@ test("identities count as the client's memory, and their total size is limited",
   expect(login(1)).toBe(ErrorCode.OK);
   expect(server.service.memory.now().totalBytes).toBeGreaterThan(40_000);
   expect(login(2)).toBe(ErrorCode.AUTHFAILED);
-  expect(server.reports.at(-1)?.message).toContain(
+  expect(server.logMessages.at(-1)?.message).toContain(
     "more than 65536 bytes (zoetrope.maxIdentities)",
   );
 });

@@ -149,7 +149,7 @@ test.each([
     client.send(Buffer.from(hex, "hex"));
     expect(client.closed).toBe(true);
     expect(server.counters.malformedRequests).toBe(1);
-    expect(server.reports.at(-1)).toMatchObject({
+    expect(server.logMessages.at(-1)).toMatchObject({
       level: "warn",
       data: { remote: { host: "127.0.0.1" } },
     });

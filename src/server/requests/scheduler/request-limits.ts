@@ -1,7 +1,7 @@
 import type { ServerCounters } from "../../../common/telemetry/counters.ts";
 import type { LimitSettings } from "../../config/settings.ts";
 import { type ClientConnection, HIGH_WATER_BYTES } from "../connection/client-connection.ts";
-import { MOST_WAITING_BESIDE_OTHERS, WORK_OF_TURN } from "./cost.ts";
+import { MAX_WAITING_BESIDE_OTHERS, WORK_OF_TURN } from "./cost.ts";
 
 /** Number of unsent bytes below which a paused connection is resumed. */
 const LOW_WATER_BYTES = HIGH_WATER_BYTES / 2;
@@ -44,7 +44,7 @@ export class RequestLimits {
     ) {
       return true;
     }
-    if (connection.queue.length > MOST_WAITING_BESIDE_OTHERS && connection.account.weight > 1) {
+    if (connection.queue.length > MAX_WAITING_BESIDE_OTHERS && connection.account.weight > 1) {
       return true;
     }
     return (
@@ -62,7 +62,7 @@ export class RequestLimits {
     ) {
       return false;
     }
-    if (connection.queue.length > MOST_WAITING_BESIDE_OTHERS / 2 && connection.account.weight > 1) {
+    if (connection.queue.length > MAX_WAITING_BESIDE_OTHERS / 2 && connection.account.weight > 1) {
       return false;
     }
     return (

@@ -45,7 +45,7 @@ const NO_VALUE = -1;
  * For each new quota, up to the whole tree is counted. Those after the first of a multi may count
  * so many nodes.
  */
-const MOST_COUNTED_NODES = 1_000_000;
+const MAX_COUNTED_NODES = 1_000_000;
 
 /**
  * Prepares one change of one node: performs the checks in ZooKeeper's order, stopping at the first
@@ -289,7 +289,7 @@ export class PrepareChange {
     }
     if (!isOfQuota(path, STATS_NAME)) return null;
     const counted = this.#newQuotas++ * this.#database.nodeCount;
-    return counted > MOST_COUNTED_NODES
+    return counted > MAX_COUNTED_NODES
       ? "its multi sets too many quotas for a tree of this size"
       : null;
   }

@@ -59,12 +59,12 @@ export interface EntryKeeper {
 
 const WRITER_SLAB_BYTES = 65_536;
 /** Maximum number of closed sessions that are remembered. */
-const MOST_ENDED = 100_000;
+const MAX_ENDED = 100_000;
 /**
  * Bytes that the txn of one node can have in addition to its request: header, digest, and a
  * sequence number.
  */
-const MOST_ADDED_BYTES = 128;
+const MAX_ADDED_BYTES = 128;
 
 /**
  * Turns requests into txns, based on the future tree (PrepRequestProcessor). Only for leaders and
@@ -110,7 +110,7 @@ export class Prepare {
     this.#maxTxnBytes = maxTxnBytes(config);
     // Excludes the extra size, because a server with a smaller setting must be able to read the end
     // of a session too.
-    this.#maxListBytes = config.juteMaxBuffer - MOST_ADDED_BYTES;
+    this.#maxListBytes = config.juteMaxBuffer - MAX_ADDED_BYTES;
   }
 
   /**
@@ -123,7 +123,7 @@ export class Prepare {
     // its entry, so it refers to a copy.
     const bytes = request.op === OpCode.multi ? Buffer.from(request.body) : request.body;
     this.#reader.reset(bytes, 0, bytes.length);
-    const left = this.#maxTxnBytes - MOST_ADDED_BYTES - bytes.length;
+    const left = this.#maxTxnBytes - MAX_ADDED_BYTES - bytes.length;
     this.#change.begin(left);
     this.records.lastContentCrc = 0;
     let body: TxnBody | ErrorCode;
@@ -353,7 +353,7 @@ export class Prepare {
 
   #remember(ended: SessionId): void {
     this.#ended.add(ended);
-    if (this.#ended.size <= MOST_ENDED) return;
+    if (this.#ended.size <= MAX_ENDED) return;
     for (const oldest of this.#ended) {
       this.#ended.delete(oldest);
       return;

@@ -6,12 +6,12 @@
  */
 import type { ServingConfig } from "../serving-options.ts";
 
-const LEAST_EXTRA_BYTES = 1024;
+const MIN_EXTRA_BYTES = 1024;
 /**
  * Minimum for the size limit of a learner's packets, because another server of the ensemble may
  * have higher limits.
  */
-const LEAST_PACKET_BYTES = 64 * 2 ** 20;
+const MIN_PACKET_BYTES = 64 * 2 ** 20;
 
 type Limits = Pick<ServingConfig, "juteMaxBuffer" | "juteMaxBufferExtra">;
 
@@ -20,7 +20,7 @@ type Limits = Pick<ServingConfig, "juteMaxBuffer" | "juteMaxBufferExtra">;
  * read.
  */
 export function maxTxnBytes({ juteMaxBuffer, juteMaxBufferExtra }: Limits): number {
-  return juteMaxBuffer + Math.max(juteMaxBufferExtra ?? juteMaxBuffer, LEAST_EXTRA_BYTES);
+  return juteMaxBuffer + Math.max(juteMaxBufferExtra ?? juteMaxBuffer, MIN_EXTRA_BYTES);
 }
 
 /**
@@ -28,5 +28,5 @@ export function maxTxnBytes({ juteMaxBuffer, juteMaxBufferExtra }: Limits): numb
  * client's identities.
  */
 export function maxLearnerPacketBytes(limits: Limits): number {
-  return Math.max(LEAST_PACKET_BYTES, 2 * maxTxnBytes(limits));
+  return Math.max(MIN_PACKET_BYTES, 2 * maxTxnBytes(limits));
 }

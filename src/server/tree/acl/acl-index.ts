@@ -7,7 +7,7 @@ import type { Acl, Id } from "../../../../spec/vocabulary.ts";
 import { Perms } from "../../../common/protocol/opcodes.ts";
 import { grantedToIp, type IpPatterns, parseIpPatterns } from "./ip-pattern.ts";
 
-const MOST_ADDRESSES_KEPT = 1024;
+const MAX_ADDRESSES_KEPT = 1024;
 /**
  * A check may go through so many entries or identities. One multi can cause a million checks for
  * its events.
@@ -116,7 +116,7 @@ class AclIndex {
     const known = this.#byAddress.get(address);
     if (known !== undefined) return known;
     const perms = grantedToIp(this.#patterns, address);
-    if (this.#byAddress.size === MOST_ADDRESSES_KEPT) this.#byAddress.clear();
+    if (this.#byAddress.size === MAX_ADDRESSES_KEPT) this.#byAddress.clear();
     this.#byAddress.set(address, perms);
     return perms;
   }

@@ -8,7 +8,7 @@ import { granted } from "./acl-index.ts";
 import { isIpPattern } from "./ip-pattern.ts";
 
 /** If entries and identities make more pairs than this, an index is used. */
-const MOST_PAIRS = threshold("ACL index", 32, 1);
+const MAX_PAIRS = threshold("ACL index", 32, 1);
 /** Encoded size of an entry without its two texts. */
 const PERMS_AND_LENGTHS_BYTES = 12;
 
@@ -21,7 +21,7 @@ export { OPEN_ACL } from "./acl-cache.ts";
 export function checkAcl(acl: readonly Acl[], perms: number, ids: readonly Id[]): boolean {
   if (acl.length === 0) return true;
   if (isAnyone(acl[0]!) && (acl[0]!.perms & perms) !== 0) return true;
-  if (acl.length * (ids.length || 1) > MOST_PAIRS.value) return (granted(acl, ids) & perms) !== 0;
+  if (acl.length * (ids.length || 1) > MAX_PAIRS.value) return (granted(acl, ids) & perms) !== 0;
   for (let i = 0; i < ids.length; i++) {
     if (ids[i]!.scheme === "super") return true;
   }

@@ -15,7 +15,7 @@ import {
 const FIRST_BUCKETS = 64;
 
 /** Longer chains do not occur by chance. */
-const MOST_IN_CHAIN = threshold("hash chain", 32, 1);
+const MAX_IN_CHAIN = threshold("hash chain", 32, 1);
 
 export class PathIndex {
   readonly #records: ZnodeRecords;
@@ -92,7 +92,7 @@ export class PathIndex {
       node !== NO_NODE;
       node = this.#records.word(node, NEXT_IN_BUCKET) as Znode
     ) {
-      if (++length === MOST_IN_CHAIN.value) return true;
+      if (++length === MAX_IN_CHAIN.value) return true;
     }
     return false;
   }

@@ -7,7 +7,7 @@ const LONGEST_HASHED = threshold("hashed text", 16_383, 3);
  * A Map stops the process while it grows, for seconds if it has millions of keys. With more than
  * 2^23 it can throw.
  */
-const MOST_KEYS = threshold("keys of a map", 2 ** 19, 3);
+const MAX_KEYS = threshold("keys of a map", 2 ** 19, 3);
 
 /**
  * A Map for keys that clients choose, such as paths. In a plain Map, all very long keys of the same
@@ -30,7 +30,7 @@ export class TextMap<V> {
     if (key.length > LONGEST_HASHED.value) return void this.#long.set(key, value);
     const found =
       this.#short.find((map) => map.has(key)) ??
-      this.#short.find((map) => map.size < MOST_KEYS.value);
+      this.#short.find((map) => map.size < MAX_KEYS.value);
     if (found === undefined) {
       this.#short.push(new Map([[key, value]]));
     } else {

@@ -60,7 +60,7 @@ const BITS: Readonly<Record<WatchSelection, number>> = {
 /** A path in the tree of recursive watches takes up to two nodes, one of them with a Map. */
 const bytesOfBits = (bits: number): number => ((bits & RECURSIVE) === 0 ? 0 : 352);
 /** No watch takes more memory, besides the characters of its path. */
-const MOST_BYTES_OF_WATCH = 512;
+const MAX_BYTES_OF_WATCH = 512;
 
 /** Removing so many registrations takes one or two milliseconds. */
 const REMOVALS_OF_TURN = threshold("removed watches", 2000, 1);
@@ -114,7 +114,7 @@ export class WatchTable<W extends object> implements WatchTriggers {
    * paths.
    */
   takeGrowth(): number {
-    const bytes = this.#added * MOST_BYTES_OF_WATCH;
+    const bytes = this.#added * MAX_BYTES_OF_WATCH;
     this.#added = 0;
     return bytes;
   }
