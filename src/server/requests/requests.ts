@@ -330,8 +330,8 @@ export class Requests implements Executor {
   }
 
   #write(connection: ClientConnection, request: PendingRequest): void {
-    if (connection.handshake.isSuperseded) return this.#connections.end(connection);
-    if (connection.handshake.mayBeAbandoned || connection.handshake.isOvertaken) {
+    if (connection.writeAccess === "superseded") return this.#connections.end(connection);
+    if (connection.writeAccess !== "granted") {
       // A client that is still there learns the present zxid from the answer, so its next
       // connection is not in doubt.
       this.#connections.step(connection, "LAST_REQUEST");

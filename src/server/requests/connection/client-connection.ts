@@ -13,6 +13,7 @@ import { Lease } from "./lease.ts";
 import { Login } from "./login.ts";
 import { type Outbox, SLAB_BYTES } from "./outbox.ts";
 import { RequestQueue } from "./request-queue.ts";
+import type { WriteAccess } from "./write-access.ts";
 
 /** A client's fields in the audit log; cached with its connection until its next login. */
 export interface AuditedCaller {
@@ -59,6 +60,7 @@ export class ClientConnection {
   readonly account = new Account();
   /** State in the server-connection chart. */
   state: number = connectionTable.initial;
+  writeAccess: WriteAccess = "granted";
   sessionId = 0n as SessionId;
   timeoutMs = 0;
   /** The client's fields for the audit log, if it is enabled. */
@@ -175,11 +177,15 @@ export class ClientConnection {
   }
 
   /**
-   * All complete requests have been read. Unless one has begun, later ones did not come with the
-   * ConnectRequest.
+   * All complete requests have been read. Unless a part of another request has arrived, whatever
+   * follows was not sent together with the ConnectRequest, and shows that the client still uses
+   * this connection.
    */
   inputExhausted(): void {
-    this.handshake.mayBeAbandoned &&= this.decoder.pending > 0 || this.decoder.awaited > 0;
+    if (this.writeAccess !== "unproven") return;
+
+    const hasPartialRequest = this.decoder.pending > 0 || this.decoder.awaited > 0;
+    if (!hasPartialRequest) this.writeAccess = "granted";
   }
 
   /** Passes everything written to the socket. */

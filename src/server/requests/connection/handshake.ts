@@ -110,15 +110,6 @@ export class Handshake {
    * Moves of its session that were applied since it asked for the session. One of them is its own.
    */
   moves = 0;
-  /**
-   * Whether the requests that came with its ConnectRequest are being read, and its client may have
-   * left it for another connection before they arrived.
-   */
-  mayBeAbandoned = false;
-  /** Whether a newer socket has asked for its session first. Then none of its writes is taken. */
-  isOvertaken = false;
-  /** Whether its session has moved on to another connection. It may still read, but not write. */
-  isSuperseded = false;
   /** Monotonic time in ms until which its requests have waited for its move. */
   heldUntilMs = Number.NEGATIVE_INFINITY;
 }

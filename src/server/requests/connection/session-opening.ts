@@ -20,6 +20,7 @@ import {
 import type { Leases } from "./leases.ts";
 import type { OrphanedWrites } from "./orphaned-writes.ts";
 import { WordAnswers } from "./word-answers.ts";
+import type { WriteAccess } from "./write-access.ts";
 
 /**
  * A ConnectRequest has 45 bytes. The limit is low, so that clients without a session cannot use
@@ -229,7 +230,7 @@ export class SessionOpening {
     const connection = this.#connections.bySession.get(sessionId);
     if (connection === undefined) return;
     const { handshake, queue, account, isOpening } = connection;
-    handshake.isSuperseded = !isOpening;
+    if (!isOpening) connection.writeAccess = "superseded";
     if (isOpening ? ++handshake.moves > 1 : queue.length > 0 || account.deferred !== null) {
       this.#connections.end(connection);
     }
@@ -343,17 +344,25 @@ export class SessionOpening {
     // A session has only one connection: the latest one of its client.
     const previous = this.#connections.bySession.get(sessionId);
     if (previous !== undefined) this.#connections.end(previous);
-    connection.handshake.isOvertaken =
-      this.#noteSocket(sessionId, connection.socket) > connection.socket;
-    // A ConnectRequest may have waited in the socket for any time, and Java's client sends requests
-    // right behind it.
-    connection.handshake.mayBeAbandoned =
-      lastZxidSeen < (this.#movedAt.get(sessionId) ?? lastZxidSeen);
+    connection.writeAccess = this.#writeAccessOf(connection, sessionId, lastZxidSeen);
     this.#attach(connection, sessionId);
     this.#revalidate(connection, upstream);
     if (!awaitsSession[connection.state]) return;
     const check = () => this.#checkSession(connection);
     this.#options.charts.timers.set(slowMoveTimer(connection), SLOW_MOVE_MS, check);
+  }
+
+  #writeAccessOf(
+    { socket }: ClientConnection,
+    sessionId: SessionId,
+    lastZxidSeen: number,
+  ): WriteAccess {
+    if (this.#noteSocket(sessionId, socket) > socket) return "overtaken";
+
+    // A ConnectRequest may have waited in the socket for any time, and Java's client sends requests
+    // right behind it.
+    const predatesLastMove = lastZxidSeen < (this.#movedAt.get(sessionId) ?? lastZxidSeen);
+    return predatesLastMove ? "unproven" : "granted";
   }
 
   /** The next leader will know only the timeout with which the session was created. */
