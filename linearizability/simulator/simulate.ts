@@ -81,7 +81,7 @@ export async function simulate(
   options: SimulateOptions = {},
 ): Promise<Outcome> {
   for (const [name, it] of THRESHOLDS) {
-    if (schedule.thresholds.includes(name)) it.value = it.lowered;
+    if (schedule.thresholds.includes(name)) it.value = it.loweredValue;
   }
   try {
     return await new Simulation(schedule, {
@@ -89,7 +89,7 @@ export async function simulate(
       ...options,
     }).outcome();
   } finally {
-    for (const it of THRESHOLDS.values()) it.value = it.usual;
+    for (const it of THRESHOLDS.values()) it.value = it.defaultValue;
   }
 }
 

@@ -22,14 +22,14 @@ import {
   type ChartAction,
   effectOf,
   initialStep,
-  type Step,
+  type StepResult,
   step,
   watchTransitions,
 } from "../../src/common/charts/chart-step.ts";
 import {
-  type Configuration,
   compileHotTable,
   type HotTable,
+  type StateConfiguration,
 } from "../../src/common/charts/hot-table.ts";
 import { ChartCoverage } from "./chart-coverage.ts";
 import { LocalMachine, type LocalStep } from "./local-machine.ts";
@@ -73,7 +73,7 @@ export class ChartMachine<M extends AnyStateMachine, TEffect = EffectOf<M>> {
   /** By input. */
   readonly #beginnings = new Map<string, Beginning<TEffect>>();
   /** By id of the state. */
-  readonly #configurations: Configuration[] = [];
+  readonly #configurations: StateConfiguration[] = [];
   /**
    * The interpreter's own snapshots. Those of states that a model has made itself are resolved on
    * first use.
@@ -125,7 +125,7 @@ export class ChartMachine<M extends AnyStateMachine, TEffect = EffectOf<M>> {
   }
 
   accepts(id: number, type: string): boolean {
-    return this.#configuration(id).lists(type);
+    return this.#configuration(id).hasTransitionFor(type);
   }
 
   hasTag(id: number, tag: TagOf<M>): boolean {
@@ -134,14 +134,14 @@ export class ChartMachine<M extends AnyStateMachine, TEffect = EffectOf<M>> {
 
   /** Names of the hot handlers in the state, by event. */
   admitted(id: number): Readonly<Record<string, string | undefined>> {
-    return this.#configuration(id).admitted;
+    return this.#configuration(id).handlerNames;
   }
 
   isDone(id: number): boolean {
     return (this.#snapshotOf(this.state(id)) as AnyMachineSnapshot).status !== "active";
   }
 
-  #configuration(id: number): Configuration {
+  #configuration(id: number): StateConfiguration {
     const known = this.#configurations[id];
     if (known !== undefined) return known;
     const configuration = this.#table.of(this.#snapshotOf(this.state(id)));
@@ -167,7 +167,7 @@ export class ChartMachine<M extends AnyStateMachine, TEffect = EffectOf<M>> {
   #send(state: ChartState, armed: readonly ArmedTimer[], event: EventFromLogic<M>) {
     const snapshot = this.#snapshotOf(state);
     const { type } = event as EventObject;
-    const { path, admitted, lists } = this.#table.of(snapshot);
+    const { path, handlerNames: admitted, hasTransitionFor: lists } = this.#table.of(snapshot);
     const handler = admitted[type];
     if (handler !== undefined) {
       this.coverage.note(this.#machine.getTransitionData(snapshot, event) ?? []);
@@ -181,7 +181,7 @@ export class ChartMachine<M extends AnyStateMachine, TEffect = EffectOf<M>> {
 
   #arrived(
     before: readonly ArmedTimer[],
-    { snapshot, actions }: Step<M>,
+    { snapshot, actions }: StepResult<M>,
   ): LocalStep<ChartState, ChartOutput<TEffect>> {
     const armed = new Map(before.map((timer) => [timer.id, timer]));
     const outputs: ChartOutput<TEffect>[] = [];

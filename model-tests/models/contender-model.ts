@@ -14,7 +14,12 @@ import {
   type ContenderEvent,
   contenderMachine,
 } from "../../spec/recipes/contender.machine.ts";
-import { effectsIn, initialStep, type Step, step } from "../../src/common/charts/chart-step.ts";
+import {
+  effectsIn,
+  initialStep,
+  type StepResult,
+  step,
+} from "../../src/common/charts/chart-step.ts";
 import type { Check } from "../checker/check.ts";
 import { always, type Model, reachable, sometimes } from "../checker/model.ts";
 import { type PlainStep, plainModel } from "../checker/plain-model.ts";
@@ -256,7 +261,7 @@ function executed({ queue, robbed }: State, work: Work): Partial<State> | null {
   return queue[0] === "own" ? answered("TURN_CAME") : null;
 }
 
-function performed(before: State, { snapshot, actions }: Step<Machine>): State {
+function performed(before: State, { snapshot, actions }: StepResult<Machine>): State {
   const state = { ...before, chart: snapshot };
   const timers = { ...before.timers };
   for (const { type, params } of actions) {

@@ -12,11 +12,11 @@ describe.for(Object.entries(searches))("%s", ([, search]) => {
   test.each(SEEDS)("repeat with TEST_SEED=%i STORAGE_SCRIPTS=1", (seed) => {
     // Small values let a leader's tree be copied while it arrives, and that copy fall behind.
     const threshold = THRESHOLDS.get("snapshot sync")!;
-    threshold.value = [threshold.usual, threshold.lowered, 50][seed % 3]!;
+    threshold.value = [threshold.defaultValue, threshold.loweredValue, 50][seed % 3]!;
     try {
       search(seed);
     } finally {
-      threshold.value = threshold.usual;
+      threshold.value = threshold.defaultValue;
     }
   });
 });

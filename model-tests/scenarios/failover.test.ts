@@ -58,14 +58,14 @@ async function killLeader(
     }
   }
   await ensemble.run(afterMs);
-  const diedMs = leader.server!.trace.lines().at(-1)!.atMs;
+  const diedMs = leader.server!.trace.steps().at(-1)!.atMs;
   leader.crash(false);
   dead = true;
   await ensemble.run(300);
   working = false;
   await ensemble.run(100);
   for (const complaint of ensemble.complaints()) violations.push(complaint);
-  const steps = ensemble.servers.flatMap(({ server }) => server?.trace.lines() ?? []);
+  const steps = ensemble.servers.flatMap(({ server }) => server?.trace.steps() ?? []);
   const refused = steps.filter(
     ({ event, atMs }) => event === "LEADER_CONNECT_FAILED" && atMs > diedMs,
   ).length;

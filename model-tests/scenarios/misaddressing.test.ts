@@ -221,7 +221,7 @@ test("a server that is in no configuration changes nothing, even if it knows the
         vote,
         version: 2,
         config: "server.99=stranger:2888:3888",
-        beats: true,
+        wantsHeartbeats: true,
       } as Notification);
       writeHeartbeat(writer, {
         isLooking: false,

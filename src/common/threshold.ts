@@ -1,18 +1,30 @@
 /**
- * A size at which the server changes to its code for large inputs. No answer depends on it. Only
- * the simulator lowers it, so that small runs reach that code (like FoundationDB's knobs).
+ * Sizes at which the server switches to its code for large inputs.
+ *
+ * The value of a threshold decides which code does the work, but never what a client is answered.
+ * Production always uses the default. Only the simulator and the model tests lower thresholds, so
+ * that their small runs also reach the code for large inputs (like FoundationDB's knobs).
  */
+
 export interface Threshold {
+  /** The value in effect. Read it at each use, because it may be lowered after start-up. */
   value: number;
-  readonly usual: number;
-  readonly lowered: number;
+  /** The value in production. */
+  readonly defaultValue: number;
+  /** A value that is low enough for a simulated run to reach it. */
+  readonly loweredValue: number;
 }
 
-/** By name. */
+/** All thresholds that the loaded modules have declared, by name. */
 export const THRESHOLDS = new Map<string, Threshold>();
 
-export function threshold(name: string, usual: number, lowered: number): Readonly<Threshold> {
-  const made = { value: usual, usual, lowered };
-  THRESHOLDS.set(name, made);
-  return made;
+/** Declares a threshold, and registers it in `THRESHOLDS` so that the simulator can find it. */
+export function threshold(
+  name: string,
+  defaultValue: number,
+  loweredValue: number,
+): Readonly<Threshold> {
+  const declared = { value: defaultValue, defaultValue, loweredValue };
+  THRESHOLDS.set(name, declared);
+  return declared;
 }

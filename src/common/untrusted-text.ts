@@ -21,9 +21,11 @@ export function escapeLines(text: string): string {
 }
 
 /**
- * The first `most` characters of a longer text, followed by its length. For logs, if a client
+ * The first `maxLength` characters of a longer text, followed by its length. For logs, if a client
  * chooses the text.
  */
-export function shorten(text: string, most: number): string {
-  return text.length <= most ? text : `${text.slice(0, most)}… (${text.length} characters)`;
+export function shorten(text: string, maxLength: number): string {
+  return text.length <= maxLength
+    ? text
+    : `${text.slice(0, maxLength)}… (${text.length} characters)`;
 }

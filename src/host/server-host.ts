@@ -349,7 +349,7 @@ class ServerHost {
     this.#trace?.flush();
     const stack = error instanceof Error ? (error.stack ?? error.message) : String(error);
     const lastSteps = this.#server.trace
-      .lines()
+      .steps()
       .slice(-10)
       .map((line) => `${line.chart}: ${line.from} --${line.event}--> ${line.to}`);
     this.#logger({

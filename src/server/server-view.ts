@@ -112,7 +112,7 @@ function viewOf(
       sinceMs: server.peerSinceMs,
       done: peer.done,
     }),
-    chartSteps: () => ({ written: server.trace.written, lines: server.trace.lines() }),
+    chartSteps: () => ({ written: server.trace.written, lines: server.trace.steps() }),
     watchCharts: (stepped) => {
       server.trace.watchers.add(stepped);
       const charts = [

@@ -10,7 +10,7 @@ import { peerStates } from "../../spec/peer/peer.machine.ts";
 import { isQuorum } from "../../spec/quorum.ts";
 import { assert } from "../common/assert.ts";
 import { ChartRunners } from "../common/charts/chart-runners.ts";
-import { type ChartSteps, ChartTrace } from "../common/charts/chart-trace.ts";
+import { type ChartStepListener, ChartTrace } from "../common/charts/chart-trace.ts";
 import type { Cryptography } from "../common/io/cryptography.ts";
 import type { Environment, Logger, LogMessage } from "../common/io/environment.ts";
 import type {
@@ -119,7 +119,7 @@ export class Server implements OperatedServer {
     const tracer = options.traced === undefined ? null : new Tracer(options.traced);
     this.#tracer = tracer;
     if (tracer !== null) this.trace.sink = (...step) => tracer.step(...step);
-    const stepped: ChartSteps = (chart, from, event, to, content) => {
+    const stepped: ChartStepListener = (chart, from, event, to, content) => {
       this.counters.chartSteps++;
       if (chart === "peer" && from !== to) {
         this.peerSinceMs = environment.monotonicMs();
@@ -174,7 +174,7 @@ export class Server implements OperatedServer {
       config: storageConfig(config),
       lostLog: options.lostLog,
       mayRepair: () => isQuorum(this.member.quorum, (id) => id !== config.serverId),
-      earliestMs: () => environment.earliestMs(),
+      earliestMs: () => environment.earliestInputMs(),
       pacing: {
         timers,
         turn: () => turnOf(this.member.quorum, config.serverId),
@@ -230,7 +230,7 @@ export class Server implements OperatedServer {
   /** Processes one input. Effects are appended to `effects` and must be performed in order. */
   step(input: Input, effects: Effects): void {
     this.#effects = effects;
-    this.#clock.step();
+    this.#clock.beginStep();
     switch (input.type) {
       case "SOCKET_DATA": {
         const owner = this.#owners.get(input.socket);
@@ -244,7 +244,7 @@ export class Server implements OperatedServer {
       case "TURN_ENDED":
         return this.#endTurn(effects);
       case "DISK_DONE":
-        if (this.#tracer !== null) this.#tracer.answered(input.id);
+        if (this.#tracer !== null) this.#tracer.diskAnswered(input.id);
         return this.storage.disk.input(input);
       case "DISK_FAILED":
         return this.storage.disk.input(input);
@@ -345,11 +345,11 @@ export class Server implements OperatedServer {
 
   #tick(atMs: number): void {
     this.#tickedMs = null;
-    this.#clock.at(atMs);
+    this.#clock.setMonotonicMs(atMs);
     this.member.tick();
     this.service.leases.tick();
     if (this.member.peer.hasTag("serving")) this.storage.scrub();
-    this.#clock.step();
+    this.#clock.beginStep();
   }
 
   #accepted({ socket, port, remote, tls }: SocketAccepted, effects: Effects): void {

@@ -19,7 +19,7 @@ import { charts } from "../../../spec/charts.ts";
 import { ChartRunner } from "../../../src/common/charts/chart-runner.ts";
 import { type ChartAction, initialStep, step } from "../../../src/common/charts/chart-step.ts";
 import { compileTable, UNEXPECTED } from "../../../src/common/charts/compiled-table.ts";
-import { type Configuration, compileHotTable } from "../../../src/common/charts/hot-table.ts";
+import { compileHotTable, type StateConfiguration } from "../../../src/common/charts/hot-table.ts";
 import { fixtures } from "./fixtures.ts";
 import { type ChartSamples, chartSamples } from "./samples.ts";
 import { eventTypesOf, STEPS, visit, type Walker, walks } from "./walk.ts";
@@ -78,7 +78,7 @@ function deepFreeze(value: unknown): void {
  * `onDone`.
  */
 function restingPlaces(machine: AnyStateMachine): string[] {
-  const rests = ({ active }: Configuration): boolean => {
+  const rests = ({ active }: StateConfiguration): boolean => {
     let resting = true;
     visit(machine.root, (node) => {
       if (!active.has(node.path.join("."))) return;
@@ -165,7 +165,7 @@ describe.for(subjects)("$machine.id", { timeout: 90_000 }, ({ machine, samples =
     const probe = ({ input, next, sample }: Walker): void => {
       let snapshot: AnyMachineSnapshot = initialStep(machine, input).snapshot;
       for (let i = 0; i < STEPS && snapshot.status === "active"; i++) {
-        const { path, admitted, lists } = table.of(snapshot);
+        const { path, handlerNames: admitted, hasTransitionFor: lists } = table.of(snapshot);
         const probes = (probed.get(path) ?? 0) + 1;
         probed.set(path, probes);
         for (const type of probes > PROBES ? [] : types.filter(lists)) {
@@ -225,7 +225,7 @@ describe.for(subjects)("$machine.id", { timeout: 90_000 }, ({ machine, samples =
             [snapshot, actions] = transition(machine, snapshot, event);
           }
         } else {
-          const { lists } = compileHotTable(machine).of(snapshot);
+          const { hasTransitionFor: lists } = compileHotTable(machine).of(snapshot);
           runner.send(event);
           if (!lists(event.type)) expect(performed.splice(0)).toEqual([`unexpected ${event.type}`]);
           [snapshot, actions] = transition(machine, snapshot, event);
@@ -247,8 +247,8 @@ test("charts compiled to integers are equivalent to the original", () => {
       expect(table.initialEffects).toEqual(effectsOf(actions));
       for (let i = 0; i < STEPS && snapshot.status === "active"; i++) {
         const event: EventObject = next(snapshot);
-        const { admitted, lists } = configurations.of(snapshot);
-        expect(table.admitted(state)).toEqual(admitted);
+        const { handlerNames: admitted, hasTransitionFor: lists } = configurations.of(snapshot);
+        expect(table.handlerNames(state)).toEqual(admitted);
         const column = table.events[event.type] as number;
         const reached = table.next(state, column);
         expect(reached === UNEXPECTED).toBe(!lists(event.type));

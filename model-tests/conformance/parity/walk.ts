@@ -5,7 +5,7 @@
  */
 import fc from "fast-check";
 import type { AnyMachineSnapshot, AnyStateMachine, AnyStateNode, EventObject } from "xstate";
-import { type Configuration, compileHotTable } from "../../../src/common/charts/hot-table.ts";
+import { compileHotTable, type StateConfiguration } from "../../../src/common/charts/hot-table.ts";
 import type { ChartSamples } from "./samples.ts";
 
 /**
@@ -81,7 +81,7 @@ interface Choices {
 
 function choicesIn(
   machine: AnyStateMachine,
-  configuration: Configuration,
+  configuration: StateConfiguration,
   all: readonly string[],
 ): Choices {
   const leaf = new Set<string>();
@@ -89,5 +89,5 @@ function choicesIn(
     if (!configuration.path.split(",").includes(node.path.join("."))) return;
     for (const type of node.transitions.keys()) leaf.add(type);
   });
-  return { leaf: [...leaf], listed: all.filter((type) => configuration.lists(type)) };
+  return { leaf: [...leaf], listed: all.filter((type) => configuration.hasTransitionFor(type)) };
 }

@@ -11,7 +11,7 @@ import type {
 import { getShortestPaths } from "xstate/graph";
 import {
   initialStep,
-  type Step,
+  type StepResult,
   step,
   watchTransitions,
 } from "../../../src/common/charts/chart-step.ts";
@@ -53,7 +53,7 @@ export function listedIn(snapshot: AnyMachineSnapshot): readonly string[] {
 }
 
 /** A step that the chart takes. */
-export interface ChartStep extends Step<AnyStateMachine> {
+export interface ChartStep extends StepResult<AnyStateMachine> {
   readonly snapshot: AnyMachineSnapshot;
   readonly transitions: readonly AnyTransitionDefinition[];
   /**
@@ -70,7 +70,7 @@ export interface ChartStep extends Step<AnyStateMachine> {
 export class PairGraph {
   readonly machine: AnyStateMachine;
   readonly coverage: ChartCoverage;
-  readonly first: Step<AnyStateMachine>;
+  readonly first: StepResult<AnyStateMachine>;
   readonly #known = new WeakMap<AnyMachineSnapshot, Map<string, ChartStep>>();
 
   constructor(machine: AnyStateMachine, input: unknown, coverage: ChartCoverage) {

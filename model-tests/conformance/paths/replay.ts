@@ -5,8 +5,8 @@
  */
 import type { AnyMachineSnapshot, AnyStateMachine, EventObject } from "xstate";
 import type { LeavesOf, StateOf } from "../../../spec/chart-states.ts";
-import { effectsIn, type Step } from "../../../src/common/charts/chart-step.ts";
-import { type Configuration, compileHotTable } from "../../../src/common/charts/hot-table.ts";
+import { effectsIn, type StepResult } from "../../../src/common/charts/chart-step.ts";
+import { compileHotTable, type StateConfiguration } from "../../../src/common/charts/hot-table.ts";
 import { type PairGraph, pairOf, START } from "./pair-graph.ts";
 
 export interface ObservedStep {
@@ -76,7 +76,7 @@ export interface ChartEffect {
 export class Reference<M extends AnyStateMachine = AnyStateMachine> {
   snapshot: AnyMachineSnapshot;
   readonly #steps: PairGraph;
-  #configuration: Configuration;
+  #configuration: StateConfiguration;
   readonly #armed = new Set<string>();
   /** Effects of the last step. */
   effects: ChartEffect[] = [];
@@ -107,11 +107,11 @@ export class Reference<M extends AnyStateMachine = AnyStateMachine> {
   }
 
   lists(type: string): boolean {
-    return !this.done && this.#configuration.lists(type);
+    return !this.done && this.#configuration.hasTransitionFor(type);
   }
 
   hot(type: string): string | undefined {
-    return this.#configuration.admitted[type];
+    return this.#configuration.handlerNames[type];
   }
 
   step(event: EventObject): void {
@@ -125,7 +125,7 @@ export class Reference<M extends AnyStateMachine = AnyStateMachine> {
     this.#take(next);
   }
 
-  #take({ actions }: Step<AnyStateMachine>): void {
+  #take({ actions }: StepResult<AnyStateMachine>): void {
     this.effects = effectsIn(actions);
     this.timers = [];
     for (const { type, params } of actions) {

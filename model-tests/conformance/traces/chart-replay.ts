@@ -8,11 +8,11 @@ import { charts } from "../../../spec/charts.ts";
 import {
   effectsIn,
   initialStep,
-  type Step,
+  type StepResult,
   step,
   watchTransitions,
 } from "../../../src/common/charts/chart-step.ts";
-import { type Configuration, compileHotTable } from "../../../src/common/charts/hot-table.ts";
+import { compileHotTable, type StateConfiguration } from "../../../src/common/charts/hot-table.ts";
 import { ChartCoverage } from "../../checker/chart-coverage.ts";
 
 export interface AskedEffect {
@@ -31,7 +31,7 @@ export class ReplayCoverage {
   );
   /** Hot events by configuration and type: counted here and added to the coverage at the end. */
   readonly #hot = new Map<
-    Configuration,
+    StateConfiguration,
     Map<string, { snapshot: AnyMachineSnapshot; count: number }>
   >();
 
@@ -48,7 +48,7 @@ export class ReplayCoverage {
     }
   }
 
-  hot(configuration: Configuration, snapshot: AnyMachineSnapshot, type: string): void {
+  hot(configuration: StateConfiguration, snapshot: AnyMachineSnapshot, type: string): void {
     let byType = this.#hot.get(configuration);
     if (byType === undefined) {
       byType = new Map();
@@ -83,7 +83,7 @@ export class ChartReplay<M extends AnyStateMachine = AnyStateMachine> {
   /** Events of the running timers. */
   readonly #armed = new Map<string, string>();
   #snapshot: AnyMachineSnapshot;
-  #configuration: Configuration;
+  #configuration: StateConfiguration;
   /** Effects of the last step, in order. */
   asked: readonly AskedEffect[] = [];
 
@@ -116,12 +116,12 @@ export class ChartReplay<M extends AnyStateMachine = AnyStateMachine> {
   }
 
   lists(event: string): boolean {
-    return this.#snapshot.status === "active" && this.#configuration.lists(event);
+    return this.#snapshot.status === "active" && this.#configuration.hasTransitionFor(event);
   }
 
   /** Whether the state handles a hot event; if so, counts it. */
   hot(event: string): boolean {
-    if (this.#configuration.admitted[event] === undefined) return false;
+    if (this.#configuration.handlerNames[event] === undefined) return false;
     this.#coverage.hot(this.#configuration, this.#snapshot, event);
     return true;
   }
@@ -140,7 +140,7 @@ export class ChartReplay<M extends AnyStateMachine = AnyStateMachine> {
     this.#perform(next);
   }
 
-  #perform({ actions }: Step<AnyStateMachine>): void {
+  #perform({ actions }: StepResult<AnyStateMachine>): void {
     for (const { type, params } of actions) {
       if (type === "xstate.raise") {
         const { event, id, delay } = params as unknown as {

@@ -2,8 +2,8 @@
  * Reads the log of an Apache ZooKeeper 3.8 or 3.9 server in the formats of its own log4j and
  * logback configurations, with or without `[myid:1]`.
  */
-import type { Step } from "../../common/incidents/chart-history.ts";
-import { FIRST_WORDS_OF_SILENCE } from "../../common/incidents/incidents.ts";
+import type { RecordedStep } from "../../common/incidents/chart-history.ts";
+import { SILENCE_REASON_PREFIX } from "../../common/incidents/incidents.ts";
 import type { LogRecord, Role } from "./log-record.ts";
 
 /** `2026-12-18 10:00:01,123 [myid:1] - INFO  [thread:Class@line] - message` */
@@ -17,7 +17,7 @@ const SILENCE = "SocketTimeoutException";
 
 /** The reason, in the words of Zoetrope's log. */
 export function silence(ms: number): string {
-  return `${FIRST_WORDS_OF_SILENCE}${ms} ms`;
+  return `${SILENCE_REASON_PREFIX}${ms} ms`;
 }
 
 /**
@@ -115,7 +115,7 @@ export class ApacheLog {
     }
   }
 
-  #roleEnds(atMs: number, event: Step["event"]): void {
+  #roleEnds(atMs: number, event: RecordedStep["event"]): void {
     this.#isSynchronized = false;
     this.#record.roleEnds(atMs, event);
   }

@@ -8,7 +8,7 @@ import { createInterface } from "node:readline";
 import { peerStates } from "../../../spec/peer/peer.machine.ts";
 import { FileFormatError } from "../../common/errors.ts";
 import { type Incident, incidentsOf } from "../../common/incidents/incidents.ts";
-import { type Life, LifeReader } from "../../common/incidents/lives.ts";
+import { type Incarnation, IncarnationReader } from "../../common/incidents/lives.ts";
 import { type Note, noteSentence } from "../../common/incidents/notes.ts";
 import { type Recording, recordingOf } from "../../common/incidents/recording.ts";
 import { sentenceOf } from "../../common/incidents/sentences.ts";
@@ -42,7 +42,7 @@ async function explain(
   files: readonly string[],
   { page, json }: OptionsOf<typeof command>,
 ): Promise<number> {
-  const traced: Life[] = [];
+  const traced: Incarnation[] = [];
   const logs: LogReader[] = [];
   for (const file of files) {
     try {
@@ -50,7 +50,7 @@ async function explain(
       if (reader instanceof LogReader) {
         logs.push(reader);
       } else {
-        traced.push(...reader.lives);
+        traced.push(...reader.incarnations);
       }
     } catch (error) {
       if (error instanceof FileFormatError) throw error;
@@ -59,17 +59,21 @@ async function explain(
   }
   const logged = joinLogs(logs);
   // If there are a trace and a log of the same server, the trace is used, because it contains more.
-  const lives = [
+  const incarnations = [
     ...traced,
-    ...logged.lives.filter(({ server }) => !traced.some((life) => life.server === server)),
+    ...logged.incarnations.filter(
+      ({ server }) => !traced.some((incarnation) => incarnation.server === server),
+    ),
   ];
-  if (lives.length === 0 && logged.notes.length === 0) {
+  if (incarnations.length === 0 && logged.notes.length === 0) {
     throw new UsageError(`No trace or log of a server is in ${files.join(", ")}.`);
   }
-  const incidents = incidentsOf(lives);
-  const notes = [...logged.notes, ...leaderlessOf(lives, incidents)];
-  if (page !== undefined) writePage(page, recordingOf(lives, incidents, notes));
-  process.stdout.write(json ? jsonLines(incidents, notes) : reportText(incidents, notes, lives));
+  const incidents = incidentsOf(incarnations);
+  const notes = [...logged.notes, ...leaderlessOf(incarnations, incidents)];
+  if (page !== undefined) writePage(page, recordingOf(incarnations, incidents, notes));
+  process.stdout.write(
+    json ? jsonLines(incidents, notes) : reportText(incidents, notes, incarnations),
+  );
   return 0;
 }
 
@@ -99,8 +103,8 @@ function writePage(file: string, recording: Recording): void {
 const PER_PACKET_LINE = /^\[\d+,"(in|out|log|apply|ask|done|disk)"/;
 
 /** Recognises a trace or a log by its first line. */
-async function read(file: string): Promise<LifeReader | LogReader> {
-  let reader: LifeReader | LogReader | null = null;
+async function read(file: string): Promise<IncarnationReader | LogReader> {
+  let reader: IncarnationReader | LogReader | null = null;
   let number = 0;
   /**
    * The error of an incomplete line. A server that is killed leaves one at the end, or before its
@@ -114,12 +118,12 @@ async function read(file: string): Promise<LifeReader | LogReader> {
     number++;
     if (torn !== null && !line.startsWith('[1,"server"')) throw torn;
     torn = null;
-    reader ??= /^\[\d+,"/.test(line) ? new LifeReader() : new LogReader();
+    reader ??= /^\[\d+,"/.test(line) ? new IncarnationReader() : new LogReader();
     if (reader instanceof LogReader) {
       reader.line(line);
     } else if (!PER_PACKET_LINE.test(line)) {
       try {
-        reader.line(decodeJson(TraceLine, line, file, number));
+        reader.readLine(decodeJson(TraceLine, line, file, number));
       } catch (error) {
         if (line.endsWith("]")) throw error;
         torn = error;
@@ -148,17 +152,17 @@ function findingsOf(incidents: readonly Incident[], notes: readonly Note[]): Fin
 function reportText(
   incidents: readonly Incident[],
   notes: readonly Note[],
-  lives: readonly Life[],
+  incarnations: readonly Incarnation[],
 ): string {
-  const servers = [...new Set(lives.map(({ server }) => server))].sort((a, b) => a - b);
-  const missing = [...new Set(lives.flatMap(({ voters }) => voters))].filter(
+  const servers = [...new Set(incarnations.map(({ server }) => server))].sort((a, b) => a - b);
+  const missing = [...new Set(incarnations.flatMap(({ voters }) => voters))].filter(
     (id) => !servers.includes(id),
   );
   const lines = findingsOf(incidents, notes).map(
     ({ fromMs, text }) => `${new Date(fromMs).toISOString()}  ${text}`,
   );
   if (incidents.length === 0) {
-    const led = lives.some(({ steps }) =>
+    const led = incarnations.some(({ steps }) =>
       steps.some(({ to }) => peerStates.matches(to, "leading.broadcast")),
     );
     if (led && missing.length === 0) {

@@ -18,8 +18,8 @@ function read(...texts: readonly string[]) {
     for (const line of text.split("\n")) reader.line(line);
     return reader;
   });
-  const { lives, notes } = joinLogs(readers);
-  return { lives, incidents: incidentsOf(lives), notes };
+  const { incarnations, notes } = joinLogs(readers);
+  return { lives: incarnations, incidents: incidentsOf(incarnations), notes };
 }
 
 const faults = (incidents: readonly Incident[]): string[] =>
@@ -64,8 +64,8 @@ test("an observer that changes from the leader to a follower was not away", () =
     at("55.694", "changing from the leader to a follower that accepts observers follower=1"),
     at("55.732", "serving server=4 leader=3 epoch=3 tookMs=45"),
   ];
-  const { lives, incidents } = read(leader.join("\n"), observer.join("\n"));
-  expect([...incidents, ...leaderlessOf(lives, incidents)]).toEqual([]);
+  const { lives: incarnations, incidents } = read(leader.join("\n"), observer.join("\n"));
+  expect([...incidents, ...leaderlessOf(incarnations, incidents)]).toEqual([]);
   // Without the observer's log, nobody knows why it left.
   expect(told(leader.join("\n"))).toEqual([
     "Server 4 was lost for an unknown reason and has not come back.",
@@ -302,7 +302,7 @@ test("an observer that has lost its observer master serves no longer", () => {
     '2026-12-24T13:06:26.001Z INFO  the observer master is lost master=2 reason="server 2 ' +
       'closed the connection"',
   ];
-  const steps = read(observer.join("\n")).lives.flatMap((life) => life.steps);
+  const steps = read(observer.join("\n")).lives.flatMap((incarnation) => incarnation.steps);
   expect(steps.at(-1)).toMatchObject({
     from: "observing.broadcast",
     event: { type: "LEADER_LOST" },

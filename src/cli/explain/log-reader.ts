@@ -6,10 +6,10 @@
 
 import { peerStates } from "../../../spec/peer/peer.machine.ts";
 import { type Incident, isChangeOfMaster } from "../../common/incidents/incidents.ts";
-import type { Life } from "../../common/incidents/lives.ts";
+import type { Incarnation } from "../../common/incidents/lives.ts";
 import type { Note } from "../../common/incidents/notes.ts";
 import { APACHE_LINE, APACHE_TELLING, ApacheLog, silence } from "./apache-log.ts";
-import { type LogLife, LogRecord, UNKNOWN_STATE } from "./log-record.ts";
+import { type LogIncarnation, LogRecord, UNKNOWN_STATE } from "./log-record.ts";
 import { readZoetropeLine, ZOETROPE_LINE, zoetropeServer } from "./zoetrope-log.ts";
 
 const TIME = /\d{4}-\d\d-\d\d[ T]\d\d:\d\d:\d\d[.,]\d{3}/;
@@ -126,39 +126,41 @@ function unpacked(line: string): string {
 
 /** Joins what several files tell: a server's log may be divided into files, in any order. */
 export function joinLogs(readers: readonly LogReader[]): {
-  lives: readonly Life[];
+  incarnations: readonly Incarnation[];
   notes: readonly Note[];
 } {
   const records = readers.flatMap((reader) => [...reader.records.values()]);
-  const lives: LogLife[] = [];
-  for (const life of records
-    .flatMap((record) => record.lives)
+  const incarnations: LogIncarnation[] = [];
+  for (const incarnation of records
+    .flatMap((record) => record.incarnations)
     .sort((a, b) => a.beganMs - b.beganMs)) {
-    const previous = lives.findLast(({ server }) => server === life.server);
-    if (previous === undefined || life.hasStart) {
-      if (previous?.brokenOff === "log ends") {
-        previous.brokenOff = unannouncedEnd(records, life.server);
+    const previous = incarnations.findLast(({ server }) => server === incarnation.server);
+    if (previous === undefined || incarnation.hasStart) {
+      if (previous?.causeIfRecordEnds === "log ends") {
+        previous.causeIfRecordEnds = unannouncedEnd(records, incarnation.server);
       }
-      lives.push(life);
+      incarnations.push(incarnation);
       continue;
     }
     const state = previous.steps.findLast(({ chart }) => chart === "peer")?.to ?? UNKNOWN_STATE;
-    for (const step of life.steps) {
+    for (const step of incarnation.steps) {
       previous.steps.push(
         step.from === UNKNOWN_STATE ? { ...step, from: state, to: step.to || state } : step,
       );
     }
-    previous.voters.push(...life.voters);
-    previous.stopped ||= life.stopped;
-    previous.brokenOff = life.brokenOff;
+    previous.voters.push(...incarnation.voters);
+    previous.stopped ||= incarnation.stopped;
+    previous.causeIfRecordEnds = incarnation.causeIfRecordEnds;
   }
   // Apache's logs do not contain the list of voters, but each names some of them.
-  const voters = [...new Set(lives.flatMap((life) => life.voters))].sort((a, b) => a - b);
-  for (const life of lives) life.voters = voters;
+  const voters = [...new Set(incarnations.flatMap((incarnation) => incarnation.voters))].sort(
+    (a, b) => a - b,
+  );
+  for (const incarnation of incarnations) incarnation.voters = voters;
   const apache = readers.flatMap((reader) => [...reader.apache.values()]);
-  for (const log of apache) proveEnds(lives, log.refusals);
-  measureSilence(lives, Math.max(0, ...apache.map(({ silenceMs }) => silenceMs)));
-  return { lives, notes: records.flatMap(({ notes }) => notes) };
+  for (const log of apache) proveEnds(incarnations, log.refusals);
+  measureSilence(incarnations, Math.max(0, ...apache.map(({ silenceMs }) => silenceMs)));
+  return { incarnations, notes: records.flatMap(({ notes }) => notes) };
 }
 
 function unannouncedEnd(records: readonly LogRecord[], server: number): "killed" | "ended" {
@@ -166,8 +168,8 @@ function unannouncedEnd(records: readonly LogRecord[], server: number): "killed"
 }
 
 /** A log names the time limits only at a start, but they are the same for the whole ensemble. */
-function measureSilence(lives: readonly LogLife[], ms: number): void {
-  for (const { steps } of lives) {
+function measureSilence(incarnations: readonly LogIncarnation[], ms: number): void {
+  for (const { steps } of incarnations) {
     for (const [at, step] of steps.entries()) {
       if (step.event["reason"] === silence(0)) {
         steps[at] = { ...step, event: { ...step.event, reason: silence(ms) } };
@@ -178,14 +180,14 @@ function measureSilence(lives: readonly LogLife[], ms: number): void {
 
 /** A server whose log ends has ended too if nothing listens on its election port afterwards. */
 function proveEnds(
-  lives: readonly LogLife[],
+  incarnations: readonly LogIncarnation[],
   refusals: ReadonlyMap<number, readonly number[]>,
 ): void {
   for (const [sid, times] of refusals) {
-    const last = lives.findLast(({ server }) => server === sid);
+    const last = incarnations.findLast(({ server }) => server === sid);
     const lastMs = last?.steps.at(-1)?.atMs ?? last?.beganMs ?? 0;
-    if (last?.brokenOff === "log ends" && times.some((atMs) => atMs > lastMs)) {
-      last.brokenOff = "ended";
+    if (last?.causeIfRecordEnds === "log ends" && times.some((atMs) => atMs > lastMs)) {
+      last.causeIfRecordEnds = "ended";
     }
   }
 }
@@ -197,9 +199,12 @@ const TOGETHER_MS = 3000;
  * Finds periods in which a server had no leader and which no incident explains, because the
  * leader's trace or log is missing.
  */
-export function leaderlessOf(lives: readonly Life[], incidents: readonly Incident[]): Note[] {
+export function leaderlessOf(
+  incarnations: readonly Incarnation[],
+  incidents: readonly Incident[],
+): Note[] {
   const notes: Note[] = [];
-  for (const { server, steps } of lives) {
+  for (const { server, steps } of incarnations) {
     let lostMs: number | null = null;
     for (const step of steps) {
       const { chart, from, to, event, atMs } = step;

@@ -7,9 +7,9 @@ import type { StateOf } from "../../../spec/chart-states.ts";
 import type { LearnerHandlerStateName } from "../../../spec/ensemble/learner-handler.machine.ts";
 import type { PeerStateName } from "../../../spec/peer/peer.machine.ts";
 import type { suspicionMachine } from "../../../spec/suspicion/suspicion.machine.ts";
-import type { Step } from "../../common/incidents/chart-history.ts";
-import type { Life } from "../../common/incidents/lives.ts";
-import { type Note, NoteBook } from "../../common/incidents/notes.ts";
+import type { RecordedStep } from "../../common/incidents/chart-history.ts";
+import type { Incarnation } from "../../common/incidents/lives.ts";
+import { type Note, NoteCollector } from "../../common/incidents/notes.ts";
 
 export type Role = "leading" | "following" | "observing";
 
@@ -31,9 +31,9 @@ type StateName =
 /** The log does not show the states between two roles; this one takes the longest. */
 const WITHOUT_ROLE = "looking.voting";
 
-export interface LogLife extends Life {
+export interface LogIncarnation extends Incarnation {
   voters: number[];
-  brokenOff: Life["brokenOff"];
+  causeIfRecordEnds: Incarnation["causeIfRecordEnds"];
   /** False if the log begins while the process is running, for example after a rotation. */
   readonly hasStart: boolean;
 }
@@ -43,8 +43,8 @@ export class LogRecord {
   server: number;
   /** How the previous process ended, if this start has no shutdown before it. */
   readonly unannounced: "killed" | "ended";
-  readonly #lives: LogLife[] = [];
-  readonly #notes = new NoteBook();
+  readonly #incarnations: LogIncarnation[] = [];
+  readonly #notes = new NoteCollector();
   /**
    * null: neither leads nor follows; undefined: unknown, because the log begins while the process
    * is running.
@@ -58,12 +58,12 @@ export class LogRecord {
     this.unannounced = unannounced;
   }
 
-  get lives(): readonly LogLife[] {
+  get incarnations(): readonly LogIncarnation[] {
     const { server } = this;
-    return this.#lives.map((life) => ({
-      ...life,
+    return this.#incarnations.map((incarnation) => ({
+      ...incarnation,
       server,
-      steps: life.steps.map((step) => ({ ...step, server })),
+      steps: incarnation.steps.map((step) => ({ ...step, server })),
     }));
   }
 
@@ -76,8 +76,8 @@ export class LogRecord {
   }
 
   starts(atMs: number, voters: readonly number[]): void {
-    const previous = this.#lives.at(-1);
-    if (previous !== undefined) previous.brokenOff = this.unannounced;
+    const previous = this.#incarnations.at(-1);
+    if (previous !== undefined) previous.causeIfRecordEnds = this.unannounced;
     this.#role = null;
     this.#begin(atMs, true).voters.push(...voters);
     const after = previous?.stopped ? "stopped" : this.unannounced;
@@ -107,7 +107,7 @@ export class LogRecord {
   }
 
   /** The server stops leading or following because of this event. */
-  roleEnds(atMs: number, event: Step["event"]): void {
+  roleEnds(atMs: number, event: RecordedStep["event"]): void {
     if (this.#role === null) return;
     const from = this.#role === undefined ? UNKNOWN_STATE : (`${this.#role}.broadcast` as const);
     this.#step(atMs, "peer", from, WITHOUT_ROLE, event);
@@ -143,7 +143,7 @@ export class LogRecord {
 
   /** Whether the server is an observer, as far as the log shows. */
   isObserver(): boolean {
-    const voters = this.#lives.at(-1)?.voters ?? [];
+    const voters = this.#incarnations.at(-1)?.voters ?? [];
     return voters.length > 0 && !voters.includes(this.server);
   }
 
@@ -154,47 +154,53 @@ export class LogRecord {
   }
 
   note(
-    kind: Parameters<NoteBook["add"]>[0]["kind"],
+    kind: Parameters<NoteCollector["add"]>[0]["kind"],
     fromMs: number,
     more: { readonly count?: number; readonly value?: number } = {},
   ): void {
     this.#notes.add({ kind, server: this.server, fromMs, ...more });
   }
 
-  #step(atMs: number, chart: string, from: StateName, to: StateName, event: Step["event"]): void {
+  #step(
+    atMs: number,
+    chart: string,
+    from: StateName,
+    to: StateName,
+    event: RecordedStep["event"],
+  ): void {
     const { steps } = this.#life(atMs);
     steps.push({ atMs, server: this.server, chart, from, to, event });
     this.#keep();
   }
 
-  #life(atMs: number): LogLife {
-    return this.#lives.at(-1) ?? this.#begin(atMs, false);
+  #life(atMs: number): LogIncarnation {
+    return this.#incarnations.at(-1) ?? this.#begin(atMs, false);
   }
 
-  #begin(beganMs: number, hasStart: boolean): LogLife {
-    const life: LogLife = {
+  #begin(beganMs: number, hasStart: boolean): LogIncarnation {
+    const incarnation: LogIncarnation = {
       server: this.server,
       beganMs,
       voters: [],
       steps: [],
       stopped: false,
-      brokenOff: "log ends",
+      causeIfRecordEnds: "log ends",
       hasStart,
     };
-    this.#lives.push(life);
+    this.#incarnations.push(incarnation);
     this.#keep();
-    return life;
+    return incarnation;
   }
 
   /** Counts a new step or process, and forgets the oldest half if there are too many. */
   #keep(): void {
     if (++this.#kept <= 2 * MAX_KEPT) return;
     while (this.#kept > MAX_KEPT) {
-      const [oldest] = this.#lives;
+      const [oldest] = this.#incarnations;
       if (oldest === undefined) return;
       this.#kept -= oldest.steps.splice(0, this.#kept - MAX_KEPT).length;
-      if (oldest.steps.length > 0 || this.#lives.length === 1) continue;
-      this.#lives.shift();
+      if (oldest.steps.length > 0 || this.#incarnations.length === 1) continue;
+      this.#incarnations.shift();
       this.#kept--;
     }
   }

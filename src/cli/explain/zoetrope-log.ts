@@ -1,5 +1,5 @@
 /** Reads the log of a Zoetrope server (src/host/logging/logger.ts). */
-import { LAST_WORDS_OF_CHANGE } from "../../common/incidents/incidents.ts";
+import { MASTER_CHANGE_REASON_SUFFIX } from "../../common/incidents/incidents.ts";
 import type { LogRecord } from "./log-record.ts";
 
 /** `2026-12-24T12:45:01.728Z INFO  the leader is lost reason="…"` */
@@ -37,7 +37,7 @@ export function readZoetropeLine(record: LogRecord, atMs: number, message: strin
   } else if (message.startsWith("changing from the leader to a follower ")) {
     record.roleEnds(atMs, {
       type: "LEADER_LOST",
-      reason: `server ${value("follower")} ${LAST_WORDS_OF_CHANGE}`,
+      reason: `server ${value("follower")} ${MASTER_CHANGE_REASON_SUFFIX}`,
     });
   } else if (message.startsWith("leading no longer ")) {
     record.roleEnds(atMs, { type: value("reason") });

@@ -20,9 +20,9 @@ import type {
 import { type HotParams, isEffect } from "../../../spec/chart-actions.ts";
 import type { LeavesOf, StateOf, TagOf } from "../../../spec/chart-states.ts";
 import { assert } from "../assert.ts";
-import { type ChartAction, effectOf, initialStep, type Step, step } from "./chart-step.ts";
+import { type ChartAction, effectOf, initialStep, type StepResult, step } from "./chart-step.ts";
 import { functionsIn, type HotFunctions } from "./hot-handlers.ts";
-import { type Configuration, compileHotTable, type HotTable } from "./hot-table.ts";
+import { compileHotTable, type HotTable, type StateConfiguration } from "./hot-table.ts";
 
 export interface ChartOptions<M extends AnyStateMachine, TEffect> {
   /** Prefix of timer ids, unique within the server: "peer", "learner.3". */
@@ -74,13 +74,13 @@ export class ChartRunner<M extends AnyStateMachine, TEffect = EffectOf<M>, Funct
   readonly #options: ChartOptions<M, TEffect>;
   readonly #table: HotTable;
   /** Handlers by configuration, compiled when it is first entered. */
-  readonly #functions = new Map<Configuration, HotFunctions<Functions>>();
+  readonly #functions = new Map<StateConfiguration, HotFunctions<Functions>>();
   /** Running timers with the events that they send. */
-  readonly #armed = new Map<string, EventObject>();
-  readonly #waiting: EventFromLogic<M>[] = [];
+  readonly #timerEvents = new Map<string, EventObject>();
+  readonly #queuedEvents: EventFromLogic<M>[] = [];
   #snapshot: AnyMachineSnapshot | undefined;
-  #configuration: Configuration = NOT_STARTED;
-  #stepping = false;
+  #configuration: StateConfiguration = NOT_STARTED;
+  #isStepping = false;
 
   constructor(machine: M, options: ChartOptions<M, TEffect>) {
     this.name = options.name;
@@ -92,32 +92,32 @@ export class ChartRunner<M extends AnyStateMachine, TEffect = EffectOf<M>, Funct
   /** Enters the initial state and performs its entry actions. */
   start(): void {
     assert(this.#snapshot === undefined, `Chart ${this.name} starts once.`);
-    this.#stepping = true;
+    this.#isStepping = true;
     try {
       const { input } = this.#options;
       // The same as xstate's own first event, so that a trace can be replayed from the start.
-      this.#arrive(
+      this.#applyStep(
         { type: "xstate.init", input } as EventObject,
         initialStep(this.#machine, input),
       );
-      this.#drain();
+      this.#processQueuedEvents();
     } finally {
-      this.#stepping = false;
+      this.#isStepping = false;
     }
   }
 
   /** Processes a chart event. Hot events must not be sent here; look them up in `hot` first. */
   send(event: EventFromLogic<M>): void {
-    if (this.#stepping) {
-      this.#waiting.push(event);
+    if (this.#isStepping) {
+      this.#queuedEvents.push(event);
       return;
     }
-    this.#stepping = true;
+    this.#isStepping = true;
     try {
       this.#step(event);
-      this.#drain();
+      this.#processQueuedEvents();
     } finally {
-      this.#stepping = false;
+      this.#isStepping = false;
     }
   }
 
@@ -126,10 +126,10 @@ export class ChartRunner<M extends AnyStateMachine, TEffect = EffectOf<M>, Funct
    * charts.
    */
   fire(timerId: string): void {
-    assert(!this.#stepping, "Timers go off between steps.");
-    const event = this.#armed.get(timerId);
+    assert(!this.#isStepping, "Timers go off between steps.");
+    const event = this.#timerEvents.get(timerId);
     if (event === undefined) return;
-    this.#armed.delete(timerId);
+    this.#timerEvents.delete(timerId);
     this.send(event as EventFromLogic<M>);
   }
 
@@ -178,7 +178,7 @@ export class ChartRunner<M extends AnyStateMachine, TEffect = EffectOf<M>, Funct
 
   /** Whether an active state lists the event. */
   accepts(type: EventFromLogic<M>["type"]): boolean {
-    return !this.done && this.#configuration.lists(type);
+    return !this.done && this.#configuration.hasTransitionFor(type);
   }
 
   /** Whether the timer with this id belongs to the named delay of the chart. */
@@ -186,7 +186,7 @@ export class ChartRunner<M extends AnyStateMachine, TEffect = EffectOf<M>, Funct
     return timerId.startsWith(`${this.name}:xstate.after.${delay}.`);
   }
 
-  #functionsOf(configuration: Configuration): HotFunctions<Functions> {
+  #functionsOf(configuration: StateConfiguration): HotFunctions<Functions> {
     let functions = this.#functions.get(configuration);
     if (functions === undefined) {
       functions = functionsIn<Functions>(
@@ -202,22 +202,22 @@ export class ChartRunner<M extends AnyStateMachine, TEffect = EffectOf<M>, Funct
     const snapshot = this.#snapshot;
     assert(snapshot !== undefined, `Chart ${this.name} has started.`);
     const { type } = event as EventObject;
-    if (snapshot.status !== "active" || !this.#configuration.lists(type)) {
+    if (snapshot.status !== "active" || !this.#configuration.hasTransitionFor(type)) {
       this.#options.unexpected(this.state, type);
       return;
     }
-    this.#arrive(event as EventObject, step(this.#machine, snapshot as SnapshotFrom<M>, event));
+    this.#applyStep(event as EventObject, step(this.#machine, snapshot as SnapshotFrom<M>, event));
   }
 
-  #drain(): void {
+  #processQueuedEvents(): void {
     // Effects may add more events to this array while earlier ones are processed.
-    for (let i = 0; i < this.#waiting.length; i++) {
-      this.#step(this.#waiting[i] as EventFromLogic<M>);
+    for (let i = 0; i < this.#queuedEvents.length; i++) {
+      this.#step(this.#queuedEvents[i] as EventFromLogic<M>);
     }
-    this.#waiting.length = 0;
+    this.#queuedEvents.length = 0;
   }
 
-  #arrive(event: EventObject, { snapshot, actions }: Step<M>): void {
+  #applyStep(event: EventObject, { snapshot, actions }: StepResult<M>): void {
     const from = this.#configuration.path;
     if (snapshot !== this.#snapshot) {
       this.#snapshot = snapshot;
@@ -233,11 +233,11 @@ export class ChartRunner<M extends AnyStateMachine, TEffect = EffectOf<M>, Funct
       case "xstate.raise": {
         const { event, id, delay } = action.params as RaiseParams;
         // A raised event without a delay has already been processed within this step.
-        if (delay !== undefined) this.#arm(id, event, delay);
+        if (delay !== undefined) this.#setTimer(id, event, delay);
         return;
       }
       case "xstate.cancel":
-        this.#disarm((action.params as CancelParams).sendId);
+        this.#clearTimer((action.params as CancelParams).sendId);
         return;
       case "hot": {
         const { handler } = action.params as HotParams;
@@ -257,16 +257,16 @@ export class ChartRunner<M extends AnyStateMachine, TEffect = EffectOf<M>, Funct
     }
   }
 
-  #arm(id: string, event: EventObject, delayMs: number): void {
+  #setTimer(id: string, event: EventObject, delayMs: number): void {
     const timerId = `${this.name}:${id}`;
-    this.#armed.set(timerId, event);
+    this.#timerEvents.set(timerId, event);
     this.#options.timer(timerId, delayMs);
   }
 
-  #disarm(id: string): void {
+  #clearTimer(id: string): void {
     const timerId = `${this.name}:${id}`;
     // xstate cancels timers on every exit, even if the timer itself caused it.
-    if (this.#armed.delete(timerId)) this.#options.timer(timerId, null);
+    if (this.#timerEvents.delete(timerId)) this.#options.timer(timerId, null);
   }
 }
 
@@ -280,10 +280,10 @@ interface RaiseParams {
   readonly delay: number | undefined;
 }
 
-const NOT_STARTED: Configuration = {
+const NOT_STARTED: StateConfiguration = {
   path: "",
-  admitted: {},
+  handlerNames: {},
   active: new Set(),
   tags: new Set(),
-  lists: () => false,
+  hasTransitionFor: () => false,
 };

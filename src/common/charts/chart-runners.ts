@@ -2,7 +2,7 @@
 import type { AnyStateMachine, InputFrom } from "xstate";
 import type { Timers } from "../io/timers.ts";
 import { ChartRunner } from "./chart-runner.ts";
-import type { ChartSteps } from "./chart-trace.ts";
+import type { ChartStepListener } from "./chart-trace.ts";
 
 /** A running chart: `ChartRunner`, or the model checker's version with memoised steps. */
 export type RunningChart<M extends AnyStateMachine, Functions = object> = Pick<
@@ -20,7 +20,7 @@ export type RunningChart<M extends AnyStateMachine, Functions = object> = Pick<
   | "fire"
 >;
 
-export interface ChartRole<M extends AnyStateMachine, TEffect> {
+export interface ChartOwner<M extends AnyStateMachine, TEffect> {
   /** Unique within the server: "peer", "learner.3". */
   readonly name: string;
   /** Called at the start. */
@@ -34,7 +34,7 @@ export interface Charts {
   /** Creates a chart, which is started by `start`. */
   run<M extends AnyStateMachine, TEffect, Functions>(
     machine: M,
-    role: ChartRole<M, TEffect>,
+    owner: ChartOwner<M, TEffect>,
   ): RunningChart<M, Functions>;
   /** For the timers that no chart sets. */
   readonly timers: Timers;
@@ -44,7 +44,7 @@ export interface ChartRunnersOptions {
   readonly timers: Timers;
   unexpected(chart: string, state: string, event: string): void;
   /** Called for every step, for the trace. */
-  readonly stepped: ChartSteps;
+  readonly stepped: ChartStepListener;
 }
 
 export class ChartRunners implements Charts {
@@ -58,17 +58,17 @@ export class ChartRunners implements Charts {
 
   run<M extends AnyStateMachine, TEffect, Functions>(
     machine: M,
-    role: ChartRole<M, TEffect>,
+    owner: ChartOwner<M, TEffect>,
   ): RunningChart<M, Functions> {
     const { timers, unexpected, stepped } = this.#options;
-    const { name } = role;
+    const { name } = owner;
     const chart: ChartRunner<M, TEffect, Functions> = new ChartRunner(machine, {
       name,
-      handlers: role.handlers(),
+      handlers: owner.handlers(),
       get input() {
-        return role.input();
+        return owner.input();
       },
-      perform: (effect) => role.perform(effect),
+      perform: (effect) => owner.perform(effect),
       timer: (id, delayMs) =>
         delayMs === null ? timers.clear(id) : timers.set(id, delayMs, () => chart.fire(id)),
       unexpected: (state, event) => unexpected(name, state, event),

@@ -24,7 +24,7 @@ import { isEffect } from "../../../spec/chart-actions.ts";
  */
 export type ChartAction = ExecutableActionObject;
 
-export interface Step<M extends AnyStateMachine> {
+export interface StepResult<M extends AnyStateMachine> {
   readonly snapshot: SnapshotFrom<M>;
   readonly actions: readonly ChartAction[];
 }
@@ -68,7 +68,7 @@ function inertScope(): AnyActorScope {
 
 function nothing(): void {}
 
-function take(): readonly ChartAction[] {
+function takeCollected(): readonly ChartAction[] {
   if (collected.length === 0) return NO_ACTIONS;
   const actions = collected;
   collected = [];
@@ -90,9 +90,12 @@ export function watchTransitions(
 /**
  * The step into the initial state. Throws errors of context factories, guards and params functions.
  */
-export function initialStep<M extends AnyStateMachine>(machine: M, input?: InputFrom<M>): Step<M> {
+export function initialStep<M extends AnyStateMachine>(
+  machine: M,
+  input?: InputFrom<M>,
+): StepResult<M> {
   const snapshot = machine.getInitialSnapshot(scope, input);
-  const actions = take();
+  const actions = takeCollected();
   // xstate stores an initial failure in the snapshot; here it is treated like any other programming
   // error.
   if (snapshot.status === "error") throw snapshot.error;
@@ -107,12 +110,12 @@ export function step<M extends AnyStateMachine>(
   machine: M,
   snapshot: SnapshotFrom<M>,
   event: EventFromLogic<M>,
-): Step<M> {
+): StepResult<M> {
   try {
     const next = machine.transition(snapshot, event, scope);
-    return { snapshot: next as SnapshotFrom<M>, actions: take() };
+    return { snapshot: next as SnapshotFrom<M>, actions: takeCollected() };
   } catch (error) {
-    take();
+    takeCollected();
     throw error;
   }
 }

@@ -13,7 +13,7 @@ function recorded(capacity: number, steps: number) {
 }
 
 test("a trace contains the last steps, oldest first", () => {
-  expect(recorded(3, 5).lines()).toEqual([
+  expect(recorded(3, 5).steps()).toEqual([
     { atMs: 2, chart: "peer", from: "s2", event: "E2", to: "s3" },
     { atMs: 3, chart: "peer", from: "s3", event: "E3", to: "s4" },
     { atMs: 4, chart: "peer", from: "s4", event: "E4", to: "s5" },
@@ -22,7 +22,7 @@ test("a trace contains the last steps, oldest first", () => {
 
 test("a trace that is not full contains only the recorded steps", () => {
   const trace = recorded(8, 2);
-  expect(trace.lines().map(({ event }) => event)).toEqual(["E0", "E1"]);
+  expect(trace.steps().map(({ event }) => event)).toEqual(["E0", "E1"]);
   expect(trace.written).toBe(2);
 });
 

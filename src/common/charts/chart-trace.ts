@@ -8,7 +8,7 @@
 import type { EventObject } from "xstate";
 import { assert } from "../assert.ts";
 
-export interface TraceLine {
+export interface TracedStep {
   /** Monotonic time in ms. */
   readonly atMs: number;
   /** Name of the runner: "peer", "learner.3". */
@@ -45,13 +45,13 @@ export type ChartWatcher = (
   event: EventObject,
 ) => void;
 
-type Slot = { -readonly [K in keyof TraceLine]: TraceLine[K] };
+type Slot = { -readonly [K in keyof TracedStep]: TracedStep[K] };
 
 /**
  * Receives each step of a server's charts: the chart's name, its states before and after, and its
  * content after.
  */
-export type ChartSteps = (
+export type ChartStepListener = (
   chart: string,
   from: string,
   event: EventObject,
@@ -101,7 +101,7 @@ export class ChartTrace {
   }
 
   /** Copies of the steps in the ring, oldest first. */
-  lines(): TraceLine[] {
+  steps(): TracedStep[] {
     const oldest = this.#written > this.#capacity ? this.#written % this.#capacity : 0;
     return [...this.#slots.slice(oldest), ...this.#slots.slice(0, oldest)].map((slot) => ({
       ...slot,

@@ -64,7 +64,7 @@ describe("compileTable", () => {
   });
 
   test("the handlers of hot events depend on the state, and do not change it", () => {
-    expect([table.admitted(dark).TOUCH, table.admitted(lit).TOUCH]).toEqual([
+    expect([table.handlerNames(dark).TOUCH, table.handlerNames(lit).TOUCH]).toEqual([
       undefined,
       "lamp.touch",
     ]);

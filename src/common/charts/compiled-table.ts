@@ -16,7 +16,7 @@ import { assert } from "../assert.ts";
 import type { EffectOf } from "./chart-runner.ts";
 import { effectsIn, initialStep, step } from "./chart-step.ts";
 import { functionsIn } from "./hot-handlers.ts";
-import { actionType, type Configuration, compileHotTable, pathOf } from "./hot-table.ts";
+import { actionType, compileHotTable, pathOf, type StateConfiguration } from "./hot-table.ts";
 
 /**
  * Returned by `next` for an event that the state does not handle, or that came after the final
@@ -43,7 +43,7 @@ export class CompiledTable<M extends AnyStateMachine, TEffect = EffectOf<M>> {
   readonly #columns: number;
   readonly #next: Int16Array;
   readonly #effects: (readonly TEffect[])[];
-  readonly #configurations: readonly Configuration[];
+  readonly #configurations: readonly StateConfiguration[];
   readonly #final: readonly boolean[];
 
   constructor(chart: M, runsTimers: boolean) {
@@ -56,7 +56,7 @@ export class CompiledTable<M extends AnyStateMachine, TEffect = EffectOf<M>> {
     const table = compileHotTable(machine);
     const types = eventTypes(machine.root);
     const start = initialStep(machine);
-    const resting = table.configurations.map(({ path }) => restingIn(machine, path));
+    const resting = table.configurations.map(({ path }) => snapshotIn(machine, path));
 
     this.states = table.configurations.map(({ path }) => path as StateOf<M>);
     this.events = Object.fromEntries(types.map((type, column) => [type, column])) as Record<
@@ -80,9 +80,9 @@ export class CompiledTable<M extends AnyStateMachine, TEffect = EffectOf<M>> {
     this.#effects = new Array(this.#next.length).fill([]);
     for (const [from, snapshot] of resting.entries()) {
       for (const [column, type] of types.entries()) {
-        if (this.#final[from] || !table.of(snapshot).lists(type)) continue;
+        if (this.#final[from] || !table.of(snapshot).hasTransitionFor(type)) continue;
         const cell = from * types.length + column;
-        if (this.#configurations[from]?.admitted[type] !== undefined) {
+        if (this.#configurations[from]?.handlerNames[type] !== undefined) {
           // A hot event never changes the state.
           this.#next[cell] = from;
           continue;
@@ -118,8 +118,8 @@ export class CompiledTable<M extends AnyStateMachine, TEffect = EffectOf<M>> {
   }
 
   /** Names of the hot handlers in a state, by event type, as in ChartRunner. */
-  admitted(state: number): Readonly<Record<string, string | undefined>> {
-    return (this.#configurations[state] as Configuration).admitted;
+  handlerNames(state: number): Readonly<Record<string, string | undefined>> {
+    return (this.#configurations[state] as StateConfiguration).handlerNames;
   }
 
   /**
@@ -149,7 +149,7 @@ export function compileTable<M extends AnyStateMachine>(
 }
 
 /** The snapshot of a chart in the given leaf state. */
-function restingIn(machine: AnyStateMachine, path: string): AnyMachineSnapshot {
+function snapshotIn(machine: AnyStateMachine, path: string): AnyMachineSnapshot {
   const keys = path.split(".");
   const leaf = keys.pop() as string;
   const value = keys.reduceRight<AnyMachineSnapshot["value"]>(

@@ -10,7 +10,7 @@
  * ```
  */
 import { assert } from "../assert.ts";
-import type { Configuration } from "./hot-table.ts";
+import type { StateConfiguration } from "./hot-table.ts";
 
 /**
  * `[event type, handler name]`, as `HotIn` (spec/chart-actions.ts) finds them in a chart's
@@ -31,7 +31,7 @@ export type HotFunctions<Functions> = { readonly [Event in keyof Functions]?: Fu
 
 /** The functions for one configuration of a chart. */
 export function functionsIn<Functions>(
-  { path, admitted }: Configuration,
+  { path, handlerNames: admitted }: StateConfiguration,
   handlers: Readonly<Record<string, unknown>>,
 ): HotFunctions<Functions> {
   const functions: Record<string, unknown> = Object.create(null);

@@ -8,7 +8,9 @@ const hot = (handler: string) => ({ actions: { type: "hot", params: { handler } 
 
 function admitted(config: Config): Record<string, Record<string, string | undefined>> {
   const { configurations } = compileHotTable(createMachine(config));
-  return Object.fromEntries(configurations.map(({ path, admitted }) => [path, { ...admitted }]));
+  return Object.fromEntries(
+    configurations.map(({ path, handlerNames: admitted }) => [path, { ...admitted }]),
+  );
 }
 
 describe("hot transitions", () => {

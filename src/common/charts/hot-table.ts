@@ -15,20 +15,20 @@ import { assert } from "../assert.ts";
  * One combination of active leaf states, with everything that can be computed before an event
  * arrives.
  */
-export interface Configuration {
+export interface StateConfiguration {
   /**
    * Dotted path of the leaf state; the leaves of parallel states in document order, joined by a
    * comma.
    */
   readonly path: string;
   /** Name of the handler by event type, for hot events only. */
-  readonly admitted: Readonly<Record<string, string | undefined>>;
+  readonly handlerNames: Readonly<Record<string, string | undefined>>;
   /** Dotted paths of all active states, leaves or not. */
   readonly active: ReadonlySet<string>;
   /** The tags of these states. */
   readonly tags: ReadonlySet<string>;
   /** Whether an active state has a transition for the event; a guard may still prevent it. */
-  lists(eventType: string): boolean;
+  hasTransitionFor(eventType: string): boolean;
 }
 
 /**
@@ -38,13 +38,13 @@ export interface Configuration {
 const MAX_CONFIGURATIONS = 4096;
 
 export class HotTable {
-  readonly configurations: readonly Configuration[];
-  readonly #byLeaf = new Map<AnyStateNode, Configuration>();
-  readonly #byLeaves = new Map<string, Configuration>();
+  readonly configurations: readonly StateConfiguration[];
+  readonly #byLeaf = new Map<AnyStateNode, StateConfiguration>();
+  readonly #byLeaves = new Map<string, StateConfiguration>();
 
   constructor(machine: AnyStateMachine) {
     checkHotTransitions(machine.root);
-    const configurations: Configuration[] = [];
+    const configurations: StateConfiguration[] = [];
     for (const leaves of leafSets(machine.root)) {
       assert(
         configurations.length < MAX_CONFIGURATIONS,
@@ -62,11 +62,11 @@ export class HotTable {
     this.configurations = configurations;
   }
 
-  of(snapshot: AnyMachineSnapshot): Configuration {
+  of(snapshot: AnyMachineSnapshot): StateConfiguration {
     let leaf: AnyStateNode | undefined;
     for (const node of snapshot._nodes) {
       if (!isLeaf(node)) continue;
-      if (leaf !== undefined) return this.#parallel(snapshot);
+      if (leaf !== undefined) return this.#ofParallelStates(snapshot);
       leaf = node;
     }
     const configuration = leaf && this.#byLeaf.get(leaf);
@@ -74,7 +74,7 @@ export class HotTable {
     return configuration;
   }
 
-  #parallel(snapshot: AnyMachineSnapshot): Configuration {
+  #ofParallelStates(snapshot: AnyMachineSnapshot): StateConfiguration {
     const configuration = this.#byLeaves.get(keyOf(snapshot._nodes.filter(isLeaf)));
     assert(configuration !== undefined, "The snapshot belongs to the table's chart.");
     return configuration;
@@ -125,7 +125,7 @@ export function pathOf(node: AnyStateNode): string {
 function describeConfiguration(
   machine: AnyStateMachine,
   leaves: readonly AnyStateNode[],
-): Configuration {
+): StateConfiguration {
   const nodes = new Set<AnyStateNode>();
   for (const leaf of leaves) {
     for (let node: AnyStateNode | undefined = leaf; node !== undefined; node = node.parent) {
@@ -145,17 +145,17 @@ function describeConfiguration(
       if (transitions.some(isHot)) hot.add(descriptor);
     }
   }
-  const admitted: Record<string, string | undefined> = Object.create(null);
+  const handlerNames: Record<string, string | undefined> = Object.create(null);
   for (const eventType of hot) {
     const handler = hotHandlerFor(machine.root, nodes, eventType);
-    if (handler !== undefined) admitted[eventType] = handler;
+    if (handler !== undefined) handlerNames[eventType] = handler;
   }
   return {
     path: leaves.map(pathOf).join(","),
-    admitted,
+    handlerNames,
     active: new Set([...nodes].map(pathOf)),
     tags: new Set([...nodes].flatMap(({ tags }) => tags)),
-    lists: (eventType) =>
+    hasTransitionFor: (eventType) =>
       exact.has(eventType) ||
       wildcards.some((descriptor) => wildcardMatches(descriptor, eventType)),
   };
@@ -194,11 +194,11 @@ function candidates(
   const inner = Object.values(node.states).filter((child) => active.has(child));
   const chosen = inner.flatMap((child) => candidates(child, active, eventType));
   // The parent's transitions count unless an active child certainly handles the event.
-  if (inner.some((child) => surelyTakes(child, active, eventType))) return chosen;
+  if (inner.some((child) => alwaysHandles(child, active, eventType))) return chosen;
   return [...chosen, ...ownCandidates(node, eventType)];
 }
 
-function surelyTakes(
+function alwaysHandles(
   node: AnyStateNode,
   active: ReadonlySet<AnyStateNode>,
   eventType: string,
@@ -207,7 +207,7 @@ function surelyTakes(
     return true;
   }
   return Object.values(node.states).some(
-    (child) => active.has(child) && surelyTakes(child, active, eventType),
+    (child) => active.has(child) && alwaysHandles(child, active, eventType),
   );
 }
 

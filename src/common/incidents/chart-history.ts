@@ -5,7 +5,7 @@
 import type { TracedEvent, TraceLine } from "../telemetry/trace.schema.ts";
 
 /** One step of one chart. */
-export interface Step {
+export interface RecordedStep {
   readonly atMs: number;
   readonly server: number;
   /** "peer", "election", "recovery", "learner.7". */
@@ -20,13 +20,13 @@ export interface ChartState {
   readonly state: string;
   readonly sinceMs: number;
   /** The event that caused the step. */
-  readonly because: string;
+  readonly eventType: string;
 }
 
-export interface ServerStory {
+export interface ServerHistory {
   readonly charts: ReadonlyMap<string, ChartState>;
   /** Steps that changed the state, oldest first. */
-  readonly steps: readonly Step[];
+  readonly steps: readonly RecordedStep[];
 }
 
 /** Number of steps kept per server. */
@@ -35,7 +35,7 @@ const CAPACITY = 500;
 export class ChartHistory {
   /** Time of the last step that changed a state. */
   lastStepMs = Number.NEGATIVE_INFINITY;
-  readonly #servers = new Map<number, { charts: Map<string, ChartState>; steps: Step[] }>();
+  readonly #servers = new Map<number, { charts: Map<string, ChartState>; steps: RecordedStep[] }>();
 
   /** Reads one line of a server's trace. Lines other than steps are ignored. */
   line(server: number, line: string): void {
@@ -49,11 +49,11 @@ export class ChartHistory {
     if (kind === "step") this.step({ atMs, server, chart, from, event, to });
   }
 
-  step(step: Step): void {
+  step(step: RecordedStep): void {
     const { server, chart, from, to, atMs, event } = step;
     const story = this.#storyOf(server);
     if (from === to) return;
-    story.charts.set(chart, { state: to, sinceMs: atMs, because: event.type });
+    story.charts.set(chart, { state: to, sinceMs: atMs, eventType: event.type });
     story.steps.push(step);
     if (story.steps.length > CAPACITY) story.steps.splice(0, CAPACITY / 2);
     this.lastStepMs = Math.max(this.lastStepMs, atMs);
@@ -65,7 +65,7 @@ export class ChartHistory {
     this.lastStepMs = Math.max(this.lastStepMs, atMs);
   }
 
-  story(server: number): ServerStory | null {
+  historyOf(server: number): ServerHistory | null {
     return this.#servers.get(server) ?? null;
   }
 

@@ -10,7 +10,7 @@ import { type Action, LabEnsemble } from "../../web/lab/lab-ensemble.ts";
 import { serverStatus } from "../../web/lab/server-status.ts";
 import type { TracedEvent } from "../telemetry/trace.schema.ts";
 import { type Incident, incidentsOf } from "./incidents.ts";
-import { type Cause, type Life, LifeReader } from "./lives.ts";
+import { type Cause, type Incarnation, IncarnationReader } from "./lives.ts";
 import { sentenceOf } from "./sentences.ts";
 
 interface Plant {
@@ -78,7 +78,7 @@ const PLANTS: readonly Plant[] = [
 ];
 
 /** What the servers' ordinary logs tell. */
-function livesInLogs({ servers, logMessages }: LabEnsemble): readonly Life[] {
+function livesInLogs({ servers, logMessages }: LabEnsemble): readonly Incarnation[] {
   const readers = servers.map(({ id }) => {
     const reader = new LogReader();
     for (const { server, logMessage, atMs } of logMessages) {
@@ -86,7 +86,7 @@ function livesInLogs({ servers, logMessages }: LabEnsemble): readonly Life[] {
     }
     return reader;
   });
-  return joinLogs(readers).lives;
+  return joinLogs(readers).incarnations;
 }
 
 describe.for([
@@ -97,14 +97,14 @@ describe.for([
   [5, 3],
 ] as const)("%i servers, seed %i", ([servers, seed]) => {
   test.for(PLANTS)("$name", async ({ kind, cause, victims, act, undo }) => {
-    const readers = new Map<number, LifeReader>();
+    const readers = new Map<number, IncarnationReader>();
     const ensemble = new LabEnsemble({
       servers,
       seed,
       traced: (server, line) => {
-        const reader = readers.get(server) ?? new LifeReader();
+        const reader = readers.get(server) ?? new IncarnationReader();
         readers.set(server, reader);
-        reader.line(JSON.parse(line));
+        reader.readLine(JSON.parse(line));
       },
     });
     const allServe = () =>
@@ -138,7 +138,7 @@ describe.for([
     for (const victim of chosen) undo?.(ensemble, victim);
     await ensemble.run(ensemble.clock.nowMs + 15_000);
     ensemble.stop();
-    const traced = [...readers.values()].flatMap(({ lives }) => lives);
+    const traced = [...readers.values()].flatMap(({ incarnations: lives }) => lives);
     for (const lives of [traced, livesInLogs(ensemble)]) {
       const incidents = incidentsOf(lives);
       const [first] = incidents.filter((incident) => incident.kind === kind);
@@ -156,13 +156,13 @@ function life(
   voters: readonly number[],
   ...steps: readonly (readonly [string, TracedEvent, string, number])[]
 ) {
-  const reader = new LifeReader();
+  const reader = new IncarnationReader();
   const header = { format: 1, standalone: false, kind: "participant", forceSync: true } as const;
-  reader.line([1, "server", { ...header, self: server, beganMs: 0, quorum: { voters } }]);
+  reader.readLine([1, "server", { ...header, self: server, beganMs: 0, quorum: { voters } }]);
   for (const [from, event, to, atMs] of steps) {
-    reader.line([2, "step", "peer", from, event, to, atMs]);
+    reader.readLine([2, "step", "peer", from, event, to, atMs]);
   }
-  return reader.lives;
+  return reader.incarnations;
 }
 const established = { type: "NEWLEADER_ACKED", from: 2, voter: true };
 const leads = (atMs: number) =>

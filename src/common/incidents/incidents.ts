@@ -5,8 +5,8 @@
 
 import type { LearnerHandlerStateName } from "../../../spec/ensemble/learner-handler.machine.ts";
 import type { PeerStateName } from "../../../spec/peer/peer.machine.ts";
-import type { Step } from "./chart-history.ts";
-import type { Cause, Life } from "./lives.ts";
+import type { RecordedStep } from "./chart-history.ts";
+import type { Cause, Incarnation } from "./lives.ts";
 
 export interface Fault {
   readonly server: number;
@@ -35,19 +35,19 @@ export interface Incident {
 
 interface Reign {
   readonly leader: number;
-  readonly life: Life;
+  readonly life: Incarnation;
   readonly fromMs: number;
   /**
    * The step that ended the leader's role; null if the process ended first, or the role continues.
    */
-  readonly end: Step | null;
+  readonly end: RecordedStep | null;
 }
 
 /** Both ends of a link notice its end within this time of each other, in ms. */
 const TOGETHER_MS = 1500;
 /** A connection reset is noticed within this time, in ms. */
 const SOON_MS = 500;
-export const FIRST_WORDS_OF_SILENCE = "nothing heard from the leader for ";
+export const SILENCE_REASON_PREFIX = "nothing heard from the leader for ";
 /**
  * Why a follower has left a leader that is heard but cannot work
  * (src/server/replication/suspicion).
@@ -57,9 +57,9 @@ const DESERTIONS: Readonly<Record<string, Cause>> = {
   "a quorum has given up the leader: it does not reach a quorum": "cut off",
 };
 /** An observer leaves the leader for a follower (spec/ensemble/observed-server.machine.ts). */
-export const LAST_WORDS_OF_CHANGE = "accepts observers again";
+export const MASTER_CHANGE_REASON_SUFFIX = "accepts observers again";
 
-export function incidentsOf(traced: readonly Life[]): Incident[] {
+export function incidentsOf(traced: readonly Incarnation[]): Incident[] {
   const lives = traced.filter((life) => !isApart(life, traced));
   const history = new History(lives);
   const reigns = lives.flatMap(reignsOf).sort((a, b) => a.fromMs - b.fromMs);
@@ -89,7 +89,7 @@ export function incidentsOf(traced: readonly Life[]): Incident[] {
  * no other server's configuration contained it. Its record is then unrelated to the other servers'
  * ensemble.
  */
-function isApart({ server, voters }: Life, lives: readonly Life[]): boolean {
+function isApart({ server, voters }: Incarnation, lives: readonly Incarnation[]): boolean {
   const others = lives.filter((life) => life.server !== server);
   return (
     voters.every((id) => id === server) &&
@@ -98,7 +98,7 @@ function isApart({ server, voters }: Life, lives: readonly Life[]): boolean {
   );
 }
 
-function reignsOf(life: Life): Reign[] {
+function reignsOf(life: Incarnation): Reign[] {
   const reigns: Reign[] = [];
   const steps = life.steps.filter(({ chart }) => chart === "peer");
   for (const [index, step] of steps.entries()) {
@@ -118,9 +118,9 @@ const LEARNER_SERVED: LearnerHandlerStateName = "streaming";
 const LEARNER_GONE: LearnerHandlerStateName = "closed";
 
 class History {
-  readonly #lives: readonly Life[];
+  readonly #lives: readonly Incarnation[];
 
-  constructor(lives: readonly Life[]) {
+  constructor(lives: readonly Incarnation[]) {
     this.#lives = lives;
   }
 
@@ -186,7 +186,7 @@ class History {
     };
   }
 
-  #faultsOf(reign: Reign, left: readonly Step[]): readonly Fault[] {
+  #faultsOf(reign: Reign, left: readonly RecordedStep[]): readonly Fault[] {
     const { end, life, leader } = reign;
     if (end?.event.type === "STORAGE_FAILED") return [{ server: leader, cause: diskCause(end) }];
     if (end?.event.type === "COUNTER_EXHAUSTED") {
@@ -201,7 +201,7 @@ class History {
       const isStopped = life.stopped && lastMs(life) <= end.atMs + TOGETHER_MS;
       return [{ server: leader, cause: isStopped ? "stopped" : "transferred" }];
     }
-    const isOwnDisk = ({ chart, event, atMs }: Step): boolean =>
+    const isOwnDisk = ({ chart, event, atMs }: RecordedStep): boolean =>
       chart === "suspicion" &&
       event["failing"] === "disk" &&
       Math.abs(atMs - (end?.atMs ?? 0)) <= TOGETHER_MS;
@@ -256,8 +256,8 @@ class History {
   }
 
   /** For each voter, the last step by which it noticed the loss of this leader, sorted by time. */
-  #followersThatLeft(reign: Reign, untilMs: number): Step[] {
-    const last = new Map<number, Step>();
+  #followersThatLeft(reign: Reign, untilMs: number): RecordedStep[] {
+    const last = new Map<number, RecordedStep>();
     for (const { server, steps } of this.#lives) {
       if (server === reign.leader || !reign.life.voters.includes(server)) continue;
       for (const step of steps) {
@@ -269,14 +269,16 @@ class History {
     return [...last.values()].sort((a, b) => a.atMs - b.atMs);
   }
 
-  #fateOfLeader({ life, end }: Reign, left: readonly Step[]): Cause {
+  #fateOfLeader({ life, end }: Reign, left: readonly RecordedStep[]): Cause {
     const noticedMs = left[0]?.atMs ?? Number.POSITIVE_INFINITY;
     if (life.stopped && end === null && lastMs(life) <= noticedMs + SOON_MS) return "stopped";
     if (left.length === 0) return "unknown";
     if (!left.some(isSilence)) {
       // The connections to the other servers broke at once. A process that writes to its trace
       // later has not ended.
-      return end === null && lastMs(life) <= noticedMs + SOON_MS ? life.brokenOff : "unknown";
+      return end === null && lastMs(life) <= noticedMs + SOON_MS
+        ? life.causeIfRecordEnds
+        : "unknown";
     }
     // The followers received nothing; check what the leader received in that time.
     const own = closingsOf(life, noticedMs - TOGETHER_MS, Number.POSITIVE_INFINITY);
@@ -298,7 +300,7 @@ class History {
   }
 
   /** The learners whose loss cost the leader its quorum. */
-  #lostLearners(reign: Reign, end: Step): Fault[] {
+  #lostLearners(reign: Reign, end: RecordedStep): Fault[] {
     const { steps } = reign.life;
     // Excludes connections that the leader closed itself when it stepped down.
     const closings = closingsOf(
@@ -323,14 +325,14 @@ class History {
       (step) => step.chart === "peer" && step.atMs > atMs - TOGETHER_MS,
     );
     if (later?.event.type === "STORAGE_FAILED") return diskCause(later);
-    if (!silent) return later === undefined ? life.brokenOff : "unknown";
+    if (!silent) return later === undefined ? life.causeIfRecordEnds : "unknown";
     if (later === undefined) return "unknown";
     return isSilence(later) && Math.abs(later.atMs - atMs) <= TOGETHER_MS ? "cut off" : "paused";
   }
 }
 
 /** Whether the server was a voter at that time, by the last configuration that it had then. */
-function votes({ server, voters, steps }: Life, atMs: number): boolean {
+function votes({ server, voters, steps }: Incarnation, atMs: number): boolean {
   const change = steps.findLast(
     (step) => step.event.type === "MEMBERSHIP_CHANGED" && step.atMs <= atMs,
   );
@@ -346,7 +348,7 @@ interface Closing {
 }
 
 /** When the leader's connections to synchronized learners ended. */
-function closingsOf(life: Life, fromMs: number, untilMs: number): Closing[] {
+function closingsOf(life: Incarnation, fromMs: number, untilMs: number): Closing[] {
   const known = new Map<string, number>();
   const closings: Closing[] = [];
   for (const { chart, event, from, to, atMs } of life.steps) {
@@ -368,37 +370,37 @@ function closingsOf(life: Life, fromMs: number, untilMs: number): Closing[] {
   return closings;
 }
 
-function isWelcome({ event }: Step, sid: number): boolean {
+function isWelcome({ event }: RecordedStep, sid: number): boolean {
   return (event.type === "FOLLOWERINFO" || event.type === "OBSERVERINFO") && event["sid"] === sid;
 }
 
 /** Whether an observer leaves its leader only to learn from a follower. */
-export function isChangeOfMaster({ event }: Step): boolean {
-  return String(event["reason"] ?? "").endsWith(LAST_WORDS_OF_CHANGE);
+export function isChangeOfMaster({ event }: RecordedStep): boolean {
+  return String(event["reason"] ?? "").endsWith(MASTER_CHANGE_REASON_SUFFIX);
 }
 
 /**
  * Whether a learner has given up its leader because it heard nothing, and not because the
  * connection broke.
  */
-export function isSilence({ event }: Step): boolean {
-  return String(event["reason"] ?? "").startsWith(FIRST_WORDS_OF_SILENCE);
+export function isSilence({ event }: RecordedStep): boolean {
+  return String(event["reason"] ?? "").startsWith(SILENCE_REASON_PREFIX);
 }
 
 /**
  * Time at which the leader was lost, which is earlier than the step by which the follower gave up.
  */
-function lostAtMs(step: Step): number {
+function lostAtMs(step: RecordedStep): number {
   const silentMs = isSilence(step)
-    ? Number.parseInt(String(step.event["reason"]).slice(FIRST_WORDS_OF_SILENCE.length), 10)
+    ? Number.parseInt(String(step.event["reason"]).slice(SILENCE_REASON_PREFIX.length), 10)
     : 0;
   return step.atMs - silentMs;
 }
 
-function diskCause({ event }: Step): Cause {
+function diskCause({ event }: RecordedStep): Cause {
   return event["code"] === "DISK_FULL" ? "disk full" : "disk failed";
 }
 
-function lastMs(life: Life): number {
+function lastMs(life: Incarnation): number {
   return life.steps.at(-1)?.atMs ?? life.beganMs;
 }

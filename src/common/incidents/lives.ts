@@ -4,7 +4,7 @@
  */
 
 import type { TraceLine } from "../telemetry/trace.schema.ts";
-import type { Step } from "./chart-history.ts";
+import type { RecordedStep } from "./chart-history.ts";
 
 export type Cause =
   /** The process ended without a shutdown: kill -9, a crash, or a power failure. */
@@ -47,7 +47,7 @@ export type Cause =
   | "replaced"
   | "unknown";
 
-export interface Life {
+export interface Incarnation {
   readonly server: number;
   /**
    * Start time in ms, on a clock shared by all servers: the wall clock, if the trace contains it.
@@ -58,40 +58,47 @@ export interface Life {
   /**
    * Steps that changed a state, a learner's leaving and changes of the configuration; oldest first.
    */
-  readonly steps: Step[];
+  readonly steps: RecordedStep[];
   /** Whether the server was shut down in order; otherwise it was killed or is still running. */
   stopped: boolean;
   /**
    * The cause to report if its connections broke and nothing was recorded afterwards. A log proves
    * less than a trace.
    */
-  brokenOff: Extract<Cause, "killed" | "ended" | "log ends">;
+  causeIfRecordEnds: Extract<Cause, "killed" | "ended" | "log ends">;
 }
 
 /** Reads the lines of one trace, which may contain several lives of one server. */
-export class LifeReader {
-  readonly lives: Life[] = [];
+export class IncarnationReader {
+  readonly incarnations: Incarnation[] = [];
 
-  line(line: TraceLine): void {
-    const life = this.lives.at(-1);
+  readLine(line: TraceLine): void {
+    const incarnation = this.incarnations.at(-1);
     if (line[1] === "server") {
       const { self, beganMs = 0, quorum } = line[2];
-      this.lives.push({
+      this.incarnations.push({
         server: self,
         beganMs,
         voters: quorum.voters,
         steps: [],
         stopped: false,
-        brokenOff: "killed",
+        causeIfRecordEnds: "killed",
       });
-    } else if (line[1] === "step" && life !== undefined) {
+    } else if (line[1] === "step" && incarnation !== undefined) {
       const [, , chart, from, event, to, atMs] = line;
       if (from === to && event.type !== "LEARNER_LEFT" && event.type !== "MEMBERSHIP_CHANGED") {
         return;
       }
-      life.steps.push({ atMs: life.beganMs + atMs, server: life.server, chart, from, to, event });
-    } else if (line[1] === "end" && life !== undefined) {
-      life.stopped = true;
+      incarnation.steps.push({
+        atMs: incarnation.beganMs + atMs,
+        server: incarnation.server,
+        chart,
+        from,
+        to,
+        event,
+      });
+    } else if (line[1] === "end" && incarnation !== undefined) {
+      incarnation.stopped = true;
     }
   }
 }

@@ -3,7 +3,7 @@
  * with disks and clients. Lines about the same problem are combined into one note.
  */
 import type { Cause } from "./lives.ts";
-import { capital, DID, duration, serverName } from "./sentences.ts";
+import { CAUSE_PHRASES, capitalize, formatDuration, serverName } from "./sentences.ts";
 
 export interface Note {
   readonly kind:
@@ -55,7 +55,7 @@ type Occurrence = Pick<Note, "kind" | "server" | "fromMs" | "after"> & {
   readonly value?: number;
 };
 
-export class NoteBook {
+export class NoteCollector {
   readonly #notes: Note[] = [];
   readonly #latest = new Map<Note["kind"], Note>();
   /** Sessions that expired together, but are not many yet. */
@@ -107,21 +107,21 @@ export class NoteBook {
 /** "Server 2 leads epoch 7." */
 export function noteSentence({ kind, server, fromMs, toMs, count, value, after }: Note): string {
   const name = serverName(server);
-  const within = toMs - fromMs < 1000 ? "" : ` within ${duration(toMs - fromMs)}`;
+  const within = toMs - fromMs < 1000 ? "" : ` within ${formatDuration(toMs - fromMs)}`;
   switch (kind) {
     case "leads":
-      return `${capital(name)} leads epoch ${value}.`;
+      return `${capitalize(name)} leads epoch ${value}.`;
     case "starts":
       return after === undefined
-        ? `${capital(name)} starts.`
-        : `${capital(name)} starts again; before that, it ${DID[after][0]}.`;
+        ? `${capitalize(name)} starts.`
+        : `${capitalize(name)} starts again; before that, it ${CAUSE_PHRASES[after][0]}.`;
     case "stops":
-      return `${capital(name)} is stopped.`;
+      return `${capitalize(name)} is stopped.`;
     case "slow disk": {
       const writes = count === 1 ? "A write" : `${count} writes${within}`;
       return (
         `${writes} to the log of ${name} ${count === 1 ? "was" : "were"} slow; ` +
-        `the longest took ${duration(value)}.`
+        `the longest took ${formatDuration(value)}.`
       );
     }
     case "full disk":
@@ -146,23 +146,23 @@ export function noteSentence({ kind, server, fromMs, toMs, count, value, after }
         "so it has stopped serving and waits for its repair."
       );
     case "set aside":
-      return `${capital(name)} has set its files aside, and gets its leader's history.`;
+      return `${capitalize(name)} has set its files aside, and gets its leader's history.`;
     case "scrubbed":
       return (
-        `${capital(name)} has found a damaged file while it was running, ` +
+        `${capitalize(name)} has found a damaged file while it was running, ` +
         "and replaces it from memory."
       );
     case "sessions expired":
-      return `${capital(name)} expired ${count} sessions${within}.`;
+      return `${capitalize(name)} expired ${count} sessions${within}.`;
     case "connections refused":
       return (
-        `${capital(name)} refused ` +
+        `${capitalize(name)} refused ` +
         `${count === 1 ? "a connection" : `${count} connections`}${within}: ` +
         `a client's address had ${value} already (maxClientCnxns).`
       );
     case "without leader":
       return (
-        `${capital(name)} had no leader for ${duration(toMs - fromMs)}; ` +
+        `${capitalize(name)} had no leader for ${formatDuration(toMs - fromMs)}; ` +
         "the records given here do not tell why."
       );
   }

@@ -1,27 +1,31 @@
 import { expect, test } from "vitest";
 import { incidentsOf } from "./incidents.ts";
-import { type Life, LifeReader } from "./lives.ts";
-import { filmAt, recordingOf } from "./recording.ts";
+import { type Incarnation, IncarnationReader } from "./lives.ts";
+import { historyAt, recordingOf } from "./recording.ts";
 
 /** A server's trace with steps of its peer chart: `[state, ms]`. */
 function traced(
   server: number,
   beganMs: number,
   ...steps: readonly (readonly [string, number])[]
-): readonly Life[] {
-  const reader = new LifeReader();
+): readonly Incarnation[] {
+  const reader = new IncarnationReader();
   const header = { format: 1, standalone: false, kind: "participant", forceSync: true } as const;
-  reader.line([1, "server", { ...header, self: server, beganMs, quorum: { voters: [1, 2, 3] } }]);
+  reader.readLine([
+    1,
+    "server",
+    { ...header, self: server, beganMs, quorum: { voters: [1, 2, 3] } },
+  ]);
   let from = "";
   for (const [to, atMs] of steps) {
     const event =
       to === "settling"
         ? { type: "LEADER_LOST", reason: "the leader closed the connection" }
         : { type: "E" };
-    reader.line([2, "step", "peer", from, event, to, atMs - beganMs]);
+    reader.readLine([2, "step", "peer", from, event, to, atMs - beganMs]);
     from = to;
   }
-  return reader.lives;
+  return reader.incarnations;
 }
 
 test("the recording contains the charts at each moment, without killed servers", () => {
@@ -48,7 +52,7 @@ test("the recording contains the charts at each moment, without killed servers",
   const recording = recordingOf(lives, incidentsOf(lives));
   const states = (atMs: number) =>
     [1, 2, 3].map(
-      (server) => filmAt(recording, atMs).story(server)?.charts.get("peer")?.state ?? "down",
+      (server) => historyAt(recording, atMs).historyOf(server)?.charts.get("peer")?.state ?? "down",
     );
   expect(states(1150)).toEqual(["looking", "looking", "looking"]);
   expect(states(4000)).toEqual(["leading.broadcast", "following.broadcast", "following.broadcast"]);

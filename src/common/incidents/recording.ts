@@ -1,7 +1,7 @@
 /** Combines the traces of an ensemble into a recording that a page can replay. */
-import { ChartHistory, type Step } from "./chart-history.ts";
+import { ChartHistory, type RecordedStep } from "./chart-history.ts";
 import type { Incident } from "./incidents.ts";
-import type { Cause, Life } from "./lives.ts";
+import type { Cause, Incarnation } from "./lives.ts";
 import { type Note, noteSentence } from "./notes.ts";
 import { sentenceOf } from "./sentences.ts";
 
@@ -19,7 +19,7 @@ interface RecordedLife {
   /** When the process ended; null if it was still running, or the traces do not tell. */
   readonly endedMs: number | null;
   /** Oldest first. */
-  readonly steps: readonly Step[];
+  readonly steps: readonly RecordedStep[];
 }
 
 export interface Recording {
@@ -34,7 +34,7 @@ const MAX_STEPS = 20_000;
 const SHOWN_ANYWAY: readonly Note["kind"][] = ["leads", "starts", "stops"];
 
 export function recordingOf(
-  lives: readonly Life[],
+  lives: readonly Incarnation[],
   incidents: readonly Incident[],
   notes: readonly Note[] = [],
 ): Recording {
@@ -66,7 +66,11 @@ const ENDS: readonly Cause[] = ["killed", "stopped", "ended", "log ends"];
  * A trace does not contain the time at which its process was killed. It is taken from the incident
  * that this caused, if there is one.
  */
-function endOf(life: Life, lives: readonly Life[], incidents: readonly Incident[]): number | null {
+function endOf(
+  life: Incarnation,
+  lives: readonly Incarnation[],
+  incidents: readonly Incident[],
+): number | null {
   const next = lives.find(
     ({ server, beganMs }) => server === life.server && beganMs > life.beganMs,
   );
@@ -88,7 +92,7 @@ function endOf(life: Life, lives: readonly Life[], incidents: readonly Incident[
 /**
  * The states of all charts at a moment. Servers whose process did not run at that time are missing.
  */
-export function filmAt({ lives }: Recording, atMs: number): ChartHistory {
+export function historyAt({ lives }: Recording, atMs: number): ChartHistory {
   const film = new ChartHistory();
   for (const { beganMs, endedMs, steps } of lives) {
     if (beganMs > atMs || (endedMs !== null && endedMs <= atMs)) continue;

@@ -3,7 +3,7 @@
 import type { Fault, Incident } from "./incidents.ts";
 import type { Cause } from "./lives.ts";
 
-export const DID: Readonly<Record<Cause, readonly [one: string, several: string]>> = {
+export const CAUSE_PHRASES: Readonly<Record<Cause, readonly [one: string, several: string]>> = {
   killed: ["was killed or crashed", "were killed or crashed"],
   stopped: ["was stopped", "were stopped"],
   ended: ["was stopped, killed or crashed", "were stopped, killed or crashed"],
@@ -42,12 +42,12 @@ export function sentenceOf({ kind, fromMs, toMs, beganEarlier, faults, leader }:
   const why = told.length === 0 ? "the reason is unknown" : told.join(", and ");
   if (kind === "learner away") {
     const length =
-      toMs === null ? "and has not come back" : `and was away for ${duration(toMs - fromMs)}`;
-    return `${capital(why)} ${length}.`;
+      toMs === null ? "and has not come back" : `and was away for ${formatDuration(toMs - fromMs)}`;
+    return `${capitalize(why)} ${length}.`;
   }
   if (kind === "leads no longer") return `Server ${leader} leads no longer: ${why}.`;
   if (toMs === null) return `No leader until the end: ${why}.`;
-  return `No leader for ${beganEarlier ? "more than " : ""}${duration(toMs - fromMs)}: ${why}.`;
+  return `No leader for ${beganEarlier ? "more than " : ""}${formatDuration(toMs - fromMs)}: ${why}.`;
 }
 
 /** "servers 1 and 2 were paused" */
@@ -57,7 +57,7 @@ export function clause(cause: Cause, servers: readonly number[], leader: number 
       ? `server ${servers[0]}`
       : `servers ${servers.slice(0, -1).join(", ")} and ${servers.at(-1)}`;
   const role = servers.length === 1 && servers[0] === leader ? ", the leader," : "";
-  return `${names}${role} ${DID[cause][servers.length === 1 ? 0 : 1]}`;
+  return `${names}${role} ${CAUSE_PHRASES[cause][servers.length === 1 ? 0 : 1]}`;
 }
 
 function byCause(faults: readonly Fault[]): Map<Cause, number[]> {
@@ -78,13 +78,13 @@ export function serverName(server: number): string {
   return server === 0 ? "the server" : `server ${server}`;
 }
 
-export function duration(ms: number): string {
+export function formatDuration(ms: number): string {
   if (ms < 1000) return `${Math.round(ms)} ms`;
   return ms < 60_000
     ? `${(ms / 1000).toFixed(1)} s`
     : `${Math.floor(ms / 60_000)} min ${Math.round((ms % 60_000) / 1000)} s`;
 }
 
-export function capital(text: string): string {
+export function capitalize(text: string): string {
   return text.slice(0, 1).toUpperCase() + text.slice(1);
 }

@@ -8,7 +8,7 @@ test("released slabs are reused, the last one first", () => {
   expect(new Set(slabs).size).toBe(3);
   for (const slab of slabs) slab.release();
   // The pool keeps at most two.
-  expect(pool.idle).toBe(2);
+  expect(pool.freeCount).toBe(2);
   expect(pool.take()).toBe(slabs[1]);
   expect(pool.take()).toBe(slabs[0]);
   expect(slabs).not.toContain(pool.take());
@@ -37,7 +37,7 @@ test("a message that does not fit into a slab gets its own memory, and the slab 
   const writer = new JuteWriter(pool);
   writer.int(7);
   writer.raw(Buffer.alloc(100, 5));
-  expect(pool.idle).toBe(1);
+  expect(pool.freeCount).toBe(1);
   const large = writer.take();
   expect(writer.takenSlab).toBeNull();
   expect(large).toHaveLength(104);
@@ -55,7 +55,7 @@ test("a reset keeps the slab, and patches and truncations stay inside it", () =>
   const writer = new JuteWriter(pool);
   writer.int(1);
   writer.reset();
-  expect(pool.idle).toBe(0);
+  expect(pool.freeCount).toBe(0);
   writer.int(2);
   writer.int(3);
   writer.patchInt(0, 4);

@@ -15,36 +15,36 @@ export class Slab {
    */
   readonly release: () => void;
 
-  /** `free`: receives the slab when it is released, unless it contains `keep` slabs already. */
-  constructor(bytes: number, free: Slab[], keep: number) {
+  /** `free`: receives the slab when it is released, unless it contains `maxFree` slabs already. */
+  constructor(bytes: number, free: Slab[], maxFree: number) {
     // Small slabs share an allocation.
     this.memory =
       bytes < SHARED_BELOW_BYTES ? Buffer.allocUnsafe(bytes) : Buffer.allocUnsafeSlow(bytes);
     this.view = new DataView(this.memory.buffer, this.memory.byteOffset, bytes);
     this.release = () => {
-      if (free.length < keep) free.push(this);
+      if (free.length < maxFree) free.push(this);
     };
   }
 }
 
 export class SlabPool {
   readonly slabBytes: number;
-  readonly #keep: number;
+  readonly #maxFree: number;
   readonly #free: Slab[] = [];
 
-  /** `keep`: maximum number of free slabs to keep. */
-  constructor(slabBytes: number, keep: number) {
+  /** `maxFree`: maximum number of free slabs to keep. */
+  constructor(slabBytes: number, maxFree: number) {
     this.slabBytes = slabBytes;
-    this.#keep = keep;
+    this.#maxFree = maxFree;
   }
 
   /** Returns the slab released last, which is most likely still in a CPU cache. */
   take(): Slab {
-    return this.#free.pop() ?? new Slab(this.slabBytes, this.#free, this.#keep);
+    return this.#free.pop() ?? new Slab(this.slabBytes, this.#free, this.#maxFree);
   }
 
   /** Number of free slabs. */
-  get idle(): number {
+  get freeCount(): number {
     return this.#free.length;
   }
 }

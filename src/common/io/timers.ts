@@ -4,7 +4,7 @@
  */
 export class Timers {
   readonly #request: (id: string, delayMs: number | null) => void;
-  readonly #running = new Map<string, () => void>();
+  readonly #callbacks = new Map<string, () => void>();
 
   /** `request` asks the host to call `fire(id)` after so many ms, or with null, not to. */
   constructor(request: (id: string, delayMs: number | null) => void) {
@@ -12,28 +12,28 @@ export class Timers {
   }
 
   /** Replaces a running timer with this id. */
-  set(id: string, delayMs: number, expired: () => void): void {
-    this.#running.set(id, expired);
+  set(id: string, delayMs: number, onExpired: () => void): void {
+    this.#callbacks.set(id, onExpired);
     this.#request(id, delayMs);
   }
 
-  /** Calls `expired` after `firstMs`, and then every `everyMs`. */
-  repeat(id: string, everyMs: number, expired: () => void, firstMs = everyMs): void {
+  /** Calls `onExpired` after `firstMs`, and then every `everyMs`. */
+  repeat(id: string, everyMs: number, onExpired: () => void, firstMs = everyMs): void {
     const again = (): void => {
       this.set(id, everyMs, again);
-      expired();
+      onExpired();
     };
     this.set(id, firstMs, again);
   }
 
   clear(id: string): void {
-    if (this.#running.delete(id)) this.#request(id, null);
+    if (this.#callbacks.delete(id)) this.#request(id, null);
   }
 
   /** Ignores a timer that has been cleared. */
   fire(id: string): void {
-    const expired = this.#running.get(id);
-    this.#running.delete(id);
-    expired?.();
+    const onExpired = this.#callbacks.get(id);
+    this.#callbacks.delete(id);
+    onExpired?.();
   }
 }

@@ -100,7 +100,7 @@ export function readMultiRequest(reader: JuteReader): MultiOp[] {
 export function writeMultiRequest(writer: JuteWriter, ops: readonly MultiOp[]): void {
   for (const op of ops) {
     writeMultiHeader(writer, op.type, -1);
-    known(multiOpTypes, op.type).write(writer, op);
+    recordTypeOf(multiOpTypes, op.type).write(writer, op);
   }
   writeMultiEnd(writer);
 }
@@ -112,7 +112,7 @@ export function readMultiResponse(reader: JuteReader): MultiResult[] {
 export function writeMultiResponse(writer: JuteWriter, results: readonly MultiResult[]): void {
   for (const result of results) {
     writeMultiHeader(writer, result.type, result.type === OpCode.error ? result.err : 0);
-    known(multiResultTypes, result.type).write(writer, result);
+    recordTypeOf(multiResultTypes, result.type).write(writer, result);
   }
   writeMultiEnd(writer);
 }
@@ -125,11 +125,11 @@ function readAll<T>(reader: JuteReader, types: ReadonlyMap<number, Field<T>>): T
     // The header's err repeats the record's.
     reader.int();
     if (done) return values;
-    values.push(known(types, type).read(reader));
+    values.push(recordTypeOf(types, type).read(reader));
   }
 }
 
-function known<T>(types: ReadonlyMap<number, Field<T>>, type: number): Field<T> {
+function recordTypeOf<T>(types: ReadonlyMap<number, Field<T>>, type: number): Field<T> {
   const found = types.get(type);
   if (found === undefined) {
     throw new JuteError("UNKNOWN_TYPE", `A part of type ${type} in a multi`, type);

@@ -73,14 +73,14 @@ const OPEN_ACL_BYTES = Buffer.from("000000010000001f00000005776f726c640000000661
 export const aclList: Field<readonly RecordOf<typeof AclRecord>[]> = {
   ...anyAcl,
   read: (reader) => {
-    if (reader.takes(OPEN_ACL_BYTES)) return OPEN_ACL;
+    if (reader.skipIfNext(OPEN_ACL_BYTES)) return OPEN_ACL;
     const entries: RecordOf<typeof AclRecord>[] = [];
     for (let left = reader.vectorCount(); left > 0; left--) {
       const from = reader.offset;
       const entry = AclRecord.read(reader);
       const to = reader.offset;
       entries.push(entry);
-      for (; left > 1 && reader.takesAgain(from, to); left--) entries.push(entry);
+      for (; left > 1 && reader.skipIfRepeated(from, to); left--) entries.push(entry);
     }
     return entries;
   },

@@ -103,7 +103,7 @@ export class ServerCounters {
    * election (decision 13).
    */
   leaderSuspicions = 0;
-  leaderDesertions = 0;
+  leadersAbandoned = 0;
   leaderAppointments = 0;
   /**
    * Damaged histories that were set aside, completed rounds of the scrubber, and damage that it
@@ -135,7 +135,13 @@ export class ServerCounters {
    * A client's request was answered with `size` bytes. Times are monotonic.
    * @returns its duration in whole ms
    */
-  answered(op: number, isWrite: boolean, size: number, receivedMs: number, nowMs: number): number {
+  countReply(
+    op: number,
+    isWrite: boolean,
+    size: number,
+    receivedMs: number,
+    nowMs: number,
+  ): number {
     // Whole milliseconds, like ZooKeeper's clock, because monitoring tools parse these numbers as
     // integers. The mean is still exact.
     const latencyMs = Math.floor(nowMs) - Math.floor(receivedMs);
@@ -183,7 +189,7 @@ export class ConnectionCounters {
   }
 
   /** Called when a reply was queued. */
-  answered(op: number, cxid: number, zxid: number, nowMs: number, latencyMs: number): void {
+  countReply(op: number, cxid: number, zxid: number, nowMs: number, latencyMs: number): void {
     this.lastOp = op;
     this.lastCxid = cxid;
     this.lastZxid = zxid;
@@ -209,12 +215,12 @@ export class ConnectionCounters {
  * Read-only view of counters: the same fields without the methods that change them. Getters and
  * methods such as `average` remain.
  */
-export type Observed<T> = {
-  readonly [K in keyof T as K extends "add" | "reset" | "answered" ? never : K]: T[K] extends
+export type ReadonlyCounters<T> = {
+  readonly [K in keyof T as K extends "add" | "reset" | "countReply" ? never : K]: T[K] extends
     | number
     | ((...rest: never[]) => unknown)
     ? T[K]
-    : Observed<T[K]>;
+    : ReadonlyCounters<T[K]>;
 };
 
 // Sizes in bytes by the first element of a path (ZooKeeper's write_per_namespace).

@@ -42,7 +42,7 @@ test("the oldest messages are forgotten", () => {
 test("a link's packets are recorded until UPTODATE; txns are counted", () => {
   const messages = log();
   let ended = 0;
-  const link = messages.joining(
+  const link = messages.traceUntilUpToDate(
     () => 3,
     null,
     () => ended++,
@@ -74,7 +74,7 @@ test("a learner's first packet is recorded under the name that it gives", () => 
   let sid = -1;
   const seen: string[] = [];
   const next = { received: (packet: string) => void seen.push(packet), sent: () => {} };
-  const link = messages.joining(
+  const link = messages.traceUntilUpToDate(
     () => sid,
     next,
     () => {},

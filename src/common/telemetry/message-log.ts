@@ -66,7 +66,7 @@ export class MessageLog {
    * @param peer id of the other server; negative until it is known
    * @param ended called at UPTODATE: the link needs only `next` from now on
    */
-  joining(peer: () => number, next: LinkTrace | null, ended: () => void): LinkTrace {
+  traceUntilUpToDate(peer: () => number, next: LinkTrace | null, ended: () => void): LinkTrace {
     const unnamed: Entry[] = [];
     const runs = new Map<string, Entry>();
     const record = (sent: boolean, packet: string, zxid: number): void => {

@@ -11,10 +11,10 @@ test("the time does not change during a step", () => {
   expect([clock.monotonicMs(), clock.wallMs(), clock.monotonicMs(), clock.wallMs()]).toEqual([
     1, 1002, 1, 1002,
   ]);
-  clock.step();
+  clock.beginStep();
   expect([clock.monotonicMs(), clock.wallMs(), clock.monotonicMs()]).toEqual([3, 1004, 3]);
-  clock.step();
-  clock.step();
+  clock.beginStep();
+  clock.beginStep();
   expect(reads).toBe(4);
   expect(clock.random()).toBe(0.25);
 });
@@ -26,20 +26,20 @@ function settable() {
 
 test("a result that was waiting when the loop returned may have arrived at any time while the loop was busy", () => {
   const { world, clock } = settable();
-  clock.step();
+  clock.beginStep();
   world.nowMs = 3000;
   clock.turnEnded();
-  clock.step();
-  expect(clock.earliestMs()).toBe(1000);
+  clock.beginStep();
+  expect(clock.earliestInputMs()).toBe(1000);
 });
 
 test("a result for which the loop was waiting arrived at the beginning of the turn", () => {
   const { world, clock } = settable();
-  clock.step();
+  clock.beginStep();
   clock.turnEnded();
   world.nowMs = 3000;
-  clock.step();
+  clock.beginStep();
   world.nowMs = 4000;
-  clock.step();
-  expect(clock.earliestMs()).toBe(3000);
+  clock.beginStep();
+  expect(clock.earliestInputMs()).toBe(3000);
 });

@@ -15,50 +15,52 @@ const IDLE_MS = 1;
  * checked for inputs.
  */
 export class StepClock implements Environment {
-  readonly #world: Environment;
+  readonly #source: Environment;
   #monotonicMs = 0;
   #wallMs = 0;
   #monotonicKnown = false;
   #wallKnown = false;
   #inTurn = false;
-  #beganMs = 0;
-  #endedMs = 0;
-  #previousBeganMs = 0;
+  #turnBeganMs = 0;
+  #previousTurnEndedMs = 0;
+  #previousTurnBeganMs = 0;
 
-  constructor(world: Environment) {
-    this.#world = world;
+  constructor(source: Environment) {
+    this.#source = source;
   }
 
   /** Called at the start of a step. The first one begins a turn. */
-  step(): void {
+  beginStep(): void {
     this.#monotonicKnown = false;
     this.#wallKnown = false;
     if (this.#inTurn) return;
     this.#inTurn = true;
-    this.#previousBeganMs = this.#beganMs;
-    this.#beganMs = this.monotonicMs();
+    this.#previousTurnBeganMs = this.#turnBeganMs;
+    this.#turnBeganMs = this.monotonicMs();
   }
 
   /** Called at the end of a turn. */
   turnEnded(): void {
     this.#inTurn = false;
-    this.#endedMs = this.#world.monotonicMs();
+    this.#previousTurnEndedMs = this.#source.monotonicMs();
   }
 
   /** Monotonic ms: the earliest time at which an input of this turn can have happened. */
-  earliestMs(): number {
-    return this.#beganMs - this.#endedMs > IDLE_MS ? this.#beganMs : this.#previousBeganMs;
+  earliestInputMs(): number {
+    return this.#turnBeganMs - this.#previousTurnEndedMs > IDLE_MS
+      ? this.#turnBeganMs
+      : this.#previousTurnBeganMs;
   }
 
   /** Sets the time for the rest of this step. */
-  at(ms: number): void {
+  setMonotonicMs(ms: number): void {
     this.#monotonicMs = ms;
     this.#monotonicKnown = true;
   }
 
   monotonicMs(): number {
     if (!this.#monotonicKnown) {
-      this.#monotonicMs = this.#world.monotonicMs();
+      this.#monotonicMs = this.#source.monotonicMs();
       this.#monotonicKnown = true;
     }
     return this.#monotonicMs;
@@ -66,13 +68,13 @@ export class StepClock implements Environment {
 
   wallMs(): number {
     if (!this.#wallKnown) {
-      this.#wallMs = this.#world.wallMs();
+      this.#wallMs = this.#source.wallMs();
       this.#wallKnown = true;
     }
     return this.#wallMs;
   }
 
   random(): number {
-    return this.#world.random();
+    return this.#source.random();
   }
 }

@@ -98,12 +98,12 @@ export class Tracer {
    * A disk operation was requested: its id, `disk.write` or `disk.rename`, the file (its new name),
    * and whether it is synced.
    */
-  asked(id: number, operation: string, file: string, sync: boolean): void {
+  diskRequested(id: number, operation: string, file: string, sync: boolean): void {
     this.#write(`[${++this.#count},"ask",${id},"${operation}","${file}",${sync}]\n`);
   }
 
   /** The disk has answered an operation. */
-  answered(id: number): void {
+  diskAnswered(id: number): void {
     this.#write(`[${++this.#count},"done",${id}]\n`);
   }
 

@@ -107,7 +107,7 @@ test("small messages to a peer that does not read do not occupy a whole slab eac
     const slab = pool.take();
     host.write(socket, slab.memory.subarray(0, slab.memory.write(text)), slab);
   }
-  expect(pool.idle).toBe(1);
+  expect(pool.freeCount).toBe(1);
   const expected = texts.join("");
   const received: Buffer[] = [];
   let left = zeros.length + expected.length;

@@ -5,7 +5,7 @@
  */
 
 import { OpCode } from "../../common/protocol/opcodes.ts";
-import type { Observed } from "../../common/telemetry/counters.ts";
+import type { ReadonlyCounters } from "../../common/telemetry/counters.ts";
 import { BOUNDS_MS, type Distribution } from "../../common/telemetry/series.ts";
 import type { ServerView } from "./view.ts";
 
@@ -42,7 +42,7 @@ interface HistogramMetric extends Named {
 export type Metric = NumberMetric | SummaryMetric | HistogramMetric;
 
 type Series = Pick<
-  Observed<Distribution>,
+  ReadonlyCounters<Distribution>,
   "count" | "sum" | "min" | "max" | "average" | "quantile"
 >;
 
@@ -232,7 +232,7 @@ export function* exportedMetrics(view: ServerView): Generator<Metric> {
   yield counter("zoetrope_scrub_rounds", view.counters.scrubRounds);
   yield counter("zoetrope_scrub_findings", view.counters.scrubFindings);
   yield counter("zoetrope_leader_suspicions", view.counters.leaderSuspicions);
-  yield counter("zoetrope_leader_desertions", view.counters.leaderDesertions);
+  yield counter("zoetrope_leader_desertions", view.counters.leadersAbandoned);
   yield counter("zoetrope_leader_appointments", view.counters.leaderAppointments);
 }
 

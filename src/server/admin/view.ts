@@ -6,11 +6,11 @@
 
 import type { TransferContext } from "../../../spec/ensemble/leadership-transfer.machine.ts";
 import type { ServerId, SessionId, Zxid } from "../../../spec/vocabulary.ts";
-import type { ChartContent, ChartWatcher, TraceLine } from "../../common/charts/chart-trace.ts";
+import type { ChartContent, ChartWatcher, TracedStep } from "../../common/charts/chart-trace.ts";
 import type { RemoteAddress } from "../../common/io/inputs-and-effects.ts";
 import type {
   ConnectionCounters,
-  Observed,
+  ReadonlyCounters,
   ServerCounters,
 } from "../../common/telemetry/counters.ts";
 import type { ServerMessage } from "../../common/telemetry/message-log.ts";
@@ -24,7 +24,7 @@ export type ServingMode = "standalone" | "leader" | "follower" | "observer" | "r
 
 export interface ServerView {
   readonly config: ServerConfig;
-  readonly counters: Observed<ServerCounters>;
+  readonly counters: ReadonlyCounters<ServerCounters>;
   readonly host: HostFacts;
   /** null while the server does not serve clients (looking, synchronizing, recovering). */
   mode(): ServingMode | null;
@@ -56,7 +56,7 @@ export interface ServerView {
   /** The charts of the server itself, with their present states. */
   charts(): Iterable<{ readonly name: string; readonly state: string }>;
   /** Number of steps of all charts since the start, and the latest ones, oldest first. */
-  chartSteps(): { readonly written: number; readonly lines: readonly TraceLine[] };
+  chartSteps(): { readonly written: number; readonly lines: readonly TracedStep[] };
   /**
    * The running charts with their content. `stepped` is called for each of their steps until `end`
    * is called.
@@ -171,7 +171,7 @@ export interface ConnectionView {
   /** 0n until the session is established. */
   readonly sessionId: SessionId;
   readonly timeoutMs: number;
-  readonly counters: Observed<ConnectionCounters>;
+  readonly counters: ReadonlyCounters<ConnectionCounters>;
   /** False while reading is paused. */
   readonly reading: boolean;
   /** Whether output waits for the socket to drain. */

@@ -19,7 +19,7 @@ import {
 } from "../../../spec/vocabulary.ts";
 import { assert } from "../../common/assert.ts";
 import { ChartRunner } from "../../common/charts/chart-runner.ts";
-import type { ChartSteps } from "../../common/charts/chart-trace.ts";
+import type { ChartStepListener } from "../../common/charts/chart-trace.ts";
 import type { Environment, Logger } from "../../common/io/environment.ts";
 import type { Database } from "../tree/database.ts";
 import { COMMIT_MARK_FILE, type CommitMark } from "./commit-mark.ts";
@@ -99,7 +99,7 @@ export interface RecoveryOptions {
   ) => void;
   readonly failed: (failure: StorageFailure) => void;
   /** Receives every step of the recovery chart. */
-  readonly stepped?: ChartSteps | undefined;
+  readonly stepped?: ChartStepListener | undefined;
 }
 
 export class Recovery {

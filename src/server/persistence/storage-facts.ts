@@ -232,9 +232,9 @@ export function traceFact(tracer: Tracer, fact: RareFact): void {
 export function traceWrites(tracer: Tracer, effects: Effects): void {
   for (const effect of effects) {
     if (effect.type === "disk.write") {
-      tracer.asked(effect.id, effect.type, `${effect.area}/${effect.file}`, effect.sync);
+      tracer.diskRequested(effect.id, effect.type, `${effect.area}/${effect.file}`, effect.sync);
     } else if (effect.type === "disk.rename") {
-      tracer.asked(effect.id, effect.type, `${effect.area}/${effect.to}`, true);
+      tracer.diskRequested(effect.id, effect.type, `${effect.area}/${effect.to}`, true);
     }
   }
 }

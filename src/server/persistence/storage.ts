@@ -27,7 +27,7 @@ import {
 } from "../../../spec/vocabulary.ts";
 import { assert } from "../../common/assert.ts";
 import { ChartRunner } from "../../common/charts/chart-runner.ts";
-import type { ChartSteps } from "../../common/charts/chart-trace.ts";
+import type { ChartStepListener } from "../../common/charts/chart-trace.ts";
 import type { DiskEffect } from "../../common/io/disk-io.ts";
 import type { Environment, Logger } from "../../common/io/environment.ts";
 import type { Timers } from "../../common/io/timers.ts";
@@ -88,7 +88,7 @@ export interface StorageOptions {
    */
   readonly mayRepair?: () => boolean;
   readonly lostLog?: LostLog | undefined;
-  readonly stepped?: ChartSteps;
+  readonly stepped?: ChartStepListener;
   readonly tracer?: Tracer | null;
   /** Without it, snapshots do not pause. */
   readonly pacing?: { readonly timers: Timers; turn(): Turn };

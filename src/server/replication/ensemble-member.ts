@@ -6,7 +6,7 @@ import { canLead, type QuorumConfig } from "../../../spec/quorum.ts";
 import type { Epoch, ServerId, Zxid } from "../../../spec/vocabulary.ts";
 import { required } from "../../common/assert.ts";
 import { ChartRunners } from "../../common/charts/chart-runners.ts";
-import type { ChartSteps } from "../../common/charts/chart-trace.ts";
+import type { ChartStepListener } from "../../common/charts/chart-trace.ts";
 import type { Environment, Logger } from "../../common/io/environment.ts";
 import type { Effects, ListenPort } from "../../common/io/inputs-and-effects.ts";
 import type { Timers } from "../../common/io/timers.ts";
@@ -63,7 +63,7 @@ export interface EnsembleMemberOptions {
   unexpected(chart: string, state: string, event: string): void;
   readonly voted: ElectionPortOptions["voted"];
   /** Called for every chart step, for the trace. */
-  readonly stepped: ChartSteps;
+  readonly stepped: ChartStepListener;
   readonly tracer: Tracer | null;
   readonly messages: MessageLog;
 }
@@ -332,7 +332,7 @@ export class EnsembleMember {
     const { environment, tracer, messages } = this.#options;
     const traced = tracer?.link(name) ?? null;
     const link = new PacketLink(socket, environment.monotonicMs());
-    link.traced = messages.joining(peer, traced, () => {
+    link.traced = messages.traceUntilUpToDate(peer, traced, () => {
       link.traced = traced;
     });
     return link;

@@ -78,7 +78,7 @@ export class LeaderConnection {
   designatedLeader: ServerId | null = null;
   /** Whether the leader records moves of sessions as txns, as UPTODATE says. */
   recordsMoves = false;
-  /** Whether the leader knows SESSION_CHECK. */
+  /** Whether the leader knows SESSION_CHECK_ZXID. */
   checksSessions = false;
   /** The id of the ensemble, as NEWLEADER and then UPTODATE name it. */
   identity: Identity | null = null;
@@ -106,7 +106,7 @@ export class LeaderConnection {
       }
       for (;;) {
         const packet = this.link.incoming.next();
-        if (packet === null) return this.link.incoming.keep();
+        if (packet === null) return this.link.incoming.copyUnread();
         this.packet(packet);
         if (this.#lost) return;
         if (this.#snapshot !== null) {

@@ -223,7 +223,7 @@ export class ClientService {
       this.#touch(connection);
       this.#requests.scheduler.read(connection);
     }
-    connection.decoder.keep();
+    connection.decoder.copyUnread();
     this.#connections.takeEffects(effects);
   }
 

@@ -409,7 +409,7 @@ export class Requests implements Executor {
     receivedMs: number,
   ): void {
     const { nowMs } = this;
-    const latencyMs = this.#options.counters.answered(
+    const latencyMs = this.#options.counters.countReply(
       op,
       kindOf(op) === RequestKind.write,
       size,
@@ -417,7 +417,7 @@ export class Requests implements Executor {
       nowMs,
     );
     connection.counters.sent++;
-    connection.counters.answered(op, xid, zxid, nowMs, latencyMs);
+    connection.counters.countReply(op, xid, zxid, nowMs, latencyMs);
     connection.written();
   }
 

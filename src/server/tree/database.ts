@@ -175,7 +175,7 @@ export class Database {
     const wanted = Buffer.from(prefix);
     const at = writer.offset;
     let count = 0;
-    if (prefix === "") writer.expect(this.owned.pathBytesOf(session));
+    if (prefix === "") writer.ensureCapacity(this.owned.pathBytesOf(session));
     writer.vectorCount(0);
     for (let node = this.owned.firstOf(session); node !== NO_NODE; node = this.owned.next(node)) {
       if (wanted.length > 0 && !this.store.pathStartsWith(node, wanted)) continue;

@@ -73,10 +73,10 @@ export function exampleServer(
   });
   const first = connection(34700, A, (stats) => {
     Object.assign(stats, { received: 11, sent: 10 });
-    for (const ms of [0, 7]) stats.answered(8, 10, 5, 1240010.5, ms);
+    for (const ms of [0, 7]) stats.countReply(8, 10, 5, 1240010.5, ms);
   });
   const idle = connection(34706, B, (stats) => {
-    stats.answered(11, -2, 6, 1240023, 0);
+    stats.countReply(11, -2, 6, 1240023, 0);
   });
   const connections = [asking, first, idle];
   let traceMask = 306n;

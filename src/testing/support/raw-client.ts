@@ -121,7 +121,7 @@ export class RawClient {
     if (this.received.length > 0) for (const bytes of this.received.splice(0)) decoder.push(bytes);
     if (decoder.next()) return decoder.bytes.subarray(decoder.start, decoder.end);
     // Otherwise each of thousands of idle connections would keep its last chunk in memory.
-    if (decoder.pending === 0) decoder.keep();
+    if (decoder.pendingBytes === 0) decoder.copyUnread();
     return null;
   }
 }

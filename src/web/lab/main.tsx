@@ -205,7 +205,7 @@ function Lab({ atlas }: { readonly atlas: Atlas }) {
                 .filter((message) => !message.routine && message.protocol !== "client")
                 .map((message) => ({ ...message, kind: message.protocol }))}
               marks={ensemble.servers.flatMap(({ id, name }) =>
-                phasesOf(ensemble.film.story(id)?.steps ?? []).map((phase) => ({
+                phasesOf(ensemble.film.historyOf(id)?.steps ?? []).map((phase) => ({
                   lane: name,
                   ...phase,
                 })),

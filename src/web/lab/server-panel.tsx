@@ -45,7 +45,11 @@ export function ServerPanel({ ensemble, server, atlas, act }: ServerPanelProps) 
           {slow ? "Disk as usual" : "Slow disk"}
         </button>
       </div>
-      <ServerStory key={server} story={running ? ensemble.film.story(server) : null} atlas={atlas}>
+      <ServerStory
+        key={server}
+        story={running ? ensemble.film.historyOf(server) : null}
+        atlas={atlas}
+      >
         {logMessages.map(({ atMs, logMessage }) => (
           <p key={`${atMs}${logMessage.message}`} class={`report ${logMessage.level}`}>
             {secondsText(atMs)} {logMessage.message}

@@ -3,9 +3,9 @@
  */
 
 import { peerStates } from "../../../spec/peer/peer.machine.ts";
-import type { Step } from "../../common/incidents/chart-history.ts";
+import type { RecordedStep } from "../../common/incidents/chart-history.ts";
 import { isSilence } from "../../common/incidents/incidents.ts";
-import { clause, DID } from "../../common/incidents/sentences.ts";
+import { CAUSE_PHRASES, clause } from "../../common/incidents/sentences.ts";
 import type { Heard } from "./exchange.ts";
 import { NOT_ASKED, REFUSES, type Source } from "./source.ts";
 
@@ -72,7 +72,7 @@ export function headlineOf(sources: readonly Told[]): string {
 
 /** When the server entered its state, by its own clock. */
 function sinceOf({ status, film }: Told): number {
-  return (status && film.story(status.server)?.charts.get("peer")?.sinceMs) ?? 0;
+  return (status && film.historyOf(status.server)?.charts.get("peer")?.sinceMs) ?? 0;
 }
 
 /**
@@ -91,9 +91,11 @@ function reasonOf(
 ): string {
   const ends = sources.flatMap((source) => {
     const { status, film, wallMs, momentText } = source;
-    const isBefore = ({ atMs }: Step): boolean => wallMs(atMs) <= ledSinceMs + CLOCK_ERROR_MS;
+    const isBefore = ({ atMs }: RecordedStep): boolean =>
+      wallMs(atMs) <= ledSinceMs + CLOCK_ERROR_MS;
     const step =
-      status && film.story(status.server)?.steps.findLast((each) => isEnd(each) && isBefore(each));
+      status &&
+      film.historyOf(status.server)?.steps.findLast((each) => isEnd(each) && isBefore(each));
     return step
       ? [
           {
@@ -147,7 +149,7 @@ function reasonOf(
   const isGone = (own ? [own] : sources.filter(({ status }) => status === null)).some(
     ({ silence }) => silence === REFUSES,
   );
-  if (isRestarted || isGone) return `${because} ${DID.killed[0]} at ${time}.`;
+  if (isRestarted || isGone) return `${because} ${CAUSE_PHRASES.killed[0]} at ${time}.`;
   return `${because} lost its connections at ${time}, as if it was killed or had crashed.`;
 }
 
@@ -167,7 +169,7 @@ function isVoteOf(server: number, { sent, peer, name }: Heard): boolean {
   return !sent && peer === server && name.startsWith("votes for");
 }
 
-function isEnd({ chart, from, to }: Step): boolean {
+function isEnd({ chart, from, to }: RecordedStep): boolean {
   if (chart !== "peer") return false;
   // The server left a role, or found no leader after its start.
   return (

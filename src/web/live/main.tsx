@@ -44,7 +44,7 @@ function Live({ atlas }: { readonly atlas: Atlas }) {
   useRepeated(sources, REFRESH_MS, (it) => it.refresh(), asked);
   const source = sources[selected] as Source;
   const { status, silence } = source;
-  const story = status === null || silence !== null ? null : source.film.story(status.server);
+  const story = status === null || silence !== null ? null : source.film.historyOf(status.server);
   return (
     <main>
       <header>
@@ -118,7 +118,8 @@ interface CardProps {
 
 function Card({ atlas, source, selected, select }: CardProps) {
   const { status, silence } = source;
-  const peer = status === null ? undefined : source.film.story(status.server)?.charts.get("peer");
+  const peer =
+    status === null ? undefined : source.film.historyOf(status.server)?.charts.get("peer");
   const kind = silence !== null ? "down" : (status?.mode ?? "joining");
   const mode =
     silence === null ? (status?.mode ?? peer?.state) : silence === NOT_ASKED ? "" : "silent";

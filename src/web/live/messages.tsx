@@ -86,7 +86,7 @@ export function Messages({ sources }: { readonly sources: readonly Source[] }) {
 /** When a server entered its phases. */
 function marksOf({ status, film, wallMs }: Source): LaneMark[] {
   if (status === null) return [];
-  const phases = phasesOf(film.story(status.server)?.steps ?? []);
+  const phases = phasesOf(film.historyOf(status.server)?.steps ?? []);
   return phases.map(({ atMs, text }) => ({
     lane: laneOf(status.server),
     atMs: wallMs(atMs),

@@ -2,7 +2,7 @@
 
 import { useEffect, useMemo, useState } from "preact/hooks";
 import { peerStates } from "../../../spec/peer/peer.machine.ts";
-import { filmAt, type Recording } from "../../common/incidents/recording.ts";
+import { historyAt, type Recording } from "../../common/incidents/recording.ts";
 import { Lanes } from "../player/lanes.tsx";
 import { ServerStory } from "../player/server-story.tsx";
 import { phasesOf, timeText } from "../player/state-texts.ts";
@@ -44,7 +44,7 @@ export function Recorded({
     );
     return () => clearInterval(timer);
   }, [speed, lastMs]);
-  const film = filmAt(recording, nowMs);
+  const film = historyAt(recording, nowMs);
   const marks = lives.flatMap(({ server, beganMs, endedMs, steps }) => [
     { lane: `${server}`, atMs: beganMs, text: "starts" },
     ...phasesOf(steps).map((phase) => ({ lane: `${server}`, ...phase })),
@@ -109,7 +109,7 @@ export function Recorded({
       </div>
       <div class="servers">
         {servers.map((server) => {
-          const peer = film.story(server)?.charts.get("peer");
+          const peer = film.historyOf(server)?.charts.get("peer");
           return (
             <button
               key={server}
@@ -125,7 +125,7 @@ export function Recorded({
       </div>
       <div class="columns">
         <section aria-label={`Server ${selected}`}>
-          <ServerStory story={film.story(selected)} atlas={atlas} momentText={timeText} />
+          <ServerStory story={film.historyOf(selected)} atlas={atlas} momentText={timeText} />
         </section>
         <section aria-label="Phases of all servers">
           <Lanes

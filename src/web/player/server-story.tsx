@@ -4,7 +4,7 @@
  */
 import type { ComponentChildren } from "preact";
 import { useState } from "preact/hooks";
-import type { Step, ServerStory as Story } from "../../common/incidents/chart-history.ts";
+import type { RecordedStep, ServerHistory as Story } from "../../common/incidents/chart-history.ts";
 import type { Atlas } from "../viewer/atlas.ts";
 import { RunningChart } from "../viewer/viewer.tsx";
 import { meaningOf, SHOWN_CHARTS, secondsText, triggerText } from "./state-texts.ts";
@@ -28,7 +28,7 @@ export function ServerStory({
   children,
 }: ServerStoryProps) {
   const [chart, setChart] = useState<string>("peer");
-  const [past, setPast] = useState<Step | null>(null);
+  const [past, setPast] = useState<RecordedStep | null>(null);
   if (story === null) {
     return (
       <>
@@ -44,7 +44,7 @@ export function ServerStory({
       {peer !== undefined && (
         <p class="now">
           <b>{peer.state}</b> since {momentText(peer.sinceMs)}, after{" "}
-          <code>{triggerText(peer.because)}</code>. {meaningOf(atlas, peer.state)}
+          <code>{triggerText(peer.eventType)}</code>. {meaningOf(atlas, peer.state)}
         </p>
       )}
       <div class="tabs small" role="tablist">

@@ -1,5 +1,5 @@
 /** Describes states with the texts of the charts. */
-import type { Step } from "../../common/incidents/chart-history.ts";
+import type { RecordedStep } from "../../common/incidents/chart-history.ts";
 import { type Atlas, lineage } from "../viewer/atlas.ts";
 
 /** Description of a state of the peer chart. */
@@ -12,7 +12,7 @@ export function meaningOf({ charts }: Atlas, state: string): string {
 
 /** When the peer chart entered each phase: looking, discovery, synchronization, broadcast. */
 export function phasesOf(
-  steps: readonly Step[],
+  steps: readonly RecordedStep[],
 ): { readonly atMs: number; readonly text: string }[] {
   const phaseOf = (state: string): string => state.split(".").slice(0, 2).join(".");
   return steps

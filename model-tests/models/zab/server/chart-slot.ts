@@ -6,7 +6,7 @@
 import type { AnyStateMachine, ContextFrom, EventFromLogic } from "xstate";
 import type { LeavesOf, StateOf, TagOf } from "../../../../spec/chart-states.ts";
 import type {
-  ChartRole,
+  ChartOwner,
   Charts,
   RunningChart,
 } from "../../../../src/common/charts/chart-runners.ts";
@@ -173,7 +173,7 @@ export class StoredCharts implements Charts {
 
   run<M extends AnyStateMachine, TEffect, Functions>(
     { id }: M,
-    role: ChartRole<M, TEffect>,
+    role: ChartOwner<M, TEffect>,
   ): RunningChart<M, Functions> {
     const machine = this.#machines[id] as ChartMachine<AnyStateMachine, unknown>;
     const stored = this.#stored.get(role.name);

@@ -4,17 +4,17 @@
  */
 import { assert } from "../../assert.ts";
 
-const NOTHING = Buffer.alloc(0);
+const EMPTY_BUFFER = Buffer.alloc(0);
 const MANY = 16;
 const SMALL = 4096;
 
 export class ChunkQueue {
   /** The range of the last successful `take`. */
-  bytes: Buffer = NOTHING;
+  bytes: Buffer = EMPTY_BUFFER;
   start = 0;
   end = 0;
 
-  #chunk: Buffer = NOTHING;
+  #chunk: Buffer = EMPTY_BUFFER;
   #at = 0;
   /** Chunks after `#chunk`, oldest first. */
   #later: Buffer[] = [];
@@ -27,7 +27,7 @@ export class ChunkQueue {
   }
 
   /**
-   * The queue keeps a reference to the chunk. A caller that wants to reuse its memory calls `keep`
+   * The queue keeps a reference to the chunk. A caller that wants to reuse its memory calls `copyUnread`
    * first.
    */
   push(chunk: Buffer): void {
@@ -62,7 +62,7 @@ export class ChunkQueue {
     }
     if (this.length === 0) {
       // An idle connection does not keep a consumed chunk in memory.
-      this.#chunk = NOTHING;
+      this.#chunk = EMPTY_BUFFER;
       this.#at = 0;
     }
     return true;
@@ -72,8 +72,8 @@ export class ChunkQueue {
    * Copies the bytes of the last pushed chunk that have not been taken, so that the caller may
    * reuse its memory.
    */
-  keep(): void {
-    this.bytes = NOTHING;
+  copyUnread(): void {
+    this.bytes = EMPTY_BUFFER;
     this.start = 0;
     this.end = 0;
     if (this.length === 0) return;

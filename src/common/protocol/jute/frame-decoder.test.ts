@@ -59,7 +59,7 @@ test("chunks can all be pushed before the first frame is requested", () => {
       expect(decode(decoder, [Buffer.alloc(0)])).toEqual(
         frames.map((frame) => Buffer.from(frame).toString("hex")),
       );
-      expect(decoder.pending).toBe(0);
+      expect(decoder.pendingBytes).toBe(0);
     }),
   );
 });
@@ -104,11 +104,11 @@ test("frames are complete even if the memory of chunks is reused", () => {
         for (const chunk of cut(stream(...frames.map((frame) => Buffer.from(frame))), sizes)) {
           const lent = Buffer.from(chunk);
           decoder.push(lent);
-          // Some frames are left to be read after `keep`.
+          // Some frames are left to be read after `copyUnread`.
           while (lent.length % 3 !== 0 && decoder.next()) {
             seen.push(decoder.bytes.toString("hex", decoder.start, decoder.end));
           }
-          decoder.keep();
+          decoder.copyUnread();
           lent.fill(0xa5);
         }
         while (decoder.next()) seen.push(decoder.bytes.toString("hex", decoder.start, decoder.end));

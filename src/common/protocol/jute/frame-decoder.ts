@@ -4,7 +4,7 @@ import { JuteError } from "./jute-reader.ts";
 /** Default of `jute.maxbuffer`: the largest frame that a server accepts, in bytes. */
 const DEFAULT_MAX_FRAME = 0xfffff;
 
-const NOTHING = Buffer.alloc(0);
+const EMPTY_BUFFER = Buffer.alloc(0);
 
 /**
  * Splits a byte stream into length-prefixed frames. A frame that lies inside one chunk is not
@@ -31,7 +31,7 @@ export class FrameDecoder {
   readonly #queue = new ChunkQueue();
   /** Length of the frame whose prefix was read, or -1. */
   #length = -1;
-  #refused: JuteError | null = null;
+  #failure: JuteError | null = null;
 
   constructor(limit = DEFAULT_MAX_FRAME) {
     this.limit = limit;
@@ -39,12 +39,12 @@ export class FrameDecoder {
   }
 
   /** Received bytes that belong to no returned frame. */
-  get pending(): number {
+  get pendingBytes(): number {
     return this.#queue.length;
   }
 
   /** Length of the frame that has begun to arrive; 0 if none has. */
-  get awaited(): number {
+  get awaitedFrameBytes(): number {
     return Math.max(0, this.#length);
   }
 
@@ -56,13 +56,13 @@ export class FrameDecoder {
    * Copies what is left of the last pushed chunk, so that the caller may reuse its memory. Returned
    * frames become invalid.
    */
-  keep(): void {
-    this.#queue.keep();
-    this.bytes = NOTHING;
+  copyUnread(): void {
+    this.#queue.copyUnread();
+    this.bytes = EMPTY_BUFFER;
   }
 
   next(): boolean {
-    if (this.#refused !== null) throw this.#refused;
+    if (this.#failure !== null) throw this.#failure;
     const queue = this.#queue;
     if (this.#length < 0) {
       if (!queue.take(4)) return false;
@@ -73,12 +73,12 @@ export class FrameDecoder {
         (bytes[start + 2]! << 8) |
         bytes[start + 3]!;
       if (length < 0 || length > this.limit) {
-        this.#refused = new JuteError(
+        this.#failure = new JuteError(
           "BAD_LENGTH",
           `A frame of ${length} bytes, limit ${this.limit} (jute.maxbuffer)`,
           length,
         );
-        throw this.#refused;
+        throw this.#failure;
       }
       this.#length = length;
     }

@@ -28,7 +28,7 @@ export class JuteError extends Error {
 
 const TWO_32 = 2 ** 32;
 
-const NOTHING = Buffer.alloc(0);
+const EMPTY_BUFFER = Buffer.alloc(0);
 /** Node's own 64-bit reads create three bigints; a DataView creates one. */
 const scratch = new DataView(new ArrayBuffer(8));
 
@@ -128,14 +128,14 @@ export class JuteReader {
   buffer(): Buffer | null {
     const length = this.#length();
     if (length < 0) return null;
-    if (length === 0) return NOTHING;
+    if (length === 0) return EMPTY_BUFFER;
     const at = this.#offset;
     this.#offset = at + length;
     return this.#bytes.subarray(at, at + length);
   }
 
   /** Takes these bytes if they come next. */
-  takes(expected: Buffer): boolean {
+  skipIfNext(expected: Buffer): boolean {
     const bytes = this.#bytes;
     const at = this.#offset;
     if (this.#end - at < expected.length) return false;
@@ -145,7 +145,7 @@ export class JuteReader {
   }
 
   /** Takes the next bytes if they are the same as those in `[from, to)`, which were read before. */
-  takesAgain(from: number, to: number): boolean {
+  skipIfRepeated(from: number, to: number): boolean {
     const bytes = this.#bytes;
     const at = this.#offset;
     const length = to - from;

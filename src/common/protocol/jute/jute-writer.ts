@@ -2,8 +2,8 @@ import { assert } from "../../assert.ts";
 import type { Slab, SlabPool } from "../../io/slab.ts";
 
 const TWO_32 = 2 ** 32;
-const NOTHING = Buffer.alloc(0);
-const NO_VIEW = viewOf(NOTHING);
+const EMPTY_BUFFER = Buffer.alloc(0);
+const NO_VIEW = viewOf(EMPTY_BUFFER);
 /** Up to this length, a loop in JavaScript is faster than a call of Node's encoder. */
 const SHORT_TEXT = 16;
 /** Up to this length, copying bytes in a loop is faster than a native call. */
@@ -25,14 +25,14 @@ export class JuteWriter {
    * null if the result did not fit into a slab.
    */
   takenSlab: Slab | null = null;
-  #slab: Buffer = NOTHING;
+  #slab: Buffer = EMPTY_BUFFER;
   /** View of the same memory: a DataView stores a number in one instruction instead of four. */
   #view: DataView = NO_VIEW;
   #start = 0;
   #at = 0;
   readonly #pool: SlabPool | null;
   /** The slab borrowed from the pool that is being written to. */
-  #lent: Slab | null = null;
+  #borrowed: Slab | null = null;
 
   /**
    * `memory`: size of each allocation in bytes (more if a message needs it), or a pool. Nothing is
@@ -157,14 +157,14 @@ export class JuteWriter {
   take(): Buffer {
     const taken = this.bytes();
     if (this.#pool !== null) {
-      this.takenSlab = this.#lent;
-      this.#lent = null;
-      this.#install(NOTHING, NO_VIEW, 0);
+      this.takenSlab = this.#borrowed;
+      this.#borrowed = null;
+      this.#useMemory(EMPTY_BUFFER, NO_VIEW, 0);
       return taken;
     }
     this.#start = this.#at;
     // A slab that grew for one large message is not reused for small ones.
-    if (this.#slab.length > this.slabBytes) this.#install(NOTHING, NO_VIEW, 0);
+    if (this.#slab.length > this.slabBytes) this.#useMemory(EMPTY_BUFFER, NO_VIEW, 0);
     return taken;
   }
 
@@ -174,7 +174,7 @@ export class JuteWriter {
   }
 
   /** Reserves room for this many bytes at once, so that the buffer need not grow repeatedly. */
-  expect(size: number): void {
+  ensureCapacity(size: number): void {
     this.#reserve(size);
   }
 
@@ -200,20 +200,20 @@ export class JuteWriter {
 
   #grow(size: number): void {
     const used = this.#at - this.#start;
-    if (this.#pool !== null && used === 0 && size <= this.slabBytes && this.#lent === null) {
-      this.#lent = this.#pool.take();
-      return this.#install(this.#lent.memory, this.#lent.view, 0);
+    if (this.#pool !== null && used === 0 && size <= this.slabBytes && this.#borrowed === null) {
+      this.#borrowed = this.#pool.take();
+      return this.#useMemory(this.#borrowed.memory, this.#borrowed.view, 0);
     }
     let capacity = this.slabBytes;
     while (capacity < used + size) capacity *= 2;
     const slab = Buffer.allocUnsafe(capacity);
     this.#slab.copy(slab, 0, this.#start, this.#at);
-    this.#lent?.release();
-    this.#lent = null;
-    this.#install(slab, viewOf(slab), used);
+    this.#borrowed?.release();
+    this.#borrowed = null;
+    this.#useMemory(slab, viewOf(slab), used);
   }
 
-  #install(slab: Buffer, view: DataView, used: number): void {
+  #useMemory(slab: Buffer, view: DataView, used: number): void {
     this.#slab = slab;
     this.#view = view;
     this.#start = 0;

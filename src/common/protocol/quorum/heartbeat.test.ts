@@ -30,7 +30,13 @@ function decoded(bytes: Buffer) {
 
 test("a vote that asks for heartbeats, and a heartbeat, are read as they were written", () => {
   const vote = { leader: 1, zxid: 5, electionEpoch: 2, peerEpoch: 1 } as Vote;
-  const notification = { state: "LOOKING", vote, version: 2, config: "", beats: true } as const;
+  const notification = {
+    state: "LOOKING",
+    vote,
+    version: 2,
+    config: "",
+    wantsHeartbeats: true,
+  } as const;
   for (const heartbeat of [
     HEARTBEAT,
     { ...HEARTBEAT, leader: 0 as ServerId, zxid: (2 ** 40) as Zxid, isQuorumConnected: false },

@@ -22,7 +22,7 @@ const MIN_LONG = -(2n ** 63n);
 const InitialMessageVersion = { one: -65536, two: -65535 } as const;
 /** QuorumCnxManager.maxBuffer, and PACKETMAXSIZE. */
 const MAX_ADDRESS_BYTES = 2048;
-const MAX_FRAME = 524288;
+const MAX_FRAME_BYTES = 524288;
 
 /** `FastLeaderElection.Notification.CURRENTVERSION`: with config text. */
 export const NOTIFICATION_VERSION = 2;
@@ -48,7 +48,7 @@ export interface Notification {
   /** The sender's committed config; null if the peer does not send it. */
   readonly config: string | null;
   /** Whether the sender wants to exchange heartbeats (heartbeat.ts). */
-  readonly beats?: true;
+  readonly wantsHeartbeats?: true;
   /** Apache's servers do not send it. */
   readonly sender?: Sender;
 }
@@ -60,7 +60,7 @@ export type ElectionMessage =
   /** A complete frame with invalid content; it is skipped, as in FastLeaderElection. */
   | { readonly type: "MALFORMED"; readonly error: JuteError };
 
-const SAYS: Readonly<Record<PeerState, string>> = {
+const VERB_OF_STATE: Readonly<Record<PeerState, string>> = {
   LOOKING: "votes for",
   FOLLOWING: "follows",
   LEADING: "leads",
@@ -69,8 +69,8 @@ const SAYS: Readonly<Record<PeerState, string>> = {
 
 /** What a notification says about its sender: "votes for 3", "leads". */
 export function notificationText(state: PeerState, leader: ServerId): string {
-  if (state === "LEADING") return SAYS[state];
-  return `${SAYS[state]} ${leader === NO_LEADER ? "nobody" : leader}`;
+  if (state === "LEADING") return VERB_OF_STATE[state];
+  return `${VERB_OF_STATE[state]} ${leader === NO_LEADER ? "nobody" : leader}`;
 }
 
 /**
@@ -102,7 +102,7 @@ export function writeNotification(writer: JuteWriter, notification: Notification
   }
   writer.int(version);
   if (version > 1) writer.ustring(config ?? "");
-  if (notification.beats) writer.int(HEARTBEAT_MARK);
+  if (notification.wantsHeartbeats) writer.int(HEARTBEAT_MARK);
   if (notification.sender !== undefined) writeSender(writer, notification.sender);
   writer.patchInt(at, writer.offset - at - 4);
 }
@@ -132,7 +132,7 @@ export function readNotification(reader: JuteReader): Notification {
   const mark = version > 1 ? readMark(reader) : null;
   const more =
     mark === HEARTBEAT_MARK
-      ? { beats: true as const, ...readSender(reader) }
+      ? { wantsHeartbeats: true as const, ...readSender(reader) }
       : readSender(reader, mark);
   return { state, vote: { leader, zxid, electionEpoch, peerEpoch }, version, config, ...more };
 }
@@ -156,14 +156,14 @@ export class ElectionDecoder {
   readonly #reader = new JuteReader(Buffer.alloc(0));
   #stage: "version" | "sid" | "addresses" | "length" | "notification";
   #sid = 0;
-  #wanted = 8;
+  #wantedBytes = 8;
   /** A heartbeat that repeats this one is returned as the same object. */
-  #lastBeat: { readonly frame: Buffer; readonly message: ElectionMessage } | null = null;
-  #refused: JuteError | null = null;
+  #lastHeartbeat: { readonly frame: Buffer; readonly message: ElectionMessage } | null = null;
+  #failure: JuteError | null = null;
 
   constructor(side: "acceptor" | "initiator") {
     this.#stage = side === "acceptor" ? "version" : "length";
-    this.#wanted = side === "acceptor" ? 8 : 4;
+    this.#wantedBytes = side === "acceptor" ? 8 : 4;
   }
 
   push(chunk: Buffer): void {
@@ -171,8 +171,8 @@ export class ElectionDecoder {
   }
 
   /** Copies what is left of the last pushed chunk, so that the caller may reuse its memory. */
-  keep(): void {
-    this.#queue.keep();
+  copyUnread(): void {
+    this.#queue.copyUnread();
   }
 
   /**
@@ -180,16 +180,16 @@ export class ElectionDecoder {
    * decoded any further; close the connection then.
    */
   next(): ElectionMessage | null {
-    if (this.#refused !== null) throw this.#refused;
+    if (this.#failure !== null) throw this.#failure;
     try {
       for (;;) {
-        if (!this.#queue.take(this.#wanted)) return null;
+        if (!this.#queue.take(this.#wantedBytes)) return null;
         this.#reader.reset(this.#queue.bytes, this.#queue.start, this.#queue.end);
         const message = this.#step(this.#reader);
         if (message !== null) return message;
       }
     } catch (error) {
-      if (error instanceof JuteError) this.#refused = error;
+      if (error instanceof JuteError) this.#failure = error;
       throw error;
     }
   }
@@ -199,7 +199,7 @@ export class ElectionDecoder {
       case "version": {
         const version = reader.long();
         // Peers before 3.5 send only their server id.
-        if (version >= 0) return this.#introduced(version, []);
+        if (version >= 0) return this.#finishInitialMessage(version, []);
         if (version !== InitialMessageVersion.one && version !== InitialMessageVersion.two) {
           throw new JuteError("UNKNOWN_TYPE", `An initial message of version ${version}`, version);
         }
@@ -208,36 +208,36 @@ export class ElectionDecoder {
       }
       case "sid": {
         this.#sid = reader.long();
-        this.#expect("addresses", this.#length(reader.int(), MAX_ADDRESS_BYTES));
+        this.#expect("addresses", this.#checkLength(reader.int(), MAX_ADDRESS_BYTES));
         return null;
       }
       case "addresses":
-        return this.#introduced(this.#sid, reader.rest().toString("utf8").split("|"));
+        return this.#finishInitialMessage(this.#sid, reader.rest().toString("utf8").split("|"));
       case "length": {
-        this.#expect("notification", this.#length(reader.int(), MAX_FRAME));
+        this.#expect("notification", this.#checkLength(reader.int(), MAX_FRAME_BYTES));
         return null;
       }
       case "notification": {
         this.#expect("length", 4);
-        return this.#notification(reader);
+        return this.#decodeFrame(reader);
       }
     }
   }
 
-  #introduced(sid: number, addresses: readonly string[]): ElectionMessage {
+  #finishInitialMessage(sid: number, addresses: readonly string[]): ElectionMessage {
     this.#expect("length", 4);
     return { type: "INITIAL_MESSAGE", initial: { sid: sid as ServerId, addresses } };
   }
 
-  #notification(reader: JuteReader): ElectionMessage {
+  #decodeFrame(reader: JuteReader): ElectionMessage {
     try {
       const { bytes, start, end } = this.#queue;
       if (reader.remaining >= 4 && reader.int() === HEARTBEAT_MARK) {
-        if (this.#lastBeat?.frame.compare(bytes, start, end) !== 0) {
+        if (this.#lastHeartbeat?.frame.compare(bytes, start, end) !== 0) {
           const message = { type: "HEARTBEAT", heartbeat: readHeartbeat(reader) } as const;
-          this.#lastBeat = { frame: Buffer.from(bytes.subarray(start, end)), message };
+          this.#lastHeartbeat = { frame: Buffer.from(bytes.subarray(start, end)), message };
         }
-        return this.#lastBeat.message;
+        return this.#lastHeartbeat.message;
       }
       reader.reset(bytes, start, end);
       return { type: "NOTIFICATION", notification: readNotification(reader) };
@@ -249,10 +249,10 @@ export class ElectionDecoder {
 
   #expect(stage: "sid" | "addresses" | "length" | "notification", bytes: number): void {
     this.#stage = stage;
-    this.#wanted = bytes;
+    this.#wantedBytes = bytes;
   }
 
-  #length(length: number, limit: number): number {
+  #checkLength(length: number, limit: number): number {
     if (length < 1 || length > limit) {
       throw new JuteError("BAD_LENGTH", `A length of ${length}, limit ${limit}`, length);
     }

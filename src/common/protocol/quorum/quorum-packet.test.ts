@@ -75,7 +75,7 @@ test("frames are complete even if the memory of chunks is reused", () => {
         for (let packet = decoder.next(); packet !== null; packet = decoder.next()) {
           seen.push({ ...packet, data: packet.data === null ? null : Buffer.from(packet.data) });
         }
-        decoder.keep();
+        decoder.copyUnread();
         lent.fill(0xa5);
       }
       expect(seen).toEqual(packets);

@@ -65,18 +65,18 @@ export const RECORDS_MOVES = Buffer.from([1]);
 
 /**
  * A REVALIDATE for this session, which never exists, asks the leader to confirm the reports before
- * it. With the timeout `ANY_ORDER`, the answer may overtake those for other sessions; an observer
+ * it. With the timeout `ANY_ORDER_TIMEOUT`, the answer may overtake those for other sessions; an observer
  * master of Apache's does not allow that.
  */
-export const RENEWAL = 0n as SessionId;
-export const ANY_ORDER = -1;
+export const RENEWAL_SESSION_ID = 0n as SessionId;
+export const ANY_ORDER_TIMEOUT = -1;
 
 /**
  * A REVALIDATE with this zxid instead of -1 only asks whether its session lives, and moves nothing.
  * Such packets are answered in their own order, and are sent only to a leader whose UPTODATE has
  * named the ensemble's id, or that there is none.
  */
-export const SESSION_CHECK = 1;
+export const SESSION_CHECK_ZXID = 1;
 
 /** The ustring that a leader appends to the SNAP stream. */
 export const SNAP_SIGNATURE = "BenWasHere";
@@ -167,9 +167,9 @@ const MAX_IDS = 2 ** 16;
  * Limit for packets from a leader: a learner must accept every acknowledged txn, whatever its own
  * `jute.maxbuffer` is.
  */
-const ANY_TXN_BYTES = 2 ** 30;
+const DEFAULT_LIMIT_BYTES = 2 ** 30;
 /** Size of a packet with null data and null ids. */
-const SHORTEST_BYTES = 20;
+const MIN_PACKET_BYTES = 20;
 const TWO_32 = 2 ** 32;
 /** Upper half of 2^53, the first number that is not a safe integer. */
 const MAX_HIGH = 2 ** 21;
@@ -189,7 +189,7 @@ export class QuorumPacketDecoder {
   #stage: "head" | "data" | "count" | "length" | "text" = "head";
   #type = 0;
   #zxid = -1;
-  #wanted = 0;
+  #wantedBytes = 0;
   #data: Buffer | null = null;
   #idsLeft = 0;
   #ids: Id[] | null = null;
@@ -197,7 +197,7 @@ export class QuorumPacketDecoder {
   #scheme: string | null = null;
   /** Most requests of a learner carry the ids of the same few clients. */
   readonly #idLists = new IdListMemo();
-  #refused: JuteError | null = null;
+  #failure: JuteError | null = null;
   /**
    * The object that `next` returns each time. A write takes at least eight packets; one object for
    * each would be a tenth of all garbage.
@@ -209,7 +209,7 @@ export class QuorumPacketDecoder {
     authinfo: null,
   };
 
-  constructor(limit = ANY_TXN_BYTES) {
+  constructor(limit = DEFAULT_LIMIT_BYTES) {
     this.limit = limit;
   }
 
@@ -221,10 +221,10 @@ export class QuorumPacketDecoder {
    * Copies what is left of the last pushed chunk, so that the caller may reuse its memory. The data
    * of returned packets becomes invalid.
    */
-  keep(): void {
+  copyUnread(): void {
     // Data of a packet whose ids have not arrived yet.
     if (this.#data !== null) this.#data = Buffer.from(this.#data);
-    this.#queue.keep();
+    this.#queue.copyUnread();
   }
 
   /**
@@ -232,11 +232,11 @@ export class QuorumPacketDecoder {
    * again on every later call.
    */
   next(): QuorumPacket | null {
-    if (this.#refused !== null) throw this.#refused;
+    if (this.#failure !== null) throw this.#failure;
     try {
       return this.#next();
     } catch (error) {
-      if (error instanceof JuteError) this.#refused = error;
+      if (error instanceof JuteError) this.#failure = error;
       throw error;
     }
   }
@@ -249,7 +249,7 @@ export class QuorumPacketDecoder {
 
   #next(): QuorumPacket | null {
     if (this.#stage === "head") {
-      const packet = this.#whole();
+      const packet = this.#decodeContiguous();
       if (packet !== null) return packet;
     }
     for (;;) {
@@ -259,15 +259,15 @@ export class QuorumPacketDecoder {
           if (reader === null) return null;
           this.#type = reader.int();
           this.#zxid = reader.long();
-          this.#wanted = this.#checked(reader.int());
+          this.#wantedBytes = this.#checkLength(reader.int());
           this.#stage = "data";
           break;
         }
         case "data": {
-          if (this.#wanted < 0) {
+          if (this.#wantedBytes < 0) {
             this.#data = null;
           } else {
-            const reader = this.#take(this.#wanted);
+            const reader = this.#take(this.#wantedBytes);
             if (reader === null) return null;
             this.#data = reader.rest();
           }
@@ -291,15 +291,15 @@ export class QuorumPacketDecoder {
         case "length": {
           const reader = this.#take(4);
           if (reader === null) return null;
-          this.#wanted = this.#checked(reader.int());
-          this.#idBytes += Math.max(this.#wanted, 0);
-          this.#checked(this.#idBytes);
+          this.#wantedBytes = this.#checkLength(reader.int());
+          this.#idBytes += Math.max(this.#wantedBytes, 0);
+          this.#checkLength(this.#idBytes);
           this.#stage = "text";
           break;
         }
         case "text": {
           const queue = this.#queue;
-          if (!queue.take(Math.max(this.#wanted, 0))) return null;
+          if (!queue.take(Math.max(this.#wantedBytes, 0))) return null;
           this.#addText(queue.bytes.toString("utf8", queue.start, queue.end));
           if (this.#idsLeft === 0) return this.#finish();
           this.#stage = "length";
@@ -314,11 +314,11 @@ export class QuorumPacketDecoder {
    * costs several times as much. Returns null for anything incomplete or invalid, which is then
    * decoded in stages.
    */
-  #whole(): QuorumPacket | null {
+  #decodeContiguous(): QuorumPacket | null {
     const queue = this.#queue;
     queue.peek();
     const { bytes, start, end } = queue;
-    if (end - start < SHORTEST_BYTES) return null;
+    if (end - start < MIN_PACKET_BYTES) return null;
     const high = intAt(bytes, start + 4);
     const length = intAt(bytes, start + 12);
     const from = start + 16;
@@ -373,7 +373,7 @@ export class QuorumPacketDecoder {
     return this.#reader;
   }
 
-  #checked(length: number): number {
+  #checkLength(length: number): number {
     if (length < -1 || length > this.limit) {
       throw new JuteError("BAD_LENGTH", `A length of ${length}, limit ${this.limit}`, length);
     }

@@ -2,7 +2,7 @@
  * The latest steps of a server's charts, and its load: all that the live page asks for each second,
  * because a request costs more than its answer. Not a command of Apache ZooKeeper.
  */
-import type { TraceLine } from "../../../common/charts/chart-trace.ts";
+import type { TracedStep } from "../../../common/charts/chart-trace.ts";
 import type { ServerMessage } from "../../../common/telemetry/message-log.ts";
 import { question } from "../command.ts";
 import { Double, type Json } from "../json.ts";
@@ -38,7 +38,7 @@ const charts = question({
 });
 
 /** An array instead of an object, since there can be a thousand of them. */
-function stepJson({ atMs, chart, from, event, to, reason }: TraceLine): Json {
+function stepJson({ atMs, chart, from, event, to, reason }: TracedStep): Json {
   return [
     Math.round(atMs * 10) / 10,
     chart,

@@ -3,7 +3,7 @@
  * NIOServerCnxn.dumpConnectionInfo).
  */
 import { formatZxid, type SessionId, type Zxid } from "../../../../spec/vocabulary.ts";
-import type { Observed } from "../../../common/telemetry/counters.ts";
+import type { ReadonlyCounters } from "../../../common/telemetry/counters.ts";
 import type { SizeRange } from "../../../common/telemetry/series.ts";
 import { FULL_VERSION } from "../../../common/version.ts";
 import { bracketed } from "../../config/ensemble/server-address.ts";
@@ -29,9 +29,9 @@ interface Statistics {
   readonly outstanding: number;
   readonly lastProcessedZxid: Zxid;
   readonly nodeCount: number;
-  readonly responseBytes: Observed<SizeRange>;
+  readonly responseBytes: ReadonlyCounters<SizeRange>;
   /** Only on leaders. */
-  readonly proposalBytes: Observed<SizeRange> | null;
+  readonly proposalBytes: ReadonlyCounters<SizeRange> | null;
   readonly slowFsyncs: number;
   readonly dataDirBytes: number;
   readonly logDirBytes: number;
@@ -117,7 +117,7 @@ function statisticsJson(record: Statistics): JsonObject {
   };
 }
 
-function sizesJson({ last, min, max }: Observed<SizeRange>): JsonObject {
+function sizesJson({ last, min, max }: ReadonlyCounters<SizeRange>): JsonObject {
   return { last_buffer_size: last, min_buffer_size: min, max_buffer_size: max };
 }
 

@@ -307,7 +307,7 @@ export class ElectionChannels {
       this.#options.destroy(socket);
       this.closed(socket);
     } finally {
-      side.decoder.keep();
+      side.decoder.copyUnread();
     }
   }
 

@@ -132,7 +132,7 @@ export class ElectionPort implements RoleNotifications {
 
   #notification(state: PeerState, vote: Vote): Notification {
     const { membership, config, identity } = this.#options;
-    const beats = this.hasHeartbeats && { beats: true as const };
+    const beats = this.hasHeartbeats && { wantsHeartbeats: true as const };
     const ours = { ...beats, sender: { sid: config.serverId, ensemble: identity.id } };
     return {
       state,
@@ -190,10 +190,13 @@ export class ElectionPort implements RoleNotifications {
     });
   }
 
-  #notified(from: ServerId, { vote, state, config, beats, sender }: Notification): string | null {
+  #notified(
+    from: ServerId,
+    { vote, state, config, wantsHeartbeats, sender }: Notification,
+  ): string | null {
     const implausible = implausibleVote(vote);
     if (implausible !== null) return implausible;
-    if (beats) {
+    if (wantsHeartbeats) {
       this.#heard(from, null);
     } else {
       this.detectors.delete(from);

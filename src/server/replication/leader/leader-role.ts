@@ -18,11 +18,11 @@ import type { HotFunctions } from "../../../common/charts/hot-handlers.ts";
 import { JuteReader } from "../../../common/protocol/jute/jute-reader.ts";
 import { OpCode } from "../../../common/protocol/opcodes.ts";
 import {
-  ANY_ORDER,
+  ANY_ORDER_TIMEOUT,
   PacketType,
   type QuorumPacket,
-  RENEWAL,
-  SESSION_CHECK,
+  RENEWAL_SESSION_ID,
+  SESSION_CHECK_ZXID,
 } from "../../../common/protocol/quorum/quorum-packet.ts";
 import type { LoggedTxn } from "../../persistence/storage-facts.ts";
 import type { PeerFunctions } from "../peer-chart.ts";
@@ -332,12 +332,12 @@ export class LeaderRole extends LearnerMaster<
     const sessionId = reader.int64() as SessionId;
     const timeoutMs = reader.int();
     const { zxid } = packet;
-    if (zxid !== SESSION_CHECK && sessionId !== RENEWAL)
+    if (zxid !== SESSION_CHECK_ZXID && sessionId !== RENEWAL_SESSION_ID)
       this.services.counters.revalidationsAsked++;
     const answer = (valid: boolean): void => handler.revalidated(zxid, sessionId, valid);
-    if (zxid === SESSION_CHECK) {
+    if (zxid === SESSION_CHECK_ZXID) {
       primary.checkSession({ sessionId, timeoutMs }, answer);
-    } else if (sessionId === RENEWAL && timeoutMs === ANY_ORDER) {
+    } else if (sessionId === RENEWAL_SESSION_ID && timeoutMs === ANY_ORDER_TIMEOUT) {
       primary.proof.confirm(primary.broadcast.lastCommitted, () => answer(false));
     } else {
       primary.revalidateFor(handler.sid, sessionId, timeoutMs, answer);

@@ -184,7 +184,7 @@ export class LearnerHandler implements ForwardingLink, PingedLink {
         if (this.chart.done) return;
       }
       this.tellAcked();
-      this.link.incoming.keep();
+      this.link.incoming.copyUnread();
     } catch (error) {
       if (!(error instanceof JuteError)) throw error;
       this.tellAcked();

@@ -17,11 +17,11 @@ import { JuteWriter } from "../../../common/protocol/jute/jute-writer.ts";
 import { OpCode } from "../../../common/protocol/opcodes.ts";
 import { identityIn, identityLine } from "../../../common/protocol/quorum/identity.ts";
 import {
-  ANY_ORDER,
+  ANY_ORDER_TIMEOUT,
   PacketType,
   type QuorumPacket,
-  RENEWAL,
-  SESSION_CHECK,
+  RENEWAL_SESSION_ID,
+  SESSION_CHECK_ZXID,
 } from "../../../common/protocol/quorum/quorum-packet.ts";
 import { threshold } from "../../../common/threshold.ts";
 import type { LoggedTxn } from "../../persistence/storage-facts.ts";
@@ -228,7 +228,7 @@ export class LearnerRole implements Upstream {
     const writer = this.#writer;
     writer.int64(sessionId);
     writer.int(timeoutMs);
-    this.connection.link.send(PacketType.REVALIDATE, SESSION_CHECK, writer.take());
+    this.connection.link.send(PacketType.REVALIDATE, SESSION_CHECK_ZXID, writer.take());
   }
 
   keepAlive(sessions: readonly HeardSession[]): void {
@@ -246,7 +246,7 @@ export class LearnerRole implements Upstream {
 
   renew(sessions: readonly HeardSession[]): void {
     this.keepAlive(sessions);
-    this.revalidate(RENEWAL, this.connection.recordsMoves ? ANY_ORDER : 0);
+    this.revalidate(RENEWAL_SESSION_ID, this.connection.recordsMoves ? ANY_ORDER_TIMEOUT : 0);
   }
 
   /** Tells the leader about active sessions. `touches`: the id and timeout of each. */
@@ -300,9 +300,9 @@ export class LearnerRole implements Upstream {
     const reader = new JuteReader(packet.data);
     const sessionId = reader.int64() as SessionId;
     const valid = reader.bool();
-    if (packet.zxid === SESSION_CHECK) return this.#sessionChecks.shift()?.(valid);
+    if (packet.zxid === SESSION_CHECK_ZXID) return this.#sessionChecks.shift()?.(valid);
     if (this.observers?.revalidated(packet, sessionId, valid) === true) return;
-    if (sessionId === RENEWAL) {
+    if (sessionId === RENEWAL_SESSION_ID) {
       this.services.clients.renewed();
     } else {
       this.services.clients.revalidated(sessionId, valid);

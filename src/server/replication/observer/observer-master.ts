@@ -9,7 +9,7 @@ import { OpCode } from "../../../common/protocol/opcodes.ts";
 import {
   PacketType,
   type QuorumPacket,
-  SESSION_CHECK,
+  SESSION_CHECK_ZXID,
 } from "../../../common/protocol/quorum/quorum-packet.ts";
 import { sessionOfEntry, typeOfEntry } from "../../../common/protocol/txn.ts";
 import type { Upstream } from "../../requests/upstream.ts";
@@ -203,7 +203,7 @@ export class ObserverMaster extends LearnerMaster {
       return handler.refuse("an observer sent a REVALIDATE of the wrong length");
     }
     const sessionId = data.readBigInt64BE() as SessionId;
-    if (zxid === SESSION_CHECK) {
+    if (zxid === SESSION_CHECK_ZXID) {
       const session = { sessionId, timeoutMs: data.readInt32BE(8) };
       return this.#follower.checkSession(session, (isAlive) =>
         handler.revalidated(zxid, sessionId, isAlive),

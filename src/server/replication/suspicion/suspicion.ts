@@ -320,7 +320,7 @@ export class Suspicion {
         return logger({ level: "warn", message: "the leader is suspected", data });
       }
       case "role.end":
-        counters.leaderDesertions++;
+        counters.leadersAbandoned++;
         return this.#endRole(effect.failing);
       case "role.abandon":
         return peer.send({ type: "LEADER_LOST", reason: "the server that was elected has ended" });

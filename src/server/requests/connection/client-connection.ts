@@ -184,7 +184,7 @@ export class ClientConnection {
   inputExhausted(): void {
     if (this.writeAccess !== "unproven") return;
 
-    const hasPartialRequest = this.decoder.pending > 0 || this.decoder.awaited > 0;
+    const hasPartialRequest = this.decoder.pendingBytes > 0 || this.decoder.awaitedFrameBytes > 0;
     if (!hasPartialRequest) this.writeAccess = "granted";
   }
 

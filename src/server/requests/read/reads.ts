@@ -310,7 +310,7 @@ export class Reads {
       // reads one by one.
       return ErrorCode.CONNECTIONLOSS;
     }
-    writer.expect(answerBytes);
+    writer.ensureCapacity(answerBytes);
     for (let i = 0; i < nodes.length; i++) {
       this.#readOfMulti(connection, writer, ops[i] as number, nodes[i]);
     }

@@ -45,7 +45,7 @@ export class ClientMemory {
   of(connection: ClientConnection): number {
     const { unsent, decoder, queue, account, login } = connection;
     const { deferred } = account;
-    const requests = decoder.pending + bytesOf(queue.head) + bytesOf(deferred);
+    const requests = decoder.pendingBytes + bytesOf(queue.head) + bytesOf(deferred);
     return unsent + requests + login.identityBytes + this.#options.watchBytes(connection);
   }
 

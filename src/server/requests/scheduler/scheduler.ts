@@ -294,14 +294,14 @@ export class Scheduler {
     // The first request is not prefetched, because usually there is no other.
     for (let prefetched = 1; executor.accepts(connection); prefetched--) {
       if (limits.full && canBePaused[connection.state]) return this.#pause(connection);
-      if (prefetched === 0 && decoder.pending >= LOOK_AHEAD_FROM_BYTES) {
+      if (prefetched === 0 && decoder.pendingBytes >= LOOK_AHEAD_FROM_BYTES) {
         decoder.peek();
         prefetched = this.#reads.prefetch(decoder.bytes, decoder.start, decoder.end);
       }
       const whole = decoder.next();
       const { bytes, start, end } = decoder;
       if (limits.countsLarge) {
-        const refusal = limits.refuses(connection, whole ? end - start : decoder.awaited);
+        const refusal = limits.refuses(connection, whole ? end - start : decoder.awaitedFrameBytes);
         if (refusal !== null) return this.#connections.drop(connection, refusal);
       }
       if (!whole) return connection.inputExhausted();
