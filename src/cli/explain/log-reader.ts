@@ -5,8 +5,8 @@
  */
 
 import { peerStates } from "../../../spec/peer/peer.machine.ts";
+import type { Incarnation } from "../../common/incidents/incarnations.ts";
 import { type Incident, isChangeOfMaster } from "../../common/incidents/incidents.ts";
-import type { Incarnation } from "../../common/incidents/lives.ts";
 import type { Note } from "../../common/incidents/notes.ts";
 import { APACHE_LINE, APACHE_TELLING, ApacheLog, silence } from "./apache-log.ts";
 import { type LogIncarnation, LogRecord, UNKNOWN_STATE } from "./log-record.ts";

@@ -8,7 +8,7 @@ import type { LearnerHandlerStateName } from "../../../spec/ensemble/learner-han
 import type { PeerStateName } from "../../../spec/peer/peer.machine.ts";
 import type { suspicionMachine } from "../../../spec/suspicion/suspicion.machine.ts";
 import type { RecordedStep } from "../../common/incidents/chart-history.ts";
-import type { Incarnation } from "../../common/incidents/lives.ts";
+import type { Incarnation } from "../../common/incidents/incarnations.ts";
 import { type Note, NoteCollector } from "../../common/incidents/notes.ts";
 
 export type Role = "leading" | "following" | "observing";

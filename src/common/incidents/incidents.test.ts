@@ -9,8 +9,8 @@ import { formatLogMessage } from "../../host/logging/logger.ts";
 import { type Action, LabEnsemble } from "../../web/lab/lab-ensemble.ts";
 import { serverStatus } from "../../web/lab/server-status.ts";
 import type { TracedEvent } from "../telemetry/trace.schema.ts";
+import { type Cause, type Incarnation, IncarnationReader } from "./incarnations.ts";
 import { type Incident, incidentsOf } from "./incidents.ts";
-import { type Cause, type Incarnation, IncarnationReader } from "./lives.ts";
 import { sentenceOf } from "./sentences.ts";
 
 interface Plant {

@@ -6,7 +6,7 @@
 import type { LearnerHandlerStateName } from "../../../spec/ensemble/learner-handler.machine.ts";
 import type { PeerStateName } from "../../../spec/peer/peer.machine.ts";
 import type { RecordedStep } from "./chart-history.ts";
-import type { Cause, Incarnation } from "./lives.ts";
+import type { Cause, Incarnation } from "./incarnations.ts";
 
 export interface Fault {
   readonly server: number;

@@ -2,7 +2,7 @@
  * Other information in servers' logs besides incidents: who led, starts and stops, and problems
  * with disks and clients. Lines about the same problem are combined into one note.
  */
-import type { Cause } from "./lives.ts";
+import type { Cause } from "./incarnations.ts";
 import { CAUSE_PHRASES, capitalize, formatDuration, serverName } from "./sentences.ts";
 
 export interface Note {

@@ -1,6 +1,6 @@
 import { expect, test } from "vitest";
+import { type Incarnation, IncarnationReader } from "./incarnations.ts";
 import { incidentsOf } from "./incidents.ts";
-import { type Incarnation, IncarnationReader } from "./lives.ts";
 import { historyAt, recordingOf } from "./recording.ts";
 
 /** A server's trace with steps of its peer chart: `[state, ms]`. */

@@ -1,7 +1,7 @@
 /** Combines the traces of an ensemble into a recording that a page can replay. */
 import { ChartHistory, type RecordedStep } from "./chart-history.ts";
+import type { Cause, Incarnation } from "./incarnations.ts";
 import type { Incident } from "./incidents.ts";
-import type { Cause, Incarnation } from "./lives.ts";
 import { type Note, noteSentence } from "./notes.ts";
 import { sentenceOf } from "./sentences.ts";
 

@@ -1,7 +1,7 @@
 /** Describes incidents in sentences for an operator. */
 
+import type { Cause } from "./incarnations.ts";
 import type { Fault, Incident } from "./incidents.ts";
-import type { Cause } from "./lives.ts";
 
 export const CAUSE_PHRASES: Readonly<Record<Cause, readonly [one: string, several: string]>> = {
   killed: ["was killed or crashed", "were killed or crashed"],
