@@ -1,5 +1,5 @@
 /** Faults by clients: many at once, invalid requests, or clients that do not read. */
-import type { RecordedClient } from "../run/recorded-client.ts";
+import type { RecordedClient } from "../faults/recorded-client.ts";
 import { attempt, several } from "../workloads/workload-context.ts";
 import type { Nemesis, NemesisContext } from "./nemesis.ts";
 

@@ -5,7 +5,7 @@
 import type { Random } from "../../src/testing/random.ts";
 import type { Facility, Machine, Testbed } from "../cluster/testbed.ts";
 import type { Settings } from "../cluster/zoo-cfg.ts";
-import type { Recorder } from "../run/recorder.ts";
+import type { Recorder } from "../faults/recorder.ts";
 import type { WorkloadContext } from "../workloads/workload-context.ts";
 
 export interface Nemesis {

@@ -13,7 +13,7 @@ import { clientRuntime } from "../../src/testing/host/client-runtime.ts";
 import { Random } from "../../src/testing/random.ts";
 import type { Disks, Lift, LinkKind, Machine, Role, Testbed } from "../cluster/testbed.ts";
 import { ROLE_OF_MODE } from "../cluster/testbed.ts";
-import type { Recorder } from "../run/recorder.ts";
+import type { Recorder } from "../faults/recorder.ts";
 import { Oracle } from "./oracle/oracle.ts";
 import { SimulatedMachine } from "./simulated-machine.ts";
 import { PORTS, SimulatedRoutes } from "./simulated-routes.ts";

@@ -3,7 +3,7 @@
  * every zxid.
  */
 import type { Random } from "../../src/testing/random.ts";
-import type { RecordedClient } from "../run/recorded-client.ts";
+import type { RecordedClient } from "../faults/recorded-client.ts";
 import { prepare, type Workload } from "./workload-context.ts";
 
 const ROOT = "/bank";

@@ -1,6 +1,6 @@
 /** Locks (the client's recipe): the client that holds /lock/<name> writes to /guarded/<name>. */
 import { acquireLock, type Lease } from "../../src/client/recipes/index.ts";
-import type { RecordedClient } from "../run/recorded-client.ts";
+import type { RecordedClient } from "../faults/recorded-client.ts";
 import {
   attempt,
   prepare,

@@ -4,7 +4,7 @@
  * breaks in the middle, the applied requests must be a prefix.
  */
 import type { Random } from "../../src/testing/random.ts";
-import type { RecordedClient } from "../run/recorded-client.ts";
+import type { RecordedClient } from "../faults/recorded-client.ts";
 import {
   attempt,
   prepare,

@@ -4,7 +4,7 @@
  * do not end at the same time.
  */
 import type { Random } from "../../src/testing/random.ts";
-import type { RecordedClient } from "../run/recorded-client.ts";
+import type { RecordedClient } from "../faults/recorded-client.ts";
 import { attempt, prepare, type Workload, type WorkloadContext } from "./workload-context.ts";
 
 const ROOT = "/register";

@@ -5,7 +5,7 @@
  * have an unknown result.
  */
 import type { Random } from "../../src/testing/random.ts";
-import type { RecordedClient } from "../run/recorded-client.ts";
+import type { RecordedClient } from "../faults/recorded-client.ts";
 import {
   attempt,
   type PrivateLinks,

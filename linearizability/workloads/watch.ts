@@ -5,7 +5,7 @@
  * that each history is small enough for the search.
  */
 import type { Random } from "../../src/testing/random.ts";
-import type { RecordedClient } from "../run/recorded-client.ts";
+import type { RecordedClient } from "../faults/recorded-client.ts";
 import { attempt, prepare, type Workload, type WorkloadContext } from "./workload-context.ts";
 
 const ROOT = "/watch";

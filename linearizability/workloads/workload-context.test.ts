@@ -1,7 +1,7 @@
 import { expect, test } from "vitest";
 import { REAL_TIME, type Testbed } from "../cluster/testbed.ts";
-import type { Recorder } from "../run/recorder.ts";
-import { Tally } from "../run/tally.ts";
+import type { Recorder } from "../faults/recorder.ts";
+import { Tally } from "../faults/tally.ts";
 import { WorkloadContext } from "./workload-context.ts";
 
 /** Simulates clients that get `answered` answers per second, without faults. */

@@ -6,8 +6,8 @@ import type { ServerKind } from "../cluster/launch.ts";
 import type { OptionalRequest } from "../cluster/survey.ts";
 import type { ClientRoutes, Testbed, Time } from "../cluster/testbed.ts";
 import type { Settings } from "../cluster/zoo-cfg.ts";
-import { RecordedClient } from "../run/recorded-client.ts";
-import type { Recorder } from "../run/recorder.ts";
+import { RecordedClient } from "../faults/recorded-client.ts";
+import type { Recorder } from "../faults/recorder.ts";
 
 export interface WorkloadContextOptions {
   readonly recorder: Recorder;

@@ -1,6 +1,6 @@
 import { expect, test } from "vitest";
-import { MUTANTS } from "./checks.ts";
 import { FAMILIES, killersOf } from "./killers.ts";
+import { MUTANTS } from "./searches.ts";
 
 // Only checks the declarations; `npm run check:model -- --mutants` checks which mutants are really
 // detected.

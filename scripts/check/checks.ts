@@ -16,7 +16,7 @@ export type Check = { readonly name: string; readonly seconds: number } & (
 // biome-ignore lint/suspicious/noTemplateCurlyInString: expanded by the shell
 const SEED = "${TEST_SEED:-1}";
 const SIMULATE = `node build/linearizability/simulator/main.js --threads 1 --from ${SEED}`;
-const SEARCH = "node build/model-tests/suite/main.js";
+const SEARCH = "node build/model-tests/models/main.js";
 
 /** These come first. If one fails, the others do not start. */
 export const STATIC: readonly Check[] = [
@@ -24,7 +24,11 @@ export const STATIC: readonly Check[] = [
   { name: "lint", seconds: 15, command: "npx biome check --error-on-warnings" },
   { name: "imports", seconds: 10, command: "npx depcruise ." },
   { name: "unused", seconds: 10, command: "npx knip" },
-  { name: "generated", seconds: 15, tests: ["scripts/diagrams/stale", "scripts/chart-coverage/"] },
+  {
+    name: "generated",
+    seconds: 15,
+    tests: ["scripts/diagrams/stale", "scripts/diagrams/chart-coverage/"],
+  },
   { name: "text", seconds: 5, tests: ["scripts/conventions/text"] },
 ];
 
@@ -40,18 +44,18 @@ export const DEEP: readonly Check[] = [
     seconds: 90,
     command: `node build/linearizability/zab/main.js --seconds 75 --seed ${SEED}`,
   },
-  { name: "faults", seconds: 200, tests: ["test/faults/"] },
+  { name: "faults", seconds: 200, tests: ["test/fault-runs/"] },
   {
     name: "sessions",
     seconds: 130,
     tests: ["model-tests/scenarios/leases", "model-tests/scenarios/moves"],
   },
   { name: "partitions", seconds: 60, tests: ["model-tests/scenarios/partitions"] },
-  { name: "calm", seconds: 70, tests: ["linearizability/simulator/calm"] },
+  { name: "calm", seconds: 70, tests: ["linearizability/simulator/availability"] },
   {
     name: "storage",
     seconds: 80,
-    tests: ["model-tests/models/storage-search", "model-tests/scenarios/hostile-disks"],
+    tests: ["model-tests/storage/storage-search", "model-tests/storage/hostile-disks"],
   },
   { name: "scenes", seconds: 110, tests: ["model-tests/scenarios/"] },
   { name: "recipes", seconds: 110, tests: ["linearizability/simulator/recipes/"] },

@@ -30,4 +30,4 @@ export function coverageOf({ charts }: CoverageData, chartId: string): Coverage 
 }
 
 /** What `npm run tool -- chart-coverage` has measured. */
-export const COVERAGE_FILE = inCheckout("scripts/chart-coverage/coverage.json");
+export const COVERAGE_FILE = inCheckout("scripts/diagrams/chart-coverage/coverage.json");

@@ -47,7 +47,7 @@ export async function killedBy(check: string, trial: Trial): Promise<string | nu
   if (check === "faults") return onProcesses(trial);
   const [, file, name = ""] = /^test (\S+) ?(.*)/.exec(check) ?? [];
   if (file === undefined) {
-    const text = await output(directory, "build/model-tests/suite/main.js", [check]);
+    const text = await output(directory, "build/model-tests/models/main.js", [check]);
     return / violated$/m.test(text) ? (/(\w+) FAILS/.exec(text)?.[1] ?? "violated") : null;
   }
   const text = await output(
@@ -92,7 +92,7 @@ async function onProcesses({ directory, mutant }: Trial): Promise<string | null>
     "--servers=3",
   ];
   // The run's own exit code does not say what the history shows.
-  await output(directory, "build/linearizability/run/main.js", run).catch(String);
+  await output(directory, "build/linearizability/faults/main.js", run).catch(String);
   // The checker uses parts of the server, so it must not have the mutant.
   const text = await output(inCheckout("."), "build/linearizability/checker/main.js", [
     `--under=${directory}/runs`,

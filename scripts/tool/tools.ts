@@ -13,7 +13,7 @@ export const TOOLS: ReadonlyMap<string, readonly [main: string, summary: string]
   ],
   [
     "chart-coverage",
-    ["scripts/chart-coverage/main.ts", "measure which transitions the checks take"],
+    ["scripts/diagrams/chart-coverage/main.ts", "measure which transitions the checks take"],
   ],
   [
     "mutation-score",

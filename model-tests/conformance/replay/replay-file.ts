@@ -9,7 +9,7 @@ import type { ReplayFile } from "../../checker/replay-file.schema.ts";
 import { type TraceStep, traceOf } from "../../checker/trace.ts";
 import type { ElectionModel } from "../../models/election/election-model.ts";
 import type { JoinedModel } from "../../models/joined/joined-model.ts";
-import { CHECKS, MUTANTS } from "../../suite/checks.ts";
+import { CHECKS, MUTANTS } from "../../suite/searches.ts";
 import { ElectionReplay } from "./election-replay.ts";
 import { ReplayError, type ReplayResult, realBounds, ZabReplay } from "./zab-replay.ts";
 

@@ -9,7 +9,7 @@ import { randomTrace } from "../../checker/random-walk.ts";
 import { runMutant } from "../../checker/run-mutants.ts";
 import { MC1_SLICE, MC2 } from "../../models/zab/zab-checks.ts";
 import { boundsText, zabModel } from "../../models/zab/zab-model.ts";
-import { MUTANTS } from "../../suite/checks.ts";
+import { MUTANTS } from "../../suite/searches.ts";
 import { replayFile, replayLines } from "./replay-file.ts";
 import { ReplayError, type ReplayResult, realBounds, ZabReplay } from "./zab-replay.ts";
 

@@ -1,7 +1,7 @@
 import { expect, test } from "vitest";
 import { explore } from "../../checker/explorer.ts";
 import { printTrace } from "../../checker/print-trace.ts";
-import { checkNamed } from "../../suite/checks.ts";
+import { checkNamed } from "../../suite/searches.ts";
 import { ZAB_INVARIANTS } from "./zab-invariants.ts";
 import { createModel, MAX_EPOCH } from "./zab-model.ts";
 import { ZAB_MUTANTS } from "./zab-mutants.ts";

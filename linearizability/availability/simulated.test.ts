@@ -1,6 +1,6 @@
 import { expect, test } from "vitest";
-import { SCENARIOS } from "../calm/scenarios.ts";
-import { disturbances } from "./calm.ts";
+import { disturbances } from "../simulator/availability.ts";
+import { SCENARIOS } from "./scenarios.ts";
 
 const SEED = Number(process.env["TEST_SEED"] ?? 1);
 const SEEDS = Array.from({ length: Number(process.env["CALM_SEEDS"] ?? 2) }, (_, at) => SEED + at);

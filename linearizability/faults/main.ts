@@ -5,7 +5,7 @@ import { randomUUID } from "node:crypto";
 import { join, relative, resolve } from "node:path";
 import { type OptionsOf, runTool, UsageError } from "../../src/cli/command-line.ts";
 import { writeJsonFile } from "../../src/cli/json-files.ts";
-import { compare } from "../calm/compare.ts";
+import { compare } from "../availability/compare.ts";
 import { describeFigures, doubtsOf, figuresOf } from "../checker/figures.ts";
 import { quoted } from "../cluster/shell.ts";
 import type { Testbed } from "../cluster/testbed.ts";

@@ -1,8 +1,8 @@
 import { readFileSync } from "node:fs";
 import { expect, test } from "vitest";
-import { ChartCoverage } from "../../model-tests/checker/chart-coverage.ts";
-import { charts } from "../../spec/charts.ts";
-import { COVERAGE_FILE, type CoverageData } from "../diagrams/coverage.ts";
+import { ChartCoverage } from "../../../model-tests/checker/chart-coverage.ts";
+import { charts } from "../../../spec/charts.ts";
+import { COVERAGE_FILE, type CoverageData } from "../coverage.ts";
 import { UNCOVERED_TRANSITIONS } from "./measure.ts";
 
 const REMEDY =

@@ -4,9 +4,9 @@
  * none may expire.
  */
 import assert from "node:assert/strict";
-import { type Measurement, measure, needless, USUAL_LIMITS } from "../calm/measure.ts";
-import { FROZEN_LEADER, SCENARIOS, type Scenario } from "../calm/scenarios.ts";
-import { Recorder } from "../run/recorder.ts";
+import { type Measurement, measure, needless, USUAL_LIMITS } from "../availability/measure.ts";
+import { FROZEN_LEADER, SCENARIOS, type Scenario } from "../availability/scenarios.ts";
+import { Recorder } from "../faults/recorder.ts";
 import { SimulatedCluster } from "./simulated-cluster.ts";
 import type { SimulatedMachine } from "./simulated-machine.ts";
 import { VirtualTime } from "./virtual-time.ts";

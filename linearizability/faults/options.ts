@@ -10,8 +10,8 @@ import {
   UsageError,
 } from "../../src/cli/command-line.ts";
 import { formatTable } from "../../src/cli/table.ts";
-import type { ComparisonPlan } from "../calm/compare.ts";
-import { SCENARIOS } from "../calm/scenarios.ts";
+import type { ComparisonPlan } from "../availability/compare.ts";
+import { SCENARIOS } from "../availability/scenarios.ts";
 import { adapterLacks } from "../cluster/given/adapter.ts";
 import { givenOf } from "../cluster/given/options.ts";
 import { SYSTEM_OPTIONS, systemOf } from "../cluster/system.ts";

@@ -10,24 +10,24 @@
  */
 
 import type { AnyMachineSnapshot, AnyStateMachine } from "xstate";
-import { scheduleOf } from "../../linearizability/simulator/generate.ts";
-import { simulate } from "../../linearizability/simulator/simulate.ts";
-import { ChartCoverage, LiveCoverage } from "../../model-tests/checker/chart-coverage.ts";
-import { explore } from "../../model-tests/checker/explorer.ts";
-import type { FiredCounts } from "../../model-tests/checker/model.ts";
-import { group } from "../../model-tests/checker/report.ts";
-import { chartSamples } from "../../model-tests/conformance/parity/samples.ts";
-import { RUNS, STEPS, walks } from "../../model-tests/conformance/parity/walk.ts";
-import { CHARTS_UNDER_TEST } from "../../model-tests/conformance/paths/charts-under-test.ts";
-import { cover } from "../../model-tests/conformance/paths/cover.ts";
-import { ReplayCoverage } from "../../model-tests/conformance/traces/chart-replay.ts";
-import { checkTraces } from "../../model-tests/conformance/traces/check.ts";
-import { TraceRecorder } from "../../model-tests/conformance/traces/recorder.ts";
-import { formatViolation } from "../../model-tests/conformance/traces/violation.ts";
-import { checkNamed } from "../../model-tests/suite/checks.ts";
-import { charts } from "../../spec/charts.ts";
-import { initialStep, step, watchTransitions } from "../../src/common/charts/chart-step.ts";
-import { COVERAGE_SOURCES, type CoverageSource } from "../../src/web/viewer/atlas.ts";
+import { scheduleOf } from "../../../linearizability/simulator/generate.ts";
+import { simulate } from "../../../linearizability/simulator/simulate.ts";
+import { ChartCoverage, LiveCoverage } from "../../../model-tests/checker/chart-coverage.ts";
+import { explore } from "../../../model-tests/checker/explorer.ts";
+import type { FiredCounts } from "../../../model-tests/checker/model.ts";
+import { group } from "../../../model-tests/checker/report.ts";
+import { chartSamples } from "../../../model-tests/conformance/parity/samples.ts";
+import { RUNS, STEPS, walks } from "../../../model-tests/conformance/parity/walk.ts";
+import { CHARTS_UNDER_TEST } from "../../../model-tests/conformance/paths/charts-under-test.ts";
+import { cover } from "../../../model-tests/conformance/paths/cover.ts";
+import { ReplayCoverage } from "../../../model-tests/conformance/traces/chart-replay.ts";
+import { checkTraces } from "../../../model-tests/conformance/traces/check.ts";
+import { TraceRecorder } from "../../../model-tests/conformance/traces/recorder.ts";
+import { formatViolation } from "../../../model-tests/conformance/traces/violation.ts";
+import { checkNamed } from "../../../model-tests/suite/searches.ts";
+import { charts } from "../../../spec/charts.ts";
+import { initialStep, step, watchTransitions } from "../../../src/common/charts/chart-step.ts";
+import { COVERAGE_SOURCES, type CoverageSource } from "../../../src/web/viewer/atlas.ts";
 
 export interface MeasureOptions {
   /** Seeds of simulated runs. */

@@ -17,7 +17,7 @@ const folder = mkdtempSync(join(tmpdir(), "zoetrope-own-system-"));
 afterAll(() => rmSync(folder, { recursive: true, force: true }));
 
 const OPTIONS = { cwd: folder, all: true, reject: false } as const;
-const FAULTS = inCheckout("build/linearizability/run/main.js");
+const FAULTS = inCheckout("build/linearizability/faults/main.js");
 const faults = (...args: string[]) => execaNode(FAULTS, ["--load=0.3", ...args], OPTIONS);
 const check = (...args: string[]) =>
   execaNode(inCheckout("build/linearizability/checker/main.js"), args, OPTIONS);

@@ -26,8 +26,8 @@ import { ReplayFile } from "../checker/replay-file.schema.ts";
 import { detailLines, group, type Report, summaryLine, verdictOf } from "../checker/report.ts";
 import { type MutantResult, runMutants } from "../checker/run-mutants.ts";
 import type { Counterexample } from "../checker/trace.ts";
-import { CHECKS, MUTANTS } from "./checks.ts";
-import { FAMILIES, killersOf } from "./killers.ts";
+import { FAMILIES, killersOf } from "../suite/killers.ts";
+import { CHECKS, MUTANTS } from "../suite/searches.ts";
 
 const command = commandLine(
   "npm run check:model --",

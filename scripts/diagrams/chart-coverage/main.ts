@@ -1,13 +1,13 @@
 /**
  * `npm run tool -- chart-coverage`: measures which transitions are taken and writes
- * scripts/chart-coverage/coverage.json for the diagrams.
+ * scripts/diagrams/chart-coverage/coverage.json for the diagrams.
  */
 
-import { commandLine, runTool } from "../../src/cli/command-line.ts";
-import { writeJsonFile } from "../../src/cli/json-files.ts";
-import { formatRow } from "../../src/cli/table.ts";
-import { COVERAGE_SOURCES } from "../../src/web/viewer/atlas.ts";
-import { COVERAGE_FILE, CoverageData } from "../diagrams/coverage.ts";
+import { commandLine, runTool } from "../../../src/cli/command-line.ts";
+import { writeJsonFile } from "../../../src/cli/json-files.ts";
+import { formatRow } from "../../../src/cli/table.ts";
+import { COVERAGE_SOURCES } from "../../../src/web/viewer/atlas.ts";
+import { COVERAGE_FILE, CoverageData } from "../coverage.ts";
 import { measure, UNCOVERED_TRANSITIONS } from "./measure.ts";
 
 const SEEDS = 400;
@@ -16,7 +16,7 @@ const say = (line: string): void => void process.stdout.write(`${line}\n`);
 const command = commandLine(
   "npm run tool -- chart-coverage",
   `Measures which transitions of the charts are taken by searches, simulated runs and random walks (some minutes
-  of CPU), and writes scripts/chart-coverage/coverage.json for npm run diagrams.`,
+  of CPU), and writes scripts/diagrams/chart-coverage/coverage.json for npm run diagrams.`,
 );
 
 await runTool(command, async () => {

@@ -10,7 +10,7 @@ const folder = mkdtempSync(join(tmpdir(), "zoetrope-checker-"));
 afterAll(() => rmSync(folder, { recursive: true, force: true }));
 
 const run = (...args: string[]) =>
-  execa("node", [inCheckout("build/model-tests/suite/main.js"), ...args], { reject: false });
+  execa("node", [inCheckout("build/model-tests/models/main.js"), ...args], { reject: false });
 
 test("a check ends with its counts and its verdict", async () => {
   const { stdout, exitCode } = await run("zab-tla/2,2,1,1 authors");

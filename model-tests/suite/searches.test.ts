@@ -2,7 +2,7 @@ import { readFileSync } from "node:fs";
 import { expect, test } from "vitest";
 import { inCheckout } from "../../src/testing/support/checkout.ts";
 import { withGenerated } from "../../src/testing/support/doc-tables.ts";
-import { CHECKS } from "./checks.ts";
+import { CHECKS } from "./searches.ts";
 
 test("docs/evidence/models.md has the bounds of the searches", async () => {
   const listed = CHECKS.filter(

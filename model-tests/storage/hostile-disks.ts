@@ -8,7 +8,7 @@ import type { FakeDisk } from "../../src/testing/host/fake-disk.ts";
 import type { SimServer } from "../../src/testing/host/sim-server.ts";
 import { Random } from "../../src/testing/random.ts";
 import { StorageHarness } from "../../src/testing/support/storage-harness.ts";
-import { ScenarioEnsemble } from "./scenario-ensemble.ts";
+import { ScenarioEnsemble } from "../scenarios/scenario-ensemble.ts";
 
 const SETTINGS = {
   preAllocSize: [4],
