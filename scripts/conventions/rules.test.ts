@@ -14,6 +14,7 @@ const CONFIGURATION = [
   ".dependency-cruiser.js",
   "biome.json",
   "scripts/conventions/deterministic.grit",
+  "scripts/conventions/no-line-tricks.grit",
   "scripts/conventions/synchronous.grit",
 ];
 
@@ -127,6 +128,13 @@ const ASYNCHRONOUS = [
   "new Promise<void>(f)",
   "queueMicrotask(f)",
 ];
+const LINE_TRICKS = [
+  "let [a, b] = [0, 0]; f(a++, b++);",
+  "export const [a, b] = [f(), g()] as const;",
+  "f({ ...{ a, b }, c });",
+  "f([...[a, b], c]);",
+  "f(() => { return void g(); });",
+];
 const each = (stem: string, codes: string[], rule?: string) =>
   codes.map(
     (code, n): Case =>
@@ -144,6 +152,17 @@ const CODE: readonly Case[] = [
   ...each("src/host/any", [...NONDETERMINISTIC, ...GLOBALS, ...ASYNCHRONOUS]),
   ["spec/x.ts", 'new Date(ms); proof.await("Math.random"); // Date.now()'],
   ["spec/a.test.ts", "await setTimeout(f, Date.now());"],
+  ...each("test/trick", LINE_TRICKS, "plugin"),
+  ...each("test/plain", [
+    "export const [a] = [...b];",
+    "[a, b] = [b, a];",
+    "f({ ...a, ...(b && { b }) });",
+  ]),
+  ["test/trick.tsx", "f(<A {...{ a, b }} />);", "plugin"],
+  ["test/declarations.ts", "const a = 0, b = 0; f(a, b);", "lint/style/useSingleVarDeclarator"],
+  ["test/assignments.ts", "a = b = 0;", "lint/style/noMultiAssign"],
+  ["test/conditionals.ts", "f(a ? 1 : b ? 2 : 3);", "lint/style/noNestedTernary"],
+  ["test/statement.ts", "a && f();", "lint/suspicious/noUnusedExpressions"],
   ["spec/skip.test.ts", 'test.skip("x", () => {});', "lint/suspicious/noSkippedTests"],
   ["spec/only.test.ts", 'describe.only("x", () => {});', "lint/suspicious/noFocusedTests"],
   ["spec/bare.ts", 'import "./x";', "lint/correctness/useImportExtensions"],
@@ -163,7 +182,7 @@ test("imports against the order of layers, forbidden packages and cycles are rep
   );
 });
 
-test("clocks, randomness, I/O and promises in pure layers, and tests that do not run, are reported", async () => {
+test("I/O and promises in pure layers, tricks that save lines, and skipped tests are reported", async () => {
   const output = await report(CODE, "biome", ["lint", "--reporter=json", "--max-diagnostics=none"]);
   const diagnostics: { category: string; location: { path: string } }[] = output.diagnostics;
   const found = new Set(
