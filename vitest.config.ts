@@ -19,26 +19,33 @@ const PROJECTS = {
     "linearizability/simulator/regressions.test.ts",
     "linearizability/checker/end-to-end.test.ts",
   ],
-  /** Tests that need processes, a browser, other software or Linux. */
-  system: [
-    "test/**/*.test.ts",
+
+  /** Slow tests of single files that need processes, other software or Linux. */
+  "slow-system": [
     "bench/load/jobs/*.test.ts",
     "linearizability/cluster/**/*.test.ts",
     "model-tests/suite/commands.test.ts",
     "model-tests/conformance/traces/ensemble.test.ts",
-    "scripts/{check,conventions}/*.test.ts",
-    "test/pages/fonts.test.ts",
     "src/cli/start/free-ports.test.ts",
     "src/host/disk/{directory-lock,disk-append,log-appender}.test.ts",
     "src/host/http/http-service.test.ts",
     "src/host/tls/{certificate-stores,peer-certificate,tls-transport}.test.ts",
+    "test/{alerts,fuzz}/*.test.ts",
   ],
-  /** Searches, simulations and whatever else is generated from models and charts. */
+
+  /** The folders of the checks that run processes, a browser or other software. */
+  system: ["test/**/*.test.ts", "scripts/conventions/*.test.ts"],
+
+  /** The folders of the checks that run simulations, or tests generated from the charts. */
   models: [
-    "model-tests/**/*.test.ts",
-    "linearizability/{checker/self-test,simulator}/**/*.test.ts",
-    "scripts/{chart-coverage,diagrams}/*.test.ts",
+    "model-tests/{scenarios,storage}/*.test.ts",
+    "model-tests/conformance/{parity,replay}/*.test.ts",
+    "linearizability/{availability,simulator/recipes}/*.test.ts",
+    "scripts/diagrams/**/*.test.ts",
   ],
+
+  /** Slow tests of the models, the checkers and the simulator themselves. */
+  slow: ["model-tests/**/*.test.ts", "linearizability/{checker/self-test,simulator}/**/*.test.ts"],
 };
 
 /**
@@ -82,7 +89,7 @@ export default defineConfig({
     projects: [
       ...Object.entries(PROJECTS).map(([name, include], index) => ({
         extends: true as const,
-        plugins: name === "system" ? [] : [fromBuild()],
+        plugins: name.endsWith("system") ? [] : [fromBuild()],
         test: {
           name,
           include,

@@ -1,5 +1,5 @@
 /**
- * `npm run tool -- budgets`: clients and peers with expensive requests, next to a well-behaved
+ * `npm run check:budgets`: clients and peers with expensive requests, next to a well-behaved
  * client. Is anybody affected by another's requests?
  */
 
@@ -19,7 +19,7 @@ import { measureFairness } from "./fairness.ts";
 import { type Waits, WellBehavedClient } from "./well-behaved-client.ts";
 
 const command = commandLine(
-  "npm run tool -- budgets",
+  "npm run check:budgets --",
   `Starts real servers and lets one client, or one peer, send expensive requests. Meanwhile another client reads
   and writes every 50 ms, and ten more sessions with a timeout of 4 s send pings. None of them may be delayed or
   lose its session, and no server may run out of memory. Finally, one client has 10,000 outstanding requests,

@@ -1,5 +1,5 @@
 /**
- * `npm run tool -- bench-clients`: compares the TypeScript client with others, each in its own
+ * `npm run bench:clients`: compares the TypeScript client with others, each in its own
  * process, in alternating runs.
  */
 import { existsSync, mkdirSync, realpathSync, writeFileSync } from "node:fs";
@@ -27,7 +27,7 @@ import {
 } from "./drivers.ts";
 
 const command = commandLine(
-  "npm run tool -- bench-clients",
+  "npm run bench:clients --",
   `Requests per second and CPU time per request of ZooKeeper's clients on one server: zoetrope,
   node-zookeeper-client, zookeeper (which wraps the C client) and kazoo. The two npm packages are installed into
   runs/bench/clients first. Clients that cannot be installed are left out.

@@ -3,7 +3,7 @@ import { HISTORY } from "../paths.ts";
 import { recall, trend } from "./history.ts";
 
 const command = commandLine(
-  "npm run tool -- bench-history",
+  "npm run bench:history --",
   "Shows how the costs of requests have changed over the comparisons of npm run " +
     "bench on this machine.",
 );

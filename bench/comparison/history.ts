@@ -1,5 +1,5 @@
 /**
- * `npm run tool -- bench-history`: how costs have changed over the comparisons made on this
+ * `npm run bench:history`: how costs have changed over the comparisons made on this
  * machine, one line per figure.
  */
 import { appendFileSync, existsSync, mkdirSync } from "node:fs";

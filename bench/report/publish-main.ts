@@ -8,7 +8,7 @@ import { goalsOf } from "./goals.ts";
 import { publishedTables } from "./published.ts";
 
 const command = commandLine(
-  "npm run tool -- bench-publish",
+  "npm run bench:publish --",
   "Writes the tables of one run into README.md and docs/evidence/benchmarks.md.",
 ).argument("<file>", "the result of npm run bench -- --goals --peer zookeeper");
 

@@ -34,7 +34,7 @@ async function simulated(
       "preAllocSize=64",
       ...settings,
     ],
-    logged: process.env["CALM_LOG"]
+    logged: process.env["AVAILABILITY_LOG"]
       ? (line) => process.stderr.write(`${Math.round(time.nowMs())} ${line}\n`)
       : undefined,
     traced: undefined,

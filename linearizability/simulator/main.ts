@@ -1,5 +1,5 @@
 /**
- * `npm run simulate`: runs whole ensembles with clients and faults in virtual time, and shrinks
+ * `npm run check:simulator`: runs whole ensembles with clients and faults in virtual time, and shrinks
  * what fails.
  */
 import { randomInt } from "node:crypto";
@@ -35,7 +35,7 @@ const MAX_SEED = 2 ** 31 - 1;
 const OF_A_SEARCH = ["seconds", "runs", "from", "keepGoing"];
 
 const command = commandLine(
-  "npm run simulate --",
+  "npm run check:simulator --",
   `Searches for bugs in short runs of whole ensembles in virtual time. It generates settings, requests, faults and delays, and
   aims faults at the states of the charts. A reference model judges every answer and txn.
   The first failure is shrunk to a few steps, and saved with its story and a film.
@@ -118,7 +118,7 @@ async function search(options: Options): Promise<number> {
       failing.push([schedule, outcome]);
       console.log(
         `\n${verdictOf(outcome)}\n  replay: ` +
-          `npm run simulate -- ${quoted(...argsOf({ seed: schedule.seed, focus }))} --verbose\n`,
+          `npm run check:simulator -- ${quoted(...argsOf({ seed: schedule.seed, focus }))} --verbose\n`,
       );
     },
   });
@@ -182,7 +182,7 @@ async function explain(
   console.log(`${describeSchedule(schedule).join("\n")}\n${verdict}\n`);
   console.log(`Requests, answers and logs: ${shown}/story.txt`);
   console.log(film.failed ? `There is no film: ${film.stderr}` : `The film: ${shown}/film.html`);
-  console.log(`Replay: npm run simulate -- --schedule ${shown}/schedule.json --verbose`);
+  console.log(`Replay: npm run check:simulator -- --schedule ${shown}/schedule.json --verbose`);
   console.log("To keep it as a test, copy this schedule to linearizability/simulator/regressions.");
 }
 

@@ -1,4 +1,4 @@
-/** A thread of `npm run simulate`: receives schedules, and answers with their outcomes. */
+/** A thread of `npm run check:simulator`: receives schedules, and answers with their outcomes. */
 import { parentPort } from "node:worker_threads";
 import type { Schedule } from "./schedule.ts";
 import { simulate } from "./simulate.ts";

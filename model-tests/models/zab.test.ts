@@ -15,7 +15,7 @@ import { zabModel } from "./zab/zab-model.ts";
 // Visits thousands of states, possibly on a busy machine.
 vi.setConfig({ testTimeout: 120_000 });
 
-// `npm run check:model` has the larger searches.
+// `npm run check:models` has the larger searches.
 test("Zab's invariants hold for three servers and a txn, whoever crashes at whatever moment", () => {
   const report = explore(zabModel({ bounds: ONE_CRASH }), { symmetry: true });
   expect(report).toMatchObject({ complete: true, violations: [] });

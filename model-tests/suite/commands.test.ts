@@ -11,6 +11,10 @@ afterAll(() => rmSync(folder, { recursive: true, force: true }));
 
 const run = (...args: string[]) =>
   execa("node", [inCheckout("build/model-tests/models/main.js"), ...args], { reject: false });
+const runMutants = (...args: string[]) =>
+  execa("node", [inCheckout("build/model-tests/model-mutants/main.js"), ...args], {
+    reject: false,
+  });
 
 test("a check ends with its counts and its verdict", async () => {
   const { stdout, exitCode } = await run("zab-tla/2,2,1,1 authors");
@@ -21,8 +25,7 @@ test("a check ends with its counts and its verdict", async () => {
 });
 
 test("for a single mutant, the trace is printed and a sequence diagram and a replay file are written", async () => {
-  const { stdout, exitCode } = await run(
-    "--mutants",
+  const { stdout, exitCode } = await runMutants(
     "a new leader skips",
     "--diagrams",
     join(folder, "out"),
@@ -46,6 +49,6 @@ test("an incomplete search fails", async () => {
 
 test("unknown names and options are usage errors", async () => {
   expect((await run("zab-tla/9,9,9,9")).exitCode).toBe(2);
-  expect((await run("--mutants", "no such mutant")).exitCode).toBe(2);
+  expect((await runMutants("no such mutant")).exitCode).toBe(2);
   expect((await run("--nosuch")).exitCode).toBe(2);
 });

@@ -2,7 +2,7 @@ import { expect, test } from "vitest";
 import { FAMILIES, killersOf } from "./killers.ts";
 import { MUTANTS } from "./searches.ts";
 
-// Only checks the declarations; `npm run check:model -- --mutants` checks which mutants are really
+// Only checks the declarations; `npm run check:model-mutants` checks which mutants are really
 // detected.
 test("every invariant has a faulty variant that it must detect, or a reason why there is none", () => {
   expect(killersOf(FAMILIES, () => true).bare).toEqual([]);

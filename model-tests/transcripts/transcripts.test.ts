@@ -12,7 +12,7 @@ const files = readdirSync(here, { recursive: true, encoding: "utf8" })
   .filter((file) => file.endsWith(".txt"))
   .sort();
 
-describe("scenarios", () => {
+describe("transcripts", () => {
   test.each(files)("%s", { timeout: 30_000 }, async (file) => {
     const path = join(here, file);
     const blocks = parseTranscript(readFileSync(path, "utf8"));

@@ -1,111 +1,119 @@
 /**
- * `npm run check`: static checks, and everything that is too slow for `npm test` or needs more than
- * Node.js.
+ * `npm run check`: runs the static checks, and everything that is too slow for `npm test` or needs
+ * more than Node.js. Each check is an npm script (checks.ts); this program runs several at a time.
  */
 import { availableParallelism, totalmem } from "node:os";
 import { resolve } from "node:path";
+import { Option } from "@commander-js/extra-typings";
 import { execa } from "execa";
-import {
-  commandLine,
-  integer,
-  type OptionsOf,
-  runTool,
-  UsageError,
-} from "../../src/cli/command-line.ts";
+import { commandLine, integer, type OptionsOf, runTool } from "../../src/cli/command-line.ts";
 import { inCheckout } from "../../src/testing/support/checkout.ts";
-import { type Check, DEEP, STATIC, testFiles } from "./checks.ts";
+import { type Check, STAGES } from "./checks.ts";
+import { runsVitest } from "./npm-scripts.ts";
 
-const STAGES = Object.entries({ static: STATIC, deep: DEEP });
-/** The largest searches need about this much. */
+/** The largest searches need about this much memory. */
 const BYTES_PER_JOB = 1.5e9;
 
-const namesOf = (checks: readonly Check[]): string => checks.map(({ name }) => name).join(", ");
-const memoryBytes = Math.min(totalmem(), process.constrainedMemory() || Number.POSITIVE_INFINITY);
-const fittingJobs = Math.min(
-  availableParallelism(),
-  Math.max(1, Math.floor(memoryBytes / BYTES_PER_JOB)),
-);
+const DEFAULT_SEED = 1;
 
 const command = commandLine(
   "npm run check --",
-  "Runs the static checks. " +
-    "If they pass, it runs the tests and searches that npm test leaves out, longest first. " +
-    "A check that fails prints its output and the command that repeats it.",
+  "Runs the static checks. If they pass, it runs the deep checks, longest first: the tests and " +
+    "searches that npm test leaves out. A check that fails prints its output and the command " +
+    "that repeats it. To run one check, use its own script, such as npm run check:proof.",
 )
-  .argument(
-    "[names...]",
-    `${STAGES.map(([stage, checks]) => `${stage}, or any of: ${namesOf(checks)}`).join("; ")} ` +
-      "(default: all)",
-  )
+  .addOption(new Option("--stage <name>", "only this stage").choices(["static", "deep"] as const))
   .option(
     "--seed <n>",
     "first seed of the random checks (default: their fixed seeds)",
     integer(1, 1e9),
   )
-  .option("--jobs <n>", "number of checks at the same time", integer(1), fittingJobs)
+  .option("--jobs <n>", "number of checks at the same time", integer(1), defaultJobs())
   .option("--results <dir>", "where vitest writes the results of each check as JSON")
   .addHelpText("after", "\nExit code: 0 all passed, 1 a check failed, 2 wrong usage.");
 
 type Options = OptionsOf<typeof command>;
 
-let listed: ReturnType<typeof testFiles> | undefined;
+await runTool(command, async (options) => {
+  console.log(options.seed === undefined ? "Seeds: fixed" : `Seed: ${options.seed}`);
 
-async function execute(check: Check, { seed, results }: Options) {
-  const env = {
-    NO_COLOR: "1",
-    VITEST_MAX_WORKERS: "1",
-    ...(seed !== undefined && { TEST_SEED: String(seed) }),
-  };
-  const options = { cwd: inCheckout("."), all: true, reject: false, env } as const;
-  if ("command" in check) return execa(check.command, { ...options, shell: true });
-  listed ??= testFiles();
-  const files = (await listed).flatMap((file) =>
-    file.check === check.name ? inCheckout(file.path) : [],
-  );
-  const json =
-    results === undefined
-      ? []
-      : ["--reporter=json", `--outputFile.json=${resolve(results, check.name)}.json`];
-  return execa("npx", ["vitest", "run", "--reporter=default", ...json, ...files], options);
+  for (const [stage, checks] of Object.entries(STAGES)) {
+    if (options.stage !== undefined && options.stage !== stage) continue;
+
+    const failed = await runAll(checks, options);
+    if (failed.length > 0) {
+      console.log(`These checks have failed: ${failed.map(({ script }) => script).join(", ")}.`);
+      return 1;
+    }
+  }
+
+  console.log(`All checks have passed (${Math.round(process.uptime())} s).`);
+  return 0;
+});
+
+/** One job per core, as far as the memory of the machine or its container allows. */
+function defaultJobs(): number {
+  const memoryBytes = Math.min(totalmem(), process.constrainedMemory() || Number.POSITIVE_INFINITY);
+  const jobsInMemory = Math.max(1, Math.floor(memoryBytes / BYTES_PER_JOB));
+  return Math.min(availableParallelism(), jobsInMemory);
 }
 
-async function passes(check: Check, options: Options): Promise<boolean> {
-  const { failed, all, durationMs } = await execute(check, options);
-  const seed = options.seed === undefined ? "" : ` --seed ${options.seed}`;
-  if (failed) console.log(`${all}\n\nTo repeat it: npm run check -- ${check.name}${seed}`);
-  const skipped = /^ +Tests .*?(\d+ skipped)/m.exec(all)?.[1];
-  const note = skipped === undefined ? "" : `; ${skipped}, because other software is not installed`;
-  console.log(
-    `${check.name}: ${failed ? "FAILED" : "ok"} (${Math.round(durationMs / 1000)} s${note})`,
-  );
-  return !failed;
-}
-
-/** @returns those that have failed */
+/** Runs the checks, `options.jobs` at a time, and returns those that have failed. */
 async function runAll(checks: readonly Check[], options: Options): Promise<Check[]> {
+  // The workers share one iterator. Long checks start first, so that all workers end together.
   const queue = checks.toSorted((a, b) => b.seconds - a.seconds).values();
   const failed: Check[] = [];
+
   const work = async (): Promise<void> => {
-    for (const check of queue) if (!(await passes(check, options))) failed.push(check);
+    for (const check of queue) {
+      if (!(await passes(check, options))) failed.push(check);
+    }
   };
+
   await Promise.all(Array.from({ length: Math.min(options.jobs, checks.length) }, work));
   return failed;
 }
 
-await runTool(command, async (chosen, options) => {
-  const known = STAGES.flatMap(([stage, checks]) => [stage, ...checks.map(({ name }) => name)]);
-  const unknown = chosen.find((name) => !known.includes(name));
-  if (unknown !== undefined) throw new UsageError(`There is no check named ${unknown}.`);
-  console.log(options.seed === undefined ? "Seeds: fixed" : `Seed: ${options.seed}`);
-  for (const [stage, checks] of STAGES) {
-    const wanted = checks.filter(
-      ({ name }) => chosen.length === 0 || chosen.includes(stage) || chosen.includes(name),
-    );
-    const failed = await runAll(wanted, options);
-    if (failed.length === 0) continue;
-    console.log(`These checks have failed: ${namesOf(failed)}.`);
-    return 1;
-  }
-  console.log(`All checks have passed (${Math.round(process.uptime())} s).`);
-  return 0;
-});
+/** Runs one check and prints its verdict. Its own output is shown only if it fails. */
+async function passes(check: Check, { seed, results }: Options): Promise<boolean> {
+  const { script } = check;
+  const args = check.args?.(seed ?? DEFAULT_SEED) ?? [];
+  const reporters = results !== undefined && runsVitest(script) ? jsonReport(script, results) : [];
+
+  const { failed, all, durationMs } = await execa(
+    "npm",
+    ["run", "--silent", script, "--", ...args, ...reporters],
+    {
+      cwd: inCheckout("."),
+      all: true,
+      reject: false,
+      env: {
+        NO_COLOR: "1",
+        VITEST_MAX_WORKERS: "1",
+        ...(seed !== undefined && { TEST_SEED: String(seed) }),
+      },
+    },
+  );
+
+  if (failed) console.log(`${all}\n\nTo repeat it: ${commandToRepeat(script, args, seed)}`);
+
+  const skipped = /^ +Tests .*?(\d+ skipped)/m.exec(all)?.[1];
+  const remark =
+    skipped === undefined ? "" : `; ${skipped}, because other software is not installed`;
+  const seconds = Math.round(durationMs / 1000);
+  console.log(`${script}: ${failed ? "FAILED" : "ok"} (${seconds} s${remark})`);
+
+  return !failed;
+}
+
+/** The options with which vitest also writes its results to a file in `directory`. */
+function jsonReport(script: string, directory: string): string[] {
+  const file = resolve(directory, `${script.replace(":", "-")}.json`);
+  return ["--reporter=default", "--reporter=json", `--outputFile.json=${file}`];
+}
+
+function commandToRepeat(script: string, args: readonly string[], seed?: number): string {
+  const variables = seed === undefined ? "" : `TEST_SEED=${seed} `;
+  const options = args.length === 0 ? "" : ` -- ${args.join(" ")}`;
+  return `${variables}npm run ${script}${options}`;
+}

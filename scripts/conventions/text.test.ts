@@ -8,7 +8,7 @@ test("the repository follows the rules for its text", () => {
 });
 
 const OTHERS = {
-  "package.json": '{ "scripts": { "test": "", "tool": "" } }',
+  "package.json": '{ "scripts": { "test": "", "check": "" } }',
   "src/host/disk.ts": "",
 };
 const found = (file: string, text: string) =>
@@ -32,7 +32,11 @@ test.each([
   ],
   ["a.md", "`npm run dance`", "dance: no such npm script"],
   ["a.md", "npm start.", "start: no such npm script"],
-  ["a.ts", '"npm run tool -- dance"', "dance: no such tool"],
+  [
+    "a.md",
+    "npm run check -- proof",
+    "npm run check -- proof: a check is run by its own script, check:NAME",
+  ],
   ["a.md", "In `src/storage`.", "src/storage: no such file"],
   ["a.md", "node build/src/disk.js", "build/src/disk.js: no such file"],
   ["a.ts", "f(); // See net.ts.", "net.ts: no such file"],
@@ -44,7 +48,7 @@ test.each([
 
 test.each([
   ["a.md", "ls ./home/x and https://host/work/x.md"],
-  ["a.md", "`npm test`, `npm run tool -- fuzz`"],
+  ["a.md", "`npm test`, `npm run check -- --stage static`"],
   ["docs/a.md", "[disk.ts](../src/host/disk.ts), src/host, build/src/host/disk.js, `*.test.ts`"],
   ["a.ts", 'write("src/example.ts");'],
 ])("in %s, %s is allowed", (file, text) => {

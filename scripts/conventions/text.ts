@@ -5,7 +5,6 @@
 import { readdirSync, readFileSync } from "node:fs";
 import { posix } from "node:path";
 import { inCheckout } from "../../src/testing/support/checkout.ts";
-import { TOOLS } from "../tool/tools.ts";
 
 /** Content by path in the repository; empty for files that are not text. */
 type Files = ReadonlyMap<string, string>;
@@ -94,9 +93,8 @@ function rulesFor(files: Files): Rule[] {
       unless: (name) => name in scripts,
     },
     {
-      pattern: /(?<=\bnpm run tool -- )[a-z][\w-]*/g,
-      problem: "no such tool",
-      unless: (name) => TOOLS.has(name),
+      pattern: /\bnpm run check -- [a-z][\w-]*/g,
+      problem: "a check is run by its own script, check:NAME",
     },
     // A path from the root, to a source or to its compiled form; not a glob.
     {

@@ -1,5 +1,5 @@
 /**
- * Marks for transitions that checks have or have not taken (`npm run tool -- chart-coverage`).
+ * Marks for transitions that checks have or have not taken (`npm run chart-coverage`).
  * Without the data file, diagrams have no marks. Keys are "path EVENT#index", as in chart-model.ts.
  */
 import * as S from "effect/Schema";
@@ -29,5 +29,5 @@ export function coverageOf({ charts }: CoverageData, chartId: string): Coverage 
   return known === undefined ? NO_COVERAGE : { taken: (key) => known[key] ?? [] };
 }
 
-/** What `npm run tool -- chart-coverage` has measured. */
+/** What `npm run chart-coverage` has measured. */
 export const COVERAGE_FILE = inCheckout("scripts/diagrams/chart-coverage/coverage.json");

@@ -1,4 +1,4 @@
-/** Bugs that can be planted in the source, one per line of the files in `mutants/`. */
+/** Bugs that can be planted in the source, one per line of the files in `catalog/`. */
 import { existsSync, readdirSync, readFileSync } from "node:fs";
 import * as S from "effect/Schema";
 import { NEMESES, NONE } from "../../linearizability/nemeses/index.ts";
@@ -12,7 +12,7 @@ const nameIn = (all: readonly { readonly name: string }[]) =>
 
 const SourceMutant = S.Struct({
   name: S.String,
-  /** The check that must kill it (checks.ts); default: simulate. */
+  /** The check that must kill it (checks.ts); default: simulator. */
   check: S.optional(S.String),
   /** A seed of the simulator that once killed it. It is tried first, and only saves time. */
   seed: S.optional(S.Int),

@@ -12,7 +12,7 @@ export interface Trial {
   /** A checkout with the mutant. */
   readonly directory: string;
   readonly mutant: SourceMutant;
-  /** For `npm run simulate`. */
+  /** For `npm run check:simulator`. */
   readonly options: readonly string[];
 }
 
@@ -38,12 +38,12 @@ async function output(
 
 /**
  * Returns what the check reports; null if the mutant survives.
- * @param check `simulate`, `faults`, `test FILE NAME`, or the name of a search or of a family of
- * `npm run check:model`
+ * @param check `simulator`, `faults`, `test FILE NAME`, or the name of a search or of a family of
+ * `npm run check:models`
  */
 export async function killedBy(check: string, trial: Trial): Promise<string | null> {
   const { directory } = trial;
-  if (check === "simulate") return simulated(trial);
+  if (check === "simulator") return simulated(trial);
   if (check === "faults") return onProcesses(trial);
   const [, file, name = ""] = /^test (\S+) ?(.*)/.exec(check) ?? [];
   if (file === undefined) {
@@ -55,7 +55,7 @@ export async function killedBy(check: string, trial: Trial): Promise<string | nu
     "node_modules/vitest/vitest.mjs",
     ["run", "--bail=1", file, "-t", name],
     {
-      CALM_SEEDS: "6",
+      AVAILABILITY_SEEDS: "6",
     },
   );
   return / Tests .*failed/.test(text)

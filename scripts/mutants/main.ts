@@ -12,7 +12,7 @@ const command = commandLine(
   "npm run check:mutants --",
   `Plants bugs in a copy of the source, one at a time, and runs on each the check that must kill it. Prints a line for each:
   verdict, check, seconds, mutant, finding. A file of your own has a JSON array of {"name", "file", "before", "after"}.
-  The wrong variants of models are run by: npm run check:model -- --mutants
+  The wrong variants of models are run by: npm run check:model-mutants
 
   Exit code: 0 all were killed, 1 one has survived, 2 wrong usage.`,
 )
@@ -20,7 +20,7 @@ const command = commandLine(
   .option("--only <texts...>", "only the mutants whose names or checks contain one of these")
   .option(
     "--check <names...>",
-    'runs these instead: simulate, faults, "test FILE NAME", or a search of check:model',
+    'runs these instead: simulator, faults, "test FILE NAME", or a search of check:models',
   )
   .option("--seconds <n>", "CPU time of the simulator for each mutant", atLeast(1), 120)
   .option(
@@ -33,7 +33,7 @@ const command = commandLine(
 await runTool(command, async (sources, { only = [""], check: checks, seconds, from, jobs }) => {
   const mutants = sources
     .flatMap(mutantsOf)
-    .filter(({ name, check = "simulate" }) =>
+    .filter(({ name, check = "simulator" }) =>
       only.some((text) => name.includes(text) || check.includes(text)),
     );
   if (mutants.length === 0) throw new UsageError("There is no such mutant.");
@@ -44,7 +44,7 @@ await runTool(command, async (sources, { only = [""], check: checks, seconds, fr
   const work = async (): Promise<void> => {
     const copy = new CheckoutCopy();
     for (const mutant of queue) {
-      for (const check of checks ?? [mutant.check ?? "simulate"]) {
+      for (const check of checks ?? [mutant.check ?? "simulator"]) {
         const first = from ?? mutant.seed;
         const options = [
           `--seconds=${seconds}`,

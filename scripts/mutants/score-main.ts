@@ -1,5 +1,5 @@
 /**
- * `npm run tool -- mutation-score`: which share of mechanical changes to the protocol's code do our
+ * `npm run mutation-score`: which share of mechanical changes to the protocol's code do our
  * checks notice?
  *
  * Each check runs once with all living mutants on. If it fails, halving finds the mutants that make
@@ -30,7 +30,7 @@ const SLOWER = 4;
 const LONGER_MS = 25_000;
 
 const command = commandLine(
-  "npm run tool -- mutation-score",
+  "npm run mutation-score --",
   `Draws a random sample of Stryker's mutants that compile, in spec, replication, requests, sessions and persistence. Runs them against the
   generated checks (simulator, paths, searches), and the survivors against the tests. It takes an hour or more, saves its
   work in runs/mutation-SEED, and goes on from there when it is called again.

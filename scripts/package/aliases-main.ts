@@ -2,7 +2,7 @@ import { commandLine, runTool } from "../../src/cli/command-line.ts";
 import { writeAliases } from "./aliases.ts";
 
 const command = commandLine(
-  "npm run tool -- package-aliases",
+  "npm run package:aliases --",
   "Writes two small packages, ready to be published. " +
     "They replace node-zookeeper-client and zookeeper.",
 ).argument("<directory>", "where to write them");

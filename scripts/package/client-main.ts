@@ -2,7 +2,7 @@ import { commandLine, runTool } from "../../src/cli/command-line.ts";
 import { writeClientPackage } from "./client.ts";
 
 const command = commandLine(
-  "npm run tool -- package-client",
+  "npm run package:client --",
   "Writes the package zoetrope-client, ready to be published: " +
     "the client and its recipes, without servers.",
 ).argument("<directory>", "where to write it; its folder build is replaced");

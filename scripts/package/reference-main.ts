@@ -3,7 +3,7 @@ import { commandLine, runTool } from "../../src/cli/command-line.ts";
 import { inCheckout } from "../../src/testing/support/checkout.ts";
 
 const command = commandLine(
-  "npm run tool -- reference",
+  "npm run package:reference --",
   "Writes the API reference to build/reference. Downloads TypeDoc the first time.",
 );
 

@@ -8,7 +8,6 @@ import { readFileSync } from "node:fs";
 import { text } from "node:stream/consumers";
 import { execa } from "execa";
 import { expect, onTestFinished, test } from "vitest";
-import { TOOLS } from "../../scripts/tool/tools.ts";
 import { inCheckout } from "../../src/testing/support/checkout.ts";
 
 const NAMES = [
@@ -107,7 +106,7 @@ test("an option without its value does not take the next option as one", async (
 });
 
 test("a replay file that is missing is wrong usage, not a violation", async () => {
-  expect(await run(["build/scripts/tool/main.js", "replay", "no-such.json"])).toEqual({
+  expect(await run(["build/model-tests/conformance/replay/main.js", "no-such.json"])).toEqual({
     code: 2,
     output: "",
     errors: "There is no file no-such.json.\n",
@@ -134,7 +133,6 @@ test("every npm script parses its arguments and prints its usage with runTool", 
   const modules = Object.values(scripts).flatMap(
     (script) => /node build\/(\S+)\.js/.exec(script)?.[1] ?? [],
   );
-  modules.push(...[...TOOLS.values()].map(([main]) => main.replace(/\.ts$/, "")));
   expect(modules.length).toBeGreaterThan(15);
   for (const module of modules) {
     const source = readFileSync(inCheckout(`${module}.ts`), "utf8");

@@ -1,5 +1,5 @@
 /**
- * `npm run check:zab` finds known bugs of Apache ZooKeeper. `npm run check -- zab` runs it on our
+ * `npm run check:zab` finds known bugs of Apache ZooKeeper. `npm run check:zab` runs it on our
  * own server.
  */
 import { existsSync, mkdtempSync, rmSync } from "node:fs";

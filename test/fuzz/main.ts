@@ -1,12 +1,12 @@
 /**
- * `npm run tool -- fuzz`: hostile but mostly valid requests to an in-memory server, with a
+ * `npm run check:fuzz`: hostile but mostly valid requests to an in-memory server, with a
  * well-behaved client as the witness.
  */
 import { commandLine, integer, positive, runTool } from "../../src/cli/command-line.ts";
 import { fuzz } from "./fuzz-run.ts";
 
 const command = commandLine(
-  "npm run tool -- fuzz",
+  "npm run check:fuzz --",
   `Clients that send requests by the protocol's grammar, with hostile sizes, counts, numbers and orders, and one
   that means well. Nothing may be thrown, the well-behaved one is always answered at once, and everything is
   given back in the end. A seed repeats a run.
@@ -36,7 +36,7 @@ await runTool(command, ({ seconds, steps, seed: onlySeed }) => {
     if (outcome.problem !== null) {
       failed++;
       process.stdout.write(
-        `seed ${seed}: ${outcome.problem}\n  npm run tool -- fuzz --seed ` +
+        `seed ${seed}: ${outcome.problem}\n  npm run check:fuzz -- --seed ` +
           `${seed} --steps ${steps}\n`,
       );
     }

@@ -286,8 +286,7 @@ describe.skipIf(executablePath === "")("the viewer of charts (needs chromium)", 
     const folder = mkdtempSync(join(tmpdir(), "zoetrope-counterexample-"));
     try {
       await execa("node", [
-        inCheckout("build/model-tests/models/main.js"),
-        "--mutants",
+        inCheckout("build/model-tests/model-mutants/main.js"),
         "a role reports an epoch as stored",
         "--diagrams",
         folder,

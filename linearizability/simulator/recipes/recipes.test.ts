@@ -1,4 +1,4 @@
-/** Every recipe against its model, on the simulator. `npm run check -- recipes` has more runs. */
+/** Every recipe against its model, on the simulator. `npm run check:recipes` has more runs. */
 import fc from "fast-check";
 import { expect, test } from "vitest";
 import { counterModel, doubleBarrierModel, gateModel, queueModel } from "./exchanges.ts";
@@ -39,7 +39,7 @@ test.for(MODELS)("%s", { timeout: 0 }, async ([name, model, expected]) => {
     };
     const shrunk = await fc.check(recipeProperty(model, seen), shrinking);
     if (shrunk.errorInstance) result = shrunk;
-    const replay = `TEST_SEED=${SEED} RECIPE_RUNS=${RUNS} npx vitest run simulation/recipes -t "^${name}"`;
+    const replay = `TEST_SEED=${SEED} RECIPE_RUNS=${RUNS} npx vitest run simulator/recipes -t "^${name}"`;
     expect.fail(
       `${result.errorInstance}\nSchedule, strikes, commands: ${result.counterexample}\n` +
         `To repeat it: ${replay}`,

@@ -1,5 +1,5 @@
 /**
- * `npm run tool -- paths`: replays the generated paths on real objects, and reports the pairs of
+ * `npm run check:paths`: replays the generated paths on real objects, and reports the pairs of
  * transitions that they take.
  */
 import { writeFileSync } from "node:fs";
@@ -11,7 +11,7 @@ import { cover } from "./cover.ts";
 import { UNREACHABLE } from "./unreachable.ts";
 
 const command = commandLine(
-  "npm run tool -- paths",
+  "npm run check:paths --",
   `Runs the generated paths and shows, for each chart and setting, their number, the pairs of transitions that
   they cover, and why the others cannot be covered.
 

@@ -1,4 +1,4 @@
-/** `npm run tool -- replay`: executes a counterexample step by step on real servers. */
+/** `npm run replay-counterexample`: executes a counterexample step by step on real servers. */
 
 import { existsSync } from "node:fs";
 import { commandLine, runTool, UsageError } from "../../../src/cli/command-line.ts";
@@ -8,9 +8,9 @@ import { replayFile, replayLines, shows } from "./replay-file.ts";
 import { ReplayError } from "./zab-replay.ts";
 
 const command = commandLine(
-  "npm run tool -- replay",
+  "npm run replay-counterexample --",
   `Repeats the steps of a counterexample on real servers, and reports the first step at which they behave
-  differently. npm run check:model -- NAME --diagrams DIR writes the files.
+  differently. npm run check:models -- NAME --diagrams DIR writes the files.
 
   Exit code: 0 the violation does not occur on real servers, 1 it does, 2 wrong usage or a model that cannot be
   replayed.`,

@@ -1,5 +1,5 @@
 /**
- * Reads a replay file (written by `npm run check:model -- … --diagrams DIR`) and replays it on real
+ * Reads a replay file (written by `npm run check:models -- … --diagrams DIR`) and replays it on real
  * servers.
  */
 

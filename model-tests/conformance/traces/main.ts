@@ -1,5 +1,5 @@
 /**
- * `npm run tool -- traces FILE…`: replays the traces of one ensemble, one file per server, through
+ * `npm run check:traces -- FILE…`: replays the traces of one ensemble, one file per server, through
  * the charts.
  */
 import { existsSync } from "node:fs";
@@ -11,7 +11,7 @@ import { checkTraces } from "./check.ts";
 import { formatViolation, RULES } from "./violation.ts";
 
 const command = commandLine(
-  "npm run tool -- traces",
+  "npm run check:traces --",
   `Checks the traces of one ensemble, one file per server, against the charts. A server writes its trace with
   zoetrope.traceFile=PATH in its zoo.cfg. Stop the servers first.
 

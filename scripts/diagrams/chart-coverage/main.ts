@@ -1,5 +1,5 @@
 /**
- * `npm run tool -- chart-coverage`: measures which transitions are taken and writes
+ * `npm run chart-coverage`: measures which transitions are taken and writes
  * scripts/diagrams/chart-coverage/coverage.json for the diagrams.
  */
 
@@ -14,7 +14,7 @@ const SEEDS = 400;
 const say = (line: string): void => void process.stdout.write(`${line}\n`);
 
 const command = commandLine(
-  "npm run tool -- chart-coverage",
+  "npm run chart-coverage --",
   `Measures which transitions of the charts are taken by searches, simulated runs and random walks (some minutes
   of CPU), and writes scripts/diagrams/chart-coverage/coverage.json for npm run diagrams.`,
 );

@@ -3,7 +3,7 @@
  * - run: simulated ensembles of production servers and clients with crashes, partitions and torn
  *   disks, from their traces;
  * - path: generated tests, replayed on real objects (model-tests/conformance/paths);
- * - model: the model checker, within small bounds (the same counts as `npm run check:model -- NAME
+ * - model: the model checker, within small bounds (the same counts as `npm run check:models -- NAME
  *   --coverage FILE`);
  * - walk: random walks of the charts alone (model-tests/conformance/parity), with payloads that did
  *   not occur in a run.

@@ -1,5 +1,5 @@
 /**
- * Writes a server's trace, which `npm run tool -- traces` replays through the charts: chart steps,
+ * Writes a server's trace, which `npm run check:traces` replays through the charts: chart steps,
  * relevant packets, and what was logged, applied and persisted. It is off by default; writers hold
  * a `Tracer | null`.
  *

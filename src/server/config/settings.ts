@@ -102,7 +102,7 @@ export interface Settings
   readonly containersPerMinute: number;
   /** Age at which a container that never had a child is removed; 0: never. */
   readonly unusedContainerMs: number;
-  /** File to which a trace for `npm run tool -- traces` is appended; null: no trace. */
+  /** File to which a trace for `npm run check:traces` is appended; null: no trace. */
   readonly traceFile: string | null;
 }
 
