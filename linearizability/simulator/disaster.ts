@@ -67,7 +67,7 @@ export class Disaster {
     await old.create(LOCK, null, { ephemeral: true });
     const waitsUntilMs = time.nowMs() + WITHIN_MS;
     while (
-      (this.#source.process.server?.storage.durable ?? 0) < old.lastZxid &&
+      (this.#source.process.server?.storage.log.durable ?? 0) < old.lastZxid &&
       time.nowMs() < waitsUntilMs
     ) {
       await time.sleep(10);

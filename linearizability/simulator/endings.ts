@@ -70,7 +70,7 @@ export class Endings {
       );
     await this.#scrubs();
     await rest();
-    if (!process.server!.storage.logsTxns) return;
+    if (!process.server!.storage.log.logsTxns) return;
     files.check(process.server!, this.#random);
     const { committed } = cluster.oracle.ledger;
     cluster.servers[id - 1]!.purge();
@@ -114,7 +114,7 @@ export class Endings {
     const cluster = this.#cluster;
     const { verdict, config } = cluster.oracle;
     for (const { id, isDamaged, process } of cluster.servers) {
-      if (!isDamaged || !process.server?.storage.logsTxns || config.tickTimeMs > 200) continue;
+      if (!isDamaged || !process.server?.storage.log.logsTxns || config.tickTimeMs > 200) continue;
       const rounds = () => process.server?.view.counters.scrubRounds ?? 0;
       const before = rounds();
       const hasEnded = await cluster.until(() => rounds() > before, 1500 * config.tickTimeMs);

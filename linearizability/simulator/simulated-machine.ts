@@ -129,7 +129,7 @@ export class SimulatedMachine implements Machine {
         if (
           this.#isRepairing &&
           server!.member.peer.hasTag("established") &&
-          server!.storage.damage === null
+          server!.storage.health.damage === null
         ) {
           this.isDamaged = this.#isRepairing = false;
           oracle.excuses.note(this.id, "damage");

@@ -73,7 +73,7 @@ export class ProcessProbe {
       }
     });
     before(
-      server.storage,
+      server.storage.log,
       "append",
       (zxid, entry) => this.#peer.matches("leading") && this.#proposes(zxid, entry),
     );

@@ -77,7 +77,7 @@ test("before a snapshot from a later leader, the last txns are doubtful, and the
       10_000,
     ),
   ).toBe(true);
-  const uncommitted = storage.durable;
+  const uncommitted = storage.log.durable;
   const zk = ensemble.client({ servers: "s2:2181", timeoutMs: 1000 });
   for (let count = 0; count < 20; count++) await ensemble.get(zk.setData("/a", "missed"));
   const missed = await ensemble.get(zk.setData("/a", "missed"));

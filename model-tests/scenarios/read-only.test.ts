@@ -73,7 +73,7 @@ test("txns that are logged but not committed are not visible, also after a resta
     writer.create("/b", "").catch(() => {});
     const holdsMore = () => {
       const { storage, database } = alone.server!;
-      return storage.lastAppended > database.lastProcessedZxid;
+      return storage.log.lastAppended > database.lastProcessedZxid;
     };
     expect(await ensemble.until(holdsMore, 1000)).toBe(true);
   });
@@ -84,7 +84,7 @@ test("txns that are logged but not committed are not visible, also after a resta
     }
     expect(await ensemble.until(() => modeOf(alone) === "read-only", 5000)).toBe(true);
     const { storage, database } = alone.server!;
-    expect(storage.lastAppended).toBeGreaterThan(database.lastProcessedZxid);
+    expect(storage.log.lastAppended).toBeGreaterThan(database.lastProcessedZxid);
     const zk = ensemble.client({ readOnly: true });
     expect(await ensemble.get(zk.getChildren("/"))).toEqual(["a", "zookeeper"]);
     await ensemble.get(zk.close());

@@ -419,7 +419,9 @@ describe("under a lasting fault of the disk", () => {
       await ensemble.run(500);
     }
     expect(codes(victim)).toContain("DISK_BEHIND");
-    expect(victim.server!.storage.lastAppended - victim.server!.storage.durable).toBeLessThan(50);
+    expect(
+      victim.server!.storage.log.lastAppended - victim.server!.storage.log.durable,
+    ).toBeLessThan(50);
     expect(healthOf(victim.server!.view).ready).toEqual({
       ok: false,
       why: expect.stringContaining("Its disk hangs."),
@@ -529,7 +531,7 @@ test.for([1, 2, 3, 4, 5])(
     for (const start of ["first", "second"]) {
       leader.start();
       await ensemble.run(200);
-      expect(leader.server!.storage.damage, start).toContain("lastCommitted says");
+      expect(leader.server!.storage.health.damage, start).toContain("lastCommitted says");
       leader.crash(true);
     }
   },

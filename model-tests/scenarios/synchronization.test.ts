@@ -100,7 +100,7 @@ test("txns that only a deposed leader had logged do not return if it loses the n
   }
   zk.create("/alone").catch(() => {});
   const hasIt = () =>
-    deposed.server!.storage.lastAppended > deposed.server!.database.lastProcessedZxid;
+    deposed.server!.storage.log.lastAppended > deposed.server!.database.lastProcessedZxid;
   const peer = () => deposed.server!.member.peer;
   expect(await ensemble.until(() => hasIt() && peer().matches("looking"), 60_000)).toBe(true);
   expect(await serving(ensemble, others, 60_000)).toBe(true);
@@ -446,7 +446,7 @@ test.for([
     chart.send({ type: "APPOINTED", vote: s4.server!.member.election!.chart.context.proposal });
     s1.input({ type: "TURN_ENDED" });
     await reaches(s1, "looking", "following.synchronization.awaitingUpToDate");
-    expect(s1.server!.storage.damage !== null).toBe(isRepaired);
+    expect(s1.server!.storage.health.damage !== null).toBe(isRepaired);
     crash(s4, s1);
 
     start(s1, s2, s3);

@@ -85,22 +85,22 @@ class Script {
         this.histories[0]!.length + 1,
       );
       this.histories[0]!.push(txn);
-      if (isLogged) this.#server.storage.append(txn.zxid, entry);
+      if (isLogged) this.#server.storage.log.append(txn.zxid, entry);
       this.#server.database.apply(txn);
     }
-    this.#server.storage.flush();
+    this.#server.storage.log.flush();
   }
 
   commit(): undefined {
     this.committed = this.#last;
-    this.#server.storage.markCommitted(this.committed);
-    this.#server.storage.flush();
+    this.#server.storage.log.markCommitted(this.committed);
+    this.#server.storage.log.flush();
   }
 
   /** A server takes snapshots only of what is committed. */
   snapshot(): undefined {
     this.commit();
-    this.#server.storage.snapshot("count");
+    this.#server.storage.snapshots.request();
   }
 
   purge(): undefined {
@@ -108,13 +108,15 @@ class Script {
   }
 
   scrub(): undefined {
-    for (let step = 0; step < 20; step++) this.#server.storage.scrub();
+    for (let step = 0; step < 20; step++) this.#server.storage.scrubber.step();
   }
 
   *epoch(): Generator<void> {
     const epoch = (this.promised + 1) as Epoch;
     for (const kind of ["acceptedEpoch", "currentEpoch"] as const) {
-      yield* this.#until("EPOCH_WRITTEN", () => this.#server.storage.writeEpoch(kind, epoch));
+      yield* this.#until("EPOCH_WRITTEN", () =>
+        this.#server.storage.epochs.writeEpoch(kind, epoch),
+      );
       this.promised = epoch;
     }
   }
@@ -149,14 +151,14 @@ class Script {
     const source = new TreeSnapshotter(database);
     const slices: Buffer[] = [];
     while (!source.ended) slices.push(source.next(1)!);
-    const tree = storage.receive(this.#last);
+    const tree = storage.snapshots.receiveTree(this.#last);
     const diskSpeed = this.#random.pick([0, 0.3, 0.9]);
     for (const slice of slices) {
       tree.push(slice);
       while (this.disk.pending > 0 && this.#random.chance(diskSpeed)) yield* this.#step();
     }
     database.lastProcessedZxid = this.#last;
-    yield* this.#until("SNAPSHOT_TAKEN", () => storage.snapshot("sync"));
+    yield* this.#until("SNAPSHOT_TAKEN", () => storage.snapshots.storeReceivedTree());
     this.#endAt(this.#last);
     this.committed = this.#last;
   }
@@ -188,7 +190,7 @@ class Script {
     assert(this.disk.step(), `storage waits for nothing: ${server.failure}`);
     const appended = server.last("LOG_APPENDED");
     if (appended !== before) this.acknowledged = appended!.upTo;
-    server.storage.scrub();
+    server.storage.scrubber.step();
   }
 }
 
@@ -277,7 +279,7 @@ function wrongWithDiffs(server: StorageHarness, { histories }: Script): string |
     const at = history.findIndex((zxid) => logName(zxid) === name);
     if (at === -1) continue;
     const sent: Zxid[] = [];
-    server.storage.readLog(history[at]!, history.at(-1)!, {
+    server.storage.log.readLog(history[at]!, history.at(-1)!, {
       entry: (zxid) => sent.push(zxid) > 0,
       end: () => {},
     });

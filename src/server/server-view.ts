@@ -81,10 +81,10 @@ function viewOf(
     host,
     mode: () => servingMode(server),
     peerState: () => peerState(peer),
-    diskIsFull: () => server.storage.diskIsFull,
-    damage: () => server.storage.damage,
+    diskIsFull: () => server.storage.health.diskIsFull,
+    damage: () => server.storage.health.damage,
     troubles: () => [
-      ...server.storage.troubles,
+      ...server.storage.health.troubles,
       ...member.identity.troubles,
       ...(peer.hasTag("established") && server.database.lineage.dissents
         ? ["Its tree differs from its leader's."]

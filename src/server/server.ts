@@ -283,7 +283,7 @@ export class Server implements OperatedServer {
       case "LISTEN_FAILED":
         return this.#listenFailed(input.port, input.error, effects);
       case "SNAPSHOT_ORDERED":
-        if (this.view.mode() !== null) this.storage.snapshot("count");
+        if (this.view.mode() !== null) this.storage.snapshots.request();
         return;
       case "TRANSFER_ORDERED":
         return this.transfer.order(input.successor);
@@ -297,7 +297,7 @@ export class Server implements OperatedServer {
     if (this.#tracer !== null) {
       const beganMs = Math.round(this.#clock.wallMs() - this.#clock.monotonicMs());
       const { quorum } = this.member;
-      const memoryOnly = this.storage.logsTxns ? {} : { logsTxns: false };
+      const memoryOnly = this.storage.log.logsTxns ? {} : { logsTxns: false };
       this.#tracer.started({
         format: TRACE_FORMAT,
         self,
@@ -330,7 +330,7 @@ export class Server implements OperatedServer {
     if (this.#tickedMs !== null) this.#tick(this.#tickedMs);
     if (this.#isBeatDue) {
       this.member.suspicion.beat();
-      this.storage.catchUpMark();
+      this.storage.log.catchUpMark();
     }
     this.#isBeatDue = false;
     this.service.flush(effects);
@@ -338,7 +338,7 @@ export class Server implements OperatedServer {
     // Proposals are sent to learners before they are passed to this server's disk, so that all
     // disks write at the same time.
     if (this.member.election !== null) this.member.flush(effects);
-    this.storage.flush();
+    this.storage.log.flush();
     if (this.#tracer !== null) traceWrites(this.#tracer, effects);
     this.#clock.turnEnded();
   }
@@ -348,7 +348,7 @@ export class Server implements OperatedServer {
     this.#clock.setMonotonicMs(atMs);
     this.member.tick();
     this.service.leases.tick();
-    if (this.member.peer.hasTag("serving")) this.storage.scrub();
+    if (this.member.peer.hasTag("serving")) this.storage.scrubber.step();
     this.#clock.beginStep();
   }
 
@@ -421,7 +421,7 @@ export class Server implements OperatedServer {
     this.storage.listener = { appended: () => {}, fact: () => {} };
     this.#tracer?.ended();
     this.#isBeatDue = false;
-    this.storage.catchUpMark();
+    this.storage.log.catchUpMark();
     this.service.close(effects);
     this.#endTurn(effects);
     this.storage.close();

@@ -36,7 +36,7 @@ function history(random: Random): FakeDisk {
   const server = StorageHarness.fresh();
   for (const epoch of EPOCHS) {
     for (const kind of ["acceptedEpoch", "currentEpoch"] as const) {
-      server.storage.writeEpoch(kind, epoch);
+      server.storage.epochs.writeEpoch(kind, epoch);
     }
     for (let counter = 1, count = random.int(0, 4); counter <= count; counter++) {
       server.logDurably(makeZxid(epoch, counter), makeZxid(epoch, counter));

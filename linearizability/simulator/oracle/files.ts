@@ -51,7 +51,7 @@ export class Files {
       this.#hasJob = state.split(",").some((leaf) => !/idle$|resting$|verifying$/.test(leaf));
       logged = [];
     });
-    before(storage, "append", (zxid) => logged.push(zxid));
+    before(storage.log, "append", (zxid) => logged.push(zxid));
     before(replica, "received", (zxid) => {
       this.#receivedZxid = Math.max(this.#receivedZxid, zxid);
     });
@@ -60,7 +60,7 @@ export class Files {
       if (
         this.#hasJob ||
         config.snapCount === null ||
-        !storage.logsTxns ||
+        !storage.log.logsTxns ||
         this.#facts.quietSinceMs > clock.nowMs
       ) {
         logged = [];

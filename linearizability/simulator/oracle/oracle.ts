@@ -140,7 +140,7 @@ export class Oracle implements Facts {
     this.#watched.set(id, watched);
     this.files.set(id, files);
     files.watch(server);
-    before(server.storage, "append", (zxid, entry) => {
+    before(server.storage.log, "append", (zxid, entry) => {
       // A standalone server uses the zxids again that a crash has lost.
       if (this.config.standalone || this.ledger.at(zxid) === undefined) {
         this.#proposed(id, decodeTxn(Buffer.from(entry)));

@@ -38,8 +38,8 @@ export class CommitGhost {
   /** To be called for each new process. */
   watch(server: Server): void {
     const { storage, replica } = server;
-    const append = storage.append.bind(storage);
-    storage.append = (zxid, entry) => {
+    const append = storage.log.append.bind(storage);
+    storage.log.append = (zxid, entry) => {
       if (!this.#proposed.has(zxid)) this.#proposed.set(zxid, decodeTxn(Buffer.from(entry)));
       append(zxid, entry);
     };

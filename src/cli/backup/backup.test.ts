@@ -75,7 +75,7 @@ describe("a backup", () => {
 
   test("moves txns that the ensemble has discarded to a separate directory", async () => {
     const server = StorageHarness.fresh();
-    server.storage.writeEpoch("acceptedEpoch", 2 as never);
+    server.storage.epochs.writeEpoch("acceptedEpoch", 2 as never);
     const { aside, pass, stateAt, told } = backupOf(server);
     server.logDurably(makeZxid(1, 1), makeZxid(1, 5));
     await pass();
@@ -97,7 +97,7 @@ describe("a backup", () => {
     await pass();
     // These txns came from a leader as a snapshot.
     for (const zxid of range(4, 8)) server.database.apply(createTxn(zxid).txn);
-    server.storage.snapshot("sync");
+    server.storage.snapshots.storeReceivedTree();
     server.settle();
     server.logDurably(9, 10);
     expect(await pass()).toMatchObject({ txns: 2, lastZxid: 10 });
@@ -119,9 +119,9 @@ describe("a backup", () => {
     for (const zxid of range(1, 6)) {
       const { entry } = createTxn(zxid);
       entry.writeUInt32BE(1, 24);
-      other.storage.append(zxid as Zxid, entry);
+      other.storage.log.append(zxid as Zxid, entry);
     }
-    other.storage.flush();
+    other.storage.log.flush();
     other.settle();
     await expect(backupOf(other, disk).pass()).rejects.toThrow("they differ at 0x1.");
 
@@ -174,7 +174,7 @@ describe("a restored server", () => {
     const { disk, pass } = backupOf(server);
     await pass();
     const again = await restored(disk, makeZxid(1, 2));
-    again.storage.writeEpoch("acceptedEpoch", 1002 as never);
+    again.storage.epochs.writeEpoch("acceptedEpoch", 1002 as never);
     again.logDurably(makeZxid(1002, 1), makeZxid(1002, 2));
     const continued = backupOf(again, disk);
     await continued.pass();

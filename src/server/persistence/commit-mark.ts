@@ -35,9 +35,9 @@ export class CommitMark {
   #writtenMs = Number.NEGATIVE_INFINITY;
   #allowedFromMs = Number.NEGATIVE_INFINITY;
 
-  constructor(disk: DiskClient, isAlone = false) {
+  constructor(disk: DiskClient, { isStandalone = false } = {}) {
     this.#disk = disk;
-    this.#rate = isAlone ? ALONE : IN_ENSEMBLE;
+    this.#rate = isStandalone ? ALONE : IN_ENSEMBLE;
   }
 
   /** As it was last read or written; NO_ZXID if unknown. */

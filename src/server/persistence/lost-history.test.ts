@@ -13,13 +13,13 @@ describe("a server that lost its history and received a leader's snapshot", () =
   /** The snapshot of a synchronization is on disk, but NEWLEADER was not acknowledged. */
   function synchronized(): StorageHarness {
     const server = StorageHarness.fresh({ autoCreate: false });
-    server.storage.writeEpoch("acceptedEpoch", 2 as never);
+    server.storage.epochs.writeEpoch("acceptedEpoch", 2 as never);
     server.database.apply(createTxn(SYNCED).txn);
-    server.storage.snapshot("sync");
+    server.storage.snapshots.storeReceivedTree();
     server.settle();
     expect(server.last("SNAPSHOT_TAKEN")).toEqual({
       type: "SNAPSHOT_TAKEN",
-      reason: "sync",
+      reason: "received",
       zxid: SYNCED,
     });
     return server;
@@ -49,7 +49,7 @@ describe("a server that lost its history and received a leader's snapshot", () =
 
   test("can vote again once currentEpoch is written", () => {
     const server = synchronized();
-    server.storage.writeEpoch("currentEpoch", 2 as never);
+    server.storage.epochs.writeEpoch("currentEpoch", 2 as never);
     server.settle();
     expect(recoveredEpoch(server.restarted({ autoCreate: false }))).toBe(2);
   });
@@ -80,15 +80,15 @@ test("continues in a directory that Apache ZooKeeper had found empty", () => {
 test("lastCommitted follows every commit at first, and a long burst with fewer writes", () => {
   const server = StorageHarness.fresh();
   const commit = (zxid: number): number => {
-    server.storage.markCommitted(zxid as never);
+    server.storage.log.markCommitted(zxid as never);
     server.logDurably(zxid, zxid);
-    server.storage.flush();
+    server.storage.log.flush();
     server.settle();
     return Number.parseInt(String(server.disk.files("snap").get("lastCommitted")), 16);
   };
   for (let zxid = 1; zxid <= 500; zxid++) expect(commit(zxid)).toBe(zxid);
   for (let zxid = 501; zxid < 600; zxid++) expect(commit(zxid)).toBeLessThan(505);
-  server.storage.catchUpMark();
+  server.storage.log.catchUpMark();
   expect([commit(600), commit(601)]).toEqual([600, 600]);
   server.msPerLook = 100;
   expect(commit(602)).toBe(602);

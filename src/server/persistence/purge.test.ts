@@ -139,9 +139,9 @@ describe("a purge", () => {
       const server = StorageHarness.fresh();
       server.logDurably(1, 10);
       server.database.lastProcessedZxid = makeZxid(1, 9);
-      server.storage.snapshot("sync");
+      server.storage.snapshots.storeReceivedTree();
       for (const kind of ["acceptedEpoch", "currentEpoch"] as const) {
-        server.storage.writeEpoch(kind, 2 as Epoch);
+        server.storage.epochs.writeEpoch(kind, 2 as Epoch);
       }
       server.settle();
       for (let round = 0; round < 3; round++) {
@@ -161,7 +161,7 @@ describe("a purge", () => {
           end = outcome;
         },
       };
-      again.storage.readLog(5 as Zxid, makeZxid(2, 3), visitor, 0);
+      again.storage.log.readLog(5 as Zxid, makeZxid(2, 3), visitor, 0);
       again.settle();
       expect([steps, zxids.filter((zxid) => zxid > 10)]).toEqual([steps, []]);
       expect(["gap", "missing"]).toContain(end);

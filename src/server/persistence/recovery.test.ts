@@ -106,7 +106,7 @@ describe("a start", () => {
 
   test("accepts txns of successive leaders", () => {
     const server = StorageHarness.fresh();
-    server.storage.writeEpoch("acceptedEpoch", 2 as never);
+    server.storage.epochs.writeEpoch("acceptedEpoch", 2 as never);
     server.settle();
     server.logDurably(makeZxid(1, 1), makeZxid(1, 3));
     server.logDurably(makeZxid(2, 1), makeZxid(2, 2));
@@ -119,9 +119,9 @@ describe("a start", () => {
     const server = StorageHarness.fresh({ snapCount: 4 });
     server.logDurably(1, 5);
     const again = server.restarted({ snapCount: 4 });
-    expect(again.storage.snapshotDue).toBe(true);
+    expect(again.storage.snapshots.isDue).toBe(true);
     again.takeSnapshot();
-    expect(again.storage.snapshotDue).toBe(false);
+    expect(again.storage.snapshots.isDue).toBe(false);
   });
 });
 
@@ -304,7 +304,7 @@ describe("the start is refused without changing the disk if", () => {
     const server = StorageHarness.fresh({ epochFiles: false });
     server.logDurably(1, 5);
     server.database.lastProcessedZxid = 9 as Zxid;
-    server.storage.snapshot("sync");
+    server.storage.snapshots.storeReceivedTree();
     server.settle();
     if (logged) server.logDurably(makeZxid(1, 1), makeZxid(1, 3));
     changeFile(server.disk, "snap", "snapshot.9", (bytes) => flipBit(bytes, 100));
@@ -411,7 +411,7 @@ describe("snapshots:", () => {
     expect(server.names("snap").filter((name) => name.endsWith(".tmp"))).toEqual([
       "currentEpoch.tmp",
     ]);
-    server.storage.writeEpoch("currentEpoch", 10 as never);
+    server.storage.epochs.writeEpoch("currentEpoch", 10 as never);
     server.settle();
     expect(server.names("snap").filter((name) => name.endsWith(".tmp"))).toEqual([]);
   });

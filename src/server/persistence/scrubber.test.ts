@@ -30,11 +30,11 @@ class Run {
     if (random.chance(0.1) && this.#applied < this.#appended) {
       database.apply(createTxn(++this.#applied).txn);
     }
-    if (random.chance(0.01)) storage.snapshot("count");
-    if (random.chance(0.02)) storage.snapshotIfDue();
+    if (random.chance(0.01)) storage.snapshots.request();
+    if (random.chance(0.02)) storage.snapshots.takeIfDue();
     if (random.chance(0.05)) server.resumeSnapshot();
     if (random.chance(0.01)) storage.purge();
-    storage.scrub();
+    storage.scrubber.step();
     for (let steps = random.below(4); steps > 0; steps--) disk.step();
   }
 
@@ -47,7 +47,7 @@ class Run {
     const { storage, database } = this.server;
     this.#appended += missed;
     while (this.#applied < this.#appended) database.apply(createTxn(++this.#applied).txn);
-    storage.snapshot("sync");
+    storage.snapshots.storeReceivedTree();
     this.server.settle();
   }
 
@@ -70,8 +70,8 @@ class Run {
 
   #append(): void {
     const { zxid, entry } = createTxn(++this.#appended);
-    this.server.storage.append(zxid, entry);
-    this.server.storage.flush();
+    this.server.storage.log.append(zxid, entry);
+    this.server.storage.log.flush();
   }
 }
 
@@ -85,7 +85,7 @@ test("after a repair, or some rounds without a finding, a restart has every txn"
     const isRepaired = () => server.told.includes("SCRUB_REPAIRED");
     run.run(1500, isRepaired);
     repairs += Number(isRepaired());
-    const { durable } = server.storage;
+    const { durable } = server.storage.log;
     const again = server.restarted(CONFIG);
     expect(again.failure, `seed ${seed}`).toBeUndefined();
     expect(again.lastZxid, `seed ${seed}`).toBeGreaterThanOrEqual(durable);
@@ -114,7 +114,7 @@ test("a gap between two logs is found", () => {
   for (let zxid = 1; zxid <= 10; zxid++) server.logDurably(zxid, zxid);
   server.disk.remove("log", "log.5");
   for (let step = 0; step < 40; step++) {
-    server.storage.scrub();
+    server.storage.scrubber.step();
     server.settle();
   }
   expect(server.logMessages.map(({ data }) => data?.["cause"])).toContain("LOG_GAP");
@@ -128,7 +128,7 @@ test("a snapshot that is written again while it is being verified gives no findi
   for (let step = 0; step < 60; step++) {
     server.settle();
     if (step === 20) server.takeSnapshot();
-    server.storage.scrub();
+    server.storage.scrubber.step();
   }
   expect(server.told).not.toContain("SCRUB_FOUND_DAMAGE");
 });
@@ -139,7 +139,7 @@ test("a recovery waits for the file that is being set aside", () => {
   server.disk.remove("snap", "snapshot.0");
   const isRenaming = () =>
     server.effects.some((it) => it.type === "disk.rename" && it.to.startsWith("damaged-"));
-  while (!isRenaming()) if (!server.disk.step()) server.storage.scrub();
+  while (!isRenaming()) if (!server.disk.step()) server.storage.scrubber.step();
   const effects = server.effects.length;
   server.storage.recover();
   expect(server.effects).toHaveLength(effects);
@@ -158,7 +158,7 @@ test("a damaged snapshot is set aside also if the new one of the same txn is com
     Buffer.from(server.disk.files("snap").get("snapshot.a")!).fill(7, 99, 100),
   );
   for (let steps = 0; steps < 200; steps++) {
-    server.storage.scrub();
+    server.storage.scrubber.step();
     server.settle();
   }
   expect(server.told.filter((code) => code === "SCRUB_REPAIRED")).toHaveLength(1);

@@ -1,179 +1,281 @@
 /**
- * The jobs of the storage chart's `scrub` region: they verify the files, and replace damaged ones
- * by a new snapshot.
+ * Finds damage in the files of a running server before a restart needs them (`storage.scrubber`;
+ * decision 14, after TigerBeetle's scrubber). The tree in memory is a good copy, so the scrubber can
+ * repair what it finds. A round has up to three jobs, each a state of the storage chart:
+ *
+ * 1. Verify: read all snapshots and logs slowly, and check their checksums.
+ * 2. Cover: after damage, take a snapshot, so that no recovery needs the damaged file any more.
+ * 3. Set aside: rename the damaged file and all older ones.
  */
-import type { StorageEvent } from "../../../spec/storage/storage.machine.ts";
+import { MAX_REPAIRS, type StorageEvent } from "../../../spec/storage/storage.machine.ts";
 import { counterOf, formatZxid, NO_ZXID, type Zxid } from "../../../spec/vocabulary.ts";
-import type { Environment, Logger } from "../../common/io/environment.ts";
-import type { Database } from "../tree/database.ts";
-import type { DiskClient } from "./disk-client.ts";
-import {
-  type LogFile,
-  logsOf,
-  type SnapshotCompression,
-  type SnapshotFile,
-  snapshotsOf,
-} from "./file-names.ts";
-import { failureOf, type Job, list, type Reader, StorageError, until } from "./job.ts";
+import type { EpochFiles } from "./epoch-files.ts";
+import { type LogFile, logsOf, type SnapshotFile, snapshotsOf } from "./file-names.ts";
+import { failureOf, type Job, list, type Reader, run, StorageError, until } from "./job.ts";
 import { LogCursor } from "./log/log-cursor.ts";
 import type { LogWriter } from "./log/log-writer.ts";
 import { asidePrefix, placed, setAside } from "./set-aside.ts";
-import type { StorageCounters, StorageFailure } from "./storage-facts.ts";
+import type { Snapshots } from "./snapshot/snapshots.ts";
+import type { StorageFailure } from "./storage-facts.ts";
+import type { StorageServices } from "./storage-services.ts";
 import { verifyLog, verifySnapshot } from "./verify-file.ts";
 
 /** Calls of `step` between two rounds: ten ticks. */
 const RESTING_STEPS = 20;
-/** Other errors, such as too many open files, say nothing about a file's content. */
-const DAMAGE: ReadonlySet<string> = new Set(["BAD_SNAPSHOT", "CORRUPT_RECORD", "LOG_GAP", "EIO"]);
 
-export interface ScrubberOptions {
-  readonly disk: DiskClient;
+/** Other errors, such as too many open files, say nothing about the content of a file. */
+const DAMAGE_CODES: ReadonlySet<string> = new Set([
+  "BAD_SNAPSHOT",
+  "CORRUPT_RECORD",
+  "LOG_GAP",
+  "EIO",
+]);
+
+export interface ScrubbedParts {
   readonly log: Pick<LogWriter, "durable" | "lastAppended" | "roll">;
-  readonly database: Pick<Database, "lastProcessedZxid">;
-  readonly environment: Pick<Environment, "wallMs">;
-  readonly logger: Logger;
-  readonly counters: StorageCounters | undefined;
-  /** Gets the names in the snapshot directory. */
-  verifyEpochs(listed: ReadonlySet<string>): void;
-  /** That of new snapshots. */
-  readonly compression: SnapshotCompression;
-  /** Whether a snapshot is being written without pauses. */
-  writesSnapshot(): boolean;
-  takeSnapshot(): void;
+  readonly epochFiles: Pick<EpochFiles, "verify">;
+  readonly snapshots: Pick<Snapshots, "request">;
 }
 
 export class Scrubber {
-  readonly #options: ScrubberOptions;
-  /** What the next step continues with. */
-  #next: (() => void) | null = null;
-  #restedSteps = 0;
-  /** The zxid in the name of the file that is being verified, or is damaged. */
-  #at = NO_ZXID;
-  /** The zxid of the last snapshot that was taken during the present job. */
-  #taken = NO_ZXID;
+  readonly #services: StorageServices;
+  readonly #parts: ScrubbedParts;
+  #cancelJob = (): void => {};
 
-  constructor(options: ScrubberOptions) {
-    this.#options = options;
+  /** Continues the running job; the next `step` calls it. */
+  #continuation: (() => void) | null = null;
+
+  #restedSteps = 0;
+
+  /** The zxid in the name of the file that is being verified, or that was found damaged. */
+  #fileZxid = NO_ZXID;
+
+  /** The zxid of the newest snapshot that was taken during the running job. */
+  #takenZxid = NO_ZXID;
+
+  constructor(services: StorageServices, parts: ScrubbedParts) {
+    this.#services = services;
+    this.#parts = parts;
   }
 
   /**
-   * Reads a megabyte at most. To be called every half tick while everything in the tree is
-   * committed.
+   * Does a little work, and reads a megabyte at most. To be called every half tick while everything
+   * in the tree is committed.
    */
   step(): void {
-    const next = this.#next;
-    this.#next = null;
-    next?.();
+    const { config, chart } = this.#services;
+    if (!config.logsTxns || !chart.matches("open.ready")) return;
+
+    const continuation = this.#continuation;
+    this.#continuation = null;
+
+    if (chart.matches("open.ready.scrub.resting")) {
+      this.#restedSteps++;
+      if (this.#restedSteps % RESTING_STEPS === 0) chart.send({ type: "RESTED" });
+    } else {
+      continuation?.();
+    }
   }
 
-  /** In place of `step` between two rounds. @returns whether the next one is due */
-  rest(): boolean {
-    this.#next = null;
-    return ++this.#restedSteps % RESTING_STEPS === 0;
-  }
-
+  /** To be called for every new snapshot, whoever has asked for it. */
   snapshotTaken(zxid: Zxid): void {
-    this.#taken = Math.max(this.#taken, zxid) as Zxid;
+    this.#takenZxid = Math.max(this.#takenZxid, zxid) as Zxid;
   }
 
-  *verify(): Job<StorageEvent> {
-    const { disk, log, counters, verifyEpochs } = this.#options;
-    const { durable } = log;
-    this.#taken = NO_ZXID;
+  // ---- the effects of the storage chart
+
+  startVerifying(): void {
+    this.#start(this.#verify());
+  }
+
+  startCovering(damage: StorageFailure): void {
+    this.#start(this.#cover(damage));
+  }
+
+  startSettingAside(): void {
+    this.#start(this.#setAside());
+  }
+
+  /** Only logs the damage, because earlier repairs have not helped. */
+  giveUp(damage: StorageFailure): void {
+    this.#logDamage(damage, `${MAX_REPAIRS} new snapshots have not helped. Replace the disk.`);
+  }
+
+  cancel(): void {
+    this.#cancelJob();
+  }
+
+  // ---- the jobs, each of which ends with the chart's next event
+
+  #start(job: Job<StorageEvent>): void {
+    const { chart, logger } = this.#services;
+
+    const failed = ({ failure: { code, message } }: StorageError): void => {
+      // A missing file is no fault: a purge may remove it before it is set aside.
+      if (code !== "ENOENT") {
+        logger({
+          level: "warn",
+          message: `The files are not verified: ${message}`,
+          data: { code },
+        });
+      }
+      chart.send({ type: "SCRUB_ENDED" });
+    };
+
+    this.#cancelJob = run(job, (event) => chart.send(event), failed);
+  }
+
+  /** Checks each file, newest first, and that the files together make a history without a gap. */
+  *#verify(): Job<StorageEvent> {
+    const { disk, counters } = this.#services;
+    const { durable } = this.#parts.log;
+    this.#takenZxid = NO_ZXID;
+
     // A purge removes logs before snapshots, so in this order no log seems to be missing.
     const logs = logsOf(yield* list(disk, "log")).filter(({ zxid }) => zxid <= durable);
     const snapFiles = yield* list(disk, "snap");
     const snapshots = snapshotsOf(snapFiles);
-    verifyEpochs(new Set(snapFiles.map(({ name }) => name)));
-    const slowly: Reader = { read: (...what) => this.#later(() => disk.read(...what)) };
-    /** The newest txn that no file has shown yet. A snapshot stands for the txns before it. */
+
+    const listed = new Set(snapFiles.map(({ name }) => name));
+    this.#parts.epochFiles.verify(listed, (file) => this.#epochFileRestored(file));
+
+    const slowDisk: Reader = { read: (...args) => this.#atNextStep(() => disk.read(...args)) };
+    const newestFirst = [...snapshots, ...logs].sort((a, b) => b.zxid - a.zxid);
+
+    // The newest txn that no file has shown yet. A snapshot stands for all txns up to its zxid.
     let needed = durable;
-    for (const file of [...snapshots, ...logs].sort((a, b) => b.zxid - a.zxid)) {
-      this.#at = file.zxid;
-      const cursor = new LogCursor(slowly, file);
-      const snapshot = snapshots.find((one) => one === file);
+
+    for (const file of newestFirst) {
+      this.#fileZxid = file.zxid;
+      const cursor = new LogCursor(slowDisk, file);
+      const snapshot = snapshots.find((candidate) => candidate === file);
       const failure = yield* failureOf(
-        snapshot ? verifySnapshot(slowly, snapshot) : verifyLog(cursor, durable, needed),
+        snapshot ? verifySnapshot(slowDisk, snapshot) : verifyLog(cursor, durable, needed),
       );
+
       if (failure?.code === "ENOENT") {
         // A purge has removed this file and the older ones.
         needed = NO_ZXID;
         break;
       }
-      // A new snapshot has replaced the file under its name.
-      if (failure !== null && snapshot && this.#taken === file.zxid) return { type: "SCRUB_ENDED" };
-      if (failure !== null && !DAMAGE.has(failure.code)) throw new StorageError(failure);
-      if (failure !== null) return { type: "DAMAGE_FOUND", damage: failure };
-      if (!snapshot) {
-        needed = counterOf(file.zxid) > 1 ? ((file.zxid - 1) as Zxid) : cursor.previous;
+
+      if (failure !== null) {
+        // A new snapshot with the same name has replaced the file while it was being read.
+        if (snapshot && this.#takenZxid === file.zxid) return { type: "SCRUB_ENDED" };
+        if (!DAMAGE_CODES.has(failure.code)) throw new StorageError(failure);
+
+        return { type: "DAMAGE_FOUND", damage: failure };
       }
-      if (snapshot && file.zxid >= needed) needed = NO_ZXID;
+
+      if (!snapshot) {
+        // If a log begins an epoch, only its header can tell which txn came before it.
+        needed = counterOf(file.zxid) > 1 ? ((file.zxid - 1) as Zxid) : cursor.previous;
+      } else if (file.zxid >= needed) {
+        needed = NO_ZXID;
+      }
     }
+
     const [newest] = snapshots;
     if (newest === undefined || needed > newest.zxid) {
-      this.#at = durable;
-      const message = `${newest === undefined ? "Every snapshot" : `The log with the txn ${formatZxid(needed)}`} is missing.`;
-      return {
-        type: "DAMAGE_FOUND",
-        damage: { code: "FILE_MISSING", message, file: newest ? "log" : "snap", offset: 0 },
-      };
+      // No single file is to blame, so the new snapshot replaces them all.
+      this.#fileZxid = durable;
+      const damage =
+        newest === undefined
+          ? missingFile("snap", "Every snapshot is missing.")
+          : missingFile("log", `The log with the txn ${formatZxid(needed)} is missing.`);
+
+      return { type: "DAMAGE_FOUND", damage };
     }
+
     if (counters !== undefined) counters.scrubRounds++;
     return { type: "FILES_WHOLE" };
   }
 
-  *cover(damage: StorageFailure): Job<StorageEvent> {
-    const { log, database, writesSnapshot, takeSnapshot } = this.#options;
-    this.report(damage, "A new snapshot replaces it. Check the disk.");
+  /** Takes a snapshot that has every txn which is in the files now. */
+  *#cover(damage: StorageFailure): Job<StorageEvent> {
+    const { database, chart } = this.#services;
+    const { log, snapshots } = this.#parts;
+    const isWritingSnapshot = () => chart.matches("open.ready.snapshot.requested");
+    const nextStep = () => until((resume) => this.#atNextStep(resume));
+    this.#logDamage(damage, "A new snapshot replaces it. Check the disk.");
+
+    // The damaged file may be the log that is being written, so later txns go to a new one.
     log.roll();
     const needed = log.lastAppended;
-    const nextStep = () => until((resume) => this.#later(resume));
+
+    // The tree must have applied those txns first. A requested snapshot that is running may have
+    // begun too early, and a second request would be ignored.
     do {
       yield* nextStep();
-    } while (writesSnapshot() || database.lastProcessedZxid < needed);
-    this.#taken = NO_ZXID;
-    takeSnapshot();
-    while (writesSnapshot() && this.#taken < needed) yield* nextStep();
-    return { type: this.#taken >= needed ? "SNAPSHOT_COVERS" : "SCRUB_ENDED" };
+    } while (isWritingSnapshot() || database.lastProcessedZxid < needed);
+
+    this.#takenZxid = NO_ZXID;
+    snapshots.request();
+    while (isWritingSnapshot() && this.#takenZxid < needed) yield* nextStep();
+
+    return { type: this.#takenZxid >= needed ? "SNAPSHOT_COVERS" : "SCRUB_ENDED" };
   }
 
-  /** In the order of a purge, for the same reason. */
-  *setAside(): Job<StorageEvent> {
-    const { disk, environment, logger, compression } = this.#options;
-    const covering = this.#taken;
-    const isOld = ({ zxid }: LogFile): boolean => zxid <= this.#at;
+  /** Renames the damaged file and all older ones, so that the remaining files have no gap. */
+  *#setAside(): Job<StorageEvent> {
+    const { config, disk, environment, logger } = this.#services;
+    const coveringZxid = this.#takenZxid;
+    const isOld = ({ zxid }: LogFile): boolean => zxid <= this.#fileZxid;
+
+    // On an idle server, the new snapshot can have the same zxid as the damaged file.
     const isNew = (file: SnapshotFile): boolean =>
-      file.zxid >= covering && file.compression === compression;
+      file.zxid >= coveringZxid && file.compression === config.compression;
+
     const snapshots = snapshotsOf(yield* list(disk, "snap")).filter(
       (file) => isOld(file) && !isNew(file),
     );
-    const files = [
-      ...placed("log", logsOf(yield* list(disk, "log")).filter(isOld)),
-      ...placed("snap", snapshots.reverse()),
-    ];
+    const logs = logsOf(yield* list(disk, "log")).filter(isOld);
+
+    // Logs go before snapshots, as in a purge: a snapshot from a leader is the only sign that txns
+    // are missing in the log before it, so a crash must not leave that log without the snapshot.
+    const files = [...placed("log", logs), ...placed("snap", snapshots.reverse())];
     const prefix = asidePrefix(environment.wallMs());
     yield* setAside(disk, files, prefix);
-    const message =
-      "A new snapshot has replaced the damaged file, which is set aside with the older ones.";
+
     logger({
       level: "warn",
-      message,
+      message:
+        "A new snapshot has replaced the damaged file, which is set aside with the older ones.",
       data: { code: "SCRUB_REPAIRED", files: files.length, as: `${prefix}*` },
     });
     return { type: "SCRUB_ENDED" };
   }
 
-  report({ code, message, file, offset }: StorageFailure, plan: string): void {
-    const { logger, counters } = this.#options;
+  #atNextStep(continuation: () => void): void {
+    this.#continuation = continuation;
+  }
+
+  /** @param remedy sentences that tell the operator what happens now */
+  #logDamage({ code, message, file, offset }: StorageFailure, remedy: string): void {
+    const { logger, counters } = this.#services;
     if (counters !== undefined) counters.scrubFindings++;
+
     logger({
       level: "error",
-      message: `${message} ${plan}`,
+      message: `${message} ${remedy}`,
       data: { code: "SCRUB_FOUND_DAMAGE", cause: code, file, offset },
     });
   }
 
-  #later(next: () => void): void {
-    this.#next = next;
+  #epochFileRestored(name: string): void {
+    const { logger, counters, report } = this.#services;
+    if (counters !== undefined) counters.scrubFindings++;
+
+    const file = `snap/${name}`;
+    logger({
+      level: "error",
+      message: `${file} had changed on the disk, and has been written again. Check the disk.`,
+      data: { code: "SCRUB_FOUND_DAMAGE", file },
+    });
+    report({ type: "EPOCH_FILE_RESTORED" });
   }
+}
+
+function missingFile(area: "log" | "snap", message: string): StorageFailure {
+  return { code: "FILE_MISSING", message, file: area, offset: 0 };
 }

@@ -108,7 +108,7 @@ class Run {
     this.#recoverFully();
     // Enough nodes that a snapshot takes several slices and is fuzzy.
     for (let i = 0; i < NODES_AT_FIRST; i++) this.#append("create", 0);
-    this.#server.storage.flush();
+    this.#server.storage.log.flush();
     for (let i = 0; i < 3; i++) this.perform({ op: "disk", steps: 1 });
   }
 
@@ -119,13 +119,13 @@ class Run {
         for (let i = 0; i < op.count; i++) this.#append(op.op, op.bytes);
         break;
       case "flush":
-        this.#server.storage.flush();
+        this.#server.storage.log.flush();
         break;
       case "disk":
         for (let i = 0; i < op.steps && this.disk.step(); i++) this.#hear();
         break;
       case "snapshot":
-        if (this.#ready) this.#server.storage.snapshot("count");
+        if (this.#ready) this.#server.storage.snapshots.request();
         break;
       case "purge":
         if (this.#ready) this.#server.storage.purge();
@@ -214,14 +214,14 @@ class Run {
         ? createTxn(zxid, bytes)
         : setDataTxn(zxid, 1 + (zxid % NODES_AT_FIRST), bytes);
     this.expected.history.push(txn);
-    this.#server.storage.append(zxid, txn.entry);
+    this.#server.storage.log.append(zxid, txn.entry);
     this.#server.database.apply(txn.txn);
   }
 
   #writeEpoch(kind: EpochKind, epoch: number): void {
     if (!this.#ready) return;
     this.expected.epochs[kind].asked = Math.max(this.expected.epochs[kind].asked, epoch);
-    this.#server.storage.writeEpoch(kind, epoch as Epoch);
+    this.#server.storage.epochs.writeEpoch(kind, epoch as Epoch);
   }
 
   #truncate(back: number): void {
@@ -316,12 +316,12 @@ test("a txn is never on disk without the note that was written before it", () =>
     const disk = new FakeDisk({ random: new Random(seed) });
     const server = StorageHarness.started(disk);
     for (const kind of ["acceptedEpoch", "currentEpoch"] as const) {
-      server.storage.writeEpoch(kind, 1 as Epoch);
+      server.storage.epochs.writeEpoch(kind, 1 as Epoch);
     }
     server.logDurably(1, 1);
-    server.storage.writeNote(1 as Epoch, "later");
+    server.storage.epochs.writeEpochMetadata(1 as Epoch, "later");
     server.log(2, 2);
-    server.storage.flush();
+    server.storage.log.flush();
     for (let steps = seed % 12; steps > 0; steps--) disk.step();
     disk.crash();
     const recovered = StorageHarness.started(disk).last("RECOVERED");

@@ -20,11 +20,11 @@ interface Task {
 
 const TASKS: readonly Task[] = [
   { name: "a recovery", begin: ({ storage }) => storage.recover(), last: LAST, fact: "RECOVERED" },
-  { name: "a snapshot", begin: ({ storage }) => storage.snapshot("count"), last: LAST },
+  { name: "a snapshot", begin: ({ storage }) => storage.snapshots.request(), last: LAST },
   { name: "a purge", begin: ({ storage }) => storage.purge(), last: LAST },
   {
     name: "an epoch",
-    begin: ({ storage }) => storage.writeEpoch("acceptedEpoch", 1 as Epoch),
+    begin: ({ storage }) => storage.epochs.writeEpoch("acceptedEpoch", 1 as Epoch),
     last: LAST,
     fact: "EPOCH_WRITTEN",
   },
@@ -32,7 +32,7 @@ const TASKS: readonly Task[] = [
     name: "an append",
     begin: (server) => {
       server.log(LAST + 1, LAST + 9, 100);
-      server.storage.flush();
+      server.storage.log.flush();
     },
     last: LAST + 9,
     fact: "LOG_APPENDED",
@@ -49,7 +49,7 @@ const TASKS: readonly Task[] = [
       begin: ({ storage, database }) => {
         database.clear();
         for (const zxid of upTo(last)) database.apply(createTxn(zxid).txn);
-        storage.snapshot("sync");
+        storage.snapshots.storeReceivedTree();
       },
       last,
       fact: "SNAPSHOT_TAKEN",
@@ -104,8 +104,8 @@ test.each(TASKS)("$name", ({ begin, last, fact }) => {
 test("a snapshot that is postponed leaves no file, and is due again with the next txn", () => {
   const server = serverWithHistory();
   const before = server.names("snap");
-  server.storage.snapshot("count");
-  server.storage.postponeSnapshot();
+  server.storage.snapshots.request();
+  server.storage.snapshots.postpone();
   server.logDurably(LAST + 1, LAST + 1);
-  expect([server.names("snap"), server.storage.snapshotDue]).toEqual([before, true]);
+  expect([server.names("snap"), server.storage.snapshots.isDue]).toEqual([before, true]);
 });

@@ -12,10 +12,12 @@ export type EpochKind = "acceptedEpoch" | "currentEpoch";
 export type { StorageFailure };
 
 /**
- * count: enough txns were logged since the last snapshot. sync: the tree came from a leader and
- * replaces the history on disk.
+ * Why a snapshot was taken.
+ * - due: enough txns were logged since the last snapshot.
+ * - requested: an operator or the scrubber has asked for it.
+ * - received: the tree came from a leader (SNAP), and replaces the history on disk.
  */
-export type SnapshotReason = "count" | "sync";
+export type SnapshotReason = "due" | "requested" | "received";
 
 export type StorageFact =
   /**
@@ -49,8 +51,14 @@ export type StorageFact =
   /** Everything appended up to this zxid is durable. Sent once per group, in order. */
   | { readonly type: "LOG_APPENDED"; readonly upTo: Zxid }
   | { readonly type: "EPOCH_WRITTEN"; readonly kind: EpochKind; readonly epoch: Epoch }
-  /** The note in currentEpoch, or the id of the ensemble, has been changed. */
-  | { readonly type: "NOTE_WRITTEN" }
+  /** The metadata in currentEpoch has changed, and the epoch has not. */
+  | { readonly type: "EPOCH_METADATA_WRITTEN" }
+  /** The id of the ensemble is durable. */
+  | { readonly type: "IDENTITY_WRITTEN" }
+  /** After `distrust`: the disk says that this server has no vote until it has been repaired. */
+  | { readonly type: "VOTE_REVOKED" }
+  /** The scrubber has found a damaged epoch file, and has written it again. */
+  | { readonly type: "EPOCH_FILE_RESTORED" }
   /** The snapshot is complete, durable, and has its final name. */
   | { readonly type: "SNAPSHOT_TAKEN"; readonly reason: SnapshotReason; readonly zxid: Zxid }
   /**

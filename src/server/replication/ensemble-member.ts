@@ -105,11 +105,16 @@ export class EnsembleMember {
     if (options.configurationHistory !== undefined) {
       this.membership.remember(options.configurationHistory);
     }
-    this.identity = new EnsembleIdentity({ ...options, membership: this.membership });
+    this.identity = new EnsembleIdentity({
+      ...options,
+      storage: options.storage.epochs,
+      membership: this.membership,
+    });
     this.ports = new OwnPorts({ ...options, membership: this.membership });
     this.#earlyLearners = new EarlyLearners({ ...options, ports: this.ports });
     this.#reconfiguration = new LiveReconfiguration({
       ...options,
+      storage: options.storage.epochs,
       charts,
       membership: this.membership,
       ports: this.ports,
@@ -149,6 +154,7 @@ export class EnsembleMember {
     this.roles = this.#peer.roles;
     this.suspicion = new Suspicion({
       ...options,
+      storage: options.storage.health,
       identity: this.identity,
       port: this.#electionPort,
       peer: this.peer,
@@ -370,7 +376,8 @@ export class EnsembleMember {
       },
       membership: this.#reconfiguration.forRoles,
       identity: this.identity,
-      log: storage,
+      log: storage.log,
+      storage,
       state: replica,
       links: this.#links(),
       clients: this.#clients(),

@@ -109,7 +109,7 @@ export class Peer {
       }
       case "SNAPSHOT_TAKEN":
         if (this.services.log.logsTxns) this.services.counters.snapshots++;
-        if (fact.reason === "sync") chart.send({ type: "SNAPSHOT_TAKEN", zxid: fact.zxid });
+        if (fact.reason === "received") chart.send({ type: "SNAPSHOT_TAKEN", zxid: fact.zxid });
         break;
       case "STORAGE_FAILED": {
         const { code, file, offset, advice } = fact;
@@ -183,19 +183,19 @@ export class Peer {
 
   protected perform(effect: PeerEffect): void {
     const { services, roles } = this;
-    const { log, state, links, election, clients, membership } = services;
+    const { log, storage, state, links, election, clients, membership } = services;
     switch (effect.type) {
       case "storage.recover":
         state.committedLog.clear();
-        return log.recover();
+        return storage.recover();
       case "storage.distrust":
         clients.close();
         this.uncommitted = [];
-        return log.distrust(effect.zxid);
+        return storage.distrust(effect.zxid);
       case "storage.repair":
-        return log.repair();
+        return storage.repair();
       case "acceptedEpoch.write":
-        return log.writeEpoch("acceptedEpoch", effect.epoch);
+        return storage.epochs.writeEpoch("acceptedEpoch", effect.epoch);
       case "currentEpoch.write":
         if (roles.leader === null) {
           services.identity?.told(learnerOf(roles).connection.identity);
@@ -205,7 +205,7 @@ export class Peer {
             roles.leader.identitiesOf(this.chart.context.epochAcked),
           );
         }
-        return log.writeEpoch(
+        return storage.epochs.writeEpoch(
           "currentEpoch",
           effect.epoch,
           membership.noteFor(roles.leader ? "leader" : "learner"),
@@ -220,7 +220,7 @@ export class Peer {
         state.committedLog.clear();
         // The new tree may not contain what clients have read, or the nodes they watch.
         clients.close();
-        return log.truncate(effect.zxid, { observes: this.chart.matches("observing") });
+        return storage.truncate(effect.zxid, { observes: this.chart.matches("observing") });
       case "snapshot.receive":
         if (this.#keepsHistory(effect.zxid)) return;
         state.committedLog.clear();
@@ -230,7 +230,7 @@ export class Peer {
       case "snapshot.take":
         state.received(effect.zxid, learnerOf(roles).connection.epochEnds);
         services.treeReplaced();
-        return log.snapshot("sync");
+        return storage.snapshots.storeReceivedTree();
       case "election.start":
         assert(roles.leader === null && roles.learner === null, "A server that votes has no role.");
         this.#electionStartedMs = services.nowMs();
@@ -333,7 +333,7 @@ export class Peer {
   /** Memory and disk contain the same txns, so this server may take part in elections again. */
   #settleIfQuiet(): void {
     const { chart, services } = this;
-    if (!services.log.isQuiet || !chart.matches("settling")) return;
+    if (!services.storage.isQuiet || !chart.matches("settling")) return;
     const lastLogged = this.uncommitted.at(-1)?.zxid ?? NO_ZXID;
     chart.send({
       type: "SETTLED",

@@ -144,7 +144,7 @@ export class Replica implements RoleState {
   }
 
   receive(zxid: Zxid): SnapshotSink {
-    return this.#storage.receive(zxid);
+    return this.#storage.snapshots.receiveTree(zxid);
   }
 
   received(zxid: Zxid, epochEnds: Buffer | null): void {
@@ -173,15 +173,15 @@ export class Replica implements RoleState {
     this.#counters.txnsApplied++;
     countWrites(this.#counters.writeSizes, body);
     this.#counters.propagationMs.add(Math.max(0, this.#environment.wallMs() - txn.time));
-    if (database.exact) this.#storage.markCommitted(txn.zxid);
+    if (database.exact) this.#storage.log.markCommitted(txn.zxid);
     if (txn.digest !== null && database.lineage.dissents) this.#reportMismatch(txn);
     this.#service.committed(txn, result);
     // The txn may be truncated later, but nothing could remove its parts from a snapshot with an
     // earlier zxid.
     if (!database.exact) {
-      this.#storage.postponeSnapshot();
+      this.#storage.snapshots.postpone();
     } else {
-      this.#storage.snapshotIfDue();
+      this.#storage.snapshots.takeIfDue();
     }
   }
 

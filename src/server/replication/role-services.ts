@@ -19,6 +19,9 @@ import type { Charts } from "../../common/charts/chart-runners.ts";
 import type { Logger } from "../../common/io/environment.ts";
 import type { ServerCounters } from "../../common/telemetry/counters.ts";
 import type { Tracer } from "../../common/telemetry/tracer.ts";
+import type { EpochStore } from "../persistence/epoch-store.ts";
+import type { TxnLog } from "../persistence/log/txn-log.ts";
+import type { Snapshots } from "../persistence/snapshot/snapshots.ts";
 import type { Storage } from "../persistence/storage.ts";
 import type { Upstream } from "../requests/upstream.ts";
 import type { LeaderBroadcast } from "./leader/leader-broadcast.ts";
@@ -44,6 +47,7 @@ export interface RoleServices<Parts = unknown> {
   /** null: the server behaves like one of Apache's, which knows no id of its ensemble. */
   readonly identity: RoleIdentity | null;
   readonly log: RoleLog;
+  readonly storage: RoleStorage;
   readonly state: RoleState;
   readonly links: RoleLinks;
   readonly clients: RoleClients;
@@ -137,23 +141,18 @@ interface RoleLimits {
   readonly readOnlyAfterMs: number | null;
 }
 
-/** The txn log and the epoch files; `Peer.fact` is notified when something has become durable. */
+/** The txn log. `Peer.appended` is notified when txns have become durable. */
 export type RoleLog = Pick<
-  Storage,
-  | "logsTxns"
-  | "append"
-  | "flush"
-  | "markCommitted"
-  | "committed"
-  | "recover"
-  | "distrust"
-  | "repair"
-  | "truncate"
-  | "snapshot"
-  | "writeEpoch"
-  | "readLog"
-  | "isQuiet"
+  TxnLog,
+  "logsTxns" | "append" | "flush" | "markCommitted" | "committed" | "readLog"
 >;
+
+/** The rest of the disk. `Peer.fact` is notified when an operation has ended. */
+export interface RoleStorage
+  extends Pick<Storage, "recover" | "truncate" | "repair" | "distrust" | "isQuiet"> {
+  readonly epochs: Pick<EpochStore, "writeEpoch">;
+  readonly snapshots: Pick<Snapshots, "storeReceivedTree">;
+}
 
 export type LearnerPort = "quorum" | "observerMaster";
 

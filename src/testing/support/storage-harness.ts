@@ -152,7 +152,7 @@ export class StorageHarness {
   log(from: number, to: number, bytes = 8): void {
     for (let zxid = from; zxid <= to; zxid++) {
       const { entry, txn } = createTxn(zxid, bytes);
-      this.storage.append(txn.zxid, entry);
+      this.storage.log.append(txn.zxid, entry);
       this.database.apply(txn);
     }
   }
@@ -160,7 +160,7 @@ export class StorageHarness {
   /** Like `log`, and waits until the txns are durable. */
   logDurably(from: number, to: number, bytes = 8): void {
     this.log(from, to, bytes);
-    this.storage.flush();
+    this.storage.log.flush();
     this.settle();
   }
 
@@ -169,7 +169,7 @@ export class StorageHarness {
   }
 
   takeSnapshot(): void {
-    this.storage.snapshot("count");
+    this.storage.snapshots.request();
     this.settle();
   }
 

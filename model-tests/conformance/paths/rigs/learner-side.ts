@@ -47,7 +47,7 @@ export class LearnerSide {
     }
     if (
       (event.type === "TRUNC" || event.type === "SNAP") &&
-      event.zxid < world.server.storage.committed
+      event.zxid < world.server.storage.log.committed
     ) {
       return "a leader has every committed txn";
     }

@@ -47,12 +47,12 @@ function writtenDisk({ txns, acceptedEpoch, currentEpoch, damaged }: DiskContent
   const harness = StorageHarness.fresh();
   for (let counter = 1; counter <= txns; counter++) {
     const { zxid, entry, txn } = createTxn(makeZxid(1, counter));
-    harness.storage.append(zxid, entry);
+    harness.storage.log.append(zxid, entry);
     harness.database.apply(txn);
   }
-  harness.storage.flush();
-  harness.storage.writeEpoch("acceptedEpoch", acceptedEpoch);
-  harness.storage.writeEpoch("currentEpoch", currentEpoch);
+  harness.storage.log.flush();
+  harness.storage.epochs.writeEpoch("acceptedEpoch", acceptedEpoch);
+  harness.storage.epochs.writeEpoch("currentEpoch", currentEpoch);
   harness.settle();
   for (const [name, bytes] of damaged ? harness.disk.files("log") : []) {
     harness.disk.put("log", name, Buffer.from(bytes).fill(0xff, 40, 41));

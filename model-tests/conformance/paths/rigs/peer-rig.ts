@@ -113,7 +113,7 @@ export class PeerRig extends RecordingRig {
       case "RECOVERED":
       case "SETTLED":
       case "LOG_TRUNCATED":
-        if (event.type === "LOG_TRUNCATED" && world.server.storage.damage !== null) {
+        if (event.type === "LOG_TRUNCATED" && world.server.storage.health.damage !== null) {
           return "no TRUNC is under way";
         }
         // All other pending disk operations are answered first.

@@ -291,6 +291,7 @@ export class Member {
       },
       membership: members.forRoles,
       log: this.log,
+      storage: this.log,
       state: this.tree,
       links: {
         connect: (leader) => {

@@ -144,7 +144,7 @@ export class ModelDisk {
     return first;
   }
 
-  /** Storage.snapshot("sync"): the tree replaces the history on disk. */
+  /** Snapshots.storeReceivedTree: the tree replaces the history on disk. */
   replaceHistory(tree: History): void {
     const { log } = this.now;
     this.#set({
@@ -211,7 +211,7 @@ export class ModelDisk {
   }
 
   /**
-   * Storage.readLog: from the newest txn not above `from` up to `to`; empty if some are missing.
+   * TxnLog.readLog: from the newest txn not above `from` up to `to`; empty if some are missing.
    * Production waits for pending writes. Here, these txns are returned at once, because the delay
    * makes no difference to the learner.
    */

@@ -9,7 +9,7 @@ import type {
   LogVisitor,
   RareFact,
 } from "../../../../src/server/persistence/storage-facts.ts";
-import type { RoleLog } from "../../../../src/server/replication/role-services.ts";
+import type { RoleLog, RoleStorage } from "../../../../src/server/replication/role-services.ts";
 import type { ModelDisk, Recovered } from "./model-disk.ts";
 import { entryOf } from "./values.ts";
 
@@ -32,8 +32,11 @@ export interface ModelLogOptions {
 
 const READING: LogReading = { resume: () => {}, cancel: () => {} };
 
-export class ModelLog implements RoleLog {
+export class ModelLog implements RoleLog, RoleStorage {
   readonly logsTxns = true;
+  // One object stands for all parts of the storage.
+  readonly epochs = this;
+  readonly snapshots = this;
   readonly disk: ModelDisk;
   readonly #options: ModelLogOptions;
   #lastLogged: Zxid;
@@ -87,7 +90,7 @@ export class ModelLog implements RoleLog {
   }
 
   /** The tree in memory came from a leader. */
-  snapshot(): void {
+  storeReceivedTree(): void {
     this.#restart(this.#options.lastProcessed());
     this.disk.replaceHistory(this.#options.tree());
   }
@@ -131,13 +134,13 @@ export class ModelLog implements RoleLog {
   epochWritten(): void {
     const [kind, epoch] = this.disk.epochWritten();
     this.#options.fact(
-      kind === "note" ? { type: "NOTE_WRITTEN" } : { type: "EPOCH_WRITTEN", kind, epoch },
+      kind === "note" ? { type: "EPOCH_METADATA_WRITTEN" } : { type: "EPOCH_WRITTEN", kind, epoch },
     );
   }
 
   snapshotStep(): void {
     const zxid = this.disk.snapshotStep();
-    if (zxid !== null) this.#options.fact({ type: "SNAPSHOT_TAKEN", reason: "sync", zxid });
+    if (zxid !== null) this.#options.fact({ type: "SNAPSHOT_TAKEN", reason: "received", zxid });
   }
 
   #restart(zxid: Zxid): void {

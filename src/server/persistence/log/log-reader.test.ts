@@ -38,7 +38,7 @@ function read(
     outcome: null,
     reading: { resume: () => {}, cancel: () => {} },
   };
-  result.reading = server.storage.readLog(from as Zxid, to as Zxid, visitor, options.maxBytes);
+  result.reading = server.storage.log.readLog(from as Zxid, to as Zxid, visitor, options.maxBytes);
   return result;
 }
 
@@ -110,7 +110,7 @@ describe("reading the log for a learner", () => {
   test("stops at a gap that a SNAP has left in the log", () => {
     const server = threeLogs();
     server.database.lastProcessedZxid = 40 as Zxid;
-    server.storage.snapshot("sync");
+    server.storage.snapshots.storeReceivedTree();
     server.settle();
     server.logDurably(41, 45);
     const result = read(server, 28, 43);
@@ -122,7 +122,7 @@ describe("reading the log for a learner", () => {
   test("stops at such a gap even if the next epoch begins directly after it", () => {
     const server = threeLogs();
     server.database.lastProcessedZxid = makeZxid(1, 9);
-    server.storage.snapshot("sync");
+    server.storage.snapshots.storeReceivedTree();
     server.settle();
     server.logDurably(makeZxid(2, 1), makeZxid(2, 5));
     const result = read(server, 28, makeZxid(2, 3));
@@ -143,7 +143,7 @@ describe("reading the log for a learner", () => {
   test("returns nothing from before a gap that a SNAP has left, whether txns follow or not", () => {
     const server = threeLogs();
     server.database.lastProcessedZxid = makeZxid(1, 9);
-    server.storage.snapshot("sync");
+    server.storage.snapshots.storeReceivedTree();
     server.settle();
     const inOneFile = read(server, 28, makeZxid(1, 9));
     server.settle();
@@ -253,7 +253,7 @@ describe("reading the log for a learner", () => {
   test("waits for pending appends", () => {
     const server = threeLogs();
     server.log(31, 33);
-    server.storage.flush();
+    server.storage.log.flush();
     server.log(34, 35);
     const result = read(server, 29, 35);
     server.settle();
@@ -264,7 +264,7 @@ describe("reading the log for a learner", () => {
   test("returns complete records that are appended meanwhile", () => {
     const server = threeLogs();
     server.log(31, 33);
-    server.storage.flush();
+    server.storage.log.flush();
     const result = read(server, 29, 30);
     server.settle();
     expect(result.zxids).toEqual([29, 30]);

@@ -24,10 +24,10 @@ describe("group commit", () => {
   test("txns that arrive during a write form the next group", () => {
     const server = StorageHarness.fresh();
     server.log(1, 1);
-    server.storage.flush();
+    server.storage.log.flush();
     for (let zxid = 2; zxid <= 9; zxid++) {
       server.log(zxid, zxid);
-      server.storage.flush();
+      server.storage.log.flush();
     }
     expect(writes(server)).toHaveLength(1);
     server.disk.step();
@@ -42,7 +42,7 @@ describe("group commit", () => {
     server.log(1, 3);
     server.settle();
     expect(writes(server)).toHaveLength(0);
-    server.storage.flush();
+    server.storage.log.flush();
     expect(appended(server)).toEqual([]);
     server.settle();
     expect(appended(server)).toEqual([3]);
@@ -121,7 +121,7 @@ describe("files", () => {
   test("are closed only after their last group was written, if a snapshot begins meanwhile", () => {
     const server = StorageHarness.fresh();
     server.log(1, 2);
-    server.storage.flush();
+    server.storage.log.flush();
     server.log(3, 4);
     server.takeSnapshot();
     server.logDurably(5, 5);
@@ -140,15 +140,15 @@ describe("a disk that fails", () => {
       const end = writes(server)[0]!.bytes.reduce((size, part) => size + part.length, 0);
       server.disk.fault = (effect) => (effect.type === "disk.write" ? { code, torn: true } : null);
       server.log(4, 5);
-      server.storage.flush();
+      server.storage.log.flush();
       server.log(6, 6);
-      server.storage.flush();
+      server.storage.log.flush();
       server.settle();
       server.disk.fault = null;
       server.log(7, 7);
-      server.storage.flush();
-      server.storage.snapshot("count");
-      server.storage.writeEpoch("currentEpoch", 1 as never);
+      server.storage.log.flush();
+      server.storage.snapshots.request();
+      server.storage.epochs.writeEpoch("currentEpoch", 1 as never);
       server.storage.recover();
       server.settle();
       expect(server.facts.slice(1)).toEqual([
@@ -175,19 +175,19 @@ describe("a disk that fails", () => {
     server.logDurably(1, 3);
     server.disk.fault = (effect) =>
       effect.type === "disk.write" ? { code: "ENOSPC", torn: true } : null;
-    server.storage.writeEpoch("acceptedEpoch", 4 as never);
+    server.storage.epochs.writeEpoch("acceptedEpoch", 4 as never);
     for (const zxid of [4, 5]) {
       server.logDurably(zxid, zxid);
       server.msPerLook = 1000;
     }
-    expect(server.storage.diskIsFull).toBe(true);
+    expect(server.storage.health.diskIsFull).toBe(true);
     expect(server.facts.slice(1)).toEqual([{ type: "LOG_APPENDED", upTo: 3 }]);
     server.disk.fault = null;
     for (let i = 0; i < 3; i++) {
-      server.storage.flush();
+      server.storage.log.flush();
       server.settle();
     }
-    expect(server.storage.diskIsFull).toBe(false);
+    expect(server.storage.health.diskIsFull).toBe(false);
     expect(server.last("LOG_APPENDED")).toMatchObject({ upTo: 5 });
     expect(server.last("EPOCH_WRITTEN")).toMatchObject({ epoch: 4 });
     const told = server.logMessages.map(({ level, message }) => `${level} ${message}`);
@@ -210,7 +210,7 @@ describe("a disk that fails", () => {
       const server = StorageHarness.fresh();
       server.disk.fault = (effect) =>
         effect.type === fails && Object.values(effect).includes(file) ? { code: "EIO" } : null;
-      server.storage.writeEpoch("acceptedEpoch", epoch as never);
+      server.storage.epochs.writeEpoch("acceptedEpoch", epoch as never);
       server.settle();
       expect(server.failure).toBe(`EIO snap/${file} 0`);
       expect(server.last("EPOCH_WRITTEN")).toBeUndefined();
@@ -221,12 +221,12 @@ describe("a disk that fails", () => {
 test("a closed storage has written everything and reports nothing more", () => {
   const server = StorageHarness.fresh();
   server.log(1, 2);
-  server.storage.flush();
+  server.storage.log.flush();
   server.log(3, 3);
   server.storage.close();
   server.settle();
   server.log(4, 4);
-  server.storage.flush();
+  server.storage.log.flush();
   server.settle();
   expect(server.restarted().lastZxid).toBe(3);
 });

@@ -9,6 +9,7 @@ import type { Environment, Logger } from "../../../common/io/environment.ts";
 import { threshold } from "../../../common/threshold.ts";
 import type { DiskClient } from "../disk-client.ts";
 import { logName } from "../file-names.ts";
+import { type Job, until } from "../job.ts";
 import type { StorageConfig, StorageCounters, StorageFailure } from "../storage-facts.ts";
 import { LOG_HEADER_BYTES, logHeader, putRecord, RECORD_OVERHEAD_BYTES } from "./log-format.ts";
 
@@ -184,6 +185,11 @@ export class LogWriter {
     if (this.#isDurable(zxid)) return callback();
     this.#waiting.push({ zxid, callback });
     this.flush();
+  }
+
+  /** `whenDurable` as a step of a job; by default, for everything that has been appended. */
+  untilDurable(zxid = this.#lastAppended): Job {
+    return until((resume) => this.whenDurable(zxid, resume));
   }
 
   /** Last zxid appended, durable or not. */

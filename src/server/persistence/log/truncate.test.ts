@@ -55,7 +55,7 @@ describe("TRUNC", () => {
       // from it.
       const logged: number[] = [];
       const visitor = { entry: (zxid: number) => logged.push(zxid) > 0, end: () => {} };
-      again.storage.readLog(1 as Zxid, again.lastZxid as Zxid, visitor);
+      again.storage.log.readLog(1 as Zxid, again.lastZxid as Zxid, visitor);
       again.settle();
       expect([steps, logged]).toEqual([steps, kept]);
       // Another history can follow at once.
@@ -67,7 +67,7 @@ describe("TRUNC", () => {
   test("waits for pending writes", () => {
     const harness = server();
     harness.log(12, 14);
-    harness.storage.flush();
+    harness.storage.log.flush();
     harness.log(15, 16);
     harness.storage.truncate(13 as never);
     harness.settle();
@@ -79,7 +79,7 @@ describe("TRUNC", () => {
   test("abandons a snapshot in progress", () => {
     const harness = server();
     harness.log(12, 14);
-    harness.storage.snapshot("count");
+    harness.storage.snapshots.request();
     harness.storage.truncate(11 as never);
     harness.settle();
     expect(harness.lastZxid).toBe(11);
@@ -122,7 +122,7 @@ describe("TRUNC", () => {
     const harness = StorageHarness.fresh();
     harness.logDurably(1, 200);
     harness.msPerLook = 3;
-    harness.storage.snapshot("count");
+    harness.storage.snapshots.request();
     // The first slice is being written; later slices will show a newer tree.
     harness.logDurably(201, 205);
     expect(harness.names("snap")).toContain("snapshot.c8");

@@ -31,7 +31,7 @@ const snapshotWrites = (server: StorageHarness) =>
 describe("a snapshot", () => {
   test("is written in slices, each after the disk has written the previous one", () => {
     const server = slow();
-    server.storage.snapshot("count");
+    server.storage.snapshots.request();
     expect(snapshotWrites(server)).toHaveLength(1);
     let steps = 0;
     while (server.last("SNAPSHOT_TAKEN") === undefined) {
@@ -48,11 +48,11 @@ describe("a snapshot", () => {
     const server = slow();
     let durableAtRename: number | undefined;
     server.disk.fault = (effect) => {
-      if (effect.type === "disk.rename") durableAtRename = server.storage.durable;
+      if (effect.type === "disk.rename") durableAtRename = server.storage.log.durable;
       return null;
     };
     server.log(301, 301);
-    server.storage.snapshot("count");
+    server.storage.snapshots.request();
     server.log(302, 302);
     server.settle();
     expect(durableAtRename).toBe(302);
@@ -62,12 +62,12 @@ describe("a snapshot", () => {
 
   test("is fuzzy, and replay makes it consistent", () => {
     const server = slow();
-    server.storage.snapshot("count");
+    server.storage.snapshots.request();
     for (let zxid = 301; zxid <= 320; zxid++) {
       const { entry, txn } = setDataTxn(zxid, 1 + (zxid % 3) * 140);
-      server.storage.append(txn.zxid, entry);
+      server.storage.log.append(txn.zxid, entry);
       server.database.apply(txn);
-      server.storage.flush();
+      server.storage.log.flush();
       server.disk.step();
     }
     server.settle();
@@ -81,13 +81,13 @@ describe("a snapshot", () => {
   test("stays due until it is taken", () => {
     const server = StorageHarness.fresh({ snapCount: 10 });
     server.logDurably(1, 7);
-    expect(server.storage.snapshotDue).toBe(false);
+    expect(server.storage.snapshots.isDue).toBe(false);
     server.logDurably(8, 8);
-    expect(server.storage.snapshotDue).toBe(true);
-    server.storage.snapshot("count");
-    expect(server.storage.snapshotDue).toBe(false);
+    expect(server.storage.snapshots.isDue).toBe(true);
+    server.storage.snapshots.request();
+    expect(server.storage.snapshots.isDue).toBe(false);
     server.settle();
-    expect(server.storage.snapshotDue).toBe(false);
+    expect(server.storage.snapshots.isDue).toBe(false);
   });
 
   test("of a large tree waits for a log of comparable size, unless snapCount is set", {
@@ -100,18 +100,18 @@ describe("a snapshot", () => {
     const write = (server: StorageHarness, count: number): boolean => {
       for (let left = count; left > 0; left--) {
         const { entry, txn } = setDataTxn(zxid++, 1, 0);
-        server.storage.append(txn.zxid, entry);
+        server.storage.log.append(txn.zxid, entry);
         if (left % 10_000 === 1) server.logDurably(1, 0);
       }
-      return server.storage.snapshotDue;
+      return server.storage.snapshots.isDue;
     };
     // The limits are 75,000 txns and three eighths of 24 MB; a record has 60 bytes.
     expect(write(first, 120_000)).toBe(false);
     // A learner that lacks a few txns gets them from the log only if the files are small.
     expect(first.names("log")).toHaveLength(3);
-    expect(first.restarted({ snapCount: 100_000 }).storage.snapshotDue).toBe(true);
+    expect(first.restarted({ snapCount: 100_000 }).storage.snapshots.isDue).toBe(true);
     const again = first.restarted({ snapCount: null });
-    expect([again.storage.snapshotDue, write(again, 40_000)]).toEqual([false, true]);
+    expect([again.storage.snapshots.isDue, write(again, 40_000)]).toEqual([false, true]);
   });
 
   test("of a few large nodes does not wait for more than a million txns", {
@@ -122,8 +122,8 @@ describe("a snapshot", () => {
     Object.defineProperty(server.database, "approximateDataSize", { value: 2 ** 32 });
     const { entry } = setDataTxn(1, 1, 0);
     let txns = 0;
-    while (!server.storage.snapshotDue && txns < 1_000_000) {
-      server.storage.append(++txns as Zxid, entry);
+    while (!server.storage.snapshots.isDue && txns < 1_000_000) {
+      server.storage.log.append(++txns as Zxid, entry);
     }
     expect(txns).toBe(750_000);
   });
@@ -133,7 +133,7 @@ describe("a snapshot", () => {
       const server = StorageHarness.fresh({ snapCount: 10 });
       server.database.sliceBytes = 1000;
       server.logDurably(1, 20, 1000);
-      server.storage.snapshotIfDue();
+      server.storage.snapshots.takeIfDue();
       server.settle();
       expect([server.pauses, server.last("SNAPSHOT_TAKEN")]).toEqual([1, undefined]);
       return server;
@@ -174,11 +174,15 @@ describe("a snapshot", () => {
       expect([again.replayed, again.treeState]).toEqual([[], server.treeState]);
     });
 
-    test.for(["close", "recover", "postponeSnapshot"] as const)(
+    test.for(["close", "recover", "postpone"] as const)(
       "writes nothing if %s comes in a pause",
       (call) => {
         const server = paused();
-        server.storage[call]();
+        if (call === "postpone") {
+          server.storage.snapshots.postpone();
+        } else {
+          server.storage[call]();
+        }
         server.settle();
         const effects = server.effects.length;
         resume(server);
@@ -191,9 +195,9 @@ describe("a snapshot", () => {
   test("is also due after a certain number of bytes in the log", () => {
     const server = StorageHarness.fresh({ snapSizeLimitBytes: 4000 });
     server.logDurably(1, 1, 2900);
-    expect(server.storage.snapshotDue).toBe(false);
+    expect(server.storage.snapshots.isDue).toBe(false);
     server.logDurably(2, 2, 100);
-    expect(server.storage.snapshotDue).toBe(true);
+    expect(server.storage.snapshots.isDue).toBe(true);
   });
 
   test("is abandoned if the disk is full, and the server continues", () => {
@@ -220,7 +224,7 @@ describe("a snapshot", () => {
 
   test("is abandoned if the database is emptied meanwhile", () => {
     const server = slow();
-    server.storage.snapshot("count");
+    server.storage.snapshots.request();
     server.disk.step();
     server.database.clear();
     server.settle();
@@ -240,7 +244,7 @@ describe("after a leader's SNAP", () => {
     server.database.clear();
     for (const txn of created(1, 40)) server.database.apply(txn);
     server.database.lastProcessedZxid = zxid as Zxid;
-    server.storage.snapshot("sync");
+    server.storage.snapshots.storeReceivedTree();
   }
 
   test.for([
@@ -258,7 +262,7 @@ describe("after a leader's SNAP", () => {
         leader.database.apply(createTxn(at as Zxid, 1_000_000, at).txn);
       }
       const source = new TreeSnapshotter(leader.database);
-      const tree = server.storage.receive(zxid);
+      const tree = server.storage.snapshots.receiveTree(zxid);
       const before = server.database.store.snapshotsStarted;
       while (!source.ended) {
         tree.push(
@@ -271,7 +275,7 @@ describe("after a leader's SNAP", () => {
       }
       expect(server.last("SNAPSHOT_TAKEN")).toBeUndefined();
       server.database.lastProcessedZxid = zxid;
-      server.storage.snapshot("sync");
+      server.storage.snapshots.storeReceivedTree();
       server.settle();
       expect(server.database.store.snapshotsStarted - before).toBe(disk === "stalls" ? 1 : 0);
       expect(server.restarted().database.digest).toEqual(leader.database.digest);
@@ -328,15 +332,15 @@ describe("after a leader's SNAP", () => {
     const server = StorageHarness.fresh();
     server.logDurably(1, 60);
     server.log(61, 65);
-    server.storage.flush();
+    server.storage.log.flush();
     server.log(66, 70);
     receive(server, 50);
     server.log(51, 53);
-    server.storage.flush();
+    server.storage.log.flush();
     server.settle();
     expect(server.facts.slice(2)).toEqual([
       { type: "LOG_APPENDED", upTo: 53 },
-      { type: "SNAPSHOT_TAKEN", reason: "sync", zxid: 50 },
+      { type: "SNAPSHOT_TAKEN", reason: "received", zxid: 50 },
     ]);
     const again = server.restarted();
     expect(again.lastZxid).toBe(53);
@@ -345,12 +349,12 @@ describe("after a leader's SNAP", () => {
 
   test("a snapshot in progress is replaced", () => {
     const server = slow();
-    server.storage.snapshot("count");
+    server.storage.snapshots.request();
     server.disk.step();
     receive(server, 400);
     server.settle();
     expect(server.facts.filter((fact) => fact.type === "SNAPSHOT_TAKEN")).toEqual([
-      { type: "SNAPSHOT_TAKEN", reason: "sync", zxid: 400 },
+      { type: "SNAPSHOT_TAKEN", reason: "received", zxid: 400 },
     ]);
     expect(server.restarted().treeState).toBe(server.treeState);
   });
@@ -454,7 +458,7 @@ describe("formats", () => {
     server.logDurably(1, 5, 1_000_000);
     server.msPerLook = 3;
     const before = server.treeState;
-    server.storage.snapshot("count");
+    server.storage.snapshots.request();
     for (let steps = 0; steps < 30; steps++) server.disk.step();
     expect(server.last("SNAPSHOT_TAKEN")).toBeUndefined();
     server.settle();

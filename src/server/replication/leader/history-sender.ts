@@ -27,7 +27,7 @@ export interface SnapshotSlices {
   close(): void;
 }
 
-/** A range of the txn log that is being read (Storage.readLog in src/server/persistence). */
+/** A range of the txn log that is being read (TxnLog.readLog in src/server/persistence). */
 export interface LogStretch {
   resume(): void;
   cancel(): void;

@@ -15,13 +15,13 @@ import type { QuorumConfig } from "../../../../spec/quorum.ts";
 import type { Epoch, ServerId } from "../../../../spec/vocabulary.ts";
 import type { Environment, Logger } from "../../../common/io/environment.ts";
 import type { ServerConfig } from "../../config/config.ts";
+import type { EpochStore } from "../../persistence/epoch-store.ts";
 import { IDENTITY_FILE } from "../../persistence/identity-file.ts";
-import type { Storage } from "../../persistence/storage.ts";
 import type { RoleIdentity } from "../role-services.ts";
 
 export interface EnsembleIdentityOptions {
   readonly config: Pick<ServerConfig, "serverId" | "dataDir">;
-  readonly storage: Pick<Storage, "identity" | "isIdentityDurable" | "writeIdentity">;
+  readonly storage: Pick<EpochStore, "identity" | "isIdentityDurable" | "writeIdentity">;
   readonly membership: { readonly quorum: QuorumConfig };
   readonly environment: Pick<Environment, "random" | "monotonicMs">;
   readonly logger: Logger;

@@ -42,7 +42,7 @@ import {
   type Refusal,
   reconfigured,
 } from "../../config/ensemble/reconfiguration.ts";
-import type { Storage } from "../../persistence/storage.ts";
+import type { EpochStore } from "../../persistence/epoch-store.ts";
 import type { Reconfigure } from "../../requests/write/prepare.ts";
 import type { Database } from "../../tree/database.ts";
 import type { OwnPorts } from "../own-ports.ts";
@@ -58,7 +58,7 @@ export interface LiveReconfigurationOptions {
     "serverId" | "peerType" | "standalone" | "reconfigEnabled" | "dataDir"
   > &
     ConfigurationSettings;
-  readonly storage: Pick<Storage, "writeNote">;
+  readonly storage: Pick<EpochStore, "writeNote">;
   readonly replica: Pick<Replica, "reconfigured"> & {
     readonly database: Pick<Database, "configText" | "setConfigText">;
   };

@@ -20,7 +20,7 @@ import {
 import type { Environment, Logger } from "../../../common/io/environment.ts";
 import type { ServerCounters } from "../../../common/telemetry/counters.ts";
 import type { ServerConfig } from "../../config/config.ts";
-import type { Storage } from "../../persistence/storage.ts";
+import type { StorageHealth } from "../../persistence/storage-health.ts";
 import type { ElectionPort } from "../election/election-port.ts";
 import type { ElectionRole } from "../election/election-role.ts";
 import type { EnsembleMembership } from "../membership/ensemble-membership.ts";
@@ -34,7 +34,10 @@ import { BeatTimers } from "./beat-timers.ts";
 
 export interface SuspicionOptions extends Omit<ChartRunnersOptions, "timers"> {
   readonly config: ServerConfig;
-  readonly storage: Pick<Storage, "diskIsFull" | "awaitedWrite" | "progress" | "backlogBytes">;
+  readonly storage: Pick<
+    StorageHealth,
+    "diskIsFull" | "awaitedWrite" | "progress" | "backlogBytes"
+  >;
   readonly replica: Pick<Replica, "comparison">;
   readonly environment: Environment;
   readonly counters: ServerCounters;

@@ -1,0 +1,91 @@
+/**
+ * What a member of an ensemble must remember besides its history (`storage.epochs`):
+ *
+ * - `acceptedEpoch`, the newest epoch that it has promised to follow;
+ * - `currentEpoch`, the newest epoch whose leader it has synchronized with;
+ * - the epoch metadata, a second line in the file currentEpoch. It holds the configurations that
+ *   decided the epoch, or says that a repair has begun, or that the history is a standalone one;
+ * - the identity, which is the id of its ensemble.
+ *
+ * Each write is answered by a fact once it is durable. `EpochFiles` does the work on the files.
+ */
+import type { Identity } from "../../../spec/ensemble/identity.ts";
+import { type Epoch, NO_EPOCH } from "../../../spec/vocabulary.ts";
+import type { EpochFiles } from "./epoch-files.ts";
+import type { LogWriter } from "./log/log-writer.ts";
+import { type EpochKind, REPAIR_NOTE } from "./storage-facts.ts";
+import type { StorageServices } from "./storage-services.ts";
+
+export class EpochStore {
+  readonly #services: StorageServices;
+  readonly #files: EpochFiles;
+  readonly #log: Pick<LogWriter, "hold" | "release">;
+
+  constructor(
+    services: StorageServices,
+    files: EpochFiles,
+    log: Pick<LogWriter, "hold" | "release">,
+  ) {
+    this.#services = services;
+    this.#files = files;
+    this.#log = log;
+  }
+
+  /** Replaces an epoch file atomically. Answered by EPOCH_WRITTEN. */
+  writeEpoch(kind: EpochKind, epoch: Epoch, epochMetadata: string | null = null): void {
+    const { chart, config, report } = this.#services;
+    if (!chart.isOpen) return;
+
+    // currentEpoch says how recent the history on the disk is. If txns are not logged, that history
+    // stays as it is, and so must the file.
+    if (kind === "currentEpoch" && !config.logsTxns) {
+      report({ type: "EPOCH_WRITTEN", kind, epoch });
+      return;
+    }
+
+    this.#files.write(kind, epoch, epochMetadata, () =>
+      report({ type: "EPOCH_WRITTEN", kind, epoch }),
+    );
+  }
+
+  /** Changes only the metadata of `currentEpoch`. Answered by EPOCH_METADATA_WRITTEN. */
+  writeEpochMetadata(currentEpoch: Epoch, epochMetadata: string | null): void {
+    const { chart, config, report } = this.#services;
+    if (!chart.isOpen || !config.logsTxns) return;
+
+    // Later txns wait for this write. After a crash, the next reconfig must not be found in the log
+    // beside metadata that does not know of this one.
+    this.#log.hold();
+
+    // The disk must go on saying that a repair has begun until the server has an epoch again.
+    const staysUnderRepair = currentEpoch === NO_EPOCH && this.isUnderRepair;
+    const written = staysUnderRepair ? REPAIR_NOTE : epochMetadata;
+
+    this.#files.write("currentEpoch", currentEpoch, written, () => {
+      this.#log.release();
+      report({ type: "EPOCH_METADATA_WRITTEN" });
+    });
+  }
+
+  /** Whether the server has given up its vote, and has not acknowledged a leader's history since. */
+  get isUnderRepair(): boolean {
+    return this.#services.config.logsTxns && this.#files.note === REPAIR_NOTE;
+  }
+
+  /** The id of the ensemble, or a proposal for it; null before the recovery, or if there is none. */
+  get identity(): Identity | null {
+    return this.#files.identity;
+  }
+
+  get isIdentityDurable(): boolean {
+    return this.#files.underWay === 0;
+  }
+
+  /** Answered by IDENTITY_WRITTEN. */
+  writeIdentity(identity: Identity): void {
+    const { chart, report } = this.#services;
+    if (!chart.isOpen) return;
+
+    this.#files.writeIdentity(identity, () => report({ type: "IDENTITY_WRITTEN" }));
+  }
+}
