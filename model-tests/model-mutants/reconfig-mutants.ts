@@ -106,9 +106,9 @@ class Hasty extends EnsembleMembership {
   }
 }
 
-/** A txn can be durable before the note that was written earlier. */
+/** A txn can be durable before the epoch metadata that was written earlier. */
 class Overtaking extends ModelDisk {
-  protected override get writesNote(): boolean {
+  protected override get writesEpochMetadata(): boolean {
     return false;
   }
 }
@@ -215,7 +215,7 @@ export const RECONFIG_MUTANTS: readonly Mutant[] = [
     killer: "R1 JointQuorum",
     depth: 17,
   }),
-  mutant("the next change overtakes the note about this one", {
+  mutant("the next change overtakes the epoch metadata about this one", {
     story:
       "A bug in production until this model found it: " +
       "after a crash, the log contains two changes, and currentEpoch the configuration " +

@@ -20,7 +20,7 @@ class UnmarkedRepair extends AutoCreatingDisk {
   override recover(setsAside = false): Recovered | null {
     const recovered = super.recover(setsAside);
     if (!setsAside) return recovered;
-    this.now = { ...this.now, note: null };
+    this.now = { ...this.now, epochMetadata: null };
     return super.recover();
   }
 }

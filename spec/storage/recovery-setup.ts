@@ -71,8 +71,8 @@ interface StoredEpochs {
   /** The content of currentEpoch.tmp, if a rename was interrupted. */
   readonly unfinishedEpoch: Epoch | null;
   /**
-   * What the note in currentEpoch says: that no other server has this history, or that a repair has
-   * begun.
+   * What the epoch metadata in currentEpoch says: that no other server has this history, or that a
+   * repair has begun.
    */
   readonly origin: "ensemble" | "standalone" | "repair";
 }
@@ -150,7 +150,7 @@ export type RecoveryEffect =
       readonly kind: "currentEpoch" | "acceptedEpoch";
       readonly epoch: Epoch;
     }
-  /** Write NO_EPOCH into currentEpoch, with the note that a repair has begun. */
+  /** Write NO_EPOCH into currentEpoch, with the epoch metadata that a repair has begun. */
   | { readonly type: "recovery.revokeVote" }
   /** Rename all snapshots and logs. */
   | { readonly type: "recovery.setAside" }

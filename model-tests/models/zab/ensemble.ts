@@ -69,10 +69,12 @@ export class Ensemble {
         : [[makeZxid(1, values.length + 1), changeTo(ahead.change)] as const];
     for (let id = 1; id <= at.servers; id++) {
       const log = id === ahead?.server ? [...history, ...uncommitted] : history;
-      const note =
+      const epochMetadata =
         membership === undefined ? null : JSON.stringify([{ voters: membership.voters }]);
       const disk =
-        membership?.fresh.includes(id) === true ? WIPED_DISK : { ...diskWith(log, epoch), note };
+        membership?.fresh.includes(id) === true
+          ? WIPED_DISK
+          : { ...diskWith(log, epoch), epochMetadata };
       words[id - 1] = world.servers.started(id as ServerId, disk);
     }
     for (let pair = 0; pair < at.pairs; pair++) {

@@ -77,7 +77,10 @@ export class CommitMark {
    */
   *sync(): Job {
     if (this.zxid !== NO_ZXID) {
-      yield* write(this.#disk, "snap", COMMIT_MARK_FILE, 0, [], { sync: true, patient: true });
+      yield* write(this.#disk, "snap", COMMIT_MARK_FILE, 0, [], {
+        sync: true,
+        retryOnFullDisk: true,
+      });
     }
   }
 

@@ -13,7 +13,7 @@ test("a write that found the disk full is retried one attempt at a time, however
   const waitTenSeconds = (): void => {
     for (const endMs = nowMs + 10_000; nowMs < endMs; nowMs += 100) disk.retry();
   };
-  disk.write("log", "log.1", 0, [Buffer.from("txn")], { sync: true, patient: true }, (it) =>
+  disk.write("log", "log.1", 0, [Buffer.from("txn")], { sync: true, retryOnFullDisk: true }, (it) =>
     outcomes.push(it),
   );
   const { id } = attempts[0]!;

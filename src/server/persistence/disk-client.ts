@@ -34,7 +34,7 @@ export interface WriteOptions {
   /** Minimum size of the file in bytes afterwards. */
   readonly size?: number;
   /** Whether to wait for free space on a full disk instead of failing. */
-  readonly patient?: boolean;
+  readonly retryOnFullDisk?: boolean;
 }
 
 export interface DiskClientOptions {
@@ -179,12 +179,12 @@ export class DiskClient {
     file: string,
     offset: number,
     bytes: readonly Buffer[],
-    { patient = false, ...options }: WriteOptions,
+    { retryOnFullDisk = false, ...options }: WriteOptions,
     done: Done,
   ): void {
     const id = this.#lastId + 1;
     const effect: DiskEffect = { type: "disk.write", id, area, file, offset, bytes, ...options };
-    this.#wait("write", area, file, offset, done, patient ? effect : null);
+    this.#wait("write", area, file, offset, done, retryOnFullDisk ? effect : null);
     this.#effects().push(effect);
   }
 

@@ -26,12 +26,12 @@ export const ACCEPTED_COPY = "acceptedEpoch.copy";
 export interface EpochRead {
   /** null if the file does not exist, or is unreadable. */
   readonly epoch: Epoch | null;
-  readonly note: string | null;
+  readonly epochMetadata: string | null;
   /** Set if the content cannot be read or is no number. */
   readonly unreadable: StorageFailure | null;
 }
 
-const NO_FILE: EpochRead = { epoch: null, note: null, unreadable: null };
+const NO_FILE: EpochRead = { epoch: null, epochMetadata: null, unreadable: null };
 
 /**
  * The number in the file's first line, or NO_EPOCH (-1); null for empty, truncated or invalid
@@ -46,7 +46,7 @@ function parseEpoch(bytes: Buffer): Epoch | null {
 }
 
 /** The second line of the file. */
-function parseNote(bytes: Buffer): string | null {
+function parseMetadata(bytes: Buffer): string | null {
   return bytes.toString("utf8").split(/\r?\n/, 2)[1] || null;
 }
 
@@ -90,11 +90,14 @@ export class EpochFiles {
   write(
     kind: EpochKind,
     epoch: Epoch,
-    note: string | null,
+    epochMetadata: string | null,
     done: () => void,
     failed = this.#failed,
   ): void {
-    const bytes = Buffer.from(note === null ? String(epoch) : `${epoch}\n${note}\n`, "utf8");
+    const bytes = Buffer.from(
+      epochMetadata === null ? String(epoch) : `${epoch}\n${epochMetadata}\n`,
+      "utf8",
+    );
     this.#enqueue({ files: filesOf(kind), bytes, done, failed });
   }
 
@@ -119,8 +122,8 @@ export class EpochFiles {
   }
 
   /** `write` as a step of a job. */
-  store(kind: EpochKind, epoch: Epoch, note: string | null = null): Job {
-    return wait((resume) => this.write(kind, epoch, note, () => resume(null), resume));
+  store(kind: EpochKind, epoch: Epoch, epochMetadata: string | null = null): Job {
+    return wait((resume) => this.write(kind, epoch, epochMetadata, () => resume(null), resume));
   }
 
   /** Calls back when no write is under way, at once if there is none. Never after a failure. */
@@ -145,7 +148,7 @@ export class EpochFiles {
     }
     this.#contents.set(file, bytes);
     const epoch = parseEpoch(bytes);
-    if (epoch !== null) return { epoch, note: parseNote(bytes), unreadable: null };
+    if (epoch !== null) return { epoch, epochMetadata: parseMetadata(bytes), unreadable: null };
     const named = Number.parseInt(bytes.toString("latin1"), 10);
     const message =
       named > MAX_EPOCH
@@ -176,11 +179,11 @@ export class EpochFiles {
     return found;
   }
 
-  /** The note in currentEpoch, after the writes that are under way. */
-  get note(): string | null {
+  /** The epoch metadata in currentEpoch, after the writes that are under way. */
+  get epochMetadata(): string | null {
     const last = this.#queue.findLast(({ files }) => files.includes("currentEpoch"));
     const content = last?.bytes ?? this.#contents.get("currentEpoch");
-    return content === undefined ? null : parseNote(content);
+    return content === undefined ? null : parseMetadata(content);
   }
 
   /** As it was last read or written; undefined if the file did not exist. */
@@ -207,8 +210,11 @@ export class EpochFiles {
           return;
         }
         this.#contents.delete(file);
-        this.write(file === "currentEpoch" ? file : "acceptedEpoch", epoch, parseNote(due), () =>
-          restored(file),
+        this.write(
+          file === "currentEpoch" ? file : "acceptedEpoch",
+          epoch,
+          parseMetadata(due),
+          () => restored(file),
         );
       });
     }
@@ -260,7 +266,7 @@ export class EpochFiles {
   }
 }
 
-const DURABLY = { sync: true, patient: true } as const;
+const DURABLY = { sync: true, retryOnFullDisk: true } as const;
 
 export function filesOf(kind: EpochKind): readonly string[] {
   return kind === "acceptedEpoch" ? [kind, ACCEPTED_COPY] : [kind];

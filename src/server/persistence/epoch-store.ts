@@ -13,7 +13,7 @@ import type { Identity } from "../../../spec/ensemble/identity.ts";
 import { type Epoch, NO_EPOCH } from "../../../spec/vocabulary.ts";
 import type { EpochFiles } from "./epoch-files.ts";
 import type { LogWriter } from "./log/log-writer.ts";
-import { type EpochKind, REPAIR_NOTE } from "./storage-facts.ts";
+import { type EpochKind, REPAIR_METADATA } from "./storage-facts.ts";
 import type { StorageServices } from "./storage-services.ts";
 
 export class EpochStore {
@@ -59,7 +59,7 @@ export class EpochStore {
 
     // The disk must go on saying that a repair has begun until the server has an epoch again.
     const staysUnderRepair = currentEpoch === NO_EPOCH && this.isUnderRepair;
-    const written = staysUnderRepair ? REPAIR_NOTE : epochMetadata;
+    const written = staysUnderRepair ? REPAIR_METADATA : epochMetadata;
 
     this.#files.write("currentEpoch", currentEpoch, written, () => {
       this.#log.release();
@@ -67,12 +67,16 @@ export class EpochStore {
     });
   }
 
-  /** Whether the server has given up its vote, and has not acknowledged a leader's history since. */
+  /**
+   * Whether the server has given up its vote, and has not acknowledged a leader's history since.
+   */
   get isUnderRepair(): boolean {
-    return this.#services.config.logsTxns && this.#files.note === REPAIR_NOTE;
+    return this.#services.config.logsTxns && this.#files.epochMetadata === REPAIR_METADATA;
   }
 
-  /** The id of the ensemble, or a proposal for it; null before the recovery, or if there is none. */
+  /**
+   * The id of the ensemble, or a proposal for it; null before the recovery, or if there is none.
+   */
   get identity(): Identity | null {
     return this.#files.identity;
   }

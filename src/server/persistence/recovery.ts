@@ -55,9 +55,9 @@ import { writeSnapshot } from "./snapshot/snapshot-writer.ts";
 import {
   type EpochKind,
   type KnownCommits,
-  REPAIR_NOTE,
+  REPAIR_METADATA,
   type ReplayedTxn,
-  STANDALONE_NOTE,
+  STANDALONE_METADATA,
   type StorageConfig,
   type StorageFailure,
 } from "./storage-facts.ts";
@@ -94,7 +94,7 @@ export interface RecoveryOptions {
   readonly settle: () => Job;
   readonly recovered: (
     end: Extract<RecoveryEffect, { type: "recovery.recovered" }>,
-    note: string | null,
+    epochMetadata: string | null,
     commits: KnownCommits | null,
   ) => void;
   readonly failed: (failure: StorageFailure) => void;
@@ -115,7 +115,7 @@ export class Recovery {
   #leftovers: readonly Cut[] = [];
   #digest: SnapshotDigest | null = null;
   /** The second line of currentEpoch. */
-  #note: string | null = null;
+  #epochMetadata: string | null = null;
   #torn: Replayed["torn"] = null;
   #commits: KnownCommits | null = null;
   #history: readonly PlacedFile[] = [];
@@ -335,7 +335,7 @@ export class Recovery {
       if (isLeftover(name) && name.startsWith("snapshot")) yield* remove(disk, "snap", name);
     }
     // A server that keeps no log never writes currentEpoch again, and has no vote anyway.
-    this.#note = config.logsTxns ? REPAIR_NOTE : null;
+    this.#epochMetadata = config.logsTxns ? REPAIR_METADATA : null;
     this.#keptEpochs.add("currentEpoch");
     return yield* this.#writeEpoch("currentEpoch", NO_EPOCH);
   }
@@ -380,14 +380,14 @@ export class Recovery {
       if (content !== undefined) {
         yield* write(disk, "snap", this.#asidePrefix + file, 0, [content], {
           sync: true,
-          patient: true,
+          retryOnFullDisk: true,
         });
       }
     }
     yield* epochs.store(
       kind,
       epoch,
-      kind === "currentEpoch" ? (this.#note ?? this.#standaloneNote()) : null,
+      kind === "currentEpoch" ? (this.#epochMetadata ?? this.#standaloneMetadata()) : null,
     );
     return { type: "EPOCH_WRITTEN" };
   }
@@ -396,27 +396,28 @@ export class Recovery {
    * A history without epochs belongs to a standalone server, so no other server has acknowledged
    * it.
    */
-  #standaloneNote(): string | null {
+  #standaloneMetadata(): string | null {
     const { lastProcessedZxid } = this.#options.database;
     const standalone =
       !this.#snapFiles.has("currentEpoch") &&
       lastProcessedZxid > 0 &&
       epochOf(lastProcessedZxid) === 0;
-    if (standalone) this.#note = STANDALONE_NOTE;
-    return this.#note;
+    if (standalone) this.#epochMetadata = STANDALONE_METADATA;
+    return this.#epochMetadata;
   }
 
   /**
-   * A standalone server ignores the epochs from an earlier ensemble, but not the note beside them.
+   * A standalone server ignores the epochs from an earlier ensemble, but not the epoch metadata
+   * beside them.
    */
   *#recovered(end: Extract<RecoveryEffect, { type: "recovery.recovered" }>): Job {
     const { epochs, config, recovered } = this.#options;
     if (end.damage !== null) this.#tellDamage(end.damage);
     if (config.epochFiles) {
-      return recovered(end, this.#note, end.lastZxid === NO_ZXID ? null : this.#commits);
+      return recovered(end, this.#epochMetadata, end.lastZxid === NO_ZXID ? null : this.#commits);
     }
     yield* failureOf(epochs.read("currentEpoch", this.#snapFiles.has("currentEpoch")));
-    recovered(end, epochs.note, null);
+    recovered(end, epochs.epochMetadata, null);
   }
 
   #tellDamage({ code, message, file, offset }: StorageFailure): void {
@@ -432,9 +433,16 @@ export class Recovery {
 
   *#readEpochs(): Job<RecoveryEvent> {
     if (this.#snapFiles.has(IDENTITY_FILE)) yield* this.#options.epochs.readIdentity();
-    const { epoch: currentEpoch, note, unreadable } = yield* this.#readEpoch("currentEpoch");
-    this.#note = note;
-    const origin = note === STANDALONE_NOTE || note === REPAIR_NOTE ? note : "ensemble";
+    const {
+      epoch: currentEpoch,
+      epochMetadata,
+      unreadable,
+    } = yield* this.#readEpoch("currentEpoch");
+    this.#epochMetadata = epochMetadata;
+    const origin =
+      epochMetadata === STANDALONE_METADATA || epochMetadata === REPAIR_METADATA
+        ? epochMetadata
+        : "ensemble";
     const promise = yield* this.#readPromise();
     // If it holds no number, the write was interrupted, so this epoch was never promised to
     // anybody.

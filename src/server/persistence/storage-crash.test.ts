@@ -310,7 +310,7 @@ test("after a crash at any moment, recovery restores a prefix that contains ever
   expect(recoveries).toBeGreaterThan(300);
 });
 
-test("a txn is never on disk without the note that was written before it", () => {
+test("a txn is never on disk without the epoch metadata that was written before it", () => {
   const found = new Set<string>();
   for (let seed = 1; seed <= 60; seed++) {
     const disk = new FakeDisk({ random: new Random(seed) });
@@ -325,7 +325,7 @@ test("a txn is never on disk without the note that was written before it", () =>
     for (let steps = seed % 12; steps > 0; steps--) disk.step();
     disk.crash();
     const recovered = StorageHarness.started(disk).last("RECOVERED");
-    found.add(`${recovered?.lastZxid} ${recovered?.note}`);
+    found.add(`${recovered?.lastZxid} ${recovered?.epochMetadata}`);
   }
   expect([...found].sort()).toEqual(["1 later", "1 undefined", "2 later"]);
 });

@@ -41,7 +41,7 @@ export type StorageFact =
        */
       readonly damaged?: true;
       /** The second line of currentEpoch, if any; also set for a standalone server. */
-      readonly note?: string;
+      readonly epochMetadata?: string;
       /**
        * Only with `appliesOnlyCommitted`: the last zxid that is known to be committed, and the
        * later txns of the log, which are not in the database.
@@ -71,16 +71,16 @@ export type StorageFact =
 export type RareFact = Exclude<StorageFact, { type: "LOG_APPENDED" }>;
 
 /**
- * Note in currentEpoch: this server acknowledged its whole history alone, before it joined an
+ * Epoch metadata: this server acknowledged its whole history alone, before it joined an
  * ensemble.
  */
-export const STANDALONE_NOTE = "standalone";
+export const STANDALONE_METADATA = "standalone";
 
 /**
- * Note in currentEpoch: damaged files have been set aside, and no leader's history was acknowledged
+ * Epoch metadata: damaged files have been set aside, and no leader's history was acknowledged
  * since.
  */
-export const REPAIR_NOTE = "repair";
+export const REPAIR_METADATA = "repair";
 
 /**
  * The host has found the log directory empty, although there was a log. The snapshots alone would

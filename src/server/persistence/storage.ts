@@ -45,7 +45,7 @@ import {
   DEFAULT_SNAP_COUNT,
   type LostLog,
   type RareFact,
-  REPAIR_NOTE,
+  REPAIR_METADATA,
   type ReplayedTxn,
   type StorageConfig,
   type StorageCounters,
@@ -213,7 +213,7 @@ export class Storage {
     if (!this.log.logsTxns || !this.#chart.isOpen) return;
 
     // No checksum would tell the next process that these files are wrong, so the disk must say it.
-    this.#epochFiles.write("currentEpoch", NO_EPOCH, REPAIR_NOTE, () => {
+    this.#epochFiles.write("currentEpoch", NO_EPOCH, REPAIR_METADATA, () => {
       const repairs = this.#options.counters?.repairs ?? 0;
 
       if (repairs < MAX_REPAIRS) {
@@ -323,7 +323,7 @@ export class Storage {
       replayed?.(txn, entry);
     };
 
-    const recovered: RecoveryOptions["recovered"] = (result, note, commits) => {
+    const recovered: RecoveryOptions["recovered"] = (result, epochMetadata, commits) => {
       const { lastZxid, currentEpoch, acceptedEpoch, damage } = result;
       counters?.recoveryMs.add(Math.floor(environment.monotonicMs() - sinceMs));
       counters?.recoveredTxns.add(replayedTxns);
@@ -342,7 +342,7 @@ export class Storage {
         acceptedEpoch,
         truncatedTo: truncateTo,
         ...(damage === null ? {} : { damaged: true }),
-        ...(note === null ? {} : { note }),
+        ...(epochMetadata === null ? {} : { epochMetadata }),
         ...(commits === null ? {} : { commits }),
       });
     };

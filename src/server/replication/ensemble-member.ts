@@ -1,6 +1,6 @@
 /**
- * Implements `RoleServices` for the peer's roles with the server's storage, tree, clients, timers and
- * connections to other servers. Passes received data and the passing of time to the roles.
+ * Implements `RoleServices` for the peer's roles with the server's storage, tree, clients, timers
+ * and connections to other servers. Passes received data and the passing of time to the roles.
  */
 import { canLead, type QuorumConfig } from "../../../spec/quorum.ts";
 import type { Epoch, ServerId, Zxid } from "../../../spec/vocabulary.ts";

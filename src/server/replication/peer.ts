@@ -208,7 +208,7 @@ export class Peer {
         return storage.epochs.writeEpoch(
           "currentEpoch",
           effect.epoch,
-          membership.noteFor(roles.leader ? "leader" : "learner"),
+          membership.epochMetadataFor(roles.leader ? "leader" : "learner"),
         );
       case "log.truncate":
         if (this.#keepsHistory(effect.zxid)) return;
@@ -375,7 +375,7 @@ export class Peer {
     acceptedEpoch,
     currentEpoch,
     truncatedTo,
-    note,
+    epochMetadata,
     commits,
     damaged,
   }: Recovered): void {
@@ -386,7 +386,7 @@ export class Peer {
     }
     if (damaged) services.state.committedLog.clear();
     services.treeReplaced();
-    const refusal = services.membership.recovered(note ?? null);
+    const refusal = services.membership.recovered(epochMetadata ?? null);
     if (refusal !== null) {
       return chart.send({ type: "STORAGE_FAILED", code: "OTHER_ENSEMBLE", message: refusal });
     }

@@ -79,12 +79,15 @@ export interface RoleMembership {
    */
   readonly version: number;
   /**
-   * `note`: the second line of `currentEpoch`.
+   * `epochMetadata`: the second line of `currentEpoch`.
    * @returns why this server must not continue with this directory, or null
    */
-  recovered(note: string | null): string | null;
-  /** The new note for `currentEpoch`, when this server leads or has its leader's whole history. */
-  noteFor(role: "leader" | "learner"): string | null;
+  recovered(epochMetadata: string | null): string | null;
+  /**
+   * The new epoch metadata for `currentEpoch`, when this server leads or has its leader's whole
+   * history.
+   */
+  epochMetadataFor(role: "leader" | "learner"): string | null;
   /** Called at NEWLEADER, whose text contains the configuration that decides its epoch. */
   follows(newLeaderText: string): void;
   established(epoch: Epoch): void;
@@ -97,7 +100,7 @@ export interface RoleMembership {
 export const FIXED_MEMBERSHIP: RoleMembership = {
   version: 0,
   recovered: () => null,
-  noteFor: () => null,
+  epochMetadataFor: () => null,
   follows: () => {},
   established: () => {},
   roleEnded: () => {},

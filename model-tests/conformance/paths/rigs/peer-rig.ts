@@ -347,7 +347,7 @@ export class PeerRig extends RecordingRig {
   }
 
   #epochOnDisk(kind: string): string {
-    // The second line is the server's own note.
+    // The second line is the server's own epoch metadata.
     return String(this.world.disk.files("snap").get(`${kind}Epoch`)).split("\n", 1)[0] as string;
   }
 

@@ -101,7 +101,7 @@ export class ReconfigRig extends RecordingRig {
         extendedTypesEnabled: false,
         dataDir: "",
       },
-      storage: { writeNote: nothing },
+      storage: { writeEpochMetadata: nothing },
       replica: this.#replica,
       environment: { wallMs: () => 0 },
       logger: nothing,

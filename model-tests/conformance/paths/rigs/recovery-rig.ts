@@ -175,7 +175,8 @@ export class RecoveryRig extends RecordingRig {
       }
       this.#letDisk(effect);
     }
-    // A standalone server also reads the note in currentEpoch, which does not affect the chart.
+    // A standalone server also reads the epoch metadata in currentEpoch, which does not affect the
+    // chart.
     const [next] = this.#underWay;
     if (!this.#story.epochFiles && next?.type === "disk.read" && next.file === "currentEpoch") {
       this.#underWay.shift();

@@ -127,7 +127,10 @@ export class ChangingMembers implements Members {
         extendedTypesEnabled: false,
         dataDir: "",
       },
-      storage: { writeNote: (epoch, note) => member.log.writeNote(epoch, note) },
+      storage: {
+        writeEpochMetadata: (epoch, epochMetadata) =>
+          member.log.writeEpochMetadata(epoch, epochMetadata),
+      },
       replica: this.#replica,
       environment: { wallMs: () => 0 },
       logger: nothing,

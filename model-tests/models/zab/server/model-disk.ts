@@ -18,7 +18,7 @@ import { follows } from "../../../../src/server/persistence/log/log-format.ts";
 import { leapsOver } from "../../../../src/server/persistence/log/log-replay.ts";
 import {
   type EpochKind,
-  REPAIR_NOTE,
+  REPAIR_METADATA,
   type StorageFact,
 } from "../../../../src/server/persistence/storage-facts.ts";
 import type { ChartMachine } from "../../../checker/chart-machine.ts";
@@ -26,8 +26,12 @@ import { ChartSlot } from "./chart-slot.ts";
 
 export type RecoveryChart = ChartMachine<typeof recoveryMachine, RecoveryEffect>;
 
-/** "note": only the second line of currentEpoch changes. */
-export type EpochWrite = readonly [kind: EpochKind | "note", epoch: Epoch, note: string | null];
+/** "epochMetadata": only the second line of currentEpoch changes. */
+export type EpochWrite = readonly [
+  kind: EpochKind | "epochMetadata",
+  epoch: Epoch,
+  epochMetadata: string | null,
+];
 
 export interface DiskState {
   readonly acceptedEpoch: Epoch;
@@ -42,7 +46,7 @@ export interface DiskState {
   /**
    * The second line of currentEpoch: see src/server/replication/membership/joint-configuration.ts.
    */
-  readonly note: string | null;
+  readonly epochMetadata: string | null;
   readonly epochWrites: readonly EpochWrite[];
   /**
    * A leader's tree that is being written. `cutting`: later txns must be removed from the log
@@ -61,7 +65,7 @@ export const EMPTY_DISK: DiskState = {
   log: [],
   writing: [],
   gathered: [],
-  note: null,
+  epochMetadata: null,
   epochWrites: [],
   snapshot: null,
   truncateTo: null,
@@ -96,9 +100,9 @@ export class ModelDisk {
     return writing.length > 0 || epochWrites.length > 0 || snapshot !== null || truncateTo !== null;
   }
 
-  /** Whether a note is being written, which later txns must not overtake. */
-  protected get writesNote(): boolean {
-    return this.now.epochWrites.some(([kind]) => kind === "note");
+  /** Whether epoch metadata is being written, which later txns must not overtake. */
+  protected get writesEpochMetadata(): boolean {
+    return this.now.epochWrites.some(([kind]) => kind === "epochMetadata");
   }
 
   append(txn: History[number]): void {
@@ -106,12 +110,18 @@ export class ModelDisk {
   }
 
   /**
-   * While a group, a note or a leader's snapshot is being written, txns are collected in the next
-   * group.
+   * While a group, epoch metadata or a leader's snapshot is being written, txns are collected in
+   * the next group.
    */
   flush(): void {
     const { writing, gathered, snapshot } = this.now;
-    if (writing.length > 0 || gathered.length === 0 || snapshot !== null || this.writesNote) return;
+    if (
+      writing.length > 0 ||
+      gathered.length === 0 ||
+      snapshot !== null ||
+      this.writesEpochMetadata
+    )
+      return;
     this.#set({ writing: gathered, gathered: [] });
   }
 
@@ -135,11 +145,11 @@ export class ModelDisk {
 
   epochWritten(): EpochWrite {
     const [first, ...rest] = this.now.epochWrites as [EpochWrite];
-    const [kind, epoch, note] = first;
+    const [kind, epoch, epochMetadata] = first;
     if (kind === "acceptedEpoch") {
       this.#set({ epochWrites: rest, acceptedEpoch: epoch });
     } else {
-      this.#set({ epochWrites: rest, currentEpoch: epoch, note });
+      this.#set({ epochWrites: rest, currentEpoch: epoch, epochMetadata });
     }
     return first;
   }
@@ -199,7 +209,7 @@ export class ModelDisk {
   /** Simulates a power failure: of the unsynced txns, the first `kept` remain. */
   crash(kept: number): void {
     const { log, writing, gathered } = this.now;
-    const written = this.writesNote ? writing : [...writing, ...gathered];
+    const written = this.writesEpochMetadata ? writing : [...writing, ...gathered];
     this.#set({
       log: [...log, ...written.slice(0, kept)],
       writing: [],
@@ -285,8 +295,8 @@ export class ModelDisk {
           return chart.send({ type: "REPLAYED", lastZxid: last, committed: NO_ZXID, cuts });
         }
         case "recovery.readEpochs": {
-          const { currentEpoch, acceptedEpoch, note } = this.now;
-          const origin = note === REPAIR_NOTE ? "repair" : "ensemble";
+          const { currentEpoch, acceptedEpoch, epochMetadata } = this.now;
+          const origin = epochMetadata === REPAIR_METADATA ? "repair" : "ensemble";
           const epochs = {
             currentEpoch,
             acceptedEpoch,
@@ -297,7 +307,7 @@ export class ModelDisk {
           return chart.send({ type: "EPOCHS_READ", epochs, unreadable: null });
         }
         case "recovery.revokeVote":
-          this.#set({ currentEpoch: NO_EPOCH, note: REPAIR_NOTE });
+          this.#set({ currentEpoch: NO_EPOCH, epochMetadata: REPAIR_METADATA });
           return chart.send({ type: "EPOCH_WRITTEN" });
         case "recovery.setAside": {
           const { damaged: _, ...rest } = this.now;
@@ -335,7 +345,7 @@ export class ModelDisk {
     };
     const { autoCreate } = this.constructor as typeof ModelDisk;
     // A gap that the protocol has made must not be hidden by a repair.
-    const mayRepair = this.now.damaged === true || this.now.note === REPAIR_NOTE;
+    const mayRepair = this.now.damaged === true || this.now.epochMetadata === REPAIR_METADATA;
     const task = { truncateTo, mayRepair, damage: null, setsAside };
     const input = { ...task, epochFiles: true, autoCreate, trustEmptySnapshot: false };
     const { state, outputs } = this.#recovery.initial(input);

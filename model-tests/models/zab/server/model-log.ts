@@ -72,12 +72,12 @@ export class ModelLog implements RoleLog, RoleStorage {
     this.disk.flush();
   }
 
-  writeEpoch(kind: EpochKind, epoch: Epoch, note: string | null = null): void {
-    this.disk.writeEpoch(kind, epoch, note);
+  writeEpoch(kind: EpochKind, epoch: Epoch, epochMetadata: string | null = null): void {
+    this.disk.writeEpoch(kind, epoch, epochMetadata);
   }
 
-  writeNote(currentEpoch: Epoch, note: string | null): void {
-    this.disk.writeEpoch("note", currentEpoch, note);
+  writeEpochMetadata(currentEpoch: Epoch, epochMetadata: string | null): void {
+    this.disk.writeEpoch("epochMetadata", currentEpoch, epochMetadata);
   }
 
   /** Zab must be safe without this knowledge, which a server may lose at any time. */
@@ -111,8 +111,12 @@ export class ModelLog implements RoleLog, RoleStorage {
     this.#restart(lastZxid);
     this.#options.recovered(found);
     if (found.fact.damaged) return this.#options.fact(found.fact);
-    const { acceptedEpoch, currentEpoch, note } = this.disk.state;
-    const epochs = { acceptedEpoch, currentEpoch, ...(note === null ? {} : { note }) };
+    const { acceptedEpoch, currentEpoch, epochMetadata } = this.disk.state;
+    const epochs = {
+      acceptedEpoch,
+      currentEpoch,
+      ...(epochMetadata === null ? {} : { epochMetadata }),
+    };
     this.#options.fact({ type: "RECOVERED", lastZxid, ...epochs, truncatedTo: truncateTo });
   }
 
@@ -134,7 +138,9 @@ export class ModelLog implements RoleLog, RoleStorage {
   epochWritten(): void {
     const [kind, epoch] = this.disk.epochWritten();
     this.#options.fact(
-      kind === "note" ? { type: "EPOCH_METADATA_WRITTEN" } : { type: "EPOCH_WRITTEN", kind, epoch },
+      kind === "epochMetadata"
+        ? { type: "EPOCH_METADATA_WRITTEN" }
+        : { type: "EPOCH_WRITTEN", kind, epoch },
     );
   }
 

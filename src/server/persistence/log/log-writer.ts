@@ -256,7 +256,7 @@ export class LogWriter {
     this.#underWay = true;
     const since = environment.monotonicMs();
     const growth = this.#growth();
-    const options = { sync: config.forceSync, patient: true, ...growth };
+    const options = { sync: config.forceSync, retryOnFullDisk: true, ...growth };
     disk.write("log", name, offset, bytes, options, (failure) => {
       if (failure === null) {
         this.#written(group, since, name);

@@ -191,7 +191,9 @@ export class Snapshots {
       : run(job, ended, ({ failure }) => this.#failed(failure));
   }
 
-  /** Recovery loads the snapshot with the highest zxid, so later ones of the old history must go. */
+  /**
+   * Recovery loads the snapshot with the highest zxid, so later ones of the old history must go.
+   */
   *#asNewest(snapshot: Job<Zxid | null>): Job<Zxid | null> {
     const zxid = yield* snapshot;
     if (zxid !== null) yield* removeSnapshotsAfter(this.#services.disk, zxid);

@@ -37,6 +37,6 @@ test("a learner that has promised a joint epoch needs all of its leader's config
   const learner = edited(configuration(3, "0"));
   learner.follows(leader.newLeaderText);
   const restarted = edited(configuration(3, "0"));
-  restarted.recovered(learner.noteFor("learner"));
+  restarted.recovered(learner.epochMetadataFor("learner"));
   expect(restarted.quorum).toEqual({ voters: [3], also: [{ voters: [1] }] });
 });

@@ -13,7 +13,7 @@ import {
   quorumOf,
   withUsableHosts,
 } from "../../config/ensemble/membership.ts";
-import { STANDALONE_NOTE } from "../../persistence/storage-facts.ts";
+import { STANDALONE_METADATA } from "../../persistence/storage-facts.ts";
 import { AddressBook } from "./address-book.ts";
 import { JointConfiguration } from "./joint-configuration.ts";
 import { STANDALONE_HISTORY_AT_STAKE } from "./standalone-history.ts";
@@ -22,7 +22,7 @@ import { STANDALONE_HISTORY_AT_STAKE } from "./standalone-history.ts";
 export interface MembershipState {
   readonly text: string;
   /** The joint configuration, as in `currentEpoch`. */
-  readonly note: string | null;
+  readonly epochMetadata: string | null;
   readonly quorum: QuorumConfig;
 }
 
@@ -94,14 +94,14 @@ export class EnsembleMembership {
   }
 
   get state(): MembershipState {
-    return { text: this.#text, note: this.#joint.note, quorum: this.#quorum };
+    return { text: this.#text, epochMetadata: this.#joint.epochMetadata, quorum: this.#quorum };
   }
 
   /** Restores `state`. */
-  resume({ text, note, quorum }: MembershipState): void {
+  resume({ text, epochMetadata, quorum }: MembershipState): void {
     const current = parseMembership(text);
     if (current !== null) this.#take(current);
-    this.#joint.recovered(note);
+    this.#joint.recovered(epochMetadata);
     this.#quorum = quorum;
   }
 
@@ -145,25 +145,25 @@ export class EnsembleMembership {
     return this.#standaloneHistory ? STANDALONE_HISTORY_AT_STAKE : null;
   }
 
-  /** `note`: the second line of `currentEpoch`. */
-  recovered(note: string | null): void {
-    this.#standaloneHistory = note === STANDALONE_NOTE;
-    this.#joint.recovered(note);
+  /** `epochMetadata`: the second line of `currentEpoch`. */
+  recovered(epochMetadata: string | null): void {
+    this.#standaloneHistory = epochMetadata === STANDALONE_METADATA;
+    this.#joint.recovered(epochMetadata);
     if (this.#unfinished !== null) this.#joint.mayDecide(this.#unfinished);
     this.update();
   }
 
   /**
-   * The note for the `currentEpoch` that is being written. The epoch of a leader is decided by the
-   * leader's configuration.
+   * The epoch metadata for the `currentEpoch` that is being written. The epoch of a leader is
+   * decided by the leader's configuration.
    */
-  noteFor(role: "leader" | "learner"): string | null {
+  epochMetadataFor(role: "leader" | "learner"): string | null {
     this.#standaloneHistory = false;
     if (role === "leader") {
       this.#joint.proposed(this.#own);
       this.update();
     }
-    return this.#joint.note;
+    return this.#joint.epochMetadata;
   }
 
   /**
@@ -178,16 +178,16 @@ export class EnsembleMembership {
 
   /**
    * The txn of a reconfig was applied to the tree. `committed`: false if it is only logged here.
-   * @returns the new note
+   * @returns the new epoch metadata
    * for `currentEpoch`
    */
   activate(text: string, committed: boolean): string | null {
     const next = parseMembership(text);
-    if (next === null) return this.#joint.note;
+    if (next === null) return this.#joint.epochMetadata;
     this.#take(next);
     if (committed) this.#joint.decided(this.#own);
     this.update();
-    return this.#joint.note;
+    return this.#joint.epochMetadata;
   }
 
   /**
@@ -254,13 +254,13 @@ export class EnsembleMembership {
     this.#text = membershipText(next);
   }
 
-  /** The epoch is established. @returns the new note, or null if it has not changed */
+  /** The epoch is established. @returns the new epoch metadata, or null if it has not changed */
   established(): string | null {
     this.#listed = this.#current;
     this.#unfinished = null;
     const changed = this.#joint.established();
     this.update();
-    return changed ? this.#joint.note : null;
+    return changed ? this.#joint.epochMetadata : null;
   }
 
   /** Computes the quorum rule, and reports a change. */

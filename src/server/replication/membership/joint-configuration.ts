@@ -31,17 +31,17 @@ export class JointConfiguration {
   }
 
   /** Text for the second line of `currentEpoch`. */
-  get note(): string | null {
+  get epochMetadata(): string | null {
     return this.#configurations.length === 0 ? null : JSON.stringify(this.#configurations);
   }
 
-  recovered(note: string | null): void {
-    this.#configurations = parseConfigurations(note) ?? [];
+  recovered(epochMetadata: string | null): void {
+    this.#configurations = parseConfigurations(epochMetadata) ?? [];
   }
 
   /**
-   * A reconfig to this configuration may have been committed. Without a note, the operator has
-   * given up all earlier configurations.
+   * A reconfig to this configuration may have been committed. Without epoch metadata, the operator
+   * has given up all earlier configurations.
    */
   mayDecide(configuration: QuorumConfig): void {
     if (
@@ -97,13 +97,13 @@ export function additionsIn(text: string): readonly QuorumConfig[] {
 }
 
 /**
- * Parses the configurations of a note; null if there is no valid one, as after a write by Apache
- * ZooKeeper.
+ * Parses the configurations of epoch metadata; null if there is no valid one, as after a write by
+ * Apache ZooKeeper.
  */
-export function parseConfigurations(note: string | null): readonly QuorumConfig[] | null {
-  if (note === null || !note.startsWith("[")) return null;
+export function parseConfigurations(epochMetadata: string | null): readonly QuorumConfig[] | null {
+  if (epochMetadata === null || !epochMetadata.startsWith("[")) return null;
   try {
-    const configurations = JSON.parse(note) as readonly QuorumConfig[];
+    const configurations = JSON.parse(epochMetadata) as readonly QuorumConfig[];
     return configurations.every(
       (configuration) =>
         Array.isArray(configuration.voters) && configuration.voters.every(Number.isInteger),

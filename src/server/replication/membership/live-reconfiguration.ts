@@ -58,7 +58,7 @@ export interface LiveReconfigurationOptions {
     "serverId" | "peerType" | "standalone" | "reconfigEnabled" | "dataDir"
   > &
     ConfigurationSettings;
-  readonly storage: Pick<EpochStore, "writeNote">;
+  readonly storage: Pick<EpochStore, "writeEpochMetadata">;
   readonly replica: Pick<Replica, "reconfigured"> & {
     readonly database: Pick<Database, "configText" | "setConfigText">;
   };
@@ -153,26 +153,26 @@ export class LiveReconfiguration {
   get forRoles(): RoleMembership {
     const { config, storage, membership, peer } = this.#options;
     return {
-      recovered: (note) => {
-        if (config.standalone) return refusalToRunStandalone(note, config.dataDir);
-        membership.recovered(note);
+      recovered: (epochMetadata) => {
+        if (config.standalone) return refusalToRunStandalone(epochMetadata, config.dataDir);
+        membership.recovered(epochMetadata);
         this.#send({ type: "LOADED", next: this.#logged });
         this.#reportStoredConfigurations();
         return null;
       },
-      noteFor: (role) => {
+      epochMetadataFor: (role) => {
         if (role === "leader" && this.#enabled) {
           membership.establish(makeZxid(peer().chart.context.newEpoch, 0));
         }
-        return membership.noteFor(role);
+        return membership.epochMetadataFor(role);
       },
       follows: (text) => {
         membership.follows(text);
         if (this.#enabled) this.#adopt(text);
       },
       established: (epoch) => {
-        const note = membership.established();
-        if (note !== null) storage.writeNote(epoch, note);
+        const epochMetadata = membership.established();
+        if (epochMetadata !== null) storage.writeEpochMetadata(epoch, epochMetadata);
         this.#established();
       },
       roleEnded: () => {
@@ -340,7 +340,7 @@ export class LiveReconfiguration {
     const isOfThisEpoch =
       epochOf((parseMembership(configuration)?.version ?? 0) as Zxid) ===
       peer().chart.context.newEpoch;
-    const note = membership.activate(
+    const epochMetadata = membership.activate(
       configuration,
       !appliesUncommitted && (!synchronizes || isOfThisEpoch),
     );
@@ -353,7 +353,7 @@ export class LiveReconfiguration {
       message: `the configuration has changed${removed}`,
       data: { configuration },
     });
-    storage.writeNote(peer().chart.context.currentEpoch, note);
+    storage.writeEpochMetadata(peer().chart.context.currentEpoch, epochMetadata);
     if (!synchronizes) this.#notifyHost();
   }
 

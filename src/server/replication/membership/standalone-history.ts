@@ -4,7 +4,7 @@
  */
 import { votersOf } from "../../../../spec/quorum.ts";
 import type { ServerId } from "../../../../spec/vocabulary.ts";
-import { REPAIR_NOTE } from "../../persistence/storage-facts.ts";
+import { REPAIR_METADATA } from "../../persistence/storage-facts.ts";
 import { parseConfigurations } from "./joint-configuration.ts";
 
 /**
@@ -12,14 +12,17 @@ import { parseConfigurations } from "./joint-configuration.ts";
  * @returns why it must not run
  * standalone, or null
  */
-export function refusalToRunStandalone(note: string | null, dataDir: string): string | null {
-  if (note === REPAIR_NOTE) {
+export function refusalToRunStandalone(
+  epochMetadata: string | null,
+  dataDir: string,
+): string | null {
+  if (epochMetadata === REPAIR_METADATA) {
     return (
       "this directory belongs to an ensemble, and its history is incomplete because a repair has " +
       "begun. Start the server with its configuration again"
     );
   }
-  const voters = (parseConfigurations(note) ?? []).flatMap((configuration) =>
+  const voters = (parseConfigurations(epochMetadata) ?? []).flatMap((configuration) =>
     votersOf(configuration),
   );
   const members: readonly ServerId[] = [...new Set(voters)].sort((a, b) => a - b);
