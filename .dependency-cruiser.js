@@ -164,7 +164,7 @@ export default {
     ),
     forbid(
       "servers load no schema",
-      { path: "^(spec|src)/", pathNot: [SCHEMA, "^src/cli/explain/"] },
+      { path: "^(spec|src)/", pathNot: [SCHEMA, "^src/cli/explain/trace-decoder"] },
       { path: [`^src/.*${SCHEMA}`, "^src/cli/json-files"], dependencyTypesNot: ["type-only"] },
     ),
   ],

@@ -3,6 +3,7 @@
  */
 import {
   cpSync,
+  existsSync,
   mkdtempSync,
   readdirSync,
   readFileSync,
@@ -18,6 +19,7 @@ import { afterAll, beforeAll, expect, test } from "vitest";
 import { writeAliases } from "../../scripts/package/aliases.ts";
 import { modulesOf, writeClientPackage } from "../../scripts/package/client.ts";
 import { entries } from "../../scripts/package/commonjs.ts";
+import { BUNDLED_MODULES, TRACE_DECODER } from "../../scripts/package/trace-decoder.ts";
 import { inCheckout } from "../../src/testing/support/checkout.ts";
 
 const ROOT = inCheckout(".");
@@ -203,8 +205,69 @@ test("the command runs", async () => {
   expect(stdout).toMatch(/^Zoetrope \d/);
 });
 
+test("effect is not installed, and no module or declaration imports it", () => {
+  expect(existsSync(join(project, "node_modules", "effect"))).toBe(false);
+
+  const importsEffect = /\b(from|import|require)\s*\(?["']effect["'/]/;
+  const importers = shipped()
+    .filter((file) => /\.(c?js|d\.c?ts)$/.test(file))
+    .filter((file) => importsEffect.test(readFileSync(join(installed, "build", file), "utf8")));
+  expect(importers).toEqual([]);
+});
+
+test("the trace decoder contains only a small part of effect, and its licence", () => {
+  const code = readFileSync(join(installed, TRACE_DECODER), "utf8");
+  expect(code).toMatch(/== effect \S+ \(MIT\) ==[^=]+Permission is hereby granted/);
+  expect(code.length).toBeLessThan(500_000);
+});
+
+/** Runs the installed `zoetrope explain` on a trace of server 1 with these lines after its first. */
+async function explainTrace(...lines: readonly unknown[][]) {
+  const header = {
+    format: 1,
+    self: 1,
+    standalone: false,
+    kind: "participant",
+    forceSync: true,
+    beganMs: 0,
+    quorum: { voters: [1] },
+  };
+  const trace = [[1, "server", header], ...lines].map((line) => `${JSON.stringify(line)}\n`);
+  writeFileSync(join(project, "1.trace"), trace.join(""));
+
+  const command = join(project, "node_modules", ".bin", "zoetrope");
+  return await execa(command, ["explain", "1.trace"], { cwd: project, reject: false });
+}
+
+test("explain reads a trace", async () => {
+  const diskFull = { type: "STORAGE_FAILED", code: "DISK_FULL" };
+  const result = await explainTrace(
+    [2, "step", "peer", "leading.synchronization", { type: "SERVING" }, "leading.broadcast", 1000],
+    [3, "step", "peer", "leading.broadcast", diskFull, "failed", 2000],
+  );
+
+  expect(result).toMatchObject({
+    exitCode: 0,
+    stderr: "",
+    stdout:
+      "1970-01-01T00:00:02.000Z  No leader until the end: " +
+      "server 1, the leader, could not write because its disk was full.",
+  });
+});
+
+test("explain names the line and the field of a malformed trace", async () => {
+  const result = await explainTrace([2, "step", "peer", "", { type: "SERVING" }, "failed", "noon"]);
+
+  expect(result).toMatchObject({
+    exitCode: 2,
+    stdout: "",
+    stderr: '1.trace:2: field [6] (atMs): expected number, actual "noon"',
+  });
+});
+
 test("it has the modules that its exports and its command import, and no others", async () => {
-  const needed = await modulesOf(["./build/src/cli/main.js", ...Object.values(entries())]);
+  const imported = await modulesOf(["./build/src/cli/main.js", ...Object.values(entries())]);
+  const needed = imported.filter((file) => !BUNDLED_MODULES.includes(file));
   const modules = shipped().flatMap((file) => (file.endsWith(".js") ? `build/${file}` : []));
   expect(modules.sort()).toEqual(needed.sort());
 });

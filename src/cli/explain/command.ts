@@ -12,12 +12,11 @@ import { type Incident, incidentsOf } from "../../common/incidents/incidents.ts"
 import { type Note, noteSentence } from "../../common/incidents/notes.ts";
 import { type Recording, recordingOf } from "../../common/incidents/recording.ts";
 import { sentenceOf } from "../../common/incidents/sentences.ts";
-import { TraceLine } from "../../common/telemetry/trace.schema.ts";
 import { escapeControls } from "../../common/untrusted-text.ts";
 import { builtFile } from "../../host/http/built-file.ts";
 import { commandLine, type OptionsOf, runnable, UsageError } from "../command-line.ts";
-import { decodeJson } from "../json-files.ts";
 import { joinLogs, LogReader, leaderlessOf } from "./log-reader.ts";
+import { decodeTraceLine } from "./trace-decoder.ts";
 
 const command = commandLine(
   "zoetrope explain",
@@ -123,7 +122,7 @@ async function read(file: string): Promise<IncarnationReader | LogReader> {
       reader.line(line);
     } else if (!PER_PACKET_LINE.test(line)) {
       try {
-        reader.readLine(decodeJson(TraceLine, line, file, number));
+        reader.readLine(decodeTraceLine(line, file, number));
       } catch (error) {
         if (line.endsWith("]")) throw error;
         torn = error;

@@ -51,7 +51,10 @@ export class Tracer {
     this.#write = write;
   }
 
-  /** Writes the first line after the start of a server. */
+  /**
+   * Writes the first line after the start of a server.
+   * @internal The type of the header needs effect, which the package's declarations do not import.
+   */
   started(header: TraceHeader): void {
     this.#write(`[${++this.#count},"server",${JSON.stringify(header)}]\n`);
   }
