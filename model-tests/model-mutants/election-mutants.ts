@@ -97,7 +97,7 @@ export const ELECTION_MUTANTS: readonly Mutant[] = [
     chart: changed(
       electionMachine.provide({
         guards: {
-          changesProposal: ({ context, event }) => {
+          sameRoundBetterVote: ({ context, event }) => {
             const it = heard({ context, event }, "LOOKING");
             return it !== null && it.vote.leader !== context.proposal.leader;
           },
@@ -105,7 +105,7 @@ export const ELECTION_MUTANTS: readonly Mutant[] = [
       }) as ElectionChart,
       {
         looking: (node) =>
-          transitionWith(node, "NOTIFICATION", "changesProposal", (old) => {
+          transitionWith(node, "NOTIFICATION", "sameRoundBetterVote", (old) => {
             const [assigned, ...rest] = old.actions as unknown[];
             const adopting = reassigned(assigned, (made, { event }) =>
               event.type === "NOTIFICATION" ? { ...made, proposal: event.vote } : made,
@@ -198,8 +198,7 @@ export const ELECTION_MUTANTS: readonly Mutant[] = [
   mutant("M40 observers are counted", {
     story: "The votes of all servers are counted, also of those that are not voters.",
     chart: guarded({
-      foreignLooking: (step) => heard(step, "LOOKING") !== null && !isForVoter(step),
-      ignorable: (step) => !isForVoter(step),
+      sameRound: (step) => heard(step, "LOOKING") !== null && isForVoter(step),
     }),
     bounds: { voters: 2, observers: 1 },
     killer: "E4 OnlyVotersCount",
@@ -223,7 +222,10 @@ export const ELECTION_MUTANTS: readonly Mutant[] = [
   }),
   mutant("M40 a vote of an earlier round is counted", {
     story: "A delayed vote of the previous election replaces this round's vote of the same server.",
-    chart: guarded({ fromOlderRound: () => false }),
+    chart: guarded({
+      olderRound: () => false,
+      sameRound: (step) => heard(step, "LOOKING") !== null,
+    }),
     killer: "E5 BallotsOfThisRound",
     depth: 5,
   }),

@@ -1,6 +1,13 @@
 /**
- * How a server counts notifications in an election: votes of its round, and notifications of
- * servers that have finished their election.
+ * What a server knows in fast leader election, and how it counts the notifications of the others.
+ * These pure functions are behind the guards and assignments of election.machine.ts.
+ *
+ * A notification carries a vote and the state of its sender. The sender is either LOOKING, and
+ * still votes, or it is *settled*: it has finished its election (FOLLOWING, LEADING or OBSERVING),
+ * and its vote names the leader that it has. The latest notification of a server is its *ballot*.
+ *
+ * Servers can have different configurations while the membership changes. A notification then also
+ * carries the quorum rule of its sender.
  */
 import { isQuorum, isVoter, type QuorumConfig, votersOf } from "../quorum.ts";
 import {
@@ -13,40 +20,58 @@ import {
 } from "../vocabulary.ts";
 import { type Ballot, beats, sameSettledVote, sameVote } from "./vote-order.ts";
 
+/** Ballots by the id of their sender. */
+export type Ballots = Readonly<Record<number, Ballot>>;
+
+/** What the election chart is started with. */
 export interface ElectionInput {
   readonly self: ServerId;
   readonly quorum: QuorumConfig;
 }
 
+/** The variables of the election chart. */
 export interface ElectionContext extends ElectionInput {
-  /** Logical clock: the present round. It never decreases while the process lives. */
+  /** The current round (Apache's `logicalclock`). At a voter it never decreases until a restart. */
   readonly round: number;
+
   /** This server's vote for itself at the start of the election. */
   readonly initialVote: Vote;
+
+  /** This server's current vote: the best one that it has seen in this round. */
   readonly proposal: Vote;
-  /** Votes of this round, by voter. */
-  readonly ballots: Readonly<Record<number, Ballot>>;
+
+  /** The votes of this round, including this server's own (Apache's `recvset`). */
+  readonly ballots: Ballots;
+
   /**
-   * Notifications of servers that have finished their election, whatever their round. A server that
-   * joins late uses them to find a running ensemble.
+   * The notifications of settled servers, whatever their round. A server that joins late uses them
+   * to find a running ensemble.
    */
-  readonly outOfElection: Readonly<Record<number, Ballot>>;
+  readonly outOfElection: Ballots;
+
   /**
-   * Votes of servers that have left the leader elected by this server before it was established.
+   * After this server has decided, and until its leader is established: the votes, by sender, that
+   * show that a voter does not support that leader.
    */
-  readonly departed: Readonly<Record<number, Vote>>;
+  readonly opposingVotes: Readonly<Record<number, Vote>>;
+
   /**
-   * Whether this server's last decision was undone by a vote for a server that it does not know or
-   * does not reach.
+   * Whether the next decision must not skip the finalize wait, because the last one was undone by
+   * a vote for a server that this one does not know or does not reach.
    */
-  readonly wasSurprised: boolean;
-  /** Voters whose election channel is known to be down. */
+  readonly needsFinalizeWait: boolean;
+
+  /** The voters whose election channel is known to be down. */
   readonly unreachable: readonly ServerId[];
+
+  /** The time until this server repeats its vote. It doubles with each repetition. */
   readonly intervalMs: number;
 }
 
 export type ElectionEvent =
+  /** The peer chart starts an election. The fields describe this server's history. */
   | { readonly type: "LOOK"; readonly zxid: Zxid; readonly currentEpoch: Epoch }
+  /** Another server has sent its vote and its state. */
   | {
       readonly type: "NOTIFICATION";
       readonly from: ServerId;
@@ -55,190 +80,228 @@ export type ElectionEvent =
       /** The quorum rule of the sender's configuration, if that configuration differs from ours. */
       readonly quorum?: QuorumConfig;
     }
-  /** Heartbeats have shown who can lead (spec/suspicion). */
+  /** Votes have not decided the election, and heartbeats show who can lead (spec/suspicion). */
   | { readonly type: "APPOINTED"; readonly vote: Vote }
+  /** The connection to the election port of `peer` has opened, or has failed. */
   | { readonly type: "CHANNEL_UP"; readonly peer: ServerId }
   | { readonly type: "CHANNEL_DOWN"; readonly peer: ServerId }
   /** The set of voters has changed. */
   | { readonly type: "MEMBERSHIP_CHANGED"; readonly quorum: QuorumConfig }
-  /**
-   * The ensemble has established a new epoch, which must appear in the votes for servers that join
-   * later.
-   */
+  /** The leader has established its epoch, which servers that join later must be told. */
   | { readonly type: "EPOCH_ESTABLISHED"; readonly epoch: Epoch };
 
 export type Notification = Extract<ElectionEvent, { type: "NOTIFICATION" }>;
 
+// --- Which notifications count
+
 /**
- * Candidates that may be voted for: servers in our configuration, or in the configuration of the
- * voter that proposes them. That voter may also know a configuration that it does not send: a
- * reconfig that it has only logged, or that of the voter whose vote it has adopted. So its
- * candidate is eligible even if no known configuration has it. Otherwise neither of us could ever
- * adopt the other's vote. The candidate needs the quorums that it knows of to be established.
+ * A configuration whose voters are the candidates that this notification may name: the voters of
+ * our configuration, and those of the sender's.
+ *
+ * A looking sender may also know a configuration that it does not send: a reconfig that it has only
+ * logged, or the configuration of the voter whose vote it has adopted. So its candidate is eligible
+ * even if no known configuration has it. Otherwise neither of us could ever adopt the other's vote.
+ * To be established, the candidate still needs the quorums that it knows of itself.
  */
-export function eligible({ quorum, self }: ElectionContext, event: Notification): QuorumConfig {
-  const { leader } = event.vote;
+export function eligibleCandidates(context: ElectionContext, event: Notification): QuorumConfig {
+  const { quorum, self } = context;
+  const { leader, zxid } = event.vote;
   const known =
     event.quorum === undefined
       ? quorum
       : { ...quorum, also: [...(quorum.also ?? []), event.quorum] };
-  const isVouchedFor = event.state === "LOOKING" && event.vote.zxid !== NO_ZXID && leader !== self;
+
+  const isVouchedFor = event.state === "LOOKING" && zxid !== NO_ZXID && leader !== self;
   return isVouchedFor && !isVoter(known, leader) ? { voters: [leader] } : known;
 }
 
-/**
- * Whether the sender is a voter and its candidate is eligible. Other notifications are never
- * counted (E4).
- */
-export const counts = ({
-  context,
-  event,
-}: {
-  context: ElectionContext;
-  event: ElectionEvent;
-}): boolean =>
-  event.type === "NOTIFICATION" &&
-  isVoter(context.quorum, event.from) &&
-  isVoter(eligible(context, event), event.vote.leader);
+/** Whether the sender is one of our voters, and its candidate is eligible. */
+export function isEligibleVote(context: ElectionContext, event: Notification): boolean {
+  return (
+    isVoter(context.quorum, event.from) &&
+    isVoter(eligibleCandidates(context, event), event.vote.leader)
+  );
+}
+
+/** Whether the vote may count towards a quorum: it is eligible, and its candidate has a history. */
+export function isValidVote(context: ElectionContext, event: Notification): boolean {
+  return isEligibleVote(context, event) && event.vote.zxid !== NO_ZXID;
+}
 
 /**
- * A voter whose disk came back empty may have helped to commit txns that it no longer has, so its
- * vote must not make anybody leader. It waits until others have elected a leader, and joins
- * (ZOOKEEPER-261, -2325).
+ * Whether this server is a voter whose disk came back empty. It may have helped to commit txns that
+ * it no longer has, so its vote must not make anybody leader. It waits until the others have
+ * elected a leader, and joins that leader (ZOOKEEPER-261, -2325).
  */
-export const hasLostHistory = ({ quorum, self, initialVote }: ElectionContext): boolean =>
-  isVoter(quorum, self) && initialVote.zxid === NO_ZXID;
+export function hasLostHistory({ quorum, self, initialVote }: ElectionContext): boolean {
+  return isVoter(quorum, self) && initialVote.zxid === NO_ZXID;
+}
 
-/** The round, proposal and ballots after counting the vote of a LOOKING server. */
+// --- Votes of looking servers
+
+/** Whether the vote is better than this server's current one, whatever their rounds. */
+export function beatsProposal(context: ElectionContext, event: Notification): boolean {
+  return beats(eligibleCandidates(context, event), event.vote, context.proposal);
+}
+
+/** The context after counting the vote of a looking server, of this round or a newer one. */
 export function afterVote(context: ElectionContext, event: Notification): ElectionContext {
   const { vote, from } = event;
-  const candidates = eligible(context, event);
+  const candidates = eligibleCandidates(context, event);
   let { round, proposal, ballots } = context;
+
   if (vote.electionEpoch > round) {
+    // Nothing is carried over into a new round. The vote that this server had adopted may name a
+    // server that has died since, so the new vote is compared with this server's vote for itself.
     round = vote.electionEpoch;
     const own = { ...context.initialVote, electionEpoch: round };
-    proposal = { ...(beats(candidates, vote, own) ? vote : own), electionEpoch: round };
+    const better = beats(candidates, vote, own) ? vote : own;
+    proposal = { ...better, electionEpoch: round };
     ballots = {};
   } else if (beats(candidates, vote, proposal)) {
     proposal = { ...vote, electionEpoch: round };
   }
+
+  // A server sends no notifications to itself, so its own ballot is updated here.
   ballots = { ...ballots, [from]: { vote, state: "LOOKING" } };
   if (isVoter(context.quorum, context.self)) {
     ballots = { ...ballots, [context.self]: { vote: proposal, state: "LOOKING" } };
   }
+
   return { ...context, round, proposal, ballots };
 }
 
-/**
- * The ballots after a notification of a server that has finished its election. In the same round,
- * it also counts as a vote.
- */
-export function afterWord(context: ElectionContext, event: Notification): ElectionContext {
-  const { vote, state, quorum } = event;
-  const ballot: Ballot = quorum === undefined ? { vote, state } : { vote, state, quorum };
-  const outOfElection = { ...context.outOfElection, [event.from]: ballot };
-  if (event.vote.electionEpoch !== context.round) return { ...context, outOfElection };
-  return { ...context, outOfElection, ballots: { ...context.ballots, [event.from]: ballot } };
-}
-
-const agrees = (
-  context: ElectionContext,
-  ballots: Readonly<Record<number, Ballot>>,
-  same: (vote: Vote) => boolean,
-): boolean =>
-  isQuorum(context.quorum, (id) => {
-    const ballot = ballots[id];
-    return ballot !== undefined && ballot.state !== "OBSERVING" && same(ballot.vote);
-  });
-
-export const candidateHasQuorum = (context: ElectionContext): boolean =>
-  agrees(context, context.ballots, (vote) => sameVote(vote, context.proposal));
-
-/**
- * A leader must confirm its role itself: followers of a dead leader continue to name it, and a
- * server that believed them would follow nobody (checkLeader). A notification that names this
- * server as leader counts only in this server's own round.
- */
-function leaderConfirms(
-  context: ElectionContext,
-  ballots: Readonly<Record<number, Ballot>>,
-  vote: Vote,
+/** Whether a quorum has ballots whose votes satisfy `matches`. Observing servers do not count. */
+function quorumAgrees(
+  quorum: QuorumConfig,
+  ballots: Ballots,
+  matches: (vote: Vote) => boolean,
 ): boolean {
-  if (vote.leader === context.self) return vote.electionEpoch === context.round;
-  return ballots[vote.leader]?.state === "LEADING";
+  return isQuorum(quorum, (id) => {
+    const ballot = ballots[id];
+    return ballot !== undefined && ballot.state !== "OBSERVING" && matches(ballot.vote);
+  });
 }
 
-export function settledEnsemble(context: ElectionContext, event: Notification): boolean {
-  const joined = afterWord(context, event);
-  const same = (vote: Vote): boolean => sameSettledVote(vote, event.vote);
-  return (
-    (event.vote.electionEpoch === context.round &&
-      agrees(joined, joined.ballots, same) &&
-      leaderConfirms(joined, joined.outOfElection, event.vote)) ||
-    (agrees(joined, joined.outOfElection, same) &&
-      leaderConfirms(joined, joined.outOfElection, event.vote))
-  );
+/** Whether a quorum votes as this server does. */
+export function candidateHasQuorum(context: ElectionContext): boolean {
+  return quorumAgrees(context.quorum, context.ballots, (vote) => sameVote(vote, context.proposal));
 }
 
 /**
+ * Whether the finalize wait is pointless, because every voter agrees with this server or is
+ * unreachable. The candidate itself need not have voted, because it could only change to a vote
+ * that is already known.
+ *
+ * A better vote can still come through a voter from a server that we do not reach or know. If such
+ * a vote has undone our last decision, it would do so in every round, so this time we wait.
+ */
+export function expectsNoBetterVote(context: ElectionContext): boolean {
+  if (context.needsFinalizeWait) return false;
+
+  return votersOf(context.quorum).every((id) => {
+    if (id === context.self || id === context.proposal.leader) return true;
+
+    const ballot = context.ballots[id];
+    const agrees = ballot !== undefined && sameVote(ballot.vote, context.proposal);
+    return agrees || context.unreachable.includes(id);
+  });
+}
+
+// --- Notifications of settled servers
+
+/**
+ * The context after recording the notification of a settled server. If that server has settled in
+ * our round, its notification also counts as a vote of this round.
+ */
+export function afterSettledVote(context: ElectionContext, event: Notification): ElectionContext {
+  const { from, vote, state, quorum } = event;
+  const ballot: Ballot = quorum === undefined ? { vote, state } : { vote, state, quorum };
+  const outOfElection = { ...context.outOfElection, [from]: ballot };
+
+  if (vote.electionEpoch !== context.round) return { ...context, outOfElection };
+  return { ...context, outOfElection, ballots: { ...context.ballots, [from]: ballot } };
+}
+
+/**
+ * Whether the leader that `vote` names has said itself that it leads (Apache's `checkLeader`).
+ * Followers of a dead leader continue to name it, and a server that believed them would follow
+ * nobody. A vote that names this server as the leader counts only in this server's own round.
+ */
+function isLeaderConfirmed(context: ElectionContext, vote: Vote): boolean {
+  if (vote.leader === context.self) return vote.electionEpoch === context.round;
+  return context.outOfElection[vote.leader]?.state === "LEADING";
+}
+
+/** Whether, with this notification, a quorum names the same leader, and that leader confirms it. */
+export function revealsRunningEnsemble(context: ElectionContext, event: Notification): boolean {
+  const updated = afterSettledVote(context, event);
+  if (!isLeaderConfirmed(updated, event.vote)) return false;
+
+  // In our own round, the quorum may include servers that are still looking, such as this one.
+  const { quorum, round, ballots, outOfElection } = updated;
+  const namesLeader = (vote: Vote): boolean => sameSettledVote(vote, event.vote);
+  if (event.vote.electionEpoch === round && quorumAgrees(quorum, ballots, namesLeader)) return true;
+
+  return quorumAgrees(quorum, outOfElection, namesLeader);
+}
+
+/**
+ * Whether, with this notification, a leader has a quorum of its own configuration, where that is
+ * not the quorum that this server needs.
+ *
  * Configurations differ while an ensemble grows or shrinks by restarts, and a server that was away
- * may still need a quorum of an older configuration too. A leader with a quorum of its own
+ * may still need a quorum of an older configuration too. But a leader with a quorum of its own
  * configuration is established, whatever we need. Joining it is safe, because discovery compares
- * epochs and histories. This server counts itself, since the leader may be waiting for it.
+ * epochs and histories.
  */
 export function leadsByItsOwnConfiguration(context: ElectionContext, event: Notification): boolean {
-  const words = afterWord(context, event).outOfElection;
-  const leader = words[event.vote.leader];
+  const { outOfElection } = afterSettledVote(context, event);
+  const leader = outOfElection[event.vote.leader];
   if (leader?.state !== "LEADING" || event.vote.leader === context.self) return false;
-  const { also, ...own } = context.quorum;
+
+  // If the leader needs the same quorum as we do, `revealsRunningEnsemble` decides.
+  const { also, ...ownConfiguration } = context.quorum;
   if (leader.quorum === undefined && also === undefined) return false;
-  return isQuorum(leader.quorum ?? own, (id) => {
-    const word = words[id];
-    return id === context.self || (word !== undefined && sameSettledVote(word.vote, leader.vote));
+
+  // This server counts itself, since the leader may be waiting for it.
+  return isQuorum(leader.quorum ?? ownConfiguration, (id) => {
+    if (id === context.self) return true;
+
+    const ballot = outOfElection[id];
+    return ballot !== undefined && sameSettledVote(ballot.vote, leader.vote);
   });
 }
 
+// --- Votes that arrive after this server has decided
+
 /**
- * Whether no better vote can arrive any more. The candidate itself need not have voted, because it
- * could only change to a vote that is already known. But a better vote can come through a voter
- * from a server that we do not reach or know. If that has undone our last decision, it would do so
- * in every round, so this time we wait.
+ * Whether the vote of a looking server shows that it does not support the leader that this server
+ * has elected: the sender has a better vote in the same round, or has begun a newer round.
  */
-export const everyoneSpoke = (context: ElectionContext): boolean =>
-  !context.wasSurprised &&
-  votersOf(context.quorum).every((id) => {
-    if (id === context.self || id === context.proposal.leader) return true;
-    const ballot = context.ballots[id];
-    return (
-      (ballot !== undefined && sameVote(ballot.vote, context.proposal)) ||
-      context.unreachable.includes(id)
-    );
+export function opposesLeader(context: ElectionContext, event: Notification): boolean {
+  if (!isValidVote(context, event)) return false;
+
+  const { electionEpoch } = event.vote;
+  if (electionEpoch === context.round) return beatsProposal(context, event);
+  return electionEpoch > context.round;
+}
+
+/**
+ * Whether this opposing vote shows that the elected leader will not be established: it comes from
+ * that leader itself, or a quorum has now sent the same vote.
+ */
+export function defeatsLeader(context: ElectionContext, { from, vote }: Notification): boolean {
+  if (from === context.proposal.leader) return true;
+
+  return isQuorum(context.quorum, (id) => {
+    const opposing = id === from ? vote : context.opposingVotes[id];
+    return opposing !== undefined && sameVote(opposing, vote);
   });
+}
 
-/**
- * Whether a LOOKING server's vote shows that it no longer follows the leader that this server has
- * elected.
- */
-export const departs = (context: ElectionContext, event: Notification): boolean =>
-  counts({ context, event }) &&
-  event.vote.zxid !== NO_ZXID &&
-  (event.vote.electionEpoch === context.round
-    ? beats(eligible(context, event), event.vote, context.proposal)
-    : event.vote.electionEpoch > context.round);
-
-/**
- * Whether the elected leader will not be established, because the leader itself has left or a
- * quorum votes for another one.
- */
-export const outvoted = (context: ElectionContext, { from, vote }: Notification): boolean =>
-  from === context.proposal.leader ||
-  isQuorum(context.quorum, (id) => {
-    const other = id === from ? vote : context.departed[id];
-    return other !== undefined && sameVote(other, vote);
-  });
-
-/** Whether `everyoneSpoke` would not have waited for the candidate of this vote. */
-export const surprises = (
-  { quorum, unreachable }: ElectionContext,
-  { vote }: Notification,
-): boolean => !isVoter(quorum, vote.leader) || unreachable.includes(vote.leader);
+/** Whether the vote names a server for which `expectsNoBetterVote` would not have waited. */
+export function namesUnexpectedCandidate(context: ElectionContext, event: Notification): boolean {
+  const { leader } = event.vote;
+  return !isVoter(context.quorum, leader) || context.unreachable.includes(leader);
+}

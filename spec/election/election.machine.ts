@@ -1,12 +1,19 @@
 /**
- * Fast leader election of one server, from the first notification to the final vote, with which it
- * answers servers that join later. Source: FastLeaderElection (lookForLeader, WorkerReceiver);
- * described in "Zab: High-performance broadcast", section VI, and in Medeiros, "ZooKeeper's atomic
- * broadcast protocol". Diagram: election.
+ * Fast leader election, as one server runs it: from its first vote to its decision, with which it
+ * then answers servers that join later. The peer chart starts each election, and
+ * src/server/replication/election/election-role.ts sends the messages.
+ *
+ * Each server votes for itself, and adopts every better vote that it receives. A vote is better if
+ * its candidate has the more recent history (vote-order.ts). Once a quorum votes alike, the server
+ * waits a moment for a still better vote (the *finalize wait*), and decides. Elections are numbered
+ * in *rounds*, so that delayed votes of an earlier one are not counted. A server that has decided
+ * is *settled*. One that starts late learns the leader from a quorum of settled servers.
  *
  * Difference from Apache ZooKeeper: if every voter has either voted for the candidate or is known
- * to be unreachable, no better vote can arrive, so the server decides without the finalize wait
- * (deviations.md, "finalize wait").
+ * to be unreachable, the server decides without the finalize wait (docs/deviations.md).
+ *
+ * Sources: FastLeaderElection (lookForLeader, WorkerReceiver); Medeiros, "ZooKeeper's atomic
+ * broadcast protocol". Diagram: docs/charts/election.svg.
  */
 import { assign, setup } from "xstate";
 import { implementing } from "../abstract-actions.ts";
@@ -21,29 +28,33 @@ import {
   type Zxid,
 } from "../vocabulary.ts";
 import {
+  afterSettledVote,
   afterVote,
-  afterWord,
+  type Ballots,
+  beatsProposal,
   candidateHasQuorum,
-  counts,
-  departs,
+  defeatsLeader,
   type ElectionContext,
   type ElectionEvent,
   type ElectionInput,
-  eligible,
-  everyoneSpoke,
+  expectsNoBetterVote,
   hasLostHistory,
+  isEligibleVote,
+  isValidVote,
   leadsByItsOwnConfiguration,
   type Notification,
-  outvoted,
-  settledEnsemble,
-  surprises,
+  namesUnexpectedCandidate,
+  opposesLeader,
+  revealsRunningEnsemble,
 } from "./counting.ts";
-import { type Ballot, beats } from "./vote-order.ts";
 
-/** FastLeaderElection.finalizeWait and notification intervals, in ms. */
+/** How long a server whose vote has a quorum waits for a better vote, as in Apache ZooKeeper. */
 const FINALIZE_WAIT_MS = 200;
+
+/** The time until a server first repeats its vote. It doubles with each repetition. */
 export const MIN_NOTIFICATION_INTERVAL_MS = 200;
-/** Apache ZooKeeper waits up to a minute, which a server that is reachable again would wait too. */
+
+/** Apache ZooKeeper goes up to a minute, which can delay an election as long after an outage. */
 const MAX_NOTIFICATION_INTERVAL_MS = 1600;
 
 /**
@@ -53,16 +64,15 @@ const MAX_NOTIFICATION_INTERVAL_MS = 1600;
  */
 export const MAX_ROUND = 2 ** 48;
 
+/** What the chart asks its server to do. */
 export type ElectionEffect =
-  /**
-   * Sends to `to`, by default to every other voter (the server's own vote is in `ballots` from the
-   * start).
-   */
+  /** Sends this server's vote to the servers in `to`, by default to all other voters. */
   | {
       readonly type: "notification.broadcast";
       readonly vote: Vote;
       readonly to?: readonly ServerId[];
     }
+  /** Sends the vote to one server. `settled`: this server has finished its election. */
   | {
       readonly type: "notification.answer";
       readonly to: ServerId;
@@ -71,10 +81,12 @@ export type ElectionEffect =
     }
   /** Opens channels to voters that have none. */
   | { readonly type: "channels.connect" }
+  /** Tells the peer chart who leads. */
   | { readonly type: "election.decided"; readonly vote: Vote }
   /** The elected leader will never have a quorum, so the server must start a new election. */
   | { readonly type: "election.outvoted" };
 
+/** The vote of a server that has no candidate. */
 const NOBODY: Vote = {
   leader: -1 as ServerId,
   zxid: NO_ZXID,
@@ -82,45 +94,77 @@ const NOBODY: Vote = {
   peerEpoch: -1 as Epoch,
 };
 
+/** The vote with which a server begins an election. */
 function ownVote(context: ElectionContext, round: number, zxid: Zxid, currentEpoch: Epoch): Vote {
   // A non-voter proposes nothing and adopts the voters' decision.
   if (!isVoter(context.quorum, context.self)) return { ...NOBODY, electionEpoch: round };
+
   return { leader: context.self, zxid, electionEpoch: round, peerEpoch: currentEpoch };
 }
 
-const isNotification = (event: ElectionEvent, ...states: PeerState[]): event is Notification =>
-  event.type === "NOTIFICATION" && states.includes(event.state);
+/** Whether the event is a notification whose sender is in one of these states. */
+function isNotification(event: ElectionEvent, ...states: PeerState[]): event is Notification {
+  return event.type === "NOTIFICATION" && states.includes(event.state);
+}
 
-/**
- * A leader with another configuration is joined when it confirms its role, and a quorum of that
- * configuration does so too. These servers have not spoken, and our broadcast may not reach them.
- * The leader's voters are asked only after our own have not sufficed for one interval.
- */
-function unheardWitnesses(
-  context: ElectionContext,
-  { state, quorum, vote }: Notification,
-): readonly ServerId[] {
-  if (quorum === undefined || vote.leader === context.self) return [];
-  const isUnheard = (id: ServerId) =>
-    id !== context.self && context.outOfElection[id] === undefined;
-  if (state !== "LEADING") return [vote.leader].filter(isUnheard);
-  if (context.intervalMs === MIN_NOTIFICATION_INTERVAL_MS) return [];
-  return quorum.voters.filter(
-    (id) => id !== vote.leader && !isVoter(context.quorum, id) && isUnheard(id),
+/** Whether the event is the vote of a looking server, and this server may act on it. */
+function isLookingVote(context: ElectionContext, event: ElectionEvent): event is Notification {
+  return (
+    isNotification(event, "LOOKING") && isValidVote(context, event) && !hasLostHistory(context)
   );
 }
 
-/** Tells the sender of a notification our vote, and whether our election is finished. */
-const answer = (settled: boolean) =>
-  ({
+/** Like `isLookingVote`, for a vote of this server's own round. */
+function isSameRoundVote(context: ElectionContext, event: ElectionEvent): event is Notification {
+  return isLookingVote(context, event) && event.vote.electionEpoch === context.round;
+}
+
+/** Whether the event is the notification of a follower or a leader, and this server counts it. */
+function isSettledVote(context: ElectionContext, event: ElectionEvent): event is Notification {
+  return isNotification(event, "FOLLOWING", "LEADING") && isValidVote(context, event);
+}
+
+/**
+ * The servers to ask after a settled server with another configuration has named its leader. That
+ * leader is joined when it confirms its role, and a quorum of its configuration does so too. But
+ * our broadcast reaches only our own voters, so the others must be asked specially.
+ */
+function witnessesToAsk(context: ElectionContext, event: Notification): readonly ServerId[] {
+  const { state, quorum, vote } = event;
+  if (quorum === undefined || vote.leader === context.self) return [];
+
+  const hasNotAnswered = (id: ServerId) =>
+    id !== context.self && context.outOfElection[id] === undefined;
+
+  // The leader is asked first.
+  if (state !== "LEADING") return [vote.leader].filter(hasNotAnswered);
+
+  // Its voters are asked only after our own have not sufficed for one interval.
+  if (context.intervalMs === MIN_NOTIFICATION_INTERVAL_MS) return [];
+  return quorum.voters.filter(
+    (id) => id !== vote.leader && !isVoter(context.quorum, id) && hasNotAnswered(id),
+  );
+}
+
+/** The action that tells the sender of a notification our vote, and whether we have decided. */
+function answer({ settled }: { settled: boolean }) {
+  return {
     type: "notification.answer",
     params: ({ context, event }: { context: ElectionContext; event: Notification }) => ({
       to: event.from,
       vote: context.proposal,
       settled,
     }),
-  }) as const;
+  } as const;
+}
 
+/** The action that sends our vote to all other voters. */
+const broadcastProposal = {
+  type: "notification.broadcast",
+  params: ({ context }: { context: ElectionContext }) => ({ vote: context.proposal }),
+} as const;
+
+// `implementing` names the steps of the proved protocol (spec/proof) that a transition takes.
 const look = { target: "looking", meta: implementing("stand", "vote") } as const;
 const decide = { target: "#election.settled", meta: implementing("elect") } as const;
 
@@ -132,55 +176,54 @@ export const electionMachine = setup({
   },
   actions: chartActions<ElectionEffect>(),
   guards: {
-    /** A vote of an older round: its sender is sent our vote and moves to our round. */
-    fromOlderRound: ({ context, event }) =>
-      isNotification(event, "LOOKING") && event.vote.electionEpoch < context.round,
-    ignorable: ({ context, event }) =>
-      !counts({ context, event }) ||
-      (event.type === "NOTIFICATION" && event.vote.zxid === NO_ZXID) ||
-      isNotification(event, "OBSERVING") ||
-      (isNotification(event, "LOOKING") && hasLostHistory(context)),
-    establishedElsewhere: ({ context, event }) =>
+    // Votes of looking servers
+    newerRound: ({ context, event }) =>
+      isLookingVote(context, event) && event.vote.electionEpoch > context.round,
+    olderRound: ({ context, event }) =>
+      isLookingVote(context, event) && event.vote.electionEpoch < context.round,
+    sameRoundBetterVote: ({ context, event }) =>
+      isSameRoundVote(context, event) && beatsProposal(context, event),
+    sameRoundMissedOurVote: ({ context, event }) =>
+      isSameRoundVote(context, event) && context.outOfElection[event.from] !== undefined,
+    sameRoundWithQuorum: ({ context, event }) =>
+      isSameRoundVote(context, event) && candidateHasQuorum(afterVote(context, event)),
+    sameRound: ({ context, event }) => isSameRoundVote(context, event),
+
+    // Settled servers with another configuration
+    otherConfigurationHasLeader: ({ context, event }) =>
       isNotification(event, "FOLLOWING", "LEADING") && leadsByItsOwnConfiguration(context, event),
-    lacksWitnesses: ({ context, event }) =>
+    otherConfigurationUnconfirmed: ({ context, event }) =>
       isNotification(event, "FOLLOWING", "LEADING", "OBSERVING") &&
-      unheardWitnesses(context, event).length > 0,
-    /** A notification from a server that is a voter only in a different configuration. */
-    fromOtherConfiguration: ({ context, event }) =>
+      witnessesToAsk(context, event).length > 0,
+    otherConfigurationOnly: ({ context, event }) =>
       isNotification(event, "FOLLOWING", "LEADING") &&
       event.quorum !== undefined &&
-      !counts({ context, event }),
-    /**
-     * A server in a later round would not count our answer, but answer it, and so on without end.
-     */
-    foreignLooking: ({ context, event }) =>
-      isNotification(event, "LOOKING") &&
-      !counts({ context, event }) &&
-      event.vote.electionEpoch <= context.round,
-    /** The vote changes our proposal or our round, so all voters must be notified. */
-    changesProposal: ({ context, event }) =>
-      isNotification(event, "LOOKING") &&
-      (event.vote.electionEpoch > context.round ||
-        beats(eligible(context, event), event.vote, context.proposal)),
-    completesQuorum: ({ context, event }) =>
-      isNotification(event, "LOOKING") && candidateHasQuorum(afterVote(context, event)),
-    /**
-     * The sender had already finished its election when our vote arrived, so it did not count our
-     * vote, and now it is looking again. Apache ZooKeeper repeats the vote only after the
-     * notification interval.
-     */
-    missedOurVote: ({ context, event }) =>
-      isNotification(event, "LOOKING") && context.outOfElection[event.from] !== undefined,
-    looking: ({ event }) => isNotification(event, "LOOKING"),
+      !isEligibleVote(context, event),
+
+    // Settled voters
     runningEnsemble: ({ context, event }) =>
-      isNotification(event, "FOLLOWING", "LEADING") && settledEnsemble(context, event),
-    outvoted: ({ context, event }) =>
-      isNotification(event, "LOOKING") && departs(context, event) && outvoted(context, event),
-    departs: ({ context, event }) => isNotification(event, "LOOKING") && departs(context, event),
-    fromSettled: ({ event }) => isNotification(event, "FOLLOWING", "LEADING"),
-    everyoneSpoke: ({ context }) => everyoneSpoke(context),
+      isSettledVote(context, event) && revealsRunningEnsemble(context, event),
+    settledVoter: ({ context, event }) => isSettledVote(context, event),
+
+    // Looking servers whose vote is not eligible
+    nonVoterAsks: ({ context, event }) =>
+      isNotification(event, "LOOKING") &&
+      !isEligibleVote(context, event) &&
+      event.vote.electionEpoch <= context.round,
+
+    // The state of the count
     quorumReached: ({ context }) => candidateHasQuorum(context),
     quorumLost: ({ context }) => !candidateHasQuorum(context),
+    noBetterVoteExpected: ({ context }) => expectsNoBetterVote(context),
+
+    // Notifications after this server has decided
+    senderIsLooking: ({ event }) => isNotification(event, "LOOKING"),
+    opposesLeader: ({ context, event }) =>
+      isNotification(event, "LOOKING") && opposesLeader(context, event),
+    leaderOutvoted: ({ context, event }) =>
+      isNotification(event, "LOOKING") &&
+      opposesLeader(context, event) &&
+      defeatsLeader(context, event),
   },
   delays: {
     interval: ({ context }) => context.intervalMs,
@@ -195,8 +238,8 @@ export const electionMachine = setup({
     proposal: NOBODY,
     ballots: {},
     outOfElection: {},
-    departed: {},
-    wasSurprised: false,
+    opposingVotes: {},
+    needsFinalizeWait: false,
     unreachable: [],
     intervalMs: MIN_NOTIFICATION_INTERVAL_MS,
   }),
@@ -227,110 +270,53 @@ export const electionMachine = setup({
         NOTIFICATION: {},
       },
     },
+
     looking: {
       description: "Exchanging votes until a quorum votes for the same server.",
       initial: "collecting",
       entry: [
         assign(({ context, event }) => {
           if (event.type !== "LOOK") return {};
+
           // A non-voter begins no rounds. If it were in a later one than the voters, it could not
           // count their votes.
-          const round = isVoter(context.quorum, context.self)
-            ? Math.min(context.round + 1, MAX_ROUND)
-            : 0;
+          const isVoting = isVoter(context.quorum, context.self);
+          const round = isVoting ? Math.min(context.round + 1, MAX_ROUND) : 0;
+
           const vote = ownVote(context, round, event.zxid, event.currentEpoch);
-          const ballots: Readonly<Record<number, Ballot>> = isVoter(context.quorum, context.self)
-            ? { [context.self]: { vote, state: "LOOKING" } }
-            : {};
+          const ballots: Ballots = isVoting ? { [context.self]: { vote, state: "LOOKING" } } : {};
+
           return {
             round,
             initialVote: vote,
             proposal: vote,
             ballots,
+            // What settled servers said in an earlier election may name the leader that was just
+            // lost.
             outOfElection: {},
             intervalMs: MIN_NOTIFICATION_INTERVAL_MS,
           };
         }),
         "channels.connect",
-        { type: "notification.broadcast", params: ({ context }) => ({ vote: context.proposal }) },
+        broadcastProposal,
       ],
       on: {
         APPOINTED: {
           target: "settled",
-          description: "This server cannot see a quorum of votes for a server that can lead.",
+          description: "Votes have not decided the election, but heartbeats show who can lead.",
           actions: assign({
             proposal: ({ context, event }) => ({ ...event.vote, electionEpoch: context.round }),
           }),
         },
+
+        // The first transition whose guard holds is taken.
         NOTIFICATION: [
+          // --- 1. The sender is looking too. This is the textbook's election.
+
+          // Newer round: what this server has counted is out of date.
           {
-            guard: "foreignLooking",
-            description: "An observer asks for the leader.",
-            actions: answer(false),
-          },
-          {
-            guard: "establishedElsewhere",
-            description:
-              "A leader with a different configuration is established by that " +
-              "configuration: join it.",
-            target: "settled",
-            actions: assign(({ context, event }) => ({
-              round: Math.max(context.round, event.vote.electionEpoch),
-              proposal: event.vote,
-              outOfElection: afterWord(context, event).outOfElection,
-            })),
-          },
-          {
-            guard: "lacksWitnesses",
-            description: "The configurations differ: ask the leader, then its voters.",
-            actions: [
-              assign({
-                outOfElection: ({ context, event }) => afterWord(context, event).outOfElection,
-              }),
-              {
-                type: "notification.broadcast",
-                params: ({ context, event }) => ({
-                  to: unheardWitnesses(context, event),
-                  vote: context.proposal,
-                }),
-              },
-            ],
-          },
-          {
-            guard: "fromOtherConfiguration",
-            actions: assign({
-              outOfElection: ({ context, event }) => afterWord(context, event).outOfElection,
-            }),
-          },
-          {
-            guard: "ignorable",
-            description: "The sender or its candidate is not a voter, or has lost its history.",
-          },
-          {
-            guard: "fromOlderRound",
-            actions: answer(false),
-          },
-          {
-            guard: "runningEnsemble",
-            description: "A quorum already follows a leader that confirms it: join it.",
-            target: "settled",
-            actions: assign(({ context, event }) => ({
-              // The round never decreases (E5), although Apache ZooKeeper adopts the ensemble's
-              // round unchanged.
-              round: Math.max(context.round, event.vote.electionEpoch),
-              proposal: event.vote,
-              outOfElection: afterWord(context, event).outOfElection,
-            })),
-          },
-          {
-            guard: "fromSettled",
-            actions: assign(({ context, event }) => {
-              const { ballots, outOfElection } = afterWord(context, event);
-              return { ballots, outOfElection };
-            }),
-          },
-          {
-            guard: "changesProposal",
+            guard: "newerRound",
+            description: "Join that round, with the better of that vote and the server's own.",
             meta: implementing("vote"),
             target: ".weighing",
             actions: [
@@ -338,14 +324,35 @@ export const electionMachine = setup({
                 const { round, proposal, ballots } = afterVote(context, event);
                 return { round, proposal, ballots };
               }),
-              {
-                type: "notification.broadcast",
-                params: ({ context }) => ({ vote: context.proposal }),
-              },
+              broadcastProposal,
             ],
           },
+
+          // Older round: the vote is not counted, and our answer brings the sender into our round.
           {
-            guard: "missedOurVote",
+            guard: "olderRound",
+            description: "Tell the sender of the current round.",
+            actions: answer({ settled: false }),
+          },
+
+          // Same round: the vote is counted, and adopted if it is better than ours.
+          {
+            guard: "sameRoundBetterVote",
+            description: "Adopt the vote, and tell all voters.",
+            meta: implementing("vote"),
+            target: ".weighing",
+            actions: [
+              assign(({ context, event }) => {
+                const { proposal, ballots } = afterVote(context, event);
+                return { proposal, ballots };
+              }),
+              broadcastProposal,
+            ],
+          },
+          // The vote is no better. If its sender was settled when our vote arrived, it has not
+          // counted our vote. Apache ZooKeeper would repeat the vote only after the interval.
+          {
+            guard: "sameRoundMissedOurVote",
             description:
               "The sender started its election after our vote had arrived: repeat the vote.",
             actions: [
@@ -353,21 +360,101 @@ export const electionMachine = setup({
                 const { [event.from]: _, ...outOfElection } = context.outOfElection;
                 return { outOfElection, ballots: afterVote(context, event).ballots };
               }),
-              answer(false),
+              answer({ settled: false }),
             ],
           },
           {
-            guard: "completesQuorum",
+            guard: "sameRoundWithQuorum",
+            description: "Count the vote. Our candidate has a quorum, so the finalize wait begins.",
             target: ".weighing",
             actions: assign(({ context, event }) => ({
               ballots: afterVote(context, event).ballots,
             })),
           },
+          // This transition has no target, so the timer that repeats our vote keeps running.
           {
-            guard: "looking",
+            guard: "sameRound",
+            description: "Count the vote.",
             actions: assign(({ context, event }) => ({
               ballots: afterVote(context, event).ballots,
             })),
+          },
+
+          // --- 2. The sender is settled, and the membership is changing. Our own voters may never
+          // agree on a leader, for example because they have been removed. So the leader is judged
+          // by the quorum of its configuration. These guards take precedence over those of group 3.
+
+          {
+            guard: "otherConfigurationHasLeader",
+            description: "A leader has a quorum of its own configuration: join it.",
+            target: "settled",
+            actions: assign(({ context, event }) => ({
+              round: Math.max(context.round, event.vote.electionEpoch),
+              proposal: event.vote,
+              outOfElection: afterSettledVote(context, event).outOfElection,
+            })),
+          },
+          {
+            guard: "otherConfigurationUnconfirmed",
+            description: "The configurations differ: ask the leader, then its voters.",
+            actions: [
+              assign({
+                outOfElection: ({ context, event }) =>
+                  afterSettledVote(context, event).outOfElection,
+              }),
+              {
+                type: "notification.broadcast",
+                params: ({ context, event }) => ({
+                  to: witnessesToAsk(context, event),
+                  vote: context.proposal,
+                }),
+              },
+            ],
+          },
+          {
+            guard: "otherConfigurationOnly",
+            description: "The vote can count only in the sender's configuration: remember it.",
+            actions: assign({
+              outOfElection: ({ context, event }) => afterSettledVote(context, event).outOfElection,
+            }),
+          },
+
+          // --- 3. The sender is a settled voter, so this server comes late. It joins the leader
+          // that a quorum has, even if its own vote is better.
+
+          {
+            guard: "runningEnsemble",
+            description: "A quorum already follows a leader that confirms it: join it.",
+            target: "settled",
+            actions: assign(({ context, event }) => ({
+              // The round never decreases. Apache ZooKeeper adopts the ensemble's round unchanged.
+              round: Math.max(context.round, event.vote.electionEpoch),
+              proposal: event.vote,
+              outOfElection: afterSettledVote(context, event).outOfElection,
+            })),
+          },
+          {
+            guard: "settledVoter",
+            description: "Remember whom the sender follows.",
+            actions: assign(({ context, event }) => {
+              const { ballots, outOfElection } = afterSettledVote(context, event);
+              return { ballots, outOfElection };
+            }),
+          },
+
+          // --- 4. The notification does not count.
+
+          // A non-voter in a later round gets no answer: it would answer our older vote in turn,
+          // and so on without end.
+          {
+            guard: "nonVoterAsks",
+            description: "An observer, or another non-voter, asks for the leader.",
+            actions: answer({ settled: false }),
+          },
+          {
+            description:
+              "The sender or its candidate is no voter, " +
+              "or the candidate or this server has lost its history.",
           },
         ],
       },
@@ -381,6 +468,7 @@ export const electionMachine = setup({
             target: "finalizing",
             description: "This is the only voter, or enough votes had already arrived.",
           },
+          // A vote is lost if its receiver is down or still recovering, or if a connection breaks.
           after: {
             interval: {
               target: "collecting",
@@ -391,23 +479,22 @@ export const electionMachine = setup({
                     Math.min(context.intervalMs * 2, MAX_NOTIFICATION_INTERVAL_MS),
                 }),
                 "channels.connect",
-                {
-                  type: "notification.broadcast",
-                  params: ({ context }) => ({ vote: context.proposal }),
-                },
+                broadcastProposal,
               ],
             },
           },
         },
+
         weighing: {
           description:
-            "The own vote or the received votes have changed: check whether there is a quorum now.",
+            "This server's vote or the count has changed: check whether there is a quorum now.",
           always: [{ guard: "quorumReached", target: "finalizing" }, { target: "collecting" }],
         },
+
         finalizing: {
           description: "A quorum agrees. Waiting a moment, because a better vote may still arrive.",
           always: [
-            { guard: "everyoneSpoke", ...decide },
+            { guard: "noBetterVoteExpected", ...decide },
             {
               guard: "quorumLost",
               target: "collecting",
@@ -418,6 +505,7 @@ export const electionMachine = setup({
         },
       },
     },
+
     settled: {
       description: "The election is decided. Servers that are still looking are told the leader.",
       initial: "awaitingEpoch",
@@ -426,12 +514,14 @@ export const electionMachine = setup({
         LOOK: look,
         NOTIFICATION: [
           {
-            guard: "looking",
-            actions: answer(true),
+            guard: "senderIsLooking",
+            actions: answer({ settled: true }),
           },
           // Servers that have finished their election need not answer each other.
           {},
         ],
+        // Leader and followers must all name the new epoch. Otherwise their votes would differ, and
+        // a server that joins later would find no quorum among them (ZOOKEEPER-1732).
         EPOCH_ESTABLISHED: {
           target: ".established",
           actions: assign({
@@ -440,41 +530,46 @@ export const electionMachine = setup({
         },
       },
       states: {
+        // A better vote can reach the other voters just after this server has decided. This server
+        // would then wait for initLimit for an epoch that never comes, so it goes on watching the
+        // votes.
         awaitingEpoch: {
           description:
             "The leader needs a quorum to establish its epoch, " +
             "and voters may still change their votes.",
-          entry: assign({ wasSurprised: false }),
-          exit: assign({ departed: {} }),
+          entry: assign({ needsFinalizeWait: false }),
+          exit: assign({ opposingVotes: {} }),
           on: {
             NOTIFICATION: [
               {
-                guard: "outvoted",
+                guard: "leaderOutvoted",
                 description: "The leader or a quorum votes for another server.",
                 actions: [
                   assign(({ context, event }) => ({
-                    departed: { ...context.departed, [event.from]: event.vote },
-                    wasSurprised: surprises(context, event),
+                    opposingVotes: { ...context.opposingVotes, [event.from]: event.vote },
+                    needsFinalizeWait: namesUnexpectedCandidate(context, event),
                   })),
-                  answer(true),
+                  answer({ settled: true }),
                   "election.outvoted",
                 ],
               },
               {
-                guard: "departs",
+                guard: "opposesLeader",
+                description: "A voter does not support the leader: remember its vote.",
                 actions: [
                   assign({
-                    departed: ({ context, event }) => ({
-                      ...context.departed,
+                    opposingVotes: ({ context, event }) => ({
+                      ...context.opposingVotes,
                       [event.from]: event.vote,
                     }),
                   }),
-                  answer(true),
+                  answer({ settled: true }),
                 ],
               },
             ],
           },
         },
+
         established: {
           description:
             "The leader's epoch is established. This server follows it or is the leader.",

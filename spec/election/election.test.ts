@@ -326,17 +326,20 @@ test("a follower starts a new election when its leader does, unless its epoch is
     one.hear(2, vote(2, 0, one.chart.context.round));
     one.asked();
   };
+
   settle();
   one.hear(2, vote(3));
   expect(one.asked()).toEqual([
     { type: "notification.answer", to: 2, vote: vote(2), settled: true },
     { type: "election.outvoted" },
   ]);
+
   settle();
   // That vote was for a server that it does not reach, and may come again in this round.
   expect(one.delayMs()).toBe(200);
   one.fire();
   one.asked();
+
   one.chart.send({ type: "EPOCH_ESTABLISHED", epoch: 1 as Epoch });
   one.hear(2, vote(3, 0, 3));
   expect(one.asked()).toEqual([
