@@ -140,7 +140,7 @@ class UpsideDownState extends ModelState {
 }
 
 /** M37: the winner of the election leads even if others have a more recent history. */
-const anyoneLeads = withGuards(peerMachine, { moreRecent: () => false });
+const anyoneLeads = withGuards(peerMachine, { voterIsMoreRecent: () => false });
 
 export const BROADCAST_MUTANTS: readonly ZabMutant[] = [
   {

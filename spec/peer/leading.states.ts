@@ -1,7 +1,15 @@
 /**
- * A leader in one epoch: discovery, synchronization, broadcast (Zab phases 1 to 3 on the leader's
- * side; Leader.java). The states of each single learner are in
- * `ensemble/learner-handler.machine.ts`, which reports its facts here.
+ * The state `leading` of the peer chart (peer.machine.ts): a leader in one epoch.
+ *
+ * 1. Discovery: the leader chooses an epoch that is larger than any that a quorum has accepted, and
+ *    has a quorum promise to follow no older one.
+ * 2. Synchronization: a quorum stores the leader's history, the *initial history* of the epoch.
+ * 3. Broadcast: the leader is *established*, and orders writes.
+ *
+ * These states only count quorums. The conversation with each learner (follower or observer) is a
+ * chart of its own, ensemble/learner-handler.machine.ts, which reports its progress here. `hot`
+ * passes a frequent event to the named handler; `inZab` and `implementing` refer to the paper and
+ * to the proof. Source: Leader.java.
  */
 
 import { assign } from "xstate";
@@ -9,9 +17,17 @@ import { implementing } from "../abstract-actions.ts";
 import { hot } from "../chart-actions.ts";
 import { inZab } from "../origin.ts";
 import type { Epoch } from "../vocabulary.ts";
-import { including, peerSetup, treeDiffers } from "./setup.ts";
+import { type PeerEvent, peerSetup, treeDiffers, withServer } from "./setup.ts";
 
+/** Ends the role. The server waits for its disk, and then starts a new election. */
 const toSettling = "#peer.settling";
+
+/** The reasons for which a leader steps down although its followers are still with it. */
+const VOLUNTARY_ENDINGS: readonly PeerEvent["type"][] = [
+  "COUNTER_EXHAUSTED",
+  "EPOCH_OVERTAKEN",
+  "LEADERSHIP_TRANSFERRED",
+];
 
 export const leading = peerSetup.createStateConfig({
   description: "This server won the election and establishes a new epoch.",
@@ -26,9 +42,12 @@ export const leading = peerSetup.createStateConfig({
   on: {
     QUORUM_LOST: toSettling,
     LISTEN_FAILED: toSettling,
+
     // The promise of a learner that has left remains valid, because it is on its disk.
     LEARNER_LEFT: {},
-    // The handlers of learners that join later already know the epoch.
+
+    // A learner can go through the phases after the quorum has. Its handler knows what was decided,
+    // and needs nothing from this chart.
     LEARNER_JOINED: {},
     EPOCH_ACKED: {},
     NEWLEADER_ACKED: {},
@@ -43,6 +62,7 @@ export const leading = peerSetup.createStateConfig({
       initial: "awaitingFollowers",
       after: { initLimit: toSettling },
       states: {
+        // Any two quorums share a server, so the new epoch is larger than every established one.
         awaitingFollowers: {
           description:
             "Waiting until a quorum has sent its accepted epochs. " +
@@ -56,7 +76,7 @@ export const leading = peerSetup.createStateConfig({
             LEARNER_JOINED: {
               actions: assign({
                 joined: ({ context, event }) =>
-                  event.voter ? including(context.joined, event.from) : context.joined,
+                  event.voter ? withServer(context.joined, event.from) : context.joined,
                 // Larger than any epoch that a server has accepted, including observers.
                 newEpoch: ({ context, event }) =>
                   Math.max(context.newEpoch, event.acceptedEpoch + 1) as Epoch,
@@ -64,6 +84,9 @@ export const leading = peerSetup.createStateConfig({
             },
           },
         },
+
+        // A server that has promised the new epoch acknowledges nothing for an older leader, so the
+        // history that it reports cannot grow behind this leader's back.
         awaitingEpochAcks: {
           description:
             "Waiting until a quorum, with this server, " +
@@ -84,12 +107,12 @@ export const leading = peerSetup.createStateConfig({
           },
           on: {
             ACCEPTED_EPOCH_WRITTEN: {
-              guard: "wantedAccepted",
+              guard: "newEpochIsAccepted",
               actions: assign({ acceptedEpoch: ({ event }) => event.epoch }),
             },
             EPOCH_ACKED: [
               {
-                guard: "moreRecent",
+                guard: "voterIsMoreRecent",
                 target: toSettling,
                 description:
                   "A follower has a more recent history and must lead, so a new election starts.",
@@ -97,7 +120,7 @@ export const leading = peerSetup.createStateConfig({
               {
                 guard: "countsForEpoch",
                 actions: assign({
-                  epochAcked: ({ context, event }) => including(context.epochAcked, event.from),
+                  epochAcked: ({ context, event }) => withServer(context.epochAcked, event.from),
                 }),
               },
               // Acks that do not count: those of observers, of servers that had accepted this epoch
@@ -108,6 +131,9 @@ export const leading = peerSetup.createStateConfig({
         },
       },
     },
+
+    // The leader's history may end with txns that were never committed. Clients may see them only
+    // once a quorum has stored them, because the next leader could otherwise truncate them.
     synchronization: {
       description:
         "Zab phase 2: waiting until a quorum, with this server, " +
@@ -126,19 +152,20 @@ export const leading = peerSetup.createStateConfig({
       after: { initLimit: toSettling },
       on: {
         CURRENT_EPOCH_WRITTEN: {
-          guard: "wantedCurrent",
+          guard: "newEpochIsCurrent",
           actions: assign({ currentEpoch: ({ event }) => event.epoch }),
         },
         NEWLEADER_ACKED: {
           actions: assign({
             synced: ({ context, event }) =>
-              event.voter ? including(context.synced, event.from) : context.synced,
+              event.voter ? withServer(context.synced, event.from) : context.synced,
           }),
         },
         // Sent by learners that are already synchronized and wait for UPTODATE.
         LEARNER_PING: {},
       },
     },
+
     broadcast: {
       description:
         "Zab phase 3: the leader is established. " +
@@ -154,11 +181,7 @@ export const leading = peerSetup.createStateConfig({
       entry: { type: "broadcast.open", params: ({ context }) => ({ epoch: context.newEpoch }) },
       exit: {
         type: "broadcast.close",
-        params: ({ event }) => ({
-          followed: ["COUNTER_EXHAUSTED", "EPOCH_OVERTAKEN", "LEADERSHIP_TRANSFERRED"].includes(
-            event.type,
-          ),
-        }),
+        params: ({ event }) => ({ followed: VOLUNTARY_ENDINGS.includes(event.type) }),
       },
       on: {
         ACK: hot("leader.ack", "commit", "deliver"),
@@ -167,7 +190,9 @@ export const leading = peerSetup.createStateConfig({
         LEARNER_REVALIDATE: hot("leader.revalidate"),
         LEARNER_CAUGHT_UP: hot("leader.caughtUp", "commit", "deliver"),
         LOG_APPENDED: hot("leader.appended", "ack", "commit", "deliver"),
+
         TREE_DIFFERS: treeDiffers,
+        // The leader accepts that server's epoch itself, so that the next epoch is a later one.
         EPOCH_OVERTAKEN: {
           target: toSettling,
           description:

@@ -1,36 +1,54 @@
 /**
- * A learner with one leader: discovery, synchronization, broadcast (Zab phases 1 to 3 on the
- * follower's side; Learner.java, Follower.java, Observer.java). Followers and observers differ in
- * their introduction and in what the leader sends them.
+ * The states `following` and `observing` of the peer chart (peer.machine.ts): a *learner* with one
+ * leader. Followers and observers differ only in their first packet and in what the leader sends
+ * them, so the same functions build the states of both.
+ *
+ * 1. Discovery: the learner connects, and promises to follow no epoch older than the leader's.
+ * 2. Synchronization: the learner stores the leader's history. The leader sends the missing txns
+ *    (DIFF), has it remove txns first (TRUNC), or sends its whole tree (SNAP).
+ * 3. Broadcast: the learner applies new txns, and serves clients.
  *
  * Every step between two disk writes is a separate state, in the order that protects committed txns
  * from a crash: txns durable, then currentEpoch, then the ack (ZOOKEEPER-3911, -4643, -4646,
  * -4685).
+ *
+ * `hot` passes a frequent event to the named handler; `inZab` and `implementing` refer to the paper
+ * and to the proof. Sources: Learner.java, Follower.java, Observer.java.
  */
 import { assign } from "xstate";
 import { implementing } from "../abstract-actions.ts";
 import { hot } from "../chart-actions.ts";
 import { inZab } from "../origin.ts";
-import { NO_ZXID, type Zxid } from "../vocabulary.ts";
-import { type PeerEvent, peerSetup, standing, treeDiffers } from "./setup.ts";
+import { type LearnerKind, NO_ZXID, type Zxid } from "../vocabulary.ts";
+import {
+  EPOCH_ALREADY_ACCEPTED,
+  type PeerEvent,
+  peerSetup,
+  standing,
+  treeDiffers,
+} from "./setup.ts";
 
+/** Ends the role. The server waits for its disk, and then starts a new election. */
 const toSettling = "#peer.settling";
 
+/** The zxid of the event that has led to a state. (Entry actions do not know the event's type.) */
 const zxidOf = (event: PeerEvent): Zxid => ("zxid" in event ? event.zxid : NO_ZXID);
 
-/** The whole initial history has been received. */
-const newLeader = <Target extends string>(target: Target) =>
+/** The transitions for NEWLEADER, with which the leader says that it has sent its whole history. */
+const onNewLeader = <Target extends string>(target: Target) =>
   [
-    { guard: "wantedEpoch", target },
+    { guard: "namesNewEpoch", target },
     {
       target: toSettling,
       description: "The epoch differs from the accepted one, so this leader cannot be trusted.",
     },
   ] as const;
 
+/** Zab phase 1. `info` is the packet with which the learner introduces itself. */
 function discovery(info: "FOLLOWERINFO" | "OBSERVERINFO") {
-  const synchronizing =
+  const toSynchronization =
     info === "FOLLOWERINFO" ? "#peer.following.synchronization" : "#peer.observing.synchronization";
+
   return peerSetup.createStateConfig({
     description:
       "Zab phase 1: agree with the leader on a new epoch, larger than any accepted before.",
@@ -63,11 +81,13 @@ function discovery(info: "FOLLOWERINFO" | "OBSERVERINFO") {
           ],
         },
       },
+
       retrying: {
         description: "A short delay before the next attempt.",
         tags: ["unconnected", "unanswered"],
         after: { connectRetry: "connecting" },
       },
+
       awaitingLeaderInfo: {
         description: "The leader waits for a quorum before it sends the new epoch.",
         tags: "unanswered",
@@ -79,16 +99,19 @@ function discovery(info: "FOLLOWERINFO" | "OBSERVERINFO") {
               target: "persistingAcceptedEpoch",
               actions: assign({ newEpoch: ({ event }) => event.epoch }),
             },
+            // The server has accepted this epoch before. Usually it has only lost its link, but the
+            // promise may have gone to another leader that chose the same epoch. So the server
+            // joins, and tells the leader not to count its promise.
             {
               guard: "sameEpoch",
-              target: synchronizing,
+              target: toSynchronization,
               actions: [
                 assign({ newEpoch: ({ event }) => event.epoch }),
                 {
                   type: "packet.send",
                   params: ({ context }) => ({
                     packet: "ACKEPOCH",
-                    epoch: -1,
+                    epoch: EPOCH_ALREADY_ACCEPTED,
                     zxid: standing(context),
                   }),
                 },
@@ -102,6 +125,8 @@ function discovery(info: "FOLLOWERINFO" | "OBSERVERINFO") {
           ],
         },
       },
+
+      // A promise that a crash could erase would let the server help an older leader afterwards.
       persistingAcceptedEpoch: {
         description:
           "The accepted epoch must be on disk before it is acknowledged. " +
@@ -113,9 +138,9 @@ function discovery(info: "FOLLOWERINFO" | "OBSERVERINFO") {
         },
         on: {
           ACCEPTED_EPOCH_WRITTEN: {
-            guard: "wantedAccepted",
+            guard: "newEpochIsAccepted",
             meta: info === "FOLLOWERINFO" ? implementing("promise") : {},
-            target: synchronizing,
+            target: toSynchronization,
             actions: [
               assign({ acceptedEpoch: ({ event }) => event.epoch }),
               {
@@ -134,10 +159,14 @@ function discovery(info: "FOLLOWERINFO" | "OBSERVERINFO") {
   });
 }
 
-function synchronization(kind: "participant" | "observer") {
-  const serving =
+/** Zab phase 2. */
+function synchronization(kind: LearnerKind) {
+  const toBroadcast =
     kind === "participant" ? "#peer.following.broadcast" : "#peer.observing.broadcast";
-  const live =
+
+  // The leader does not wait for this server's disk. It goes on sending txns, those of its history
+  // and then new ones, and every state must buffer them.
+  const bufferTxns =
     kind === "participant"
       ? ({
           PROPOSAL: hot("history.proposal"),
@@ -148,6 +177,7 @@ function synchronization(kind: "participant" | "observer") {
           COMMIT: hot("history.commit"),
           INFORM: hot("history.inform"),
         } as const);
+
   return peerSetup.createStateConfig({
     description: "Zab phase 2: store the leader's committed history before acknowledging it.",
     meta: inZab("step f.2.1", "Learner.syncWithLeader"),
@@ -173,6 +203,7 @@ function synchronization(kind: "participant" | "observer") {
           SNAP: "receivingSnapshot",
         },
       },
+
       truncating: {
         description:
           "Removing txns that the leader does not have. " +
@@ -185,7 +216,7 @@ function synchronization(kind: "participant" | "observer") {
           { type: "history.open", params: ({ event }) => ({ after: zxidOf(event) }) },
         ],
         on: {
-          ...live,
+          ...bufferTxns,
           LOG_TRUNCATED: {
             target: "receivingHistory",
             actions: assign({
@@ -194,15 +225,16 @@ function synchronization(kind: "participant" | "observer") {
               treeInDoubt: false,
             }),
           },
-          NEWLEADER: newLeader("truncatingThenLogging"),
+          NEWLEADER: onNewLeader("truncatingThenLogging"),
         },
       },
+
       truncatingThenLogging: {
         description:
           "The whole history has arrived before the truncation is complete. " +
           "It is logged afterwards.",
         on: {
-          ...live,
+          ...bufferTxns,
           LOG_TRUNCATED: {
             target: "loggingHistory",
             actions: assign({
@@ -213,6 +245,7 @@ function synchronization(kind: "participant" | "observer") {
           },
         },
       },
+
       receivingSnapshot: {
         description:
           "The leader sends its whole tree. " +
@@ -227,6 +260,8 @@ function synchronization(kind: "participant" | "observer") {
           },
         },
       },
+
+      // Otherwise a crash would leave the old snapshot and a log with a gap after it.
       persistingSnapshot: {
         description:
           "The received tree must be on disk before later txns are logged (ZOOKEEPER-3642).",
@@ -236,32 +271,35 @@ function synchronization(kind: "participant" | "observer") {
           { type: "snapshot.take", params: ({ event }) => ({ zxid: zxidOf(event) }) },
         ],
         on: {
-          ...live,
+          ...bufferTxns,
           SNAPSHOT_TAKEN: {
             target: "receivingHistory",
             actions: assign({ lastZxid: ({ event }) => event.zxid, treeInDoubt: false }),
           },
-          NEWLEADER: newLeader("persistingSnapshotThenLogging"),
+          NEWLEADER: onNewLeader("persistingSnapshotThenLogging"),
         },
       },
+
       persistingSnapshotThenLogging: {
         description:
           "The whole history has arrived before the snapshot is on disk. It is logged afterwards.",
         on: {
-          ...live,
+          ...bufferTxns,
           SNAPSHOT_TAKEN: {
             target: "loggingHistory",
             actions: assign({ lastZxid: ({ event }) => event.zxid, treeInDoubt: false }),
           },
         },
       },
+
       receivingHistory: {
         description: "Missing committed txns are buffered until the leader has sent all of them.",
         on: {
-          ...live,
-          NEWLEADER: newLeader("loggingHistory"),
+          ...bufferTxns,
+          NEWLEADER: onNewLeader("loggingHistory"),
         },
       },
+
       loggingHistory: {
         description:
           "Committed txns are logged, synced and applied to the tree. " +
@@ -269,11 +307,14 @@ function synchronization(kind: "participant" | "observer") {
         meta: implementing("append"),
         entry: "history.log",
         on: {
-          ...live,
+          ...bufferTxns,
           LOG_APPENDED: hot("history.appended"),
           HISTORY_LOGGED: "persistingCurrentEpoch",
         },
       },
+
+      // Votes compare currentEpoch first. A server that crashed with the new epoch but without its
+      // history could be elected, and would make the others truncate committed txns.
       persistingCurrentEpoch: {
         description:
           "With this epoch on disk, the server may win an election, " +
@@ -284,9 +325,9 @@ function synchronization(kind: "participant" | "observer") {
           params: ({ context }) => ({ epoch: context.newEpoch }),
         },
         on: {
-          ...live,
+          ...bufferTxns,
           CURRENT_EPOCH_WRITTEN: {
-            guard: "wantedCurrent",
+            guard: "newEpochIsCurrent",
             meta: kind === "participant" ? implementing("ackNewLeader") : {},
             target: "awaitingUpToDate",
             actions: [
@@ -299,15 +340,16 @@ function synchronization(kind: "participant" | "observer") {
           },
         },
       },
+
       awaitingUpToDate: {
         description:
           "The history is acknowledged and the leader waits for a quorum. " +
           "Proposals are buffered, not logged.",
         meta: inZab("step f.2.2", "Learner.syncWithLeader"),
         on: {
-          ...live,
+          ...bufferTxns,
           UPTODATE: {
-            target: serving,
+            target: toBroadcast,
             meta: implementing("deliver"),
             // The second ack of NEWLEADER, which the leader expects and ignores.
             actions: {
@@ -321,18 +363,22 @@ function synchronization(kind: "participant" | "observer") {
   });
 }
 
-function broadcast(kind: "participant" | "observer") {
-  const live =
+/** Zab phase 3. */
+function broadcast(kind: LearnerKind) {
+  // An observer takes no part in the commit, so it is sent each txn once, when it is committed.
+  const receiveTxns =
     kind === "participant"
       ? ({
           PROPOSAL: hot("learner.proposal"),
           COMMIT: hot("learner.commit", "deliver"),
         } as const)
       : ({ INFORM: hot("learner.inform", "deliver") } as const);
+
   return peerSetup.createStateConfig({
     description:
-      "Zab phase 3: clients are served. " +
-      "Proposals are logged and acknowledged, commits are applied in order.",
+      kind === "participant"
+        ? "Zab phase 3: clients are served. Proposals are logged and acked, commits are applied."
+        : "Zab phase 3: clients are served. Committed txns are applied in order.",
     meta: inZab(
       "steps f.3.2 and f.3.3",
       "Follower.processPacket, Observer.processPacket",
@@ -342,7 +388,7 @@ function broadcast(kind: "participant" | "observer") {
     entry: { type: "learner.open", params: ({ context }) => ({ epoch: context.newEpoch }) },
     exit: "learner.close",
     on: {
-      ...live,
+      ...receiveTxns,
       LOG_APPENDED: hot("learner.appended", "ack"),
       PING: hot("learner.ping", "follow"),
       SYNC: hot("learner.sync"),
@@ -352,7 +398,8 @@ function broadcast(kind: "participant" | "observer") {
   });
 }
 
-const endings = {
+/** The transitions that apply in every phase of a learner, unless a state has its own. */
+const inEveryPhase = {
   LEADER_LOST: { target: toSettling },
   // Late answers of the disk to an earlier attempt.
   LOG_APPENDED: {},
@@ -366,7 +413,7 @@ export const following = peerSetup.createStateConfig({
   tags: "hasRole",
   initial: "discovery",
   exit: "leader.disconnect",
-  on: endings,
+  on: inEveryPhase,
   states: {
     discovery: discovery("FOLLOWERINFO"),
     synchronization: synchronization("participant"),
@@ -380,7 +427,7 @@ export const observing = peerSetup.createStateConfig({
   tags: "hasRole",
   initial: "discovery",
   exit: "leader.disconnect",
-  on: endings,
+  on: inEveryPhase,
   states: {
     discovery: discovery("OBSERVERINFO"),
     synchronization: synchronization("observer"),

@@ -1,13 +1,19 @@
 /**
- * The life of a server in an ensemble: LOOKING, then LEADING, FOLLOWING or OBSERVING, and back.
- * Sources: "Zab: High-performance broadcast for primary-backup systems" (DSN'11); QuorumPeer.java.
- * Diagram: peer.
+ * The life of a server in an ensemble. It recovers its data, looks for a leader, and then leads,
+ * follows or observes. When that *role* ends, the server looks for a leader again. The states of
+ * the roles, with Zab's three phases, are in leading.states.ts and learner.states.ts.
+ *
+ * The chart does no I/O. An action such as "storage.recover" is an effect that
+ * src/server/replication/peer.ts performs, and its result comes back as an event. A transition
+ * written `hot(...)` passes a frequent event to the named handler and changes no state; one written
+ * `{}` ignores its event. `implementing(...)` names steps of the proved protocol (spec/proof).
  *
  * Difference from Apache ZooKeeper: after a role has ended, the server waits until all disk writes
  * are complete (`settling`) and votes with exactly what its log contains, so that memory and disk
- * never differ in a vote (ZOOKEEPER-2845, -4712, -5094). Txns that are logged but not committed are
- * applied to the tree only when the next role begins. Until then clients may read the tree, and
- * must not see txns that a later leader may truncate.
+ * never differ in a vote (ZOOKEEPER-2845, -4712, -5094).
+ *
+ * Sources: "Zab: High-performance broadcast for primary-backup systems" (DSN 2011);
+ * QuorumPeer.java. Diagram: docs/charts/peer.svg.
  */
 
 import { assign } from "xstate";
@@ -18,13 +24,15 @@ import { leading } from "./leading.states.ts";
 import { following, observing } from "./learner.states.ts";
 import { forgetRole, initialContext, peerSetup, standing } from "./setup.ts";
 
+/** Copies into the context what recovery has found on disk. */
 const takeRecovered = peerSetup.assign(({ event }) => {
   if (event.type !== "RECOVERED") return {};
+
   const { lastZxid, acceptedEpoch, currentEpoch, damaged = false } = event;
   return { lastZxid, acceptedEpoch, currentEpoch, damaged, treeInDoubt: false };
 });
 
-const life = peerSetup.createStateConfig({
+const rootState = peerSetup.createStateConfig({
   initial: "recovering",
   on: {
     STORAGE_FAILED: {
@@ -49,6 +57,9 @@ const life = peerSetup.createStateConfig({
         LEARNER_LEFT: {},
       },
     },
+
+    // The files are set aside only once the other servers have elected a leader. Until then they
+    // may be the last copy of the data.
     repairing: {
       description:
         "The damaged files are set aside. " +
@@ -56,10 +67,11 @@ const life = peerSetup.createStateConfig({
       entry: "storage.repair",
       on: {
         RECOVERED: { target: "looking", actions: takeRecovered },
-        // The election may be undone meanwhile.
+        // The election can be undone while the repair runs.
         LEADER_LOST: {},
       },
     },
+
     standalone: {
       description: "The only server: a txn is committed as soon as it is in its log.",
       tags: "serving",
@@ -69,6 +81,7 @@ const life = peerSetup.createStateConfig({
         LOG_APPENDED: hot("standalone.appended"),
       },
     },
+
     looking: {
       description: "LOOKING: fast leader election is running (see the election chart).",
       meta: implementing("leave"),
@@ -82,6 +95,8 @@ const life = peerSetup.createStateConfig({
           }),
         },
       ],
+      // Clients may read the tree during the election, and must not see txns that the next leader
+      // may truncate. So logged but uncommitted txns are applied only when the election is over.
       exit: "uncommitted.apply",
       initial: "voting",
       on: {
@@ -103,14 +118,18 @@ const life = peerSetup.createStateConfig({
           },
           { target: "following", actions: assign({ leader: ({ event }) => event.leader }) },
         ],
+        // The connections of the ended role may still report events.
         LEADER_LOST: {},
         LEARNER_LEFT: {},
       },
       states: {
         voting: {
-          description: "The servers exchange votes; no client is served.",
+          description:
+            "The servers exchange votes. " +
+            "Clients that have stayed connected go on reading for a while; their writes wait.",
           on: { LEADER_MISSED: { target: "readOnly", meta: implementing("deliver") } },
         },
+
         readOnly: {
           description:
             "There is still no leader. Clients that allow read-only mode can read the last " +
@@ -120,9 +139,12 @@ const life = peerSetup.createStateConfig({
         },
       },
     },
+
     leading,
     following,
     observing,
+
+    // A write that is still under way would change the history after the server has voted with it.
     settling: {
       description: "The role has ended. Waiting until all disk writes are complete.",
       entry: "role.settle",
@@ -136,7 +158,8 @@ const life = peerSetup.createStateConfig({
           },
           { target: "looking", actions: assign({ lastZxid: ({ event }) => event.lastZxid }) },
         ],
-        // Late reports of the disk or of a closing link about the ended role.
+        // The disk and the closing links still report on the ended role. Writes that complete now
+        // change what is on disk, so the context records them.
         LOG_APPENDED: {},
         ACCEPTED_EPOCH_WRITTEN: { actions: assign({ acceptedEpoch: ({ event }) => event.epoch }) },
         CURRENT_EPOCH_WRITTEN: { actions: assign({ currentEpoch: ({ event }) => event.epoch }) },
@@ -154,6 +177,7 @@ const life = peerSetup.createStateConfig({
         QUORUM_LOST: {},
       },
     },
+
     failed: {
       type: "final",
       description:
@@ -172,8 +196,8 @@ const life = peerSetup.createStateConfig({
 });
 
 /**
- * Happens after two million elections, or if an unknown process sent such an epoch; tree and log
- * are intact in both cases.
+ * The reason for the exit when there is no epoch left. That happens after two million elections, or
+ * if an unknown process has sent such an epoch; tree and log are intact in both cases.
  */
 const EPOCHS_EXHAUSTED =
   "a server of this ensemble has accepted the last possible epoch, " +
@@ -184,11 +208,14 @@ const EPOCHS_EXHAUSTED =
 export const peerMachine = peerSetup.createMachine({
   id: "peer",
   context: ({ input }) => initialContext(input),
-  ...life,
+  ...rootState,
 });
 
+/** The dotted path of a state, such as "leading.broadcast". */
 export type PeerStateName = StateOf<typeof peerMachine>;
+
+/** Answers `matches` and `hasTag` for a state that was recorded as text, as in a trace. */
 export const peerStates = statesOf(peerMachine);
 
 /** Hot events of the chart, with the names of their handlers. */
-export type PeerHot = HotIn<typeof life>;
+export type PeerHot = HotIn<typeof rootState>;

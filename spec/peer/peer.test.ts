@@ -87,6 +87,7 @@ test("a leader waits for its own disk, even if a quorum of followers has answere
     promise(3),
   ];
   expect(stateAfter(...accepting)).toEqual({ leading: { discovery: "awaitingEpochAcks" } });
+
   const synced = (from: number): PeerEvent => ({
     type: "NEWLEADER_ACKED",
     from: from as ServerId,
@@ -177,9 +178,11 @@ test("a server that has lost its history reports none until it has acknowledged 
     quorum: { voters },
     initLimitMs: 1000,
   } as const;
+
   const snapshotAt = makeZxid(1, 5);
   const said: unknown[] = [];
   let [snapshot] = initialTransition(peerMachine, input);
+
   const events: readonly PeerEvent[] = [
     { type: "RECOVERED", lastZxid: snapshotAt, acceptedEpoch: 1 as Epoch, currentEpoch: NO_EPOCH },
     { type: "ELECTED", leader: 2 as ServerId },
@@ -284,6 +287,7 @@ test("every leader gets the same number of connection attempts", () => {
     quorum: { voters },
     initLimitMs: 1000,
   });
+
   const hear = (event: PeerEvent): void => {
     [snapshot] = transition(peerMachine, snapshot, event);
   };
@@ -296,6 +300,7 @@ test("every leader gets the same number of connection attempts", () => {
       hear({ type: "xstate.after.connectRetry.peer.following.discovery.retrying" } as never);
     }
   };
+
   hear(recovered(0));
   expect(tries()).toBe(MAX_CONNECT_ATTEMPTS + 1);
   hear({ type: "SETTLED", lastZxid: 0 as Zxid });

@@ -1,5 +1,10 @@
 /**
- * The parts of the peer chart: its context, events and effects, and the conditions of its guards.
+ * The declarations of the peer chart (peer.machine.ts), which takes a server through election and
+ * Zab's three phases: its context, events, effects, guards and delays.
+ *
+ * Zab keeps two epochs on disk. `acceptedEpoch` is a *promise*: the server follows no leader of an
+ * older epoch. `currentEpoch` is the epoch of the last leader whose history the server has stored.
+ * A *learner* is a follower or an observer, and a *role* is one term as a leader or a learner.
  */
 import { setup } from "xstate";
 import { chartActions } from "../chart-actions.ts";
@@ -7,49 +12,76 @@ import { isQuorum, type QuorumConfig } from "../quorum.ts";
 import type { Epoch, LearnerKind, ServerId, Zxid } from "../vocabulary.ts";
 import { MAX_EPOCH, NO_EPOCH, NO_ZXID, ZERO_ZXID } from "../vocabulary.ts";
 
+/** What the peer chart is started with. */
 export interface PeerInput {
   readonly self: ServerId;
+
+  /** Whether the configuration lists this server as a voter ("participant") or as an observer. */
   readonly kind: LearnerKind;
-  /** A server without an ensemble, which needs no election and no epochs. */
+
+  /** Whether this server has no ensemble, and so needs no election and no epochs. */
   readonly standalone: boolean;
+
   readonly quorum: QuorumConfig;
+
+  /** How long a new leader waits for a quorum, in discovery and again in synchronization. */
   readonly initLimitMs: number;
 }
 
+/** The variables of the peer chart. */
 export interface PeerContext extends PeerInput {
-  /**
-   * The values on disk (`acceptedEpoch`, `currentEpoch`, the last logged txn). Promises to other
-   * servers never exceed them. `currentEpoch` NO_EPOCH: the history was lost, and no leader's
-   * history was acknowledged since.
-   */
+  /** The newest epoch that this server has promised to follow. It is set once it is on disk. */
   readonly acceptedEpoch: Epoch;
-  readonly currentEpoch: Epoch;
-  readonly lastZxid: Zxid;
-  /** The server that this one follows; for a leader, itself. */
-  readonly leader: ServerId | null;
-  /** The epoch that is being established. */
-  readonly newEpoch: Epoch;
+
   /**
-   * Synchronization has replaced the tree in memory, and it is not durable yet, so it must not be
-   * reported in elections (M11, M12).
+   * The newest epoch whose initial history this server has stored. It is set once it is on disk.
+   * NO_EPOCH if the server has lost its history, and has acknowledged no leader's history since.
+   */
+  readonly currentEpoch: Epoch;
+
+  /** The last txn on disk. The chart does not follow single appends; SETTLED updates it. */
+  readonly lastZxid: Zxid;
+
+  /** The server that this one follows; for a leader, itself. null while it looks for one. */
+  readonly leader: ServerId | null;
+
+  /** The epoch that the leader is establishing, or has established. */
+  readonly newEpoch: Epoch;
+
+  /**
+   * Whether the tree in memory may differ from what the disk holds, because a TRUNC or SNAP is
+   * under way, or because a quorum has another tree. If the role ends now, the server must read its
+   * disk again before it votes.
    */
   readonly treeInDoubt: boolean;
+
   /**
-   * The files are damaged and have not been set aside yet. The server has no history (decision 14).
+   * Whether recovery has found damaged files, which have not been set aside yet. The server then
+   * has no history (docs/decisions/0014).
    */
   readonly damaged: boolean;
+
+  /** At a learner: how many attempts to connect to its leader have failed. */
   readonly connectAttempts: number;
-  /**
-   * Only for a leader: voters that have reported their acceptedEpoch, that have acknowledged the
-   * new epoch, and that have its initial history.
-   */
+
+  /** At a leader: the voters that have reported their acceptedEpoch (FOLLOWERINFO). */
   readonly joined: readonly ServerId[];
+
+  /** At a leader: the voters that have promised to follow the new epoch (ACKEPOCH). */
   readonly epochAcked: readonly ServerId[];
+
+  /** At a leader: the voters that have stored the epoch's initial history (ACK of NEWLEADER). */
   readonly synced: readonly ServerId[];
 }
 
+/**
+ * What ACKEPOCH carries in place of `currentEpoch` if the learner had accepted the epoch before.
+ */
+export const EPOCH_ALREADY_ACCEPTED = -1;
+
 export type PeerEvent =
-  // storage
+  // --- From the storage
+  /** The tree is loaded from disk. The fields say what the disk holds. */
   | {
       readonly type: "RECOVERED";
       readonly lastZxid: Zxid;
@@ -57,18 +89,16 @@ export type PeerEvent =
       readonly currentEpoch: Epoch;
       readonly damaged?: true;
     }
-  /** A quorum of other servers has had another tree than this one after the txn `zxid`. */
+  /** After the txn `zxid`, a quorum of other servers had a different tree than this server. */
   | { readonly type: "TREE_DIFFERS"; readonly zxid: Zxid }
   | { readonly type: "STORAGE_FAILED"; readonly code: string; readonly message: string }
   | { readonly type: "ACCEPTED_EPOCH_WRITTEN"; readonly epoch: Epoch }
   | { readonly type: "CURRENT_EPOCH_WRITTEN"; readonly epoch: Epoch }
-  /** The truncation may have corrected a currentEpoch that was behind the log. */
+  /** A TRUNC is done. The truncation may have corrected a currentEpoch that was behind the log. */
   | { readonly type: "LOG_TRUNCATED"; readonly lastZxid: Zxid; readonly currentEpoch: Epoch }
+  /** The whole tree of a SNAP has arrived. */
   | { readonly type: "SNAPSHOT_RECEIVED"; readonly zxid: Zxid }
-  /**
-   * The received snapshot is on disk. (Snapshots taken while serving are handled by the storage
-   * alone.)
-   */
+  /** The received tree is on disk. (The periodic snapshots do not concern this chart.) */
   | { readonly type: "SNAPSHOT_TAKEN"; readonly zxid: Zxid }
   /**
    * Every committed txn of the new epoch's initial history is durable in the log and applied to the
@@ -77,6 +107,7 @@ export type PeerEvent =
   | { readonly type: "HISTORY_LOGGED" }
   /** All pending writes are complete. `lastZxid`: the last zxid in the log. */
   | { readonly type: "SETTLED"; readonly lastZxid: Zxid }
+  /** The log is durable up to this txn. */
   | { readonly type: "LOG_APPENDED"; readonly upTo: Zxid }
   /** The set of voters has changed. */
   | {
@@ -84,17 +115,18 @@ export type PeerEvent =
       readonly quorum: QuorumConfig;
       readonly kind: LearnerKind;
     }
-  // election
+  // --- From the election
   /**
-   * `countsOnSelf`: this server is a voter in a configuration of which that leader needs a quorum.
+   * `countsOnSelf`: the leader needs a quorum of a configuration in which this server is a voter,
+   * so this server must follow even if it is listed as an observer.
    */
   | { readonly type: "ELECTED"; readonly leader: ServerId; readonly countsOnSelf?: true }
   /**
-   * No leader was found for long, and everything in this server's tree is committed. Only with
-   * readonlymode.enabled.
+   * No leader has been found for a long time, and everything in this server's tree is committed. It
+   * is sent only with readonlymode.enabled.
    */
   | { readonly type: "LEADER_MISSED" }
-  // learner side
+  // --- At a learner: from the connection to its leader. Packets keep their names.
   | { readonly type: "LEADER_CONNECTED" }
   | { readonly type: "LEADER_CONNECT_FAILED" }
   /** The link broke, was silent for longer than its limit, or carried an invalid packet. */
@@ -106,33 +138,35 @@ export type PeerEvent =
   | { readonly type: "NEWLEADER"; readonly epoch: Epoch }
   | { readonly type: "UPTODATE" }
   | { readonly type: "PROPOSAL" | "COMMIT" | "INFORM" | "PING" | "SYNC" | "REVALIDATE" }
-  // leader side: facts from the learner handlers
+  // --- At a leader: from the handlers of its learners, and from its broadcast
+  /** A learner has introduced itself with FOLLOWERINFO or OBSERVERINFO. */
   | {
       readonly type: "LEARNER_JOINED";
       readonly from: ServerId;
       readonly voter: boolean;
       readonly acceptedEpoch: Epoch;
     }
+  /** A learner has sent ACKEPOCH, with the end of its history. */
   | {
       readonly type: "EPOCH_ACKED";
       readonly from: ServerId;
       readonly voter: boolean;
-      /**
-       * -1 if the learner had accepted this epoch before; its history is then not compared, and it
-       * does not count.
-       */
+      /** The learner's currentEpoch, or EPOCH_ALREADY_ACCEPTED. */
       readonly currentEpoch: number;
       readonly lastZxid: Zxid;
     }
   | { readonly type: "NEWLEADER_ACKED"; readonly from: ServerId; readonly voter: boolean }
   | { readonly type: "LEARNER_LEFT"; readonly from: ServerId }
+  /** The quorum port could not be opened. */
   | { readonly type: "LISTEN_FAILED"; readonly message: string }
   | { readonly type: "QUORUM_LOST" }
+  /** The epoch has no zxids left. */
   | { readonly type: "COUNTER_EXHAUSTED" }
   /** A server without a role has accepted this later epoch, so it refuses this leader. */
   | { readonly type: "EPOCH_OVERTAKEN"; readonly epoch: Epoch }
   /** A follower has all of this leader's txns and one more, so it wins the next election. */
   | { readonly type: "LEADERSHIP_TRANSFERRED"; readonly successor: ServerId }
+  /** The frequent events of the broadcast phase, which change no state. */
   | {
       readonly type:
         | "ACK"
@@ -142,11 +176,13 @@ export type PeerEvent =
         | "LEARNER_CAUGHT_UP";
     };
 
+/** What the chart asks its server to do. */
 export type PeerEffect =
+  /** Loads the tree from disk. RECOVERED follows. */
   | { readonly type: "storage.recover" }
-  /** Close all clients. The next recovery takes the files for damaged. */
+  /** Disconnects all clients. The next recovery treats the files as damaged. */
   | { readonly type: "storage.distrust"; readonly zxid: Zxid }
-  /** Like `storage.recover`, and set the damaged files aside. */
+  /** Like `storage.recover`, but sets the damaged files aside. */
   | { readonly type: "storage.repair" }
   | { readonly type: "acceptedEpoch.write"; readonly epoch: Epoch }
   | { readonly type: "currentEpoch.write"; readonly epoch: Epoch }
@@ -154,14 +190,11 @@ export type PeerEffect =
   | { readonly type: "snapshot.receive"; readonly zxid: Zxid }
   | { readonly type: "snapshot.take"; readonly zxid: Zxid }
   | { readonly type: "election.start"; readonly zxid: Zxid; readonly currentEpoch: Epoch }
-  /**
-   * The role has ended: stop serving and wait until pending writes are complete, which SETTLED
-   * reports.
-   */
+  /** Waits until the pending writes of the role that has ended are complete. SETTLED follows. */
   | { readonly type: "role.settle" }
   /**
-   * Apply the txns that the last role has logged but not committed. The next leader either has them
-   * or truncates them.
+   * Applies the txns that the last role has logged but not committed. The next leader either has
+   * them or truncates them.
    */
   | { readonly type: "uncommitted.apply" }
   | { readonly type: "readOnly.open" }
@@ -180,20 +213,18 @@ export type PeerEffect =
       readonly zxid: Zxid;
     }
   | { readonly type: "packet.send"; readonly packet: "ACK"; readonly epoch: Epoch }
-  /** Buffer the proposals and commits after `after`; nothing is logged or applied yet. */
+  /** Starts to buffer the proposals and commits after `after`; nothing is logged or applied yet. */
   | { readonly type: "history.open"; readonly after: Zxid }
+  /** Logs and applies the buffered txns that are committed. HISTORY_LOGGED follows. */
   | { readonly type: "history.log" }
-  /** Log the txns that are still buffered, and serve clients. */
+  /** Logs the txns that are still buffered, and starts to serve clients. */
   | { readonly type: "learner.open"; readonly epoch: Epoch }
   | { readonly type: "learner.close" }
   | { readonly type: "learners.listen" }
   | { readonly type: "learners.close" }
-  /**
-   * The epoch is chosen: announce it to learners (LEADERINFO), while this server writes it to its
-   * own disk.
-   */
+  /** Announces the new epoch to the learners (LEADERINFO). */
   | { readonly type: "learners.announceEpoch"; readonly epoch: Epoch }
-  /** A quorum has acknowledged the epoch: synchronize learners. */
+  /** Starts to send the learners the history that they lack. */
   | { readonly type: "learners.synchronize"; readonly epoch: Epoch }
   | { readonly type: "broadcast.open"; readonly epoch: Epoch }
   /**
@@ -206,38 +237,59 @@ export type PeerEffect =
   | { readonly type: "server.exit"; readonly code: number; readonly reason: string };
 
 /**
- * Half a second in total, as in Apache ZooKeeper (Learner.connectToLeader: five attempts, 100 ms
- * apart). But the first attempts follow each other after 1, 2, 4, 8 and 16 ms, because a leader
- * that was elected a moment after its follower listens within milliseconds, and no client is served
- * until then.
+ * How often a learner tries again to connect to its leader. The attempts take half a second in
+ * total, like the five of Apache's Learner.connectToLeader. But the first ones follow each other
+ * after 1, 2, 4, 8 and 16 ms: a leader that was elected a moment after its follower listens within
+ * milliseconds, and all writes wait until then.
  */
 export const MAX_CONNECT_ATTEMPTS = 28;
-const LONGEST_CONNECT_RETRY_MS = 20;
+const MAX_CONNECT_RETRY_MS = 20;
 
-export const including = (ids: readonly ServerId[], id: ServerId): readonly ServerId[] =>
-  ids.includes(id) ? ids : [...ids, id];
+/** Adds a server to a list, unless the list has it already. */
+export function withServer(ids: readonly ServerId[], id: ServerId): readonly ServerId[] {
+  return ids.includes(id) ? ids : [...ids, id];
+}
 
 /** Whether these servers are a quorum together with the leader itself. */
-const reached = ({ quorum, self }: PeerContext, ids: readonly ServerId[]): boolean =>
-  isQuorum(quorum, (id) => id === self || ids.includes(id));
+function isQuorumWithSelf({ quorum, self }: PeerContext, ids: readonly ServerId[]): boolean {
+  return isQuorum(quorum, (id) => id === self || ids.includes(id));
+}
 
 /**
- * The last zxid that a server reports. A tree received from a leader counts only after
- * `currentEpoch` was written: a server that lost its disk may have received less than it had
- * acknowledged before, from a leader that no other server follows any more.
+ * The last zxid that a server reports in its vote, its ACKEPOCH and its heartbeats.
+ *
+ * A server that has lost its history reports none until it has written `currentEpoch`, even if it
+ * has received a tree meanwhile. That tree may hold less than the server had acknowledged before
+ * the loss, if it came from a leader that no other server follows any more.
  */
-export const standing = (context: PeerContext): Zxid =>
-  context.currentEpoch === NO_EPOCH ? NO_ZXID : context.lastZxid;
+export function standing(context: PeerContext): Zxid {
+  return context.currentEpoch === NO_EPOCH ? NO_ZXID : context.lastZxid;
+}
 
 type EpochAcked = Extract<PeerEvent, { type: "EPOCH_ACKED" }>;
 
 /**
- * Whether the learner has made this promise only now. It must also remember its earlier promises: a
- * server whose disk came back empty (NO_ZXID) may have promised this same epoch to another leader.
+ * Whether a learner's ACKEPOCH shows that it has promised this epoch to no other leader. Two
+ * leaders can choose the same epoch, and only one of them may get a quorum for it. So the learner
+ * must have accepted the epoch only now, and must remember its earlier promises, which a server
+ * whose disk came back empty (NO_ZXID) does not.
  */
-const isNewPromise = (event: PeerEvent): event is EpochAcked =>
-  event.type === "EPOCH_ACKED" && event.currentEpoch !== -1 && event.lastZxid !== NO_ZXID;
+function isNewPromise(event: PeerEvent): event is EpochAcked {
+  return (
+    event.type === "EPOCH_ACKED" &&
+    event.currentEpoch !== EPOCH_ALREADY_ACCEPTED &&
+    event.lastZxid !== NO_ZXID
+  );
+}
 
+/** Whether the learner's history is more recent than this server's: by epoch, then by zxid. */
+function hasMoreRecentHistory(context: PeerContext, event: EpochAcked): boolean {
+  if (event.currentEpoch === EPOCH_ALREADY_ACCEPTED) return false;
+  if (event.currentEpoch === context.currentEpoch) return event.lastZxid > context.lastZxid;
+  return event.currentEpoch > context.currentEpoch;
+}
+
+/** What code can ask the chart with `hasTag`, without naming its states. */
 type PeerTag =
   /** The server leads, follows or observes, in any phase. */
   | "hasRole"
@@ -256,6 +308,7 @@ type PeerTag =
   /** Clients can read and write. */
   | "serving";
 
+/** xstate's `setup`, shared by the three files that contain the states of the chart. */
 export const peerSetup = setup({
   types: {
     context: {} as PeerContext,
@@ -265,54 +318,59 @@ export const peerSetup = setup({
   },
   actions: chartActions<PeerEffect>(),
   guards: {
+    // After recovery, election and the end of a role
     standalone: ({ context }) => context.standalone,
+    damaged: ({ context }) => context.damaged,
+    treeInDoubt: ({ context }) => context.treeInDoubt,
     electedSelf: ({ context, event }) => event.type === "ELECTED" && event.leader === context.self,
-    // A leader that has not heard of the commit of a reconfig still needs the voters of the old
-    // configuration.
+    /**
+     * A server that a reconfig has made an observer still follows a leader that has not heard of
+     * the commit of that reconfig, because that leader needs the voters of the old configuration.
+     */
     observer: ({ context, event }) =>
       context.kind === "observer" && !(event.type === "ELECTED" && event.countsOnSelf),
-    treeInDoubt: ({ context }) => context.treeInDoubt,
-    damaged: ({ context }) => context.damaged,
+
+    // Answers of the disk. A write of any other epoch is not the one that the chart waits for.
+    newEpochIsAccepted: ({ context, event }) =>
+      event.type === "ACCEPTED_EPOCH_WRITTEN" && event.epoch === context.newEpoch,
+    newEpochIsCurrent: ({ context, event }) =>
+      event.type === "CURRENT_EPOCH_WRITTEN" && event.epoch === context.newEpoch,
+
+    // At a learner
+    mayReconnect: ({ context }) => context.connectAttempts < MAX_CONNECT_ATTEMPTS,
     newerEpoch: ({ context, event }) =>
       event.type === "LEADERINFO" && event.epoch > context.acceptedEpoch,
-    /**
-     * This server was already in this epoch and lost the link; its promise must not count twice.
-     */
     sameEpoch: ({ context, event }) =>
       event.type === "LEADERINFO" && event.epoch === context.acceptedEpoch,
-    mayReconnect: ({ context }) => context.connectAttempts < MAX_CONNECT_ATTEMPTS,
-    wantedAccepted: ({ context, event }) =>
-      event.type === "ACCEPTED_EPOCH_WRITTEN" && event.epoch === context.newEpoch,
-    wantedCurrent: ({ context, event }) =>
-      event.type === "CURRENT_EPOCH_WRITTEN" && event.epoch === context.newEpoch,
-    wantedEpoch: ({ context, event }) =>
+    namesNewEpoch: ({ context, event }) =>
       event.type === "NEWLEADER" && event.epoch === context.newEpoch,
-    quorumJoined: ({ context }) => reached(context, context.joined),
+
+    // At a leader
+    epochsExhausted: ({ context }) => context.newEpoch > MAX_EPOCH,
+    quorumJoined: ({ context }) => isQuorumWithSelf(context, context.joined),
     /**
      * A server that could lead has a more recent history than this leader, so committed txns could
      * be lost (Zab phase 1; Leader.waitForEpochAck). Observers are excluded: one may have accepted
      * an epoch that no quorum accepted, and would report it after every election.
      */
-    moreRecent: ({ context, event }) =>
-      event.type === "EPOCH_ACKED" &&
-      event.voter &&
-      event.currentEpoch !== -1 &&
-      (event.currentEpoch > context.currentEpoch ||
-        (event.currentEpoch === context.currentEpoch && event.lastZxid > context.lastZxid)),
+    voterIsMoreRecent: ({ context, event }) =>
+      event.type === "EPOCH_ACKED" && event.voter && hasMoreRecentHistory(context, event),
     countsForEpoch: ({ event }) => isNewPromise(event) && event.voter,
+    /** The leader counts itself, so its own disk must have the epoch too. */
     quorumAcceptedEpoch: ({ context }) =>
-      context.acceptedEpoch === context.newEpoch && reached(context, context.epochAcked),
+      context.acceptedEpoch === context.newEpoch && isQuorumWithSelf(context, context.epochAcked),
+    /** Again, the leader counts only once its own disk has the epoch. */
     quorumSynced: ({ context }) =>
-      context.currentEpoch === context.newEpoch && reached(context, context.synced),
-    epochsExhausted: ({ context }) => context.newEpoch > MAX_EPOCH,
+      context.currentEpoch === context.newEpoch && isQuorumWithSelf(context, context.synced),
   },
   delays: {
     initLimit: ({ context }) => context.initLimitMs,
     connectRetry: ({ context }) =>
-      Math.min(LONGEST_CONNECT_RETRY_MS, 2 ** (context.connectAttempts - 1)),
+      Math.min(MAX_CONNECT_RETRY_MS, 2 ** (context.connectAttempts - 1)),
   },
 });
 
+/** The context before the disk has been read. */
 export const initialContext = (input: PeerInput): PeerContext => ({
   ...input,
   acceptedEpoch: 0 as Epoch,
@@ -338,9 +396,10 @@ export const forgetRole = peerSetup.assign({
   synced: [],
 });
 
+/** The transition of a leader or a learner that finds that its tree is the wrong one. */
 export const treeDiffers = {
   target: "#peer.settling",
-  description: "A quorum has another tree. This server gives up its own, and is repaired.",
+  description: "A quorum has a different tree. This server gives up its own, and is repaired.",
   actions: [
     peerSetup.assign({ treeInDoubt: true }),
     {

@@ -183,7 +183,7 @@ describe.skipIf(executablePath === "")("the viewer of charts (needs chromium)", 
     expect(page.url()).toBe(`${INDEX}#leadership-transfer/${path}`);
     await page.keyboard.press("Escape");
     await details().waitFor({ state: "detached" });
-    await page.getByLabel("Search").fill("moreRecent");
+    await page.getByLabel("Search").fill("voterIsMoreRecent");
     await page.keyboard.press("Enter");
     await pane("leader").waitFor();
     await page.reload();
@@ -216,7 +216,7 @@ describe.skipIf(executablePath === "")("the viewer of charts (needs chromium)", 
       page.getByRole("region", { name: "Events" }).getByRole("button", { name }).first().click();
     for (const name of [
       ...events,
-      "NEWLEADER [wantedEpoch]",
+      "NEWLEADER [namesNewEpoch]",
       "HISTORY_LOGGED",
       "CURRENT_EPOCH_WRITTEN",
       "UPTODATE",
