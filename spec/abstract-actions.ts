@@ -1,23 +1,65 @@
-/** How charts refer to the actions in spec/proof. Servers load only these names. */
+/**
+ * The link between the charts and the proof. spec/proof describes the protocol as abstract actions,
+ * and proves it safe. A chart says which of those actions each of its parts implements, and
+ * model-tests/refinement checks that running servers keep to it.
+ *
+ * The names are listed here so that a server need not load the proof.
+ */
 
-// biome-ignore format: one line per phase
+/** Fast leader election (spec/proof/election.ts). */
+type ElectionAction = "stand" | "vote" | "elect";
+
+/** Zab phase 1. This and the next three are in spec/proof/zab.ts. */
+type DiscoveryAction = "acceptEpoch" | "promise" | "lead";
+
+/** Zab phase 2. */
+type SynchronizationAction =
+  | "synchronize"
+  | "truncate"
+  | "installSnapshot"
+  | "append"
+  | "enterEpoch"
+  | "ackNewLeader"
+  | "establish";
+
+/** Zab phase 3. */
+type BroadcastAction = "propose" | "ack" | "commit" | "deliver";
+
+/** The end of a role, and recovery from disk. */
+type FailureAction = "leave" | "catchUpEpoch" | "loseHistory";
+
+/** Sessions and their leases (spec/proof/lease.ts). */
+type LeaseAction =
+  | "wait"
+  | "follow"
+  | "track"
+  | "touch"
+  | "expire"
+  | "grantLease"
+  | "renewLease"
+  | "answer";
+
+/** The name of an action of the proof. */
 export type ActionName =
-  | "stand" | "vote" | "elect"
-  | "acceptEpoch" | "promise" | "lead"
-  | "synchronize" | "truncate" | "installSnapshot" | "append" | "enterEpoch" | "ackNewLeader" | "establish"
-  | "propose" | "ack" | "commit" | "deliver"
-  | "leave" | "catchUpEpoch" | "loseHistory"
-  | "wait" | "follow" | "track" | "touch" | "expire" | "grantLease" | "renewLease" | "answer";
+  | ElectionAction
+  | DiscoveryAction
+  | SynchronizationAction
+  | BroadcastAction
+  | FailureAction
+  | LeaseAction;
 
 /**
- * The `meta` that names the actions which a part of a chart implements. model-tests/refinement
- * holds servers to it:
- * - A transition takes each of them within its step.
- * - A hot transition may take them while its state is active.
- * - A state starts work that takes them later, such as a write to the disk. That may outlast the
- *   state, and the process, but ends before the server looks for a leader again.
+ * The `meta` that names the actions which a part of a chart implements. Its meaning depends on that
+ * part:
+ * - A transition takes each of the actions within its step.
+ * - A hot transition (see chart-actions.ts) may take them while its state is active.
+ * - A state starts work that takes them later, such as a write to the disk. That work may outlast
+ *   the state, and the process, but ends before the server looks for a leader again.
  */
 export const implementing = (...actions: ActionName[]) => ({ implements: actions });
 
-export const actionsIn = (meta: unknown): readonly ActionName[] =>
-  (meta as Partial<ReturnType<typeof implementing>> | undefined)?.implements ?? [];
+/** The actions that the `meta` of a state or a transition names; empty if it names none. */
+export function actionsIn(meta: unknown): readonly ActionName[] {
+  const declared = meta as Partial<ReturnType<typeof implementing>> | undefined;
+  return declared?.implements ?? [];
+}

@@ -1,9 +1,15 @@
 /**
- * The actions that charts use besides `assign`. None has code: the chart's runner turns each into
- * an effect, which is the action's name and params in one object.
+ * The actions that charts use apart from xstate's `assign`. Charts do no I/O, so none of these
+ * actions has code. There are two kinds:
+ *
+ * - An *effect* is a request to the code that runs the chart. That code receives the action's name
+ *   and params as one object, such as `{ type: "broadcast.open", epoch: 5 }`.
+ * - `hot` marks a frequent event that changes no state. Such an event skips xstate's interpreter,
+ *   and goes straight to the handler function that the action names.
  *
  * ```ts
- * setup({ types: {} as { context: Context; events: Event; input: Input }, actions: chartActions<PeerEffect>() })
+ * setup({ actions: chartActions<PeerEffect>() })
+ *
  * entry: "storage.recover"
  * entry: { type: "broadcast.open", params: ({ context }) => ({ epoch: context.epoch }) }
  * on: { ACK: hot("leader.ack") }
@@ -11,6 +17,7 @@
  */
 import { type ActionName, implementing } from "./abstract-actions.ts";
 
+/** The `actions` of xstate's `setup`: one for each type in the union `TEffect`, and `hot`. */
 export type ChartActions<TEffect extends Named> = {
   [Type in TEffect["type"] | "hot"]: (
     args: unknown,
@@ -22,9 +29,17 @@ interface Named {
   readonly type: string;
 }
 
-// biome-ignore format: one line per question
+/** The params of the effects with this type. `extends unknown` distributes over the union. */
 type ParamsOf<TEffect extends Named, Type> = TEffect extends unknown
-  ? Type extends TEffect["type"] ? keyof TEffect extends "type" ? undefined : Omit<TEffect, "type"> : never : never;
+  ? ParamsIfNamed<TEffect, Type>
+  : never;
+
+type ParamsIfNamed<TEffect extends Named, Type> = Type extends TEffect["type"]
+  ? FieldsOf<TEffect>
+  : never;
+
+/** An effect without its `type`; undefined if it has no other field. */
+type FieldsOf<TEffect> = keyof TEffect extends "type" ? undefined : Omit<TEffect, "type">;
 
 /**
  * Declares one action for each effect. Only the compiler needs that, since xstate accepts actions
@@ -35,8 +50,10 @@ export function chartActions<TEffect extends Named>(): ChartActions<TEffect> {
 }
 
 /**
- * The event is allowed in this state and handled by a core, without the interpreter (for the rules
- * see hot-table.ts).
+ * A transition that allows an event in this state, and has it handled without the interpreter. It
+ * must be the only transition for its event; src/common/charts/hot-table.ts checks that.
+ * @param handler the name of the function that handles the event
+ * @param implemented the actions of the proof that the handler may take
  */
 export function hot<const Name extends HandlerName>(handler: Name, ...implemented: ActionName[]) {
   return {
@@ -54,7 +71,7 @@ export interface HotParams {
   readonly handler: HandlerName;
 }
 
-/** "leader.ack": the core and its function. */
+/** For example "leader.ack": the object that does the work, and its function. */
 type HandlerName = `${string}.${string}`;
 
 /**
@@ -64,14 +81,20 @@ type HandlerName = `${string}.${string}`;
  */
 export type HotIn<Config> = InEvents<Config> | InStates<Config>;
 
-// biome-ignore format: one line per question
-type InEvents<Config> = Config extends { readonly on: infer On }
-  ? On extends unknown ? { [Event in keyof On]-?: InTransition<Event, On[Event]> }[keyof On] : never : never;
+/** The hot transitions under a state's `on`. */
+type InEvents<Config> = Config extends { readonly on: infer On } ? InEachEvent<On> : never;
+
+type InEachEvent<On> = On extends unknown
+  ? { [Event in keyof On]-?: InTransition<Event, On[Event]> }[keyof On]
+  : never;
+
 type InTransition<Event, Transition> = Transition extends {
   readonly actions: { readonly type: "hot"; readonly params: { readonly handler: infer Name } };
 }
   ? readonly [Event, Name]
   : never;
+
+/** The hot transitions of a state's children. */
 type InStates<Config> = Config extends { readonly states: infer States }
   ? { [Name in keyof States]-?: HotIn<States[Name]> }[keyof States]
   : never;

@@ -45,23 +45,31 @@ import { recoveryMachine } from "./storage/recovery.machine.ts";
 import { storageMachine } from "./storage/storage.machine.ts";
 import { suspicionMachine } from "./suspicion/suspicion.machine.ts";
 
+/** A statechart, with what the diagrams say about it. */
 export interface Chart {
   /** The heading under which build/charts/index.html lists it. */
   readonly role: "Ensemble" | "Sessions" | "Storage" | "Client";
-  /**
-   * One sentence for the diagram's heading: what the chart describes, and how many instances run.
-   */
+
+  /** The diagram's heading: what the chart describes, and how many instances of it run. */
   readonly title: string;
-  /** Its `id` is the name of the diagram. */
+
+  /** The xstate machine. Its `id` is the name of the diagram. */
   readonly machine: AnyStateMachine;
+
+  /** Where each of its events comes from: the network, the disk, a clock, or the server itself. */
   readonly sources: Readonly<Record<string, EventSource>>;
+
   /**
-   * Where it comes from: a paper, classes of Apache ZooKeeper, or a decision of ours. A state's
-   * `meta.origin` says more.
+   * What the chart is based on: a paper, classes of Apache ZooKeeper, or a decision in
+   * docs/decisions. The `meta.origin` of a state is more precise.
    */
   readonly origin: string;
 }
 
+/**
+ * All charts. "Compiled to an integer" marks one that runs so often that it is turned into a table
+ * at start-up, so that the state of an instance is one number.
+ */
 export const charts: readonly Chart[] = [
   {
     role: "Ensemble",

@@ -1,6 +1,7 @@
 /**
- * The source of each event in the charts, which determines its colour in diagrams. A new event
- * without a source does not compile.
+ * Where each event of each chart comes from. The diagrams colour an event by its source; servers do
+ * not use these tables. There is one table for each chart in charts.ts, and it does not compile
+ * unless it lists exactly the events of that chart.
  */
 
 import type { ClientConnectionEvent } from "./connection/client-connection.machine.ts";
@@ -22,12 +23,14 @@ import type { StorageEvent } from "./storage/storage.machine.ts";
 import type { SuspicionEvent } from "./suspicion/suspicion.machine.ts";
 
 /**
- * "wire": a packet, or a connection that opens or ends. "disk": an answer of the storage. "clock":
- * a timeout. "inside": another chart or core of the same server, or the program that uses the
- * client.
+ * - "wire": a packet, or a connection that opens or ends.
+ * - "disk": an answer of the storage.
+ * - "clock": a timeout.
+ * - "inside": another part of the same server, or the program that uses the client.
  */
 export type EventSource = "wire" | "disk" | "clock" | "inside";
 
+/** A source for each type in a chart's union of events. */
 type Sources<Event extends { readonly type: string }> = Readonly<
   Record<Event["type"], EventSource>
 >;

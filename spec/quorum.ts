@@ -1,33 +1,41 @@
 /**
- * Quorum rules: which sets of servers are quorums, and which zxid a quorum has reached. Charts,
- * cores and the model checker share this implementation. Any two quorums of one configuration
- * intersect, which is the basis of Zab's safety. Sources: ZooKeeper's QuorumMaj and
- * QuorumHierarchical (flexible quorums).
+ * Quorum rules: which sets of servers may decide something, and which zxid a quorum has reached.
+ * Any two quorums of one configuration have a server in common, which is the basis of Zab's safety.
+ * The charts, the server and the model checker all use this implementation.
+ *
+ * By default a quorum is a majority of the voters. With hierarchical quorums it is a majority of
+ * the groups, and a group is won by more than half of its weight. Sources: Apache ZooKeeper's
+ * QuorumMaj and QuorumHierarchical.
  */
 import type { ServerId, Zxid } from "./vocabulary.ts";
 import { NO_ZXID } from "./vocabulary.ts";
 
-/** Can be represented in JSON, so that charts can have it in their context. */
+/** The quorum rule of a configuration. It is plain JSON, so that a chart's context can hold it. */
 export interface QuorumConfig {
   readonly voters: readonly ServerId[];
+
   /**
    * Hierarchical quorums (`group.N`, `weight.N`). Without them, all voters have the same weight and
    * a majority decides.
    */
   readonly groups?: readonly (readonly ServerId[])[];
+
+  /** The weight of each server within its group, by server id; 1 if it is not listed. */
   readonly weights?: Readonly<Record<number, number>>;
+
   /**
-   * During a membership change: a quorum of each of these is needed too, so that no two
-   * configurations can decide independently.
+   * During a membership change: other configurations of which a quorum is needed too, so that no
+   * two configurations can decide independently.
    */
   readonly also?: readonly QuorumConfig[];
 }
 
+/** Whether the server votes in this configuration, or in one of those in `also`. */
 export function isVoter(config: QuorumConfig, id: ServerId): boolean {
   return config.voters.includes(id) || (config.also?.some((other) => isVoter(other, id)) ?? false);
 }
 
-/** All voters, each once. */
+/** The voters of this configuration and of those in `also`, each once. */
 export function votersOf(config: QuorumConfig): readonly ServerId[] {
   if (config.also === undefined) return config.voters;
   return [...new Set([...config.voters, ...config.also.flatMap((other) => votersOf(other))])];
@@ -37,77 +45,99 @@ function weightOf(config: QuorumConfig, id: ServerId): number {
   return config.weights?.[id] ?? 1;
 }
 
-/** A server with weight 0 cannot be elected (FastLeaderElection.totalOrderPredicate). */
+/** Whether the server is a voter whose weight is not 0, and so may be elected. */
 export function canLead(config: QuorumConfig, id: ServerId): boolean {
   if (config.voters.includes(id) && weightOf(config, id) > 0) return true;
   return config.also?.some((other) => canLead(other, id)) ?? false;
 }
 
-/** Whether `has` is true for a quorum of the voters. Other servers never count. */
-export function isQuorum(config: QuorumConfig, has: (id: ServerId) => boolean): boolean {
-  if (config.also !== undefined && !config.also.every((other) => isQuorum(other, has))) {
+/**
+ * Whether the servers for which `agrees` is true include a quorum. Servers without a vote never
+ * count.
+ */
+export function isQuorum(config: QuorumConfig, agrees: (id: ServerId) => boolean): boolean {
+  if (config.also !== undefined && !config.also.every((other) => isQuorum(other, agrees))) {
     return false;
   }
+
   if (config.groups === undefined) {
     let count = 0;
-    for (const id of config.voters) if (has(id)) count++;
+    for (const id of config.voters) if (agrees(id)) count++;
     return count * 2 > config.voters.length;
   }
+
   let groupsWithWeight = 0;
   let groupsWon = 0;
   for (const group of config.groups) {
-    let total = 0;
-    let won = 0;
+    let totalWeight = 0;
+    let agreeingWeight = 0;
     for (const id of group) {
       const weight = weightOf(config, id);
-      total += weight;
-      if (has(id)) won += weight;
+      totalWeight += weight;
+      if (agrees(id)) agreeingWeight += weight;
     }
-    if (total === 0) continue;
+
+    // A group without weight can never be won, so it does not count as a group.
+    if (totalWeight === 0) continue;
     groupsWithWeight++;
-    if (won * 2 > total) groupsWon++;
+    if (agreeingWeight * 2 > totalWeight) groupsWon++;
   }
+
   return groupsWon * 2 > groupsWithWeight;
 }
+
+/** The last zxid that a server has acknowledged; undefined if it has acknowledged none. */
+type AckedUpTo = (id: ServerId) => Zxid | undefined;
 
 /**
  * The highest zxid that a quorum has acknowledged; `NO_ZXID` if there is none. Channels are FIFO,
  * so an ack covers all earlier zxids and one number per server is sufficient.
  */
-export function commitPoint(
-  config: QuorumConfig,
-  ackedUpTo: (id: ServerId) => Zxid | undefined,
-): Zxid {
-  if (config.also === undefined) return ownCommitPoint(config, ackedUpTo);
+export function commitPoint(config: QuorumConfig, ackedUpTo: AckedUpTo): Zxid {
+  const own =
+    config.groups === undefined
+      ? majorityCommitPoint(config.voters, ackedUpTo)
+      : hierarchicalCommitPoint(config, ackedUpTo);
+  if (config.also === undefined) return own;
+
+  // During a membership change, the slowest configuration decides.
   const points = config.also.map((other) => commitPoint(other, ackedUpTo));
-  return Math.min(ownCommitPoint(config, ackedUpTo), ...points) as Zxid;
+  return Math.min(own, ...points) as Zxid;
 }
 
-function ownCommitPoint(config: QuorumConfig, ackedUpTo: (id: ServerId) => Zxid | undefined): Zxid {
-  const voters = config.voters;
-  if (config.groups === undefined) {
-    // The k-th largest of the voters' zxids, where k is the quorum size. For few servers, selection
-    // is faster than sorting.
-    const quorum = Math.floor(voters.length / 2) + 1;
-    let best: Zxid = NO_ZXID;
-    for (const id of voters) {
-      const candidate = ackedUpTo(id);
-      if (candidate === undefined || candidate <= best) continue;
-      let reached = 0;
-      for (const other of voters) {
-        const theirs = ackedUpTo(other);
-        if (theirs !== undefined && theirs >= candidate) reached++;
-      }
-      if (reached >= quorum) best = candidate;
-    }
-    return best;
-  }
+/**
+ * The k-th largest of the voters' zxids, where k is the size of a majority. This runs for every
+ * ack; with few servers, trying each voter's zxid is faster than sorting.
+ */
+function majorityCommitPoint(voters: readonly ServerId[], ackedUpTo: AckedUpTo): Zxid {
+  const majority = Math.floor(voters.length / 2) + 1;
+
   let best: Zxid = NO_ZXID;
   for (const id of voters) {
     const candidate = ackedUpTo(id);
     if (candidate === undefined || candidate <= best) continue;
-    const reaches = (other: ServerId): boolean => (ackedUpTo(other) ?? NO_ZXID) >= candidate;
-    if (isQuorum({ ...config, also: [] }, reaches)) best = candidate;
+
+    let acks = 0;
+    for (const other of voters) {
+      const acked = ackedUpTo(other);
+      if (acked !== undefined && acked >= candidate) acks++;
+    }
+    if (acks >= majority) best = candidate;
   }
+
+  return best;
+}
+
+/** The largest of the voters' zxids that a quorum of the groups has reached, ignoring `also`. */
+function hierarchicalCommitPoint(config: QuorumConfig, ackedUpTo: AckedUpTo): Zxid {
+  let best: Zxid = NO_ZXID;
+  for (const id of config.voters) {
+    const candidate = ackedUpTo(id);
+    if (candidate === undefined || candidate <= best) continue;
+
+    const hasAcked = (other: ServerId): boolean => (ackedUpTo(other) ?? NO_ZXID) >= candidate;
+    if (isQuorum({ ...config, also: [] }, hasAcked)) best = candidate;
+  }
+
   return best;
 }

@@ -1,6 +1,7 @@
 /**
- * The basic types of the system, with the names from the Zab paper and Apache ZooKeeper. They are
- * branded types without run-time cost.
+ * The basic types of the system, with the names from the Zab paper and Apache ZooKeeper. The
+ * numbers are *branded*: the compiler keeps a server id, an epoch and a zxid apart, while at run
+ * time each is a plain number.
  */
 
 /** A server's id in the ensemble (`myid`, `server.N`); 0 for standalone servers. */
@@ -10,20 +11,23 @@ export type ServerId = number & { readonly __brand: "ServerId" };
 export type Epoch = number & { readonly __brand: "Epoch" };
 
 /**
- * Transaction id: epoch * 2^32 + counter. `<` compares zxids. Only `src/common/protocol` knows the
- * encoded form.
+ * The id of a transaction (txn): the epoch of the leader that has proposed it, times 2^32, plus a
+ * counter. So `<` gives the order of txns. Only `src/common/protocol` knows the encoded form.
  */
 export type Zxid = number & { readonly __brand: "Zxid" };
 
 /** 64-bit session id, decoded once per connection. */
 export type SessionId = bigint & { readonly __brand: "SessionId" };
 
+/** The number of counter values in one epoch. */
 const COUNTER_SPAN = 2 ** 32;
 
 /**
  * Largest counter in an epoch; a leader that reaches it gives up its leadership (ZOOKEEPER-1277).
  */
 export const MAX_COUNTER = COUNTER_SPAN - 1;
+
+/** The largest epoch whose zxids are safe integers. */
 export const MAX_EPOCH = 2 ** 21 - 1;
 
 /**
@@ -38,6 +42,8 @@ export const NO_EPOCH = -1 as Epoch;
  * (FastLeaderElection ignores zxid -1).
  */
 export const NO_ZXID = -1 as Zxid;
+
+/** The last zxid of a history that has no txns yet. */
 export const ZERO_ZXID = 0 as Zxid;
 
 export function makeZxid(epoch: number, counter: number): Zxid {
@@ -48,6 +54,7 @@ export function epochOf(zxid: Zxid): Epoch {
   return Math.floor(zxid / COUNTER_SPAN) as Epoch;
 }
 
+/** The zxid's counter within its epoch. NO_ZXID is returned unchanged. */
 export function counterOf(zxid: Zxid): number {
   return zxid < 0 ? zxid : zxid % COUNTER_SPAN;
 }
@@ -68,8 +75,11 @@ export interface Id {
   readonly id: string;
 }
 
+/** One entry of a znode's access control list: what the identity `scheme:id` may do. */
 export interface Acl {
+  /** A bit set of the permissions read, write, create, delete and admin. */
   readonly perms: number;
+
   readonly scheme: string;
   readonly id: string;
 }
@@ -79,23 +89,31 @@ export interface Acl {
  * sender).
  */
 export interface Vote {
+  /** The proposed leader. */
   readonly leader: ServerId;
+
   /** Last logged zxid of the proposed leader. */
   readonly zxid: Zxid;
+
   /** Round of the election (logical clock). */
   readonly electionEpoch: number;
+
   /** `currentEpoch` of the proposed leader. */
   readonly peerEpoch: Epoch;
 }
 
+/** The state that a server reports in its election notifications. */
 export type PeerState = "LOOKING" | "FOLLOWING" | "LEADING" | "OBSERVING";
+
+/** Apache's LearnerType: a participant votes, and an observer does not. */
 export type LearnerKind = "participant" | "observer";
 
 export const MAX_SERVER_ID = 2 ** 31 - 1;
 
-/** null unless the text is a whole number from 0 to MAX_SERVER_ID. */
+/** Parses a server id. Returns null unless the text is a whole number from 0 to MAX_SERVER_ID. */
 export function parseServerId(text: string): ServerId | null {
-  return /^\d{1,10}$/.test(text) && Number(text) <= MAX_SERVER_ID
-    ? (Number(text) as ServerId)
-    : null;
+  if (!/^\d{1,10}$/.test(text)) return null;
+
+  const id = Number(text);
+  return id <= MAX_SERVER_ID ? (id as ServerId) : null;
 }

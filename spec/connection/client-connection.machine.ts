@@ -1,11 +1,11 @@
 /**
- * The life of a session as its client sees it, over all its connections. Source:
- * ClientCnxn.SendThread and ClientCnxn.States of Apache ZooKeeper. Diagram: client-connection.
+ * A session as the TypeScript client sees it, across all its connections: how the client connects,
+ * changes its server, and gives the session up.
  *
- * Two timers run while a connection serves: a ping every T/3 keeps the session alive, and 2T/3
- * after the *last answer* the client changes its server, which leaves T/3 to reach another one
- * before the session expires. If none answers until 4T/3, the client gives the session up
- * (ZOOKEEPER-4508); the servers may not have closed it yet.
+ * With T as the session timeout, two timers run while the client is connected. A ping every T/3
+ * keeps the session alive. 2T/3 after the last answer the client changes its server, which leaves
+ * T/3 to reach another one before the session expires. If no server answers until 4T/3, the client
+ * gives the session up (ZOOKEEPER-4508), although the servers may not have closed it yet.
  *
  * Differences from Apache ZooKeeper:
  * - An expired client can begin a new session.
@@ -13,6 +13,10 @@
  * - Requests made while there is no connection wait for one full round through the servers before
  *   they fail; ClientCnxn fails them at the first server that cannot be reached. A request that was
  *   sent never waits.
+ *
+ * A transition written `hot(...)` passes a frequent event to the named handler, and changes no
+ * state. Sources: ClientCnxn.SendThread, ClientCnxn.States. Diagram:
+ * docs/charts/client-connection.svg.
  */
 import { assign, setup } from "xstate";
 import { chartActions, type HotIn, hot } from "../chart-actions.ts";
@@ -20,13 +24,15 @@ import { chartActions, type HotIn, hot } from "../chart-actions.ts";
 interface ClientConnectionInput {
   /** Requested session timeout in ms. */
   readonly timeoutMs: number;
-  /** Number of servers in the list. */
+
+  /** Number of servers in the connect string. */
   readonly servers: number;
 }
 
 interface ClientConnectionContext extends ClientConnectionInput {
   /** Session timeout T in ms: the requested one, then the one granted by the server. */
   readonly timeoutMs: number;
+
   /** Number of connection attempts since the last connection that served. */
   readonly attempts: number;
 }
@@ -64,8 +70,8 @@ export type ClientConnectionEvent =
   /** While read-only: another server reports that it accepts writes. */
   | { readonly type: "WRITABLE_SERVER_FOUND" }
   /**
-   * The application has replaced the list. `serverRemains`: whether the present server is in the
-   * new one.
+   * The application has replaced the list of servers. `servers` is its new length, and
+   * `serverRemains` says whether the current server is still in it.
    */
   | { readonly type: "SERVERS_CHANGED"; readonly servers: number; readonly serverRemains: boolean }
   | { readonly type: "CLOSE_REQUESTED" }
@@ -75,6 +81,7 @@ export type ClientConnectionEvent =
 /** The error for requests that will not get a reply. */
 export type RequestFailure = "CONNECTIONLOSS" | "SESSIONEXPIRED" | "AUTHFAILED" | "CLOSING";
 
+/** What the chart asks the client to do. */
 export type ClientConnectionEffect =
   /** Open a socket to the next server in the list. */
   | { readonly type: "socket.open" }
@@ -98,7 +105,7 @@ export type ClientConnectionEffect =
   | { readonly type: "backoff.start"; readonly attempts: number }
   | { readonly type: "backoff.stop" }
   /**
-   * Send EXPIRY_PASSED so long after the last answer, unless the application leaves expiry to the
+   * Send EXPIRY_PASSED `afterMs` after the last answer, unless the application leaves expiry to the
    * servers.
    */
   | { readonly type: "expiry.start"; readonly afterMs: number }
@@ -108,7 +115,8 @@ export type ClientConnectionEffect =
   /** Notify the application of the new state. */
   | { readonly type: "state.announce" };
 
-const fail = (failure: RequestFailure) => ({ type: "requests.fail", params: { failure } }) as const;
+const failRequests = (failure: RequestFailure) =>
+  ({ type: "requests.fail", params: { failure } }) as const;
 
 /**
  * A serving connection was lost: requests in progress may have taken effect or not, which only the
@@ -116,24 +124,26 @@ const fail = (failure: RequestFailure) => ({ type: "requests.fail", params: { fa
  */
 const connectionLost = {
   target: "#client-connection.disconnected",
-  actions: [fail("CONNECTIONLOSS"), "state.announce"],
+  actions: [failRequests("CONNECTIONLOSS"), "state.announce"],
 } as const;
 
+/** An attempt to connect has failed. Waiting requests fail only once every server was tried. */
 const attemptFailed = [
   {
-    guard: "roundFailed",
+    guard: "allServersTried",
     target: "#client-connection.disconnected",
-    actions: fail("CONNECTIONLOSS"),
+    actions: failRequests("CONNECTIONLOSS"),
   },
   { target: "#client-connection.disconnected" },
 ] as const;
 
-/** Closing always ends in `closed`; requests without an answer by then remain unresolved. */
+/** Closing ends in `closed` even if the server does not confirm it. Unanswered requests fail. */
 const closedUnanswered = {
   target: "#client-connection.closed",
-  actions: fail("CONNECTIONLOSS"),
+  actions: failRequests("CONNECTIONLOSS"),
 } as const;
 
+/** The action that starts the 4T/3 after which a client without a server gives up its session. */
 const startExpiry = {
   type: "expiry.start",
   params: ({ context }: { context: ClientConnectionContext }) => ({
@@ -151,22 +161,20 @@ const clientSetup = setup({
   guards: {
     isReadOnly: ({ event }) => event.type === "SESSION_ESTABLISHED" && event.readOnly,
     serverRemoved: ({ event }) => event.type === "SERVERS_CHANGED" && !event.serverRemains,
-    /** Every server in the list was tried. */
-    roundFailed: ({ context }) => context.attempts % context.servers === 0,
+    /** Whether this attempt completes a round through the list of servers. */
+    allServersTried: ({ context }) => context.attempts % context.servers === 0,
   },
   delays: {
     /** Every server in the list can be tried within T (ClientCnxn.connectTimeout). */
     connectTimeout: ({ context }) => Math.max(1, Math.floor(context.timeoutMs / context.servers)),
+    /** T/3: the time between two pings, and the time limit for closing. */
     oneThird: ({ context }) => Math.floor(context.timeoutMs / 3),
-    /**
-     * Counted from the last answer: the core extends the running timer whenever the server sends
-     * something.
-     */
+    /** 2T/3. The client extends the running timer whenever the server sends something. */
     silence: ({ context }) => Math.floor((context.timeoutMs * 2) / 3),
   },
 });
 
-const life = clientSetup.createStateConfig({
+const rootState = clientSetup.createStateConfig({
   initial: "connecting",
   states: {
     connecting: {
@@ -184,8 +192,7 @@ const life = clientSetup.createStateConfig({
         SOCKET_CLOSED: attemptFailed,
         PROTOCOL_VIOLATED: attemptFailed,
         EXPIRY_PASSED: "expired",
-        // There is no session yet, or one that will expire by itself because this server has not
-        // continued it.
+        // No closeSession can be sent. If there is a session, it will expire by itself.
         CLOSE_REQUESTED: "closed",
       },
       states: {
@@ -194,6 +201,7 @@ const life = clientSetup.createStateConfig({
           entry: [assign({ attempts: ({ context }) => context.attempts + 1 }), "socket.open"],
           on: { SOCKET_CONNECTED: "handshaking" },
         },
+
         handshaking: {
           description:
             "ConnectRequest is sent. The server opens a new session or continues the existing one.",
@@ -215,6 +223,7 @@ const life = clientSetup.createStateConfig({
             SESSION_REFUSED: "#client-connection.expired",
           },
         },
+
         loggingIn: {
           description:
             "The session is open. Only SASL tokens are sent until the login is complete.",
@@ -237,6 +246,7 @@ const life = clientSetup.createStateConfig({
         },
       },
     },
+
     connected: {
       description: "The session is served: requests are sent, replies and watch events arrive.",
       initial: "beating",
@@ -253,7 +263,7 @@ const life = clientSetup.createStateConfig({
           actions: [
             assign({ servers: ({ event }) => event.servers }),
             "socket.drop",
-            fail("CONNECTIONLOSS"),
+            failRequests("CONNECTIONLOSS"),
             "state.announce",
           ],
         },
@@ -276,6 +286,7 @@ const life = clientSetup.createStateConfig({
         },
       },
     },
+
     readOnly: {
       description:
         "The server has no quorum and only answers reads. " +
@@ -290,7 +301,7 @@ const life = clientSetup.createStateConfig({
         WATCH_EVENT: hot("client.watchEvent"),
         WRITABLE_SERVER_FOUND: {
           target: "connecting",
-          actions: ["socket.drop", fail("CONNECTIONLOSS"), "state.announce"],
+          actions: ["socket.drop", failRequests("CONNECTIONLOSS"), "state.announce"],
         },
         SERVERS_CHANGED: {
           guard: "serverRemoved",
@@ -298,7 +309,7 @@ const life = clientSetup.createStateConfig({
           actions: [
             assign({ servers: ({ event }) => event.servers }),
             "socket.drop",
-            fail("CONNECTIONLOSS"),
+            failRequests("CONNECTIONLOSS"),
             "state.announce",
           ],
         },
@@ -321,10 +332,11 @@ const life = clientSetup.createStateConfig({
         },
       },
     },
+
     disconnected: {
       description:
-        "Not connected. A random delay before the next server prevents many clients from " +
-        "connecting at the same time.",
+        "Not connected. A random delay before the next attempt " +
+        "keeps many clients from connecting at the same time.",
       entry: [
         "socket.drop",
         { type: "backoff.start", params: ({ context }) => ({ attempts: context.attempts }) },
@@ -337,6 +349,7 @@ const life = clientSetup.createStateConfig({
         CLOSE_REQUESTED: "closed",
       },
     },
+
     closing: {
       description: "closeSession is sent. Replies to earlier requests still arrive.",
       entry: ["expiry.stop", "closeSession.send"],
@@ -350,34 +363,39 @@ const life = clientSetup.createStateConfig({
         PROTOCOL_VIOLATED: closedUnanswered,
         // An answer to credentials that were sent just before the close; the session ends anyway.
         AUTH_REFUSED: {},
-        // A search from the read-only state, whose result is no longer needed.
+        // A late result of the search that ran in the read-only state.
         WRITABLE_SERVER_FOUND: {},
         // A second close has no effect.
         CLOSE_REQUESTED: {},
       },
     },
+
     closed: {
       description: "The application has closed the session.",
-      entry: ["expiry.stop", "socket.drop", fail("CLOSING"), "state.announce"],
+      entry: ["expiry.stop", "socket.drop", failRequests("CLOSING"), "state.announce"],
       on: {
         SEND: hot("client.refuseClosed"),
         CLOSE_REQUESTED: {},
       },
     },
+
     expired: {
       description:
         "A server has refused the session, or none has answered for 4T/3. " +
         "Its ephemeral nodes and watches are lost.",
-      entry: ["expiry.stop", "socket.drop", fail("SESSIONEXPIRED"), "state.announce"],
+      entry: ["expiry.stop", "socket.drop", failRequests("SESSIONEXPIRED"), "state.announce"],
       on: {
         SEND: hot("client.refuseExpired"),
         RENEWAL_REQUESTED: { target: "disconnected", actions: "session.forget" },
         CLOSE_REQUESTED: "closed",
       },
     },
+
     authFailed: {
-      description: "A server has refused the credentials. Further requests would run without them.",
-      entry: ["expiry.stop", "socket.drop", fail("AUTHFAILED"), "state.announce"],
+      description:
+        "A server has refused the credentials. " +
+        "Further requests fail, since they would run without that identity.",
+      entry: ["expiry.stop", "socket.drop", failRequests("AUTHFAILED"), "state.announce"],
       on: {
         SEND: hot("client.refuseAuthFailed"),
         CLOSE_REQUESTED: "closed",
@@ -389,8 +407,10 @@ const life = clientSetup.createStateConfig({
 export const clientConnectionMachine = clientSetup.createMachine({
   id: "client-connection",
   context: ({ input }) => ({ ...input, attempts: 0 }),
+  // In all other cases, a new list of servers changes only their number.
   on: { SERVERS_CHANGED: { actions: assign({ servers: ({ event }) => event.servers }) } },
-  ...life,
+  ...rootState,
 });
 
-export type ClientConnectionHot = HotIn<typeof life>;
+/** The frequent events that skip the interpreter (`hot`), with the names of their handlers. */
+export type ClientConnectionHot = HotIn<typeof rootState>;

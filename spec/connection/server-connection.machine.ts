@@ -1,21 +1,26 @@
 /**
- * One client's connection to a server. Source: NIOServerCnxn,
- * ZooKeeperServer.processConnectRequest. Diagram: server-connection.
+ * One client's connection, as the server sees it: the handshake, the session's requests, and the
+ * ways in which the connection ends.
  *
- * Compiled to one integer per connection. Output is collected in the connection's buffer and sent
- * at the end of a turn; a connection that only has output left to send is `draining`.
+ * Output is collected in the connection's *buffer*, and sent at the end of a *turn* of the event
+ * loop. So a connection can end in two ways: it is `draining` until its last answer is sent, or it
+ * is dropped at once.
+ *
+ * The chart is compiled to a table, so the state of a connection is one integer. `hot` passes a
+ * frequent event to the named handler. Sources: NIOServerCnxn,
+ * ZooKeeperServer.processConnectRequest. Diagram: docs/charts/server-connection.svg.
  */
 import { setup } from "xstate";
 import { chartActions, type HotIn, hot } from "../chart-actions.ts";
 
 export type ServerConnectionEvent =
-  /** The first four bytes were a four-letter word, and its answer is in the buffer. */
+  /** The client has sent a four-letter word such as `srvr`, and the answer is in the buffer. */
   | { readonly type: "WORD_ANSWERED" }
   /** A ConnectRequest for a new session, or for an existing one with the correct password. */
   | { readonly type: "SESSION_REQUESTED" }
   /**
-   * createSession was committed, or the tracker confirmed the session; the ConnectResponse is in
-   * the buffer.
+   * The new session is committed, or the existing one is confirmed. The ConnectResponse is in the
+   * buffer.
    */
   | { readonly type: "SESSION_CONFIRMED" }
   /**
@@ -24,8 +29,8 @@ export type ServerConnectionEvent =
    */
   | { readonly type: "SESSION_REFUSED" }
   /**
-   * Invalid data, a client that has seen newer data than this server, or a server that does not
-   * serve: no answer is sent.
+   * The connection is closed without an answer: the data is invalid, the client has seen newer data
+   * than this server has, or this server does not serve.
    */
   | { readonly type: "BAD_BYTES" }
   | { readonly type: "REQUEST" }
@@ -53,8 +58,8 @@ export type ServerConnectionEvent =
   /** The client reads so slowly that its pending events exceed the limit. */
   | { readonly type: "OVERFLOWED" }
   /**
-   * Nothing was received from the client for longer than its session timeout, or than a connection
-   * without a session may last.
+   * Nothing was received for longer than the session timeout, or the connection has had no session
+   * for too long.
    */
   | { readonly type: "SILENT" }
   /** The server stops serving, because its role in the ensemble has ended. */
@@ -67,13 +72,17 @@ export type ServerConnectionEvent =
   /** The socket is gone. */
   | { readonly type: "LOST" };
 
+/** What the chart asks its server to do. */
 export type ServerConnectionEffect =
+  /** Stops reading from the socket, until `connection.resume`. */
   | { readonly type: "connection.pause" }
   | { readonly type: "connection.resume" }
   /** Closes the connection after sending the remaining output. */
   | { readonly type: "connection.close" }
+  /** Closes the connection at once, and discards its output. */
   | { readonly type: "connection.destroy" };
 
+/** The transition that ends a connection without sending anything more. */
 const dropped = { target: "#server-connection.closed", actions: "connection.destroy" } as const;
 
 const connectionSetup = setup({
@@ -81,7 +90,7 @@ const connectionSetup = setup({
   actions: chartActions<ServerConnectionEffect>(),
 });
 
-const life = connectionSetup.createStateConfig({
+const rootState = connectionSetup.createStateConfig({
   initial: "handshaking",
   on: {
     SILENT: dropped,
@@ -99,6 +108,7 @@ const life = connectionSetup.createStateConfig({
         BAD_BYTES: dropped,
       },
     },
+
     awaitingSession: {
       description: "The ensemble creates or confirms the session. Requests wait until then.",
       entry: "connection.pause",
@@ -109,6 +119,7 @@ const life = connectionSetup.createStateConfig({
         ENDED: "draining",
       },
     },
+
     established: {
       description:
         "The session is served: requests are processed, replies and watch events are sent.",
@@ -129,6 +140,7 @@ const life = connectionSetup.createStateConfig({
             IDENTITY_REQUIRED: "identifying",
           },
         },
+
         identifying: {
           description:
             "Only credentials are accepted, " +
@@ -138,6 +150,7 @@ const life = connectionSetup.createStateConfig({
             IDENTIFIED: "reading",
           },
         },
+
         paused: {
           description:
             "The client reads too slowly or sends too much. " +
@@ -148,6 +161,7 @@ const life = connectionSetup.createStateConfig({
         },
       },
     },
+
     finishing: {
       description:
         "The last request has arrived. Nothing more is read, and the pending replies are sent.",
@@ -156,6 +170,7 @@ const life = connectionSetup.createStateConfig({
         OVERFLOWED: dropped,
       },
     },
+
     draining: {
       description: "The last bytes are being sent.",
       on: {
@@ -166,6 +181,7 @@ const life = connectionSetup.createStateConfig({
         OVERFLOWED: dropped,
       },
     },
+
     closed: {
       description:
         "The connection is closed. The session remains until it expires, unless it was closed.",
@@ -176,7 +192,8 @@ const life = connectionSetup.createStateConfig({
 
 export const serverConnectionMachine = connectionSetup.createMachine({
   id: "server-connection",
-  ...life,
+  ...rootState,
 });
 
-export type ServerConnectionHot = HotIn<typeof life>;
+/** The frequent events that skip the interpreter (`hot`), with the names of their handlers. */
+export type ServerConnectionHot = HotIn<typeof rootState>;

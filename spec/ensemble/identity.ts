@@ -1,25 +1,30 @@
 /**
- * How the servers of an ensemble agree on its id, by which they know servers of other ensembles
- * (decision 16). etcd has such an id too. Two ids in one ensemble would lock members out, so it is
- * chosen by single-decree Paxos ("Paxos Made Simple", section 2.2) within Zab's packets: the epoch
- * is the ballot, FOLLOWERINFO the promise, NEWLEADER the proposal, and UPTODATE the decision.
+ * How the servers of an ensemble agree on its id. The id lets them recognize and ignore servers of
+ * other ensembles, as etcd's cluster id does (docs/decisions/0016).
+ *
+ * Two ids in one ensemble would lock members out, so the id is chosen by single-decree Paxos
+ * ("Paxos Made Simple", section 2.2), carried in Zab's packets: the epoch is the ballot number,
+ * FOLLOWERINFO the promise, NEWLEADER the proposal, and UPTODATE the decision.
+ *
  * Apache's servers take no part. If too many of them were in the election, pings carry the proposal
  * and the decision later in the epoch.
  */
 import { isQuorum, type QuorumConfig } from "../quorum.ts";
 import type { Epoch, ServerId } from "../vocabulary.ts";
 
+/** An id of the ensemble, proposed or decided, as a server stores it. */
 export interface Identity {
   /** 16 hexadecimal digits. */
   readonly id: string;
-  /** The epoch whose leader has proposed it; null once it is decided. */
+
+  /** The epoch whose leader has proposed the id; null once the id is decided. */
   readonly proposedIn: Epoch | null;
 }
 
-/** By server: what it has stored, if anything. Apache's servers are missing. */
+/** What each server has stored, or null if it has nothing. Apache's servers have no entry. */
 export type Promises = ReadonlyMap<ServerId, Identity | null>;
 
-/** The id, if a quorum is known to have stored it. */
+/** The id if it is decided, which means that a quorum has stored it; otherwise null. */
 export function decidedId(identity: Identity | null | undefined): string | null {
   return identity?.proposedIn === null ? identity.id : null;
 }
@@ -32,7 +37,8 @@ export function areForeign(one: string | null, other: string | null): boolean {
 /**
  * What the leader of `epoch` sends with NEWLEADER; null if too few servers can tell whether there
  * is an id already.
- * @param promises of the leader and of the voters that have accepted its epoch
+ * @param promises those of the leader and of the voters that have accepted its epoch
+ * @param newId creates an id; it is called only if no server has one
  */
 export function proposalOf(
   quorum: QuorumConfig,
@@ -43,17 +49,22 @@ export function proposalOf(
   const stored = [...promises.values()].filter((identity) => identity !== null);
   const decided = stored.find((identity) => identity.proposedIn === null);
   if (decided !== undefined) return decided;
+
+  // Less than a quorum could all have missed an id that is decided.
   if (!isQuorum(quorum, (id) => promises.has(id))) return null;
+
+  // The rule of Paxos: the latest proposal may have been decided, so it is proposed again.
   const [latest] = stored.sort((a, b) => Number(b.proposedIn) - Number(a.proposedIn));
   return { id: latest?.id ?? newId(), proposedIn: epoch };
 }
 
-/** What a server stores when its leader sends `told`. A decision is never replaced. */
-export function accept(stored: Identity | null, told: Identity | null): Identity | null {
-  return decidedId(stored) === null ? (told ?? stored) : stored;
+/** What a server stores after its leader has sent `received`. A decided id is never replaced. */
+export function accept(stored: Identity | null, received: Identity | null): Identity | null {
+  if (decidedId(stored) !== null) return stored;
+  return received ?? stored;
 }
 
-/** The proposal, decided if the servers that have stored it are a quorum. */
+/** The proposal, marked as decided if the servers that have stored it are a quorum. */
 export function decide(
   quorum: QuorumConfig,
   proposal: Identity,

@@ -1,12 +1,14 @@
 /**
- * A leader passes the leadership to a follower, because an operator wants that or because the
- * server is stopped. Apache ZooKeeper has nothing like it (decision 11). Diagram:
- * leadership-transfer.
+ * A leader passes the leadership to a follower, its *successor*, because an operator orders that or
+ * because the server is being stopped. Apache ZooKeeper has nothing like it (docs/decisions/0011).
  *
  * The successor gets one txn more than all others, so it wins the election by the ordinary rules,
  * whatever its id is, and whether the servers are Zoetrope or Apache ZooKeeper. For Zab, this is a
  * leader that failed after one follower had logged its last proposal. The others wait only 200 ms
- * for a better vote, so the successor begins the election first.
+ * for a better vote, so the successor is made to begin the election first.
+ *
+ * The chart has two parallel regions, `transfer` and `shutdown`. Every server runs it, in
+ * src/server/leadership-transfer.ts. Diagram: docs/charts/leadership-transfer.svg.
  */
 import { assign, setup, stateIn } from "xstate";
 import { chartActions } from "../chart-actions.ts";
@@ -14,11 +16,13 @@ import type { ServerId } from "../vocabulary.ts";
 
 /** Time limit for the election of the successor, which normally takes some milliseconds. */
 const ELECTION_LIMIT_MS = 10_000;
-/** From the order to stop until the end of the process. */
+
+/** Time limit from the order to stop until the end of the process. */
 const STOP_LIMIT_MS = 1000;
 
 interface TransferInput {
   readonly self: ServerId;
+
   /**
    * How long the leader waits for the successor's acknowledgement, and then for its vote. Requests
    * wait meanwhile.
@@ -30,42 +34,48 @@ interface TransferInput {
 export interface TransferContext extends TransferInput {
   /** null before the first order. */
   readonly successor: ServerId | null;
-  /** Why this server did not step down, as a clause. */
+
+  /** Why this server did not step down, worded as part of a sentence; null if it did. */
   readonly refusal: string | null;
-  /** The leader that this server found after it had stepped down. */
+
+  /** The leader that this server found after it had stepped down; null until then. */
   readonly elected: ServerId | null;
 }
 
 export type TransferEvent =
-  /** `objection`: why the order cannot be executed, as a clause. */
+  /** `objection`: why the order cannot be executed, worded as part of a sentence; else null. */
   | {
       readonly type: "TRANSFER_ORDERED";
       readonly successor: ServerId;
       readonly objection: string | null;
     }
+  /** Everything that this leader has proposed is committed. */
   | { readonly type: "ALL_COMMITTED" }
   /** There is no zxid for one more txn. */
   | { readonly type: "COUNTER_EXHAUSTED" }
   /**
-   * `dispensable`: whether this server and its other followers are a quorum without the successor.
-   * `connected`: whether the successor has an election connection to this server.
+   * The successor has logged the extra txn.
+   * - `dispensable`: this server and its other followers are a quorum without the successor.
+   * - `connected`: the successor has an election connection to this server.
    */
   | { readonly type: "SUCCESSOR_ACKED"; readonly dispensable: boolean; readonly connected: boolean }
+  /** The successor's first vote has arrived. */
   | { readonly type: "SUCCESSOR_VOTED" }
   /** The successor no longer follows. */
   | { readonly type: "SUCCESSOR_LOST" }
-  /** Its election connection has ended or is silent. */
+  /** The successor's election connection has ended or is silent. */
   | { readonly type: "SUCCESSOR_UNREACHABLE" }
   | { readonly type: "LEADERSHIP_LOST" }
   /** This server has begun the election too. */
   | { readonly type: "ELECTION_BEGUN" }
   /** This server serves, under this leader or as the leader. */
   | { readonly type: "LEADER_FOUND"; readonly leader: ServerId }
-  /** A leader that has a suitable follower gets TRANSFER_ORDERED before this. */
+  /** The server is told to stop. A leader with a suitable follower gets TRANSFER_ORDERED first. */
   | { readonly type: "STOP" }
   | { readonly type: "QUORUM_UNREACHABLE" }
   | { readonly type: "CLIENTS_DISCONNECTED" };
 
+/** What the chart asks its server to do. */
 export type TransferEffect =
   | { readonly type: "requests.pause" }
   /** Sends a txn that changes nothing to the successor alone. */
@@ -73,8 +83,8 @@ export type TransferEffect =
   /** Closes the successor's link, so that it begins an election. */
   | { readonly type: "successor.disconnect" }
   /**
-   * Proposes the last txn to the others too, since its zxid must not have two meanings. Then
-   * requests continue.
+   * Lets requests continue after a failed transfer. If the extra txn was sent, it is first proposed
+   * to the other followers too, since its zxid must not be used for a different txn.
    */
   | { readonly type: "requests.resume" }
   | { readonly type: "refusal.report" }
@@ -89,11 +99,12 @@ const transferSetup = setup({
     context: {} as TransferContext,
     events: {} as TransferEvent,
     input: {} as TransferInput,
+    /** "keepsVote": the successor's vote is held back from the election chart for now. */
     tags: {} as "underWay" | "keepsVote" | "stopping",
   },
   actions: chartActions<TransferEffect>(),
   guards: {
-    objected: ({ event }) => event.type === "TRANSFER_ORDERED" && event.objection !== null,
+    hasObjection: ({ event }) => event.type === "TRANSFER_ORDERED" && event.objection !== null,
     successorNeeded: ({ event }) => event.type === "SUCCESSOR_ACKED" && !event.dispensable,
     successorConnected: ({ event }) => event.type === "SUCCESSOR_ACKED" && event.connected,
     transferring: stateIn("#paused"),
@@ -107,7 +118,7 @@ const transferSetup = setup({
   },
 });
 
-/** The transfer fails before this server has stepped down. */
+/** The transition for a transfer that fails before this server has stepped down. */
 const refuse = (reason: (context: TransferContext) => string) =>
   ({
     target: "#idle",
@@ -122,7 +133,8 @@ const successorLost = refuse(
   ({ successor }) => `server ${successor} has lost its connection to the leader`,
 );
 
-const takeOrder = transferSetup.assign(({ event }) =>
+/** Begins the record of a new order. */
+const storeOrder = transferSetup.assign(({ event }) =>
   event.type === "TRANSFER_ORDERED"
     ? { successor: event.successor, refusal: event.objection, elected: null }
     : {},
@@ -138,11 +150,12 @@ const transfer = transferSetup.createStateConfig({
       description: "No transfer is under way.",
       on: {
         TRANSFER_ORDERED: [
-          { guard: "objected", actions: [takeOrder, "refusal.report"] },
-          { target: "paused", actions: takeOrder },
+          { guard: "hasObjection", actions: [storeOrder, "refusal.report"] },
+          { target: "paused", actions: storeOrder },
         ],
       },
     },
+
     paused: {
       id: "paused",
       description:
@@ -174,6 +187,7 @@ const transfer = transferSetup.createStateConfig({
                 ),
               },
             },
+
             awaitingAck: {
               description: "One more txn, which changes nothing, was sent to the successor alone.",
               entry: "lastTxn.send",
@@ -191,6 +205,9 @@ const transfer = transferSetup.createStateConfig({
             },
           },
         },
+
+        // If this server stepped down first, a quorum could elect another server before the
+        // successor had ended its role and voted.
         awaitingVote: {
           description:
             "Only the successor has lost its leader. " +
@@ -216,10 +233,11 @@ const transfer = transferSetup.createStateConfig({
         },
       },
     },
+
     steppedDown: {
       id: "steppedDown",
       description:
-        "This server leads no longer. " +
+        "This server no longer leads. " +
         "The requests that waited will be submitted to the next leader.",
       tags: "underWay",
       entry: "leader.stepDown",
@@ -233,6 +251,7 @@ const transfer = transferSetup.createStateConfig({
           exit: "vote.deliver",
           on: { ELECTION_BEGUN: "electing" },
         },
+
         electing: {
           description: "The ordinary election and synchronization.",
           on: {
@@ -255,9 +274,10 @@ const shutdown = transferSetup.createStateConfig({
   initial: "notOrdered",
   states: {
     notOrdered: {
-      description: "Nobody has told the server to stop.",
+      description: "The server has not been told to stop.",
       on: { STOP: [{ guard: "transferring", target: "stopping" }, { target: "#stopped" }] },
     },
+
     stopping: {
       description:
         "The server stops at once if this takes too long, or if it is told to stop again.",
@@ -281,6 +301,7 @@ const shutdown = transferSetup.createStateConfig({
             ],
           },
         },
+
         disconnecting: {
           description:
             "Each client is disconnected as soon as its requests are answered. " +
@@ -299,10 +320,11 @@ export const leadershipTransferMachine = transferSetup.createMachine({
   initial: "running",
   states: {
     running: {
-      description: "The process lives.",
+      description: "The process is running.",
       type: "parallel",
       states: { transfer, shutdown },
     },
+
     stopped: {
       id: "stopped",
       type: "final",

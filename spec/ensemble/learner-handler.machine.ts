@@ -1,9 +1,20 @@
 /**
- * The leader's view of ONE learner, from its first packet to its end. Source: LearnerHandler.java;
- * reference "Discovery", "Synchronisation", "Leader after sync". Diagram: learner-handler.
+ * The leader's conversation with one learner (a follower or an observer), from its first packet to
+ * the end of its link. The leader runs one of these charts for each link.
  *
- * The peer chart decides when there is a quorum: this chart reports facts to it (`*.tell`) and
- * receives its decisions.
+ *     learner                          leader
+ *     FOLLOWERINFO (acceptedEpoch) ->
+ *                                  <-  LEADERINFO (the new epoch)
+ *     ACKEPOCH (its last zxid)     ->
+ *                                  <-  DIFF, TRUNC or SNAP, the missing txns, NEWLEADER
+ *     ACK                          ->
+ *                                  <-  UPTODATE
+ *
+ * Before each of its three answers, the leader needs a quorum to have come this far. The peer chart
+ * counts those quorums: this chart reports to it with the `*.tell` effects, and receives its
+ * decisions as events. A learner that connects later finds the decisions made, and does not wait.
+ *
+ * Source: LearnerHandler.java. Diagram: docs/charts/learner-handler.svg.
  */
 import { assign, setup } from "xstate";
 import { chartActions, type HotIn, hot } from "../chart-actions.ts";
@@ -12,25 +23,39 @@ import { inZab } from "../origin.ts";
 import type { Epoch, LearnerKind, ServerId, Zxid } from "../vocabulary.ts";
 import { counterOf, epochOf, makeZxid } from "../vocabulary.ts";
 
+/** What the leader has already decided when the learner connects. */
 export interface LearnerHandlerInput {
-  /** Set if the learner connects after the epoch was announced. */
+  /** The new epoch; null until a quorum has reported its accepted epochs. */
   readonly epochAnnounced: Epoch | null;
+
+  /** Whether a quorum has accepted the new epoch, so that histories may be sent. */
   readonly synchronizing: boolean;
+
+  /** Whether a quorum has the leader's history, so that the leader is established. */
   readonly serving: boolean;
+
+  /** How long the learner may take for each of its first two packets. */
   readonly initLimitMs: number;
 }
 
 export interface LearnerHandlerContext extends LearnerHandlerInput {
+  /** The learner's server id; null until it has introduced itself. */
   readonly sid: ServerId | null;
+
   readonly kind: LearnerKind;
+
+  /** The epoch that was sent to this learner in LEADERINFO; null before that. */
   readonly epoch: Epoch | null;
+
+  /** The last zxid of the learner's history, from its ACKEPOCH. */
   readonly learnerZxid: Zxid;
-  /** What the learner had accepted when it connected. */
+
+  /** The epoch that the learner had accepted when it connected. */
   readonly learnersEpoch: Epoch;
 }
 
 export type LearnerHandlerEvent =
-  // packets of the learner
+  // --- Packets of the learner
   | { readonly type: "FOLLOWERINFO"; readonly sid: ServerId; readonly acceptedEpoch: Epoch }
   | { readonly type: "OBSERVERINFO"; readonly sid: ServerId; readonly acceptedEpoch: Epoch }
   | { readonly type: "ACKEPOCH"; readonly currentEpoch: number; readonly lastZxid: Zxid }
@@ -38,11 +63,11 @@ export type LearnerHandlerEvent =
   | { readonly type: "REQUEST" | "PING" | "REVALIDATE" }
   /** Any other packet, or an invalid one. */
   | { readonly type: "BAD_PACKET"; readonly reason: string }
-  // decisions of the leader
+  // --- Decisions of the leader
   | { readonly type: "EPOCH_ANNOUNCED"; readonly epoch: Epoch }
   | { readonly type: "SYNCHRONIZE" }
   | { readonly type: "SERVING" }
-  // facts
+  // --- Events of the link
   /** The whole initial history was written to the learner's link, followed by NEWLEADER. */
   | { readonly type: "HISTORY_SENT" }
   /**
@@ -52,6 +77,7 @@ export type LearnerHandlerEvent =
   | { readonly type: "LEARNER_SILENT" }
   | { readonly type: "LINK_CLOSED"; readonly reason: string };
 
+/** What the chart asks the leader to do. Each `.tell` reports this learner's progress to it. */
 export type LearnerHandlerEffect =
   | { readonly type: "joined.tell"; readonly acceptedEpoch: Epoch }
   | { readonly type: "epochAcked.tell"; readonly currentEpoch: number; readonly lastZxid: Zxid }
@@ -78,7 +104,8 @@ const handlerSetup = setup({
     events: {} as LearnerHandlerEvent,
     input: {} as LearnerHandlerInput,
     /**
-     * In the handshake a learner sends two packets. It is pinged once it has been sent its history.
+     * "handshake": the learner may have sent no more than its first two packets. "pinged": the
+     * learner has been sent its history, and gets the leader's pings.
      */
     tags: {} as "handshake" | "pinged",
   },
@@ -90,21 +117,27 @@ const handlerSetup = setup({
     /** Only the zxid of NEWLEADER proves that the learner has the epoch's initial history. */
     acksNewLeader: ({ context, event }) =>
       event.type === "ACK" && context.epoch !== null && event.zxid === makeZxid(context.epoch, 0),
-    ofOlderTxn: ({ context, event }) =>
+    acksOtherZxid: ({ context, event }) =>
       event.type === "ACK" &&
       (counterOf(event.zxid) !== 0 || epochOf(event.zxid) !== context.epoch),
   },
   delays: { initLimit: ({ context }) => context.initLimitMs },
 });
 
-const ping = { PING: {} } as const;
+const ignorePing = { PING: {} } as const;
 
-const life = handlerSetup.createStateConfig({
+/** Why the link is closed: the reason that the event gives, or else the event's type. */
+function closeReason(event: LearnerHandlerEvent): string {
+  return "reason" in event ? event.reason : event.type;
+}
+
+const rootState = handlerSetup.createStateConfig({
   initial: "awaitingInfo",
   on: {
     BAD_PACKET: { target: ".closed", description: "The peer violates the protocol." },
     LEARNER_SILENT: ".closed",
     LINK_CLOSED: ".closed",
+
     // Decisions that arrive before this learner needs them are stored.
     EPOCH_ANNOUNCED: { actions: assign({ epochAnnounced: ({ event }) => event.epoch }) },
     SYNCHRONIZE: { actions: assign({ synchronizing: true }) },
@@ -146,13 +179,15 @@ const life = handlerSetup.createStateConfig({
         },
       },
     },
+
     awaitingEpoch: {
       description:
-        "The learner's acceptedEpoch is known. Those of a quorum determine the new epoch.",
+        "The learner's acceptedEpoch is known. The leader needs a quorum's to choose the epoch.",
       tags: "handshake",
       meta: inZab("step ℓ.1.1", "Leader.getEpochToPropose"),
       always: { guard: "epochKnown", target: "awaitingAckEpoch" },
     },
+
     awaitingAckEpoch: {
       description:
         "LEADERINFO is sent. The learner stores the new epoch and then sends its last zxid.",
@@ -182,6 +217,7 @@ const life = handlerSetup.createStateConfig({
         },
       },
     },
+
     awaitingSynchronization: {
       description:
         "Waiting until a quorum has accepted the epoch. " +
@@ -190,6 +226,7 @@ const life = handlerSetup.createStateConfig({
       meta: inZab("step ℓ.1.2", "Leader.waitForEpochAck"),
       always: { guard: "synchronizing", target: "sendingHistory" },
     },
+
     sendingHistory: {
       description:
         "Sending DIFF, TRUNC or SNAP with the missing txns; new proposals follow after them.",
@@ -209,9 +246,10 @@ const life = handlerSetup.createStateConfig({
             }),
           },
         },
-        ...ping,
+        ...ignorePing,
       },
     },
+
     awaitingNewLeaderAck: {
       description: "The learner stores the history and then currentEpoch.",
       tags: "pinged",
@@ -225,12 +263,14 @@ const life = handlerSetup.createStateConfig({
           },
           // In Apache ZooKeeper 3.8, the ack of a proposal may arrive first (ZOOKEEPER-4685); it
           // does not prove anything yet.
-          { guard: "ofOlderTxn" },
+          { guard: "acksOtherZxid" },
           { target: "closed" },
         ],
-        ...ping,
+        ...ignorePing,
       },
     },
+
+    // After UPTODATE the learner shows the history to its clients, so a quorum must have it first.
     awaitingStart: {
       description: "The learner is synchronized. UPTODATE is sent when the leader is established.",
       tags: "pinged",
@@ -243,9 +283,10 @@ const life = handlerSetup.createStateConfig({
       on: {
         // Acks of proposals that were logged right after NEWLEADER.
         ACK: {},
-        ...ping,
+        ...ignorePing,
       },
     },
+
     streaming: {
       description:
         "Broadcast: the leader sends proposals and commits; " +
@@ -260,19 +301,14 @@ const life = handlerSetup.createStateConfig({
         REVALIDATE: hot("learnerHandler.revalidate"),
       },
     },
+
     closed: {
       type: "final",
       description:
         "The connection is closed and its acks no longer count. A returning learner starts again.",
       entry: [
-        {
-          type: "link.close",
-          params: ({ event }) => ({ reason: "reason" in event ? event.reason : event.type }),
-        },
-        {
-          type: "left.tell",
-          params: ({ event }) => ({ reason: "reason" in event ? event.reason : event.type }),
-        },
+        { type: "link.close", params: ({ event }) => ({ reason: closeReason(event) }) },
+        { type: "left.tell", params: ({ event }) => ({ reason: closeReason(event) }) },
       ],
     },
   },
@@ -288,8 +324,10 @@ export const learnerHandlerMachine = handlerSetup.createMachine({
     learnerZxid: 0 as Zxid,
     learnersEpoch: 0 as Epoch,
   }),
-  ...life,
+  ...rootState,
 });
 
-export type LearnerHandlerHot = HotIn<typeof life>;
+/** The frequent events that skip the interpreter (`hot`), with the names of their handlers. */
+export type LearnerHandlerHot = HotIn<typeof rootState>;
+
 export type LearnerHandlerStateName = StateOf<typeof learnerHandlerMachine>;

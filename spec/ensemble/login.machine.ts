@@ -1,39 +1,54 @@
 /**
- * The login by SASL with which a connection between servers begins (`quorum.auth.*`), at either end
- * and on every port. Source: SaslQuorumAuthServer, SaslQuorumAuthLearner. Diagram: login.
+ * The SASL login with which a connection between two servers begins, if `quorum.auth.*` is set.
+ * Each end of the connection runs this chart, between its socket and its server: one in the state
+ * `connecting`, the other in `accepting`. Once the chart is `open`, bytes pass freely.
  *
- * Events say what a packet has proved, and contain no tokens or passwords, because they are written
- * to traces.
+ * The mechanism is DIGEST-MD5, in which both ends prove that they know the password. The connecting
+ * server asks for a challenge, and sends its response with a challenge of its own. The accepting
+ * server answers with a refusal, or with success and its own proof.
+ *
+ * Events say only what a packet has proved. They contain no tokens or passwords, because events are
+ * written to traces. src/server/auth/quorum-login.ts parses and checks the packets.
+ *
+ * Sources: SaslQuorumAuthServer, SaslQuorumAuthLearner. Diagram: docs/charts/login.svg.
  */
 import { and, setup } from "xstate";
 import { chartActions, type HotIn, hot } from "../chart-actions.ts";
 
+/** How long the other server may take for the whole login. */
 const LOGIN_LIMIT_MS = 5000;
 
 export interface LoginSettings {
-  /** On the election port, the connecting server sends its id and addresses before it logs in. */
+  /**
+   * Whether this is a connection to an election port. There the connecting server sends its
+   * *introduction*, which is its id and addresses, before it logs in.
+   */
   readonly electionPort: boolean;
+
   /** Whether this server logs in when it connects, and demands a proof in return. */
   readonly learnerRequireSasl: boolean;
+
   /** Whether this server refuses connections without a login. */
   readonly serverRequireSasl: boolean;
 }
 
 export type LoginEvent =
-  // the socket; ENDED: the other server sends nothing more
+  // --- From the socket. ENDED means that the other server sends nothing more.
   | { readonly type: "ACCEPTED" | "CONNECTED" | "RECEIVED" | "ENDED" | "CLOSED" }
-  // this server uses a connection that was announced before the login
+  // --- From this server, which uses a connection to an election port before the login is over
   | { readonly type: "WRITE" | "FINISH" | "INTRODUCTION_SENT" }
-  // from the connecting server
+  // --- Packets of the connecting server
   | { readonly type: "INTRODUCTION" | "BAD_INTRODUCTION" | "LOGIN_REQUEST" | "RIGHT_RESPONSE" }
   | { readonly type: "WRONG_RESPONSE"; readonly reason: string }
-  // from the accepting server
+  // --- Packets of the accepting server
   | { readonly type: "CHALLENGE"; readonly wellFormed: boolean }
+  /** `proved`: whether the packet also shows that the accepting server knows the password. */
   | { readonly type: "SUCCESS"; readonly proved: boolean }
   | { readonly type: "REFUSAL" }
-  /** Bytes that are no login packet. */
+  /** Bytes that are not a login packet. */
   | { readonly type: "OTHER_BYTES" };
 
+/** What the chart asks the code that runs it to do. */
 export type LoginEffect =
   | {
       readonly type:
@@ -45,11 +60,11 @@ export type LoginEffect =
     }
   /** Tells this server that the connection exists. */
   | { readonly type: "connection.announce" }
-  /** Between these two, what this server writes is passed to the chart as WRITE and FINISH. */
+  /** From `hold` until `release`, this server's output comes to the chart as WRITE and FINISH. */
   | { readonly type: "output.hold" | "output.release" }
-  /** This server receives everything that was not part of the login, and all further bytes. */
+  /** Passes this server all bytes that were not part of the login, and all further ones. */
   | { readonly type: "input.release" }
-  /** The accepting or the connecting end logs the reason and closes the connection. */
+  /** Logs the reason and closes: `refuse` at the accepting end, `abandon` at the connecting end. */
   | { readonly type: "connection.refuse" | "connection.abandon"; readonly reason: string };
 
 const loginSetup = setup({
@@ -65,19 +80,23 @@ const loginSetup = setup({
   delays: { loginLimit: LOGIN_LIMIT_MS },
 });
 
+/** The transition with which the accepting end gives up. */
 const refuse = (reason: string) =>
   ({
     target: "#login.closed",
     actions: { type: "connection.refuse", params: { reason } },
   }) as const;
+
+/** The transition with which the connecting end gives up. */
 const abandon = (reason: string) =>
   ({
     target: "#login.closed",
     actions: { type: "connection.abandon", params: { reason } },
   }) as const;
+
 const unproved = abandon("did not prove that it knows the password");
 
-const life = loginSetup.createStateConfig({
+const rootState = loginSetup.createStateConfig({
   initial: "idle",
   states: {
     idle: {
@@ -95,6 +114,7 @@ const life = loginSetup.createStateConfig({
         ],
       },
     },
+
     accepting: {
       description:
         "The other server has connected. This server does not know of the connection yet.",
@@ -117,10 +137,12 @@ const life = loginSetup.createStateConfig({
             BAD_INTRODUCTION: refuse("it did not identify itself"),
           },
         },
+
         awaitingRequest: {
           description: "The first login packet asks for a challenge. Its content is ignored.",
           on: { LOGIN_REQUEST: "awaitingResponse" },
         },
+
         awaitingResponse: {
           description:
             "The other server has one attempt to answer a new challenge with a user's password.",
@@ -141,10 +163,11 @@ const life = loginSetup.createStateConfig({
         },
       },
     },
+
     anonymous: {
       description:
         "The other server does not log in. " +
-        "This is allowed while an ensemble is being changed to logins.",
+        "It is admitted unless serverRequireSasl is set, so logins can be enabled gradually.",
       always: [
         {
           guard: "serverRequireSasl",
@@ -153,6 +176,7 @@ const life = loginSetup.createStateConfig({
         { target: "open", actions: "connection.announce" },
       ],
     },
+
     connecting: {
       description:
         "This server logs in. The other server has to prove that it knows the password too.",
@@ -168,6 +192,7 @@ const life = loginSetup.createStateConfig({
         RECEIVED: hot("login.readAnswer"),
         WRITE: hot("output.keep"),
         FINISH: hot("output.keepEnd"),
+        // The child states take these two packets when they are due and valid.
         CHALLENGE: unproved,
         SUCCESS: unproved,
         REFUSAL: abandon("refused this one's login"),
@@ -185,6 +210,7 @@ const life = loginSetup.createStateConfig({
             INTRODUCTION_SENT: "awaitingChallenge",
           },
         },
+
         awaitingChallenge: {
           description: "This server has asked for a challenge.",
           entry: "request.send",
@@ -195,10 +221,11 @@ const life = loginSetup.createStateConfig({
             ],
           },
         },
+
         awaitingProof: {
           description:
             "The response contains a challenge in return. " +
-            "Success counts only with the answer to it.",
+            "SUCCESS counts only if it answers that challenge.",
           entry: "response.send",
           on: {
             SUCCESS: [
@@ -213,6 +240,7 @@ const life = loginSetup.createStateConfig({
         },
       },
     },
+
     open: {
       description:
         "The connection belongs to the election or to Zab. " +
@@ -220,6 +248,7 @@ const life = loginSetup.createStateConfig({
       type: "final",
       entry: "input.release",
     },
+
     closed: {
       description: "Everything that was received or held back is discarded.",
       type: "final",
@@ -230,7 +259,8 @@ const life = loginSetup.createStateConfig({
 export const loginMachine = loginSetup.createMachine({
   id: "login",
   context: ({ input }) => input,
-  ...life,
+  ...rootState,
 });
 
-export type LoginHot = HotIn<typeof life>;
+/** The frequent events that skip the interpreter (`hot`), with the names of their handlers. */
+export type LoginHot = HotIn<typeof rootState>;

@@ -1,35 +1,40 @@
 /**
- * The server that an observer learns from, its master: with `observerMasterPort` one of the
- * followers, so that the leader has fewer learners to serve; otherwise the leader. Source:
- * QuorumPeer.findLearnerMaster, Observer.java. Diagram: observed-server.
+ * Which server an observer learns from, its *master*. With `observerMasterPort` that is one of the
+ * followers, so that the leader has fewer learners to serve; otherwise it is the leader.
  *
- * The peer chart connects and synchronizes; its progress arrives here as the MASTER_ events and
- * OBSERVING.
+ * If no follower accepts the observer, it falls back to the leader. From there it sends an
+ * *inquiry* from time to time, on a second connection, to see whether a follower accepts observers
+ * again, and then moves to that follower.
+ *
+ * This chart only chooses. The peer chart connects and synchronizes, and its progress arrives here
+ * as the MASTER_ events and OBSERVING. Sources: QuorumPeer.findLearnerMaster, Observer.java.
+ * Diagram: docs/charts/observed-server.svg.
  */
 import { assign, setup } from "xstate";
 import { chartActions, type HotIn, hot } from "../chart-actions.ts";
 import type { Epoch, ServerId, Zxid } from "../vocabulary.ts";
 
 /**
- * A follower accepts observers as soon as it serves, which is a moment after its leader was
- * elected. If all refuse for so long, the leader is used: the port may not be configured there.
- * Apache's observers try the followers forever.
+ * How long an observer tries the followers before it uses the leader. A follower accepts observers
+ * as soon as it serves, which is a moment after its leader was elected. If all refuse for longer,
+ * the port may not be configured there. Apache's observers try the followers forever.
  */
-export const PATIENCE_MS = 1000;
-/**
- * While an observer learns from the leader, it looks for a follower that accepts observers so
- * often.
- */
+export const TRY_FOLLOWERS_FOR_MS = 1000;
+
+/** The time between two inquiries of an observer that learns from the leader. */
 export const SEARCH_EVERY_MS = 5000;
+
 /** A follower answers at once, unless its machine is overloaded; another program may be silent. */
 const ANSWER_WITHIN_MS = 5000;
 
 interface ObservedServerInput {
+  /** Whether `observerMasterPort` is set. */
   readonly usesFollowers: boolean;
+
   readonly syncLimitMs: number;
 }
 
-/** The history with which an election begins, and the time to wait before. */
+/** The history with which the observer begins an election, and how long it waits before that. */
 interface Look {
   readonly zxid: Zxid;
   readonly currentEpoch: Epoch;
@@ -39,33 +44,44 @@ interface Look {
 interface ObservedServerContext extends ObservedServerInput {
   /** The follower that was chosen or asked last; null if the leader was chosen. */
   readonly follower: ServerId | null;
+
+  /** The election that the latest LEADERLESS has asked for. */
   readonly look: Look | null;
+
+  /** Whether a master has ever accepted this observer. */
   readonly hasObserved: boolean;
-  /** Whether the followers have refused for too long. */
+
+  /** Whether the followers have refused for too long, so that the leader is to be chosen. */
   readonly impatient: boolean;
 }
 
 export type ObservedServerEvent =
+  /** The observer needs an election to find out who leads. */
   | { readonly type: "LEADERLESS"; readonly look: Look }
-  /** The peer chart connects to this follower; null: to the leader. */
+  /** The peer chart connects to this follower, or to the leader if `follower` is null. */
   | { readonly type: "CHOSEN"; readonly follower: ServerId | null }
+  /** In this order: the socket is open, the master has answered, the observer serves, it ends. */
   | { readonly type: "MASTER_CONNECTED" | "MASTER_ACCEPTED" | "OBSERVING" | "MASTER_LOST" }
   | { readonly type: "INQUIRY_CONNECTED"; readonly follower: ServerId }
   /** INQUIRY_CLOSED also means that there is no follower to ask. */
   | { readonly type: "INQUIRY_ACCEPTED" | "INQUIRY_REFUSED" | "INQUIRY_CLOSED" }
+  /** A turn of the event loop has ended; no request of a client waits for the leader any more. */
   | { readonly type: "TURN_ENDED" | "CLIENTS_ANSWERED" };
 
+/** What the chart asks its server to do. */
 export type ObservedServerEffect =
+  /** Starts the election that the context's `look` describes. */
   | { readonly type: "election.look" }
   /**
-   * Connects to the next follower's `observerMasterPort`; sends OBSERVERINFO there; closes that
-   * connection.
+   * `open` connects to the next follower's `observerMasterPort`, `introduce` sends OBSERVERINFO
+   * there, and `close` closes that connection.
    */
   | { readonly type: "inquiry.open" | "inquiry.introduce" | "inquiry.close" }
-  /** `answer` is reported if the follower has sent nothing. */
+  /** Leaves the follower out for a while. `answer` is logged if the follower has sent no bytes. */
   | { readonly type: "follower.avoid"; readonly answer: string }
+  /** `trust` ends the avoidance of the follower; `pause` makes new writes of clients wait. */
   | { readonly type: "follower.trust" | "clients.pause" }
-  /** Ends the connection to the master, because of what the follower does. */
+  /** Ends the connection to the master. `because` completes the sentence "server N ...". */
   | { readonly type: "master.leave"; readonly because: string };
 
 const observedSetup = setup({
@@ -77,31 +93,35 @@ const observedSetup = setup({
   actions: chartActions<ObservedServerEffect>(),
   guards: {
     usesFollowers: ({ context }) => context.usesFollowers,
-    isLeader: ({ context }) => context.follower === null,
-    delayed: ({ event }) => event.type === "LEADERLESS" && event.look.delayMs > 0,
+    leaderWasChosen: ({ context }) => context.follower === null,
+    electionIsDelayed: ({ event }) => event.type === "LEADERLESS" && event.look.delayMs > 0,
   },
   delays: {
     lookDelay: ({ context }) => context.look?.delayMs ?? 0,
     syncLimit: ({ context }) => context.syncLimitMs,
-    patience: PATIENCE_MS,
+    patience: TRY_FOLLOWERS_FOR_MS,
     searchInterval: SEARCH_EVERY_MS,
     answerLimit: ANSWER_WITHIN_MS,
   },
 });
 
-const noteLook = observedSetup.assign({
+const storeLook = observedSetup.assign({
   look: ({ event }) => ("look" in event ? event.look : null),
 });
-const noteFollower = observedSetup.assign({
+
+const storeFollower = observedSetup.assign({
   follower: ({ event }) => ("follower" in event ? event.follower : null),
 });
-const avoid = (answer: string) => ({ type: "follower.avoid", params: { answer } }) as const;
-const silence = avoid(`nothing for ${ANSWER_WITHIN_MS} ms`);
 
+const avoidFollower = (answer: string) => ({ type: "follower.avoid", params: { answer } }) as const;
+const avoidSilentFollower = avoidFollower(`nothing for ${ANSWER_WITHIN_MS} ms`);
+
+/** The transitions for LEADERLESS: the election starts after its delay, or at once. */
 const lookOrDelay = [
-  { guard: "delayed", target: "delaying", actions: noteLook },
-  { actions: [noteLook, "election.look"] },
+  { guard: "electionIsDelayed", target: "delaying", actions: storeLook },
+  { actions: [storeLook, "election.look"] },
 ] as const;
+
 const delaying = {
   description:
     "The election waits for a random time, " +
@@ -109,20 +129,21 @@ const delaying = {
   after: { lookDelay: { target: "ready", actions: "election.look" } },
 } as const;
 
-const life = observedSetup.createStateConfig({
+const rootState = observedSetup.createStateConfig({
   initial: "detached",
-  // A server that a reconfig is turning into a voter connects without a choice.
+  // A server that a reconfig is turning into a voter connects without asking this chart.
   on: { MASTER_CONNECTED: {}, MASTER_ACCEPTED: {}, OBSERVING: {}, MASTER_LOST: {} },
   states: {
     detached: {
-      description: "The observer has no master, and has not tried one since it lost the last.",
+      description: "The observer has no master, and has not tried one since it lost its last.",
       initial: "ready",
-      on: { CHOSEN: { target: "seeking", actions: noteFollower } },
+      on: { CHOSEN: { target: "seeking", actions: storeFollower } },
       states: {
         ready: { description: "An election finds the leader.", on: { LEADERLESS: lookOrDelay } },
         delaying,
       },
     },
+
     seeking: {
       description:
         "The followers are tried in turn, " +
@@ -130,14 +151,14 @@ const life = observedSetup.createStateConfig({
       initial: "ready",
       exit: assign({ impatient: false }),
       after: { patience: { actions: assign({ impatient: true }) } },
-      on: { CHOSEN: { target: ".ready", actions: noteFollower } },
+      on: { CHOSEN: { target: ".ready", actions: storeFollower } },
       states: {
         ready: {
           description: "A connection is being opened, or an election follows one that failed.",
           on: {
             LEADERLESS: lookOrDelay,
             MASTER_CONNECTED: [
-              { guard: "isLeader", target: "#observed-server.atLeader" },
+              { guard: "leaderWasChosen", target: "#observed-server.atLeader" },
               "awaitingAnswer",
             ],
           },
@@ -149,18 +170,23 @@ const life = observedSetup.createStateConfig({
           after: {
             answerLimit: {
               target: "ready",
-              actions: [silence, { type: "master.leave", params: { because: "does not answer" } }],
+              actions: [
+                avoidSilentFollower,
+                { type: "master.leave", params: { because: "does not answer" } },
+              ],
             },
           },
           on: { MASTER_ACCEPTED: "#observed-server.atFollower", MASTER_LOST: "ready" },
         },
       },
     },
+
     atFollower: {
       description: "The observer learns from a follower.",
       entry: [assign({ hasObserved: true }), "follower.trust"],
       on: { MASTER_LOST: "detached" },
     },
+
     atLeader: {
       description: "The observer learns from the leader.",
       initial: "attached",
@@ -168,17 +194,19 @@ const life = observedSetup.createStateConfig({
       states: {
         attached: {
           description:
-            "The leader may wait for a quorum. " +
+            "The observer joins the leader, which may still wait for a quorum. " +
             "Without observerMasterPort, the observer stays here.",
           on: {
             MASTER_ACCEPTED: { actions: assign({ hasObserved: true }) },
             OBSERVING: { guard: "usesFollowers", target: "resting" },
           },
         },
+
         resting: {
-          description: "The observer serves, and will ask a follower.",
+          description: "The observer serves clients, and waits until it asks a follower again.",
           after: { searchInterval: "asking" },
         },
+
         asking: {
           description: "A second connection asks a follower whether it accepts observers.",
           initial: "connecting",
@@ -189,35 +217,40 @@ const life = observedSetup.createStateConfig({
               description: "A refused connection is normal while the follower is down.",
               after: { answerLimit: "#observed-server.atLeader.resting" },
               on: {
-                INQUIRY_CONNECTED: { target: "introduced", actions: noteFollower },
+                INQUIRY_CONNECTED: { target: "introduced", actions: storeFollower },
                 INQUIRY_CLOSED: "#observed-server.atLeader.resting",
               },
             },
+
             introduced: {
               description:
                 "Only LEADERINFO shows that a follower, and not another program, uses the port.",
               entry: "inquiry.introduce",
               after: {
-                answerLimit: { target: "#observed-server.atLeader.resting", actions: silence },
+                answerLimit: {
+                  target: "#observed-server.atLeader.resting",
+                  actions: avoidSilentFollower,
+                },
               },
               on: {
                 INQUIRY_ACCEPTED: "#observed-server.atLeader.draining",
                 INQUIRY_REFUSED: {
                   target: "#observed-server.atLeader.resting",
-                  actions: avoid(""),
+                  actions: avoidFollower(""),
                 },
                 INQUIRY_CLOSED: {
                   target: "#observed-server.atLeader.resting",
-                  actions: avoid("it closed the connection"),
+                  actions: avoidFollower("it closed the connection"),
                 },
               },
             },
           },
         },
+
+        // The leader stays in office. So a write that it has not answered when the observer leaves
+        // may still take effect, and could not be sent again through the follower.
         draining: {
-          description:
-            "New writes wait. The leader continues, " +
-            "so a write that it has not answered cannot be sent again.",
+          description: "New writes wait until the leader has answered those that are under way.",
           entry: "clients.pause",
           after: { syncLimit: "#observed-server.changing" },
           on: {
@@ -227,13 +260,14 @@ const life = observedSetup.createStateConfig({
         },
       },
     },
+
     changing: {
       description:
         "The observer leaves the leader for the follower that has answered, without any delay.",
       entry: { type: "master.leave", params: { because: "accepts observers again" } },
       on: {
-        LEADERLESS: { actions: [noteLook, "election.look"] },
-        CHOSEN: { target: "seeking", actions: noteFollower },
+        LEADERLESS: { actions: [storeLook, "election.look"] },
+        CHOSEN: { target: "seeking", actions: storeFollower },
       },
     },
   },
@@ -248,7 +282,8 @@ export const observedServerMachine = observedSetup.createMachine({
     hasObserved: false,
     impatient: false,
   }),
-  ...life,
+  ...rootState,
 });
 
-export type ObservedServerHot = HotIn<typeof life>;
+/** The frequent events that skip the interpreter (`hot`), with the names of their handlers. */
+export type ObservedServerHot = HotIn<typeof rootState>;

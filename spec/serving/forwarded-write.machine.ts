@@ -1,26 +1,28 @@
 /**
- * A write, a sync or a move on the server of its client, while leaders come and go (decision 9).
- * Diagram: forwarded-write.
+ * One request that needs the leader, on the server to which its client is connected. It is a write,
+ * a sync, or a *move*: the txn that records that a session continues on a new connection.
  *
- * Compiled to one integer per request. An event that a state does not list does not concern that
- * request. Difference from Apache ZooKeeper, which closes every connection when a role ends: here a
- * write outlives its leader.
+ * Apache ZooKeeper closes every connection when a server loses its leader. Here the client stays
+ * connected, and its request outlives the leader (docs/decisions/0009). The chart decides whether a
+ * write may be sent to the next leader without taking effect twice. A *role* is the server's term
+ * under one leader.
+ *
+ * The chart is compiled to a table, so the state of a request is one integer. An event that a state
+ * does not list does not concern that request. Diagram: docs/charts/forwarded-write.svg.
  */
 import { setup } from "xstate";
 import { chartActions } from "../chart-actions.ts";
 
 export type ForwardedWriteEvent =
-  /** The request has its place in the order of its session. */
+  /** The request has its place in the order of its session's requests. */
   | { readonly type: "WRITE_QUEUED" }
   | { readonly type: "SYNC_QUEUED" }
-  /**
-   * The client has been told that its session lives, before the move to this connection is
-   * committed.
-   */
+  /** The client has been told that its session is alive, before the move is committed. */
   | { readonly type: "MOVE_QUEUED" }
   | { readonly type: "MOVE_CONFIRMED" }
   /**
-   * Follows at once if this server has a leader, but not before the connection's move is confirmed.
+   * This server has a leader. The event follows at once after the request is queued, but not before
+   * the move of its connection is confirmed.
    */
   | { readonly type: "LEADER_PRESENT" }
   /** The role has ended, or is about to end. */
@@ -40,6 +42,7 @@ export type ForwardedWriteEvent =
   | { readonly type: "ANSWERED_HERE" }
   | { readonly type: "CONNECTION_ENDED" };
 
+/** What the chart asks its server to do. */
 export type ForwardedWriteEffect =
   /** Sends the request to the leader. */
   | { readonly type: "request.submit" }
@@ -53,6 +56,7 @@ const writeSetup = setup({
   actions: chartActions<ForwardedWriteEffect>(),
 });
 
+/** The transition that sends the request to the leader. */
 const submit = { target: "submitted", actions: "request.submit" } as const;
 
 const write = writeSetup.createStateConfig({
@@ -60,7 +64,7 @@ const write = writeSetup.createStateConfig({
   initial: "waiting",
   states: {
     waiting: {
-      description: "No leader has had the write.",
+      description: "The write has not been sent to any leader.",
       on: {
         LEADER_PRESENT: submit,
         EPOCH_CHANGED: submit,
@@ -68,8 +72,9 @@ const write = writeSetup.createStateConfig({
         CONNECTION_ENDED: "#dropped",
       },
     },
+
     submitted: {
-      description: "The write was sent to the present leader.",
+      description: "The write was sent to the current leader.",
       on: {
         COMMITTED: "#answered",
         ANSWERED_HERE: "#answered",
@@ -77,6 +82,7 @@ const write = writeSetup.createStateConfig({
         CONNECTION_ENDED: "#orphaned",
       },
     },
+
     inDoubt: {
       description:
         "The last leader may have proposed the write. " +
@@ -91,6 +97,7 @@ const write = writeSetup.createStateConfig({
         CONNECTION_ENDED: "#orphaned",
       },
     },
+
     givenUp: {
       description:
         "This server cannot know the outcome. No later request of the connection is submitted.",
@@ -106,11 +113,12 @@ const sync = writeSetup.createStateConfig({
   on: { CONNECTION_ENDED: "#dropped" },
   states: {
     waiting: {
-      description: "No leader will answer the sync.",
+      description: "The sync waits for a leader to send it to.",
       on: { LEADER_PRESENT: submit, EPOCH_CHANGED: submit, EPOCH_CONTINUED: submit },
     },
+
     submitted: {
-      description: "The sync was sent to the present leader.",
+      description: "The sync was sent to the current leader.",
       on: { SYNCED: "#synced", ANSWERED_HERE: "#answered", LEADER_LOST: "waiting" },
     },
   },
@@ -122,22 +130,24 @@ export const forwardedWriteMachine = writeSetup.createMachine({
   states: {
     received: {
       description:
-        "The ensemble has no part in the request so far. Reads and refused requests remain here.",
+        "The request does not involve the leader so far. Reads and refused requests remain here.",
       on: { WRITE_QUEUED: "write", SYNC_QUEUED: "sync", MOVE_QUEUED: "move" },
     },
     write,
     sync,
+
     move: {
       description:
         "Writes of older connections may still take effect, " +
         "so all requests but pings and logins wait.",
       on: { MOVE_CONFIRMED: "answered", CONNECTION_ENDED: "dropped" },
     },
+
     answered: { id: "answered", type: "final", description: "The reply is written." },
     synced: {
       id: "synced",
       type: "final",
-      description: "This server answers the sync in its turn, like a read.",
+      description: "This server answers the sync in the order of the session, like a read.",
     },
     dropped: {
       id: "dropped",

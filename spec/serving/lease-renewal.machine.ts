@@ -1,55 +1,63 @@
 /**
- * How a server renews the leases of its clients (decision 9). Diagram: lease-renewal.
+ * How a server renews the *leases* of its clients. A lease is the time for which the server knows
+ * that a session cannot expire, and may therefore answer its client (docs/decisions/0009).
  *
  * A client with the session timeout T believes in its session, and in its locks, until 2T/3 after
- * the last thing that it has received. So a server may send it something only while the session
- * cannot expire within that time.
+ * the last thing that it has received. A server that is cut off from the leader must not keep that
+ * belief alive while the leader expires the session. So a server may send a client something only
+ * while the session cannot expire within the next 2T/3.
  *
- * A server reports the clients that it has heard, and the leader confirms the report after a quorum
- * has answered a ping. Then no leader, present or future, expires such a session until T after its
- * client was heard. Clocks need not show the same time; spec/proof/lease.ts has the bound on their
- * drift.
+ * A server sends the leader a *report* of the clients that it has heard from. The leader *confirms*
+ * the report after a quorum has answered a ping. Then no leader, current or future, expires such a
+ * session until T after its client was heard. Clocks need not show the same time;
+ * spec/proof/lease.ts has the bound on their drift.
  *
- * Many idle clients cause a report per round trip, so the chart is compiled to an integer. An event
- * that a state does not list changes nothing. The timers only send clients away: whether a client
- * is answered depends on its lease alone.
+ * The timers of this chart only disconnect clients: whether a client is answered depends on its
+ * lease alone. Many idle clients cause a report per round trip, so the chart is compiled to a
+ * table. An event that a state does not list changes nothing. Diagram:
+ * docs/charts/lease-renewal.svg.
  */
 import { setup } from "xstate";
 import { implementing } from "../abstract-actions.ts";
 import { chartActions, type HotIn, hot } from "../chart-actions.ts";
 
-// Ages of a lease, as parts of T.
+// The following constants are fractions of the session timeout T. The age of a lease is the time
+// since its client was heard, as far as the leader has confirmed that.
+
 /**
- * From this age on, the client is reported at once instead of at the next tick, so that a busy one
- * never waits.
+ * From this age on, the client is reported at once instead of with the next periodic report, so
+ * that a busy client never waits.
  */
 export const RENEW_FROM = 1 / 6;
+
+/** Up to this age the client may be answered, since it then believes in its session until T. */
 export const ANSWER_UNTIL = 1 / 3;
-/** The client is sent away, and has the other half of T to find a server that has a leader. */
+
+/** At this age the client is disconnected. It has the rest of T to find a server with a leader. */
 export const SEND_AWAY_FROM = 1 / 2;
-/** Part of T that the leader has for its confirmation. */
+
+/** The time that the leader has to confirm a report. */
 export const CONFIRM_WITHIN = 1 / 6;
-/**
- * A session expires so much later than T, which allows for clocks that drift and for answers that
- * are under way.
- */
+
+/** A session expires this much later than T, to allow for clock drift and answers under way. */
 export const EXPIRY_MARGIN = 1 / 100;
 
 /**
- * CONFIRM_WITHIN in ms. A leader whose last confirmation took `lastMs` is slow and not dead, and
- * gets twice that time.
+ * How long the leader may take to confirm a report, for a session with this timeout. A leader whose
+ * last confirmation was late is slow and not dead, so it gets twice the time that it needed then.
  */
-export function confirmLimitMs(timeoutMs: number, lastMs: number): number {
-  return Math.max(timeoutMs * CONFIRM_WITHIN, Math.min(2 * lastMs, timeoutMs * SEND_AWAY_FROM));
+export function confirmLimitMs(timeoutMs: number, lastConfirmationMs: number): number {
+  const forSlowLeaderMs = Math.min(2 * lastConfirmationMs, timeoutMs * SEND_AWAY_FROM);
+  return Math.max(timeoutMs * CONFIRM_WITHIN, forSlowLeaderMs);
 }
 
 /** A check looks at every session, so deadlines that lie closer together than this share one. */
-const BETWEEN_CHECKS_MS = 25;
+const MIN_CHECK_INTERVAL_MS = 25;
 
 export type LeaseEvent =
-  /** A role has started in an ensemble. This server may be the leader itself. */
+  /** This server has begun to serve in an ensemble. It may be the leader itself. */
   | { readonly type: "LEADER_FOUND" }
-  /** A standalone or read-only role has started. */
+  /** This server has begun to serve standalone, or read-only. */
   | { readonly type: "STARTED_ALONE" }
   | { readonly type: "ROLE_ENDED" }
   | { readonly type: "CLIENT_HEARD" }
@@ -61,18 +69,22 @@ export type LeaseEvent =
   | { readonly type: "REPORT_CONFIRMED" }
   /** A client has asked for a session, so there is one more deadline. */
   | { readonly type: "SESSION_REQUESTED" }
-  /** `minTimeoutMs`: the shortest session timeout that this server grants. */
+  /**
+   * A turn of the event loop has ended. `minTimeoutMs` is the shortest session timeout that this
+   * server grants.
+   */
   | { readonly type: "TURN_ENDED"; readonly minTimeoutMs: number }
   /** The two results of `clients.sendAway`. */
   | { readonly type: "CLIENTS_REMAIN"; readonly nextDeadlineInMs: number }
   | { readonly type: "NO_CLIENT_REMAINS" };
 
+/** What the chart asks its server to do. */
 export type LeaseEffect =
   /** Tells the leader which clients were heard since the last report. */
   | { readonly type: "report.send" }
-  /** The leases of the reported clients count from when they were heard. */
+  /** Makes the leases of the reported clients count from when they were heard. */
   | { readonly type: "leases.extend" }
-  /** The time that the leader has for its confirmation counts from now. */
+  /** Starts the time that the leader has for its confirmation. */
   | { readonly type: "wait.begin" }
   /** Disconnects the clients whose deadlines have passed. */
   | { readonly type: "clients.sendAway" };
@@ -85,16 +97,21 @@ const leaseSetup = setup({
       event.type === "TURN_ENDED" ? Math.ceil(event.minTimeoutMs * CONFIRM_WITHIN) : 0,
     nextDeadline: ({ event }) =>
       Math.max(
-        BETWEEN_CHECKS_MS,
+        MIN_CHECK_INTERVAL_MS,
         event.type === "CLIENTS_REMAIN" ? Math.ceil(event.nextDeadlineInMs) : 0,
       ),
-    betweenChecks: BETWEEN_CHECKS_MS,
+    betweenChecks: MIN_CHECK_INTERVAL_MS,
   },
 });
 
+/** The transition for a confirmed report. */
 const confirm = (target: string) =>
   ({ target, actions: "leases.extend", meta: implementing("renewLease") }) as const;
+
 const beginWithoutLeader = { target: "#leaderless", actions: "wait.begin" } as const;
+
+// While no leases are renewed, these three states disconnect each client at its deadline.
+// `leaderless` and `overdue` share them.
 
 const checking = leaseSetup.createStateConfig({
   description:
@@ -105,13 +122,15 @@ const checking = leaseSetup.createStateConfig({
     NO_CLIENT_REMAINS: "empty",
   },
 });
+
 const waiting = {
   description: "No client's deadline has passed.",
   after: { nextDeadline: "checking" },
 } as const;
+
 const empty = { description: "No client has a session here." } as const;
 
-const life = leaseSetup.createStateConfig({
+const rootState = leaseSetup.createStateConfig({
   initial: "leaderless",
   on: {
     CLIENT_HEARD: hot("lease.request"),
@@ -125,6 +144,7 @@ const life = leaseSetup.createStateConfig({
       initial: "checking",
       states: { checking, waiting, empty },
     },
+
     alone: {
       description:
         "No other server can expire this server's sessions, so it renews their leases itself.",
@@ -133,9 +153,10 @@ const life = leaseSetup.createStateConfig({
         ROLE_ENDED: beginWithoutLeader,
       },
     },
+
     confirmed: {
       id: "confirmed",
-      description: "The leader owes no confirmation.",
+      description: "The leader has confirmed every report so far.",
       initial: "idle",
       on: { ROLE_ENDED: beginWithoutLeader },
       states: {
@@ -146,11 +167,12 @@ const life = leaseSetup.createStateConfig({
         },
       },
     },
+
     reported: {
       id: "reported",
       description:
         "The leader has a report to confirm. " +
-        "There is one at a time, since a confirmation does not name it.",
+        "Only one is under way at a time, since a confirmation does not name its report.",
       initial: "idle",
       after: { confirmLimit: "overdue" },
       on: { ROLE_ENDED: "leaderless" },
@@ -165,6 +187,7 @@ const life = leaseSetup.createStateConfig({
         },
       },
     },
+
     overdue: {
       description:
         "The leader, or its quorum, does not answer. Each client is sent away at its deadline.",
@@ -176,7 +199,8 @@ const life = leaseSetup.createStateConfig({
         empty: { ...empty, on: { SESSION_REQUESTED: "gathering" } },
         gathering: {
           description:
-            "A new client may have the earliest deadline. Those that follow it share its check.",
+            "A new client may have the earliest deadline. " +
+            "Clients that arrive just after it share its check.",
           after: { betweenChecks: "checking" },
         },
       },
@@ -184,6 +208,7 @@ const life = leaseSetup.createStateConfig({
   },
 });
 
-export const leaseRenewalMachine = leaseSetup.createMachine({ id: "lease-renewal", ...life });
+export const leaseRenewalMachine = leaseSetup.createMachine({ id: "lease-renewal", ...rootState });
 
-export type LeaseHot = HotIn<typeof life>;
+/** The frequent events that skip the interpreter (`hot`), with the names of their handlers. */
+export type LeaseHot = HotIn<typeof rootState>;

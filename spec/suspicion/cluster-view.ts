@@ -1,9 +1,17 @@
 /**
  * What a server concludes from the heartbeats of the other members: whether its leader works,
- * whether a quorum would replace that leader, and who can lead if votes cannot decide it (decision
- * 13). These functions have no memory; the suspicion chart decides when a verdict has lasted long
- * enough. Sources: pre-vote and check quorum in Ongaro's thesis, sections 9.6 and 6.2;
- * quorum-connected leaders in "Omni-Paxos" (EuroSys 2023), section 5.
+ * whether a quorum would replace that leader, and who can lead if votes cannot decide it
+ * (docs/decisions/0013).
+ *
+ * At each heartbeat interval, or *beat*, a server collects a `ClusterView`. From it, `statusOf`
+ * computes the server's next heartbeat, and `verdictOf` an event for suspicion.machine.ts. These
+ * functions have no memory; that chart decides when a verdict has lasted long enough to act on it.
+ *
+ * A *pre-vote* says "I would replace the leader". It lets a server keep its role until a quorum
+ * agrees. A server is *quorum-connected* if messages pass both ways between it and a quorum.
+ *
+ * Sources: pre-vote and check quorum in Ongaro's thesis, sections 9.6 and 6.2; quorum-connected
+ * leaders in "Omni-Paxos" (EuroSys 2023), section 5.
  */
 import { beats } from "../election/vote-order.ts";
 import { canLead, isQuorum, isVoter, type QuorumConfig } from "../quorum.ts";
@@ -11,102 +19,131 @@ import { type Epoch, NO_ZXID, type ServerId, type Vote, type Zxid } from "../voc
 
 /** What a server knows about itself, whatever the others say. */
 export interface LocalStatus {
-  /** The server that it has elected, which may be itself; null if it has no role. */
+  /** The leader that the server has elected, which may be itself; null if it has no role. */
   readonly leader: ServerId | null;
+
   /**
-   * Whether it takes part in an election. A server without a role that does not is waiting for its
-   * disk.
+   * Whether the server takes part in an election. A server that has no role and is not looking
+   * waits for its disk.
    */
   readonly isLooking: boolean;
-  /** Whether it serves in its role. */
+
+  /** Whether the server has finished synchronization, and serves in its role. */
   readonly isEstablished: boolean;
+
   /**
    * "busy": a write has been waiting for a beat. "failed": the disk is full, or has written nothing
    * for initLimit.
    */
   readonly disk: "works" | "busy" | "failed";
-  /** Its history, as in its vote. */
+
+  /** With `zxid`, how recent the server's history is, as in its vote. */
   readonly currentEpoch: Epoch;
+
+  /** The last logged txn; NO_ZXID if the server has lost its history. */
   readonly zxid: Zxid;
+
+  /** The newest epoch that the server has promised to follow. */
   readonly acceptedEpoch: Epoch;
 }
 
 /** What a heartbeat says about its sender. A server casts its pre-vote by naming no leader. */
 export interface Status extends LocalStatus {
-  /** Whether it reaches a quorum. */
+  /** Whether messages pass both ways between the sender and a quorum. */
   readonly isQuorumConnected: boolean;
+
   /**
-   * Whether it has the pre-votes of a quorum. Servers that reach less than a quorum cannot count
-   * them themselves.
+   * Whether the sender has seen the pre-votes of a quorum. Servers that reach less than a quorum
+   * cannot count them themselves.
    */
   readonly hasPreVotes: boolean;
-  /** Whether it reaches a quorum that looks for a leader and has no later history than its own. */
+
+  /** Whether the sender reaches a quorum that looks for a leader and has no later history. */
   readonly isElectable: boolean;
 }
 
+/** Another member, as its latest heartbeat describes it. */
 export interface Peer extends Status {
   readonly id: ServerId;
-  /** Whether it hears this server too. */
+
+  /** Whether that member receives this server's heartbeats too. */
   readonly hearsUs: boolean;
+
   /**
    * False if only one of the two servers knows the id of its ensemble (spec/ensemble/identity.ts).
    */
   readonly sharesIdentity: boolean;
 }
 
+/** Everything that one server knows about the ensemble at one beat. */
 export interface ClusterView {
   readonly self: ServerId;
   readonly quorum: QuorumConfig;
   readonly own: LocalStatus;
+
   /** The members whose heartbeats arrive. */
   readonly peers: readonly Peer[];
+
   /**
-   * Those of them that were silent a moment ago. They would be no better leaders, and their
-   * pre-votes may be old.
+   * The peers that were silent a moment ago. They would be no better leaders, and their pre-votes
+   * may be old.
    */
   readonly unsteady: readonly ServerId[];
-  /** Connected servers that send no heartbeats, such as Apache's. Only syncLimit judges them. */
+
+  /** Connected servers that send no heartbeats, such as Apache's. They are never suspected. */
   readonly others: readonly ServerId[];
+
   /** For a serving leader: the followers that it hears on either connection. Otherwise null. */
   readonly followers: readonly ServerId[] | null;
+
   /** For a learner: whether neither heartbeats nor bytes of its leader arrive. */
   readonly isLeaderSilent: boolean;
+
   /**
-   * For a follower that has just elected it: whether the leader refuses connections, and its
-   * election connection has ended.
+   * For a follower that has just elected its leader: whether that leader refuses connections, and
+   * its election connection has ended.
    */
   readonly hasLeaderEnded: boolean;
-  /**
-   * A later acceptedEpoch than this one is forged or damaged, and no reason to begin a new epoch.
-   */
+
+  /** An acceptedEpoch beyond this one is forged or damaged, and no reason to begin a new epoch. */
   readonly lastPlausibleEpoch: number;
 }
 
-/** Why a leader does not work. */
+/**
+ * Why a leader is suspected: nothing arrives from it, its disk has failed, it reaches no quorum, or
+ * (for a leader that is not established yet) another server has the better claim.
+ */
 export type Failing = "silent" | "disk" | "no quorum" | "rival";
 
+/** The verdict that this server's leader, which may be the server itself, does not work. */
 export interface Suspected {
   readonly type: "LEADER_SUSPECTED";
   readonly leader: ServerId;
   readonly failing: Failing;
+
   /** Whether this server serves under that leader. */
   readonly isEstablished: boolean;
+
   /**
-   * Whether a quorum would replace the leader, and whether it needs this server's pre-vote for
-   * that.
+   * Whether a quorum would replace the leader: "none" if not, "with us" if it would once this
+   * server adds its pre-vote, and "without us" if the others have already decided so.
    */
   readonly quorum: "none" | "with us" | "without us";
+
   /** The members whose heartbeats arrive. */
   readonly heard: readonly ServerId[];
 }
 
+/** What a server concludes at one beat. Each verdict is an event of the suspicion chart. */
 export type Verdict =
+  /** This server has no leader, and the heartbeats suggest none. */
   | { readonly type: "NO_LEADER" }
   | { readonly type: "LEADER_WORKS" }
   | Suspected
+  /** The server that was just elected has ended before it could lead. */
   | { readonly type: "LEADER_ENDED" }
   /**
-   * This server leads, and `server` cannot join it, because that one has accepted a later epoch.
+   * This server leads, and `server` cannot join it, because `server` has accepted a later epoch.
    */
   | { readonly type: "EPOCH_OVERTAKEN"; readonly server: ServerId; readonly epoch: Epoch }
   /** This server leads, and `server` has the history of a later epoch. */
@@ -115,180 +152,234 @@ export type Verdict =
   | { readonly type: "CANDIDATE_FOUND"; readonly vote: Vote }
   /** This server looks for a leader, and a peer says that it is an established one. */
   | { readonly type: "LEADER_CLAIMED"; readonly leader: ServerId }
-  /**
-   * Only this server could lead, but `ahead` have a later history, and it needs them for a quorum.
-   */
+  /** Only this server could lead, but it needs the servers `ahead`, which have a later history. */
   | { readonly type: "HISTORY_ELSEWHERE"; readonly ahead: readonly ServerId[] };
 
-/** `preVotes`: whether this server would replace its leader. */
+/**
+ * What this server says in its heartbeats.
+ * @param preVotes whether this server would replace its leader
+ */
 export function statusOf(view: ClusterView, preVotes: boolean): Status {
-  const told = preVotes ? { ...view.own, leader: null } : view.own;
+  const announced = preVotes ? { ...view.own, leader: null } : view.own;
+  const castsPreVote = (server: LocalStatus): boolean => server.leader === null && canVote(server);
+
   return {
     isQuorumConnected: isQuorumConnected(view),
-    hasPreVotes: hasQuorum(
-      steady(view),
-      told,
-      (server) => server.leader === null && canVote(server),
-    ),
+    hasPreVotes: hasQuorum(withoutUnsteadyPeers(view), announced, castsPreVote),
     isElectable: isElectable(view),
-    ...told,
+    ...announced,
   };
 }
 
+/** What this server concludes about its leader, or about the election if it has no leader. */
 export function verdictOf(view: ClusterView): Verdict {
   const { leader, isLooking, isEstablished } = view.own;
   if (view.hasLeaderEnded) return { type: "LEADER_ENDED" };
   if (leader === null) return isLooking ? electionVerdict(view) : { type: "NO_LEADER" };
-  const failing = failingOf(view);
+
+  const failing = leaderFailureOf(view);
   if (failing === null) return epochVerdict(view);
-  const heard = view.peers.map(({ id }) => id);
+
   return {
     type: "LEADER_SUSPECTED",
     leader,
     failing,
     isEstablished,
     quorum: quorumAgainst(view, leader),
-    heard,
+    heard: view.peers.map(({ id }) => id),
   };
 }
 
+// --- Counting servers
+
 /** The voters with which messages pass in both directions. */
-function reached({ quorum, peers }: ClusterView): readonly Peer[] {
+function connectedVoters({ quorum, peers }: ClusterView): readonly Peer[] {
   return peers.filter(({ id, hearsUs }) => hearsUs && isVoter(quorum, id));
 }
 
-function steady(view: ClusterView): ClusterView {
+function withoutUnsteadyPeers(view: ClusterView): ClusterView {
   return { ...view, peers: view.peers.filter(({ id }) => !view.unsteady.includes(id)) };
 }
 
-/** Whether those of this server and its reached peers that meet the condition are a quorum. */
+/**
+ * Whether a quorum meets the condition, among this server and the peers that hear it.
+ * @param own the status with which this server is counted
+ */
 function hasQuorum(
   view: ClusterView,
   own: LocalStatus,
-  counts: (server: LocalStatus) => boolean,
+  condition: (server: LocalStatus) => boolean,
 ): boolean {
   const { self, quorum, peers } = view;
-  return isQuorum(quorum, (id) =>
-    id === self
-      ? counts(own)
-      : peers.some((peer) => peer.id === id && peer.hearsUs && counts(peer)),
-  );
+  return isQuorum(quorum, (id) => {
+    if (id === self) return condition(own);
+    return peers.some((peer) => peer.id === id && peer.hearsUs && condition(peer));
+  });
 }
 
-/** Check quorum. A serving leader counts its followers: election ports may fail while it works. */
+/**
+ * Raft's "check quorum". A serving leader counts its followers and not the heartbeats, because the
+ * election ports, which carry the heartbeats, may fail while the leader works.
+ */
 function isQuorumConnected(view: ClusterView): boolean {
   const { self, quorum, followers, others } = view;
-  const connected = followers ?? [...reached(view).map(({ id }) => id), ...others];
+  const connected = followers ?? [...connectedVoters(view).map(({ id }) => id), ...others];
   return isQuorum(quorum, (id) => id === self || connected.includes(id));
 }
 
-function failingOf(view: ClusterView): Failing | null {
+/**
+ * Whether the server may help to give up a leader. It must be able to help establish another one,
+ * which a server that has lost its history cannot. Nor can one that waits for its disk: if all
+ * disks hang, a new leader could not store its epoch, and reads would stop too.
+ */
+function canVote({ disk, zxid }: LocalStatus): boolean {
+  return disk === "works" && zxid !== NO_ZXID;
+}
+
+// --- A server that has a leader
+
+/** Why this server's leader does not work; null if it does. */
+function leaderFailureOf(view: ClusterView): Failing | null {
   const { self, own, peers, isLeaderSilent } = view;
   if (isLeaderSilent) return "silent";
+
+  // A leader judges itself by the same rules as its followers do.
   const leads = own.leader === self;
   const leader = leads
     ? { ...own, isQuorumConnected: isQuorumConnected(view) }
     : peers.find(({ id }) => id === own.leader);
   if (leader?.disk === "failed") return "disk";
   if (leader?.isQuorumConnected === false) return "no quorum";
+
   return leads && !own.isEstablished && hasRival(view) ? "rival" : null;
 }
 
-/**
- * Only servers that can help to establish another leader may give one up. A server that has lost
- * its history cannot. Nor can one that waits for its disk: if all disks hang, a new leader could
- * not store its epoch, and reads would stop too.
- */
-function canVote({ disk, zxid }: LocalStatus): boolean {
-  return disk === "works" && zxid !== NO_ZXID;
-}
-
+/** Whether a quorum would replace the leader that this server suspects. */
 function quorumAgainst(view: ClusterView, leader: ServerId): Suspected["quorum"] {
-  const voters = steady(view);
+  const steady = withoutUnsteadyPeers(view);
+
+  // This server may reach too few servers to count a quorum, so it accepts a peer's count.
+  const peerHasCounted = connectedVoters(steady).some(({ hasPreVotes }) => hasPreVotes);
+  if (hasRival(view) || peerHasCounted) return "without us";
+
   const isAgainst = (server: LocalStatus): boolean => server.leader !== leader && canVote(server);
-  if (hasRival(view) || reached(voters).some(({ hasPreVotes }) => hasPreVotes)) return "without us";
-  return hasQuorum(voters, { ...view.own, leader: null }, isAgainst) ? "with us" : "none";
+  return hasQuorum(steady, { ...view.own, leader: null }, isAgainst) ? "with us" : "none";
 }
 
 /**
- * Whether another leader works and is established, or has a better vote than this server if that
- * leads.
+ * Whether there is a working leader other than ours that takes precedence: it is established, or
+ * this server leads and the other one has the better vote.
  */
 function hasRival(view: ClusterView): boolean {
   const { self, own } = view;
-  return workingLeaders(view).some(
-    (peer) =>
-      peer.id !== own.leader &&
-      (peer.isEstablished || (own.leader === self && isBetter(view, peer))),
-  );
+  return workingLeaders(view).some((peer) => {
+    if (peer.id === own.leader) return false;
+    return peer.isEstablished || (own.leader === self && hasBetterVote(view, peer));
+  });
 }
 
+/** The peers of this ensemble that say that they lead, and reach a quorum. */
 function workingLeaders(view: ClusterView): Peer[] {
-  return reached(view).filter(
+  return connectedVoters(view).filter(
     (peer) => peer.leader === peer.id && peer.isQuorumConnected && peer.sharesIdentity,
   );
 }
 
-function mayElect(server: LocalStatus): boolean {
-  return server.isLooking && canVote(server);
-}
-
-function isElectable(view: ClusterView): boolean {
-  const { self, quorum, own } = view;
-  if (!mayElect(own) || !canLead(quorum, self)) return false;
-  return hasQuorum(view, own, (server) => mayElect(server) && !isLater(server, own));
-}
-
-/** A server can have accepted an epoch that nobody has established, or a flipped bit can say so. */
+/**
+ * The verdict about a leader that works. An established leader also looks for members that refuse
+ * it, because they have accepted a later epoch. That epoch may be one that nobody has established,
+ * or the result of a flipped bit.
+ */
 function epochVerdict({ self, own, peers, lastPlausibleEpoch }: ClusterView): Verdict {
-  const isAhead = ({ hearsUs, acceptedEpoch }: Peer): boolean =>
-    hearsUs && acceptedEpoch > own.acceptedEpoch && acceptedEpoch <= lastPlausibleEpoch;
-  const ahead = own.leader === self && own.isEstablished ? peers.find(isAhead) : undefined;
+  const isEstablishedLeader = own.leader === self && own.isEstablished;
+  if (!isEstablishedLeader) return { type: "LEADER_WORKS" };
+
+  const ahead = peers.find(
+    ({ hearsUs, acceptedEpoch }) =>
+      hearsUs && acceptedEpoch > own.acceptedEpoch && acceptedEpoch <= lastPlausibleEpoch,
+  );
   if (ahead === undefined) return { type: "LEADER_WORKS" };
+
+  // A member with the history of a later epoch would win an election and replace our data, so it is
+  // no reason to begin a new epoch.
   const { id: server, currentEpoch, acceptedEpoch, sharesIdentity } = ahead;
   if (currentEpoch > own.acceptedEpoch) {
     return { type: "OTHER_HISTORY", server, epoch: currentEpoch };
   }
-  return sharesIdentity
-    ? { type: "EPOCH_OVERTAKEN", server, epoch: acceptedEpoch }
-    : { type: "LEADER_WORKS" };
+
+  if (!sharesIdentity) return { type: "LEADER_WORKS" };
+  return { type: "EPOCH_OVERTAKEN", server, epoch: acceptedEpoch };
 }
 
-/** It counts only if votes do not decide the election meanwhile. */
+// --- A server that looks for a leader
+
+/**
+ * Who could lead, as far as heartbeats show. Under a partial partition, a server may never see a
+ * quorum of votes. The chart acts on this verdict only if votes do not decide the election
+ * meanwhile.
+ */
 function electionVerdict(view: ClusterView): Verdict {
   const { self, own } = view;
-  // A leader gives up if a voter with a later history joins it before it is established.
-  const joinable = workingLeaders(view).filter((peer) => peer.isEstablished || !isLater(own, peer));
-  const [leader] = joinable.sort(
-    (a, b) => b.currentEpoch - a.currentEpoch || b.zxid - a.zxid || b.id - a.id,
+
+  // Prefer a server that leads already. But one that is not established yet would give up if a
+  // voter with a later history joined it.
+  const joinable = workingLeaders(view).filter(
+    (peer) => peer.isEstablished || !hasLaterHistory(own, peer),
   );
+  const [leader] = joinable.sort(bestVoteFirst);
   if (leader?.isEstablished) return { type: "LEADER_CLAIMED", leader: leader.id };
   if (leader !== undefined) return { type: "CANDIDATE_FOUND", vote: voteFor(leader.id, leader) };
-  if (
-    isElectable(view) &&
-    !reached(view).some((peer) => peer.isElectable && isBetter(view, peer))
-  ) {
+
+  // Otherwise this server is the candidate, if it is the best of those that could be elected.
+  const voters = connectedVoters(view);
+  const seesBetterCandidate = voters.some((peer) => peer.isElectable && hasBetterVote(view, peer));
+  if (isElectable(view) && !seesBetterCandidate) {
     return { type: "CANDIDATE_FOUND", vote: voteFor(self, own) };
   }
-  const ahead = reached(view).filter((peer) => mayElect(peer) && isLater(peer, own));
-  const isConstrained = mayElect(own) && hasQuorum(view, own, mayElect) && !isElectable(view);
-  if (!isConstrained || ahead.length === 0 || ahead.some((peer) => peer.isQuorumConnected)) {
-    return { type: "NO_LEADER" };
+
+  // Nobody can lead if this server lacks only the history, and those that have it reach no quorum.
+  const ahead = voters.filter((peer) => mayElect(peer) && hasLaterHistory(peer, own));
+  const lacksOnlyHistory = mayElect(own) && hasQuorum(view, own, mayElect) && !isElectable(view);
+  if (lacksOnlyHistory && ahead.length > 0 && !ahead.some((peer) => peer.isQuorumConnected)) {
+    return { type: "HISTORY_ELSEWHERE", ahead: ahead.map(({ id }) => id) };
   }
-  return { type: "HISTORY_ELSEWHERE", ahead: ahead.map(({ id }) => id) };
+
+  return { type: "NO_LEADER" };
 }
 
-function isLater(one: LocalStatus, other: LocalStatus): boolean {
+/** Whether the server is free to help elect a leader. */
+function mayElect(server: LocalStatus): boolean {
+  return server.isLooking && canVote(server);
+}
+
+/** Whether this server reaches a quorum that looks for a leader and has no later history. */
+function isElectable(view: ClusterView): boolean {
+  const { self, quorum, own } = view;
+  if (!mayElect(own) || !canLead(quorum, self)) return false;
+
+  return hasQuorum(view, own, (server) => mayElect(server) && !hasLaterHistory(server, own));
+}
+
+// --- Comparing servers
+
+/** Whether `one` has a later history than `other`: by epoch, then by zxid. */
+function hasLaterHistory(one: LocalStatus, other: LocalStatus): boolean {
   return one.currentEpoch === other.currentEpoch
     ? one.zxid > other.zxid
     : one.currentEpoch > other.currentEpoch;
 }
 
-function isBetter({ self, quorum, own }: ClusterView, peer: Peer): boolean {
+/** Whether the peer would win an election against this server. */
+function hasBetterVote({ self, quorum, own }: ClusterView, peer: Peer): boolean {
   return beats(quorum, voteFor(peer.id, peer), voteFor(self, own));
 }
 
-/** The election chart fills in its round. */
+/** Sorts servers in the order of their votes: by epoch, then zxid, then id, all descending. */
+function bestVoteFirst(one: Peer, other: Peer): number {
+  return other.currentEpoch - one.currentEpoch || other.zxid - one.zxid || other.id - one.id;
+}
+
+/** A vote for this server. Its round is left at 0; the election chart fills in its own. */
 function voteFor(leader: ServerId, { zxid, currentEpoch }: LocalStatus): Vote {
   return { leader, zxid, peerEpoch: currentEpoch, electionEpoch: 0 };
 }

@@ -1,24 +1,39 @@
 /**
- * Whether a server trusts its leader and its disk. Apache ZooKeeper has nothing like it, and waits
- * for syncLimit (decision 13). Diagram: suspicion.
+ * Whether a server trusts its leader and its disk. A machine can freeze without closing a socket.
+ * Apache ZooKeeper then waits for syncLimit; this chart replaces such a leader within about a
+ * second, but keeps one that is merely slow (docs/decisions/0013).
  *
- * At each beat the server draws a verdict from the heartbeats of the others (cluster-view.ts). The
- * chart gets it if it differs from the one in its context. Delays pass by the server's own beats,
- * so a pause of its process counts as one beat.
+ * Servers exchange a heartbeat once per *beat*, 100 ms by default. At each beat a server draws a
+ * *verdict* from the heartbeats of the others (cluster-view.ts), and sends it to this chart if it
+ * has changed. The chart decides when a verdict has lasted long enough to act on it. A server that
+ * suspects its leader first casts a *pre-vote* in its heartbeats, and ends its role only when a
+ * quorum has done the same.
+ *
+ * The chart has two parallel regions, `leader` and `disk`. Its delays are counted in the server's
+ * own beats, so a pause of the process counts as one beat, and does not make the others look
+ * silent. Diagram: docs/charts/suspicion.svg.
  */
 import { assign, setup } from "xstate";
 import { chartActions } from "../chart-actions.ts";
 import type { Epoch, ServerId, Vote } from "../vocabulary.ts";
 import type { Failing, Suspected, Verdict } from "./cluster-view.ts";
 
-/** A server is silent after so many beats, unless its heartbeats have been late recently. */
+/** A server counts as silent after this many beats, unless its heartbeats were late recently. */
 export const BEATS_OF_SILENCE = 5;
-/** Longer than what is true only while a server restarts or a leader is replaced. */
+
+/**
+ * A verdict that lasts this many beats is not just the effect of a restart or a change of leader.
+ */
 const BEATS_TO_CONFIRM = 20;
+
 /** An election waits for the log, two epochs and the history, one after the other. */
 const WRITES_PER_ELECTION = 4;
-/** A write that takes so long is reported. */
+
+/** A write that takes this long is logged as a stall. */
 const STALLED_AFTER_MS = 2500;
+
+/** False alarms are forgotten once a leader has lasted this many times syncLimit. */
+const SYNC_LIMITS_UNTIL_CALM = 3;
 
 interface SuspicionInput {
   readonly self: ServerId;
@@ -30,17 +45,25 @@ interface SuspicionInput {
 interface SuspicionContext extends SuspicionInput {
   /** The latest verdict; null once the chart has acted on it. */
   readonly verdict: Verdict | null;
+
   /** The vote with which heartbeats would decide the election. */
   readonly candidate: Vote | null;
-  /** How often this server has appointed itself since a leader last served it. */
-  readonly appointments: number;
+
   /**
-   * The last two established leaders that this server has helped to replace, until one has lasted.
+   * How often heartbeats have made this server the leader without lasting success. Each attempt
+   * doubles the wait before the next.
    */
-  readonly replaced: readonly ServerId[];
+  readonly selfAppointments: number;
+
   /**
-   * Duration of the slowest recent write. Only faster writes lower it: an idle disk says nothing
-   * about its speed.
+   * The last two established leaders that this server has helped to replace. The list is cleared
+   * once a leader has lasted.
+   */
+  readonly replacedLeaders: readonly ServerId[];
+
+  /**
+   * The duration of the slowest recent disk write. Only faster writes lower it, because an idle
+   * disk says nothing about its speed.
    */
   readonly writeMs: number;
 }
@@ -50,9 +73,10 @@ export type SuspicionEvent =
   /** A write has been waiting for a whole beat. */
   | { readonly type: "WRITE_WAITS" }
   | { readonly type: "DISK_FULL" }
-  /** `tookMs`: in whole beats. */
+  /** A write has ended. `tookMs` is a multiple of the beat. */
   | { readonly type: "WRITE_ENDED"; readonly tookMs: number };
 
+/** What the chart asks its server to do. Each `.report` writes a log message. */
 export type SuspicionEffect =
   | { readonly type: "suspicion.report"; readonly leader: ServerId; readonly failing: Failing }
   /** Ends this server's role, as a follower or as the leader. */
@@ -61,30 +85,51 @@ export type SuspicionEffect =
   | { readonly type: "role.abandon" }
   /** Ends the role of the leader, so that the next epoch is later than `epoch`. */
   | { readonly type: "epoch.skip"; readonly server: ServerId; readonly epoch: Epoch }
+  /** Warns that `server` would win the next election with a foreign history. */
   | { readonly type: "threat.report"; readonly server: ServerId; readonly epoch: Epoch }
+  /** Ends the election with this vote, although no quorum of votes was seen. */
   | { readonly type: "election.appoint"; readonly vote: Vote }
+  /** Warns that nobody can lead, because the servers `ahead` reach no quorum. */
   | { readonly type: "constraint.report"; readonly ahead: readonly ServerId[] }
+  /** The disk hangs; the disk works again. */
   | { readonly type: "stall.report" }
   | { readonly type: "recovery.report" };
 
 type WithContext = { readonly context: SuspicionContext };
 
-/** Each state is entered with one type of verdict. */
-const verdictIn = <Type extends Verdict["type"]>({ context }: WithContext) =>
-  context.verdict as Extract<Verdict, { type: Type }>;
-const suspected = verdictIn<Suspected["type"]>;
+/** The verdict in the context. The caller knows its type from the state that the chart is in. */
+function verdictIn<Type extends Verdict["type"]>({ context }: WithContext) {
+  return context.verdict as Extract<Verdict, { type: Type }>;
+}
+
+/** The verdict while the chart is in `suspecting`. */
+const suspicionIn = verdictIn<Suspected["type"]>;
 
 /**
- * For how long a serving server keeps its pre-vote back. It waits as long as an election would take
- * on its disk, and longer if the leaders that it has replaced were alive.
+ * How long a serving server holds its pre-vote back. It waits as long as an election would take on
+ * its disk. It waits longer for each false alarm: a leader that it has helped to replace, and that
+ * has turned out to be alive.
  */
 function holdOffMs({ context }: WithContext): number {
-  const { leader, heard, isEstablished } = suspected({ context });
+  const { leader, heard, isEstablished } = suspicionIn({ context });
   if (!isEstablished) return 0;
-  const falseAlarms = context.replaced.filter((id) =>
-    [context.self, leader, ...heard].includes(id),
-  ).length;
+
+  const alive = [context.self, leader, ...heard];
+  const falseAlarms = context.replacedLeaders.filter((id) => alive.includes(id)).length;
   return WRITES_PER_ELECTION * context.writeMs + (falseAlarms * context.syncLimitMs) / 2;
+}
+
+/**
+ * How long votes may still decide the election, before heartbeats do. Votes come first, because
+ * Apache's servers take part in them.
+ */
+function timeForVotesMs({ context }: WithContext): number {
+  const { self, candidate, selfAppointments, beatMs, syncLimitMs } = context;
+
+  // Any other candidate leads already and waits for followers, so it no longer votes.
+  if (candidate?.leader !== self) return beatMs;
+
+  return Math.min((BEATS_OF_SILENCE - 1) * beatMs * 2 ** selfAppointments, syncLimitMs);
 }
 
 const suspicionSetup = setup({
@@ -96,11 +141,11 @@ const suspicionSetup = setup({
   },
   actions: chartActions<SuspicionEffect>(),
   guards: {
-    noReasonToWait: (step) => holdOffMs(step) === 0 || suspected(step).quorum === "without us",
-    quorumAgrees: (step) => suspected(step).quorum !== "none",
-    quorumDisagrees: (step) => suspected(step).quorum === "none",
+    noReasonToWait: (args) => holdOffMs(args) === 0 || suspicionIn(args).quorum === "without us",
+    quorumAgrees: (args) => suspicionIn(args).quorum !== "none",
+    quorumDisagrees: (args) => suspicionIn(args).quorum === "none",
     sameLeader: ({ context, event }) =>
-      event.type === "LEADER_SUSPECTED" && event.leader === suspected({ context }).leader,
+      event.type === "LEADER_SUSPECTED" && event.leader === suspicionIn({ context }).leader,
     sameCandidate: ({ context, event }) =>
       event.type === "CANDIDATE_FOUND" && event.vote.leader === context.candidate?.leader,
     claimedByCandidate: ({ context, event }) =>
@@ -109,66 +154,71 @@ const suspicionSetup = setup({
   delays: {
     beat: ({ context }) => context.beatMs,
     holdOff: holdOffMs,
-    // Votes come first, because Apache's servers take part in them. But a leader that waits for
-    // followers no longer votes.
-    timeForVotes: ({ context: { self, candidate, appointments, beatMs, syncLimitMs } }) =>
-      candidate?.leader === self
-        ? Math.min((BEATS_OF_SILENCE - 1) * beatMs * 2 ** appointments, syncLimitMs)
-        : beatMs,
+    timeForVotes: timeForVotesMs,
     confirmation: ({ context }) => BEATS_TO_CONFIRM * context.beatMs,
-    calmPeriod: ({ context }) => 3 * context.syncLimitMs,
+    calmPeriod: ({ context }) => SYNC_LIMITS_UNTIL_CALM * context.syncLimitMs,
     silence: ({ context }) => BEATS_OF_SILENCE * context.beatMs,
     stallLimit: STALLED_AFTER_MS,
+    // The rest of initLimit, since this delay begins only when the write counts as stalled.
     initLimit: ({ context }) => Math.max(0, context.initLimitMs - STALLED_AFTER_MS),
   },
 });
 
-const take = suspicionSetup.assign(({ context, event }) => ({
-  verdict: event as Verdict,
-  candidate:
-    event.type === "CANDIDATE_FOUND"
-      ? event.vote
-      : event.type === "LEADER_CLAIMED"
-        ? context.candidate
-        : null,
-}));
-const forget = suspicionSetup.assign({ verdict: null, candidate: null });
-const to = (target: string) => ({ target, actions: take });
+/** Stores the event as the latest verdict, and keeps the candidate only while it is confirmed. */
+const storeVerdict = suspicionSetup.assign({
+  verdict: ({ event }) => event as Verdict,
+  candidate: ({ context, event }) => {
+    if (event.type === "CANDIDATE_FOUND") return event.vote;
+    return event.type === "LEADER_CLAIMED" ? context.candidate : null;
+  },
+});
 
+/** After this, the next verdict is sent to the chart even if it is the same as the last. */
+const forgetVerdict = suspicionSetup.assign({ verdict: null, candidate: null });
+
+/** The transition that stores a verdict and goes to its state. */
+const storeAndGoTo = (target: string) => ({ target, actions: storeVerdict });
+
+/** An effect whose params are the suspected leader and the reason. */
 const aboutLeader = (type: "suspicion.report" | "role.end") =>
   ({
     type,
-    params: (step: WithContext) => ({
-      leader: suspected(step).leader,
-      failing: suspected(step).failing,
-    }),
+    params: (args: WithContext) => {
+      const { leader, failing } = suspicionIn(args);
+      return { leader, failing };
+    },
   }) as const;
 
+/** An effect whose params are the member that has a later epoch, and that epoch. */
 const aboutEpoch = (type: "epoch.skip" | "threat.report") =>
   ({
     type,
-    params: (step: WithContext) => {
-      const { server, epoch } = verdictIn<"EPOCH_OVERTAKEN" | "OTHER_HISTORY">(step);
+    params: (args: WithContext) => {
+      const { server, epoch } = verdictIn<"EPOCH_OVERTAKEN" | "OTHER_HISTORY">(args);
       return { server, epoch };
     },
   }) as const;
+
+// --- The region `leader`
 
 const leaderless = suspicionSetup.createStateConfig({
   id: "leaderless",
   description: "The server has no role.",
   initial: "waiting",
   states: {
-    waiting: { description: "It waits for votes, or for its disk." },
+    waiting: { description: "The server waits for votes, or for its disk." },
+
     appointing: {
       description:
         "A quorum-connected server could lead. " +
         "Votes cannot show that to servers that reach no quorum.",
       on: {
-        CANDIDATE_FOUND: { guard: "sameCandidate", actions: take },
+        // These have no target, so the wait for votes does not begin again.
+        CANDIDATE_FOUND: { guard: "sameCandidate", actions: storeVerdict },
         LEADER_CLAIMED: {
           guard: "claimedByCandidate",
-          actions: take,
-          description: "Other followers were a beat faster.",
+          actions: storeVerdict,
+          description: "Other followers have established the candidate a beat earlier.",
         },
       },
       after: {
@@ -180,23 +230,27 @@ const leaderless = suspicionSetup.createStateConfig({
               params: ({ context }) => ({ vote: context.candidate as Vote }),
             },
             assign({
-              appointments: ({ context }) =>
-                context.appointments + Number(context.candidate?.leader === context.self),
+              selfAppointments: ({ context }) =>
+                context.candidate?.leader === context.self
+                  ? context.selfAppointments + 1
+                  : context.selfAppointments,
             }),
-            forget,
+            forgetVerdict,
           ],
         },
       },
     },
+
     behind: {
       description: "Only this server reaches a quorum, and it lacks txns that may be committed.",
       after: { confirmation: "constrained" },
     },
+
     constrained: {
       description: "Nobody can lead until a server with those txns reaches a quorum.",
       entry: {
         type: "constraint.report",
-        params: (step) => ({ ahead: verdictIn<"HISTORY_ELSEWHERE">(step).ahead }),
+        params: (args) => ({ ahead: verdictIn<"HISTORY_ELSEWHERE">(args).ahead }),
       },
     },
   },
@@ -207,23 +261,26 @@ const trusting = suspicionSetup.createStateConfig({
   initial: "recent",
   states: {
     recent: {
-      description: "The last election may not have helped.",
+      description: "The leader is new. It is too early to say that the last election has helped.",
       after: { calmPeriod: "calm" },
     },
+
     calm: {
       description: "This leader has lasted, so earlier false alarms are forgotten.",
-      entry: assign({ replaced: [], appointments: 0 }),
+      entry: assign({ replacedLeaders: [], selfAppointments: 0 }),
     },
+
     overtaken: {
       description: "This server leads, and a member cannot join it until there is a later epoch.",
       after: {
-        confirmation: { target: "#leaderless", actions: [aboutEpoch("epoch.skip"), forget] },
+        confirmation: { target: "#leaderless", actions: [aboutEpoch("epoch.skip"), forgetVerdict] },
       },
     },
+
     threatened: {
       description:
-        "This server leads, and another one would win an election with a foreign " +
-        "history. So it stays.",
+        "This server leads, and another one would win an election with a foreign history. " +
+        "So this server stays, and warns the operator.",
       after: { confirmation: { actions: aboutEpoch("threat.report") } },
     },
   },
@@ -231,11 +288,11 @@ const trusting = suspicionSetup.createStateConfig({
 
 const suspecting = suspicionSetup.createStateConfig({
   description:
-    "The leader fails this server, which keeps its role: its own link may be the problem.",
+    "The leader seems to have failed. This server keeps its role: its own link may be at fault.",
   tags: "suspectsLeader",
   entry: aboutLeader("suspicion.report"),
   initial: "holdingOff",
-  on: { LEADER_SUSPECTED: { guard: "sameLeader", actions: take } },
+  on: { LEADER_SUSPECTED: { guard: "sameLeader", actions: storeVerdict } },
   states: {
     holdingOff: {
       description:
@@ -245,14 +302,15 @@ const suspecting = suspicionSetup.createStateConfig({
       after: { holdOff: "preVoting" },
     },
     preVoting: {
-      description: "Its heartbeats say that this server would replace the leader.",
+      description: "This server's heartbeats say that it would replace the leader.",
       tags: "preVotes",
       always: { guard: "quorumAgrees", target: "leaving" },
     },
+
     leaving: {
       description:
         "A quorum would replace the leader. " +
-        "It gets one more beat, since all links may just have come back.",
+        "The leader gets one more beat, since all links may just have come back.",
       tags: "preVotes",
       always: { guard: "quorumDisagrees", target: "preVoting" },
       after: {
@@ -261,12 +319,13 @@ const suspecting = suspicionSetup.createStateConfig({
           actions: [
             aboutLeader("role.end"),
             assign(({ context }) => {
-              const { leader, isEstablished } = suspected({ context });
-              return isEstablished
-                ? { replaced: [...context.replaced.slice(-1), leader], appointments: 0 }
-                : {};
+              const { leader, isEstablished } = suspicionIn({ context });
+              if (!isEstablished) return {};
+
+              const replacedLeaders = [...context.replacedLeaders.slice(-1), leader];
+              return { replacedLeaders, selfAppointments: 0 };
             }),
-            forget,
+            forgetVerdict,
           ],
         },
       },
@@ -278,51 +337,60 @@ const leader = suspicionSetup.createStateConfig({
   description: "What this server thinks of the leader that it has elected, which may be itself.",
   initial: "leaderless",
   on: {
-    NO_LEADER: to(".leaderless"),
+    NO_LEADER: storeAndGoTo(".leaderless"),
     LEADER_CLAIMED: {
-      ...to(".leaderless"),
+      ...storeAndGoTo(".leaderless"),
       description:
         "One peer's word is not enough to join an established leader: " +
         "the election needs a quorum's.",
     },
-    CANDIDATE_FOUND: to(".leaderless.appointing"),
-    HISTORY_ELSEWHERE: to(".leaderless.behind"),
+
+    CANDIDATE_FOUND: storeAndGoTo(".leaderless.appointing"),
+    HISTORY_ELSEWHERE: storeAndGoTo(".leaderless.behind"),
     LEADER_ENDED: {
       target: ".leaderless",
       description: "The server that was elected has ended before it could lead.",
-      actions: ["role.abandon", forget],
+      actions: ["role.abandon", forgetVerdict],
     },
-    LEADER_WORKS: to(".trusting"),
-    EPOCH_OVERTAKEN: to(".trusting.overtaken"),
-    OTHER_HISTORY: to(".trusting.threatened"),
-    LEADER_SUSPECTED: to(".suspecting"),
+    LEADER_WORKS: storeAndGoTo(".trusting"),
+    EPOCH_OVERTAKEN: storeAndGoTo(".trusting.overtaken"),
+    OTHER_HISTORY: storeAndGoTo(".trusting.threatened"),
+    LEADER_SUSPECTED: storeAndGoTo(".suspecting"),
   },
   states: { leaderless, trusting, suspecting },
 });
 
-const measure = suspicionSetup.assign({
+// --- The region `disk`
+
+/** A slow write raises the estimate at once. Each faster write halves it, and at last clears it. */
+const recordWriteTime = suspicionSetup.assign({
   writeMs: ({ context: { writeMs, beatMs, syncLimitMs }, event }) => {
     const tookMs = event.type === "WRITE_ENDED" ? Math.min(event.tookMs, syncLimitMs) : 0;
-    return Math.max(tookMs, writeMs > beatMs ? writeMs / 2 : 0);
+    const decayedMs = writeMs > beatMs ? writeMs / 2 : 0;
+    return Math.max(tookMs, decayedMs);
   },
 });
-const recover = { target: "working", actions: [measure, "recovery.report"] } as const;
+
+const recover = { target: "working", actions: [recordWriteTime, "recovery.report"] } as const;
 
 const disk = suspicionSetup.createStateConfig({
-  description: "Whether writes to the log and the epoch files end.",
+  description: "Whether writes to the log and the epoch files complete.",
   initial: "working",
-  on: { WRITE_ENDED: { target: ".working", actions: measure } },
+  on: { WRITE_ENDED: { target: ".working", actions: recordWriteTime } },
   states: {
     working: { description: "No write has been waiting for a beat.", on: { WRITE_WAITS: "busy" } },
+
     busy: {
       description: "A write waits. Until it ends, this server's pre-vote does not count.",
       on: { DISK_FULL: "full" },
       after: { stallLimit: "stalled" },
     },
+
     full: {
-      description: "The disk is full. The others may be too, and get a moment to say so.",
+      description: "The disk is full. The other disks may be too, and get a moment to show it.",
       after: { silence: "failed" },
     },
+
     stalled: {
       description:
         "The disk is very slow, or hangs. " +
@@ -332,6 +400,7 @@ const disk = suspicionSetup.createStateConfig({
       on: { WRITE_ENDED: recover },
       after: { initLimit: "failed" },
     },
+
     failed: {
       description:
         "The disk is full or hangs. " +
@@ -348,8 +417,8 @@ export const suspicionMachine = suspicionSetup.createMachine({
     ...input,
     verdict: null,
     candidate: null,
-    appointments: 0,
-    replaced: [],
+    selfAppointments: 0,
+    replacedLeaders: [],
     writeMs: 0,
   }),
   type: "parallel",
