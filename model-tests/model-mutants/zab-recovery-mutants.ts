@@ -36,7 +36,7 @@ class LeakyDisk extends ModelDisk {
  */
 export class TruncatingSender extends HistorySender {
   constructor(...[link, options]: ConstructorParameters<typeof HistorySender>) {
-    super(link, { ...options, learnersEpoch: undefined });
+    super(link, { ...options, learnerAcceptedEpoch: undefined });
   }
 }
 

@@ -65,7 +65,7 @@ export interface ElectionContext extends ElectionInput {
   readonly unreachable: readonly ServerId[];
 
   /** The time until this server repeats its vote. It doubles with each repetition. */
-  readonly intervalMs: number;
+  readonly resendIntervalMs: number;
 }
 
 export type ElectionEvent =

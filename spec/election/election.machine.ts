@@ -140,7 +140,7 @@ function witnessesToAsk(context: ElectionContext, event: Notification): readonly
   if (state !== "LEADING") return [vote.leader].filter(hasNotAnswered);
 
   // Its voters are asked only after our own have not sufficed for one interval.
-  if (context.intervalMs === MIN_NOTIFICATION_INTERVAL_MS) return [];
+  if (context.resendIntervalMs === MIN_NOTIFICATION_INTERVAL_MS) return [];
   return quorum.voters.filter(
     (id) => id !== vote.leader && !isVoter(context.quorum, id) && hasNotAnswered(id),
   );
@@ -226,7 +226,7 @@ export const electionMachine = setup({
       defeatsLeader(context, event),
   },
   delays: {
-    interval: ({ context }) => context.intervalMs,
+    interval: ({ context }) => context.resendIntervalMs,
     finalizeWait: FINALIZE_WAIT_MS,
   },
 }).createMachine({
@@ -241,7 +241,7 @@ export const electionMachine = setup({
     opposingVotes: {},
     needsFinalizeWait: false,
     unreachable: [],
-    intervalMs: MIN_NOTIFICATION_INTERVAL_MS,
+    resendIntervalMs: MIN_NOTIFICATION_INTERVAL_MS,
   }),
   initial: "idle",
   on: {
@@ -294,7 +294,7 @@ export const electionMachine = setup({
             // What settled servers said in an earlier election may name the leader that was just
             // lost.
             outOfElection: {},
-            intervalMs: MIN_NOTIFICATION_INTERVAL_MS,
+            resendIntervalMs: MIN_NOTIFICATION_INTERVAL_MS,
           };
         }),
         "channels.connect",
@@ -475,8 +475,8 @@ export const electionMachine = setup({
               reenter: true,
               actions: [
                 assign({
-                  intervalMs: ({ context }) =>
-                    Math.min(context.intervalMs * 2, MAX_NOTIFICATION_INTERVAL_MS),
+                  resendIntervalMs: ({ context }) =>
+                    Math.min(context.resendIntervalMs * 2, MAX_NOTIFICATION_INTERVAL_MS),
                 }),
                 "channels.connect",
                 broadcastProposal,

@@ -51,7 +51,7 @@ export interface LearnerHandlerContext extends LearnerHandlerInput {
   readonly learnerZxid: Zxid;
 
   /** The epoch that the learner had accepted when it connected. */
-  readonly learnersEpoch: Epoch;
+  readonly learnerAcceptedEpoch: Epoch;
 }
 
 export type LearnerHandlerEvent =
@@ -154,7 +154,7 @@ const rootState = handlerSetup.createStateConfig({
           actions: [
             assign({
               sid: ({ event }) => event.sid,
-              learnersEpoch: ({ event }) => event.acceptedEpoch,
+              learnerAcceptedEpoch: ({ event }) => event.acceptedEpoch,
               kind: "participant",
             }),
             {
@@ -168,7 +168,7 @@ const rootState = handlerSetup.createStateConfig({
           actions: [
             assign({
               sid: ({ event }) => event.sid,
-              learnersEpoch: ({ event }) => event.acceptedEpoch,
+              learnerAcceptedEpoch: ({ event }) => event.acceptedEpoch,
               kind: "observer",
             }),
             {
@@ -322,7 +322,7 @@ export const learnerHandlerMachine = handlerSetup.createMachine({
     kind: "participant",
     epoch: null,
     learnerZxid: 0 as Zxid,
-    learnersEpoch: 0 as Epoch,
+    learnerAcceptedEpoch: 0 as Epoch,
   }),
   ...rootState,
 });

@@ -22,7 +22,7 @@ import type { Epoch, ServerId, Zxid } from "../vocabulary.ts";
 export const TRY_FOLLOWERS_FOR_MS = 1000;
 
 /** The time between two inquiries of an observer that learns from the leader. */
-export const SEARCH_EVERY_MS = 5000;
+export const INQUIRY_INTERVAL_MS = 5000;
 
 /** A follower answers at once, unless its machine is overloaded; another program may be silent. */
 const ANSWER_WITHIN_MS = 5000;
@@ -35,7 +35,7 @@ interface ObservedServerInput {
 }
 
 /** The history with which the observer begins an election, and how long it waits before that. */
-interface Look {
+interface PendingElection {
   readonly zxid: Zxid;
   readonly currentEpoch: Epoch;
   readonly delayMs: number;
@@ -46,18 +46,18 @@ interface ObservedServerContext extends ObservedServerInput {
   readonly follower: ServerId | null;
 
   /** The election that the latest LEADERLESS has asked for. */
-  readonly look: Look | null;
+  readonly look: PendingElection | null;
 
   /** Whether a master has ever accepted this observer. */
   readonly hasObserved: boolean;
 
   /** Whether the followers have refused for too long, so that the leader is to be chosen. */
-  readonly impatient: boolean;
+  readonly hasGivenUpOnFollowers: boolean;
 }
 
 export type ObservedServerEvent =
   /** The observer needs an election to find out who leads. */
-  | { readonly type: "LEADERLESS"; readonly look: Look }
+  | { readonly type: "LEADERLESS"; readonly look: PendingElection }
   /** The peer chart connects to this follower, or to the leader if `follower` is null. */
   | { readonly type: "CHOSEN"; readonly follower: ServerId | null }
   /** In this order: the socket is open, the master has answered, the observer serves, it ends. */
@@ -99,8 +99,9 @@ const observedSetup = setup({
   delays: {
     lookDelay: ({ context }) => context.look?.delayMs ?? 0,
     syncLimit: ({ context }) => context.syncLimitMs,
+    // How long the followers are tried. The name of a delay appears in traces.
     patience: TRY_FOLLOWERS_FOR_MS,
-    searchInterval: SEARCH_EVERY_MS,
+    searchInterval: INQUIRY_INTERVAL_MS,
     answerLimit: ANSWER_WITHIN_MS,
   },
 });
@@ -149,8 +150,8 @@ const rootState = observedSetup.createStateConfig({
         "The followers are tried in turn, " +
         "and the leader if there are none or all refuse for too long.",
       initial: "ready",
-      exit: assign({ impatient: false }),
-      after: { patience: { actions: assign({ impatient: true }) } },
+      exit: assign({ hasGivenUpOnFollowers: false }),
+      after: { patience: { actions: assign({ hasGivenUpOnFollowers: true }) } },
       on: { CHOSEN: { target: ".ready", actions: storeFollower } },
       states: {
         ready: {
@@ -280,7 +281,7 @@ export const observedServerMachine = observedSetup.createMachine({
     follower: null,
     look: null,
     hasObserved: false,
-    impatient: false,
+    hasGivenUpOnFollowers: false,
   }),
   ...rootState,
 });

@@ -36,7 +36,7 @@ export interface SyncHistory {
    * The acceptedEpoch in the learner's FOLLOWERINFO. It is left out for Apache's learners, which
    * must get a TRUNC: after a SNAP they keep their later txns in the log.
    */
-  readonly learnersEpoch?: Epoch | undefined;
+  readonly learnerAcceptedEpoch?: Epoch | undefined;
 }
 
 /**
@@ -47,7 +47,7 @@ const isEpochStart = (zxid: Zxid): boolean => zxid > 0 && counterOf(zxid) === 0;
 
 /** Chooses how to synchronize a learner whose history ends at `learnerZxid`. */
 export function planSync(learnerZxid: Zxid, history: SyncHistory): SyncPlan {
-  const { lastProcessed, committed, logUsable, learnersEpoch = 0 } = history;
+  const { lastProcessed, committed, logUsable, learnerAcceptedEpoch = 0 } = history;
   const upTo = lastProcessed;
 
   // The learner lacks nothing, and gets an empty DIFF.
@@ -58,7 +58,7 @@ export function planSync(learnerZxid: Zxid, history: SyncHistory): SyncPlan {
   if (learnerZxid > windowEnd) {
     // A later leader that failed may have sent those txns in a snapshot. A TRUNC would remove that
     // snapshot, and the committed txns in it too.
-    const mayBeInSnapshot = learnersEpoch > epochOf(learnerZxid);
+    const mayBeInSnapshot = learnerAcceptedEpoch > epochOf(learnerZxid);
 
     // The start of an epoch is no txn, and the leader does not know which txn precedes it.
     if (mayBeInSnapshot || isEpochStart(learnerZxid)) return { kind: "SNAP", upTo };

@@ -24,7 +24,7 @@ import {
   EPOCH_ALREADY_ACCEPTED,
   type PeerEvent,
   peerSetup,
-  standing,
+  reportedZxid,
   treeDiffers,
 } from "./setup.ts";
 
@@ -112,7 +112,7 @@ function discovery(info: "FOLLOWERINFO" | "OBSERVERINFO") {
                   params: ({ context }) => ({
                     packet: "ACKEPOCH",
                     epoch: EPOCH_ALREADY_ACCEPTED,
-                    zxid: standing(context),
+                    zxid: reportedZxid(context),
                   }),
                 },
               ],
@@ -148,7 +148,7 @@ function discovery(info: "FOLLOWERINFO" | "OBSERVERINFO") {
                 params: ({ context }) => ({
                   packet: "ACKEPOCH",
                   epoch: context.currentEpoch,
-                  zxid: standing(context),
+                  zxid: reportedZxid(context),
                 }),
               },
             ],

@@ -22,7 +22,7 @@ import { type HotIn, hot } from "../chart-actions.ts";
 import { type StateOf, statesOf } from "../chart-states.ts";
 import { leading } from "./leading.states.ts";
 import { following, observing } from "./learner.states.ts";
-import { forgetRole, initialContext, peerSetup, standing } from "./setup.ts";
+import { forgetRole, initialContext, peerSetup, reportedZxid } from "./setup.ts";
 
 /** Copies into the context what recovery has found on disk. */
 const takeRecovered = peerSetup.assign(({ event }) => {
@@ -90,7 +90,7 @@ const rootState = peerSetup.createStateConfig({
         {
           type: "election.start",
           params: ({ context }) => ({
-            zxid: standing(context),
+            zxid: reportedZxid(context),
             currentEpoch: context.currentEpoch,
           }),
         },

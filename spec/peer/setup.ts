@@ -262,7 +262,7 @@ function isQuorumWithSelf({ quorum, self }: PeerContext, ids: readonly ServerId[
  * has received a tree meanwhile. That tree may hold less than the server had acknowledged before
  * the loss, if it came from a leader that no other server follows any more.
  */
-export function standing(context: PeerContext): Zxid {
+export function reportedZxid(context: PeerContext): Zxid {
   return context.currentEpoch === NO_EPOCH ? NO_ZXID : context.lastZxid;
 }
 

@@ -7,7 +7,7 @@ import type { Epoch, ServerId, Zxid } from "../vocabulary.ts";
 import {
   type ClusterView,
   type LocalStatus,
-  type Peer,
+  type PeerStatus,
   statusOf,
   verdictOf,
 } from "./cluster-view.ts";
@@ -27,7 +27,7 @@ const elected = (id: number) => ({ leader: id as ServerId, isLooking: false });
 const serves = (id: number) => ({ ...elected(id), isEstablished: true });
 const LATER = { zxid: 6 as Zxid };
 
-function peer(id: number, status: Partial<Peer> = {}): Peer {
+function peer(id: number, status: Partial<PeerStatus> = {}): PeerStatus {
   return {
     ...LOOKS,
     id: id as ServerId,
@@ -42,7 +42,7 @@ function peer(id: number, status: Partial<Peer> = {}): Peer {
 
 function view(
   own: Partial<LocalStatus>,
-  peers: Peer[],
+  peers: PeerStatus[],
   more: Partial<ClusterView> = {},
 ): ClusterView {
   return {
@@ -50,7 +50,7 @@ function view(
     quorum: { voters: ids(1, 2, 3, 4, 5) },
     own: { ...LOOKS, ...own },
     peers,
-    others: [],
+    withoutHeartbeats: [],
     unsteady: [],
     followers: null,
     isLeaderSilent: false,
@@ -61,7 +61,7 @@ function view(
 }
 
 describe("a follower whose leader is silent", () => {
-  test.for<[string, string, Peer[]]>([
+  test.for<[string, string, PeerStatus[]]>([
     ["stays with less than a quorum", "none", [peer(1), peer(3, serves(5))]],
     ["leaves with a quorum", "with us", [peer(1), peer(3)]],
     [
@@ -93,7 +93,7 @@ describe("a follower whose leader is silent", () => {
 describe("a leader", () => {
   const QUORUM = { followers: ids(1, 3) };
   const ahead = (acceptedEpoch: number, currentEpoch = 1) => [
-    peer(4, { acceptedEpoch, currentEpoch } as Peer),
+    peer(4, { acceptedEpoch, currentEpoch } as PeerStatus),
   ];
 
   test.for<[string, ClusterView, object]>([
@@ -104,7 +104,7 @@ describe("a leader", () => {
     ],
     [
       "counts servers that send no heartbeats",
-      view(elected(2), [], { others: ids(1, 3) }),
+      view(elected(2), [], { withoutHeartbeats: ids(1, 3) }),
       { type: "LEADER_WORKS" },
     ],
     [

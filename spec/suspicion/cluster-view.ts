@@ -63,7 +63,7 @@ export interface Status extends LocalStatus {
 }
 
 /** Another member, as its latest heartbeat describes it. */
-export interface Peer extends Status {
+export interface PeerStatus extends Status {
   readonly id: ServerId;
 
   /** Whether that member receives this server's heartbeats too. */
@@ -82,7 +82,7 @@ export interface ClusterView {
   readonly own: LocalStatus;
 
   /** The members whose heartbeats arrive. */
-  readonly peers: readonly Peer[];
+  readonly peers: readonly PeerStatus[];
 
   /**
    * The peers that were silent a moment ago. They would be no better leaders, and their pre-votes
@@ -91,7 +91,7 @@ export interface ClusterView {
   readonly unsteady: readonly ServerId[];
 
   /** Connected servers that send no heartbeats, such as Apache's. They are never suspected. */
-  readonly others: readonly ServerId[];
+  readonly withoutHeartbeats: readonly ServerId[];
 
   /** For a serving leader: the followers that it hears on either connection. Otherwise null. */
   readonly followers: readonly ServerId[] | null;
@@ -113,13 +113,13 @@ export interface ClusterView {
  * Why a leader is suspected: nothing arrives from it, its disk has failed, it reaches no quorum, or
  * (for a leader that is not established yet) another server has the better claim.
  */
-export type Failing = "silent" | "disk" | "no quorum" | "rival";
+export type LeaderFailure = "silent" | "disk" | "no quorum" | "rival";
 
 /** The verdict that this server's leader, which may be the server itself, does not work. */
-export interface Suspected {
+export interface SuspicionVerdict {
   readonly type: "LEADER_SUSPECTED";
   readonly leader: ServerId;
-  readonly failing: Failing;
+  readonly failing: LeaderFailure;
 
   /** Whether this server serves under that leader. */
   readonly isEstablished: boolean;
@@ -139,7 +139,7 @@ export type Verdict =
   /** This server has no leader, and the heartbeats suggest none. */
   | { readonly type: "NO_LEADER" }
   | { readonly type: "LEADER_WORKS" }
-  | Suspected
+  | SuspicionVerdict
   /** The server that was just elected has ended before it could lead. */
   | { readonly type: "LEADER_ENDED" }
   /**
@@ -193,7 +193,7 @@ export function verdictOf(view: ClusterView): Verdict {
 // --- Counting servers
 
 /** The voters with which messages pass in both directions. */
-function connectedVoters({ quorum, peers }: ClusterView): readonly Peer[] {
+function connectedVoters({ quorum, peers }: ClusterView): readonly PeerStatus[] {
   return peers.filter(({ id, hearsUs }) => hearsUs && isVoter(quorum, id));
 }
 
@@ -222,8 +222,11 @@ function hasQuorum(
  * election ports, which carry the heartbeats, may fail while the leader works.
  */
 function isQuorumConnected(view: ClusterView): boolean {
-  const { self, quorum, followers, others } = view;
-  const connected = followers ?? [...connectedVoters(view).map(({ id }) => id), ...others];
+  const { self, quorum, followers, withoutHeartbeats } = view;
+  const connected = followers ?? [
+    ...connectedVoters(view).map(({ id }) => id),
+    ...withoutHeartbeats,
+  ];
   return isQuorum(quorum, (id) => id === self || connected.includes(id));
 }
 
@@ -239,7 +242,7 @@ function canVote({ disk, zxid }: LocalStatus): boolean {
 // --- A server that has a leader
 
 /** Why this server's leader does not work; null if it does. */
-function leaderFailureOf(view: ClusterView): Failing | null {
+function leaderFailureOf(view: ClusterView): LeaderFailure | null {
   const { self, own, peers, isLeaderSilent } = view;
   if (isLeaderSilent) return "silent";
 
@@ -255,7 +258,7 @@ function leaderFailureOf(view: ClusterView): Failing | null {
 }
 
 /** Whether a quorum would replace the leader that this server suspects. */
-function quorumAgainst(view: ClusterView, leader: ServerId): Suspected["quorum"] {
+function quorumAgainst(view: ClusterView, leader: ServerId): SuspicionVerdict["quorum"] {
   const steady = withoutUnsteadyPeers(view);
 
   // This server may reach too few servers to count a quorum, so it accepts a peer's count.
@@ -279,7 +282,7 @@ function hasRival(view: ClusterView): boolean {
 }
 
 /** The peers of this ensemble that say that they lead, and reach a quorum. */
-function workingLeaders(view: ClusterView): Peer[] {
+function workingLeaders(view: ClusterView): PeerStatus[] {
   return connectedVoters(view).filter(
     (peer) => peer.leader === peer.id && peer.isQuorumConnected && peer.sharesIdentity,
   );
@@ -370,12 +373,12 @@ function hasLaterHistory(one: LocalStatus, other: LocalStatus): boolean {
 }
 
 /** Whether the peer would win an election against this server. */
-function hasBetterVote({ self, quorum, own }: ClusterView, peer: Peer): boolean {
+function hasBetterVote({ self, quorum, own }: ClusterView, peer: PeerStatus): boolean {
   return beats(quorum, voteFor(peer.id, peer), voteFor(self, own));
 }
 
 /** Sorts servers in the order of their votes: by epoch, then zxid, then id, all descending. */
-function bestVoteFirst(one: Peer, other: Peer): number {
+function bestVoteFirst(one: PeerStatus, other: PeerStatus): number {
   return other.currentEpoch - one.currentEpoch || other.zxid - one.zxid || other.id - one.id;
 }
 

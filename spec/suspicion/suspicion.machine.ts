@@ -16,7 +16,7 @@
 import { assign, setup } from "xstate";
 import { chartActions } from "../chart-actions.ts";
 import type { Epoch, ServerId, Vote } from "../vocabulary.ts";
-import type { Failing, Suspected, Verdict } from "./cluster-view.ts";
+import type { LeaderFailure, SuspicionVerdict, Verdict } from "./cluster-view.ts";
 
 /** A server counts as silent after this many beats, unless its heartbeats were late recently. */
 export const BEATS_OF_SILENCE = 5;
@@ -65,7 +65,7 @@ interface SuspicionContext extends SuspicionInput {
    * The duration of the slowest recent disk write. Only faster writes lower it, because an idle
    * disk says nothing about its speed.
    */
-  readonly writeMs: number;
+  readonly slowestWriteMs: number;
 }
 
 export type SuspicionEvent =
@@ -78,9 +78,13 @@ export type SuspicionEvent =
 
 /** What the chart asks its server to do. Each `.report` writes a log message. */
 export type SuspicionEffect =
-  | { readonly type: "suspicion.report"; readonly leader: ServerId; readonly failing: Failing }
+  | {
+      readonly type: "suspicion.report";
+      readonly leader: ServerId;
+      readonly failing: LeaderFailure;
+    }
   /** Ends this server's role, as a follower or as the leader. */
-  | { readonly type: "role.end"; readonly leader: ServerId; readonly failing: Failing }
+  | { readonly type: "role.end"; readonly leader: ServerId; readonly failing: LeaderFailure }
   /** Ends the role of a follower that has not reached its leader yet. */
   | { readonly type: "role.abandon" }
   /** Ends the role of the leader, so that the next epoch is later than `epoch`. */
@@ -103,7 +107,7 @@ function verdictIn<Type extends Verdict["type"]>({ context }: WithContext) {
 }
 
 /** The verdict while the chart is in `suspecting`. */
-const suspicionIn = verdictIn<Suspected["type"]>;
+const suspicionIn = verdictIn<SuspicionVerdict["type"]>;
 
 /**
  * How long a serving server holds its pre-vote back. It waits as long as an election would take on
@@ -116,7 +120,7 @@ function holdOffMs({ context }: WithContext): number {
 
   const alive = [context.self, leader, ...heard];
   const falseAlarms = context.replacedLeaders.filter((id) => alive.includes(id)).length;
-  return WRITES_PER_ELECTION * context.writeMs + (falseAlarms * context.syncLimitMs) / 2;
+  return WRITES_PER_ELECTION * context.slowestWriteMs + (falseAlarms * context.syncLimitMs) / 2;
 }
 
 /**
@@ -364,9 +368,9 @@ const leader = suspicionSetup.createStateConfig({
 
 /** A slow write raises the estimate at once. Each faster write halves it, and at last clears it. */
 const recordWriteTime = suspicionSetup.assign({
-  writeMs: ({ context: { writeMs, beatMs, syncLimitMs }, event }) => {
+  slowestWriteMs: ({ context: { slowestWriteMs, beatMs, syncLimitMs }, event }) => {
     const tookMs = event.type === "WRITE_ENDED" ? Math.min(event.tookMs, syncLimitMs) : 0;
-    const decayedMs = writeMs > beatMs ? writeMs / 2 : 0;
+    const decayedMs = slowestWriteMs > beatMs ? slowestWriteMs / 2 : 0;
     return Math.max(tookMs, decayedMs);
   },
 });
@@ -419,7 +423,7 @@ export const suspicionMachine = suspicionSetup.createMachine({
     candidate: null,
     selfAppointments: 0,
     replacedLeaders: [],
-    writeMs: 0,
+    slowestWriteMs: 0,
   }),
   type: "parallel",
   states: { leader, disk },

@@ -160,7 +160,8 @@ function observedSetting(name: string, leastPairs: number, usesFollowers: boolea
     leastPairs,
     input: { usesFollowers, syncLimitMs: OBSERVED_SYNC_LIMIT_MS },
     alphabet: observedAlphabet,
-    memory: ({ context }) => `${context.follower} ${context.hasObserved} ${context.impatient}`,
+    memory: ({ context }) =>
+      `${context.follower} ${context.hasObserved} ${context.hasGivenUpOnFollowers}`,
     rig: () => new ObservedServerRig(usesFollowers),
   };
 }

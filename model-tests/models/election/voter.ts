@@ -195,7 +195,7 @@ function withoutDeadMemory(state: ChartState): ChartState {
   const settled = phaseOf(state) !== "looking";
   const kept: ElectionContext = {
     ...context,
-    intervalMs: MIN_NOTIFICATION_INTERVAL_MS,
+    resendIntervalMs: MIN_NOTIFICATION_INTERVAL_MS,
     unreachable: [...context.unreachable].sort(),
     // The round in `initialVote` is always overwritten before it is read.
     initialVote: { ...(settled ? context.proposal : context.initialVote), electionEpoch: 0 },

@@ -119,7 +119,7 @@ export class ObservedServerRig extends RecordingRig {
     { state, context }: Reference<typeof observedServerMachine>,
   ): void {
     const observed = this.#observed;
-    const { usesFollowers, impatient } = context;
+    const { usesFollowers, hasGivenUpOnFollowers } = context;
     switch (event.type) {
       case "LEADERLESS":
         this.#random = event.look.delayMs === 0 ? 0 : 0.5;
@@ -127,7 +127,8 @@ export class ObservedServerRig extends RecordingRig {
       case "CHOSEN": {
         // The follower that has answered is chosen even without a connection to its election port.
         this.#reachable =
-          state !== "changing" && (event.follower !== null || !usesFollowers || impatient === true);
+          state !== "changing" &&
+          (event.follower !== null || !usesFollowers || hasGivenUpOnFollowers === true);
         const leader = state === "changing" && event.follower === null ? FOLLOWER : LEADER;
         const chosen = observed.choose(leader);
         if (chosen !== (event.follower ?? leader)) this.outputs.push(`out chose ${chosen}`);
@@ -177,8 +178,12 @@ function obstacleTo(
   chart: Reference<typeof observedServerMachine>,
 ): string | null {
   const { context } = chart;
-  const { usesFollowers, hasObserved, impatient } = context;
-  if (event.type === "CHOSEN" && event.follower !== null && (!usesFollowers || impatient)) {
+  const { usesFollowers, hasObserved, hasGivenUpOnFollowers } = context;
+  if (
+    event.type === "CHOSEN" &&
+    event.follower !== null &&
+    (!usesFollowers || hasGivenUpOnFollowers)
+  ) {
     return "only the leader is tried";
   }
   if (event.type !== "LEADERLESS") return null;

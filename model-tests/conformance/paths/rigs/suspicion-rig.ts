@@ -184,7 +184,7 @@ export class SuspicionRig extends RecordingRig {
     } else if (type === "DISK_FULL") {
       storage.diskIsFull = true;
     } else if (type === "WRITE_ENDED") {
-      if (storage.awaitedWrite === null && chart.context["writeMs"] === 0) {
+      if (storage.awaitedWrite === null && chart.context["slowestWriteMs"] === 0) {
         return "a fast disk is no news";
       }
       Object.assign(storage, {

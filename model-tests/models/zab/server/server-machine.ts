@@ -184,15 +184,15 @@ function withoutDeadAcks(learner: LearnerLinkState): LearnerLinkState {
   const streaming = state === "streaming";
   const context = learner.chart.context as {
     readonly learnerZxid: number;
-    readonly learnersEpoch: number;
+    readonly learnerAcceptedEpoch: number;
   };
-  const learnersEpoch =
-    state === "awaitingEpoch" || state === "awaitingAckEpoch" ? context.learnersEpoch : 0;
+  const learnerAcceptedEpoch =
+    state === "awaitingEpoch" || state === "awaitingAckEpoch" ? context.learnerAcceptedEpoch : 0;
   return {
     ...learner,
     chart: waiting
       ? learner.chart
-      : { ...learner.chart, context: { ...context, learnerZxid: ZERO_ZXID, learnersEpoch } },
+      : { ...learner.chart, context: { ...context, learnerZxid: ZERO_ZXID, learnerAcceptedEpoch } },
     highestAck: streaming ? NO_ZXID : learner.highestAck,
   };
 }

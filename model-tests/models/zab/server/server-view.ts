@@ -2,7 +2,7 @@
 
 import type { Phase, ServerView } from "../../../../spec/invariants/zab-view.ts";
 import { type PeerStateName, peerStates } from "../../../../spec/peer/peer.machine.ts";
-import { type PeerContext, standing } from "../../../../spec/peer/setup.ts";
+import { type PeerContext, reportedZxid } from "../../../../spec/peer/setup.ts";
 import { type Epoch, NO_EPOCH } from "../../../../spec/vocabulary.ts";
 import { parseMembership } from "../../../../src/server/config/ensemble/membership.ts";
 import type { MemberSetting } from "./member.ts";
@@ -44,7 +44,7 @@ export function serverView({ charts, parts }: MemberSetting, state: ServerState)
       path === "leading.broadcast",
     configurationVersion: state.members === null ? 0 : versionIn(state.members.text),
     reported:
-      tells && !state.stopped ? { epoch: context.currentEpoch, zxid: standing(context) } : null,
+      tells && !state.stopped ? { epoch: context.currentEpoch, zxid: reportedZxid(context) } : null,
   };
 }
 

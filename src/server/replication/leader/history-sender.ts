@@ -38,7 +38,7 @@ export interface HistorySenderOptions {
   lastProcessed(): Zxid;
   /** Set if the ensemble is known to have none of the learner's txns after this one. */
   readonly lastShared?: Zxid | undefined;
-  readonly learnersEpoch?: SyncHistory["learnersEpoch"];
+  readonly learnerAcceptedEpoch?: SyncHistory["learnerAcceptedEpoch"];
   /**
    * Reads the txn log from the newest entry not above `from`, oldest first; calls `end(false)` if
    * it is not usable. Entries are sent to the learner as committed, so none may be returned before
@@ -86,12 +86,12 @@ export class HistorySender {
   }
 
   protected plan(learnerZxid: Zxid): SyncPlan {
-    const { committedLog, learnersEpoch } = this.#options;
+    const { committedLog, learnerAcceptedEpoch } = this.#options;
     return planSync(learnerZxid, {
       lastProcessed: this.#options.lastProcessed(),
       committed: committedLog.zxids(),
       logUsable: learnerZxid > 0,
-      learnersEpoch,
+      learnerAcceptedEpoch,
     });
   }
 

@@ -175,8 +175,8 @@ export abstract class LearnerMaster<Parts extends MasterParts = MasterParts>
       lastProcessed: () => state.lastProcessed,
       lastShared: lastShared < learnerZxid ? lastShared : undefined,
       // Only Apache's learners say nothing of an id.
-      learnersEpoch:
-        handler.identity === undefined ? undefined : handler.chart.context.learnersEpoch,
+      learnerAcceptedEpoch:
+        handler.identity === undefined ? undefined : handler.chart.context.learnerAcceptedEpoch,
       readLog: (from, to, visitor) => this.#readLog(from, to, visitor),
       openSnapshot: () => state.slices(),
       forward: () => {

@@ -1,5 +1,8 @@
 import { expect, test } from "vitest";
-import { PATIENCE_MS, SEARCH_EVERY_MS } from "../../../../spec/ensemble/observed-server.machine.ts";
+import {
+  INQUIRY_INTERVAL_MS,
+  TRY_FOLLOWERS_FOR_MS,
+} from "../../../../spec/ensemble/observed-server.machine.ts";
 import type { Epoch, ServerId, Zxid } from "../../../../spec/vocabulary.ts";
 import { ChartRunners } from "../../../common/charts/chart-runners.ts";
 import type { LogMessage } from "../../../common/io/environment.ts";
@@ -125,11 +128,11 @@ test("the leader is used if no follower can be reached, or if all have refused f
   accepted();
   state.reachable = [1, 2, 3];
   expect(choose(3)).toBe(1);
-  pass(PATIENCE_MS + 1);
+  pass(TRY_FOLLOWERS_FOR_MS + 1);
   expect(choose(3)).toBe(3);
   accepted();
   expect(choose(3)).toBe(2);
-  pass(PATIENCE_MS + 1);
+  pass(TRY_FOLLOWERS_FOR_MS + 1);
   expect(choose(3)).toBe(3);
   // This leader fails before it serves.
   connected();
@@ -159,7 +162,7 @@ test("an observer leaves the leader for a follower that accepts observers, once 
   expect(choose(3)).toBe(3);
   accepted();
   expect(state.log).toEqual([]);
-  pass(SEARCH_EVERY_MS);
+  pass(INQUIRY_INTERVAL_MS);
   expect(state.log.splice(0)).toEqual(["connect 1"]);
   state.answered = false;
   observed.connected(71);
@@ -182,7 +185,7 @@ test("an observer leaves the leader for a follower that accepts observers, once 
 test("a port that another program uses is named, and tried more and more rarely", () => {
   const { state, observed, choose, accepted, pass } = observer([2, 3]);
   choose(2);
-  pass(PATIENCE_MS);
+  pass(TRY_FOLLOWERS_FOR_MS);
   choose(2);
   accepted();
   const asked: number[] = [];
@@ -240,7 +243,7 @@ test("the delays apply to an observer that has lost its leader, not to one that 
   state.reachable = [];
   choose(3);
   accepted();
-  pass(SEARCH_EVERY_MS);
+  pass(INQUIRY_INTERVAL_MS);
   for (const socket of [71, 72]) {
     observed.connected(socket);
     observed.data(socket, leaderInfo());

@@ -3,11 +3,11 @@
  * chart.
  */
 import {
+  INQUIRY_INTERVAL_MS,
   type ObservedServerEffect,
   type ObservedServerEvent,
   type ObservedServerHot,
   observedServerMachine,
-  SEARCH_EVERY_MS,
 } from "../../../../spec/ensemble/observed-server.machine.ts";
 import { peerStates } from "../../../../spec/peer/peer.machine.ts";
 import type { Epoch, ServerId, Zxid } from "../../../../spec/vocabulary.ts";
@@ -118,9 +118,9 @@ export class ObservedServer {
 
   /** Called for each attempt to connect. */
   choose(leader: ServerId): ServerId {
-    const { usesFollowers, impatient } = this.#started.context;
+    const { usesFollowers, hasGivenUpOnFollowers } = this.#started.context;
     let follower = this.changesTo === leader ? null : this.changesTo;
-    if (usesFollowers && !impatient) {
+    if (usesFollowers && !hasGivenUpOnFollowers) {
       follower ??= this.#nextFollower((id) => id !== leader && this.#options.reaches(id));
     }
     this.#send({ type: "CHOSEN", follower });
@@ -225,7 +225,7 @@ export class ObservedServer {
   #avoid(follower: ServerId, answer: string): void {
     const { config, logger, nowMs } = this.#options;
     const forMs = Math.min(
-      2 * (this.#avoided.get(follower)?.forMs ?? SEARCH_EVERY_MS),
+      2 * (this.#avoided.get(follower)?.forMs ?? INQUIRY_INTERVAL_MS),
       MAX_BETWEEN_MS,
     );
     this.#avoided.set(follower, { forMs, untilMs: nowMs() + forMs });

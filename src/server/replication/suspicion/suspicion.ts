@@ -3,9 +3,9 @@
  * of the others, sends its heartbeats, and passes the verdict to the chart (spec/suspicion).
  */
 
-import { standing } from "../../../../spec/peer/setup.ts";
+import { reportedZxid } from "../../../../spec/peer/setup.ts";
 import { votersOf } from "../../../../spec/quorum.ts";
-import type { Failing, LocalStatus } from "../../../../spec/suspicion/cluster-view.ts";
+import type { LeaderFailure, LocalStatus } from "../../../../spec/suspicion/cluster-view.ts";
 import {
   BEATS_OF_SILENCE,
   type SuspicionEffect,
@@ -66,7 +66,7 @@ export function beatMsOf({ suspectAfterMs, standalone, tickTimeMs }: ServerConfi
     : Math.ceil(suspectAfterMs / BEATS_OF_SILENCE);
 }
 
-const FAILINGS: Readonly<Record<Failing, string>> = {
+const FAILINGS: Readonly<Record<LeaderFailure, string>> = {
   silent: "it is silent",
   disk: "its disk hangs or is full",
   "no quorum": "it does not reach a quorum",
@@ -171,7 +171,8 @@ export class Suspicion {
     if (progress !== this.#progress || (awaitedWrite === null && this.#waitingBeats > 0)) {
       const tookMs = Math.max(0, this.#waitingBeats - 1) * chart.context.beatMs;
       // A fast write to a fast disk would change nothing.
-      if (tookMs > 0 || chart.context.writeMs > 0) chart.send({ type: "WRITE_ENDED", tookMs });
+      if (tookMs > 0 || chart.context.slowestWriteMs > 0)
+        chart.send({ type: "WRITE_ENDED", tookMs });
       this.#progress = progress;
       this.#waitingBeats = 0;
     }
@@ -246,7 +247,7 @@ export class Suspicion {
       unsteady: heard.flatMap(({ id }) => (detectors.get(id)?.isUnsteady ? id : [])),
       ensemble: this.#options.identity.id,
       preVotes: this.chart.hasTag("preVotes"),
-      others: port.channels.peers.filter(
+      withoutHeartbeats: port.channels.peers.filter(
         (id) => detectors.get(id)?.latest == null && port.reaches(id),
       ),
       followers: own.isEstablished ? (roles.leader?.followers().filter(isHeard) ?? null) : null,
@@ -309,7 +310,7 @@ export class Suspicion {
       isEstablished: peer.hasTag("established"),
       disk: this.#disk,
       currentEpoch: peer.context.currentEpoch,
-      zxid: standing(peer.context),
+      zxid: reportedZxid(peer.context),
       acceptedEpoch: peer.context.acceptedEpoch,
     };
   }
@@ -378,7 +379,7 @@ export class Suspicion {
     }
   }
 
-  #endRole(failing: Failing): void {
+  #endRole(failing: LeaderFailure): void {
     const { roles, peer, environment } = this.#options;
     const { leader, learner } = roles;
     const reason = `a quorum has given up the leader: ${FAILINGS[failing]}`;
