@@ -1,4 +1,11 @@
 /**
+ * Assertions, which stay on in production. They are for mistakes in our own code; failures of the
+ * environment are in errors.ts.
+ *
+ * By convention a message states what should be true ("The log only grows."), not what went wrong.
+ */
+
+/**
  * A violated assumption in our own code. The process stops and recovers from its log, which is
  * safer than serving from an unknown state.
  */
@@ -6,16 +13,18 @@ export class AssertionFailure extends Error {
   override readonly name = "AssertionFailure";
 }
 
+/** Throws AssertionFailure unless the condition holds. */
 export function assert(condition: unknown, message: string): asserts condition {
   if (!condition) throw new AssertionFailure(message);
 }
 
-/** Returns a value that must be there. */
+/** Returns the value, or throws AssertionFailure if it is null or undefined. */
 export function required<T>(value: T | null | undefined, message: string): T {
   assert(value !== null && value !== undefined, message);
   return value;
 }
 
+/** For the `default` of an exhaustive `switch`: the call does not compile if a case is missing. */
 export function unreachable(value: never, message: string): never {
   throw new AssertionFailure(`${message}: ${JSON.stringify(value)}`);
 }

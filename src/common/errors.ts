@@ -1,9 +1,10 @@
+/** Errors for failures that are not the program's own fault: a broken disk, a damaged file. */
 import { escapeControls } from "./untrusted-text.ts";
 
 /**
- * An error of the environment, with a code, data and its cause. Such errors become inputs, so that
- * charts decide what to do. (Protocol errors are values in replies; programming errors are
- * `assert`.)
+ * A failure of the environment, with a stable code, data and its cause. The server turns such
+ * errors into inputs, so that its statecharts decide what to do. (An error that a client causes is
+ * a value in the reply instead, and a programming error is a failed `assert`.)
  *
  * ```ts
  * class LogError extends OperatingError<"TORN_RECORD" | "BAD_CHECKSUM"> {}
@@ -12,7 +13,7 @@ import { escapeControls } from "./untrusted-text.ts";
  */
 export class OperatingError<TCode extends string = string> extends Error {
   readonly code: TCode;
-  /** Facts about the failure that can be serialised as JSON, as the report shows them. */
+  /** Details of the failure, such as a file and an offset. They can be serialised as JSON. */
   readonly data: Readonly<Record<string, unknown>>;
 
   constructor(
@@ -21,12 +22,14 @@ export class OperatingError<TCode extends string = string> extends Error {
   ) {
     const { code, ...data } = failure;
     super(describe(code, data), options);
+
     this.name = new.target.name;
     this.code = code;
     this.data = data;
   }
 }
 
+/** "TORN_RECORD: file log.1, offset 16" */
 function describe(code: string, data: Readonly<Record<string, unknown>>): string {
   const facts = Object.entries(data).map(([key, value]) => `${key} ${String(value)}`);
   return facts.length === 0 ? code : `${code}: ${facts.join(", ")}`;
@@ -49,7 +52,7 @@ export class FileFormatError extends Error {
   }
 }
 
-/** The message of whatever was thrown, in one line. */
+/** The message of whatever was thrown, without a stack trace. */
 export function messageOf(thrown: unknown): string {
   return thrown instanceof Error ? thrown.message : String(thrown);
 }

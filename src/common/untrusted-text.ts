@@ -1,12 +1,17 @@
 /**
+ * Makes text from clients or other servers safe to print. Without this, a znode's name could forge
+ * a line of the log, or send commands to the operator's terminal.
+ */
+
+/**
  * Characters that a terminal or a log viewer interprets instead of showing them: control
  * characters, line and paragraph separators, and those that change the writing direction.
  */
 const CONTROLS = /[\p{Cc}\p{Zl}\p{Zp}\u061c\u200e\u200f\u202a-\u202e\u2066-\u2069]/gu;
 
 /**
- * Replaces each of them by its escape sequence, such as `\u001b`, as in JSON. For all text that
- * clients or other servers provide.
+ * Replaces each control character by its escape sequence, such as `\u001b`, as in JSON. Use it for
+ * all text that clients or other servers provide.
  */
 export function escapeControls(text: string): string {
   return text.replace(
@@ -15,17 +20,17 @@ export function escapeControls(text: string): string {
   );
 }
 
-/** The same for text of several lines: line feeds and tabs are kept. */
+/** Like `escapeControls`, for text of several lines: line feeds and tabs are kept. */
 export function escapeLines(text: string): string {
   return text.replace(/[^\n\t]+/g, escapeControls);
 }
 
 /**
- * The first `maxLength` characters of a longer text, followed by its length. For logs, if a client
- * chooses the text.
+ * Cuts a text after `maxLength` characters, and appends its full length. Use it before logging a
+ * text whose length a client chooses.
  */
 export function shorten(text: string, maxLength: number): string {
-  return text.length <= maxLength
-    ? text
-    : `${text.slice(0, maxLength)}… (${text.length} characters)`;
+  if (text.length <= maxLength) return text;
+
+  return `${text.slice(0, maxLength)}… (${text.length} characters)`;
 }

@@ -1,11 +1,19 @@
 /**
- * A running chart: a snapshot that is changed by events and whose effects are returned as data. It
- * has no actor and no clock.
+ * Runs one xstate statechart (a "chart") without an actor, a clock or any I/O, so that production
+ * and the simulator run it in the same deterministic way. The runner holds the chart's snapshot,
+ * and passes what the chart asks for to callbacks: timers, and *effects*, which are the chart's
+ * named actions as plain data.
  *
- * Order within a step: the interpreter computes the next snapshot and the actions; the snapshot
- * becomes the current one; `onTransition` is called; then effects and timers are performed in the
- * chart's order, so their code sees the new state. If an effect leads to another event for the same
- * chart, that event waits until all effects of this step have been performed (run to completion).
+ * *Hot* events are frequent and never change the state, like a follower's ACK. They bypass the
+ * interpreter: the caller looks up their handler in `hot` and calls it directly (hot-table.ts).
+ *
+ * A step for any other event has this order:
+ * 1. The interpreter computes the next snapshot and the actions.
+ * 2. That snapshot becomes the current one, and `onTransition` is called.
+ * 3. Effects and timers are performed in the chart's order, so their code sees the new state.
+ *
+ * If an effect sends another event to the same chart, that event waits until all effects of the
+ * current step have been performed (run to completion).
  */
 import type {
   AnyMachineSnapshot,
@@ -25,23 +33,30 @@ import { functionsIn, type HotFunctions } from "./hot-handlers.ts";
 import { compileHotTable, type HotTable, type StateConfiguration } from "./hot-table.ts";
 
 export interface ChartOptions<M extends AnyStateMachine, TEffect> {
-  /** Prefix of timer ids, unique within the server: "peer", "learner.3". */
+  /** Unique within the server: "peer", "learner.3". It is the prefix of the chart's timer ids. */
   readonly name: string;
+
+  /** xstate's input, from which the chart computes its initial context. `start` reads it. */
   readonly input?: InputFrom<M>;
+
+  /** Performs an effect of the chart. */
   perform(effect: TEffect): void;
+
   /**
    * Functions for the chart's hot events, by the names that its states use (type it as
    * `HandlersOf`).
    */
   readonly handlers?: object;
+
   /**
-   * Sets (milliseconds) or clears (null) a timer. When it expires, call `fire(id)`. Ids are
-   * `${name}:${xstate's id}`.
+   * Sets a timer, or clears it if `delayMs` is null. When the timer expires, the owner must call
+   * `fire(id)`. Ids are `${name}:${xstate's id}`.
    */
   timer(id: string, delayMs: number | null): void;
+
   /**
-   * Called for an event that no active state handles or that came after the final state: counted,
-   * logged, asserted in tests.
+   * Called for an event that no active state handles, or that came after the final state. A server
+   * counts and logs such events; tests fail on them.
    */
   unexpected(state: LeavesOf<M>, event: string): void;
 }
@@ -51,18 +66,38 @@ export type EffectOf<M extends AnyStateMachine> = AsEffect<
   Exclude<DeclaredIn<M>["actions"], { type: "hot" }>
 >;
 
-// biome-ignore format: one line per fact
-type DeclaredIn<M> = M extends StateMachine<infer _C, infer _E, infer _Ch, infer _Ac, infer TAction, infer _G, infer TDelay, infer _V,
-  infer _T, infer _I, infer _O, infer _Em, infer _M, infer _S, infer _TM> ? { actions: TAction; delays: TDelay } : never;
+/** Extracts the types of a machine's actions and delays from xstate's type parameters. */
+type DeclaredIn<M> =
+  M extends StateMachine<
+    infer _Context,
+    infer _Event,
+    infer _Children,
+    infer _Actor,
+    infer TAction,
+    infer _Guard,
+    infer TDelay,
+    infer _StateValue,
+    infer _Tag,
+    infer _Input,
+    infer _Output,
+    infer _Emitted,
+    infer _Meta,
+    infer _Schema,
+    infer _TM
+  >
+    ? { actions: TAction; delays: TDelay }
+    : never;
+
+/** Flattens an action `{ type, params }` into an effect `{ type, ...params }`. */
 type AsEffect<Action> = Action extends { type: infer Type; params: infer Params }
   ? { readonly type: Type } & (Params extends undefined ? unknown : Params)
   : never;
 
-/** `Functions`: signature of the handlers by hot event. */
+/** A running chart. `Functions` gives the signature of its hot handlers, by event. */
 export class ChartRunner<M extends AnyStateMachine, TEffect = EffectOf<M>, Functions = object> {
   /**
-   * The functions for hot events in the current state. This is one property read per event;
-   * undefined: send the event to the chart.
+   * The handlers of the events that are hot in the current state, by event type. If an event has no
+   * handler here, send it to the chart.
    */
   hot: HotFunctions<Functions> = {};
 
@@ -73,12 +108,18 @@ export class ChartRunner<M extends AnyStateMachine, TEffect = EffectOf<M>, Funct
   readonly #machine: M;
   readonly #options: ChartOptions<M, TEffect>;
   readonly #table: HotTable;
-  /** Handlers by configuration, compiled when it is first entered. */
+
+  /**
+   * The value of `hot` for each combination of active states, computed when it is first entered.
+   */
   readonly #functions = new Map<StateConfiguration, HotFunctions<Functions>>();
   /** Running timers with the events that they send. */
   readonly #timerEvents = new Map<string, EventObject>();
+  /** Events that effects have sent during the current step. */
   readonly #queuedEvents: EventFromLogic<M>[] = [];
+
   #snapshot: AnyMachineSnapshot | undefined;
+  /** What the table knows about the states that are active in `#snapshot`. */
   #configuration: StateConfiguration = NOT_STARTED;
   #isStepping = false;
 
@@ -92,6 +133,7 @@ export class ChartRunner<M extends AnyStateMachine, TEffect = EffectOf<M>, Funct
   /** Enters the initial state and performs its entry actions. */
   start(): void {
     assert(this.#snapshot === undefined, `Chart ${this.name} starts once.`);
+
     this.#isStepping = true;
     try {
       const { input } = this.#options;
@@ -112,6 +154,7 @@ export class ChartRunner<M extends AnyStateMachine, TEffect = EffectOf<M>, Funct
       this.#queuedEvents.push(event);
       return;
     }
+
     this.#isStepping = true;
     try {
       this.#step(event);
@@ -122,13 +165,15 @@ export class ChartRunner<M extends AnyStateMachine, TEffect = EffectOf<M>, Funct
   }
 
   /**
-   * Called when a timer expired. Ignores timers that were cleared or replaced, and ids of other
-   * charts.
+   * The owner reports that a timer has expired. Timers that were cleared or replaced, and the ids
+   * of other charts, are ignored.
    */
   fire(timerId: string): void {
     assert(!this.#isStepping, "Timers go off between steps.");
+
     const event = this.#timerEvents.get(timerId);
     if (event === undefined) return;
+
     this.#timerEvents.delete(timerId);
     this.send(event as EventFromLogic<M>);
   }
@@ -143,7 +188,10 @@ export class ChartRunner<M extends AnyStateMachine, TEffect = EffectOf<M>, Funct
     return this.#snapshot.context;
   }
 
-  /** For people and traces: "following.discovery.connecting". Code asks `hasTag` or `matches`. */
+  /**
+   * The path of the active leaf, for people and traces: "following.discovery.connecting". Code
+   * should ask `hasTag` or `matches` instead.
+   */
   get state(): LeavesOf<M> {
     return this.#configuration.path as LeavesOf<M>;
   }
@@ -154,10 +202,10 @@ export class ChartRunner<M extends AnyStateMachine, TEffect = EffectOf<M>, Funct
       | { readonly path: readonly string[]; readonly description?: string | undefined }
       | undefined;
     for (const node of this.#snapshot?._nodes ?? []) {
-      if (node.description !== undefined && node.path.length >= (innermost?.path.length ?? 0)) {
-        innermost = node;
-      }
+      const isDeepest = node.path.length >= (innermost?.path.length ?? 0);
+      if (node.description !== undefined && isDeepest) innermost = node;
     }
+
     return innermost?.description ?? "";
   }
 
@@ -176,7 +224,7 @@ export class ChartRunner<M extends AnyStateMachine, TEffect = EffectOf<M>, Funct
     return this.#configuration.tags.has(tag);
   }
 
-  /** Whether an active state lists the event. */
+  /** Whether an active state has a transition for the event. A guard may still prevent it. */
   accepts(type: EventFromLogic<M>["type"]): boolean {
     return !this.done && this.#configuration.hasTransitionFor(type);
   }
@@ -187,25 +235,25 @@ export class ChartRunner<M extends AnyStateMachine, TEffect = EffectOf<M>, Funct
   }
 
   #functionsOf(configuration: StateConfiguration): HotFunctions<Functions> {
-    let functions = this.#functions.get(configuration);
-    if (functions === undefined) {
-      functions = functionsIn<Functions>(
-        configuration,
-        (this.#options.handlers ?? {}) as Record<string, unknown>,
-      );
-      this.#functions.set(configuration, functions);
-    }
+    const cached = this.#functions.get(configuration);
+    if (cached !== undefined) return cached;
+
+    const handlers = (this.#options.handlers ?? {}) as Record<string, unknown>;
+    const functions = functionsIn<Functions>(configuration, handlers);
+    this.#functions.set(configuration, functions);
     return functions;
   }
 
   #step(event: EventFromLogic<M>): void {
     const snapshot = this.#snapshot;
     assert(snapshot !== undefined, `Chart ${this.name} has started.`);
+
     const { type } = event as EventObject;
     if (snapshot.status !== "active" || !this.#configuration.hasTransitionFor(type)) {
       this.#options.unexpected(this.state, type);
       return;
     }
+
     this.#applyStep(event as EventObject, step(this.#machine, snapshot as SnapshotFrom<M>, event));
   }
 
@@ -217,37 +265,45 @@ export class ChartRunner<M extends AnyStateMachine, TEffect = EffectOf<M>, Funct
     this.#queuedEvents.length = 0;
   }
 
+  /** Makes the result of a step the current state, and then performs the step's actions. */
   #applyStep(event: EventObject, { snapshot, actions }: StepResult<M>): void {
     const from = this.#configuration.path;
+
     if (snapshot !== this.#snapshot) {
       this.#snapshot = snapshot;
       this.#configuration = this.#table.of(snapshot);
       this.hot = this.#functionsOf(this.#configuration);
     }
+
     this.onTransition?.(from, event, this.#configuration.path);
     for (const action of actions) this.#perform(action);
   }
 
   #perform(action: ChartAction): void {
     switch (action.type) {
+      // xstate expresses an `after` transition as a delayed `raise` on entry and a `cancel` on
+      // exit.
       case "xstate.raise": {
         const { event, id, delay } = action.params as RaiseParams;
         // A raised event without a delay has already been processed within this step.
         if (delay !== undefined) this.#setTimer(id, event, delay);
         return;
       }
+
       case "xstate.cancel":
         this.#clearTimer((action.params as CancelParams).sendId);
         return;
+
       case "hot": {
         const { handler } = action.params as HotParams;
         assert(
           false,
           `${handler} is a core's work: ` +
-            `look the event up in \`hot\` before sending it to the chart.`,
+            "look the event up in `hot` before sending it to the chart.",
         );
         return;
       }
+
       default:
         assert(
           isEffect(action.type),
@@ -270,16 +326,19 @@ export class ChartRunner<M extends AnyStateMachine, TEffect = EffectOf<M>, Funct
   }
 }
 
+/** The params of xstate's built-in action `xstate.cancel`. */
 interface CancelParams {
   readonly sendId: string;
 }
 
+/** The params of xstate's built-in action `xstate.raise`. */
 interface RaiseParams {
   readonly event: EventObject;
   readonly id: string;
   readonly delay: number | undefined;
 }
 
+/** Before `start`, no state is active. */
 const NOT_STARTED: StateConfiguration = {
   path: "",
   handlerNames: {},

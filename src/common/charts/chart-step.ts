@@ -1,8 +1,10 @@
 /**
- * One step of a chart as a pure function: `(snapshot, event) → snapshot and actions`. It is
- * equivalent to xstate's public `transition()`, but avoids the temporary actor that the latter
- * creates on every call (10–26 µs): one inert scope serves all charts. This depends on xstate's
- * internals, so only this file uses them, xstate's version is pinned, and
+ * One step of an xstate statechart (a "chart") as a pure function: from a snapshot and an event to
+ * the next snapshot and the actions to perform. No action is executed here.
+ *
+ * This is equivalent to xstate's public `transition()`, but avoids the temporary actor that
+ * `transition()` creates on every call (10–26 µs): one inert actor scope serves all charts. That
+ * depends on xstate's internals. Therefore xstate's version is pinned, and
  * model-tests/conformance/parity compares both functions on every chart.
  */
 import {
@@ -19,8 +21,8 @@ import {
 import { isEffect } from "../../../spec/chart-actions.ts";
 
 /**
- * The actions of a step, in order: effects, `hot`, and the built-in `xstate.raise` and
- * `xstate.cancel`.
+ * An action of a step. It is an effect (a request to the chart's owner, as data), the marker `hot`
+ * (see hot-table.ts), or one of xstate's built-in `xstate.raise` and `xstate.cancel`.
  */
 export type ChartAction = ExecutableActionObject;
 
@@ -41,35 +43,39 @@ export function effectsIn<TEffect>(actions: readonly ChartAction[]): TEffect[] {
 
 const NO_ACTIONS: readonly ChartAction[] = [];
 
-// A step runs to its end without calling other code, so two steps never use the collector at the
-// same time.
+// The actions of the step that is being computed. A step runs to its end without calling other
+// code, so two steps never use this array at the same time.
 let collected: ChartAction[] = [];
 
 const scope = inertScope();
 
+/** An actor scope that collects actions instead of executing them, and ignores everything else. */
 function inertScope(): AnyActorScope {
   // Charts never spawn or invoke, so `self` is unused: the interpreter only passes it on to
   // actions.
   const self = createEmptyActor();
+
   return {
     self,
     system: self.system,
     id: "",
     sessionId: "",
-    logger: nothing,
-    defer: nothing,
-    emit: nothing,
-    stopChild: nothing,
+    logger: doNothing,
+    defer: doNothing,
+    emit: doNothing,
+    stopChild: doNothing,
     actionExecutor: (action) => {
       collected.push(action);
     },
   };
 }
 
-function nothing(): void {}
+function doNothing(): void {}
 
+/** Returns the collected actions, and leaves an empty array for the next step. */
 function takeCollected(): readonly ChartAction[] {
   if (collected.length === 0) return NO_ACTIONS;
+
   const actions = collected;
   collected = [];
   return actions;
@@ -96,9 +102,11 @@ export function initialStep<M extends AnyStateMachine>(
 ): StepResult<M> {
   const snapshot = machine.getInitialSnapshot(scope, input);
   const actions = takeCollected();
+
   // xstate stores an initial failure in the snapshot; here it is treated like any other programming
   // error.
   if (snapshot.status === "error") throw snapshot.error;
+
   return { snapshot: snapshot as SnapshotFrom<M>, actions };
 }
 
@@ -115,6 +123,7 @@ export function step<M extends AnyStateMachine>(
     const next = machine.transition(snapshot, event, scope);
     return { snapshot: next as SnapshotFrom<M>, actions: takeCollected() };
   } catch (error) {
+    // The actions of the failed step must not appear in the next one.
     takeCollected();
     throw error;
   }

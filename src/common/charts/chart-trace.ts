@@ -1,23 +1,27 @@
 /**
- * The latest steps of a server's charts in a ring buffer, and each step to a sink as it happens.
- * The ring is for assertion failures and operators; the sink writes traces for validation.
+ * Records the steps of a server's statecharts ("charts"). The latest steps are kept in a ring
+ * buffer, which is shown to operators and after an assertion failure. Each step is also passed to
+ * an optional sink, which writes the trace file, and to any watchers.
  *
- * A step only writes one slot: nothing is formatted, and events are not kept, since they may refer
- * to received chunks.
+ * Recording a step only overwrites one slot of the ring. Nothing is formatted, and events are not
+ * kept, because they may refer to network buffers that are reused.
  */
 import type { EventObject } from "xstate";
 import { assert } from "../assert.ts";
 
+/** One step of one chart, as the ring buffer keeps it. */
 export interface TracedStep {
   /** Monotonic time in ms. */
   readonly atMs: number;
   /** Name of the runner: "peer", "learner.3". */
   readonly chart: string;
-  /** Dotted paths as in `ChartRunner.state`; "" before the start. */
+  /** The state before the step, as a dotted path like `ChartRunner.state`; "" before the start. */
   readonly from: string;
+  /** The type of the event. */
   readonly event: string;
+  /** The state after the step. */
   readonly to: string;
-  /** The event's own words for why it happened, if it has any. */
+  /** The event's field `reason`, if it has one. */
   readonly reason?: string | undefined;
 }
 
@@ -45,6 +49,7 @@ export type ChartWatcher = (
   event: EventObject,
 ) => void;
 
+/** A place in the ring buffer, which is overwritten to avoid an allocation per step. */
 type Slot = { -readonly [K in keyof TracedStep]: TracedStep[K] };
 
 /**
@@ -62,13 +67,16 @@ export type ChartStepListener = (
 export class ChartTrace {
   /** Receives every step from the moment it is set. */
   sink: TraceSink | undefined;
-  /** Those who watch the charts at present; usually nobody. */
+
+  /** The watchers that are currently attached; usually there are none. */
   readonly watchers = new Set<ChartWatcher>();
+
   readonly #monotonicMs: () => number;
   readonly #slots: Slot[] = [];
   readonly #capacity: number;
   #written = 0;
 
+  /** `capacity` is the number of steps that the ring keeps. */
   constructor(capacity: number, monotonicMs: () => number) {
     assert(capacity > 0, "A trace remembers at least one step.");
     this.#capacity = capacity;
@@ -77,6 +85,7 @@ export class ChartTrace {
 
   record(chart: string, from: string, event: EventObject, to: string, content: ChartContent): void {
     const atMs = this.#monotonicMs();
+
     const at = this.#written % this.#capacity;
     const slot = this.#slots[at];
     const { reason } = event as { reason?: string };
@@ -91,6 +100,7 @@ export class ChartTrace {
       slot.reason = reason;
     }
     this.#written++;
+
     this.sink?.(chart, from, event, to, atMs);
     for (const watcher of this.watchers) watcher(chart, to, content, event);
   }
@@ -103,8 +113,7 @@ export class ChartTrace {
   /** Copies of the steps in the ring, oldest first. */
   steps(): TracedStep[] {
     const oldest = this.#written > this.#capacity ? this.#written % this.#capacity : 0;
-    return [...this.#slots.slice(oldest), ...this.#slots.slice(0, oldest)].map((slot) => ({
-      ...slot,
-    }));
+    const inOrder = [...this.#slots.slice(oldest), ...this.#slots.slice(0, oldest)];
+    return inOrder.map((slot) => ({ ...slot }));
   }
 }

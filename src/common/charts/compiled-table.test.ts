@@ -78,7 +78,9 @@ describe("compileTable", () => {
     const lamp = setup({ types: {} as { context: { n: number } } });
     const refuse = (machine: Parameters<typeof compileTable>[0]) =>
       expect(() => compileTable(machine));
+
     refuse(lamp.createMachine({ id: "m", context: { n: 1 } })).toThrow("has a context");
+
     const plain = setup({});
     refuse(plain.createMachine({ initial: "a", states: { a: { after: { 10: "a" } } } })).toThrow(
       "timers",
@@ -89,10 +91,12 @@ describe("compileTable", () => {
       states: { a: { after: { 10: "a" } } },
     });
     expect(() => compileTable(twoTimers, { runsTimers: true })).toThrow("timers");
+
     refuse(
       plain.createMachine({ initial: "a", states: { a: { on: { X: { guard: () => true } } } } }),
     ).toThrow("guards");
     refuse(plain.createMachine({ type: "parallel", states: { a: {}, b: {} } })).toThrow("parallel");
+
     const computed = setup({ actions: chartActions<Effect>() }).createMachine({
       initial: "a",
       states: { a: { entry: { type: "lamp.on", params: () => undefined } } },

@@ -1,8 +1,11 @@
 /**
- * Compiles a simple chart into integers, so that the state of a session is one small integer and a
- * step is an array read. The chart's whole state must be its leaf: no context, guards or history,
- * at most one timer at a time, and only effects that are plain data. Other charts run in a
- * ChartRunner; `compileTable` reports the violated rule.
+ * Compiles a simple xstate statechart (a "chart") into a transition table of integers. This is for
+ * charts with very many instances, such as one per session: an instance is then one small integer,
+ * and a step is an array read.
+ *
+ * The active leaf must be the chart's whole state. So the chart has no context, guards, parallel
+ * states or history, at most one timer at a time, and only effects (named actions) whose params are
+ * plain data. `compileTable` reports a violated rule. Other charts run in a `ChartRunner`.
  */
 import type {
   AnyMachineSnapshot,
@@ -26,67 +29,85 @@ export const UNEXPECTED = -1;
 
 export type EventTypeOf<M extends AnyStateMachine> = EventFromLogic<M>["type"] & string;
 
+/** An `after` transition of a state. */
 type Timer = AnyStateNode["after"][number];
 
+/** The table has a row for each leaf state and a column for each event type. */
 export class CompiledTable<M extends AnyStateMachine, TEffect = EffectOf<M>> {
   /** Dotted path of each state, by its index. */
   readonly states: readonly StateOf<M>[];
+
   /** Column of each event type. */
   readonly events: Readonly<Record<EventTypeOf<M>, number>>;
+
+  /** Index of the initial state. */
   readonly initial: number;
+
+  /** The effects of entering the initial state. */
   readonly initialEffects: readonly TEffect[];
+
   /**
    * The timer that runs in each state. A step restarts it only if the next state has another one.
    */
   readonly timers: readonly (Timer | undefined)[];
+
   readonly #delays: AnyStateMachine["implementations"]["delays"];
   readonly #columns: number;
+  /** The next state and the effects of each cell, at the index `state * #columns + event`. */
   readonly #next: Int16Array;
   readonly #effects: (readonly TEffect[])[];
   readonly #configurations: readonly StateConfiguration[];
   readonly #final: readonly boolean[];
 
-  constructor(chart: M, runsTimers: boolean) {
+  constructor(chart: M, { runsTimers }: { readonly runsTimers: boolean }) {
     checkCompilable(chart);
+
+    // The table is filled by sending events without any data, from which a delay could not be
+    // computed. So the interpreter gets delays of 0, and `delayMs` uses the real ones.
     this.#delays = chart.implementations.delays;
-    // The events below have no data from which a delay could be computed.
     const machine = chart.provide({
-      delays: Object.fromEntries(Object.keys(this.#delays).map((it) => [it, 0])),
+      delays: Object.fromEntries(Object.keys(this.#delays).map((name) => [name, 0])),
     }) as M;
+
     const table = compileHotTable(machine);
     const types = eventTypes(machine.root);
     const start = initialStep(machine);
-    const resting = table.configurations.map(({ path }) => snapshotIn(machine, path));
+    const snapshots = table.configurations.map(({ path }) => snapshotIn(machine, path));
 
     this.states = table.configurations.map(({ path }) => path as StateOf<M>);
-    this.events = Object.fromEntries(types.map((type, column) => [type, column])) as Record<
-      EventTypeOf<M>,
-      number
-    >;
+    const columns = Object.fromEntries(types.map((type, column) => [type, column]));
+    this.events = columns as Record<EventTypeOf<M>, number>;
     this.initial = table.configurations.indexOf(table.of(start.snapshot));
     this.initialEffects = effectsIn<TEffect>(start.actions);
-    this.timers = resting.map(({ _nodes }) => {
+
+    const maxTimers = runsTimers ? 1 : 0;
+    this.timers = snapshots.map(({ _nodes }) => {
       const timers = _nodes.flatMap(({ after }) => after);
       assert(
-        timers.length <= Number(runsTimers),
+        timers.length <= maxTimers,
         `Chart ${chart.id} has more timers at a time than its caller runs.`,
       );
       return timers[0];
     });
+
     this.#configurations = table.configurations;
-    this.#final = resting.map((snapshot) => snapshot.status === "done");
+    this.#final = snapshots.map((snapshot) => snapshot.status === "done");
     this.#columns = types.length;
     this.#next = new Int16Array(this.states.length * types.length).fill(UNEXPECTED);
     this.#effects = new Array(this.#next.length).fill([]);
-    for (const [from, snapshot] of resting.entries()) {
+
+    // Send each event to each state, and record what the interpreter does.
+    for (const [from, snapshot] of snapshots.entries()) {
       for (const [column, type] of types.entries()) {
         if (this.#final[from] || !table.of(snapshot).hasTransitionFor(type)) continue;
+
         const cell = from * types.length + column;
         if (this.#configurations[from]?.handlerNames[type] !== undefined) {
-          // A hot event never changes the state.
+          // A hot event is one that the chart passes to a handler. It never changes the state.
           this.#next[cell] = from;
           continue;
         }
+
         const reached = step(machine, snapshot as SnapshotFrom<M>, { type } as EventFromLogic<M>);
         this.#next[cell] = table.configurations.indexOf(table.of(reached.snapshot));
         this.#effects[cell] = effectsIn<TEffect>(reached.actions);
@@ -113,8 +134,10 @@ export class CompiledTable<M extends AnyStateMachine, TEffect = EffectOf<M>> {
 
   /** The delay of a timer, which may depend on the event that starts it. */
   delayMs({ delay }: Timer, event: EventFromLogic<M>): number {
-    const ms = this.#delays[delay as string] ?? delay;
-    return (typeof ms === "function" ? ms({ event } as never, undefined) : ms) as number;
+    const declared = this.#delays[delay as string] ?? delay;
+    if (typeof declared === "function") return declared({ event } as never, undefined);
+
+    return declared as number;
   }
 
   /** Names of the hot handlers in a state, by event type, as in ChartRunner. */
@@ -140,30 +163,37 @@ export class CompiledTable<M extends AnyStateMachine, TEffect = EffectOf<M>> {
   }
 }
 
-/** `runsTimers`: whether the caller runs the table's `timers`. */
+/**
+ * Compiles a chart, or fails an assertion that names the rule which the chart violates. The chart
+ * may have timers only with `runsTimers`, by which the caller promises to run the table's `timers`.
+ */
 export function compileTable<M extends AnyStateMachine>(
   machine: M,
   { runsTimers = false } = {},
 ): CompiledTable<M> {
-  return new CompiledTable(machine, runsTimers);
+  return new CompiledTable(machine, { runsTimers });
 }
 
 /** The snapshot of a chart in the given leaf state. */
 function snapshotIn(machine: AnyStateMachine, path: string): AnyMachineSnapshot {
   const keys = path.split(".");
   const leaf = keys.pop() as string;
+  // "a.b.c" becomes xstate's state value { a: { b: "c" } }.
   const value = keys.reduceRight<AnyMachineSnapshot["value"]>(
     (inner, key) => ({ [key]: inner }),
     leaf,
   );
+
   return machine.resolveState({ value, context: {} });
 }
 
+/** The events that the chart has transitions for. Of xstate's own, only those of timers count. */
 function eventTypes(root: AnyStateNode): string[] {
   const types = new Set<string>();
   visit(root, (node) => {
     for (const type of node.transitions.keys()) types.add(type);
   });
+
   return [...types].filter(
     (type) => !type.startsWith("xstate.") || type.startsWith("xstate.after."),
   );
@@ -171,15 +201,17 @@ function eventTypes(root: AnyStateNode): string[] {
 
 function checkCompilable(machine: AnyStateMachine): void {
   const { context } = machine.config as { context?: object };
-  const plain =
+  const hasNoContext =
     context === undefined || (typeof context === "object" && Object.keys(context).length === 0);
-  assert(plain, `Chart ${machine.id} has a context, so its state is more than an integer.`);
+  assert(hasNoContext, `Chart ${machine.id} has a context, so its state is more than an integer.`);
+
   visit(machine.root, (node) => {
     const where = `Chart ${machine.id}, state ${pathOf(node) || "(root)"}`;
     assert(
       node.type !== "parallel" && node.type !== "history",
       `${where}: ${node.type} states are not compiled.`,
     );
+
     const transitions = [...node.transitions.values(), node.always ?? []].flat();
     for (const transition of transitions) {
       assert(!transition.eventType.includes("*"), `${where}: wildcards are not compiled.`);
@@ -188,13 +220,15 @@ function checkCompilable(machine: AnyStateMachine): void {
         `${where}, event ${transition.eventType}: guards are not compiled.`,
       );
     }
-    for (const action of [
-      ...node.entry,
-      ...node.exit,
-      ...transitions.flatMap((transition) => transition.actions),
-    ]) {
+
+    const transitionActions = transitions.flatMap((transition) => transition.actions);
+    for (const action of [...node.entry, ...node.exit, ...transitionActions]) {
       const { params, id, sendId } = action as { params?: unknown; id?: string; sendId?: string };
-      if (node.after.some(({ eventType }) => eventType === (id ?? sendId))) continue;
+
+      // xstate adds actions of its own that start and cancel the timers of a state.
+      const belongsToTimer = node.after.some(({ eventType }) => eventType === (id ?? sendId));
+      if (belongsToTimer) continue;
+
       assert(
         typeof params !== "function",
         `${where}: only effects that are plain data are compiled.`,
@@ -204,7 +238,8 @@ function checkCompilable(machine: AnyStateMachine): void {
   });
 }
 
-function visit(node: AnyStateNode, look: (node: AnyStateNode) => void): void {
-  look(node);
-  for (const child of Object.values(node.states)) visit(child, look);
+/** Calls the visitor for a state and all states below it. */
+function visit(node: AnyStateNode, visitor: (node: AnyStateNode) => void): void {
+  visitor(node);
+  for (const child of Object.values(node.states)) visit(child, visitor);
 }

@@ -1,12 +1,18 @@
 /**
- * The functions for a chart's hot events. A chart names a handler for an event ("leader.ack" for
- * ACK), and the code that runs the chart provides a table of functions by name. The compiler
- * compares the two: a name without a function, or a function that no state names, does not compile.
+ * Connects the hot events of a statechart to the functions that handle them.
+ *
+ * A *hot* event is frequent and never changes the chart's state, like a follower's ACK. It bypasses
+ * xstate's interpreter: the chart only names a handler for it ("leader.ack"), and the code that
+ * runs the chart provides a table of functions by these names. The compiler compares the two: a
+ * name without a function, or a function that no state names, does not compile.
  *
  * ```ts
- * interface Functions { ACK(from: ServerId, zxid: Zxid): void }            // signature of the handlers, by event
+ * // The signature of the handlers, by event.
+ * interface Functions { ACK(from: ServerId, zxid: Zxid): void }
  * const handlers: HandlersOf<PeerHot, Functions> = { "leader.ack": (from, zxid) => … };
- * runner.hot.ACK?.(from, zxid);                                            // undefined if the state does not handle it
+ *
+ * // `ACK` is undefined if the current state has no handler for it.
+ * runner.hot.ACK?.(from, zxid);
  * ```
  */
 import { assert } from "../assert.ts";
@@ -19,8 +25,8 @@ import type { StateConfiguration } from "./hot-table.ts";
 type HotPair = readonly [event: string, name: string];
 
 /**
- * One function for each handler that the chart names. `Functions`: signature of the handlers by
- * event.
+ * A table with one function for each handler that the chart names. `Functions` gives the signature
+ * of the handlers by event.
  */
 export type HandlersOf<Hot extends HotPair, Functions extends Readonly<Record<Hot[0], unknown>>> = {
   readonly [Name in Hot[1]]: Functions[Extract<Hot, readonly [unknown, Name]>[0]];
@@ -29,12 +35,16 @@ export type HandlersOf<Hot extends HotPair, Functions extends Readonly<Record<Ho
 /** The functions for the events that are hot in the current state. */
 export type HotFunctions<Functions> = { readonly [Event in keyof Functions]?: Functions[Event] };
 
-/** The functions for one configuration of a chart. */
+/**
+ * Looks up the function for each event that is hot in one combination of active states. `handlers`
+ * has the functions by name; the result has them by event type.
+ */
 export function functionsIn<Functions>(
   { path, handlerNames: admitted }: StateConfiguration,
   handlers: Readonly<Record<string, unknown>>,
 ): HotFunctions<Functions> {
   const functions: Record<string, unknown> = Object.create(null);
+
   for (const [event, name] of Object.entries(admitted)) {
     const perform = handlers[name as string];
     assert(
@@ -43,5 +53,6 @@ export function functionsIn<Functions>(
     );
     functions[event] = perform;
   }
+
   return functions as HotFunctions<Functions>;
 }

@@ -1,6 +1,9 @@
 /**
- * A server's running charts in the messages of xstate's inspection protocol, as
- * `@statelyai/inspect` sends them. Stately's inspector shows them.
+ * Translates the steps of a server's statecharts into the messages of xstate's inspection protocol,
+ * as `@statelyai/inspect` sends them, so that Stately's inspector can show a running server.
+ *
+ * The server's charts are not xstate actors and cannot be inspected directly. Each running chart is
+ * presented as a root actor of its own.
  */
 import type { AnyStateMachine, EventObject } from "xstate";
 import { electionMachine } from "../../../spec/election/election.machine.ts";
@@ -18,6 +21,7 @@ import type { ChartContent } from "./chart-trace.ts";
 /** The version of `@statelyai/inspect` whose messages these are. */
 const PROTOCOL_VERSION = "0.7.1";
 
+/** The machines that a server runs, by the first part of a chart's name ("learner.3"). */
 const MACHINES: Readonly<Record<string, AnyStateMachine>> = {
   peer: peerMachine,
   election: electionMachine,
@@ -32,25 +36,29 @@ const MACHINES: Readonly<Record<string, AnyStateMachine>> = {
 };
 
 export interface InspectionOptions {
+  /** The id of the inspected server. */
   readonly server: number;
   wallMs(): number;
   /** Takes one message, which can be written as JSON. */
   send(message: object): void;
-  /** Machines by the first part of their charts' names. */
+  /** Replaces `MACHINES`. */
   readonly machines?: Readonly<Record<string, AnyStateMachine>>;
 }
 
+/** One inspector's view of one server. States are dotted paths, such as "looking.voting". */
 export class Inspection {
   readonly #options: InspectionOptions;
+  /** The names of the charts for which the inspector has received an `@xstate.actor` message. */
   readonly #introduced = new Set<string>();
 
   constructor(options: InspectionOptions) {
     this.#options = options;
   }
 
-  /** Introduces a running chart. */
+  /** Introduces a running chart to the inspector, with its definition and its current state. */
   actor(chart: string, state: string, content: ChartContent): void {
     this.#introduced.add(chart);
+
     const machine = (this.#options.machines ?? MACHINES)[chart.split(".")[0] as string];
     this.#send("@xstate.actor", chart, {
       name: `server ${this.#options.server}: ${chart}`,
@@ -62,15 +70,19 @@ export class Inspection {
   /** A chart has processed an event. */
   step(chart: string, state: string, content: ChartContent, event: EventObject): void {
     if (!this.#introduced.has(chart)) this.actor(chart, state, content);
+
     this.#send("@xstate.event", chart, { event });
     this.#send("@xstate.snapshot", chart, { event, snapshot: snapshotOf(state, content) });
+
+    // A later chart may get the same name, and must be introduced again.
     if (content.done) this.#introduced.delete(chart);
   }
 
-  #send(type: string, chart: string, rest: object): void {
+  #send(type: string, chart: string, fields: object): void {
     const { server, wallMs, send } = this.#options;
     const sessionId = `${server}.${chart}`;
     const createdAt = String(Math.round(wallMs()));
+
     send({
       type,
       sessionId,
@@ -78,21 +90,21 @@ export class Inspection {
       createdAt,
       id: null,
       _version: PROTOCOL_VERSION,
-      ...rest,
+      ...fields,
     });
   }
 }
 
-/** The definition of a machine contains functions, of which the inspector shows the names. */
+/** A replacer for JSON: a machine's definition contains functions, which are shown by name. */
 function nameOfFunction(_key: string, value: unknown): unknown {
   return typeof value === "function" ? { type: value.name } : value;
 }
 
-/** An xstate snapshot as JSON. */
+/** An xstate snapshot as JSON. `state` has the paths of the active leaves, joined by commas. */
 function snapshotOf(state: string, { context, done }: ChartContent): object {
   return {
     status: done ? "done" : "active",
-    value: nested(state.split(",").map((leaf) => leaf.split("."))),
+    value: stateValueOf(state.split(",").map((leaf) => leaf.split("."))),
     context,
     children: {},
     historyValue: {},
@@ -100,10 +112,14 @@ function snapshotOf(state: string, { context, done }: ChartContent): object {
   };
 }
 
-/** `[["looking", "voting"]]` as `{ looking: "voting" }`. Parallel states have several leaves. */
-function nested(leaves: readonly (readonly string[])[]): string | object {
+/**
+ * Turns the paths of the active leaves into xstate's state value: `[["looking", "voting"]]` becomes
+ * `{ looking: "voting" }`. Parallel states have several leaves.
+ */
+function stateValueOf(leaves: readonly (readonly string[])[]): string | object {
   if (leaves.length === 1 && leaves[0]?.length === 1) return leaves[0][0] as string;
-  const below = (key?: string) =>
+
+  const pathsBelow = (key?: string) =>
     leaves.filter(([first]) => first === key).map((leaf) => leaf.slice(1));
-  return Object.fromEntries(leaves.map(([key]) => [key, nested(below(key))]));
+  return Object.fromEntries(leaves.map(([key]) => [key, stateValueOf(pathsBelow(key))]));
 }

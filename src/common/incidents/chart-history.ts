@@ -1,6 +1,7 @@
 /**
- * The history of an ensemble's charts, read from servers' traces. The lab page, the live page and
- * `zoetrope explain` all use it. For the format see src/common/telemetry/trace.schema.ts.
+ * The current states and the recent steps of the statecharts ("charts") of an ensemble's servers,
+ * as web pages display them. The lab page, the live page and the page of `zoetrope explain` fill it
+ * from the servers' traces, whose format is in src/common/telemetry/trace.schema.ts.
  */
 import type { TracedEvent, TraceLine } from "../telemetry/trace.schema.ts";
 
@@ -8,7 +9,7 @@ import type { TracedEvent, TraceLine } from "../telemetry/trace.schema.ts";
 export interface RecordedStep {
   readonly atMs: number;
   readonly server: number;
-  /** "peer", "election", "recovery", "learner.7". */
+  /** The chart's name: "peer", "election", "recovery", "learner.7". */
   readonly chart: string;
   /** Dotted paths of states; "" before the start. */
   readonly from: string;
@@ -16,20 +17,22 @@ export interface RecordedStep {
   readonly event: TracedEvent;
 }
 
+/** The state that a chart is in, as a dotted path, and how it got there. */
 export interface ChartState {
   readonly state: string;
   readonly sinceMs: number;
-  /** The event that caused the step. */
+  /** The type of the event that led to this state. */
   readonly eventType: string;
 }
 
 export interface ServerHistory {
+  /** The current state of each chart, by its name. */
   readonly charts: ReadonlyMap<string, ChartState>;
   /** Steps that changed the state, oldest first. */
   readonly steps: readonly RecordedStep[];
 }
 
-/** Number of steps kept per server. */
+/** At most this many steps are kept per server. When there are more, the older half is dropped. */
 const CAPACITY = 500;
 
 export class ChartHistory {
@@ -37,7 +40,10 @@ export class ChartHistory {
   lastStepMs = Number.NEGATIVE_INFINITY;
   readonly #servers = new Map<number, { charts: Map<string, ChartState>; steps: RecordedStep[] }>();
 
-  /** Reads one line of a server's trace. Lines other than steps are ignored. */
+  /**
+   * Reads one line of a server's trace. A `server` line means that the server has started again,
+   * and clears its history. Other lines than these and steps are ignored.
+   */
   line(server: number, line: string): void {
     // Checked before parsing: most lines are about single packets, and a page receives thousands of
     // them per second.
@@ -45,17 +51,21 @@ export class ChartHistory {
       if (line.includes('"server"')) this.#servers.delete(server);
       return;
     }
+
     const [, kind, chart, from, event, to, atMs] = JSON.parse(line) as TraceLine;
     if (kind === "step") this.step({ atMs, server, chart, from, event, to });
   }
 
+  /** Adds a step, unless it has left the chart's state unchanged. */
   step(step: RecordedStep): void {
     const { server, chart, from, to, atMs, event } = step;
-    const story = this.#storyOf(server);
+    const history = this.#getOrCreate(server);
     if (from === to) return;
-    story.charts.set(chart, { state: to, sinceMs: atMs, eventType: event.type });
-    story.steps.push(step);
-    if (story.steps.length > CAPACITY) story.steps.splice(0, CAPACITY / 2);
+
+    history.charts.set(chart, { state: to, sinceMs: atMs, eventType: event.type });
+    history.steps.push(step);
+    if (history.steps.length > CAPACITY) history.steps.splice(0, CAPACITY / 2);
+
     this.lastStepMs = Math.max(this.lastStepMs, atMs);
   }
 
@@ -65,15 +75,17 @@ export class ChartHistory {
     this.lastStepMs = Math.max(this.lastStepMs, atMs);
   }
 
+  /** Returns null if the server has made no step since its process started, or has ended. */
   historyOf(server: number): ServerHistory | null {
     return this.#servers.get(server) ?? null;
   }
 
-  #storyOf(server: number) {
+  #getOrCreate(server: number) {
     const known = this.#servers.get(server);
     if (known !== undefined) return known;
-    const story = { charts: new Map<string, ChartState>(), steps: [] };
-    this.#servers.set(server, story);
-    return story;
+
+    const history = { charts: new Map<string, ChartState>(), steps: [] };
+    this.#servers.set(server, history);
+    return history;
   }
 }

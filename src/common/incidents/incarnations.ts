@@ -1,17 +1,23 @@
 /**
- * Reads the lives of servers from their traces (src/common/telemetry/tracer.ts). A life lasts from
- * the start of a process to its end.
+ * What is known about each *incarnation* of a server: one run of its process, from the start to the
+ * end. `zoetrope explain` finds outages by comparing the incarnations of all servers
+ * (incidents.ts).
+ *
+ * This file reads incarnations from a trace, in which a server records the steps of its statecharts
+ * (src/common/telemetry/tracer.ts). src/cli/explain derives them from ordinary logs.
  */
 
 import type { TraceLine } from "../telemetry/trace.schema.ts";
 import type { RecordedStep } from "./chart-history.ts";
 
+/** Why a server was lost to its ensemble. */
 export type Cause =
   /** The process ended without a shutdown: kill -9, a crash, or a power failure. */
   | "killed"
+  /** The process was shut down in order. */
   | "stopped"
   /**
-   * The process ended, and its log would be the same after a shutdown: Apache ZooKeeper logs none.
+   * The process ended, with or without a shutdown. An Apache ZooKeeper log does not tell which.
    */
   | "ended"
   /**
@@ -28,11 +34,11 @@ export type Cause =
   | "cut off"
   | "disk failed"
   | "disk full"
-  /** Its writes did not end, and the others have replaced it. */
+  /** The leader's disk writes did not complete, and the other servers have replaced it. */
   | "disk stalled"
-  /** A quorum had another digest. */
+  /** The digest of its tree differed from that of a quorum. */
   | "tree differs"
-  /** A server had accepted a later epoch. */
+  /** The leader stepped down because another server had accepted a later epoch. */
   | "overtaken"
   /** The last transaction number of the epoch was used. */
   | "counter exhausted"
@@ -49,31 +55,40 @@ export type Cause =
 
 export interface Incarnation {
   readonly server: number;
+
   /**
-   * Start time in ms, on a clock shared by all servers: the wall clock, if the trace contains it.
-   * Steps use the same clock.
+   * When the process started, in ms on a clock that all servers share: the wall clock, if the trace
+   * contains it. The steps use the same clock.
    */
   readonly beganMs: number;
+
+  /** The ids of the ensemble's voting members. */
   readonly voters: readonly number[];
+
   /**
-   * Steps that changed a state, a learner's leaving and changes of the configuration; oldest first.
+   * The steps that changed a state, and those for LEARNER_LEFT and MEMBERSHIP_CHANGED; oldest
+   * first.
    */
   readonly steps: RecordedStep[];
+
   /** Whether the server was shut down in order; otherwise it was killed or is still running. */
   stopped: boolean;
+
   /**
-   * The cause to report if its connections broke and nothing was recorded afterwards. A log proves
-   * less than a trace.
+   * The cause to report if the server's connections broke and it recorded nothing afterwards. A
+   * trace then shows that the process was killed; a log proves less.
    */
   causeIfRecordEnds: Extract<Cause, "killed" | "ended" | "log ends">;
 }
 
-/** Reads the lines of one trace, which may contain several lives of one server. */
+/** Reads the lines of one trace, which may contain several incarnations of one server. */
 export class IncarnationReader {
   readonly incarnations: Incarnation[] = [];
 
   readLine(line: TraceLine): void {
     const incarnation = this.incarnations.at(-1);
+
+    // The second element of a line is its kind. A `server` line begins an incarnation.
     if (line[1] === "server") {
       const { self, beganMs = 0, quorum } = line[2];
       this.incarnations.push({
@@ -86,9 +101,10 @@ export class IncarnationReader {
       });
     } else if (line[1] === "step" && incarnation !== undefined) {
       const [, , chart, from, event, to, atMs] = line;
-      if (from === to && event.type !== "LEARNER_LEFT" && event.type !== "MEMBERSHIP_CHANGED") {
-        return;
-      }
+      const isRelevant =
+        from !== to || event.type === "LEARNER_LEFT" || event.type === "MEMBERSHIP_CHANGED";
+      if (!isRelevant) return;
+
       incarnation.steps.push({
         atMs: incarnation.beganMs + atMs,
         server: incarnation.server,

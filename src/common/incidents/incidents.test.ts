@@ -107,17 +107,20 @@ describe.for([
         reader.readLine(JSON.parse(line));
       },
     });
+
     const allServe = () =>
       ensemble.servers.every(({ server }) => (server?.view.mode() ?? null) !== null);
     await ensemble.run(30_000, allServe);
     expect(allServe()).toBe(true);
     await ensemble.run(ensemble.clock.nowMs + 2000);
+
     const ids = ensemble.servers.map(({ id }) => id);
     const leading = ids.find((id) => serverStatus(ensemble, id).kind === "leader") ?? 0;
     const chosen = victims(
       leading,
       ids.filter((id) => id !== leading),
     );
+
     const log = (server: number, message: string, data: object) =>
       ensemble.logMessages.push({
         atMs: ensemble.clock.nowMs,
@@ -130,6 +133,7 @@ describe.for([
     }
     for (const victim of chosen) act(ensemble, victim);
     await ensemble.run(ensemble.clock.nowMs + 12_000);
+
     if (cause === "killed" || cause === "stopped") {
       for (const victim of chosen) {
         log(victim, "Zoetrope 0.1.0 starts", { server: victim, voters: ids });
@@ -138,9 +142,10 @@ describe.for([
     for (const victim of chosen) undo?.(ensemble, victim);
     await ensemble.run(ensemble.clock.nowMs + 15_000);
     ensemble.stop();
-    const traced = [...readers.values()].flatMap(({ incarnations: lives }) => lives);
-    for (const lives of [traced, livesInLogs(ensemble)]) {
-      const incidents = incidentsOf(lives);
+
+    const traced = [...readers.values()].flatMap((reader) => reader.incarnations);
+    for (const incarnations of [traced, livesInLogs(ensemble)]) {
+      const incidents = incidentsOf(incarnations);
       const [first] = incidents.filter((incident) => incident.kind === kind);
       const told = incidents.map(sentenceOf).join("\n");
       expect(first?.faults.map((fault) => `${fault.server} ${fault.cause}`).sort(), told).toEqual(

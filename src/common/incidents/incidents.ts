@@ -1,6 +1,13 @@
 /**
- * Determines what happened to an ensemble and why, from the traces or logs of its servers. A cause
- * is reported only if the records of both ends of a broken link agree; otherwise it is unknown.
+ * Finds the outages ("incidents") of an ensemble and their causes, for `zoetrope explain`.
+ *
+ * The input is the *record* of each server, which is its trace or its log, as a list of
+ * incarnations: runs of its process, each with the steps of its statecharts. The chart "peer" shows
+ * a server's role, and a leader has one more chart for each learner (follower or observer).
+ *
+ * A single record cannot tell a crash from a pause or a network partition. So a cause is derived by
+ * comparing what the two ends of a broken connection have recorded. If they do not agree, the cause
+ * is reported as unknown.
  */
 
 import type { LearnerHandlerStateName } from "../../../spec/ensemble/learner-handler.machine.ts";
@@ -8,6 +15,7 @@ import type { PeerStateName } from "../../../spec/peer/peer.machine.ts";
 import type { RecordedStep } from "./chart-history.ts";
 import type { Cause, Incarnation } from "./incarnations.ts";
 
+/** What happened to one server. */
 export interface Fault {
   readonly server: number;
   readonly cause: Cause;
@@ -15,70 +23,104 @@ export interface Fault {
 
 export interface Incident {
   /**
-   * Either the leader was lost, or it remained and lost some of its learners. "leads no longer":
-   * the leader was lost, but the records of so many servers are missing that there may have been
-   * another one at once.
+   * - "no leader": the leader was lost, and there was none until `toMs`.
+   * - "leads no longer": the leader was lost, but another one may have followed at once, because
+   *   too many records are missing to rule that out.
+   * - "learner away": the leader remained, and lost one of its learners.
    */
   readonly kind: "no leader" | "leads no longer" | "learner away";
-  /** In ms, on the same clock as the lives. */
+
+  /** When the incident began, in ms on the clock of the incarnations. */
   readonly fromMs: number;
-  /** null if it lasts until the end of the traces. */
+
+  /** When it ended; null if it lasts until the end of the records. */
   readonly toMs: number | null;
+
   /**
-   * True if it began earlier, but it is unknown when: the followers' time limit is not in their
-   * logs.
+   * True if the incident began at an unknown time before `fromMs`. That is so if followers gave up
+   * a silent leader, and their logs do not say how long they had waited.
    */
   readonly beganEarlier?: boolean;
+
   readonly faults: readonly Fault[];
+
+  /** The server that led when the incident began. */
   readonly leader: number;
 }
 
-interface Reign {
+/** A period in which one server was the established leader. */
+interface Term {
   readonly leader: number;
-  readonly life: Incarnation;
+  readonly incarnation: Incarnation;
   readonly fromMs: number;
-  /**
-   * The step that ended the leader's role; null if the process ended first, or the role continues.
-   */
+  /** The step that ended the role; null if the process ended first, or the role continues. */
   readonly end: RecordedStep | null;
 }
 
-/** Both ends of a link notice its end within this time of each other, in ms. */
-const TOGETHER_MS = 1500;
-/** A connection reset is noticed within this time, in ms. */
-const SOON_MS = 500;
+/** The end of a leader's connection to a synchronized learner, as the leader has recorded it. */
+interface Disconnection {
+  /** The learner's server id. */
+  readonly sid: number;
+  readonly atMs: number;
+  /** True if the leader gave up a silent learner; false if the connection broke. */
+  readonly wasSilent: boolean;
+}
+
+/** Both ends of a connection notice the same event within this time of each other. */
+const SAME_EVENT_MS = 1500;
+
+/** A connection reset is noticed within this time. */
+const RESET_NOTICED_MS = 500;
+
+/** The time of something that has not happened. */
+const NEVER = Number.POSITIVE_INFINITY;
+
+const LEADING: PeerStateName = "leading.broadcast";
+const FOLLOWING: PeerStateName = "following.broadcast";
+const LEARNER_STREAMING: LearnerHandlerStateName = "streaming";
+const LEARNER_CLOSED: LearnerHandlerStateName = "closed";
+
+/** How a learner's reason for giving up a silent leader begins. The duration in ms follows. */
 export const SILENCE_REASON_PREFIX = "nothing heard from the leader for ";
+
 /**
- * Why a follower has left a leader that is heard but cannot work
+ * How an observer's reason ends when it leaves the leader to learn from a follower
+ * (spec/ensemble/observed-server.machine.ts).
+ */
+export const MASTER_CHANGE_REASON_SUFFIX = "accepts observers again";
+
+/**
+ * The reasons for which followers leave a leader that still sends heartbeats but cannot work
  * (src/server/replication/suspicion).
  */
-const DESERTIONS: Readonly<Record<string, Cause>> = {
+const CAUSE_BY_FOLLOWER_REASON: Readonly<Record<string, Cause>> = {
   "a quorum has given up the leader: its disk hangs or is full": "disk stalled",
   "a quorum has given up the leader: it does not reach a quorum": "cut off",
 };
-/** An observer leaves the leader for a follower (spec/ensemble/observed-server.machine.ts). */
-export const MASTER_CHANGE_REASON_SUFFIX = "accepts observers again";
 
-export function incidentsOf(traced: readonly Incarnation[]): Incident[] {
-  const lives = traced.filter((life) => !isApart(life, traced));
-  const history = new History(lives);
-  const reigns = lives.flatMap(reignsOf).sort((a, b) => a.fromMs - b.fromMs);
+/** All incidents that the records show, ordered by their beginning. */
+export function incidentsOf(recorded: readonly Incarnation[]): Incident[] {
+  const incarnations = recorded.filter((incarnation) => !isOwnEnsemble(incarnation, recorded));
+  const records = new EnsembleRecords(incarnations);
+  const terms = incarnations.flatMap(termsOf).sort((a, b) => a.fromMs - b.fromMs);
+
   const incidents: Incident[] = [];
-  for (const [index, reign] of reigns.entries()) {
-    const untilMs = history.endOf(reign, reigns[index + 1]?.fromMs ?? Number.POSITIVE_INFINITY);
-    const lost = history.lossOf(reign, untilMs);
-    const away = history.learnersAway(reign, lost?.fromMs ?? untilMs);
-    incidents.push(...away);
-    if (lost === null) continue;
-    const { leader } = reign;
-    // The clocks of two servers differ a little: the next leader may seem to be earlier than the
-    // end of this one.
-    const loss = { ...lost, fromMs: Math.min(lost.fromMs, untilMs) };
-    if (history.knowsLeaders(reign.life.voters)) {
-      const toMs = untilMs === Number.POSITIVE_INFINITY ? null : untilMs;
-      incidents.push({ kind: "no leader", toMs, leader, ...loss });
-    } else if (reign.end !== null) {
-      incidents.push({ kind: "leads no longer", toMs: lost.fromMs, leader, ...lost });
+  for (const [index, term] of terms.entries()) {
+    const { leader } = term;
+    const nextLeaderMs = records.nextLeaderMs(term, terms[index + 1]?.fromMs ?? NEVER);
+    const loss = records.lossOf(term, nextLeaderMs);
+
+    incidents.push(...records.learnersAway(term, loss?.fromMs ?? nextLeaderMs));
+    if (loss === null) continue;
+
+    if (records.showsEveryLeader(term.incarnation.voters)) {
+      // The clocks of two servers differ a little, so the next leader may seem to have begun before
+      // this one was lost.
+      const fromMs = Math.min(loss.fromMs, nextLeaderMs);
+      const toMs = nextLeaderMs === NEVER ? null : nextLeaderMs;
+      incidents.push({ kind: "no leader", toMs, leader, ...loss, fromMs });
+    } else if (term.end !== null) {
+      incidents.push({ kind: "leads no longer", toMs: loss.fromMs, leader, ...loss });
     }
   }
   return incidents.sort((a, b) => a.fromMs - b.fromMs);
@@ -86,253 +128,317 @@ export function incidentsOf(traced: readonly Incarnation[]): Incident[] {
 
 /**
  * Whether this server was an ensemble of its own: its configuration contained no other server, and
- * no other server's configuration contained it. Its record is then unrelated to the other servers'
- * ensemble.
+ * no other server's configuration contained it. Its record is then unrelated to the others.
  */
-function isApart({ server, voters }: Incarnation, lives: readonly Incarnation[]): boolean {
-  const others = lives.filter((life) => life.server !== server);
+function isOwnEnsemble({ server, voters }: Incarnation, all: readonly Incarnation[]): boolean {
+  const others = all.filter((other) => other.server !== server);
   return (
     voters.every((id) => id === server) &&
     others.length > 0 &&
-    !others.some((life) => life.voters.includes(server))
+    !others.some((other) => other.voters.includes(server))
   );
 }
 
-function reignsOf(life: Incarnation): Reign[] {
-  const reigns: Reign[] = [];
-  const steps = life.steps.filter(({ chart }) => chart === "peer");
+/** The periods in which this process was the established leader. */
+function termsOf(incarnation: Incarnation): Term[] {
+  const steps = incarnation.steps.filter(({ chart }) => chart === "peer");
+
+  const terms: Term[] = [];
   for (const [index, step] of steps.entries()) {
-    if (step.to !== SERVING_LEADER || step.from === step.to) continue;
-    const end =
-      steps
-        .slice(index + 1)
-        .find(({ from, to }) => from === SERVING_LEADER && to !== SERVING_LEADER) ?? null;
-    reigns.push({ leader: life.server, life, fromMs: step.atMs, end });
+    if (step.to !== LEADING || step.from === step.to) continue;
+
+    const end = steps.slice(index + 1).find(({ from, to }) => from === LEADING && to !== LEADING);
+    terms.push({ leader: incarnation.server, incarnation, fromMs: step.atMs, end: end ?? null });
   }
-  return reigns;
+  return terms;
 }
 
-const SERVING_LEADER: PeerStateName = "leading.broadcast";
-const FOLLOWS: PeerStateName = "following.broadcast";
-const LEARNER_SERVED: LearnerHandlerStateName = "streaming";
-const LEARNER_GONE: LearnerHandlerStateName = "closed";
+/** Answers the questions that need the records of several servers. */
+class EnsembleRecords {
+  readonly #incarnations: readonly Incarnation[];
 
-class History {
-  readonly #lives: readonly Incarnation[];
-
-  constructor(lives: readonly Incarnation[]) {
-    this.#lives = lives;
+  constructor(incarnations: readonly Incarnation[]) {
+    this.#incarnations = incarnations;
   }
 
   /**
-   * Whether the records of so few voters are missing that every quorum contains a server with a
-   * record.
+   * Whether every majority of the voters contains a server with a record, so that no leader can
+   * have been elected unnoticed.
    */
-  knowsLeaders(voters: readonly number[]): boolean {
-    const missing = voters.filter((id) => !this.#lives.some(({ server }) => server === id));
+  showsEveryLeader(voters: readonly number[]): boolean {
+    const missing = voters.filter((id) => !this.#hasRecordOf(id));
     return missing.length <= voters.length / 2;
   }
 
-  /**
-   * When there was another leader. If that leader's records are missing, its followers show it:
-   * they serve, but the known leader did not welcome them.
-   * @param nextMs start of the next known reign
-   */
-  endOf({ leader, life, fromMs }: Reign, nextMs: number): number {
-    if (life.voters.every((id) => this.#lives.some(({ server }) => server === id))) return nextMs;
-    let endMs = nextMs;
-    for (const { server, beganMs, steps } of this.#lives) {
-      let lostMs = beganMs;
-      for (const step of steps) {
-        if (step.atMs >= endMs - TOGETHER_MS) break;
-        if (step.chart !== "peer") continue;
-        if (step.from === FOLLOWS) lostMs = step.atMs;
-        // A log may begin with this step; then its leader may have welcomed it before.
-        if (step.to !== FOLLOWS || lostMs <= fromMs || step.atMs === lostMs) continue;
-        const isWelcomed = life.steps.some(
-          (it) => it.atMs >= lostMs && it.atMs <= step.atMs && isWelcome(it, server),
-        );
-        if (server === leader || !isWelcomed) endMs = step.atMs;
-      }
-    }
-    return endMs;
+  #hasRecordOf(id: number): boolean {
+    return this.#incarnations.some(({ server }) => server === id);
   }
 
-  /** When and why a leader lost its quorum; null if it did not. */
-  lossOf(
-    reign: Reign,
-    untilMs: number,
-  ): Pick<Incident, "fromMs" | "beganEarlier" | "faults"> | null {
-    const { end, life } = reign;
-    const left = this.#followersThatLeft(reign, untilMs);
-    const minority = Math.ceil(life.voters.length / 2) - 1;
-    // When this follower left, the leader lost its quorum.
-    const lostQuorum = left[minority];
-    if (end === null && untilMs === Number.POSITIVE_INFINITY && lostQuorum === undefined) {
-      return null;
+  /**
+   * When the leader after this term was established; NEVER if there was none.
+   *
+   * Usually that is `nextTermMs`, the start of the next term in the records. But a leader whose
+   * record is missing may have come between. Its followers reveal it: they begin to follow although
+   * this term's leader has not recorded that they joined.
+   */
+  nextLeaderMs({ leader, incarnation, fromMs }: Term, nextTermMs: number): number {
+    if (incarnation.voters.every((id) => this.#hasRecordOf(id))) return nextTermMs;
+
+    let nextMs = nextTermMs;
+    for (const { server, beganMs, steps } of this.#incarnations) {
+      let leaderlessSinceMs = beganMs;
+      for (const step of steps) {
+        if (step.atMs >= nextMs - SAME_EVENT_MS) break;
+        if (step.chart !== "peer") continue;
+
+        if (step.from === FOLLOWING) leaderlessSinceMs = step.atMs;
+        if (step.to !== FOLLOWING || leaderlessSinceMs <= fromMs) continue;
+
+        // A log may begin with this step. The server may then have joined the leader long before.
+        if (step.atMs === leaderlessSinceMs) continue;
+
+        const hasJoinedThisLeader = incarnation.steps.some(
+          (leaderStep) =>
+            leaderStep.atMs >= leaderlessSinceMs &&
+            leaderStep.atMs <= step.atMs &&
+            isJoinOf(leaderStep, server),
+        );
+        if (server === leader || !hasJoinedThisLeader) nextMs = step.atMs;
+      }
     }
-    // Some followers' records may be missing.
-    const lastLeft = lostQuorum ?? left.at(-1);
+    return nextMs;
+  }
+
+  /** When and why a leader was lost before `untilMs`; null if it still leads. */
+  lossOf(term: Term, untilMs: number): Pick<Incident, "fromMs" | "beganEarlier" | "faults"> | null {
+    const { end, incarnation } = term;
+    const departures = this.#departuresOfFollowers(term, untilMs);
+
+    // The leader can spare a minority of the voters. The next departure costs it its quorum.
+    const dispensableVoters = Math.ceil(incarnation.voters.length / 2) - 1;
+    const quorumLoss = departures[dispensableVoters];
+    if (end === null && untilMs === NEVER && quorumLoss === undefined) return null;
+
+    // If the records of some followers are missing, the last known departure must do.
+    const decisive = quorumLoss ?? departures.at(-1);
     const fromMs = Math.min(
-      end?.atMs ?? Number.POSITIVE_INFINITY,
-      lastLeft === undefined ? lastMs(life) : lostAtMs(lastLeft),
+      end?.atMs ?? NEVER,
+      decisive === undefined ? lastRecordedMs(incarnation) : leaderLostAtMs(decisive),
     );
-    const isUnmeasured =
-      lastLeft !== undefined && isSilence(lastLeft) && lostAtMs(lastLeft) === lastLeft.atMs;
+    const isSilenceUnmeasured =
+      decisive !== undefined && isSilence(decisive) && leaderLostAtMs(decisive) === decisive.atMs;
+
     return {
       fromMs,
-      ...(isUnmeasured && { beganEarlier: true }),
-      faults: this.#faultsOf(reign, left),
+      ...(isSilenceUnmeasured && { beganEarlier: true }),
+      faults: this.#faultsOf(term, departures),
     };
   }
 
-  #faultsOf(reign: Reign, left: readonly RecordedStep[]): readonly Fault[] {
-    const { end, life, leader } = reign;
-    if (end?.event.type === "STORAGE_FAILED") return [{ server: leader, cause: diskCause(end) }];
-    if (end?.event.type === "COUNTER_EXHAUSTED") {
-      return [{ server: leader, cause: "counter exhausted" }];
+  /** Which servers are to blame for the loss of a leader, and what happened to them. */
+  #faultsOf(term: Term, departures: readonly RecordedStep[]): readonly Fault[] {
+    const { end, incarnation, leader } = term;
+
+    // The best evidence is a reason that the leader or its followers have recorded.
+    const statedCause = causeStatedByLeader(term) ?? causeStatedByFollowers(departures);
+    if (statedCause !== null) return [{ server: leader, cause: statedCause }];
+
+    // If the leader gave up before most followers had found it silent, they had the problem.
+    if (end?.event.type === "QUORUM_LOST") {
+      const earlierTimeouts = departures.filter(
+        (step) => step.atMs <= end.atMs + RESET_NOTICED_MS && isSilence(step),
+      );
+      const followers = incarnation.voters.length - 1;
+      if (earlierTimeouts.length < followers / 2) return this.#lostLearners(term, end);
     }
-    if (end?.event.type === "TREE_DIFFERS") return [{ server: leader, cause: "tree differs" }];
-    if (end?.event.type === "EPOCH_OVERTAKEN") return [{ server: leader, cause: "overtaken" }];
-    if (end?.event.type === "REPLACED") return [{ server: leader, cause: "replaced" }];
-    if (end !== null && !votes(life, end.atMs)) return [{ server: leader, cause: "removed" }];
-    if (end?.event.type === "LEADERSHIP_TRANSFERRED") {
-      // A leader that is stopped transfers the leadership before it ends.
-      const isStopped = life.stopped && lastMs(life) <= end.atMs + TOGETHER_MS;
-      return [{ server: leader, cause: isStopped ? "stopped" : "transferred" }];
-    }
-    const isOwnDisk = ({ chart, event, atMs }: RecordedStep): boolean =>
-      chart === "suspicion" &&
-      event["failing"] === "disk" &&
-      Math.abs(atMs - (end?.atMs ?? 0)) <= TOGETHER_MS;
-    if (end?.event.type === "QUORUM_LOST" && life.steps.some(isOwnDisk)) {
-      return [{ server: leader, cause: "disk stalled" }];
-    }
-    const [told] = left.flatMap(({ event }) => DESERTIONS[String(event["reason"])] ?? []);
-    if (told !== undefined) return [{ server: leader, cause: told }];
-    // If the leader gave up before most followers had given it up, the followers had the problem.
-    const before = left.filter(
-      (step) => step.atMs <= (end?.atMs ?? Number.POSITIVE_INFINITY) + SOON_MS && isSilence(step),
-    );
-    if (end?.event.type === "QUORUM_LOST" && before.length < life.voters.length / 2 - 0.5) {
-      return this.#lostLearners(reign, end);
-    }
-    return [{ server: leader, cause: this.#fateOfLeader(reign, left) }];
+
+    return [{ server: leader, cause: inferCauseOfLeader(term, departures) }];
   }
 
-  /** Learners that lost a leader which continued to lead, or had not lost its quorum yet. */
-  learnersAway(reign: Reign, untilMs: number): Incident[] {
-    const { life, leader } = reign;
-    const closings = closingsOf(life, reign.fromMs, untilMs).filter(
-      ({ atMs }) => atMs < untilMs - TOGETHER_MS,
+  /** The learners that were away before `untilMs`, while the leader still had its quorum. */
+  learnersAway(term: Term, untilMs: number): Incident[] {
+    const { incarnation, leader } = term;
+
+    // Connections that end together with the term belong to the loss of the leader.
+    const disconnections = disconnectionsOf(incarnation, term.fromMs, untilMs).filter(
+      ({ atMs }) => atMs < untilMs - SAME_EVENT_MS,
     );
-    const latest = new Map<number, { incident: Incident; index: number }>();
+
     const incidents: Incident[] = [];
-    for (const { sid, atMs, silent } of closings) {
+    const latestByLearner = new Map<number, { incident: Incident; index: number }>();
+    for (const disconnection of disconnections) {
+      const { sid, atMs } = disconnection;
       if (this.#changesMaster(sid, atMs)) continue;
-      const toMs =
-        life.steps.find((step) => step.atMs > atMs && isWelcome(step, sid))?.atMs ?? null;
-      const before = latest.get(sid);
-      // A learner that leaves again at once had not really come back.
-      if (before !== undefined && atMs - (before.incident.toMs ?? atMs) < TOGETHER_MS) {
-        before.incident = { ...before.incident, toMs };
-        incidents[before.index] = before.incident;
+
+      const rejoin = incarnation.steps.find((step) => step.atMs > atMs && isJoinOf(step, sid));
+      const toMs = rejoin?.atMs ?? null;
+
+      // A learner that leaves again at once had not really come back, so its incident goes on.
+      const latest = latestByLearner.get(sid);
+      if (latest !== undefined && atMs - (latest.incident.toMs ?? atMs) < SAME_EVENT_MS) {
+        latest.incident = { ...latest.incident, toMs };
+        incidents[latest.index] = latest.incident;
         continue;
       }
-      const faults = [{ server: sid, cause: this.#fateOfLearner({ sid, atMs, silent }) }];
+
+      const faults = [{ server: sid, cause: this.#inferCauseOfLearner(disconnection) }];
       const incident: Incident = { kind: "learner away", fromMs: atMs, toMs, leader, faults };
-      latest.set(sid, { incident, index: incidents.push(incident) - 1 });
+      latestByLearner.set(sid, { incident, index: incidents.length });
+      incidents.push(incident);
     }
     return incidents;
   }
 
   /** Whether this observer left the leader to learn from a follower, and so was not away. */
   #changesMaster(sid: number, atMs: number): boolean {
-    return this.#lives.some(
+    return this.#incarnations.some(
       ({ server, steps }) =>
         server === sid &&
-        steps.some((step) => Math.abs(step.atMs - atMs) <= TOGETHER_MS && isChangeOfMaster(step)),
+        steps.some((step) => areSimultaneous(step.atMs, atMs) && isChangeOfMaster(step)),
     );
   }
 
-  /** For each voter, the last step by which it noticed the loss of this leader, sorted by time. */
-  #followersThatLeft(reign: Reign, untilMs: number): RecordedStep[] {
-    const last = new Map<number, RecordedStep>();
-    for (const { server, steps } of this.#lives) {
-      if (server === reign.leader || !reign.life.voters.includes(server)) continue;
+  /**
+   * For each follower that lost this term's leader and did not return, the step by which it noticed
+   * the loss. The steps are ordered by time.
+   */
+  #departuresOfFollowers(term: Term, untilMs: number): RecordedStep[] {
+    const departures = new Map<number, RecordedStep>();
+    for (const { server, steps } of this.#incarnations) {
+      if (server === term.leader || !term.incarnation.voters.includes(server)) continue;
+
       for (const step of steps) {
-        if (step.atMs <= reign.fromMs || step.atMs >= untilMs || step.chart !== "peer") continue;
-        if (step.to === FOLLOWS) last.delete(server);
-        if (step.from === FOLLOWS && step.event.type === "LEADER_LOST") last.set(server, step);
+        if (step.atMs <= term.fromMs || step.atMs >= untilMs || step.chart !== "peer") continue;
+
+        if (step.to === FOLLOWING) departures.delete(server);
+        if (step.from === FOLLOWING && step.event.type === "LEADER_LOST") {
+          departures.set(server, step);
+        }
       }
     }
-    return [...last.values()].sort((a, b) => a.atMs - b.atMs);
-  }
-
-  #fateOfLeader({ life, end }: Reign, left: readonly RecordedStep[]): Cause {
-    const noticedMs = left[0]?.atMs ?? Number.POSITIVE_INFINITY;
-    if (life.stopped && end === null && lastMs(life) <= noticedMs + SOON_MS) return "stopped";
-    if (left.length === 0) return "unknown";
-    if (!left.some(isSilence)) {
-      // The connections to the other servers broke at once. A process that writes to its trace
-      // later has not ended.
-      return end === null && lastMs(life) <= noticedMs + SOON_MS
-        ? life.causeIfRecordEnds
-        : "unknown";
-    }
-    // The followers received nothing; check what the leader received in that time.
-    const own = closingsOf(life, noticedMs - TOGETHER_MS, Number.POSITIVE_INFINITY);
-    const first = own[0];
-    // A leader that runs misses its followers while their connections still stand.
-    const missed = life.steps.find(
-      ({ chart, event, atMs }) =>
-        chart === "suspicion" &&
-        event["failing"] === "no quorum" &&
-        Math.abs(atMs - noticedMs) <= TOGETHER_MS,
-    );
-    if (missed !== undefined && missed.atMs < (first?.atMs ?? Number.POSITIVE_INFINITY)) {
-      return "cut off";
-    }
-    if (first === undefined) return "unknown";
-    if (first.silent && Math.abs(first.atMs - noticedMs) <= TOGETHER_MS) return "cut off";
-    const wokeMs = Math.min(first.atMs, end?.atMs ?? Number.POSITIVE_INFINITY);
-    return wokeMs > noticedMs + SOON_MS ? "paused" : "unknown";
+    return [...departures.values()].sort((a, b) => a.atMs - b.atMs);
   }
 
   /** The learners whose loss cost the leader its quorum. */
-  #lostLearners(reign: Reign, end: RecordedStep): Fault[] {
-    const { steps } = reign.life;
-    // Excludes connections that the leader closed itself when it stepped down.
-    const closings = closingsOf(
-      { ...reign.life, steps: steps.slice(0, steps.indexOf(end)) },
-      reign.fromMs,
-      end.atMs,
-    );
-    const returned = (sid: number, sinceMs: number): boolean =>
-      steps.some((step) => step.atMs > sinceMs && step.atMs <= end.atMs && isWelcome(step, sid));
-    return closings
-      .filter(({ sid, atMs }) => !returned(sid, atMs))
-      .map((closing) => ({ server: closing.sid, cause: this.#fateOfLearner(closing) }));
+  #lostLearners({ incarnation, fromMs }: Term, end: RecordedStep): Fault[] {
+    const { steps } = incarnation;
+
+    // The leader closes all connections when it steps down, so only earlier steps count.
+    const beforeEnd = { ...incarnation, steps: steps.slice(0, steps.indexOf(end)) };
+    const hasRejoined = ({ sid, atMs }: Disconnection): boolean =>
+      steps.some((step) => step.atMs > atMs && step.atMs <= end.atMs && isJoinOf(step, sid));
+
+    return disconnectionsOf(beforeEnd, fromMs, end.atMs)
+      .filter((disconnection) => !hasRejoined(disconnection))
+      .map((lost) => ({ server: lost.sid, cause: this.#inferCauseOfLearner(lost) }));
   }
 
-  #fateOfLearner({ sid, atMs, silent }: Closing): Cause {
-    const life = this.#lives.findLast(
-      (it) => it.server === sid && it.beganMs <= atMs && (it.steps[0]?.atMs ?? 0) <= atMs,
+  /** Compares the leader's view of a disconnection with the learner's own record. */
+  #inferCauseOfLearner({ sid, atMs, wasSilent }: Disconnection): Cause {
+    const learner = this.#incarnations.findLast(
+      ({ server, beganMs, steps }) =>
+        server === sid && beganMs <= atMs && (steps[0]?.atMs ?? 0) <= atMs,
     );
-    if (life === undefined) return "unknown";
-    if (life.stopped && lastMs(life) <= atMs + SOON_MS) return "stopped";
-    const later = life.steps.find(
-      (step) => step.chart === "peer" && step.atMs > atMs - TOGETHER_MS,
+    if (learner === undefined) return "unknown";
+    if (learner.stopped && lastRecordedMs(learner) <= atMs + RESET_NOTICED_MS) return "stopped";
+
+    const reaction = learner.steps.find(
+      (step) => step.chart === "peer" && step.atMs > atMs - SAME_EVENT_MS,
     );
-    if (later?.event.type === "STORAGE_FAILED") return diskCause(later);
-    if (!silent) return later === undefined ? life.causeIfRecordEnds : "unknown";
-    if (later === undefined) return "unknown";
-    return isSilence(later) && Math.abs(later.atMs - atMs) <= TOGETHER_MS ? "cut off" : "paused";
+    if (reaction?.event.type === "STORAGE_FAILED") return diskCause(reaction);
+
+    // The connection broke. If the learner never reacted to that, its process has ended.
+    if (!wasSilent) return reaction === undefined ? learner.causeIfRecordEnds : "unknown";
+
+    // The learner was silent. If it timed out at the same time, it was running, and the network is
+    // to blame. A paused process reacts only when it continues.
+    if (reaction === undefined) return "unknown";
+    return isSilence(reaction) && areSimultaneous(reaction.atMs, atMs) ? "cut off" : "paused";
   }
 }
 
+/** Why a leader stepped down, if its own record says so. */
+function causeStatedByLeader({ incarnation, end }: Term): Cause | null {
+  if (end === null) return null;
+
+  const { type } = end.event;
+  if (type === "STORAGE_FAILED") return diskCause(end);
+  if (type === "COUNTER_EXHAUSTED") return "counter exhausted";
+  if (type === "TREE_DIFFERS") return "tree differs";
+  if (type === "EPOCH_OVERTAKEN") return "overtaken";
+  if (type === "REPLACED") return "replaced";
+  if (!isVoterAt(incarnation, end.atMs)) return "removed";
+
+  // A leader that is stopped also transfers the leadership, just before its process ends.
+  if (type === "LEADERSHIP_TRANSFERRED") {
+    const isStopped =
+      incarnation.stopped && lastRecordedMs(incarnation) <= end.atMs + SAME_EVENT_MS;
+    return isStopped ? "stopped" : "transferred";
+  }
+
+  if (type === "QUORUM_LOST" && findSuspicion(incarnation, "disk", end.atMs) !== undefined) {
+    return "disk stalled";
+  }
+  return null;
+}
+
+/** Why followers left a leader that they could still hear, if one of them says so. */
+function causeStatedByFollowers(departures: readonly RecordedStep[]): Cause | null {
+  const causes = departures.flatMap(
+    ({ event }) => CAUSE_BY_FOLLOWER_REASON[String(event["reason"])] ?? [],
+  );
+  return causes[0] ?? null;
+}
+
+/** Compares the followers' view of the loss of a leader with the leader's own record. */
+function inferCauseOfLeader(
+  { incarnation, end }: Term,
+  departures: readonly RecordedStep[],
+): Cause {
+  const noticedMs = departures[0]?.atMs ?? NEVER;
+  const recordEndsThere =
+    end === null && lastRecordedMs(incarnation) <= noticedMs + RESET_NOTICED_MS;
+
+  if (incarnation.stopped && recordEndsThere) return "stopped";
+  if (departures.length === 0) return "unknown";
+
+  // The followers' connections broke, as they do when a process ends. But a process that has
+  // recorded anything later has not ended.
+  if (!departures.some(isSilence)) {
+    return recordEndsThere ? incarnation.causeIfRecordEnds : "unknown";
+  }
+
+  // The followers received nothing. A leader that was running misses them at the same time: either
+  // it suspects that it has no quorum while the connections are still open, or it gives them up.
+  const [firstDisconnection] = disconnectionsOf(incarnation, noticedMs - SAME_EVENT_MS, NEVER);
+  const suspicion = findSuspicion(incarnation, "no quorum", noticedMs);
+  if (suspicion !== undefined && suspicion.atMs < (firstDisconnection?.atMs ?? NEVER)) {
+    return "cut off";
+  }
+  if (firstDisconnection === undefined) return "unknown";
+  if (firstDisconnection.wasSilent && areSimultaneous(firstDisconnection.atMs, noticedMs)) {
+    return "cut off";
+  }
+
+  // A leader that reacted only later was not running in between.
+  const reactedMs = Math.min(firstDisconnection.atMs, end?.atMs ?? NEVER);
+  return reactedMs > noticedMs + RESET_NOTICED_MS ? "paused" : "unknown";
+}
+
+/** The step in which a leader suspected itself for this reason at about this time, if any. */
+function findSuspicion(
+  { steps }: Incarnation,
+  failing: "disk" | "no quorum",
+  aroundMs: number,
+): RecordedStep | undefined {
+  return steps.find(
+    ({ chart, event, atMs }) =>
+      chart === "suspicion" && event["failing"] === failing && areSimultaneous(atMs, aroundMs),
+  );
+}
+
 /** Whether the server was a voter at that time, by the last configuration that it had then. */
-function votes({ server, voters, steps }: Incarnation, atMs: number): boolean {
+function isVoterAt({ server, voters, steps }: Incarnation, atMs: number): boolean {
   const change = steps.findLast(
     (step) => step.event.type === "MEMBERSHIP_CHANGED" && step.atMs <= atMs,
   );
@@ -340,67 +446,61 @@ function votes({ server, voters, steps }: Incarnation, atMs: number): boolean {
   return (quorum?.voters ?? voters).includes(server);
 }
 
-interface Closing {
-  readonly sid: number;
-  readonly atMs: number;
-  /** True if the leader gave up on a silent learner; false if the connection broke. */
-  readonly silent: boolean;
-}
+/** The connections to synchronized learners that a leader has lost in this period. */
+function disconnectionsOf(leader: Incarnation, fromMs: number, untilMs: number): Disconnection[] {
+  const sidByChart = new Map<string, number>();
+  const disconnections: Disconnection[] = [];
 
-/** When the leader's connections to synchronized learners ended. */
-function closingsOf(life: Incarnation, fromMs: number, untilMs: number): Closing[] {
-  const known = new Map<string, number>();
-  const closings: Closing[] = [];
-  for (const { chart, event, from, to, atMs } of life.steps) {
+  for (const { chart, event, from, to, atMs } of leader.steps) {
+    // Only a learner's first packet says which server a chart is about.
     if (event.type === "FOLLOWERINFO" || event.type === "OBSERVERINFO") {
-      known.set(chart, Number(event["sid"]));
+      sidByChart.set(chart, Number(event["sid"]));
     }
-    const sid = known.get(chart);
-    if (
-      sid === undefined ||
-      from !== LEARNER_SERVED ||
-      to !== LEARNER_GONE ||
-      atMs < fromMs ||
-      atMs > untilMs
-    ) {
-      continue;
-    }
-    closings.push({ sid, atMs, silent: event.type === "LEARNER_SILENT" });
+
+    const sid = sidByChart.get(chart);
+    if (sid === undefined || from !== LEARNER_STREAMING || to !== LEARNER_CLOSED) continue;
+    if (atMs < fromMs || atMs > untilMs) continue;
+
+    disconnections.push({ sid, atMs, wasSilent: event.type === "LEARNER_SILENT" });
   }
-  return closings;
+  return disconnections;
 }
 
-function isWelcome({ event }: RecordedStep, sid: number): boolean {
+/** Whether this step of a leader is the arrival of the learner with this server id. */
+function isJoinOf({ event }: RecordedStep, sid: number): boolean {
   return (event.type === "FOLLOWERINFO" || event.type === "OBSERVERINFO") && event["sid"] === sid;
 }
 
-/** Whether an observer leaves its leader only to learn from a follower. */
+/** Whether in this step an observer leaves its leader only to learn from a follower. */
 export function isChangeOfMaster({ event }: RecordedStep): boolean {
   return String(event["reason"] ?? "").endsWith(MASTER_CHANGE_REASON_SUFFIX);
 }
 
 /**
- * Whether a learner has given up its leader because it heard nothing, and not because the
- * connection broke.
+ * Whether in this step a learner gives up its leader because it has received nothing for too long,
+ * and not because the connection broke.
  */
 export function isSilence({ event }: RecordedStep): boolean {
   return String(event["reason"] ?? "").startsWith(SILENCE_REASON_PREFIX);
 }
 
-/**
- * Time at which the leader was lost, which is earlier than the step by which the follower gave up.
- */
-function lostAtMs(step: RecordedStep): number {
-  const silentMs = isSilence(step)
-    ? Number.parseInt(String(step.event["reason"]).slice(SILENCE_REASON_PREFIX.length), 10)
-    : 0;
-  return step.atMs - silentMs;
+/** When a follower lost its leader: if it gave up after a silence, when that silence began. */
+function leaderLostAtMs(departure: RecordedStep): number {
+  if (!isSilence(departure)) return departure.atMs;
+
+  const duration = String(departure.event["reason"]).slice(SILENCE_REASON_PREFIX.length);
+  return departure.atMs - Number.parseInt(duration, 10);
 }
 
 function diskCause({ event }: RecordedStep): Cause {
   return event["code"] === "DISK_FULL" ? "disk full" : "disk failed";
 }
 
-function lastMs(life: Incarnation): number {
-  return life.steps.at(-1)?.atMs ?? life.beganMs;
+/** The time of the last sign of life of a process. */
+function lastRecordedMs({ steps, beganMs }: Incarnation): number {
+  return steps.at(-1)?.atMs ?? beganMs;
+}
+
+function areSimultaneous(oneMs: number, otherMs: number): boolean {
+  return Math.abs(oneMs - otherMs) <= SAME_EVENT_MS;
 }

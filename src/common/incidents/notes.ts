@@ -1,11 +1,13 @@
 /**
- * Other information in servers' logs besides incidents: who led, starts and stops, and problems
- * with disks and clients. Lines about the same problem are combined into one note.
+ * The *notes* of `zoetrope explain`: what a server's log tells an operator besides outages. They
+ * say who led, when servers started and stopped, and which problems they had with disks and
+ * clients. Log lines about the same problem are combined into one note.
  */
 import type { Cause } from "./incarnations.ts";
 import { CAUSE_PHRASES, capitalize, formatDuration, serverName } from "./sentences.ts";
 
 export interface Note {
+  /** `noteSentence` says what each kind means. */
   readonly kind:
     | "leads"
     | "starts"
@@ -24,9 +26,9 @@ export interface Note {
     | "without leader";
   /** Server id; 0 for a standalone server. */
   readonly server: number;
-  /** Ms since 1970, as all times here. */
+  /** The time of the first log line that belongs to the note, in ms since 1970. */
   readonly fromMs: number;
-  /** Last line that belongs to the note. */
+  /** The time of the last such line. */
   toMs: number;
   /** Number of occurrences. */
   count: number;
@@ -40,33 +42,40 @@ export interface Note {
 }
 
 /** Lines about the same problem are combined if they are less than this many ms apart. */
-const JOINED_MS = 60_000;
+const COMBINE_WITHIN_MS = 60_000;
+
+/** Each of these is an event of its own, which is never combined with an earlier one. */
+const SINGLE_EVENTS: readonly Note["kind"][] = ["leads", "starts", "stops", "appointed"];
+
 /**
  * Clients often end without closing their sessions, so expired sessions are reported only if this
  * many expire within SESSIONS_WITHIN_MS.
  */
-const MANY_SESSIONS = 10;
+const MIN_EXPIRED_SESSIONS = 10;
 const SESSIONS_WITHIN_MS = 10_000;
-/** Maximum number of notes kept per server; the latest are kept. */
+
+/** At least this many of a server's latest notes are kept, and at most twice as many. */
 const MAX_NOTES = 5000;
 
+/** What one log line says. `count` defaults to 1, and `value` to 0. */
 type Occurrence = Pick<Note, "kind" | "server" | "fromMs" | "after"> & {
   readonly count?: number;
   readonly value?: number;
 };
 
+/** Collects the notes of one server. */
 export class NoteCollector {
   readonly #notes: Note[] = [];
   readonly #latest = new Map<Note["kind"], Note>();
-  /** Sessions that expired together, but are not many yet. */
-  #few = { fromMs: Number.NEGATIVE_INFINITY, count: 0 };
+  /** The sessions that have expired in the current window of SESSIONS_WITHIN_MS. */
+  #expiryWindow = { fromMs: Number.NEGATIVE_INFINITY, count: 0 };
 
   /** Adds an occurrence to the latest note of its kind, or begins a new note. */
   add(occurrence: Occurrence): void {
     if (occurrence.kind === "sessions expired") {
-      this.#expired(occurrence);
+      this.#addExpiredSessions(occurrence);
     } else {
-      this.#join(occurrence);
+      this.#combineOrBegin(occurrence);
     }
   }
 
@@ -74,49 +83,61 @@ export class NoteCollector {
     return this.#notes;
   }
 
-  #expired(occurrence: Occurrence): void {
+  #addExpiredSessions(occurrence: Occurrence): void {
     const { fromMs, count = 1 } = occurrence;
-    if (fromMs - this.#few.fromMs >= SESSIONS_WITHIN_MS) this.#few = { fromMs, count: 0 };
-    const before = this.#few.count;
-    this.#few.count += count;
-    if (before >= MANY_SESSIONS) {
-      this.#join(occurrence);
-    } else if (this.#few.count >= MANY_SESSIONS) {
-      this.#join({ ...occurrence, fromMs: this.#few.fromMs, count: this.#few.count });
-      this.#join({ ...occurrence, count: 0 });
+    if (fromMs - this.#expiryWindow.fromMs >= SESSIONS_WITHIN_MS) {
+      this.#expiryWindow = { fromMs, count: 0 };
+    }
+
+    const window = this.#expiryWindow;
+    const isReported = window.count >= MIN_EXPIRED_SESSIONS;
+    window.count += count;
+
+    if (isReported) {
+      this.#combineOrBegin(occurrence);
+    } else if (window.count >= MIN_EXPIRED_SESSIONS) {
+      // Report the whole window from its beginning, and then extend the note to this line's time.
+      this.#combineOrBegin({ ...occurrence, fromMs: window.fromMs, count: window.count });
+      this.#combineOrBegin({ ...occurrence, count: 0 });
     }
   }
 
-  #join(occurrence: Occurrence): void {
+  #combineOrBegin(occurrence: Occurrence): void {
     const { kind, fromMs, count = 1, value = 0 } = occurrence;
     const latest = this.#latest.get(kind);
-    const once = kind === "leads" || kind === "starts" || kind === "stops" || kind === "appointed";
-    if (!once && latest !== undefined && fromMs - latest.toMs < JOINED_MS) {
+
+    const continuesLatest = latest !== undefined && fromMs - latest.toMs < COMBINE_WITHIN_MS;
+    if (continuesLatest && !SINGLE_EVENTS.includes(kind)) {
       latest.toMs = Math.max(latest.toMs, fromMs);
       latest.count += count;
       latest.value = Math.max(latest.value, value);
       return;
     }
-    const begun: Note = { ...occurrence, toMs: fromMs, count, value };
-    this.#latest.set(kind, begun);
-    this.#notes.push(begun);
+
+    const note: Note = { ...occurrence, toMs: fromMs, count, value };
+    this.#latest.set(kind, note);
+    this.#notes.push(note);
     if (this.#notes.length > 2 * MAX_NOTES) this.#notes.splice(0, MAX_NOTES);
   }
 }
 
-/** "Server 2 leads epoch 7." */
+/** The sentence that an operator reads for a note: "Server 2 leads epoch 7." */
 export function noteSentence({ kind, server, fromMs, toMs, count, value, after }: Note): string {
   const name = serverName(server);
   const within = toMs - fromMs < 1000 ? "" : ` within ${formatDuration(toMs - fromMs)}`;
+
   switch (kind) {
     case "leads":
       return `${capitalize(name)} leads epoch ${value}.`;
+
     case "starts":
       return after === undefined
         ? `${capitalize(name)} starts.`
         : `${capitalize(name)} starts again; before that, it ${CAUSE_PHRASES[after][0]}.`;
+
     case "stops":
       return `${capitalize(name)} is stopped.`;
+
     case "slow disk": {
       const writes = count === 1 ? "A write" : `${count} writes${within}`;
       return (
@@ -124,42 +145,54 @@ export function noteSentence({ kind, server, fromMs, toMs, count, value, after }
         `the longest took ${formatDuration(value)}.`
       );
     }
+
     case "full disk":
       return `The disk of ${name} is full.`;
+
     case "hanging disk":
       return `The disk of ${name} hangs.`;
+
     case "appointed":
       return (
         `Votes did not decide the election of ${name}, ` +
         `so it took server ${value} for its leader by heartbeats.`
       );
+
     case "history elsewhere":
       return `Nobody can lead: only ${name} reaches a quorum, and others have a later history.`;
+
     case "damaged":
       return (
         `The files of ${name} are damaged, ` +
         "so it has no vote until a quorum of intact servers has repaired it."
       );
+
     case "tree differs":
       return (
         `The tree of ${name} differs from that of a quorum, ` +
         "so it has stopped serving and waits for its repair."
       );
+
     case "set aside":
       return `${capitalize(name)} has set its files aside, and gets its leader's history.`;
+
     case "scrubbed":
       return (
         `${capitalize(name)} has found a damaged file while it was running, ` +
         "and replaces it from memory."
       );
+
     case "sessions expired":
       return `${capitalize(name)} expired ${count} sessions${within}.`;
-    case "connections refused":
+
+    case "connections refused": {
+      const connections = count === 1 ? "a connection" : `${count} connections`;
       return (
-        `${capitalize(name)} refused ` +
-        `${count === 1 ? "a connection" : `${count} connections`}${within}: ` +
+        `${capitalize(name)} refused ${connections}${within}: ` +
         `a client's address had ${value} already (maxClientCnxns).`
       );
+    }
+
     case "without leader":
       return (
         `${capitalize(name)} had no leader for ${formatDuration(toMs - fromMs)}; ` +

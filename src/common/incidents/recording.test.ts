@@ -49,11 +49,13 @@ test("the recording contains the charts at each moment, without killed servers",
       ["looking", 5002],
     ),
   ];
+
   const recording = recordingOf(lives, incidentsOf(lives));
   const states = (atMs: number) =>
     [1, 2, 3].map(
       (server) => historyAt(recording, atMs).historyOf(server)?.charts.get("peer")?.state ?? "down",
     );
+
   expect(states(1150)).toEqual(["looking", "looking", "looking"]);
   expect(states(4000)).toEqual(["leading.broadcast", "following.broadcast", "following.broadcast"]);
   expect(states(6000)).toEqual(["down", "leading.broadcast", "looking"]);

@@ -1,19 +1,25 @@
-/** Combines the traces of an ensemble into a recording that a page can replay. */
+/**
+ * Combines the traces or logs of an ensemble into a recording, which `zoetrope explain --page`
+ * embeds as JSON in a web page. The page lists the incidents, and replays the steps of the servers'
+ * statecharts ("charts").
+ */
 import { ChartHistory, type RecordedStep } from "./chart-history.ts";
 import type { Cause, Incarnation } from "./incarnations.ts";
 import type { Incident } from "./incidents.ts";
 import { type Note, noteSentence } from "./notes.ts";
 import { sentenceOf } from "./sentences.ts";
 
+/** An incident or a note, as the page lists it. */
 interface RecordedIncident {
   readonly text: string;
-  /** Ms since 1970, as all times here. */
+  /** In ms since 1970, like all times in a recording. */
   readonly fromMs: number;
   /** null if it lasts until the end of the traces. */
   readonly toMs: number | null;
 }
 
-interface RecordedLife {
+/** One run of a server's process, from its start to its end. */
+interface RecordedIncarnation {
   readonly server: number;
   readonly beganMs: number;
   /** When the process ended; null if it was still running, or the traces do not tell. */
@@ -24,79 +30,89 @@ interface RecordedLife {
 
 export interface Recording {
   readonly incidents: readonly RecordedIncident[];
-  readonly lives: readonly RecordedLife[];
+  /** The incarnations of all servers. */
+  readonly lives: readonly RecordedIncarnation[];
 }
 
 /** A page with more steps would be slow. The latest are kept. */
 const MAX_STEPS = 20_000;
 
-/** These notes are not repeated, because the servers' states already show them. */
-const SHOWN_ANYWAY: readonly Note["kind"][] = ["leads", "starts", "stops"];
+/** These notes are not listed, because the servers' states already show them. */
+const UNLISTED_NOTES: readonly Note["kind"][] = ["leads", "starts", "stops"];
+
+/** The causes that mean that a process has ended. */
+const PROCESS_ENDS: readonly Cause[] = ["killed", "stopped", "ended", "log ends"];
 
 export function recordingOf(
-  lives: readonly Incarnation[],
+  incarnations: readonly Incarnation[],
   incidents: readonly Incident[],
   notes: readonly Note[] = [],
 ): Recording {
-  const times = lives.flatMap(({ steps }) => steps.map(({ atMs }) => atMs)).sort((a, b) => b - a);
-  const sinceMs = times[MAX_STEPS - 1] ?? Number.NEGATIVE_INFINITY;
+  const listed: RecordedIncident[] = [
+    ...incidents.map((incident) => ({
+      text: sentenceOf(incident),
+      fromMs: incident.fromMs,
+      toMs: incident.toMs,
+    })),
+    ...notes
+      .filter(({ kind }) => !UNLISTED_NOTES.includes(kind))
+      .map((note) => ({ text: noteSentence(note), fromMs: note.fromMs, toMs: note.toMs })),
+  ];
+
+  const timesLatestFirst = incarnations
+    .flatMap(({ steps }) => steps.map(({ atMs }) => atMs))
+    .sort((a, b) => b - a);
+  const oldestKeptMs = timesLatestFirst[MAX_STEPS - 1] ?? Number.NEGATIVE_INFINITY;
+
   return {
-    incidents: [
-      ...incidents.map((incident) => ({
-        text: sentenceOf(incident),
-        fromMs: incident.fromMs,
-        toMs: incident.toMs,
-      })),
-      ...notes
-        .filter(({ kind }) => !SHOWN_ANYWAY.includes(kind))
-        .map((note) => ({ text: noteSentence(note), fromMs: note.fromMs, toMs: note.toMs })),
-    ].sort((a, b) => a.fromMs - b.fromMs),
-    lives: lives.map((life) => ({
-      server: life.server,
-      beganMs: life.beganMs,
-      endedMs: endOf(life, lives, incidents),
-      steps: life.steps.filter(({ atMs }) => atMs >= sinceMs),
+    incidents: listed.sort((a, b) => a.fromMs - b.fromMs),
+    lives: incarnations.map((incarnation) => ({
+      server: incarnation.server,
+      beganMs: incarnation.beganMs,
+      endedMs: endOf(incarnation, incarnations, incidents),
+      steps: incarnation.steps.filter(({ atMs }) => atMs >= oldestKeptMs),
     })),
   };
 }
 
-const ENDS: readonly Cause[] = ["killed", "stopped", "ended", "log ends"];
-
 /**
- * A trace does not contain the time at which its process was killed. It is taken from the incident
- * that this caused, if there is one.
+ * When a process ended; null if that is unknown. A trace does not contain the time at which its
+ * process was killed, so that time is taken from the incident that the end caused, if there is one.
  */
 function endOf(
-  life: Incarnation,
-  lives: readonly Incarnation[],
+  incarnation: Incarnation,
+  all: readonly Incarnation[],
   incidents: readonly Incident[],
 ): number | null {
-  const next = lives.find(
-    ({ server, beganMs }) => server === life.server && beganMs > life.beganMs,
-  );
+  const { server, beganMs, steps, stopped } = incarnation;
+  const next = all.find((other) => other.server === server && other.beganMs > beganMs);
   const untilMs = next?.beganMs ?? Number.POSITIVE_INFINITY;
-  const lastMs = life.steps.at(-1)?.atMs ?? life.beganMs;
+  const lastStepMs = steps.at(-1)?.atMs ?? beganMs;
+
+  // If the server was started again, a loss for an unknown reason counts as its end too.
+  const meansEnd = (cause: Cause): boolean =>
+    PROCESS_ENDS.includes(cause) || (cause === "unknown" && next !== undefined);
   const end = incidents.find(
     ({ fromMs, faults }) =>
-      fromMs >= life.beganMs &&
+      fromMs >= beganMs &&
       fromMs < untilMs &&
-      faults.some(
-        ({ server, cause }) =>
-          server === life.server && (ENDS.includes(cause) || (cause === "unknown" && next)),
-      ),
+      faults.some((fault) => fault.server === server && meansEnd(fault.cause)),
   );
-  if (end !== undefined) return Math.max(end.fromMs, lastMs);
-  return life.stopped ? lastMs : (next?.beganMs ?? null);
+  if (end !== undefined) return Math.max(end.fromMs, lastStepMs);
+
+  return stopped ? lastStepMs : (next?.beganMs ?? null);
 }
 
 /**
  * The states of all charts at a moment. Servers whose process did not run at that time are missing.
  */
 export function historyAt({ lives }: Recording, atMs: number): ChartHistory {
-  const film = new ChartHistory();
+  const history = new ChartHistory();
   for (const { beganMs, endedMs, steps } of lives) {
-    if (beganMs > atMs || (endedMs !== null && endedMs <= atMs)) continue;
-    for (const step of steps) if (step.atMs <= atMs) film.step(step);
+    const isRunning = beganMs <= atMs && (endedMs === null || endedMs > atMs);
+    if (!isRunning) continue;
+
+    for (const step of steps) if (step.atMs <= atMs) history.step(step);
   }
-  return film;
+  return history;
 }

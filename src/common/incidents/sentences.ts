@@ -1,8 +1,9 @@
-/** Describes incidents in sentences for an operator. */
+/** Turns the outages that incidents.ts has found into sentences for an operator. */
 
 import type { Cause } from "./incarnations.ts";
 import type { Fault, Incident } from "./incidents.ts";
 
+/** The predicate of a sentence about each cause, for one server and for several. */
 export const CAUSE_PHRASES: Readonly<Record<Cause, readonly [one: string, several: string]>> = {
   killed: ["was killed or crashed", "were killed or crashed"],
   stopped: ["was stopped", "were stopped"],
@@ -34,41 +35,44 @@ export const CAUSE_PHRASES: Readonly<Record<Cause, readonly [one: string, severa
   unknown: ["was lost for an unknown reason", "were lost for an unknown reason"],
 };
 
-/** "No leader for 4.1 s: server 3, the leader, was paused." */
+/** Describes an incident: "No leader for 4.1 s: server 3, the leader, was paused." */
 export function sentenceOf({ kind, fromMs, toMs, beganEarlier, faults, leader }: Incident): string {
-  const told = [...byCause(faults)].map(([cause, servers]) =>
+  const clauses = [...serversByCause(faults)].map(([cause, servers]) =>
     clause(cause, servers, kind === "learner away" ? null : leader),
   );
-  const why = told.length === 0 ? "the reason is unknown" : told.join(", and ");
+  const why = clauses.length === 0 ? "the reason is unknown" : clauses.join(", and ");
+
   if (kind === "learner away") {
-    const length =
+    const outcome =
       toMs === null ? "and has not come back" : `and was away for ${formatDuration(toMs - fromMs)}`;
-    return `${capitalize(why)} ${length}.`;
+    return `${capitalize(why)} ${outcome}.`;
   }
   if (kind === "leads no longer") return `Server ${leader} leads no longer: ${why}.`;
   if (toMs === null) return `No leader until the end: ${why}.`;
-  return `No leader for ${beganEarlier ? "more than " : ""}${formatDuration(toMs - fromMs)}: ${why}.`;
+
+  const duration = formatDuration(toMs - fromMs);
+  return `No leader for ${beganEarlier ? "more than " : ""}${duration}: ${why}.`;
 }
 
-/** "servers 1 and 2 were paused" */
+/** "servers 1 and 2 were paused". A single server that is `leader` is called the leader. */
 export function clause(cause: Cause, servers: readonly number[], leader: number | null): string {
-  const names =
-    servers.length === 1
-      ? `server ${servers[0]}`
-      : `servers ${servers.slice(0, -1).join(", ")} and ${servers.at(-1)}`;
-  const role = servers.length === 1 && servers[0] === leader ? ", the leader," : "";
-  return `${names}${role} ${CAUSE_PHRASES[cause][servers.length === 1 ? 0 : 1]}`;
+  const [singular, plural] = CAUSE_PHRASES[cause];
+  if (servers.length === 1) {
+    const role = servers[0] === leader ? ", the leader," : "";
+    return `server ${servers[0]}${role} ${singular}`;
+  }
+
+  return `servers ${servers.slice(0, -1).join(", ")} and ${servers.at(-1)} ${plural}`;
 }
 
-function byCause(faults: readonly Fault[]): Map<Cause, number[]> {
+/** The ids of the servers for each cause, in ascending order and without repetitions. */
+function serversByCause(faults: readonly Fault[]): Map<Cause, number[]> {
   const causes = new Map<Cause, number[]>();
   for (const { server, cause } of faults) {
     const servers = causes.get(cause) ?? [];
     if (!servers.includes(server)) servers.push(server);
-    causes.set(
-      cause,
-      servers.sort((a, b) => a - b),
-    );
+    servers.sort((a, b) => a - b);
+    causes.set(cause, servers);
   }
   return causes;
 }
@@ -78,11 +82,11 @@ export function serverName(server: number): string {
   return server === 0 ? "the server" : `server ${server}`;
 }
 
+/** "250 ms", "4.1 s" or "2 min 5 s". */
 export function formatDuration(ms: number): string {
   if (ms < 1000) return `${Math.round(ms)} ms`;
-  return ms < 60_000
-    ? `${(ms / 1000).toFixed(1)} s`
-    : `${Math.floor(ms / 60_000)} min ${Math.round((ms % 60_000) / 1000)} s`;
+  if (ms < 60_000) return `${(ms / 1000).toFixed(1)} s`;
+  return `${Math.floor(ms / 60_000)} min ${Math.round((ms % 60_000) / 1000)} s`;
 }
 
 export function capitalize(text: string): string {

@@ -1,15 +1,19 @@
 /**
- * File operations as data, so that the simulator can tear writes, lose unsynced data and fill the
- * disk. Effects on one file are performed in the given order; effects on different files in any
- * order. Every effect is answered exactly once.
+ * File operations as data. The server does no I/O itself: it emits a `DiskEffect`, and its host
+ * answers with a `DiskInput` that has the same `id`. In production the host uses real files; the
+ * simulator can tear writes, lose unsynced data and fill the disk.
+ *
+ * Effects on one file are performed in the given order, effects on different files in any order.
+ * Every effect is answered exactly once.
  */
 
 /**
- * Which directory: `version-2` below dataLogDir, `version-2` below dataDir, or dataDir itself
- * (myid, initialize).
+ * The directory of a file. "log" is `version-2` below dataLogDir, "snap" is `version-2` below
+ * dataDir, and "data" is dataDir itself, which has the files `myid` and `initialize`.
  */
 export type DiskArea = "log" | "snap" | "data";
 
+/** A file operation that the server requests from its host. */
 export type DiskEffect =
   /** Lists regular files with their sizes. Creates the directory if it does not exist. */
   | { readonly type: "disk.list"; readonly id: number; readonly area: DiskArea }
@@ -22,14 +26,14 @@ export type DiskEffect =
       readonly offset: number;
       readonly length: number;
       /**
-       * Offset and length refer to the decompressed content of a gzip file, which must be read from
-       * 0 on without gaps. Damage fails with one of zlib's codes, Z_….
+       * If set, offset and length refer to the decompressed content of a gzip file, which must be
+       * read from offset 0 on without gaps. A damaged file fails with one of zlib's codes (Z_…).
        */
       readonly gunzip?: true;
     }
   /**
-   * Compresses a piece of this file into deflate blocks that more can follow (RFC 1951). Nothing is
-   * written.
+   * Compresses a piece of this file into deflate blocks (RFC 1951), none of which is marked as the
+   * last, so that pieces can be concatenated. The answer has the result; nothing is written.
    */
   | {
       readonly type: "disk.deflate";
@@ -55,8 +59,8 @@ export type DiskEffect =
       readonly size?: number;
     }
   /**
-   * Atomic. The directory is synced before the answer, but the content of the file is not: sync its
-   * last write.
+   * Renames atomically. The directory is synced before the answer, but the content of the file is
+   * not: the caller must have synced its last write.
    */
   | {
       readonly type: "disk.rename";
@@ -81,6 +85,7 @@ export type DiskEffect =
       readonly length: number;
     };
 
+/** The host's answer to the `DiskEffect` with the same `id`. */
 export type DiskInput =
   | {
       readonly type: "DISK_DONE";

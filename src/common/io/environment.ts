@@ -1,23 +1,32 @@
 /**
- * Clocks and randomness for deterministic cores. The host provides real ones, the simulator derives
- * them from its seed.
+ * Time, randomness and logging as interfaces. The server's code is deterministic: it never reads a
+ * clock or writes to the console itself, so that a simulated run can be repeated exactly.
+ */
+
+/**
+ * Clocks and randomness. The production host provides real ones; the simulator derives them from
+ * its seed.
  */
 export interface Environment {
   /** Milliseconds of a clock that never goes backwards; for timeouts and latencies only. */
   monotonicMs(): number;
-  /** Wall clock, ms since 1970; becomes ctime and mtime. */
+
+  /** The wall clock in ms since 1970. It becomes the ctime and mtime of znodes. */
   wallMs(): number;
-  /** Uniform in [0, 1). */
+
+  /** A random number, uniformly distributed in [0, 1). */
   random(): number;
 }
 
-/**
- * A message for the operator. `data` can be serialised as JSON; `code` is stable and can be
- * searched for (`TORN_RECORD`).
- */
+/** A message for the operator's log. */
 export interface LogMessage {
   readonly level: "debug" | "info" | "warn" | "error";
   readonly message: string;
+  /**
+   * Details that can be serialised as JSON. A `code` among them, such as `TORN_RECORD`, is stable,
+   * so that operators can search for it.
+   */
   readonly data?: Readonly<Record<string, unknown>>;
 }
+
 export type Logger = (logMessage: LogMessage) => void;

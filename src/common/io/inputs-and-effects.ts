@@ -1,7 +1,10 @@
 /**
- * The boundary between a server and its environment. A server is a deterministic object: inputs go
- * in through `step`, effects come out as data and are performed strictly in order. Production
- * (src/host), simulator and tests implement this interface.
+ * The boundary between a server and its host, which is whatever runs the server: src/host in
+ * production, the simulator, or a test.
+ *
+ * A server is a deterministic object without I/O. The host passes everything that happens to the
+ * server's `step` method as an *input* (received bytes, an expired timer). The server answers with
+ * *effects*: requests for I/O as plain data, which the host performs strictly in order.
  */
 
 import type { ServerId } from "../../../spec/vocabulary.ts";
@@ -10,11 +13,12 @@ import type { LogMessage } from "./environment.ts";
 import type { Slab } from "./slab.ts";
 
 /**
- * Chosen by the host for accepted sockets (odd) and by the server for sockets it opens (even).
- * Never reused.
+ * Identifies a socket, and is never reused. The host gives odd numbers to the sockets that it
+ * accepts, and the server gives even numbers to the sockets that it opens.
  */
 export type SocketId = number;
-/** Whether a port uses plain TCP or TLS is decided by the host. */
+
+/** A port of the server, named by its purpose. The host decides whether the port uses TLS. */
 export type ListenPort = "client" | "secureClient" | "election" | "quorum" | "observerMaster";
 
 export interface RemoteAddress {
@@ -33,8 +37,8 @@ export interface TlsPeer {
 
 export type SocketInput =
   /**
-   * With TLS, sent after the handshake, so that clients that do not complete it are neither served
-   * nor counted.
+   * With TLS, this input comes only after the handshake, so that clients that do not complete the
+   * handshake are neither served nor counted.
    */
   | {
       readonly type: "SOCKET_ACCEPTED";
@@ -44,6 +48,7 @@ export type SocketInput =
       /** null for a plain connection. */
       readonly tls: TlsPeer | null;
     }
+  /** Answers `socket.connect`. */
   | { readonly type: "SOCKET_CONNECTED"; readonly socket: SocketId }
   /** The chunk is valid only during this step; copy what is needed later. */
   | { readonly type: "SOCKET_DATA"; readonly socket: SocketId; readonly chunk: Buffer }
@@ -52,22 +57,27 @@ export type SocketInput =
   /** The socket ended, was reset or could not connect. This is its last input. */
   | { readonly type: "SOCKET_CLOSED"; readonly socket: SocketId; readonly error?: string };
 
+/** Something that has happened, which the host passes to the server. */
 export type Input =
+  /** The first input of a server. */
   | { readonly type: "STARTED" }
   | SocketInput
   | DiskInput
+  /** The timer that `timer.set` started with this id has expired. */
   | { readonly type: "TIMER"; readonly id: string }
+  /** This input and the next are the two answers to `listen`. */
   | { readonly type: "LISTENING"; readonly port: ListenPort }
   | { readonly type: "LISTEN_FAILED"; readonly port: ListenPort; readonly error: string }
   /**
-   * All inputs of this turn of the event loop have been passed: send what was collected (replies,
-   * proposals, log records).
+   * All inputs of this turn of the event loop have been passed. The server now sends what it has
+   * collected during the turn: replies, proposals and log records.
    */
   | { readonly type: "TURN_ENDED" }
   /** An operator requests a snapshot. */
   | { readonly type: "SNAPSHOT_ORDERED" }
   /** An operator wants this follower to lead instead of this server. */
   | { readonly type: "TRANSFER_ORDERED"; readonly successor: ServerId }
+  /** The server is asked to shut down in order. */
   | { readonly type: "STOP" };
 
 type SocketEffect =
@@ -85,8 +95,8 @@ type SocketEffect =
       readonly socket: SocketId;
       readonly bytes: Buffer;
       /**
-       * The memory that contains `bytes`. Whoever performs the effect releases it once the bytes
-       * are sent; not releasing it is harmless.
+       * The pooled memory that contains `bytes`. The host releases it to its pool once the bytes
+       * are sent. A host that does not release it only causes more allocation.
        */
       readonly slab?: Slab | null;
     }
@@ -100,19 +110,24 @@ type SocketEffect =
   | { readonly type: "socket.close"; readonly socket: SocketId }
   /** Resets the connection at once; unsent bytes are discarded. */
   | { readonly type: "socket.destroy"; readonly socket: SocketId }
+  /** Stops reading from the socket until `socket.resume`, for backpressure. */
   | { readonly type: "socket.pause"; readonly socket: SocketId }
   | { readonly type: "socket.resume"; readonly socket: SocketId };
 
+/** Something that the server requests from its host. */
 export type Effect =
   | SocketEffect
   | DiskEffect
   | {
       readonly type: "listen";
       readonly port: ListenPort;
+      /** The address to bind; null for all interfaces. */
       readonly host: string | null;
+      /** The TCP port number. */
       readonly number: number;
     }
   | { readonly type: "unlisten"; readonly port: ListenPort }
+  /** Asks for one TIMER input after the delay. Replaces a running timer with the same id. */
   | { readonly type: "timer.set"; readonly id: string; readonly delayMs: number }
   | { readonly type: "timer.clear"; readonly id: string }
   | { readonly type: "logger.write"; readonly logMessage: LogMessage }

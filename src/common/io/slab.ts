@@ -4,35 +4,39 @@
  * work for a small request.
  */
 
+/** Smaller slabs are cut from Node's shared buffer pool; larger ones get memory of their own. */
 const SHARED_BELOW_BYTES = 4096;
 
+/** A block of memory that returns to its pool when it is released. */
 export class Slab {
   readonly memory: Buffer;
+  /** A view of the same bytes as `memory`. */
   readonly view: DataView;
   /**
-   * To be called once by the holder, when the bytes are not needed any more. If it is never called,
-   * the memory is garbage-collected.
+   * The holder calls this once, when the bytes are not needed any more. A slab that is never
+   * released is garbage-collected.
    */
   readonly release: () => void;
 
-  /** `free`: receives the slab when it is released, unless it contains `maxFree` slabs already. */
+  /** `free` is the pool's list. A released slab joins it, unless it has `maxFree` slabs already. */
   constructor(bytes: number, free: Slab[], maxFree: number) {
-    // Small slabs share an allocation.
     this.memory =
       bytes < SHARED_BELOW_BYTES ? Buffer.allocUnsafe(bytes) : Buffer.allocUnsafeSlow(bytes);
     this.view = new DataView(this.memory.buffer, this.memory.byteOffset, bytes);
+
     this.release = () => {
       if (free.length < maxFree) free.push(this);
     };
   }
 }
 
+/** Hands out slabs of one size, and keeps released ones for reuse. */
 export class SlabPool {
   readonly slabBytes: number;
   readonly #maxFree: number;
   readonly #free: Slab[] = [];
 
-  /** `maxFree`: maximum number of free slabs to keep. */
+  /** The pool keeps at most `maxFree` released slabs; more are left to the garbage collector. */
   constructor(slabBytes: number, maxFree: number) {
     this.slabBytes = slabBytes;
     this.#maxFree = maxFree;
@@ -50,8 +54,8 @@ export class SlabPool {
 }
 
 /**
- * A copy with memory of its own. One by `Buffer.from` would keep Node's whole pool alive, which has
- * 64 KB in Node 26.
+ * Copies bytes into memory of their own, for data that is kept for long. A small copy made by
+ * `Buffer.from` would keep a whole block of Node's shared pool alive, which has 64 KB in Node 26.
  */
 export function unpooledCopy(bytes: Buffer): Buffer {
   const copy = Buffer.allocUnsafeSlow(bytes.length);

@@ -1,14 +1,18 @@
 /**
- * How a client learns that a quorum has confirmed its `sync`, and that the answer carries a lease
- * (decision 12). A server repeats the path of a sync in its reply. For this one path, Zoetrope
- * changes the last character if it can promise both.
+ * An extension of the client protocol that remains compatible with Apache ZooKeeper (decision 12).
+ *
+ * A client that holds a lock wants to know that a quorum has confirmed its `sync`, and that the
+ * answer carries a lease: a time in which its session cannot expire. The client asks by syncing the
+ * path `SYNC_QUESTION`. Every server repeats the path of a sync in its reply, but Zoetrope replies
+ * with `SYNC_CONFIRMED` if it can promise both.
  */
+
 export const SYNC_QUESTION = "/zoetrope-confirmed?";
 export const SYNC_CONFIRMED = "/zoetrope-confirmed!";
 
 /**
- * Turns the question into the confirmation, if the record `bytes[start, end)` ends with it. A
- * chroot may precede it.
+ * Turns the question into the confirmation in place, if the record `bytes[start, end)` ends with
+ * the question. The client's chroot may precede it in the path.
  */
 export function confirmSync(bytes: Buffer, start: number, end: number): void {
   const at = end - SYNC_QUESTION.length;

@@ -1,4 +1,6 @@
-/** Values of `ReplyHeader.err` (KeeperException.Code). */
+/** The error codes of ZooKeeper's client protocol, under the names of KeeperException.Code. */
+
+/** The values of the field `err` in the header of a reply. */
 export const ErrorCode = {
   OK: 0,
   SYSTEMERROR: -1,
@@ -43,7 +45,7 @@ const names = new Map<number, string>(
   Object.entries(ErrorCode).map(([name, code]) => [code, name]),
 );
 
-/** `NONODE`, or `unknown(-99)`. */
+/** The name of a code, such as `NONODE`, or else `unknown(-99)`. */
 export function errorName(code: number): string {
   return names.get(code) ?? `unknown(${code})`;
 }

@@ -1,6 +1,9 @@
 /**
- * Bodies of multi and multiRead requests and responses (MultiOperationRecord, MultiResponse):
- * {MultiHeader, record} repeated, ended by the header (-1, true, -1).
+ * Encodes and decodes the bodies of `multi` and `multiRead` requests and responses (ZooKeeper's
+ * MultiOperationRecord and MultiResponse), which combine several operations ("ops").
+ *
+ * A body is a sequence of parts. Each part is a MultiHeader (type, done, err) and the record of
+ * that type. The header (-1, true, -1) ends the sequence.
  */
 import { type Field, tag, ustring } from "./jute/fields.ts";
 import { JuteError, type JuteReader } from "./jute/jute-reader.ts";
@@ -23,6 +26,10 @@ import {
   SetDataResponse,
 } from "./records.ts";
 
+/**
+ * The records of the ops in a request. Each is the record of the single request, plus a `type` that
+ * takes no bytes. The most frequent ones have a hand-written `read`, which is faster.
+ */
 const ops = [
   record({ type: tag(OpCode.create), ...CreateRequest.fields }),
   record({ type: tag(OpCode.create2), ...CreateRequest.fields }),
@@ -50,6 +57,7 @@ const ops = [
   record({ type: tag(OpCode.getChildren), ...GetChildrenRequest.fields }),
 ] as const;
 
+/** The records of the results in a response. */
 const results = [
   record({ type: tag(OpCode.create), ...CreateResponse.fields }),
   /** Also the result of createContainer and createTTL. */
@@ -60,15 +68,15 @@ const results = [
   record({ type: tag(OpCode.getData), ...GetDataResponse.fields }),
   record({ type: tag(OpCode.getChildren), ...GetChildrenResponse.fields }),
   /**
-   * The code of the op that failed; in a failed multi also 0 for ops before it and -2 for ops after
-   * it.
+   * In a failed multi every result is an error: the op that failed has its own code, the ops before
+   * it have 0 (OK), and those after it have -2 (RUNTIMEINCONSISTENCY).
    */
   record({ type: tag(OpCode.error), ...ErrorResponse.fields }),
 ] as const;
 
 /**
- * Java uses the flags of a create and ignores its type: create2 is treated as create, and flags 4
- * make a container.
+ * One op of a request. For a create, Apache ZooKeeper looks at the flags and ignores the type:
+ * create2 is treated as create, and the flags 4 make a container.
  */
 export type MultiOp = RecordOf<(typeof ops)[number]>;
 export type MultiResult = RecordOf<(typeof results)[number]>;
@@ -86,13 +94,17 @@ export function writeMultiHeader(writer: JuteWriter, type: number, err: number):
   writer.int(err);
 }
 
+/** The header that ends the sequence. */
 export function writeMultiEnd(writer: JuteWriter): void {
   writer.int(-1);
   writer.bool(true);
   writer.int(-1);
 }
 
-/** All ops of a multi or multiRead; one of an unknown type is a JuteError UNKNOWN_TYPE. */
+/**
+ * Reads all ops of a multi or multiRead.
+ * @throws JuteError, with the code UNKNOWN_TYPE for an op of an unknown type
+ */
 export function readMultiRequest(reader: JuteReader): MultiOp[] {
   return readAll(reader, multiOpTypes);
 }
@@ -122,9 +134,10 @@ function readAll<T>(reader: JuteReader, types: ReadonlyMap<number, Field<T>>): T
   for (;;) {
     const type = reader.int();
     const done = reader.bool();
-    // The header's err repeats the record's.
+    // The header's `err` is skipped: an error result repeats it in its record.
     reader.int();
     if (done) return values;
+
     values.push(recordTypeOf(types, type).read(reader));
   }
 }
@@ -137,8 +150,9 @@ function recordTypeOf<T>(types: ReadonlyMap<number, Field<T>>, type: number): Fi
   return found;
 }
 
+/** Indexes records by the constant in their `type` tag. */
 function byType<T>(
-  types: readonly (Field<T> & { fields: { type: Field<number> } })[],
+  records: readonly (Field<T> & { fields: { type: Field<number> } })[],
 ): Map<number, Field<T>> {
-  return new Map(types.map((type) => [type.fields.type.value!, type]));
+  return new Map(records.map((recordType) => [recordType.fields.type.value!, recordType]));
 }

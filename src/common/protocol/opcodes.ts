@@ -4,8 +4,8 @@
  */
 
 /**
- * Request and txn types (ZooDefs.OpCode). Negative ones never come from a client, except
- * closeSession.
+ * The types of requests and of txns (ZooDefs.OpCode). Negative ones never come from a client,
+ * except closeSession.
  */
 export const OpCode = {
   notification: 0,
@@ -44,7 +44,10 @@ export const OpCode = {
 } as const;
 export type OpCode = (typeof OpCode)[keyof typeof OpCode];
 
-/** Reserved xids; ordinary requests count up from 1. */
+/**
+ * An xid is the number that a client gives its request, and that the reply repeats. Ordinary
+ * requests count up from 1; these values are reserved.
+ */
 export const Xid = {
   notification: -1,
   ping: -2,
@@ -97,7 +100,7 @@ export type WatcherType = (typeof WatcherType)[keyof typeof WatcherType];
 
 const names = new Map<number, string>(Object.entries(OpCode).map(([name, code]) => [code, name]));
 
-/** Name of an op code for reports and traces: `getData`, or `unknown(55)`. */
+/** The name of an op code for logs and traces: `getData`, or else `unknown(55)`. */
 export function opName(code: number): string {
   return names.get(code) ?? `unknown(${code})`;
 }

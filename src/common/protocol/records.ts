@@ -1,5 +1,8 @@
 /**
- * Every record of the client protocol, declared once (zookeeper.jute). Field names are ZooKeeper's.
+ * Every record of ZooKeeper's client protocol, declared once, with the names of zookeeper.jute. A
+ * declaration lists the fields in wire order; it provides `read`, `write` and the TypeScript type
+ * (jute/record.ts).
+ *
  * Buffers are views into the message that was read. A null `ustring` or vector is read as empty
  * where the difference has no meaning.
  */
@@ -30,7 +33,7 @@ export type { RecordOf } from "./jute/record.ts";
 export const ConnectRequest = record({
   protocolVersion: int,
   lastZxidSeen: zxid,
-  /** ms */
+  /** The requested session timeout in ms. */
   timeOut: int,
   /** 0 asks for a new session. */
   sessionId: sessionId,
@@ -38,7 +41,7 @@ export const ConnectRequest = record({
   readOnly: trailing(bool),
 });
 
-/** `timeOut` 0 and `sessionId` 0: the session is refused. */
+/** If `timeOut` and `sessionId` are 0, the server refuses the session. */
 export const ConnectResponse = record({
   protocolVersion: int,
   timeOut: int,
@@ -47,6 +50,9 @@ export const ConnectResponse = record({
   readOnly: trailing(bool),
 });
 
+/**
+ * Precedes every request after the ConnectRequest. `type` is an OpCode; the reply repeats `xid`.
+ */
 export const RequestHeader = record({ xid: int, type: int });
 export const ReplyHeader = record({ xid: int, zxid: zxid, err: int });
 export const AuthPacket = record({ type: int, scheme: ustring, auth: buffer });
@@ -55,40 +61,53 @@ export const SaslResponse = record({ token: buffer });
 export const WatcherEvent = record({ type: int, state: int, path: ustring });
 export const ErrorResponse = record({ err: int });
 
-// ---- parts
+// ---- records within other records
 
 export const IdRecord = record({ scheme: ustring, id: ustring });
 export const AclRecord = record({ perms: int, scheme: ustring, id: ustring });
-const anyAcl = vector(AclRecord);
+const aclVector = vector(AclRecord);
 
+/** All permissions for everyone (ZooDefs.Ids.OPEN_ACL_UNSAFE), as a value and encoded. */
 const OPEN_ACL: readonly RecordOf<typeof AclRecord>[] = [
   { perms: 31, scheme: "world", id: "anyone" },
 ];
 const OPEN_ACL_BYTES = Buffer.from("000000010000001f00000005776f726c6400000006616e796f6e65", "hex");
 
 /**
- * Decodes the ACL of nearly all nodes to one shared list, because a multi may create ten thousand
- * nodes. An entry that is repeated, perhaps sixty thousand times, is decoded once.
+ * An access control list. It has the format of a vector, but saves memory in two cases. The open
+ * ACL, which nearly all nodes have, is decoded to one shared list, because a multi may create ten
+ * thousand nodes. An entry that is repeated, perhaps sixty thousand times, is decoded once.
  */
 export const aclList: Field<readonly RecordOf<typeof AclRecord>[]> = {
-  ...anyAcl,
+  ...aclVector,
   read: (reader) => {
     if (reader.skipIfNext(OPEN_ACL_BYTES)) return OPEN_ACL;
+
     const entries: RecordOf<typeof AclRecord>[] = [];
-    for (let left = reader.vectorCount(); left > 0; left--) {
+    const count = reader.vectorCount();
+    while (entries.length < count) {
       const from = reader.offset;
       const entry = AclRecord.read(reader);
       const to = reader.offset;
       entries.push(entry);
-      for (; left > 1 && reader.skipIfRepeated(from, to); left--) entries.push(entry);
+
+      while (entries.length < count && reader.skipIfRepeated(from, to)) entries.push(entry);
     }
     return entries;
   },
-  write: (writer, acl) =>
-    acl === OPEN_ACL ? writer.raw(OPEN_ACL_BYTES) : anyAcl.write(writer, acl),
+  write: (writer, acl) => {
+    if (acl === OPEN_ACL) {
+      writer.raw(OPEN_ACL_BYTES);
+    } else {
+      aclVector.write(writer, acl);
+    }
+  },
 };
 
-/** 68 bytes. `cversion` is what clients see (2 * stored - numChildren); times are ms since 1970. */
+/**
+ * The metadata of a znode as clients see it, in 68 bytes. Times are in ms since 1970. `cversion`
+ * counts creations and deletions of children: it is twice the stored counter minus `numChildren`.
+ */
 export const Stat = record({
   czxid: zxid,
   mzxid: zxid,
@@ -105,8 +124,8 @@ export const Stat = record({
 });
 
 /**
- * 60 bytes, snapshots only. `cversion` is the stored counter; `ephemeralOwner` also marks container
- * and TTL nodes.
+ * The metadata of a znode in a snapshot, in 60 bytes. `cversion` is the stored counter. Special
+ * values of `ephemeralOwner` mark container and TTL nodes.
  */
 export const StatPersisted = record({
   czxid: zxid,
@@ -122,9 +141,10 @@ export const StatPersisted = record({
 
 // ---- writes
 
-/** Also create2 and createContainer. */
+/** Also the request of create2 and createContainer. */
 export const CreateRequest = record({ path: ustring, data: buffer, acl: aclList, flags: int });
-/** `ttl` in ms. */
+
+/** `ttl` is in ms. */
 export const CreateTTLRequest = record({
   path: ustring,
   data: buffer,
@@ -132,10 +152,14 @@ export const CreateTTLRequest = record({
   flags: int,
   ttl: clampedLong,
 });
+
 export const CreateResponse = record({ path: ustring });
 /** Response to create2, createContainer and createTTL. */
 export const Create2Response = record({ path: ustring, stat: Stat });
+
 export const DeleteRequest = record({ path: ustring, version: int });
+
+/** This request is frequent, so it has a hand-written `read`, which is faster. */
 export const SetDataRequest = record(
   { path: ustring, data: buffer, version: int },
   {
@@ -147,11 +171,14 @@ export const SetDataRequest = record(
   },
 );
 export const SetDataResponse = record({ stat: Stat });
-/** `version` is compared with aversion. */
+
+/** `version` is compared with the node's `aversion`. */
 export const SetACLRequest = record({ path: ustring, acl: aclList, version: int });
 export const SetACLResponse = record({ stat: Stat });
-/** Only inside multi. */
+
+/** Occurs only inside a multi. */
 export const CheckVersionRequest = record({ path: ustring, version: int });
+
 /** Answered with a GetDataResponse. A null list was not given, which differs from an empty one. */
 export const ReconfigRequest = record({
   joiningServers: nullableUstring,
@@ -159,6 +186,7 @@ export const ReconfigRequest = record({
   newMembers: nullableUstring,
   curConfigId: clampedLong,
 });
+
 /** Forwarded by a learner to its leader when a client opens a session. */
 export const CreateSessionRequest = record({ timeOut: int });
 
@@ -170,32 +198,42 @@ export const GetDataRequest = record({ path: ustring, watch: bool });
 export const GetDataResponse = record({ data: buffer, stat: Stat });
 export const GetACLRequest = record({ path: ustring });
 export const GetACLResponse = record({ acl: aclList, stat: Stat });
-/** Also getChildren2. */
+
+/** Also the request of getChildren2. */
 export const GetChildrenRequest = record({ path: ustring, watch: bool });
 export const GetChildrenResponse = record({ children: vector(ustring) });
 export const GetChildren2Response = record({ children: vector(ustring), stat: Stat });
 export const SyncRequest = record({ path: ustring });
 export const SyncResponse = record({ path: ustring });
+
 /** Null, blank and "/" select all ephemeral nodes of the session. */
 export const GetEphemeralsRequest = record({ prefixPath: nullableUstring });
 export const GetEphemeralsResponse = record({ ephemerals: vector(ustring) });
 export const GetAllChildrenNumberRequest = record({ path: ustring });
 export const GetAllChildrenNumberResponse = record({ totalNumber: int });
+
 export const ClientInfo = record({ authScheme: ustring, user: ustring });
 export const WhoAmIResponse = record({ clientInfo: vector(ClientInfo) });
 
 // ---- watches
 
 export const AddWatchRequest = record({ path: ustring, mode: int });
+
 /** `type` is a WatcherType. */
 export const CheckWatchesRequest = record({ path: ustring, type: int });
 export const RemoveWatchesRequest = record({ path: ustring, type: int });
+
+/**
+ * A client that has reconnected registers its watches again. `relativeZxid` is the last zxid that
+ * it has seen, so that the server can report the changes that it has missed.
+ */
 export const SetWatches = record({
   relativeZxid: zxid,
   dataWatches: vector(ustring),
   existWatches: vector(ustring),
   childWatches: vector(ustring),
 });
+
 export const SetWatches2 = record({
   relativeZxid: zxid,
   dataWatches: vector(ustring),

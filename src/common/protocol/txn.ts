@@ -1,7 +1,12 @@
 /**
- * Transactions: stored in the log, sent in PROPOSAL and INFORM, and applied to the tree. An encoded
- * entry is a TxnHeader (32 bytes), a record that depends on the type, and optionally a TxnDigest
- * (SerializeUtils.deserializeTxn).
+ * The encoding of transactions ("txns"), in Apache ZooKeeper's format. A txn is one change as the
+ * leader has decided it. It is stored in the log, sent to learners in PROPOSAL and INFORM, and
+ * applied to the tree of znodes.
+ *
+ * An encoded txn is called an *entry* (SerializeUtils.deserializeTxn). It consists of:
+ * - a header of 32 bytes: session id (8), cxid (4), zxid (8), time (8) and type (4);
+ * - a record that depends on the type;
+ * - optionally a digest of the tree after the txn, in 12 bytes.
  */
 import type { SessionId, Zxid } from "../../../spec/vocabulary.ts";
 import { assert } from "../assert.ts";
@@ -30,12 +35,15 @@ export interface TxnDigest {
   readonly lo: number;
 }
 
+// ---- the record of each type
+
 const createFields = { path: ustring, data: buffer, acl: aclList };
+
 /** The version is the one after the change, so replay need not compare versions. */
-const versioned = { path: ustring, data: buffer, version: int };
+const setDataFields = { path: ustring, data: buffer, version: int };
 
 /**
- * `parentCVersion`: the parent's stored cversion after this create; -1 means the present one plus
+ * `parentCVersion` is the parent's stored cversion after this create; -1 means its current one plus
  * 1.
  */
 const CreateTxn = record({
@@ -44,30 +52,37 @@ const CreateTxn = record({
   ephemeral: bool,
   parentCVersion: int,
 });
+
 const Create2Txn = record({
   type: tag(OpCode.create2),
   ...createFields,
   ephemeral: bool,
   parentCVersion: int,
 });
-/** Format before parentCVersion was stored. */
+
+/** The format of a create before `parentCVersion` was stored. */
 const CreateTxnV0 = record({ ...createFields, ephemeral: bool });
+
 const CreateContainerTxn = record({
   type: tag(OpCode.createContainer),
   ...createFields,
   parentCVersion: int,
 });
-/** `ttl` in ms. */
+
+/** `ttl` is in ms. */
 const CreateTTLTxn = record({
   type: tag(OpCode.createTTL),
   ...createFields,
   parentCVersion: int,
   ttl: long,
 });
+
 const DeleteTxn = record({ type: tag(OpCode.delete), path: ustring });
 const DeleteContainerTxn = record({ type: tag(OpCode.deleteContainer), path: ustring });
+
+/** This txn is frequent, so it has a hand-written `read` and `write`, which are faster. */
 const SetDataTxn = record(
-  { type: tag(OpCode.setData), ...versioned },
+  { type: tag(OpCode.setData), ...setDataFields },
   {
     read: (reader) => ({
       type: OpCode.setData,
@@ -82,18 +97,26 @@ const SetDataTxn = record(
     },
   },
 );
-const ReconfigTxn = record({ type: tag(OpCode.reconfig), ...versioned });
+
+const ReconfigTxn = record({ type: tag(OpCode.reconfig), ...setDataFields });
 const SetACLTxn = record({ type: tag(OpCode.setACL), path: ustring, acl: aclList, version: int });
+
 /**
- * Changes nothing. Valid only inside a multi. 3.8.0 also logs a client's top-level check, and then
- * cannot read its own log.
+ * A check changes nothing, and is valid only inside a multi. (Apache ZooKeeper 3.8.0 also logs a
+ * client's check outside a multi, and then cannot read its own log.)
  */
 const CheckTxn = record({ type: tag(OpCode.check), path: ustring, version: int });
+
+/** A write that has failed. It has a zxid like any other txn, but changes nothing. */
 const ErrorTxn = record({ type: tag(OpCode.error), err: int });
-/** `timeOut` in ms. */
+
+/** `timeOut` is in ms. */
 const CreateSessionTxn = record({ type: tag(OpCode.createSession), timeOut: int });
+
 /** `paths`: the ephemeral nodes to delete; null if the writer does not list them. */
 const CloseSessionTxn = record({ type: tag(OpCode.closeSession), paths: nullableVector(ustring) });
+
+// ---- decoded txns
 
 /** Parts of a multi. In a failed multi all parts are errors. */
 export type SubTxn =
@@ -118,6 +141,7 @@ export type TxnBody =
 
 export interface Txn {
   readonly sessionId: SessionId;
+  /** The number that the client gave its request. */
   readonly cxid: number;
   readonly zxid: Zxid;
   /** ms since 1970, by the leader's clock. */
@@ -133,7 +157,7 @@ export interface Txn {
   readonly contentCrc: number;
 }
 
-/** The only function that creates a Txn, so that all have the same hidden class. */
+/** The only function that creates a Txn, so that all have the same hidden class in V8. */
 export function makeTxn(
   sessionId: SessionId,
   cxid: number,
@@ -146,18 +170,24 @@ export function makeTxn(
   return { sessionId, cxid, zxid, time, type: body.type, body, digest, contentCrc };
 }
 
+// ---- entries
+
 export const TXN_HEADER_BYTES = 32;
+
+/** Positions of fields in the header. */
+const TIME_OFFSET = 20;
+const TYPE_OFFSET = 28;
 
 /** The leader's time in the header of an entry, in ms since 1970; 0 if the entry has no header. */
 export function timeOfEntry(entry: Buffer): number {
-  return entry.length < TXN_HEADER_BYTES
-    ? 0
-    : entry.readInt32BE(20) * 2 ** 32 + entry.readUInt32BE(24);
+  if (entry.length < TXN_HEADER_BYTES) return 0;
+
+  return entry.readInt32BE(TIME_OFFSET) * 2 ** 32 + entry.readUInt32BE(TIME_OFFSET + 4);
 }
 
 /** The type of an entry's txn, an OpCode; 0 if the entry has no header. */
 export function typeOfEntry(entry: Buffer): number {
-  return entry.length < TXN_HEADER_BYTES ? 0 : entry.readInt32BE(TXN_HEADER_BYTES - 4);
+  return entry.length < TXN_HEADER_BYTES ? 0 : entry.readInt32BE(TYPE_OFFSET);
 }
 
 /** The session that an entry with a header belongs to. */
@@ -166,7 +196,8 @@ export function sessionOfEntry(entry: Buffer): SessionId {
 }
 
 const TXN_DIGEST_BYTES = 12;
-/** Digest version written since 3.6. */
+
+/** The version of the digest that ZooKeeper has written since 3.6. */
 export const DIGEST_VERSION = 2;
 
 /** Encodes header, record and digest: the bytes of a log entry and of a PROPOSAL. */
@@ -176,20 +207,23 @@ export function encodeTxn(writer: JuteWriter, txn: Txn): void {
   writer.long(txn.zxid);
   writer.long(txn.time);
   writer.int(txn.type);
+
   bodyType(txn.type).write(writer, txn.body);
   if (txn.digest !== null) writeTxnDigest(writer, txn.digest);
 }
 
 /**
- * Makes the data of a txn that writes one node a view into `entry`, so that the buffer it was
- * decoded from can be freed.
+ * Replaces the data of a txn that writes one node by a view of the same bytes in `entry`, its
+ * encoded form. The buffer from which the txn's data came can then be freed.
  */
 export function takeDataFrom(entry: Buffer, txn: Txn): void {
   const body = txn.body as { data?: Buffer | null };
   const { data } = body;
   if (data == null) return;
-  // Every such record begins with path and data.
-  const from = TXN_HEADER_BYTES + 4 + entry.readInt32BE(TXN_HEADER_BYTES) + 4;
+
+  // Every such record begins with the path and the data, each after a length of four bytes.
+  const pathBytes = entry.readInt32BE(TXN_HEADER_BYTES);
+  const from = TXN_HEADER_BYTES + 4 + pathBytes + 4;
   body.data = entry.subarray(from, from + data.length);
 }
 
@@ -199,6 +233,7 @@ function writeTxnDigest(writer: JuteWriter, digest: TxnDigest): void {
   writer.int(digest.lo);
 }
 
+/** Shared by all calls of `decodeTxn`, to save an allocation per txn. */
 const entryReader = new JuteReader(Buffer.alloc(0));
 
 /**
@@ -210,23 +245,27 @@ const entryReader = new JuteReader(Buffer.alloc(0));
 export function decodeTxn(bytes: Buffer): Txn {
   entryReader.reset(bytes, 0, bytes.length);
   const reader = entryReader;
+
   const sessionId = reader.int64() as SessionId;
   const cxid = reader.int();
   const zxid = reader.long() as Zxid;
   const time = reader.long();
   const type = reader.int();
+
   const body = bodyType(type).read(reader);
   return makeTxn(sessionId, cxid, zxid, time, body, readDigest(reader));
 }
 
 function readDigest(reader: JuteReader): TxnDigest | null {
   if (reader.remaining < TXN_DIGEST_BYTES) return null;
+
   const version = reader.int();
   const hi = reader.uint32();
   const lo = reader.uint32();
   return { version, hi, lo };
 }
 
+/** The record types of the txns that can be part of a multi, by txn type. */
 const subTypes = new Map<number, Field<SubTxn>>([
   [OpCode.create, CreateTxn],
   [OpCode.create2, Create2Txn],
@@ -238,7 +277,8 @@ const subTypes = new Map<number, Field<SubTxn>>([
   [OpCode.check, CheckTxn],
   [OpCode.error, ErrorTxn],
 ]);
-/** Txn{int type, buffer data}: a part of a multi, whose record is in a separate buffer. */
+
+/** A part of a multi. It is encoded as its type, and a buffer that contains its record. */
 const subTxn: Field<SubTxn> = {
   kind: "union",
   members: [...subTypes.values()],
@@ -246,16 +286,18 @@ const subTxn: Field<SubTxn> = {
     const type = reader.int();
     const length = reader.skip();
     if (length < 0) throw new JuteError("BAD_LENGTH", "A sub-txn without a record", length);
+
     return subType(type).read(reader.slice(reader.offset - length, reader.offset));
   },
   write(writer, sub) {
     writer.int(sub.type);
-    const at = writer.offset;
+    const lengthAt = writer.offset;
     writer.int(0);
     subType(sub.type).write(writer, sub);
-    writer.patchInt(at, writer.offset - at - 4);
+    writer.patchInt(lengthAt, writer.offset - lengthAt - 4);
   },
 };
+
 const MultiTxn = record({ type: tag(OpCode.multi), txns: vector(subTxn) });
 
 /** Record types of whole txns, by txn type. */
@@ -270,8 +312,8 @@ export const txnTypes: ReadonlyMap<number, Field<TxnBody>> = new Map<number, Fie
 ]);
 
 /**
- * Multi is not allowed: it cannot be nested, and nesting would let a few bytes cause deep
- * recursion.
+ * The record type of a part of a multi. A part cannot be a multi itself: ZooKeeper does not nest
+ * them, and nesting would let a few bytes cause deep recursion.
  */
 function subType(type: number): Field<SubTxn> {
   const found = subTypes.get(type);
@@ -287,6 +329,7 @@ function bodyType(type: number): Field<TxnBody> {
   return found;
 }
 
+/** Reads a create in the current format, or in the old one if the bytes end too early for that. */
 function readCreate(reader: JuteReader): TxnBody {
   const at = reader.offset;
   try {
@@ -305,9 +348,12 @@ function readCreate(reader: JuteReader): TxnBody {
  */
 function readCloseSession(reader: JuteReader): TxnBody {
   const at = reader.offset;
-  // Eight bytes are too few for two paths, so they are a digest.
+
+  // Twelve bytes that begin with a 2 are a digest of version 2: after a count of 2, the other eight
+  // bytes would be too few for two paths.
   const onlyDigest = reader.remaining === TXN_DIGEST_BYTES && reader.int() === DIGEST_VERSION;
   reader.seek(at);
+
   if (!onlyDigest) {
     try {
       return CloseSessionTxn.read(reader);
@@ -316,21 +362,30 @@ function readCloseSession(reader: JuteReader): TxnBody {
       reader.seek(at);
     }
   }
+
   return { type: OpCode.closeSession, paths: null };
 }
 
+/** Without a list of paths, the record is empty. */
 function writeCloseSession(writer: JuteWriter, body: TxnBody): void {
   assert(body.type === OpCode.closeSession, "A txn is written as what it is.");
   if (body.paths !== null) CloseSessionTxn.write(writer, body);
 }
 
-// A client that resumes its session in an ensemble is answered after a txn has recorded the move
-// (decision 9). It is an error txn, so Apache ZooKeeper's servers and tools read it, and it changes
-// nothing there.
+// ---- session moves
 
-/** Clients number their requests from 1, and use -1, -2, -4 and -8 for special ones. */
+/**
+ * The cxid that marks a txn as the move of a session. No request has it: clients number their
+ * requests from 1, and use -1, -2, -4 and -8 for special ones.
+ */
 export const MOVE_CXID = -16;
 
+/**
+ * Whether the txn records that a session has moved to a new connection. In an ensemble, a client
+ * that resumes its session is answered only after such a txn (decision 9). It has the form of an
+ * error txn, so that Apache ZooKeeper's servers and tools can read it, and it changes nothing
+ * there.
+ */
 export function isSessionMove({ cxid, body }: Txn): boolean {
   return cxid === MOVE_CXID && body.type === OpCode.error && body.err === ErrorCode.SESSIONMOVED;
 }

@@ -1,5 +1,8 @@
-/** The `type` and `state` of a WatcherEvent (Watcher.Event). */
+/**
+ * The numbers in a WatcherEvent, the message by which a server tells a client that a watch fired.
+ */
 
+/** What has happened (Watcher.Event.EventType). */
 export const EventType = {
   /**
    * The state of the connection changed. Clients create this event themselves; servers never send
@@ -10,7 +13,7 @@ export const EventType = {
   deleted: 2,
   dataChanged: 3,
   childrenChanged: 4,
-  /** Created by a client that removed its watch. */
+  /** A client creates this event and the next two itself, when it has removed a watch. */
   dataWatchRemoved: 5,
   childWatchRemoved: 6,
   persistentWatchRemoved: 7,
@@ -18,8 +21,8 @@ export const EventType = {
 export type EventType = (typeof EventType)[keyof typeof EventType];
 
 /**
- * Servers send `syncConnected` with every node event; client libraries report the others to the
- * application.
+ * The state of the client's connection (Watcher.Event.KeeperState). Servers send `syncConnected`
+ * with every event of a node; client libraries report the others to the application.
  */
 export const KeeperState = {
   disconnected: 0,

@@ -15,8 +15,8 @@ const names = (messages: MessageLog, after = 0): string[] =>
 
 test("returns what was recorded after a number of messages", () => {
   const messages = log();
-  messages.record(true, 2, "votes for 1", 5);
-  messages.record(false, 2, "votes for 2", 7);
+  messages.record("sent", 2, "votes for 1", 5);
+  messages.record("received", 2, "votes for 2", 7);
   expect(messages.since(1)).toEqual({
     written: 2,
     messages: [{ atMs: 1, sent: false, peer: 2, name: "votes for 2", zxid: 7, count: 1 }],
@@ -26,13 +26,13 @@ test("returns what was recorded after a number of messages", () => {
 
 test("a number from before a restart returns everything", () => {
   const messages = log();
-  messages.record(true, 2, "votes for 1", 5);
+  messages.record("sent", 2, "votes for 1", 5);
   expect(messages.since(9).messages).toHaveLength(1);
 });
 
 test("the oldest messages are forgotten", () => {
   const messages = log(3);
-  for (let i = 0; i < 20; i++) messages.record(true, i, "votes for 1", 0);
+  for (let i = 0; i < 20; i++) messages.record("sent", i, "votes for 1", 0);
   const kept = messages.since(0).messages.map(({ peer }) => peer);
   expect(kept.length).toBeGreaterThanOrEqual(3);
   expect(kept.length).toBeLessThanOrEqual(6);
@@ -47,6 +47,7 @@ test("a link's packets are recorded until UPTODATE; txns are counted", () => {
     null,
     () => ended++,
   );
+
   link.received("LEADERINFO", EPOCH);
   link.received("DIFF", 9);
   for (const zxid of [7, 8, 9]) {
@@ -56,8 +57,10 @@ test("a link's packets are recorded until UPTODATE; txns are counted", () => {
   link.received("PING", 9);
   link.sent("ACK", EPOCH);
   expect(ended).toBe(0);
+
   link.received("UPTODATE", -1);
   expect(ended).toBe(1);
+
   expect(names(messages)).toEqual([
     "from 3: LEADERINFO 1",
     "from 3: DIFF 1",

@@ -1,32 +1,40 @@
 /**
- * The latest messages with which this server took part in elections and in the synchronization that
- * follows them. The live page shows them. From UPTODATE on, a link's packets are not recorded, so
- * ordinary requests cost nothing.
+ * The latest messages that this server exchanged with others in elections, and in the
+ * synchronization of a leader with a learner (a follower or observer) that follows an election. The
+ * server's live web page shows them.
+ *
+ * UPTODATE ends a synchronization. Later packets of that link are not recorded, so ordinary
+ * requests cost nothing.
  */
 import type { LinkTrace } from "./tracer.ts";
 
 export interface ServerMessage {
   /** Monotonic time in ms at which this server sent or received it. */
   readonly atMs: number;
+  /** Whether this server sent the message; otherwise it received it. */
   readonly sent: boolean;
   /** Id of the other server. */
   readonly peer: number;
   /** "votes for 3", "NEWLEADER". */
   readonly name: string;
-  /** Of the last packet, if there are several. */
+  /** The zxid in the message; if the entry stands for several packets, in the last of them. */
   readonly zxid: number;
-  /** Number of packets: txns of a history are recorded together. */
+  /** The number of packets that the entry stands for. Packets about txns are combined. */
   readonly count: number;
 }
 
 type Entry = { -readonly [K in keyof ServerMessage]: ServerMessage[K] };
 
-/** Peer of a link whose learner has not introduced itself. */
-const UNKNOWN = -1;
+/** The `peer` of a message on a link whose learner has not introduced itself yet. */
+const UNKNOWN_PEER = -1;
+
 /** Packets that carry or acknowledge txns. There can be very many before UPTODATE. */
 const ABOUT_TXNS: ReadonlySet<string> = new Set(["PROPOSAL", "COMMIT", "INFORM", "ACK"]);
+
 /** Packets of clients and timeouts, which say nothing about a synchronization. */
 const IGNORED: ReadonlySet<string> = new Set(["PING", "REQUEST", "REVALIDATE", "SYNC"]);
+
+/** The lower 32 bits of a zxid are its counter. */
 const COUNTER_SPAN = 2 ** 32;
 
 export class MessageLog {
@@ -41,62 +49,83 @@ export class MessageLog {
     this.#monotonicMs = monotonicMs;
   }
 
-  record(sent: boolean, peer: number, name: string, zxid: number): Entry {
+  record(direction: "sent" | "received", peer: number, name: string, zxid: number): Entry {
+    const sent = direction === "sent";
     const entry = { atMs: this.#monotonicMs(), sent, peer, name, zxid, count: 1 };
     this.#entries.push(entry);
     this.#written++;
+
     if (this.#entries.length > 2 * this.#capacity) {
       this.#entries = this.#entries.slice(-this.#capacity);
     }
+
     return entry;
   }
 
   /**
-   * Number of messages since the start, and those after the given number, oldest first, as far as
-   * they are kept. A larger number than there are is from before a restart: then all are returned.
+   * Returns the messages after the first `after` ones, oldest first, as far as they are still kept.
+   * `written` is the number of all messages so far, which the caller passes as `after` next time.
    */
   since(after: number): { readonly written: number; readonly messages: readonly ServerMessage[] } {
-    const fresh = this.#written - (after > this.#written ? 0 : after);
-    const messages = fresh === 0 ? [] : this.#entries.slice(-fresh);
-    return { written: this.#written, messages: messages.filter(({ peer }) => peer !== UNKNOWN) };
+    // A number that is too large comes from before a restart of this server, so all is new.
+    const newCount = after > this.#written ? this.#written : this.#written - after;
+    const entries = newCount === 0 ? [] : this.#entries.slice(-newCount);
+
+    return {
+      written: this.#written,
+      messages: entries.filter(({ peer }) => peer !== UNKNOWN_PEER),
+    };
   }
 
   /**
    * Records the packets of a new link until UPTODATE, and passes them on to `next`.
-   * @param peer id of the other server; negative until it is known
-   * @param ended called at UPTODATE: the link needs only `next` from now on
+   * @param peer returns the id of the other server, or a negative number until it is known
+   * @param onUpToDate called at UPTODATE; from then on the link should use `next` directly
    */
-  traceUntilUpToDate(peer: () => number, next: LinkTrace | null, ended: () => void): LinkTrace {
-    const unnamed: Entry[] = [];
-    const runs = new Map<string, Entry>();
-    const record = (sent: boolean, packet: string, zxid: number): void => {
+  traceUntilUpToDate(
+    peer: () => number,
+    next: LinkTrace | null,
+    onUpToDate: () => void,
+  ): LinkTrace {
+    const entriesWithoutPeer: Entry[] = [];
+    const txnEntriesByPacket = new Map<string, Entry>();
+
+    const record = (direction: "sent" | "received", packet: string, zxid: number): void => {
       if (IGNORED.has(packet)) return;
-      // NEWLEADER is acknowledged with a zxid whose counter is 0.
+
+      // All packets of one type that are about txns share one entry. The ACK of NEWLEADER is not
+      // about a txn, and is recognized by its zxid, whose counter is 0.
       const isAboutTxn = ABOUT_TXNS.has(packet) && zxid % COUNTER_SPAN !== 0;
-      const run = isAboutTxn ? runs.get(packet) : undefined;
-      if (run !== undefined) {
-        run.count++;
-        run.zxid = zxid;
+      const sharedEntry = isAboutTxn ? txnEntriesByPacket.get(packet) : undefined;
+      if (sharedEntry !== undefined) {
+        sharedEntry.count++;
+        sharedEntry.zxid = zxid;
         return;
       }
+
       const id = peer();
-      const entry = this.record(sent, id < 0 ? UNKNOWN : id, packet, zxid);
-      if (isAboutTxn) runs.set(packet, entry);
+      const entry = this.record(direction, id < 0 ? UNKNOWN_PEER : id, packet, zxid);
+      if (isAboutTxn) txnEntriesByPacket.set(packet, entry);
+
+      // A leader learns who is on a link only from the learner's first packet, so earlier entries
+      // get their peer afterwards.
       if (id < 0) {
-        unnamed.push(entry);
+        entriesWithoutPeer.push(entry);
       } else {
-        for (const earlier of unnamed.splice(0)) earlier.peer = id;
+        for (const earlier of entriesWithoutPeer.splice(0)) earlier.peer = id;
       }
-      if (packet === "UPTODATE") ended();
+
+      if (packet === "UPTODATE") onUpToDate();
     };
+
     return {
       received: (packet, zxid) => {
         next?.received(packet, zxid);
-        record(false, packet, zxid);
+        record("received", packet, zxid);
       },
       sent: (packet, zxid) => {
         next?.sent(packet, zxid);
-        record(true, packet, zxid);
+        record("sent", packet, zxid);
       },
     };
   }

@@ -13,6 +13,7 @@ export class MinMaxSum {
   add(value: number): void {
     if (this.count === 0 || value < this.min) this.min = value;
     if (value > this.max) this.max = value;
+
     this.count++;
     this.sum += value;
   }
@@ -49,16 +50,18 @@ export class SizeRange {
   }
 }
 
-/**
- * Integers below this have one bucket each. Above, there are eight buckets per power of two, so
- * quantiles are accurate to an eighth.
- */
-const EXACT = 16;
-const BUCKETS = EXACT + (31 - 4) * 8;
+// The buckets of a `Distribution` are log-linear, as in HdrHistogram. Each integer below 16 has a
+// bucket of its own. Above, each power of two is divided into eight buckets, so that quantiles are
+// accurate to an eighth.
+const FIRST_EXPONENT = 4;
+const EXACT_BELOW = 1 << FIRST_EXPONENT;
+const SUB_BUCKET_BITS = 3;
+const SUB_BUCKETS = 1 << SUB_BUCKET_BITS;
+const BUCKETS = EXACT_BELOW + (31 - FIRST_EXPONENT) * SUB_BUCKETS;
 
 /** A series with quantiles (ZooKeeper's AvgMinMaxPercentileCounter). */
 export class Distribution extends MinMaxSum {
-  /** The present window and the one before it. */
+  /** The counts by bucket, in the current time window and in the one before it. */
   #current = new Uint32Array(BUCKETS);
   #previous = new Uint32Array(BUCKETS);
 
@@ -76,17 +79,18 @@ export class Distribution extends MinMaxSum {
   }
 
   /**
-   * The value that is not exceeded by the fraction `q` of the last two windows; NaN if they are
-   * empty.
+   * The value that the given fraction (0.99 for p99) of the last two windows does not exceed,
+   * rounded down to its bucket; NaN if these windows are empty.
    */
-  quantile(q: number): number {
+  quantile(fraction: number): number {
     let total = 0;
     for (let i = 0; i < BUCKETS; i++) total += this.#countAt(i);
     if (total === 0) return Number.NaN;
-    let rest = Math.ceil(q * total);
+
+    let remaining = Math.ceil(fraction * total);
     for (let i = 0; i < BUCKETS; i++) {
-      rest -= this.#countAt(i);
-      if (rest <= 0) return lowestIn(i);
+      remaining -= this.#countAt(i);
+      if (remaining <= 0) return lowestIn(i);
     }
     return this.max;
   }
@@ -102,17 +106,25 @@ export class Distribution extends MinMaxSum {
   }
 }
 
+/** The index of the bucket that counts this value. */
 function bucketOf(value: number): number {
-  if (value < EXACT) return value < 0 ? 0 : value | 0;
+  if (value < EXACT_BELOW) return value < 0 ? 0 : value | 0;
+
+  // The position of the highest set bit selects the power of two, and the three bits below it
+  // select the bucket within that power.
   const whole = Math.min(value, 2 ** 31 - 1) | 0;
   const exponent = 31 - Math.clz32(whole);
-  return EXACT + (exponent - 4) * 8 + ((whole >> (exponent - 3)) & 7);
+  const subBucket = (whole >> (exponent - SUB_BUCKET_BITS)) & (SUB_BUCKETS - 1);
+  return EXACT_BELOW + (exponent - FIRST_EXPONENT) * SUB_BUCKETS + subBucket;
 }
 
+/** The lowest value that the bucket with this index counts. */
 function lowestIn(index: number): number {
-  if (index < EXACT) return index;
-  const exponent = 4 + ((index - EXACT) >> 3);
-  return 2 ** exponent + ((index - EXACT) & 7) * 2 ** (exponent - 3);
+  if (index < EXACT_BELOW) return index;
+
+  const exponent = FIRST_EXPONENT + ((index - EXACT_BELOW) >> SUB_BUCKET_BITS);
+  const subBucket = (index - EXACT_BELOW) & (SUB_BUCKETS - 1);
+  return 2 ** exponent + subBucket * 2 ** (exponent - SUB_BUCKET_BITS);
 }
 
 /**
@@ -130,27 +142,31 @@ export class Histogram {
   add(ms: number): void {
     let index = 0;
     while (index < BOUNDS_MS.length && ms > (BOUNDS_MS[index] as number)) index++;
+
     this.counts[index] = (this.counts[index] as number) + 1;
     this.sumMs += ms;
   }
 }
 
+/** Op codes can be negative, but their low seven bits are unique and serve as an array index. */
+const OP_MASK = 0x7f;
+
 /** A histogram for each kind of request, by op code. */
 export class OperationTimes {
-  /** Indexed by the low seven bits of the op code, which are unique. */
-  readonly #byOp: (Histogram | undefined)[] = new Array(128).fill(undefined);
+  readonly #byOp: (Histogram | undefined)[] = new Array(OP_MASK + 1).fill(undefined);
 
   add(op: number, ms: number): void {
-    let histogram = this.#byOp[op & 127];
+    let histogram = this.#byOp[op & OP_MASK];
     if (histogram === undefined) {
       histogram = new Histogram();
-      this.#byOp[op & 127] = histogram;
+      this.#byOp[op & OP_MASK] = histogram;
     }
+
     histogram.add(ms);
   }
 
-  /** Undefined if there was no such request. */
+  /** The histogram of an op code; undefined if there has been no such request. */
   of(op: number): Histogram | undefined {
-    return this.#byOp[op & 127];
+    return this.#byOp[op & OP_MASK];
   }
 }

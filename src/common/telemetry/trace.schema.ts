@@ -1,17 +1,23 @@
 /**
- * The format of a trace, which tracer.ts writes. Each line is a JSON array: its number since the
- * start of the server, its kind, and further values. A file may contain several starts of one
- * server; each begins with a `server` line.
+ * The format of a trace: a file in which a server records the steps of its statecharts ("charts"),
+ * its packets and its disk writes. tracer.ts writes it; `zoetrope explain` and the conformance
+ * check read it.
  *
- * Servers import only types from here, because loading effect is slow.
+ * Each line is a JSON array: the line's number since the start of the server, its kind, and further
+ * values. A file may contain several starts of one server; each begins with a `server` line.
+ *
+ * Servers import only types from here, because loading the library `effect` is slow.
  */
 import * as S from "effect/Schema";
 
+// In these three, -1 stands for "none".
 const Zxid = S.Number.pipe(S.greaterThanOrEqualTo(-1));
 const Epoch = S.Int.pipe(S.greaterThanOrEqualTo(-1));
 const ServerId = S.Int.pipe(S.greaterThanOrEqualTo(-1));
+
 const OtherFields = S.Record({ key: S.String, value: S.Unknown });
 
+/** What a server records about itself at its start. */
 const TraceHeader = S.Struct({
   format: S.Literal(1),
   self: ServerId,
@@ -36,10 +42,14 @@ const TraceHeader = S.Struct({
 });
 export type TraceHeader = typeof TraceHeader.Type;
 
+/** An event of a chart: its type, and whatever else it carries. */
 const TracedEvent = S.Struct({ type: S.NonEmptyString }, OtherFields);
 export type TracedEvent = typeof TracedEvent.Type;
 
+/** An element of a line. Elements have no keys, so error messages name them by this title. */
 const named = <A>(title: string, schema: S.Schema<A>) => S.element(schema).annotations({ title });
+
+/** A kind of line: its number, the kind, and these values. */
 const line = <const Kind extends string, Values extends S.TupleType.Elements>(
   kind: Kind,
   ...values: Values
@@ -47,23 +57,36 @@ const line = <const Kind extends string, Values extends S.TupleType.Elements>(
 
 const zxid = named("zxid", Zxid);
 const id = named("id", S.Int);
-const chart = named(
-  "chart",
-  S.String.pipe(
-    S.pattern(
-      /^(peer|election|suspicion|recovery|storage|observed|reconfig|serving|transfer|session|learner\.\d+|login\.\w+\.\d+)$/,
-    ),
-  ),
-);
+
+/** Patterns for the names of a server's running charts. */
+const CHART_NAMES = [
+  "peer",
+  "election",
+  "suspicion",
+  "recovery",
+  "storage",
+  "observed",
+  "reconfig",
+  "serving",
+  "transfer",
+  "session",
+  String.raw`learner\.\d+`,
+  String.raw`login\.\w+\.\d+`,
+];
+const chart = named("chart", S.String.pipe(S.pattern(new RegExp(`^(${CHART_NAMES.join("|")})$`))));
+
 /**
- * "leader"; on the leader, the name of the learner's chart; "master.ID" for an observer that learns
- * from a follower.
+ * The name of a connection between a leader and a learner. The learner calls it "leader", the
+ * leader uses the name of that learner's chart, and an observer that learns from a follower calls
+ * it "master.ID".
  */
 const link = named("link", S.String.pipe(S.pattern(/^(leader|master\.\d+|learner\.\d+)$/)));
+
 const packet = named("packet", S.String.pipe(S.pattern(/^([A-Z]+|UNKNOWN\(-?\d+\))$/)));
 
 export const TraceLine = S.Union(
   line("server", named("header", TraceHeader)),
+
   // If `from` is "", the chart starts, and the event is its input.
   line(
     "step",
@@ -73,15 +96,20 @@ export const TraceLine = S.Union(
     named("to", S.NonEmptyString),
     named("atMs", S.NonNegative),
   ),
+
   // An event that no active state of the chart handles.
   line("unexpected", chart, named("state", S.String), named("event", S.NonEmptyString)),
+
   // A quorum packet was received or sent.
   line("in", link, packet, zxid),
   line("out", link, packet, zxid),
+
   // A txn was passed to the log; a committed txn was applied to the tree.
   line("log", zxid),
   line("apply", zxid),
-  // A write or a rename to this name ("log/log.1") was requested; it has been completed.
+
+  // "ask": a write or a rename to this name ("log/log.1") was requested. "done": the operation with
+  // this id has been completed.
   line(
     "ask",
     id,
@@ -90,6 +118,7 @@ export const TraceLine = S.Union(
     named("sync", S.Boolean),
   ),
   line("done", id),
+
   // Facts that the disk has confirmed.
   line("disk", S.Literal("LOG_APPENDED"), zxid),
   line("disk", S.Literal("SNAPSHOT_TAKEN"), zxid),
@@ -107,6 +136,7 @@ export const TraceLine = S.Union(
     named("acceptedEpoch", Epoch),
   ),
   line("disk", S.Literal("STORAGE_FAILED"), named("code", S.String)),
+
   // An election notification was sent.
   line(
     "vote",
@@ -117,6 +147,7 @@ export const TraceLine = S.Union(
     named("electionEpoch", S.Int),
     named("peerEpoch", Epoch),
   ),
+
   // A graceful shutdown.
   line("end"),
 ).annotations({ identifier: "a line of a trace" });

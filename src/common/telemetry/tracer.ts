@@ -1,7 +1,8 @@
 /**
- * Writes a server's trace, which `npm run check:traces` replays through the charts: chart steps,
- * relevant packets, and what was logged, applied and persisted. It is off by default; writers hold
- * a `Tracer | null`.
+ * Writes a server's trace: the steps of its statecharts ("charts"), the relevant packets, and which
+ * txns it logged, applied and made durable. `npm run check:traces` replays a trace through the
+ * charts, and `zoetrope explain` finds outages in it. Tracing is off by default, so the code that
+ * writes to a trace holds a `Tracer | null`.
  *
  * A line is a JSON array that begins with its number; see trace.schema.ts. Frequent lines are
  * formatted by hand, and payloads are never written: a packet is represented by its type and zxid.
@@ -10,27 +11,30 @@ import type { EventObject } from "xstate";
 import type { Vote, Zxid } from "../../../spec/vocabulary.ts";
 import type { TraceHeader } from "./trace.schema.ts";
 
+/** The version of the format, which each trace names in its first line. */
 export const TRACE_FORMAT = 1;
 
 /**
- * Traces the packets of one quorum link: "leader", or "learner.SOCKET" on the leader's side. An
- * observer's link to a follower is "master.ID".
+ * Traces the packets of one connection between a leader and a learner (a follower or observer).
  */
 export interface LinkTrace {
   received(packet: string, zxid: number): void;
   sent(packet: string, zxid: number): void;
 }
 
+/** The number of entries in `ZxidTexts`. It is a power of two, so that a mask gives the index. */
+const CACHE_SIZE = 1024;
+
 /**
  * Caches formatted zxids: each is written several times within a short while, and formatting
  * numbers of more than 31 bits is slow.
  */
 class ZxidTexts {
-  readonly #zxids = new Float64Array(TEXTS);
-  readonly #texts: string[] = new Array<string>(TEXTS).fill("0");
+  readonly #zxids = new Float64Array(CACHE_SIZE);
+  readonly #texts: string[] = new Array<string>(CACHE_SIZE).fill("0");
 
   of(zxid: number): string {
-    const at = zxid & (TEXTS - 1);
+    const at = zxid & (CACHE_SIZE - 1);
     if (this.#zxids[at] !== zxid) {
       this.#zxids[at] = zxid;
       this.#texts[at] = String(zxid);
@@ -39,11 +43,11 @@ class ZxidTexts {
   }
 }
 
-const TEXTS = 1024;
-
+/** Each method writes one kind of line. */
 export class Tracer {
   #write: (line: string) => void;
   readonly #texts = new ZxidTexts();
+  /** The number of the last line. */
   #count = 0;
 
   /** `write` receives complete lines with line ends, in order. */
@@ -59,10 +63,11 @@ export class Tracer {
     this.#write(`[${++this.#count},"server",${JSON.stringify(header)}]\n`);
   }
 
+  /** A chart has processed an event. `from` and `to` are dotted paths of states. */
   step(chart: string, from: string, event: EventObject, to: string, atMs: number): void {
-    const said = JSON.stringify(event);
+    const eventJson = JSON.stringify(event);
     this.#write(
-      `[${++this.#count},"step","${chart}","${from}",${said},"${to}",${atMs.toFixed(1)}]\n`,
+      `[${++this.#count},"step","${chart}","${from}",${eventJson},"${to}",${atMs.toFixed(1)}]\n`,
     );
   }
 
@@ -71,6 +76,10 @@ export class Tracer {
     this.#write(`[${++this.#count},"unexpected","${chart}","${state}","${event}"]\n`);
   }
 
+  /**
+   * Starts to trace a connection. Its name is "leader" on a learner, "learner.SOCKET" on the
+   * leader, and "master.ID" on an observer that learns from a follower.
+   */
   link(name: string): LinkTrace {
     return {
       received: (packet, zxid) =>
@@ -90,10 +99,12 @@ export class Tracer {
     this.#write(`[${++this.#count},"apply",${this.#texts.of(zxid)}]\n`);
   }
 
-  /** A fact that the disk has confirmed, with its numbers. */
+  /** The disk has confirmed something, such as LOG_APPENDED; the details are its zxid or epochs. */
   persisted(fact: string, ...details: readonly (number | string)[]): void {
     let line = `[${++this.#count},"disk","${fact}"`;
-    for (const detail of details) line += `,${typeof detail === "number" ? detail : `"${detail}"`}`;
+    for (const detail of details) {
+      line += typeof detail === "number" ? `,${detail}` : `,"${detail}"`;
+    }
     this.#write(`${line}]\n`);
   }
 
@@ -110,14 +121,13 @@ export class Tracer {
     this.#write(`[${++this.#count},"done",${id}]\n`);
   }
 
-  /** A notification of the election. */
+  /** An election notification was sent to server `to`. */
   voted(to: number, state: string, { leader, zxid, electionEpoch, peerEpoch }: Vote): void {
-    this.#write(
-      `[${++this.#count},"vote",${to},"${state}",${leader},${zxid},${electionEpoch},${peerEpoch}]\n`,
-    );
+    const vote = `${leader},${zxid},${electionEpoch},${peerEpoch}`;
+    this.#write(`[${++this.#count},"vote",${to},"${state}",${vote}]\n`);
   }
 
-  /** The server shuts down in order; the rest of the trace is not checked. */
+  /** The server shuts down in order. Nothing is written after this line. */
   ended(): void {
     this.#write(`[${++this.#count},"end"]\n`);
     this.#write = () => {};

@@ -1,7 +1,8 @@
 /**
- * Building blocks of records: one object per Jute type, which reads and writes it and carries its
- * TypeScript type. Records are declared with these objects, and tests derive their generators from
- * the same declarations.
+ * The field types of Jute, ZooKeeper's serialisation format. Each is an object that reads and
+ * writes values of one type, and carries their TypeScript type. Records are declared with these
+ * objects (record.ts), and tests derive their generators of random values from the same
+ * declarations.
  */
 import type { SessionId, Zxid } from "../../../../spec/vocabulary.ts";
 import type { JuteReader } from "./jute-reader.ts";
@@ -23,7 +24,9 @@ type FieldKind =
   | "tag"
   | "record";
 
+/** A type of field whose values have the TypeScript type `T`. */
 export interface Field<T> {
+  /** `kind` and the next three properties describe the type, for the generators of tests. */
   readonly kind: FieldKind;
   /** Element type of a vector, or type of an optional field. */
   readonly of?: Field<unknown>;
@@ -31,6 +34,7 @@ export interface Field<T> {
   readonly members?: readonly Field<unknown>[];
   /** The value of a tag. */
   readonly value?: T;
+
   read(reader: JuteReader): T;
   write(writer: JuteWriter, value: T): void;
 }
@@ -38,6 +42,7 @@ export interface Field<T> {
 /** The TypeScript value of a field or record. */
 export type ValueOf<F> = F extends Field<infer T> ? T : never;
 
+/** 32 bits, signed. */
 export const int: Field<number> = {
   kind: "int",
   read: (reader) => reader.int(),
@@ -50,6 +55,7 @@ export const bool: Field<boolean> = {
   write: (writer, value) => writer.bool(value),
 };
 
+/** 64 bits on the wire. A value that is not a safe integer of JavaScript is a JuteError. */
 export const long: Field<number> = {
   kind: "long",
   read: (reader) => reader.long(),
@@ -79,14 +85,14 @@ export const sessionId: Field<SessionId> = {
   write: (writer, value) => writer.int64(value),
 };
 
-/** Null and empty differ: a node's data can be either. */
+/** Bytes with their length. Null and empty differ: a node's data can be either. */
 export const buffer: Field<Buffer | null> = {
   kind: "buffer",
   read: (reader) => reader.buffer(),
   write: (writer, value) => writer.buffer(value),
 };
 
-/** Text whose null is read as "". */
+/** UTF-8 text with its length. Null is read as "". */
 export const ustring: Field<string> = {
   kind: "ustring",
   read: (reader) => reader.ustring() ?? "",
@@ -99,6 +105,7 @@ export const nullableUstring: Field<string | null> = {
   write: (writer, value) => writer.ustring(value),
 };
 
+/** A count and that many elements. The count -1 stands for null. */
 class NullableVector<T> implements Field<readonly T[] | null> {
   readonly kind = "nullableVector";
   readonly of: Field<T>;
@@ -110,6 +117,7 @@ class NullableVector<T> implements Field<readonly T[] | null> {
   read(reader: JuteReader): T[] | null {
     const count = reader.vectorCount();
     if (count < 0) return null;
+
     const values: T[] = [];
     for (let i = 0; i < count; i++) values.push(this.of.read(reader));
     return values;
@@ -120,11 +128,13 @@ class NullableVector<T> implements Field<readonly T[] | null> {
       writer.vectorCount(-1);
       return;
     }
+
     writer.vectorCount(values.length);
     for (let i = 0; i < values.length; i++) this.of.write(writer, values[i]!);
   }
 }
 
+/** A count and that many elements. The count -1 is read as an empty list. */
 class Vector<T> implements Field<readonly T[]> {
   readonly kind = "vector";
   readonly of: Field<T>;
@@ -146,6 +156,7 @@ class Vector<T> implements Field<readonly T[]> {
   }
 }
 
+/** A field that may be missing at the end of a message. */
 class Trailing<T> implements Field<T | null> {
   readonly kind = "trailing";
   readonly of: Field<T>;
@@ -168,6 +179,7 @@ export function vector<T>(of: Field<T>): Field<readonly T[]> {
   return new Vector(of);
 }
 
+/** A list that can be null. */
 export function nullableVector<T>(of: Field<T>): Field<readonly T[] | null> {
   return new NullableVector(of);
 }
@@ -178,8 +190,8 @@ export function trailing<T>(of: Field<T>): Field<T | null> {
 }
 
 /**
- * Takes no bytes: a constant property that distinguishes the members of a union. Their type is sent
- * elsewhere.
+ * A constant property that takes no bytes. It lets TypeScript tell the members of a union apart,
+ * whose type is sent elsewhere, for example in a header.
  */
 export function tag<const T>(value: T): Field<T> {
   return { kind: "tag", value, read: () => value, write: () => {} };

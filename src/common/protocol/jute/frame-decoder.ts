@@ -1,8 +1,14 @@
+/**
+ * The framing of ZooKeeper's client protocol: each message is preceded by its length, as four bytes
+ * in big-endian order.
+ */
 import { ChunkQueue } from "./chunk-queue.ts";
 import { JuteError } from "./jute-reader.ts";
 
 /** Default of `jute.maxbuffer`: the largest frame that a server accepts, in bytes. */
-const DEFAULT_MAX_FRAME = 0xfffff;
+const DEFAULT_MAX_FRAME_BYTES = 0xfffff;
+
+const LENGTH_PREFIX_BYTES = 4;
 
 const EMPTY_BUFFER = Buffer.alloc(0);
 
@@ -19,7 +25,7 @@ const EMPTY_BUFFER = Buffer.alloc(0);
  */
 export class FrameDecoder {
   /**
-   * The frame of the last `next()` that was true, without its length: `bytes` from `start` to `end`
+   * The frame that `next` has found, without its length prefix: `bytes` from `start` to `end`
    * (exclusive).
    */
   bytes: Buffer;
@@ -28,22 +34,24 @@ export class FrameDecoder {
 
   /** Largest length accepted for the next frame whose length has not been read yet. */
   limit: number;
+
   readonly #queue = new ChunkQueue();
-  /** Length of the frame whose prefix was read, or -1. */
+  /** The length of the frame whose prefix has been read; -1 between frames. */
   #length = -1;
+  /** The error that has made the stream unusable. */
   #failure: JuteError | null = null;
 
-  constructor(limit = DEFAULT_MAX_FRAME) {
+  constructor(limit = DEFAULT_MAX_FRAME_BYTES) {
     this.limit = limit;
     this.bytes = this.#queue.bytes;
   }
 
-  /** Received bytes that belong to no returned frame. */
+  /** The number of received bytes that have not been consumed yet. */
   get pendingBytes(): number {
     return this.#queue.length;
   }
 
-  /** Length of the frame that has begun to arrive; 0 if none has. */
+  /** The length of the frame whose prefix has arrived, but not all of its content; otherwise 0. */
   get awaitedFrameBytes(): number {
     return Math.max(0, this.#length);
   }
@@ -61,11 +69,19 @@ export class FrameDecoder {
     this.bytes = EMPTY_BUFFER;
   }
 
+  /**
+   * Sets `bytes`, `start` and `end` to the next frame. Returns false if it has not arrived
+   * completely.
+   * @throws JuteError BAD_LENGTH
+   */
   next(): boolean {
     if (this.#failure !== null) throw this.#failure;
     const queue = this.#queue;
+
+    // The prefix is read only once, even if the content arrives in a later chunk.
     if (this.#length < 0) {
-      if (!queue.take(4)) return false;
+      if (!queue.take(LENGTH_PREFIX_BYTES)) return false;
+
       const { bytes, start } = queue;
       const length =
         (bytes[start]! << 24) |
@@ -82,8 +98,10 @@ export class FrameDecoder {
       }
       this.#length = length;
     }
+
     if (!queue.take(this.#length)) return false;
     this.#length = -1;
+
     this.bytes = queue.bytes;
     this.start = queue.start;
     this.end = queue.end;
@@ -99,8 +117,9 @@ export class FrameDecoder {
     queue.peek();
     this.bytes = queue.bytes;
     this.start = queue.start;
-    // The length of the next frame has been consumed already, so the frame boundaries after it are
-    // unknown.
+
+    // If the prefix of the next frame has been consumed already, the bytes do not begin with a
+    // length, so the range is left empty.
     this.end = this.#length < 0 ? queue.end : queue.start;
   }
 

@@ -29,9 +29,11 @@ export class JuteError extends Error {
 const TWO_32 = 2 ** 32;
 
 const EMPTY_BUFFER = Buffer.alloc(0);
-/** Node's own 64-bit reads create three bigints; a DataView creates one. */
+
+/** For reading 64-bit values: Node's own methods create three bigints, a DataView only one. */
 const scratch = new DataView(new ArrayBuffer(8));
 
+/** A cursor in a buffer. Each method for a type reads one value and moves on. */
 export class JuteReader {
   #bytes: Buffer;
   #offset: number;
@@ -74,6 +76,7 @@ export class JuteReader {
     return view;
   }
 
+  /** 8 bits, signed. */
   byte(): number {
     const at = this.#advance(1);
     return (this.#bytes[at]! << 24) >> 24;
@@ -84,6 +87,7 @@ export class JuteReader {
     return this.#bytes[at] !== 0;
   }
 
+  /** 32 bits, signed. */
   int(): number {
     const at = this.#advance(4);
     const bytes = this.#bytes;
@@ -117,40 +121,46 @@ export class JuteReader {
     return scratch.getBigInt64(0);
   }
 
-  /** Upper or lower half of a 64-bit digest. */
+  /** 32 bits, unsigned, such as one half of a 64-bit digest. */
   uint32(): number {
     return this.int() >>> 0;
   }
 
   /**
-   * A view of the bytes, not a copy: it keeps the chunk it came from in memory. null is length -1.
+   * Bytes with their length, or null for the length -1. The result is a view and not a copy, so it
+   * keeps the whole received chunk in memory.
    */
   buffer(): Buffer | null {
     const length = this.#length();
     if (length < 0) return null;
     if (length === 0) return EMPTY_BUFFER;
+
     const at = this.#offset;
     this.#offset = at + length;
     return this.#bytes.subarray(at, at + length);
   }
 
-  /** Takes these bytes if they come next. */
+  /** If exactly these bytes come next, skips them and returns true. */
   skipIfNext(expected: Buffer): boolean {
     const bytes = this.#bytes;
     const at = this.#offset;
     if (this.#end - at < expected.length) return false;
+
     for (let i = 0; i < expected.length; i++) if (bytes[at + i] !== expected[i]) return false;
+
     this.#offset = at + expected.length;
     return true;
   }
 
-  /** Takes the next bytes if they are the same as those in `[from, to)`, which were read before. */
+  /** If the next bytes repeat the earlier bytes `[from, to)`, skips them and returns true. */
   skipIfRepeated(from: number, to: number): boolean {
     const bytes = this.#bytes;
     const at = this.#offset;
     const length = to - from;
     if (this.#end - at < length) return false;
+
     for (let i = 0; i < length; i++) if (bytes[at + i] !== bytes[from + i]) return false;
+
     this.#offset = at + length;
     return true;
   }
@@ -160,6 +170,7 @@ export class JuteReader {
     const length = this.#length();
     if (length < 0) return null;
     if (length === 0) return "";
+
     const at = this.#offset;
     this.#offset = at + length;
     return this.#bytes.toString("utf8", at, at + length);
@@ -184,13 +195,14 @@ export class JuteReader {
   }
 
   /**
-   * Number of elements that follow; -1 is the null vector. Never more than the bytes could hold.
+   * The number of elements that follow, or -1 for the null vector. A count above the number of
+   * remaining bytes is refused, so that a short message cannot cause a long loop.
    */
   vectorCount(): number {
     return this.#length();
   }
 
-  /** A length prefix that the remaining bytes can satisfy. */
+  /** Reads a length prefix, and checks that so much is left. -1 stands for null. */
   #length(): number {
     const length = this.int();
     if (length > this.#end - this.#offset) {
@@ -201,19 +213,23 @@ export class JuteReader {
       );
     }
     if (length < -1) throw new JuteError("BAD_LENGTH", `A length of ${length}`, length);
+
     return length;
   }
 
+  /** 64 bits as a number, which is rounded beyond 2^53. */
   #long(): number {
     const high = this.int();
     return high * TWO_32 + (this.int() >>> 0);
   }
 
+  /** Moves past the next `size` bytes, and returns the position of the first. */
   #advance(size: number): number {
     const at = this.#offset;
     if (this.#end - at < size) {
       throw new JuteError("TRUNCATED", `${size} bytes wanted, ${this.#end - at} left`, size);
     }
+
     this.#offset = at + size;
     return at;
   }

@@ -1,35 +1,44 @@
+/**
+ * Writes Jute, ZooKeeper's serialisation: big endian, no tags, no padding
+ * (org.apache.jute.BinaryOutputArchive). Every reply, packet and log record is written with it.
+ */
 import { assert } from "../../assert.ts";
 import type { Slab, SlabPool } from "../../io/slab.ts";
 
 const TWO_32 = 2 ** 32;
 const EMPTY_BUFFER = Buffer.alloc(0);
 const NO_VIEW = viewOf(EMPTY_BUFFER);
+
 /** Up to this length, a loop in JavaScript is faster than a call of Node's encoder. */
-const SHORT_TEXT = 16;
+const MAX_LOOP_ENCODED_CHARACTERS = 16;
 /** Up to this length, copying bytes in a loop is faster than a native call. */
-const SHORT_RANGE = 32;
+const MAX_LOOP_COPIED_BYTES = 32;
 
 /**
- * Writes Jute (org.apache.jute.BinaryOutputArchive) into a growing buffer. Offsets count from the
- * start of the current message, that is from the last `take` or `reset`.
+ * Writes messages into a block of memory, called a *slab*, which grows when necessary. Offsets
+ * count from the start of the current message, that is from the last `take` or `reset`.
  *
- * `take` returns the bytes without copying them and continues in the rest of the same slab, so a
- * stream of small messages costs one allocation per slab. With a pool, each `take` returns its own
- * slab, which the receiver releases.
+ * `take` returns a message without copying it and continues in the rest of the same slab, so a
+ * stream of small messages costs one allocation per slab. With a pool, each message has a slab of
+ * its own, which its receiver releases to the pool.
  */
 export class JuteWriter {
   /** Size in bytes of each allocation, unless a message needs more. */
   readonly slabBytes: number;
+
   /**
    * With a pool: the slab that holds the result of the last `take`, to be released by its receiver;
    * null if the result did not fit into a slab.
    */
   takenSlab: Slab | null = null;
+
   #slab: Buffer = EMPTY_BUFFER;
   /** View of the same memory: a DataView stores a number in one instruction instead of four. */
   #view: DataView = NO_VIEW;
+  /** The current message is `#slab` from `#start` to `#at`, where the next value is written. */
   #start = 0;
   #at = 0;
+
   readonly #pool: SlabPool | null;
   /** The slab borrowed from the pool that is being written to. */
   #borrowed: Slab | null = null;
@@ -98,11 +107,15 @@ export class JuteWriter {
       this.int(-1);
       return;
     }
+
     // Three bytes per UTF-16 unit is the most that UTF-8 can need.
     this.#reserve(4 + value.length * 3);
     const at = this.#at + 4;
-    let length = value.length > SHORT_TEXT ? -1 : this.#putAscii(at, value);
+
+    // Try the fast loop for short ASCII text first; -1 means that Node's encoder is needed.
+    let length = value.length > MAX_LOOP_ENCODED_CHARACTERS ? -1 : this.#putAscii(at, value);
     if (length < 0) length = this.#slab.write(value, at, "utf8");
+
     this.#view.setInt32(this.#at, length);
     this.#at = at + length;
   }
@@ -119,13 +132,13 @@ export class JuteWriter {
     this.#at += value.length;
   }
 
-  /** Writes `buffer[from, to)` without a length and without creating a view. */
+  /** Writes `bytes[from, to)` without a length and without creating a view. */
   rawRange(bytes: Buffer, from: number, to: number): void {
     this.#reserve(to - from);
     this.#copy(bytes, from, to - from);
   }
 
-  /** Writes `buffer[from, to)` with its length. */
+  /** Writes `bytes[from, to)` with its length. */
   bufferRange(bytes: Buffer, from: number, to: number): void {
     const length = to - from;
     this.#reserve(4 + length);
@@ -156,12 +169,15 @@ export class JuteWriter {
    */
   take(): Buffer {
     const taken = this.bytes();
+
+    // A pooled slab goes with the message, so the next write borrows another one.
     if (this.#pool !== null) {
       this.takenSlab = this.#borrowed;
       this.#borrowed = null;
       this.#useMemory(EMPTY_BUFFER, NO_VIEW, 0);
       return taken;
     }
+
     this.#start = this.#at;
     // A slab that grew for one large message is not reused for small ones.
     if (this.#slab.length > this.slabBytes) this.#useMemory(EMPTY_BUFFER, NO_VIEW, 0);
@@ -178,11 +194,17 @@ export class JuteWriter {
     this.#reserve(size);
   }
 
+  /** Appends bytes for which room has been reserved. */
   #copy(bytes: Buffer, from: number, length: number): void {
     const slab = this.#slab;
     const at = this.#at;
     this.#at = at + length;
-    if (length > SHORT_RANGE) return void bytes.copy(slab, at, from, from + length);
+
+    if (length > MAX_LOOP_COPIED_BYTES) {
+      bytes.copy(slab, at, from, from + length);
+      return;
+    }
+
     let i = 0;
     // V8 checks both buffers again in each round, so a round copies four bytes.
     for (; i + 4 <= length; i += 4) {
@@ -198,21 +220,28 @@ export class JuteWriter {
     if (this.#slab.length - this.#at < size) this.#grow(size);
   }
 
+  /** Moves the current message to memory that has room for `size` more bytes. */
   #grow(size: number): void {
     const used = this.#at - this.#start;
+
+    // The first write of a message borrows a slab from the pool, if one is large enough.
     if (this.#pool !== null && used === 0 && size <= this.slabBytes && this.#borrowed === null) {
       this.#borrowed = this.#pool.take();
-      return this.#useMemory(this.#borrowed.memory, this.#borrowed.view, 0);
+      this.#useMemory(this.#borrowed.memory, this.#borrowed.view, 0);
+      return;
     }
+
     let capacity = this.slabBytes;
     while (capacity < used + size) capacity *= 2;
     const slab = Buffer.allocUnsafe(capacity);
     this.#slab.copy(slab, 0, this.#start, this.#at);
+
     this.#borrowed?.release();
     this.#borrowed = null;
     this.#useMemory(slab, viewOf(slab), used);
   }
 
+  /** Continues in other memory, whose first `used` bytes are the current message. */
   #useMemory(slab: Buffer, view: DataView, used: number): void {
     this.#slab = slab;
     this.#view = view;
@@ -220,7 +249,7 @@ export class JuteWriter {
     this.#at = used;
   }
 
-  /** Returns the length, or -1 if the text contains other characters. */
+  /** Writes the text at `at` and returns its length, or returns -1 if it is not all ASCII. */
   #putAscii(at: number, value: string): number {
     const slab = this.#slab;
     for (let i = 0; i < value.length; i++) {

@@ -1,9 +1,17 @@
+/**
+ * Records of Jute, ZooKeeper's serialisation format. A record is its fields one after another,
+ * without names or padding. One declaration gives a reader, a writer and the TypeScript type:
+ *
+ *     const DeleteRequest = record({ path: ustring, version: int });
+ *     const { path, version } = DeleteRequest.read(reader);
+ */
 import type { Field, ValueOf } from "./fields.ts";
 
+/** The type of each field, by its name, in wire order. */
 type Shape = Readonly<Record<string, Field<unknown>>>;
 type RecordValue<S extends Shape> = { readonly [K in keyof S]: ValueOf<S[K]> };
 
-/** A record type: fields in wire order. Itself a field, so records nest. */
+/** The type of a record. It is a `Field` too, so that records can be nested. */
 export interface RecordType<S extends Shape> extends Field<RecordValue<S>> {
   readonly kind: "record";
   readonly fields: S;
@@ -13,8 +21,10 @@ export interface RecordType<S extends Shape> extends Field<RecordValue<S>> {
 export type RecordOf<R> = ValueOf<R>;
 
 /**
- * Declares a record by its fields, in wire order. `unrolled` replaces the loop over the fields for
- * the most frequent records, because V8 cannot inline anything in a loop that all records share.
+ * Declares a record by its fields, in wire order.
+ *
+ * The most frequent records pass a hand-written `read` or `write` as `unrolled`. It replaces the
+ * loop over the fields, in which V8 cannot inline anything because all records share that loop.
  */
 export function record<S extends Shape>(
   fields: S,
@@ -22,6 +32,7 @@ export function record<S extends Shape>(
 ): RecordType<S> {
   const names = Object.keys(fields);
   const types = Object.values(fields);
+
   return {
     kind: "record",
     fields,

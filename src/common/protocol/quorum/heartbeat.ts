@@ -1,8 +1,12 @@
 /**
- * Heartbeats on the election port (decision 13). They are frames like notifications, with a first
- * field that is no server state. A server gets them only after it has ended a notification with
- * that same field, which Apache ZooKeeper ignores and never sends. If Apache has replaced that
- * server since, it skips them for their unknown state.
+ * The encoding of heartbeats, by which Zoetrope's servers notice quickly that a leader has failed
+ * (decision 13). Apache ZooKeeper has none.
+ *
+ * Heartbeats share the election port with the notifications of leader election, and are framed like
+ * them. Where a notification begins with its sender's state, a heartbeat has `HEARTBEAT_MARK`. A
+ * server gets heartbeats only after it has put that mark at the end of a notification, which Apache
+ * ZooKeeper ignores and never sends. If Apache ZooKeeper has replaced that server since, it skips
+ * the heartbeats as notifications with an unknown state.
  */
 
 import type { Status } from "../../../../spec/suspicion/cluster-view.ts";
@@ -15,14 +19,16 @@ import { readSender, type Sender, writeSender } from "./identity.ts";
 /** "BEAT" in ASCII. */
 export const HEARTBEAT_MARK = 0x42454154;
 
+/** The sender's `Status`, and the `Comparison` of its tree's digests with those of its leader. */
 export interface Heartbeat extends Status, Comparison {
-  /** Whether the sender hears the receiver. */
+  /** Whether the sender currently gets the receiver's heartbeats. */
   readonly hearsUs: boolean;
   /** The sender's interval between heartbeats. */
   readonly beatMs: number;
   readonly sender?: Sender;
 }
 
+/** The boolean fields, which share one int. The first is its lowest bit. */
 const FLAGS = [
   "isLooking",
   "isEstablished",
@@ -31,44 +37,56 @@ const FLAGS = [
   "isElectable",
   "hearsUs",
 ] as const;
-const DISKS = ["works", "busy", "failed"] as const;
 
-/** One frame, with its length. */
+/** The states of the sender's disk, by their numbers on the wire. */
+const DISK_STATES = ["works", "busy", "failed"] as const;
+
+/** Writes one frame, with its length. */
 export function writeHeartbeat(writer: JuteWriter, heartbeat: Heartbeat): void {
-  const at = writer.offset;
+  const lengthAt = writer.offset;
   writer.int(0);
+
   writer.int(HEARTBEAT_MARK);
   writer.int(heartbeat.beatMs);
   writer.int(FLAGS.reduce((bits, flag, bit) => bits | (Number(heartbeat[flag]) << bit), 0));
-  writer.int(DISKS.indexOf(heartbeat.disk));
+  writer.int(DISK_STATES.indexOf(heartbeat.disk));
   writer.long(heartbeat.leader ?? -1);
   writer.long(heartbeat.currentEpoch);
   writer.long(heartbeat.zxid);
   writer.long(heartbeat.acceptedEpoch);
+
   writer.long(heartbeat.since);
   writer.long(heartbeat.agreed);
   writer.long(heartbeat.dissent?.zxid ?? NO_ZXID);
   writer.int64(heartbeat.dissent?.digest ?? 0n);
+
   if (heartbeat.sender !== undefined) writeSender(writer, heartbeat.sender);
-  writer.patchInt(at, writer.offset - at - 4);
+
+  writer.patchInt(lengthAt, writer.offset - lengthAt - 4);
 }
 
-/** Reads what follows the mark. Later versions may add fields. @throws JuteError */
+/**
+ * Reads what follows the mark. Further bytes are ignored, so that later versions can add fields.
+ * @throws JuteError
+ */
 export function readHeartbeat(reader: JuteReader): Heartbeat {
   const beatMs = reader.int();
   const bits = reader.int();
-  const disk = DISKS[reader.int()];
+  const disk = DISK_STATES[reader.int()];
   if (disk === undefined || beatMs < 1) {
     throw new JuteError("OUT_OF_RANGE", "A heartbeat with an unknown value", beatMs);
   }
+
   const leader = reader.long() as ServerId;
   const currentEpoch = reader.long() as Epoch;
   const zxid = reader.long() as Zxid;
   const acceptedEpoch = reader.long() as Epoch;
+
   const since = reader.long() as Zxid;
   const agreed = reader.long() as Zxid;
-  const differed = reader.long() as Zxid;
+  const dissentZxid = reader.long() as Zxid;
   const digest = reader.int64();
+
   const has = (flag: (typeof FLAGS)[number]): boolean => (bits & (1 << FLAGS.indexOf(flag))) !== 0;
   return {
     isLooking: has("isLooking"),
@@ -85,7 +103,7 @@ export function readHeartbeat(reader: JuteReader): Heartbeat {
     acceptedEpoch,
     since,
     agreed,
-    dissent: differed < 0 ? null : { zxid: differed, digest },
+    dissent: dissentZxid < 0 ? null : { zxid: dissentZxid, digest },
     ...readSender(reader),
   };
 }

@@ -1,35 +1,44 @@
 /**
- * The id of an ensemble in packets between servers (decision 16). It is only in places that Apache
- * ZooKeeper ignores.
+ * How the id of an ensemble travels in the packets between servers (decision 16). With it, a server
+ * recognizes and ignores servers of another ensemble. Apache ZooKeeper has no such id, so the id is
+ * put only in places that Apache's servers ignore: in a comment line, or after the known fields.
  */
 import type { Identity } from "../../../../spec/ensemble/identity.ts";
 import type { Epoch, ServerId } from "../../../../spec/vocabulary.ts";
 import type { JuteReader } from "../jute/jute-reader.ts";
 import type { JuteWriter } from "../jute/jute-writer.ts";
 
-/** A comment line, for the end of FOLLOWERINFO, OBSERVERINFO, NEWLEADER, UPTODATE and PING. */
+/**
+ * The id as a comment line, for the end of the data of FOLLOWERINFO, OBSERVERINFO, NEWLEADER,
+ * UPTODATE and PING. An id that is not decided yet is followed by the epoch in which it was
+ * proposed.
+ */
 export function identityLine(identity: Identity | null): string {
   if (identity === null) return "\n#ensemble=none";
   return `\n#ensemble=${identity.id} ${identity.proposedIn ?? "decided"}`;
 }
 
 /**
- * Reads the `identityLine` at the end of the text; undefined if there is none, as in Apache's
- * packets.
+ * Parses the `identityLine` at the end of a text. Returns null if the sender has no id, and
+ * undefined if there is no such line, as in Apache's packets.
  */
 export function identityIn(text: string): Identity | null | undefined {
   const found = /\n#ensemble=(?:none|([0-9a-f]{16}) (?:decided|(\d{1,9})))$/.exec(text);
   if (found === null) return undefined;
+
   const [, id, epoch] = found;
-  return id === undefined
-    ? null
-    : { id, proposedIn: epoch === undefined ? null : (Number(epoch) as Epoch) };
+  if (id === undefined) return null;
+
+  return { id, proposedIn: epoch === undefined ? null : (Number(epoch) as Epoch) };
 }
 
-/** Who has sent a vote or a heartbeat. The address that was called may lead to another server. */
+/**
+ * Who has sent a vote or a heartbeat. The sender says so itself, because the address to which we
+ * have connected may lead to another server than we expect.
+ */
 export interface Sender {
   readonly sid: ServerId;
-  /** The decided id of its ensemble. */
+  /** The id of its ensemble; null until that is decided. */
   readonly ensemble: string | null;
 }
 
@@ -43,20 +52,20 @@ export function writeSender(writer: JuteWriter, { sid, ensemble }: Sender): void
 }
 
 /**
- * Reads the optional sender at the end of a message. `mark`: its first field, if that has been
- * read.
+ * Reads the optional sender at the end of a message, as an object to spread into the message. A
+ * caller that has already read the next mark passes it as `mark`.
  * @throws JuteError
  */
 export function readSender(
   reader: JuteReader,
   mark = readMark(reader),
 ): { readonly sender?: Sender } {
-  return mark === SENDER_MARK
-    ? { sender: { sid: reader.long() as ServerId, ensemble: reader.ustring() } }
-    : {};
+  if (mark !== SENDER_MARK) return {};
+
+  return { sender: { sid: reader.long() as ServerId, ensemble: reader.ustring() } };
 }
 
-/** The first field of the next optional part of a message; null at its end. */
+/** Reads the mark that says which optional part of a message follows; null at the message's end. */
 export function readMark(reader: JuteReader): number | null {
   return reader.remaining >= 4 ? reader.int() : null;
 }

@@ -12,24 +12,38 @@ import { HEARTBEAT_MARK, type Heartbeat, readHeartbeat } from "./heartbeat.ts";
 import { readMark, readSender, type Sender, writeSender } from "./identity.ts";
 
 /**
- * The leader in a vote for nobody. Observers send it; all its fields are Long.MIN_VALUE on the
- * wire.
+ * The leader in a vote for nobody, which observers send. On the wire, the leader, the zxid and the
+ * peer epoch of such a vote are Java's Long.MIN_VALUE.
  */
 export const NO_LEADER = -1 as ServerId;
 
 const MIN_LONG = -(2n ** 63n);
 
+/**
+ * The protocol versions are negative, so that they differ from the server id that old peers send.
+ */
 const InitialMessageVersion = { one: -65536, two: -65535 } as const;
-/** QuorumCnxManager.maxBuffer, and PACKETMAXSIZE. */
+
+/** QuorumCnxManager.maxBuffer. */
 const MAX_ADDRESS_BYTES = 2048;
+/** QuorumCnxManager.PACKETMAXSIZE. */
 const MAX_FRAME_BYTES = 524288;
 
-/** `FastLeaderElection.Notification.CURRENTVERSION`: with config text. */
+/** The sizes of notifications in old formats: without `peerEpoch`, and without a version. */
+const BYTES_WITHOUT_PEER_EPOCH = 28;
+const BYTES_WITHOUT_VERSION = 40;
+
+/** The sizes of an int and a long on the wire. */
+const INT_BYTES = 4;
+const LONG_BYTES = 8;
+
+/** FastLeaderElection.Notification.CURRENTVERSION. From version 2 on, the config is included. */
 export const NOTIFICATION_VERSION = 2;
 
-/** By their numbers on the wire. */
+/** The states of a server, by their numbers on the wire. */
 export const PEER_STATES: readonly PeerState[] = ["LOOKING", "FOLLOWING", "LEADING", "OBSERVING"];
 
+/** The first message on a connection, by which its initiator says who it is. */
 export interface InitialMessage {
   readonly sid: ServerId;
   /**
@@ -74,8 +88,8 @@ export function notificationText(state: PeerState, leader: ServerId): string {
 }
 
 /**
- * Protocol version 1 for one address, 2 for several. Send it in one segment: 3.8.0 reads it with
- * one call.
+ * Writes protocol version 1 for one address, and version 2 for several. Send the message in one TCP
+ * segment, because Apache ZooKeeper 3.8.0 reads it with one call.
  */
 export function writeInitialMessage(writer: JuteWriter, initial: InitialMessage): void {
   writer.long(initial.addresses.length > 1 ? InitialMessageVersion.two : InitialMessageVersion.one);
@@ -83,11 +97,12 @@ export function writeInitialMessage(writer: JuteWriter, initial: InitialMessage)
   writer.ustring(initial.addresses.join("|"));
 }
 
-/** One frame: length and notification. */
+/** Writes one frame: the length and the notification. */
 export function writeNotification(writer: JuteWriter, notification: Notification): void {
   const { state, vote, version, config } = notification;
-  const at = writer.offset;
+  const lengthAt = writer.offset;
   writer.int(0);
+
   writer.int(PEER_STATES.indexOf(state));
   if (vote.leader === NO_LEADER) {
     writer.int64(MIN_LONG);
@@ -100,11 +115,15 @@ export function writeNotification(writer: JuteWriter, notification: Notification
     writer.long(vote.electionEpoch);
     writer.long(vote.peerEpoch);
   }
+
   writer.int(version);
   if (version > 1) writer.ustring(config ?? "");
+
+  // Zoetrope's extensions come last, where Apache ZooKeeper ignores them.
   if (notification.wantsHeartbeats) writer.int(HEARTBEAT_MARK);
   if (notification.sender !== undefined) writeSender(writer, notification.sender);
-  writer.patchInt(at, writer.offset - at - 4);
+
+  writer.patchInt(lengthAt, writer.offset - lengthAt - INT_BYTES);
 }
 
 /**
@@ -113,33 +132,46 @@ export function writeNotification(writer: JuteWriter, notification: Notification
  */
 export function readNotification(reader: JuteReader): Notification {
   const length = reader.remaining;
-  if (length < 28) throw new JuteError("BAD_LENGTH", `A notification of ${length} bytes`, length);
+  if (length < BYTES_WITHOUT_PEER_EPOCH) {
+    throw new JuteError("BAD_LENGTH", `A notification of ${length} bytes`, length);
+  }
+
   const stateNumber = reader.int();
   const state = PEER_STATES[stateNumber];
   if (state === undefined) {
     throw new JuteError("UNKNOWN_TYPE", `A peer state of ${stateNumber}`, stateNumber);
   }
+
   const leader = readOrMinLong(reader, NO_LEADER) as ServerId;
   const zxid = readOrMinLong(reader, NO_ZXID) as Zxid;
   const electionEpoch = reader.long();
-  // 28 bytes: the format before peerEpoch existed. 40 bytes: with peerEpoch, but without a version.
-  const peerEpoch = length === 28 ? epochOf(zxid) : (readOrMinLong(reader, NO_EPOCH) as Epoch);
-  const version = length === 28 || length === 40 ? 0 : reader.int();
+
+  // The old formats are recognized by their sizes.
+  const hasPeerEpoch = length !== BYTES_WITHOUT_PEER_EPOCH;
+  const hasVersion = hasPeerEpoch && length !== BYTES_WITHOUT_VERSION;
+  const peerEpoch = hasPeerEpoch ? (readOrMinLong(reader, NO_EPOCH) as Epoch) : epochOf(zxid);
+  const version = hasVersion ? reader.int() : 0;
   const config = version > 1 ? reader.ustring() : null;
   if (version > 1 && config === null) {
     throw new JuteError("BAD_LENGTH", "A config of length -1", -1);
   }
+
+  // Zoetrope's extensions follow the config: the wish for heartbeats, and then the sender.
   const mark = version > 1 ? readMark(reader) : null;
-  const more =
+  const extensions =
     mark === HEARTBEAT_MARK
       ? { wantsHeartbeats: true as const, ...readSender(reader) }
       : readSender(reader, mark);
-  return { state, vote: { leader, zxid, electionEpoch, peerEpoch }, version, config, ...more };
+
+  const vote = { leader, zxid, electionEpoch, peerEpoch };
+  return { state, vote, version, config, ...extensions };
 }
 
+/** Reads a long, and returns `none` for Long.MIN_VALUE. */
 function readOrMinLong(reader: JuteReader, none: number): number {
   const value = reader.int64();
   if (value === MIN_LONG) return none;
+
   const number = Number(value);
   if (!Number.isSafeInteger(number)) {
     throw new JuteError("OUT_OF_RANGE", `A 64-bit number beyond 2^53: ${value}`, number);
@@ -154,16 +186,21 @@ function readOrMinLong(reader: JuteReader, none: number): number {
 export class ElectionDecoder {
   readonly #queue = new ChunkQueue();
   readonly #reader = new JuteReader(Buffer.alloc(0));
+
+  /** Which part of the stream comes next, and how many bytes that part has. */
   #stage: "version" | "sid" | "addresses" | "length" | "notification";
+  #wantedBytes = LONG_BYTES;
+  /** The server id in the initial message that is being read. */
   #sid = 0;
-  #wantedBytes = 8;
+
   /** A heartbeat that repeats this one is returned as the same object. */
   #lastHeartbeat: { readonly frame: Buffer; readonly message: ElectionMessage } | null = null;
+  /** The error that has made the stream unusable. */
   #failure: JuteError | null = null;
 
   constructor(side: "acceptor" | "initiator") {
     this.#stage = side === "acceptor" ? "version" : "length";
-    this.#wantedBytes = side === "acceptor" ? 8 : 4;
+    this.#wantedBytes = side === "acceptor" ? LONG_BYTES : INT_BYTES;
   }
 
   push(chunk: Buffer): void {
@@ -181,6 +218,7 @@ export class ElectionDecoder {
    */
   next(): ElectionMessage | null {
     if (this.#failure !== null) throw this.#failure;
+
     try {
       for (;;) {
         if (!this.#queue.take(this.#wantedBytes)) return null;
@@ -194,6 +232,7 @@ export class ElectionDecoder {
     }
   }
 
+  /** Decodes the part of the current stage. Returns a message if that part completes one. */
   #step(reader: JuteReader): ElectionMessage | null {
     switch (this.#stage) {
       case "version": {
@@ -203,42 +242,50 @@ export class ElectionDecoder {
         if (version !== InitialMessageVersion.one && version !== InitialMessageVersion.two) {
           throw new JuteError("UNKNOWN_TYPE", `An initial message of version ${version}`, version);
         }
-        this.#expect("sid", 12);
+
+        // The server id and the length of the addresses follow.
+        this.#expect("sid", LONG_BYTES + INT_BYTES);
         return null;
       }
+
       case "sid": {
         this.#sid = reader.long();
         this.#expect("addresses", this.#checkLength(reader.int(), MAX_ADDRESS_BYTES));
         return null;
       }
+
       case "addresses":
         return this.#finishInitialMessage(this.#sid, reader.rest().toString("utf8").split("|"));
+
       case "length": {
         this.#expect("notification", this.#checkLength(reader.int(), MAX_FRAME_BYTES));
         return null;
       }
+
       case "notification": {
-        this.#expect("length", 4);
+        this.#expect("length", INT_BYTES);
         return this.#decodeFrame(reader);
       }
     }
   }
 
   #finishInitialMessage(sid: number, addresses: readonly string[]): ElectionMessage {
-    this.#expect("length", 4);
+    this.#expect("length", INT_BYTES);
     return { type: "INITIAL_MESSAGE", initial: { sid: sid as ServerId, addresses } };
   }
 
+  /** Decodes the content of a frame, which is a heartbeat or a notification. */
   #decodeFrame(reader: JuteReader): ElectionMessage {
     try {
       const { bytes, start, end } = this.#queue;
-      if (reader.remaining >= 4 && reader.int() === HEARTBEAT_MARK) {
+      if (reader.remaining >= INT_BYTES && reader.int() === HEARTBEAT_MARK) {
         if (this.#lastHeartbeat?.frame.compare(bytes, start, end) !== 0) {
           const message = { type: "HEARTBEAT", heartbeat: readHeartbeat(reader) } as const;
           this.#lastHeartbeat = { frame: Buffer.from(bytes.subarray(start, end)), message };
         }
         return this.#lastHeartbeat.message;
       }
+
       reader.reset(bytes, start, end);
       return { type: "NOTIFICATION", notification: readNotification(reader) };
     } catch (error) {

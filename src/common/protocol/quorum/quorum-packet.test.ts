@@ -176,12 +176,14 @@ describe("what a leader of Apache ZooKeeper 3.8.0 sent to a learner", () => {
     const packets: QuorumPacket[] = [];
     let raw: Buffer | null = null;
     let snapshot: Buffer = Buffer.alloc(0);
+
     for (const chunk of chunks) {
       if (raw === null) {
         decoder.push(chunk);
       } else {
         raw = Buffer.concat([raw, chunk]);
       }
+
       for (;;) {
         const end = raw === null ? -1 : raw.indexOf(SNAP_SIGNATURE);
         if (raw !== null && end < 0) break;
@@ -190,12 +192,14 @@ describe("what a leader of Apache ZooKeeper 3.8.0 sent to a learner", () => {
           decoder.push(raw.subarray(end + SNAP_SIGNATURE.length));
           raw = null;
         }
+
         const packet = decoder.next();
         if (packet === null) break;
         packets.push({ ...packet });
         if (packet.type === PacketType.SNAP) raw = decoder.takeRest();
       }
     }
+
     return { packets, snapshot };
   }
 

@@ -126,7 +126,7 @@ export class ElectionPort implements RoleNotifications {
   send(to: ServerId, state: PeerState, vote: Vote): void {
     const { tracer, messages } = this.#options;
     tracer?.voted(to, state, vote);
-    messages.record(true, to, notificationText(state, vote.leader), vote.zxid);
+    messages.record("sent", to, notificationText(state, vote.leader), vote.zxid);
     this.channels.send(to, this.#notification(state, vote));
   }
 
@@ -202,7 +202,7 @@ export class ElectionPort implements RoleNotifications {
       this.detectors.delete(from);
     }
     this.#tellReach(from);
-    this.#options.messages.record(false, from, notificationText(state, vote.leader), vote.zxid);
+    this.#options.messages.record("received", from, notificationText(state, vote.leader), vote.zxid);
     // A server that no member lists may ask for the leader, but cannot name one.
     if (state !== "LOOKING" && !this.#options.membership.knows(from)) return null;
     const quorum = this.#configurations.heard(from, config);
