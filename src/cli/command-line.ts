@@ -13,7 +13,8 @@ import {
 import { FileFormatError } from "../common/errors.ts";
 
 /**
- * Wrong usage that the declaration of the options cannot express; the message is a full sentence.
+ * Wrong usage that the declaration of the options cannot express. The message is a full sentence,
+ * and is printed without a stack trace.
  */
 export class UsageError extends Error {
   override readonly name = "UsageError";
@@ -28,11 +29,11 @@ export type OptionsOf<C extends { opts(): unknown }> = ReturnType<C["opts"]>;
 export type Runnable = (args: readonly string[]) => Promise<number>;
 
 /**
- * The work of a command: receives the declared arguments, then the options, and returns the exit
- * code.
+ * The function that does a command's work. It receives the declared arguments and then the options,
+ * and returns the exit code.
  */
 type Main<Args extends unknown[], Options> = (
-  ...given: [...Args, Options]
+  ...argumentsAndOptions: [...Args, Options]
 ) => number | Promise<number>;
 
 /**
@@ -48,7 +49,10 @@ export function commandLine(name: string, description: string): Command {
     .configureOutput({ outputError: printMisuse });
 }
 
-/** Joins the declaration of a command and its work. Wrong usage and damaged files are reported. */
+/**
+ * Joins the declaration of a command and its work. Wrong usage and damaged files are reported in
+ * one message, with exit code 2.
+ */
 export function runnable<Args extends unknown[], Options extends OptionValues>(
   command: Command<Args, Options>,
   main: NoInfer<Main<Args, Options>>,
@@ -62,6 +66,7 @@ export function runnable<Args extends unknown[], Options extends OptionValues>(
       // commander also throws after it has printed the help that was asked for.
       if (error instanceof CommanderError) return error.exitCode === 0 ? 0 : EXIT_CODE_OF_MISUSE;
       if (!(error instanceof UsageError || error instanceof FileFormatError)) throw error;
+
       process.stderr.write(`${error.message}\n`);
       return EXIT_CODE_OF_MISUSE;
     }
@@ -76,10 +81,13 @@ export function runnable<Args extends unknown[], Options extends OptionValues>(
 function refuseOptionAsValue(options: readonly Option[], args: readonly string[]): void {
   for (const [at, arg] of args.entries()) {
     if (arg === "--") return;
+
+    // `required` means that the option takes a value. A negative number counts as a value.
     const option = options.find(
       ({ long, short, required }) => required && (arg === long || arg === short),
     );
-    if (option !== undefined && /^-\D/.test(args[at + 1] ?? "")) {
+    const isFollowedByOption = /^-\D/.test(args[at + 1] ?? "");
+    if (option !== undefined && isFollowedByOption) {
       throw new UsageError(`Option '${option.flags}' argument missing.\nSee --help.`);
     }
   }
@@ -90,7 +98,9 @@ function refuseOptionAsValue(options: readonly Option[], args: readonly string[]
  * closed (`… | head`).
  *
  * ```ts
- * const command = commandLine("npm run x --", "Does x.").argument("[files...]").option("--runs <n>", "…", integer(1), 3);
+ * const command = commandLine("npm run x --", "Does x.")
+ *   .argument("[files...]")
+ *   .option("--runs <n>", "…", integer(1), 3);
  * await runTool(command, (files, { runs }) => 0);
  * ```
  */
@@ -102,36 +112,39 @@ export async function runTool<Args extends unknown[], Options extends OptionValu
   process.exitCode = await runnable(command, main)(process.argv.slice(2));
 }
 
-/** Calls `then` instead of failing when the reader of the output has exited. */
-export function onClosedOutput(then: () => void): void {
+/** Calls `onClosed` instead of failing when the program that reads our output has exited. */
+export function onClosedOutput(onClosed: () => void): void {
   for (const stream of [process.stdout, process.stderr]) {
     stream.on("error", (error: NodeJS.ErrnoException) => {
       if (error.code !== "EPIPE") throw error;
-      then();
+      onClosed();
     });
   }
 }
 
-/** Parser of a whole number within inclusive bounds. */
-export function integer(least: number, most = Number.POSITIVE_INFINITY): (text: string) => number {
-  const range = Number.isFinite(most) ? `from ${least} to ${most}` : `of at least ${least}`;
+/** A parser for an option's value: a whole number within inclusive bounds. */
+export function integer(min: number, max = Number.POSITIVE_INFINITY): (text: string) => number {
+  const range = Number.isFinite(max) ? `from ${min} to ${max}` : `of at least ${min}`;
   return numberParser(
     `a whole number ${range}`,
-    (value) => Number.isInteger(value) && value >= least && value <= most,
+    (value) => Number.isInteger(value) && value >= min && value <= max,
   );
 }
 
-/** Parser of a number that may have a fraction. */
-export function atLeast(least: number): (text: string) => number {
-  return numberParser(`a number of at least ${least}`, (value) => value >= least);
+/** A parser for an option's value: a number that may have a fraction. */
+export function atLeast(min: number): (text: string) => number {
+  return numberParser(`a number of at least ${min}`, (value) => value >= min);
 }
 
+/** Parses an option's value as a number above 0. */
 export const positive = numberParser("a number above 0", (value) => value > 0);
 
+/** Parses an option's value as a list: "a,b,c". */
 export function commaList(text: string): string[] {
   return text.split(",");
 }
 
+/** `expected` completes the error message "It must be …". */
 function numberParser(
   expected: string,
   isValid: (value: number) => boolean,

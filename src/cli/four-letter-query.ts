@@ -1,7 +1,10 @@
-/** Asks a server a four-letter word from outside. */
+/**
+ * A client for ZooKeeper's "four-letter words": monitoring commands such as `srvr`, which are sent
+ * as plain text to a server's client port. The server answers and closes the connection.
+ */
 import { connect } from "node:net";
 
-/** Returns the whole answer; rejects if there is none in time. Times in ms. */
+/** Returns the whole answer. Rejects if the connection fails, or is silent for `timeoutMs`. */
 export function askFourLetterWord(
   host: string,
   port: number,
@@ -14,6 +17,7 @@ export function askFourLetterWord(
     socket.setTimeout(timeoutMs, () =>
       socket.destroy(new Error(`nothing arrived within ${timeoutMs} ms`)),
     );
+
     socket.on("connect", () => socket.write(word));
     socket.on("data", (chunk) => chunks.push(chunk));
     socket.on("error", reject);
@@ -21,10 +25,14 @@ export function askFourLetterWord(
   });
 }
 
-/** The `Mode:` line of srvr, or null while the server is not up or not serving. */
+/**
+ * The `Mode:` line in the answer to `srvr`, such as "leader" or "follower"; null while the server
+ * is not up or not serving.
+ */
 export async function modeOf(host: string, port: number): Promise<string | null> {
   try {
-    return /^Mode: (.+)$/m.exec(await askFourLetterWord(host, port, "srvr"))?.[1] ?? null;
+    const answer = await askFourLetterWord(host, port, "srvr");
+    return /^Mode: (.+)$/m.exec(answer)?.[1] ?? null;
   } catch {
     return null;
   }

@@ -1,7 +1,10 @@
 /**
- * Reads and writes the JSON files that tools exchange. Each format is a Schema, and a damaged file
- * is reported with its name, the line and the field. Servers and the client must not import this
- * file, because loading effect is slow.
+ * Reads and writes the JSON files that tools exchange, such as histories, traces and benchmark
+ * results. Each format is defined by a Schema of the library `effect`, and a damaged file is
+ * reported with its name, the line and the field.
+ *
+ * Servers and the client must not import this file, because loading effect is slow, and the npm
+ * package does not depend on it.
  */
 import { closeSync, openSync, readFileSync, readSync, writeFileSync } from "node:fs";
 import { StringDecoder } from "node:string_decoder";
@@ -17,11 +20,18 @@ import {
 } from "jsonc-parser";
 import { FileFormatError } from "../common/errors.ts";
 
-/** Throws FileFormatError, and errors of the file system. */
+/** A message quotes the wrong value, which may be huge. */
+const MAX_MESSAGE_LENGTH = 240;
+
+/**
+ * Reads a file that contains one JSON value.
+ * @throws FileFormatError, and errors of the file system
+ */
 export function readJsonFile<A, I>(schema: Schema<A, I>, file: string): A {
   return decodeJson(schema, readFileSync(file, "utf8"), file, 1);
 }
 
+/** Writes one JSON value, whose keys keep their order. */
 export function writeJsonFile<A, I>(
   schema: Schema<A, I>,
   file: string,
@@ -32,7 +42,10 @@ export function writeJsonFile<A, I>(
   writeFileSync(file, `${JSON.stringify(encoded, null, indent)}\n`);
 }
 
-/** Decodes a text that begins in this line of the file. Throws FileFormatError. */
+/**
+ * Parses and decodes a text that begins in this line of the file.
+ * @throws FileFormatError
+ */
 export function decodeJson<A, I>(
   schema: Schema<A, I>,
   text: string,
@@ -43,16 +56,22 @@ export function decodeJson<A, I>(
   try {
     value = JSON.parse(text);
   } catch {
+    // JSON.parse does not reliably say where the error is, so a slower parser finds the position.
     const errors: ParseError[] = [];
     parseTree(text, errors, { disallowComments: true });
     const offset = errors[0]?.offset ?? 0;
     const field = fieldName(getLocation(text, offset).path);
     throw new FileFormatError(file, line + linesBefore(text, offset), field, "invalid JSON");
   }
+
   return decodeValue(schema, value, file, line, text);
 }
 
-/** Decodes a value that is parsed already. Its `text` is needed only if it has several lines. */
+/**
+ * Decodes a value that is parsed already. Its `text` is needed only if it has several lines, to
+ * find the line of a wrong field.
+ * @throws FileFormatError
+ */
 export function decodeValue<A, I>(
   schema: Schema<A, I>,
   value: unknown,
@@ -62,33 +81,48 @@ export function decodeValue<A, I>(
 ): A {
   const result = ParseResult.decodeUnknownEither(schema)(value);
   if (result._tag === "Right") return result.right;
+
+  // Only the first wrong field is reported.
   const issue = issueOfVariant(result.left);
   const problems = ParseResult.ArrayFormatter.formatIssueSync(issue);
   const path = problems[0]!.path as JSONPath;
   const field = fieldName(path);
-  // A union reports one problem for each alternative: `Expected "a", actual 1`, `Expected "b",
-  // actual 1`.
-  const message = problems
+  const messages = problems
     .filter((problem) => fieldName(problem.path as JSONPath) === field)
-    .map((problem) => problem.message.replace(/^Expected/, "expected"))
+    .map((problem) => problem.message);
+
+  const fieldLine = line + linesBefore(text, offsetOf(text, path));
+  const fieldWithTitle = `${field}${elementTitle(issue, path)}`;
+  throw new FileFormatError(file, fieldLine, fieldWithTitle, combineMessages(messages));
+}
+
+/**
+ * A union reports one problem for each alternative: `Expected "a", actual 1` and `Expected "b",
+ * actual 1`. This combines them into `expected "a" | "b", actual 1`, and limits the length.
+ */
+function combineMessages(messages: readonly string[]): string {
+  const combined = messages
+    .map((message) => message.replace(/^Expected/, "expected"))
     .reduce(
       (all, next) => `${all.replace(/, actual .*/s, "")} | ${next.replace(/^expected /, "")}`,
     );
-  const short =
-    message.length > MAX_MESSAGE_LENGTH ? `${message.slice(0, MAX_MESSAGE_LENGTH)}…` : message;
-  const at = line + linesBefore(text, offsetOf(text, path));
-  throw new FileFormatError(file, at, `${field}${elementTitle(issue, path)}`, short);
+
+  if (combined.length <= MAX_MESSAGE_LENGTH) return combined;
+  return `${combined.slice(0, MAX_MESSAGE_LENGTH)}…`;
 }
 
-const MAX_MESSAGE_LENGTH = 240;
-
-/** Of the issues of a union of tuples, the one of the variant whose literal elements match. */
+/**
+ * A union of tuples, such as the lines of a trace, reports an issue for each variant. This picks
+ * the issue of the variant that the value was meant to be: the one whose literal elements match.
+ */
 function issueOfVariant(issue: ParseResult.ParseIssue): ParseResult.ParseIssue {
   const { actual } = issue;
   if (issue._tag !== "Composite" || !Array.isArray(actual)) return issue;
-  const fits = ({ type }: AST.Type, at: number): boolean =>
+
+  const matchesLiteral = ({ type }: AST.Type, at: number): boolean =>
     !AST.isLiteral(type) || type.literal === actual[at];
-  return [issue.issues].flat().find((one) => tupleOf(one)?.elements.every(fits)) ?? issue;
+  const variants = [issue.issues].flat();
+  return variants.find((variant) => tupleOf(variant)?.elements.every(matchesLiteral)) ?? issue;
 }
 
 function tupleOf(issue: ParseResult.ParseIssue): AST.TupleType | null {
@@ -101,7 +135,7 @@ function elementTitle(issue: ParseResult.ParseIssue, path: JSONPath): string {
   return title === undefined || path.length > 1 ? "" : ` (${title})`;
 }
 
-/** `args.ops[1].path` */
+/** A path as a text: `args.ops[1].path`. */
 function fieldName(path: JSONPath): string {
   const parts = path
     .filter((key) => key !== "")
@@ -124,26 +158,29 @@ const CHUNK_BYTES = 1 << 20;
 
 /**
  * Reads the lines of a file without loading all of it, since histories and traces have millions.
- * `dropTorn`: ignores a last line without a line feed, which a killed writer leaves behind.
+ * With `dropTorn`, a last line without a line feed is ignored; a killed writer leaves one behind.
  */
 export function* readLines(path: string, { dropTorn = false } = {}): Generator<string> {
   const file = openSync(path, "r");
   const chunk = Buffer.allocUnsafe(CHUNK_BYTES);
   const decoder = new StringDecoder("utf8");
-  let rest = "";
+  let unfinishedLine = "";
+
   try {
     for (;;) {
       const length = readSync(file, chunk, 0, CHUNK_BYTES, null);
       if (length === 0) break;
-      const text = rest + decoder.write(chunk.subarray(0, length));
+
+      const text = unfinishedLine + decoder.write(chunk.subarray(0, length));
       let start = 0;
       for (let end = text.indexOf("\n"); end >= 0; end = text.indexOf("\n", start)) {
         yield text.slice(start, end);
         start = end + 1;
       }
-      rest = text.slice(start);
+      unfinishedLine = text.slice(start);
     }
-    if (rest !== "" && !dropTorn) yield rest;
+
+    if (unfinishedLine !== "" && !dropTorn) yield unfinishedLine;
   } finally {
     closeSync(file);
   }

@@ -1,4 +1,9 @@
-/** `zoetrope lead SERVER`: makes this server the leader of its running ensemble. */
+/**
+ * `zoetrope lead SERVER`: makes this server the leader of its running ensemble.
+ *
+ * The order must go to the current leader, through its AdminServer (the HTTP port for operators).
+ * The user need not know which server that is: the given addresses are tried one after another.
+ */
 
 import { parseServerId } from "../../spec/vocabulary.ts";
 import { escapeControls } from "../common/untrusted-text.ts";
@@ -20,16 +25,22 @@ const command = commandLine(
     "the super user (DigestAuthenticationProvider.superDigest in zoo.cfg); required",
   );
 
-/** An answer to `/commands/lead`. */
+/** An answer to `/commands/lead`: its HTTP status, and its error, which is null after a success. */
 interface Answer {
   readonly status: number;
   readonly error: string | null;
 }
 
-/** Answer of a server that does not lead. */
+/** The HTTP status with which a server answers that it does not lead. */
 const MISDIRECTED = 421;
-/** Time limit in ms for the answer of a server; longer than a server needs. */
-const PATIENCE_MS = 15_000;
+
+/** Our own status for a server that did not answer, or does not know the command, like Apache's. */
+const NO_ANSWER = 0;
+
+/**
+ * The time limit for one server's answer, which is longer than a transfer of the leadership takes.
+ */
+const ANSWER_TIMEOUT_MS = 15_000;
 
 export const leadCommand = runnable(command, lead);
 
@@ -40,48 +51,64 @@ async function lead(
   if (parseServerId(successor) === null) {
     throw new UsageError(`The server is given by its number, such as 2, not "${successor}".`);
   }
-  // Not checked by commander, whose message would repeat the password.
+
+  // This is not left to commander, whose error message would repeat the password.
   if (auth === undefined || !/^digest:\P{Cc}+$/u.test(auth)) {
     throw new UsageError("Only the super user may do this: give --auth digest:USER:PASSWORD.");
   }
+
   const problems: string[] = [];
   let leaderIsElsewhere = false;
   for (const address of admin.split(",")) {
-    const { status, error } = await ask(address.trim(), successor, auth);
+    const { status, error } = await requestTransfer(address.trim(), successor, auth);
     if (error === null) {
       process.stdout.write(`Server ${successor} leads.\n`);
       return 0;
     }
+
     problems.push(`${address}: ${error}.`);
-    leaderIsElsewhere = status === MISDIRECTED || (status === 0 && leaderIsElsewhere);
-    // Any other answer comes from the leader, or would be the same from all servers.
-    if (status !== MISDIRECTED && status !== 0) break;
+    if (status === NO_ANSWER) continue;
+
+    // Any other refusal comes from the leader, or would be the same from all servers.
+    leaderIsElsewhere = status === MISDIRECTED;
+    if (!leaderIsElsewhere) break;
   }
+
   if (leaderIsElsewhere) problems.push("Name the leader's AdminServer with --admin.");
   process.stderr.write(`${problems.map(escapeControls).join("\n")}\n`);
   return 1;
 }
 
-/** Status 0: the server did not answer, or does not know the command, like Apache ZooKeeper. */
-async function ask(address: string, successor: string, auth: string): Promise<Answer> {
+/** Asks the AdminServer at this address to transfer the leadership. Never throws. */
+async function requestTransfer(address: string, successor: string, auth: string): Promise<Answer> {
   const base = /^https?:\/\//.test(address) ? address : `http://${address}`;
-  // `digest:user:password` as the header `digest user:password`, in UTF-8
+
+  // `digest:user:password` becomes the header `digest user:password`. fetch sends each character of
+  // a header as one byte, so the UTF-8 bytes are passed as Latin-1 characters.
   const authorization = Buffer.from(auth.replace(":", " ")).toString("latin1");
+
   try {
     const response = await fetch(`${base}/commands/lead?server=${successor}`, {
       method: "POST",
       headers: { authorization },
-      signal: AbortSignal.timeout(PATIENCE_MS),
+      signal: AbortSignal.timeout(ANSWER_TIMEOUT_MS),
     });
-    const text = await response.text();
-    const reason = response.status === 403 ? `: ${text.replace(/\.\n$/, "")}` : "";
-    const error = text.startsWith("{")
-      ? (JSON.parse(text) as Answer).error
-      : `HTTP status ${response.status}${reason}`;
-    const isKnown = text.startsWith("{") && error?.startsWith("Unknown command") !== true;
-    return { status: isKnown ? response.status : 0, error };
+    return parseAnswer(response.status, await response.text());
   } catch (error) {
     const { message, cause } = error as Error;
-    return { status: 0, error: `no answer: ${cause instanceof Error ? cause.message : message}` };
+    const reason = cause instanceof Error ? cause.message : message;
+    return { status: NO_ANSWER, error: `no answer: ${reason}` };
   }
+}
+
+function parseAnswer(status: number, body: string): Answer {
+  // Only an AdminServer that has accepted the request answers with JSON.
+  if (!body.startsWith("{")) {
+    const reason = status === 403 ? `: ${body.replace(/\.\n$/, "")}` : "";
+    return { status: NO_ANSWER, error: `HTTP status ${status}${reason}` };
+  }
+
+  const { error } = JSON.parse(body) as Answer;
+  const isUnknownCommand = error?.startsWith("Unknown command") === true;
+  return { status: isUnknownCommand ? NO_ANSWER : status, error };
 }

@@ -1,6 +1,6 @@
 /**
- * `bin/zoetrope`: runs the given command. Only its modules are loaded, so that a server stays small
- * and starts fast.
+ * The entry point of `bin/zoetrope`, which runs the command that its first argument names. Only
+ * that command's modules are loaded, so that a server stays small and starts fast.
  */
 import { FULL_VERSION, PRODUCT_VERSION } from "../common/version.ts";
 import {
@@ -14,8 +14,10 @@ import { formatTable } from "./table.ts";
 
 const VERSION = `Zoetrope ${PRODUCT_VERSION} (ZooKeeper ${FULL_VERSION})`;
 
+/** A command: its line in the help, and a function that imports it. */
 type Entry = readonly [summary: string, load: () => Promise<Runnable>];
 
+/** The commands that work on a server's data files share one module. */
 const dataCommands = () => import("./backup/commands/commands.ts");
 
 const COMMANDS: Readonly<Record<string, Entry>> = {
@@ -105,16 +107,19 @@ const helpCommand = runnable(
   (name) => run(name, ["--help"]),
 );
 
+/** Loads and runs the named command, and returns its exit code. Without a name, prints the help. */
 async function run(name: string | undefined, args: readonly string[]): Promise<number> {
   if (name === undefined) return program.help();
   if (!Object.hasOwn(COMMANDS, name)) {
     throw new UsageError(`There is no command ${JSON.stringify(name)}.\nSee zoetrope --help.`);
   }
+
   const [, load] = COMMANDS[name]!;
-  return (await load())(args);
+  const command = await load();
+  return command(args);
 }
 
-// If the output is closed (`… | head -1`), a command continues its work: a server serves, a session
-// is closed.
+// If the output is closed (`… | head -1`), a command still finishes its work: a server goes on
+// serving, and a shell closes its session.
 onClosedOutput(() => {});
 process.exitCode = await runnable(program, run)(process.argv.slice(2));

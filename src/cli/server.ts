@@ -7,8 +7,8 @@ import { commandLine, runnable } from "./command-line.ts";
 
 const command = commandLine(
   "zoetrope server",
-  `Runs one server in the foreground. Like Apache's scripts, it also takes -D flags from JVMFLAGS and SERVER_JVMFLAGS, which
-  zookeeper-env.sh and java.env beside the configuration may set.`,
+  `Runs one server in the foreground. Like Apache's scripts, it also takes -D flags from JVMFLAGS
+  and SERVER_JVMFLAGS, which zookeeper-env.sh and java.env beside the configuration may set.`,
 )
   .argument("<config>", "its zoo.cfg")
   .option(
@@ -20,29 +20,36 @@ const command = commandLine(
 export const serverCommand = runnable(command, (file, { D = [] }) => serve(file, D));
 
 /**
- * Returns when the server has ended: 0 after SIGTERM, SIGINT or its own decision to leave, 1 if it
- * could not start or its disk failed, 2 for violated assertions.
+ * Runs the server with this zoo.cfg and these `-DKEY=VALUE` flags until it has ended.
+ * @returns the exit code: 0 after SIGTERM, SIGINT or the server's own decision to leave, 1 if it
+ * could not start or its disk failed, 2 for a violated assertion
  */
-async function serve(file: string, given: readonly string[]): Promise<number> {
+async function serve(file: string, flags: readonly string[]): Promise<number> {
   const logger = processReportLog();
   try {
-    const { properties, warnings } = jvmFlagsFor(file, given);
+    const { properties, warnings } = jvmFlagsFor(file, flags);
     for (const message of warnings) logger({ level: "warn", message });
+
     const server = await startServer(file, logger, properties);
+
     const stop = (reason: string): void => {
       logger({ level: "info", message: "the server stops", data: { reason } });
       server.stop();
     };
     process.on("SIGTERM", stop).on("SIGINT", stop);
-    // The parent process is `zoetrope start`. If it ends, even by kill -9, this server must end
-    // too.
+
+    // With an IPC channel, the parent process is `zoetrope start`. If the parent ends, even by kill
+    // -9, this server must end too.
     if (process.connected === true) {
       process.once("disconnect", () => stop("zoetrope start has ended"));
     }
+
     return await server.ended;
   } catch (error) {
+    // An expected failure, such as a wrong setting, is logged without a stack trace.
     const sentence = startFailure(error);
     if (sentence === null) throw error;
+
     logger({ level: "error", message: sentence });
     return 1;
   } finally {

@@ -9,7 +9,7 @@ interface Layout {
   readonly indent?: number;
 }
 
-/** One line per row. Each column is as wide as its longest cell. */
+/** Returns one line per row. Each column is as wide as its longest cell. */
 export function formatTable(rows: readonly Row[], layout: Layout = {}): string[] {
   const widths: number[] = [];
   for (const row of rows) {
@@ -17,12 +17,13 @@ export function formatTable(rows: readonly Row[], layout: Layout = {}): string[]
       widths[column] = Math.max(widths[column] ?? 0, cell.length);
     }
   }
+
   return rows.map((row) => formatRow(row, widths, layout));
 }
 
 /**
- * One row with given column widths, for a table that is printed while its later rows are still
- * unknown.
+ * Formats one row with given column widths, for a table that is printed while its later rows are
+ * still unknown.
  */
 export function formatRow(
   row: Row,

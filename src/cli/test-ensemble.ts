@@ -1,6 +1,7 @@
 /**
- * `zoetrope test`: an in-memory ensemble for tests in any language. Clients connect to its ports;
- * it is controlled by POST requests with JSON.
+ * `zoetrope test`: offers the in-memory `TestEnsemble` to tests in any language. Ordinary ZooKeeper
+ * clients connect to its ports. The test injects faults and lets time pass by sending POST requests
+ * with JSON to a separate control port.
  */
 
 import { once } from "node:events";
@@ -14,6 +15,7 @@ import { commandLine, integer, type OptionsOf, runnable, UsageError } from "./co
 
 const HOST = "127.0.0.1";
 
+const RESET_HELP = '/reset {"snapshot": 1}; without a number: the state at the start';
 const CONTROL_HELP = `
 Commands, as POST requests with JSON to the control address:
   /advance   {"by": "30 s"}                 lets time pass
@@ -26,13 +28,13 @@ Commands, as POST requests with JSON to the control address:
   /slowDisk  {"server": 1, "by": "200 ms"}
   /fill      {"tree": {"/a": "data"}}
   /tree      → {"/a": "data"}
-  /snapshot  → {"snapshot": 1}              /reset {"snapshot": 1}; without a number: the state at the start
+  /snapshot  → {"snapshot": 1}              ${RESET_HELP}
   /ready     waits for a leader             /state → {"leader", "nowMs", "connectString"}`;
 
 const declaration = commandLine(
   "zoetrope test",
-  `Runs an in-memory ensemble for tests in any language, until it is stopped. Prints the address for clients and the
-  address for commands.`,
+  `Runs an in-memory ensemble for tests in any language, until it is stopped. Prints the address for
+  clients and the address for commands.`,
 )
   .option("--servers <n>", "number of servers", integer(1, 15), 1)
   .option(
@@ -52,6 +54,7 @@ const declaration = commandLine(
   .option("--stdin", "exit when standard input is closed, so that it ends together with the test")
   .addHelpText("after", CONTROL_HELP);
 
+/** The JSON body of a control request. Each command uses some of these; see CONTROL_HELP. */
 interface Arguments {
   readonly by?: Duration;
   readonly session?: string;
@@ -62,7 +65,8 @@ interface Arguments {
   readonly snapshot?: number;
 }
 
-type Command = (given: Arguments) => unknown;
+/** A control command. Its result is sent back as JSON. */
+type Command = (body: Arguments) => unknown;
 
 export const testCommand = runnable(declaration, serve);
 
@@ -73,10 +77,12 @@ async function serve({
   json,
   stdin,
 }: OptionsOf<typeof declaration>): Promise<number> {
-  const highest = 65_535 - servers;
-  if (port !== undefined && port > highest) {
-    throw new UsageError(`--port is a port from 1 to ${highest}, not ${port}.`);
+  const maxPort = 65_535 - servers;
+  if (port !== undefined && port > maxPort) {
+    throw new UsageError(`--port is a port from 1 to ${maxPort}, not ${port}.`);
   }
+
+  // `true` lets the ensemble choose free ports.
   const ports =
     port === undefined ? true : Array.from({ length: servers }, (_, index) => port + index);
   let ensemble: TestEnsemble;
@@ -89,6 +95,7 @@ async function serve({
     );
     return 1;
   }
+
   const commands = commandsOf(ensemble);
   const control = createServer((request, response) => {
     void answer(commands, request).then(({ status, body }) => {
@@ -98,19 +105,22 @@ async function serve({
     });
   }).listen(0, HOST);
   await once(control, "listening");
+
   const address = `http://${HOST}:${(control.address() as AddressInfo).port}`;
   const { connectString } = ensemble;
-  const told = json
+  const announcement = json
     ? JSON.stringify({ connectString, control: address })
     : `Clients:  ${connectString}\nCommands: ${address}`;
-  process.stdout.write(`${told}\n`);
-  await ended(stdin === true);
+  process.stdout.write(`${announcement}\n`);
+
+  await untilStopped({ withStdin: stdin === true });
   control.closeAllConnections();
   control.close();
   await ensemble.stop();
   return 0;
 }
 
+/** The control commands, by the path of their requests. */
 function commandsOf(ensemble: TestEnsemble): Readonly<Record<string, Command>> {
   const snapshots: EnsembleSnapshot[] = [];
   return {
@@ -127,9 +137,14 @@ function commandsOf(ensemble: TestEnsemble): Readonly<Record<string, Command>> {
     slowDisk: ({ server, by }) => ensemble.slowDisk(needed("server", server), needed("by", by)),
     fill: ({ tree }) => ensemble.fill(needed("tree", tree)),
     tree: () => ensemble.tree(),
-    snapshot: () => ({ snapshot: snapshots.push(ensemble.snapshot()) }),
+    snapshot: () => {
+      // Snapshots are numbered from 1.
+      snapshots.push(ensemble.snapshot());
+      return { snapshot: snapshots.length };
+    },
     reset: ({ snapshot }) => {
       if (snapshot === undefined) return ensemble.reset();
+
       const taken = snapshots[snapshot - 1];
       if (taken === undefined) throw new RangeError(`There is no snapshot ${snapshot}.`);
       return ensemble.reset(taken);
@@ -143,11 +158,13 @@ function commandsOf(ensemble: TestEnsemble): Readonly<Record<string, Command>> {
   };
 }
 
+/** Returns the argument with this name, or throws if the request lacks it. */
 function needed<T>(name: string, value: T | undefined): T {
   if (value === undefined) throw new RangeError(`"${name}" is missing.`);
   return value;
 }
 
+/** Parses a session id, in hexadecimal or decimal, as a signed 64-bit number. */
 function sessionId(text: string | undefined): SessionId {
   const given = needed("session", text);
   if (!/^(0x[0-9a-f]+|-?\d+)$/i.test(given)) {
@@ -156,10 +173,11 @@ function sessionId(text: string | undefined): SessionId {
   return BigInt.asIntN(64, BigInt(given)) as SessionId;
 }
 
+/** Runs the command of a control request, and returns the status and body of the response. */
 async function answer(commands: Readonly<Record<string, Command>>, request: IncomingMessage) {
-  if (
-    foreignPage(request.headers, { names: ["localhost"], origins: [], aliases: false }) !== null
-  ) {
+  // A web page in the user's browser can send requests to localhost too.
+  const allowedCallers = { names: ["localhost"], origins: [], aliases: false };
+  if (foreignPage(request.headers, allowedCallers) !== null) {
     return {
       status: 403,
       body: {
@@ -170,29 +188,33 @@ async function answer(commands: Readonly<Record<string, Command>>, request: Inco
   if (request.method !== "POST") {
     return { status: 405, body: { error: "Commands are POST requests." } };
   }
+
   const name = (request.url ?? "").slice(1);
   const command = Object.hasOwn(commands, name) ? commands[name] : undefined;
   if (command === undefined) {
     const names = Object.keys(commands).join(", ");
     return { status: 404, body: { error: `There is no command "${name}"; there are ${names}.` } };
   }
+
   try {
     let text = "";
     for await (const chunk of request.setEncoding("utf8")) text += chunk;
+
     // Session ids exceed the precision of JSON numbers, so they are read as strings.
-    const exact = text.replace(/("session"\s*:\s*)(-?\d+)/, '$1"$2"');
-    const result = await command(exact.trim() === "" ? {} : JSON.parse(exact));
+    const json = text.replace(/("session"\s*:\s*)(-?\d+)/, '$1"$2"');
+    const result = await command(json.trim() === "" ? {} : JSON.parse(json));
     return { status: 200, body: result ?? {} };
   } catch (error) {
     return { status: 400, body: { error: (error as Error).message } };
   }
 }
 
-function ended(withInput: boolean): Promise<void> {
+/** Resolves at a signal to stop, and with `withStdin` also when standard input is closed. */
+function untilStopped({ withStdin }: { readonly withStdin: boolean }): Promise<void> {
   return new Promise((resolve) => {
     for (const signal of ["SIGINT", "SIGTERM", "SIGHUP"] as const) {
       process.once(signal, () => resolve());
     }
-    if (withInput) process.stdin.once("end", resolve).once("close", resolve).resume();
+    if (withStdin) process.stdin.once("end", resolve).once("close", resolve).resume();
   });
 }

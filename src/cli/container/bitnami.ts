@@ -1,8 +1,14 @@
-/** The variables of the image `bitnami/zookeeper`, which its Helm chart sets too. */
+/**
+ * Translates the environment variables of the image `bitnami/zookeeper` (ZOO_…), which Bitnami's
+ * Helm chart sets too, into a server's settings, so that Zoetrope's image can replace that image.
+ */
 import { readText } from "../../host/config/load-config.ts";
 import { type Image, logLevelOf, refusal, type Setup, type Variables } from "./image.ts";
 
 const DIGEST_MODULE = "org.apache.zookeeper.server.auth.DigestLoginModule required";
+
+type Settings = Setup["settings"];
+type Reader = ReturnType<typeof readerOf>;
 
 export const bitnami: Image = {
   name: "bitnami",
@@ -12,65 +18,39 @@ export const bitnami: Image = {
   user: { uid: 1001, gid: 0 },
 
   setUp(variables) {
-    const { get, isOn, list } = readerOf(variables);
+    const reader = readerOf(variables);
+    const { get, isOn, list } = reader;
+
     const hasLogins = isOn("ZOO_ENABLE_AUTH");
     const hasQuorumLogins = isOn("ZOO_ENABLE_QUORUM_AUTH");
     const hasTls = isOn("ZOO_TLS_CLIENT_ENABLE");
     const hasQuorumTls = isOn("ZOO_TLS_QUORUM_ENABLE");
-    const admitsAll = isOn("ALLOW_ANONYMOUS_LOGIN");
-    if (!hasLogins && !admitsAll) {
+    const allowsAnonymous = isOn("ALLOW_ANONYMOUS_LOGIN");
+    if (!hasLogins && !allowsAnonymous) {
       throw refusal("Set ZOO_ENABLE_AUTH=yes, or ALLOW_ANONYMOUS_LOGIN=yes to let everybody in.");
     }
+
     const port = get("ZOO_PORT_NUMBER") ?? "2181";
-    const servers = list("ZOO_SERVERS").map((server, at) => {
-      const [, address, id = at + 1] =
-        /^(\S+:\d+:\d+(?::observer|:participant)?)(?:::(\d+))?$/.exec(server) ?? [];
-      if (address === undefined) {
-        throw refusal(`ZOO_SERVERS has "${server}"; expected host:2888:3888[:observer][::id].`);
-      }
-      return [`server.${id}`, `${address};${port}`] as const;
-    });
-    const when = (isSet: boolean, settings: Setup["settings"]) => (isSet ? settings : []);
-    const tls = (key: string, prefix: string): Setup["settings"] => [
-      [
-        `${key}.clientAuth`,
-        get(key === "ssl" ? "ZOO_TLS_CLIENT_AUTH" : "ZOO_TLS_QUORUM_CLIENT_AUTH"),
-      ],
-      ...["keyStore", "trustStore"].flatMap((store): Setup["settings"] => [
-        [`${key}.${store}.location`, get(`${prefix}_${store.toUpperCase()}_FILE`)],
-        [`${key}.${store}.password`, get(`${prefix}_${store.toUpperCase()}_PASSWORD`)],
-        [`${key}.${store}.type`, get(`${prefix}_${store.toUpperCase()}_TYPE`)],
-      ]),
-    ];
-    const usersOf = (prefix: string, isNeeded: boolean) => {
-      const names = list(`${prefix}_USERS`);
-      const passwords = list(`${prefix}_PASSWORDS`);
-      if (isNeeded && (names.length === 0 || names.length !== passwords.length)) {
-        throw refusal(
-          `${prefix}_USERS must name users, ` +
-            `and ${prefix}_PASSWORDS must have a password for each of them.`,
-        );
-      }
-      return new Map(names.map((name, at) => [name, passwords[at]!]));
-    };
-    const users = usersOf("ZOO_SERVER", hasLogins);
-    const servesPeers = usersOf("ZOO_QUORUM_SERVER", hasQuorumLogins);
-    const loginOf = (prefix: string) => ({
-      username: get(`${prefix}_USER`),
-      password: get(`${prefix}_PASSWORD`),
-    });
-    const client = loginOf("ZOO_CLIENT");
-    const learner = loginOf("ZOO_QUORUM_LEARNER");
-    const listed = (some: typeof users) =>
-      Object.fromEntries([...some].map(([name, password]) => [`user_${name}`, password]));
-    const jaas = [
-      ...(hasLogins ? [jaasSection("Server", listed(users)), jaasSection("Client", client)] : []),
-      ...(hasQuorumLogins
-        ? [jaasSection("QuorumServer", listed(servesPeers)), jaasSection("QuorumLearner", learner)]
-        : []),
-    ].join("");
-    // These belong to the health check, and to Java.
+    const servers = serverSettings(list("ZOO_SERVERS"), port);
+
+    // The JAAS file has a section for each side of each kind of login.
+    const users = readUsers(reader, "ZOO_SERVER", { isRequired: hasLogins });
+    const peers = readUsers(reader, "ZOO_QUORUM_SERVER", { isRequired: hasQuorumLogins });
+    const client = readLogin(reader, "ZOO_CLIENT");
+    const learner = readLogin(reader, "ZOO_QUORUM_LEARNER");
+
+    let jaas = "";
+    if (hasLogins) {
+      jaas += jaasSection("Server", userOptions(users)) + jaasSection("Client", client);
+    }
+    if (hasQuorumLogins) {
+      jaas += jaasSection("QuorumServer", userOptions(peers));
+      jaas += jaasSection("QuorumLearner", learner);
+    }
+
+    // These belong to the health check and to Java. Reading them marks them as understood.
     for (const name of ["ZOO_HC_TIMEOUT", "ZOO_FIPS_MODE"]) get(name);
+
     return {
       myid: get("ZOO_SERVER_ID") ?? "1",
       settings: [
@@ -101,28 +81,26 @@ export const bitnami: Image = {
           ],
           ["metricsProvider.httpPort", get("ZOO_PROMETHEUS_METRICS_PORT_NUMBER")],
         ]),
-        ...when(
-          hasQuorumLogins,
-          ["enableSasl", "learnerRequireSasl", "serverRequireSasl"].map((key) => [
-            `quorum.auth.${key}`,
-            "true",
-          ]),
-        ),
+        ...when(hasQuorumLogins, [
+          ["quorum.auth.enableSasl", "true"],
+          ["quorum.auth.learnerRequireSasl", "true"],
+          ["quorum.auth.serverRequireSasl", "true"],
+        ]),
         ...when(hasTls, [
           ["secureClientPort", get("ZOO_TLS_PORT_NUMBER") ?? "3181"],
-          ...tls("ssl", "ZOO_TLS_CLIENT"),
+          ["ssl.clientAuth", get("ZOO_TLS_CLIENT_AUTH")],
+          ...storeSettings(reader, "ssl", "ZOO_TLS_CLIENT"),
         ]),
-        ...when(hasQuorumTls, [["sslQuorum", "true"], ...tls("ssl.quorum", "ZOO_TLS_QUORUM")]),
-        ...variables
-          .names(/^ZOO_CFG_(?!EXTRA$)/)
-          .map(
-            (name) =>
-              [name.slice("ZOO_CFG_".length).replaceAll("_", "."), variables.get(name)] as const,
-          ),
+        ...when(hasQuorumTls, [
+          ["sslQuorum", "true"],
+          ["ssl.quorum.clientAuth", get("ZOO_TLS_QUORUM_CLIENT_AUTH")],
+          ...storeSettings(reader, "ssl.quorum", "ZOO_TLS_QUORUM"),
+        ]),
+        ...freeFormSettings(variables),
       ],
       flags: [
         get("JVMFLAGS") ?? "",
-        ...(hasLogins && !admitsAll ? ["-Dzookeeper.sessionRequireClientSASLAuth=true"] : []),
+        ...(hasLogins && !allowsAnonymous ? ["-Dzookeeper.sessionRequireClientSASLAuth=true"] : []),
       ],
       ...(jaas === "" ? {} : { jaas }),
       ...(hasLogins ? { owners: users } : {}),
@@ -132,9 +110,11 @@ export const bitnami: Image = {
       },
       demands: {
         ZOO_SERVERS: ({ standalone }) => !standalone || servers.length < 2,
-        ZOO_ENABLE_AUTH: ({ saslUsers, kerberos, enforcedAuthSchemes }) =>
-          !hasLogins ||
-          ((saslUsers ?? kerberos) !== null && (admitsAll || enforcedAuthSchemes.length > 0)),
+        ZOO_ENABLE_AUTH: ({ saslUsers, kerberos, enforcedAuthSchemes }) => {
+          const offersLogins = (saslUsers ?? kerberos) !== null;
+          const requiresLogins = enforcedAuthSchemes.length > 0;
+          return !hasLogins || (offersLogins && (allowsAnonymous || requiresLogins));
+        },
         ZOO_ENABLE_QUORUM_AUTH: ({ quorumAuth }) => !hasQuorumLogins || quorumAuth !== null,
         ZOO_TLS_CLIENT_ENABLE: (config) =>
           !hasTls || config.secureClientPort !== null || config.clientPortUnification,
@@ -145,13 +125,83 @@ export const bitnami: Image = {
   },
 };
 
+/**
+ * The settings, if the condition holds. The caller has read their variables in either case, so that
+ * these count as understood even if their feature is off.
+ */
+function when(condition: boolean, settings: Settings): Settings {
+  return condition ? settings : [];
+}
+
+/** The `server.N` lines for entries like host:2888:3888[:observer][::id]. Ids default to 1, 2, … */
+function serverSettings(entries: readonly string[], clientPort: string): Settings {
+  return entries.map((entry, at) => {
+    const [, address, id = at + 1] =
+      /^(\S+:\d+:\d+(?::observer|:participant)?)(?:::(\d+))?$/.exec(entry) ?? [];
+    if (address === undefined) {
+      throw refusal(`ZOO_SERVERS has "${entry}"; expected host:2888:3888[:observer][::id].`);
+    }
+    return [`server.${id}`, `${address};${clientPort}`];
+  });
+}
+
+/** The key store and trust store, such as ssl.keyStore.type from ZOO_TLS_CLIENT_KEYSTORE_TYPE. */
+function storeSettings({ get }: Reader, keyPrefix: string, variablePrefix: string): Settings {
+  return ["keyStore", "trustStore"].flatMap((store): Settings => {
+    const variable = `${variablePrefix}_${store.toUpperCase()}`;
+    return [
+      [`${keyPrefix}.${store}.location`, get(`${variable}_FILE`)],
+      [`${keyPrefix}.${store}.password`, get(`${variable}_PASSWORD`)],
+      [`${keyPrefix}.${store}.type`, get(`${variable}_TYPE`)],
+    ];
+  });
+}
+
+/** Any key can be set by a variable: ZOO_CFG_admin_serverPort sets admin.serverPort. */
+function freeFormSettings(variables: Variables): Settings {
+  return variables.names(/^ZOO_CFG_(?!EXTRA$)/).map((name) => {
+    const key = name.slice("ZOO_CFG_".length).replaceAll("_", ".");
+    return [key, variables.get(name)];
+  });
+}
+
+/** The passwords by user name, from the two lists PREFIX_USERS and PREFIX_PASSWORDS. */
+function readUsers(
+  { list }: Reader,
+  prefix: string,
+  { isRequired }: { readonly isRequired: boolean },
+): Map<string, string> {
+  const names = list(`${prefix}_USERS`);
+  const passwords = list(`${prefix}_PASSWORDS`);
+  if (isRequired && (names.length === 0 || names.length !== passwords.length)) {
+    throw refusal(
+      `${prefix}_USERS must name users, ` +
+        `and ${prefix}_PASSWORDS must have a password for each of them.`,
+    );
+  }
+
+  return new Map(names.map((name, at) => [name, passwords[at]!]));
+}
+
+/** The JAAS options of the side that logs in. */
+function readLogin({ get }: Reader, prefix: string) {
+  return { username: get(`${prefix}_USER`), password: get(`${prefix}_PASSWORD`) };
+}
+
+/** The JAAS options of the side that checks logins: `user_NAME="password"` for each user. */
+function userOptions(users: ReadonlyMap<string, string>): Record<string, string> {
+  return Object.fromEntries([...users].map(([name, password]) => [`user_${name}`, password]));
+}
+
+/** Functions that read a variable by Bitnami's conventions: as a text, a switch or a list. */
 function readerOf(variables: Variables) {
-  /** NAME_FILE names a file with the value. */
+  // The variable NAME_FILE names a file that has the value of NAME, such as a mounted secret.
   const get = (name: string): string | undefined => {
     const value = variables.get(name);
     const file = variables.get(`${name}_FILE`);
     return file === undefined ? value : readText(file, `file of ${name}_FILE`).trim() || undefined;
   };
+
   const isOn = (name: string, byDefault = false): boolean => {
     const value = get(name)?.toLowerCase() ?? `${byDefault}`;
     if (!/^(yes|true|1|no|false|0)$/.test(value)) {
@@ -159,16 +209,16 @@ function readerOf(variables: Variables) {
     }
     return /^(yes|true|1)$/.test(value);
   };
-  return {
-    get,
-    isOn,
-    list: (name: string) =>
-      get(name)
-        ?.split(/[\s,;]+/)
-        .filter(Boolean) ?? [],
+
+  const list = (name: string): string[] => {
+    const items = get(name)?.split(/[\s,;]+/) ?? [];
+    return items.filter(Boolean);
   };
+
+  return { get, isOn, list };
 }
 
+/** A section of a JAAS file for DIGEST-MD5. Options without a value are left out. */
 function jaasSection(name: string, options: Readonly<Record<string, string | undefined>>): string {
   const lines = Object.entries(options).flatMap(([key, value]) =>
     value === undefined ? [] : [`\n  ${JSON.stringify(key)}=${JSON.stringify(value)}`],

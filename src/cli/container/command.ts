@@ -1,4 +1,10 @@
-/** `zoetrope container`: the entry point of the image (deploy/README.md). */
+/**
+ * `zoetrope container`: the first step of the container image's entry point (deploy/README.md).
+ *
+ * Zoetrope's image replaces the official ZooKeeper image, Bitnami's or Confluent's, and understands
+ * their environment variables. This command writes the server's files from those variables. It
+ * prints `export` commands, which the entry point's shell evaluates before it runs zkServer.sh.
+ */
 import { spawn } from "node:child_process";
 import { existsSync, rmSync } from "node:fs";
 import { join } from "node:path";
@@ -14,12 +20,14 @@ import { Variables } from "./image.ts";
 import { official } from "./official.ts";
 import { prepare, UNPROTECTED } from "./prepare.ts";
 
+/** The pause between attempts to set the ACLs, while the server does not serve yet. */
 const RETRY_MS = 200;
 
 const command = commandLine(
   "zoetrope container",
-  `For the scripts of the image. Writes a server's files from the variables of the official ZooKeeper image, Bitnami's or
-  Confluent's, and prints the variables for zkServer.sh as commands of the shell.`,
+  `For the scripts of the image. Writes a server's files from the variables of the official
+  ZooKeeper image, Bitnami's or Confluent's, and prints the variables for zkServer.sh as commands of
+  the shell.`,
 )
   .argument("[image]", "official, bitnami or confluent (default: ZOETROPE_IMAGE, or else official)")
   .option(
@@ -38,10 +46,11 @@ export const containerCommand = runnable(
       if (options.protect !== undefined) {
         await protectRoot(options.protect);
       } else {
-        setUp(name, options.onlyOfficial === true);
+        setUp(name, { onlyOfficial: options.onlyOfficial === true });
       }
       return 0;
     } catch (error) {
+      // An expected failure, such as a wrong variable, is printed without a stack trace.
       const sentence = startFailure(error);
       if (sentence === null) throw error;
       process.stderr.write(`${sentence}\n`);
@@ -50,16 +59,18 @@ export const containerCommand = runnable(
   },
 );
 
-function setUp(name: string, onlyOfficial: boolean): void {
+/** Writes the server's files as the named image would, and prints the variables for zkServer.sh. */
+function setUp(name: string, { onlyOfficial }: { readonly onlyOfficial: boolean }): void {
   const variables = new Variables(process.env);
   const images = [official(process.env), bitnami, confluent];
-  const image = images.find((one) => one.name === name);
+  const image = images.find((candidate) => candidate.name === name);
   if (image === undefined) {
     throw new UsageError(`There is no image ${name}; expected official, bitnami or confluent.`);
   }
   if (onlyOfficial && image.name !== "official") return;
+
   const setup = image.setUp(variables);
-  const others = images.filter((one) => one !== image);
+  const others = images.filter((other) => other !== image);
   const { configFile, dataDir, environment, user, warnings } = prepare(
     image,
     others,
@@ -67,6 +78,8 @@ function setUp(name: string, onlyOfficial: boolean): void {
     setup,
   );
   for (const warning of warnings) process.stderr.write(`${warning}\n`);
+
+  // ACLs can be set only once the server runs, so a background process waits for that.
   if (setup.owners !== undefined && existsSync(join(dataDir, UNPROTECTED))) {
     const args = [process.argv[1]!, "container", "--protect", configFile];
     spawn(process.execPath, args, {
@@ -74,13 +87,16 @@ function setUp(name: string, onlyOfficial: boolean): void {
       detached: true,
     }).unref();
   }
-  // Another command may name its own configuration. If it does not, zkEnv.sh finds this one.
+
+  // With --only-official the container runs a command of the user's, which may name its own
+  // configuration. If it does not, zkEnv.sh finds this one.
   const ZOOCFG = onlyOfficial ? undefined : configFile;
   const exported = {
     ...environment,
     ZOOCFG,
     ZOETROPE_RUN_AS: user === null ? "" : `${user.uid}:${user.gid}`,
   };
+
   for (const [key, value] of Object.entries(exported)) {
     if (value !== undefined) {
       process.stdout.write(`export ${key}='${value.replaceAll("'", "'\\''")}'\n`);
@@ -88,25 +104,32 @@ function setUp(name: string, onlyOfficial: boolean): void {
   }
 }
 
-/** Sets the ACLs that Bitnami's image sets at a first start, unless somebody has set others. */
+/**
+ * Gives the root of the tree to the server's SASL users, as Bitnami's image does at its first
+ * start. It retries until the server serves.
+ */
 async function protectRoot(configFile: string): Promise<void> {
   const { config } = loadConfig(configFile, jvmFlagsFor(configFile, []).properties);
   const users = [...(config.saslUsers ?? [])];
   const [username, password] = users[0] ?? [];
   if (username === undefined || password === undefined || config.clientPort === null) return;
+
   const acl = users.map(([id]) => ({ scheme: "sasl", id, perms: Perms.ALL }));
   const host = config.clientPortAddress ?? "127.0.0.1";
+  const address = `${host.includes(":") ? `[${host}]` : host}:${config.clientPort}`;
+
   for (;;) {
-    const zk = connect(`${host.includes(":") ? `[${host}]` : host}:${config.clientPort}`, {
-      sasl: { username, password },
-    });
+    const zk = connect(address, { sasl: { username, password } });
     try {
+      // The expected version 0 leaves an ACL alone that somebody else has set meanwhile.
       for (const path of ["/", "/zookeeper", "/zookeeper/quota"]) {
         await zk.setAcl(path, acl, 0).catch((error: unknown) => {
           if (!(error instanceof BadVersion || error instanceof NoAuth)) throw error;
         });
       }
-      return rmSync(join(config.dataDir, UNPROTECTED), { force: true });
+
+      rmSync(join(config.dataDir, UNPROTECTED), { force: true });
+      return;
     } catch {
       await sleep(RETRY_MS);
     } finally {

@@ -1,18 +1,31 @@
-/** What the images of ZooKeeper that people use have in common: variables become a zoo.cfg. */
+/**
+ * What the supported container images have in common.
+ *
+ * Zoetrope's image can replace three images of ZooKeeper, which are called the *originals*: the
+ * official one, Bitnami's and Confluent's. Each is configured by its own environment variables. An
+ * `Image` translates those variables into a `Setup`, from which prepare.ts writes a server's files.
+ */
 import { StartError } from "../../host/start-error.ts";
 import type { ServerConfig } from "../../server/config/config.ts";
 
 type ImageName = "official" | "bitnami" | "confluent";
 
+/** The conventions of one original image. */
 export interface Image {
   readonly name: ImageName;
+  /** The path of its zoo.cfg. */
   readonly configFile: string;
-  /** Whether that file is written even if it exists. */
+  /**
+   * Whether that file is written even if it exists. Otherwise an existing file is used as it is.
+   */
   readonly overwrites: boolean;
   readonly dataDir: string;
-  /** The user of the original image. */
+  /** The user as which the original runs the server. */
   readonly user: Owner;
-  /** @throws StartError */
+  /**
+   * Translates the variables.
+   * @throws StartError if they are wrong
+   */
   setUp(variables: Variables): Setup;
 }
 
@@ -21,38 +34,54 @@ export interface Owner {
   readonly gid: number;
 }
 
+/** What a container's variables ask for. */
 export interface Setup {
-  /** Of zoo.cfg. A key without a value is left out, and a later one replaces an earlier. */
+  /**
+   * The lines of zoo.cfg. A key without a value is left out, and a later key replaces an earlier
+   * one.
+   */
   readonly settings: readonly (readonly [key: string, value: string | undefined])[];
+
+  /** The server's id, for the file `myid`. */
   readonly myid: string | undefined;
-  /** For the JVM. They apply to a mounted zoo.cfg too. */
+
+  /** Flags for the JVM, whose `-D` settings the server obeys even with a mounted zoo.cfg. */
   readonly flags?: readonly string[];
-  /** Content of a JAAS file. */
+
+  /** The content of a JAAS file, which has the users and passwords for SASL. */
   readonly jaas?: string;
-  /** SASL users who alone may use the root of a new tree. */
+
+  /** The SASL users, with their passwords, who alone may use the root of a new tree. */
   readonly owners?: ReadonlyMap<string, string>;
-  /** For the server's process. */
+
+  /** Environment variables for the server's process. */
   readonly environment?: Readonly<Record<string, string | undefined>>;
-  /** By variable: whether a configuration, which may be a mounted one, does what it asks for. */
+
+  /**
+   * Checks that the final configuration does what a variable asks for, by the variable's name. A
+   * mounted zoo.cfg replaces `settings`, and could otherwise drop a request for TLS unnoticed.
+   */
   readonly demands: Readonly<Record<string, (config: ServerConfig) => boolean>>;
 }
 
+/** The error with which a container refuses to start. */
 export const refusal = (sentence: string): StartError => new StartError("BAD_VARIABLE", sentence);
 
 /**
- * Kubernetes sets these for each service, so also for those named `zookeeper` or
- * `zookeeper-client`.
+ * Whether Kubernetes has set this variable to describe a service. For a service named `zookeeper`,
+ * such variables (ZOOKEEPER_PORT=tcp://…) look like settings.
  */
 function isServiceLink(name: string, value: string): boolean {
   return /_SERVICE_(HOST|PORT)|_PORT_\d+_(TCP|UDP)/.test(name) || /^(tcp|udp):\/\//.test(value);
 }
 
 /**
- * The container's environment. It remembers what was asked for, so that the rest can be reported.
+ * The container's environment variables, without empty ones. It remembers which of them were read,
+ * so that the others can be reported as having no effect.
  */
 export class Variables {
   readonly #values: ReadonlyMap<string, string>;
-  readonly #asked = new Set<string>();
+  readonly #namesRead = new Set<string>();
 
   constructor(environment: Readonly<Record<string, string | undefined>>) {
     const entries = Object.entries(environment).map(
@@ -63,9 +92,9 @@ export class Variables {
     );
   }
 
-  /** undefined if it is empty. */
+  /** The value of a variable, which now counts as understood; undefined if it is unset or empty. */
   get(name: string): string | undefined {
-    this.#asked.add(name);
+    this.#namesRead.add(name);
     return this.peek(name);
   }
 
@@ -74,20 +103,23 @@ export class Variables {
     return this.#values.get(name);
   }
 
+  /** The names of the variables that are set and match the pattern. */
   names(pattern: RegExp): string[] {
     return [...this.#values.keys()].filter((name) => pattern.test(name));
   }
 
-  /** The variables for ZooKeeper that nobody has asked for. */
+  /** The variables that seem to be meant for ZooKeeper, but have not been read with `get`. */
   get unused(): string[] {
     return this.names(/^(ZOO_|ZOOKEEPER_|KAFKA_|EXTRA_ARGS$)/).filter(
-      (name) => !this.#asked.has(name),
+      (name) => !this.#namesRead.has(name),
     );
   }
 }
 
-/** Log4j's level as ZOETROPE_LOG_LEVEL. */
+/** Translates a level of Log4j into a value of ZOETROPE_LOG_LEVEL, which has fewer levels. */
 export function logLevelOf(level: string | undefined): string | undefined {
   const name = level?.toLowerCase();
-  return name === "trace" ? "debug" : name === "fatal" || name === "off" ? "error" : name;
+  if (name === "trace") return "debug";
+  if (name === "fatal" || name === "off") return "error";
+  return name;
 }

@@ -1,6 +1,11 @@
 /**
- * Turns a container's variables into the files of a server, and checks that they do what the
- * variables ask for.
+ * Writes the files of a server in a container (zoo.cfg, myid, a JAAS file), from the `Setup` that
+ * its environment variables ask for.
+ *
+ * Zoetrope's image has a variant for each ZooKeeper image that it replaces (the *original*), and
+ * each variant has its own variables and data directory. A user who picks the wrong variant could
+ * get a server that starts empty, alone or unprotected. So the start is refused if there are signs
+ * of that.
  */
 import {
   chownSync,
@@ -22,53 +27,66 @@ import { type Image, type Owner, refusal, type Setup, type Variables } from "./i
 
 /** Writable for every user, even if the container's file system is read-only. */
 const FALLBACK_DIR = "/dev/shm/zoetrope";
-/** In the data directory, until the root of a new tree has its ACL. */
+
+/** A marker file in the data directory. It exists until the root of a new tree has got its ACL. */
 export const UNPROTECTED = "zoetrope.unprotected";
 
 /** Names of variables that may decide membership, the place of data, or protection. */
-const DECISIVE =
-  /SERVERS|PEER|GROUPS|WEIGHTS|DYNAMIC|CFG|DATA|SSL|TLS|AUTH|SASL|ACL|PASSWORD|SECURE|JAAS_?(CONF|FILE)|KERBEROS|SUPER/;
-const OWN_JAAS = "// Written from the variables of the container at each start.\n";
+const CRITICAL_NAME = new RegExp(
+  "SERVERS|PEER|GROUPS|WEIGHTS|DYNAMIC|CFG|DATA|" +
+    "SSL|TLS|AUTH|SASL|ACL|PASSWORD|SECURE|JAAS_?(CONF|FILE)|KERBEROS|SUPER",
+);
+
+/** Variables that belong to the start scripts, and so are not reported as having no effect. */
+const SCRIPT_VARIABLE = /^ZOO_(LOG_DIR|LOG_FILE|USER|NOEXEC|DATADIR_AUTOCREATE_DISABLE)$/;
+
+/** The first line of a JAAS file that we have written, and may therefore overwrite. */
+const GENERATED_JAAS_HEADER = "// Written from the variables of the container at each start.\n";
 
 export interface Prepared {
   readonly configFile: string;
   readonly dataDir: string;
   /** Variables for zkServer.sh. */
   readonly environment: Readonly<Record<string, string | undefined>>;
-  /** The user that root has become; null if the user has not changed. */
+  /** The user that this process has become instead of root; null if the user has not changed. */
   readonly user: Owner | null;
   readonly warnings: readonly string[];
 }
 
-/** `others`: the other targets of the Containerfile. @throws StartError, ConfigError */
+/**
+ * Checks the container, writes the server's files, and gives up root's privileges.
+ * @param others the other variants of the image
+ * @throws StartError, ConfigError
+ */
 export function prepare(
   image: Image,
   others: readonly Image[],
   variables: Variables,
   setup: Setup,
 ): Prepared {
+  // A zoo.cfg that the user has mounted takes the place of the variables' settings.
   const isMounted = !image.overwrites && existsSync(image.configFile);
   const text = isMounted ? readText(image.configFile, "configuration") : textOf(setup.settings);
   const setting = (key: string) =>
     parseProperties(text).findLast((entry) => entry.key === key)?.value;
   const dataDir = setting("dataDir") ?? image.dataDir;
   const directories = [dataDir, setting("dataLogDir") ?? dataDir];
-  checkPlaces(dataDir, image, others);
+  checkDataIsNotElsewhere(dataDir, image, others);
+
+  // An existing myid wins over the variable, except in an image that overwrites its files.
   const myid =
     (image.overwrites ? setup.myid : undefined) ??
     readIfThere(join(dataDir, "myid"))?.trim() ??
     setup.myid;
   const warnings = [
-    ...checkUnused(image, variables, { myid, directories }),
-    ...unusedVolumes(dataDir, others),
+    ...checkUnusedVariables(image, variables, { myid, directories }),
+    ...volumeWarnings(dataDir, others),
   ];
-  // A later server may join an ensemble whose tree is open on purpose.
-  const isFirst = parseProperties(text).every(
-    ({ key }) => !(Number(/^server\.(\d+)$/.exec(key)?.[1]) < Number(myid)),
-  );
+
+  // The user is changed before any file is written, so that the server can read them all.
   const user = process.getuid?.() === 0 ? leaveRoot(image, variables, directories) : null;
 
-  const configFile = isMounted ? image.configFile : writeSomewhere(image.configFile, text);
+  const configFile = isMounted ? image.configFile : writeWithFallback(image.configFile, text);
   if (configFile !== image.configFile && existsSync(image.configFile)) {
     throw refusal(
       `${image.configFile} is read-only, but this image writes it from the variables. ` +
@@ -77,11 +95,45 @@ export function prepare(
   }
   const jaasFile =
     setup.jaas && provideJaas(join(dirname(image.configFile), "zoo_jaas.conf"), setup.jaas);
+
+  // Only the server with the lowest id protects a new tree. A server that is added later has no
+  // data either, but may join an ensemble whose tree is open on purpose.
+  const protectsRoot = setup.owners !== undefined && hasLowestId(text, myid);
+  writeDataFiles(dataDir, { myid, protectsRoot });
+
+  // The flags are passed in JDK_JAVA_OPTIONS, because the operator's java.env may assign the other
+  // variables for JVM flags. Flags in those variables have precedence.
+  const flags = [
+    jaasFile && `-Djava.security.auth.login.config=${jaasFile}`,
+    variables.peek("JDK_JAVA_OPTIONS"),
+    ...(setup.flags ?? []),
+  ];
+  const JDK_JAVA_OPTIONS = flags.filter(Boolean).join(" ");
+  Object.assign(process.env, { JDK_JAVA_OPTIONS });
+
+  checkDemands(configFile, setup.demands);
+  linkConfigFile(configFile);
+
+  const environment = { ...setup.environment, JDK_JAVA_OPTIONS };
+  return { configFile, dataDir, environment, user, warnings };
+}
+
+/** Whether the configuration has no server with a lower id than this one. */
+function hasLowestId(configText: string, myid: string | undefined): boolean {
+  return !parseProperties(configText).some(({ key }) => {
+    const id = /^server\.(\d+)$/.exec(key)?.[1];
+    return id !== undefined && Number(id) < Number(myid);
+  });
+}
+
+/** Creates the data directory with its `myid`, and marks a new tree that is to be protected. */
+function writeDataFiles(
+  dataDir: string,
+  { myid, protectsRoot }: { readonly myid: string | undefined; readonly protectsRoot: boolean },
+): void {
   try {
     makeDirectory(dataDir);
-    if (setup.owners !== undefined && isFirst && !hasData(dataDir)) {
-      writeFileSync(join(dataDir, UNPROTECTED), "");
-    }
+    if (protectsRoot && !hasData(dataDir)) writeFileSync(join(dataDir, UNPROTECTED), "");
     if (myid !== undefined && readIfThere(join(dataDir, "myid"))?.trim() !== myid) {
       writeFileSync(join(dataDir, "myid"), `${myid}\n`);
     }
@@ -91,16 +143,15 @@ export function prepare(
         "Give it the volume, or start as root.",
     );
   }
-  // The operator's java.env may assign the other variables, and flags in them have precedence.
-  const flags = [
-    jaasFile && `-Djava.security.auth.login.config=${jaasFile}`,
-    variables.peek("JDK_JAVA_OPTIONS"),
-    ...(setup.flags ?? []),
-  ];
-  const JDK_JAVA_OPTIONS = flags.filter(Boolean).join(" ");
-  Object.assign(process.env, { JDK_JAVA_OPTIONS });
+}
+
+/**
+ * Loads the configuration as the server will, and checks that it does what the variables ask for.
+ */
+function checkDemands(configFile: string, demands: Setup["demands"]): void {
   const { config } = loadConfig(configFile, jvmFlagsFor(configFile, []).properties);
-  for (const [name, isMet] of Object.entries(setup.demands)) {
+
+  for (const [name, isMet] of Object.entries(demands)) {
     if (!isMet(config)) {
       throw refusal(
         `${configFile} does not do what ${name} asks for. ` +
@@ -108,11 +159,9 @@ export function prepare(
       );
     }
   }
-  leaveLink(configFile);
-  const environment = { ...setup.environment, JDK_JAVA_OPTIONS };
-  return { configFile, dataDir, environment, user, warnings };
 }
 
+/** The settings in the format of Java's properties files. */
 function textOf(settings: Setup["settings"]): string {
   const values = new Map(settings.filter(([, value]) => value !== undefined));
   return [...values]
@@ -120,11 +169,11 @@ function textOf(settings: Setup["settings"]): string {
     .join("");
 }
 
-/** A server must not start empty beside data that it does not see. */
-function checkPlaces(dataDir: string, image: Image, others: readonly Image[]): void {
-  const elsewhere = hasData(dataDir)
-    ? undefined
-    : [image, ...others].find((one) => hasData(one.dataDir));
+/** A server must not start empty if there is data in the directory that some variant would use. */
+function checkDataIsNotElsewhere(dataDir: string, image: Image, others: readonly Image[]): void {
+  if (hasData(dataDir)) return;
+
+  const elsewhere = [image, ...others].find((variant) => hasData(variant.dataDir));
   if (elsewhere !== undefined) {
     throw refusal(
       `There is data in ${elsewhere.dataDir}, and the server would start empty in ${dataDir}. ` +
@@ -133,17 +182,25 @@ function checkPlaces(dataDir: string, image: Image, others: readonly Image[]): v
   }
 }
 
-/** The original would start too, so these are only warnings. */
-function unusedVolumes(dataDir: string, others: readonly Image[]): string[] {
+/**
+ * Finds volumes that the user has probably mounted for the data, but that will not receive it. The
+ * original would start too, so these are only warnings.
+ */
+function volumeWarnings(dataDir: string, others: readonly Image[]): string[] {
+  // The mount points, each with a slash appended so that prefixes compare whole names.
   const mounts = (readIfThere("/proc/self/mounts") ?? "")
     .split("\n")
     .map((line) => `${line.split(" ")[1]}/`);
+
+  // A volume at the data directory hides that part of a volume further up.
   const hidden = mounts.filter(
     (mount) => mounts.includes(`${dataDir}/`) && dataDir.startsWith(mount),
   );
   if (hidden.length > 0) {
     return [`${dataDir} is a volume of its own, so the data is outside the volume at ${hidden}.`];
   }
+
+  // A volume may be where another variant keeps its data.
   return others.flatMap((other) =>
     mounts
       .filter((mount) => `${other.dataDir}/`.startsWith(mount) && !`${dataDir}/`.startsWith(mount))
@@ -155,6 +212,7 @@ function unusedVolumes(dataDir: string, others: readonly Image[]): string[] {
   );
 }
 
+/** Whether the directory has a log or a snapshot. */
 function hasData(dataDir: string): boolean {
   try {
     return readdirSync(join(dataDir, "version-2")).some((name) => /^(log|snapshot)\./.test(name));
@@ -164,78 +222,99 @@ function hasData(dataDir: string): boolean {
   }
 }
 
-/** A file that the operator has put there is used instead. */
+/** Writes the JAAS file, unless the operator has put one there. Returns the path to use. */
 function provideJaas(file: string, text: string): string {
-  return readIfThere(file)?.startsWith(OWN_JAAS) === false
-    ? file
-    : writeSomewhere(file, OWN_JAAS + text);
+  const existing = readIfThere(file);
+  const isOperatorsFile = existing?.startsWith(GENERATED_JAAS_HEADER) === false;
+
+  return isOperatorsFile ? file : writeWithFallback(file, GENERATED_JAAS_HEADER + text);
 }
 
-function checkUnused(
+/**
+ * Deals with the variables that this variant does not know, which may be meant for another one. It
+ * refuses to start if ignoring one could do harm, and returns a warning about the rest.
+ */
+function checkUnusedVariables(
   image: Image,
   variables: Variables,
-  now: { myid: string | undefined; directories: string[] },
+  actual: { myid: string | undefined; directories: string[] },
 ): string[] {
-  const unused = variables.unused.filter(
-    (name) => !/^ZOO_(LOG_DIR|LOG_FILE|USER|NOEXEC|DATADIR_AUTOCREATE_DISABLE)$/.test(name),
-  );
-  const decides = (name: string): boolean => {
+  const unused = variables.unused.filter((name) => !SCRIPT_VARIABLE.test(name));
+
+  // A variable is harmless if it asks for what is the case anyway, or turns something off.
+  const isCritical = (name: string): boolean => {
     const value = variables.peek(name)!;
-    if (/_(MY|SERVER)_?ID$|^ZOOKEEPER_ID$/.test(name)) return value !== (now.myid ?? "1");
+    if (/_(MY|SERVER)_?ID$|^ZOOKEEPER_ID$/.test(name)) return value !== (actual.myid ?? "1");
     if (/_OPTS$|^EXTRA_ARGS$/.test(name)) return /-D(zookeeper|java\.security)\./.test(value);
-    return DECISIVE.test(name) && !now.directories.includes(value) && !/^(no|false)$/i.test(value);
+
+    const isOff = /^(no|false)$/i.test(value);
+    return CRITICAL_NAME.test(name) && !actual.directories.includes(value) && !isOff;
   };
-  const decisive = unused.filter(decides);
-  if (decisive.length > 0) {
+
+  const critical = unused.filter(isCritical);
+  if (critical.length > 0) {
     throw refusal(
-      `The ${image.name} image does not know these: ${decisive.join(", ")}. ` +
+      `The ${image.name} image does not know these: ${critical.join(", ")}. ` +
         "They may decide membership, the place of data, or protection. " +
         "Remove them, or use the image that they are for: official, bitnami or confluent.",
     );
   }
+
   return unused.length === 0 ? [] : [`These variables have no effect: ${unused.join(", ")}.`];
 }
 
 /**
- * Becomes the user that the original would run as, and gives it the directories. Returns null if
- * that is root.
+ * Changes from root to the user that the original would run as, and makes that user the owner of
+ * the directories, of which the first is dataDir. Returns null if the process stays root.
  */
 function leaveRoot(
   image: Image,
   variables: Variables,
   directories: readonly string[],
 ): Owner | null {
-  const kept = image.name !== "official" && hasData(directories[0]!);
-  const { uid, gid } = kept ? statSync(join(directories[0]!, "version-2")) : image.user;
+  // Only the official image changes the owner of existing data. The others run as that owner.
+  const dataDir = directories[0]!;
+  const keepsOwner = image.name !== "official" && hasData(dataDir);
+  const { uid, gid } = keepsOwner ? statSync(join(dataDir, "version-2")) : image.user;
   if (uid === 0 || variables.peek("ZOO_USER") === "root") return null;
+
   try {
     process.setgroups!([gid]);
   } catch {
     // Root without capabilities stays root.
     return null;
   }
-  for (const directory of kept ? [] : [...directories, variables.peek("ZOO_LOG_DIR") ?? "/logs"]) {
-    try {
-      makeDirectory(directory);
-      chownSync(directory, uid, gid);
-      for (const name of readdirSync(directory, { recursive: true, encoding: "utf8" })) {
-        lchownSync(join(directory, name), uid, gid);
-      }
-    } catch {
-      // It is read-only, or its file system has no owners. If that matters, the server says so.
-    }
+
+  if (!keepsOwner) {
+    const logDir = variables.peek("ZOO_LOG_DIR") ?? "/logs";
+    for (const directory of [...directories, logDir]) tryToChown(directory, { uid, gid });
   }
+
   process.setgid!(gid);
   process.setuid!(uid);
   return { uid, gid };
 }
 
+/** Creates a directory if necessary, and gives it and everything in it to this user. */
+function tryToChown(directory: string, { uid, gid }: Owner): void {
+  try {
+    makeDirectory(directory);
+    chownSync(directory, uid, gid);
+    for (const name of readdirSync(directory, { recursive: true, encoding: "utf8" })) {
+      lchownSync(join(directory, name), uid, gid);
+    }
+  } catch {
+    // It is read-only, or its file system has no owners. If that matters, the server says so.
+  }
+}
+
 /**
- * Returns the file's path, which is another one if its directory is read-only. Only the owner can
- * read it.
+ * Writes a file that only its owner can read. If that fails, as in a read-only directory, the file
+ * is written to FALLBACK_DIR instead. Returns the path that was written.
  */
-function writeSomewhere(file: string, text: string): string {
+function writeWithFallback(file: string, text: string): string {
   const fallback = join(FALLBACK_DIR, file.slice(file.lastIndexOf("/")));
+
   let failure: unknown;
   for (const path of [file, fallback]) {
     try {
@@ -246,17 +325,19 @@ function writeSomewhere(file: string, text: string): string {
       failure ??= error;
     }
   }
+
   throw refusal(`Cannot write ${file}, nor ${fallback}: ${reason(failure)}.`);
 }
 
-/** With it, `zkServer.sh status` finds the configuration (zkEnv.sh). */
-function leaveLink(configFile: string): void {
+/** Leaves a link at a fixed place, by which `zkServer.sh status` finds the file (see zkEnv.sh). */
+function linkConfigFile(configFile: string): void {
   const link = process.env["ZOETROPE_CONFIG_LINK"];
+  if (link === undefined) return;
+
   try {
-    if (link === undefined) return;
     rmSync(link, { force: true });
     symlinkSync(configFile, link);
   } catch {
-    // The server does not need it.
+    // The server itself does not need the link.
   }
 }

@@ -1,45 +1,87 @@
 /**
- * Reads the log of an Apache ZooKeeper 3.8 or 3.9 server in the formats of its own log4j and
- * logback configurations, with or without `[myid:1]`.
+ * Interprets the log of an Apache ZooKeeper 3.8 or 3.9 server for `zoetrope explain`, and reports
+ * what it finds to a `LogRecord`. It understands the formats of ZooKeeper's own log4j and logback
+ * configurations, with or without `[myid:1]`.
  */
 import type { RecordedStep } from "../../common/incidents/chart-history.ts";
 import { SILENCE_REASON_PREFIX } from "../../common/incidents/incidents.ts";
 import type { LogRecord, Role } from "./log-record.ts";
 
-/** `2026-12-18 10:00:01,123 [myid:1] - INFO  [thread:Class@line] - message` */
-export const APACHE_LINE =
-  /(\d{4}-\d\d-\d\d \d\d:\d\d:\d\d,\d{3}) (?:\[myid:(\d*)\] )?- (?:TRACE|DEBUG|INFO|WARN|ERROR|FATAL) +\[(.*?):[\w.$]+@(?:\d+|\?)\] - (.*)$/;
-/** Checked first, because most lines say nothing about the ensemble. */
-export const APACHE_TELLING =
-  /Starting quorum peer|Starting server|Peer state changed|when following the leader|when observing the leader|Shutdown called|Severe unrecoverable|last processed zxid|not the designated leader|(?:Follower|Observer) sid: |exception (?:in LearnerHandler|causing shutdown)|GOODBYE|Cannot open channel|tickTime set to|syncLimit set to|fsync-ing the write|Expiring session|Too many connections/;
-const STATE = /Peer state changed: (leading|following|observing) - broadcast/;
-const SILENCE = "SocketTimeoutException";
+/**
+ * `2026-12-18 10:00:01,123 [myid:1] - INFO [thread:Class@line] - message`. The groups are the time,
+ * the server id, the thread and the message.
+ */
+export const APACHE_LINE = new RegExp(
+  String.raw`(\d{4}-\d\d-\d\d \d\d:\d\d:\d\d,\d{3}) (?:\[myid:(\d*)\] )?- ` +
+    String.raw`(?:TRACE|DEBUG|INFO|WARN|ERROR|FATAL) +\[(.*?):[\w.$]+@(?:\d+|\?)\] - (.*)$`,
+);
 
-/** The reason, in the words of Zoetrope's log. */
+/** Matches the messages that `ApacheLog` understands. Most say nothing about the ensemble. */
+export const APACHE_TELLING = new RegExp(
+  [
+    "Starting quorum peer",
+    "Starting server",
+    "Peer state changed",
+    "when following the leader",
+    "when observing the leader",
+    "Shutdown called",
+    "Severe unrecoverable",
+    "last processed zxid",
+    "not the designated leader",
+    "(?:Follower|Observer) sid: ",
+    "exception (?:in LearnerHandler|causing shutdown)",
+    "GOODBYE",
+    "Cannot open channel",
+    "tickTime set to",
+    "syncLimit set to",
+    "fsync-ing the write",
+    "Expiring session",
+    "Too many connections",
+  ].join("|"),
+);
+
+/** The message with which a server begins to serve. Its group is the role. */
+const SERVING_STATE = /Peer state changed: (leading|following|observing) - broadcast/;
+
+/** The exception by which one end of a connection gives up the other for its silence. */
+const TIMEOUT_EXCEPTION = "SocketTimeoutException";
+
+/** Refused connections are at first retried several times per second; one per second is kept. */
+const MIN_REFUSAL_INTERVAL_MS = 1000;
+const MAX_REFUSALS = 10_000;
+
+/** The reason for giving up a leader after this long a silence, as Zoetrope's own log words it. */
 export function silence(ms: number): string {
   return `${SILENCE_REASON_PREFIX}${ms} ms`;
 }
 
 /**
- * State while reading one server's log, because Apache writes some information in several lines.
+ * The parser of one server's log. It has state, because Apache spreads some events over several
+ * lines.
  */
 export class ApacheLog {
   readonly #record: LogRecord;
-  /** Ids of learners by the thread that serves them. */
+
+  /** A leader's learners (followers and observers), by the name of the thread that serves each. */
   readonly #learners = new Map<string, { readonly sid: number; isSilent: boolean }>();
-  /** Called with the exception that follows a message. */
-  #exception: ((text: string) => void) | null = null;
+
+  /** Set by a message whose meaning depends on the exception that follows it in the next line. */
+  #onException: ((text: string) => void) | null = null;
+  /** The epoch of this server's latest leadership. */
   #epoch: number | null = null;
+
   /**
    * Whether the server has been synchronized since its last role. After a reconfig the log shows
    * the new role first with the phase of the old one: "leading - broadcast".
    */
   #isSynchronized = true;
+
   #tickMs = 0;
   #syncLimit = 0;
+
   /**
-   * When this server found that no process listened on another's election port, by that server's
-   * id.
+   * The times at which this server found that no process listened on another server's election
+   * port, by that server's id.
    */
   readonly refusals = new Map<number, number[]>();
 
@@ -55,62 +97,72 @@ export class ApacheLog {
     return this.#tickMs * this.#syncLimit;
   }
 
-  /** A line without a time: part of the stack trace that belongs to the line before. */
+  /** Reads the first line of a stack trace, which belongs to the previous message. */
   continued(text: string): void {
-    this.#exception?.(text);
-    this.#exception = null;
+    this.#onException?.(text);
+    this.#onException = null;
   }
 
+  /** Reads a message that `APACHE_TELLING` has matched. */
   line(atMs: number, thread: string, message: string): void {
-    this.#exception = null;
+    this.#onException = null;
     const record = this.#record;
-    const number = (pattern: RegExp): number => Number(pattern.exec(message)?.[1] ?? 0);
+    const numberIn = (pattern: RegExp): number => Number(pattern.exec(message)?.[1] ?? 0);
+
     if (message.startsWith("Starting quorum peer") || message === "Starting server") {
       this.#learners.clear();
       record.starts(atMs, []);
     } else if (message.startsWith("Peer state changed")) {
-      this.#state(atMs, message);
+      this.#stateChanged(atMs, message);
     } else if (message.endsWith("ing the leader")) {
+      // "Exception when following the leader", or "… observing the leader".
       this.#leaderLost(atMs);
     } else if (message.startsWith("Shutdown called")) {
       this.#leadingEnds(atMs, message);
     } else if (message.includes("not the designated leader")) {
       this.#roleEnds(atMs, { type: "REPLACED", reason: message });
     } else if (message.startsWith("Severe unrecoverable")) {
-      this.#severe(atMs);
+      this.#severeError(atMs);
     } else if (message.startsWith("Have quorum of supporters")) {
-      const [, supporters = ""] = /sids: \[\[?([\d, ]*)\]/.exec(message) ?? [];
-      record.voter(atMs, supporters.split(",").map(Number));
-      // The upper half of a zxid is its epoch.
-      this.#epoch = Number(BigInt(/zxid: (0x[0-9a-f]+)/.exec(message)?.[1] ?? 0) >> 32n);
+      this.#quorumFormed(atMs, message);
     } else if (thread.startsWith("LearnerHandler")) {
-      this.#learner(atMs, thread, message);
+      this.#learnerMessage(atMs, thread, message);
     } else if (message.startsWith("Cannot open channel to ")) {
-      this.#refused(atMs, number(/channel to (\d+)/));
+      this.#channelFailed(atMs, numberIn(/channel to (\d+)/));
     } else if (message.startsWith("tickTime set to")) {
-      this.#tickMs = number(/(\d+)/);
+      this.#tickMs = numberIn(/(\d+)/);
     } else if (message.startsWith("syncLimit set to")) {
-      this.#syncLimit = number(/(\d+)/);
+      this.#syncLimit = numberIn(/(\d+)/);
     } else if (message.startsWith("fsync-ing")) {
-      record.note("slow disk", atMs, { value: number(/took (\d+)ms/) });
+      record.note("slow disk", atMs, { value: numberIn(/took (\d+)ms/) });
     } else if (message.startsWith("Expiring session")) {
       record.note("sessions expired", atMs);
     } else if (message.includes("Too many connections from")) {
       // Apache counts repetitions: "[13 times] Message: …".
-      const count = number(/^\[(\d+) times\]/) || 1;
-      record.note("connections refused", atMs, { count, value: number(/max is (\d+)/) });
+      const count = numberIn(/^\[(\d+) times\]/) || 1;
+      record.note("connections refused", atMs, { count, value: numberIn(/max is (\d+)/) });
     }
   }
 
-  #state(atMs: number, message: string): void {
+  /** A new leader names the voters that support it, and its zxid. */
+  #quorumFormed(atMs: number, message: string): void {
+    const [, supporters = ""] = /sids: \[\[?([\d, ]*)\]/.exec(message) ?? [];
+    this.#record.voter(atMs, supporters.split(",").map(Number));
+
+    // The upper half of a zxid is its epoch.
+    const zxid = BigInt(/zxid: (0x[0-9a-f]+)/.exec(message)?.[1] ?? 0);
+    this.#epoch = Number(zxid >> 32n);
+  }
+
+  #stateChanged(atMs: number, message: string): void {
     if (message.includes(" - synchronization")) this.#isSynchronized = true;
-    const [, role] = STATE.exec(message) ?? [];
-    if (role !== undefined && !this.#isSynchronized) return;
+
+    const [, role] = SERVING_STATE.exec(message) ?? [];
     if (role !== undefined) {
+      if (!this.#isSynchronized) return;
       this.#record.serves(atMs, role as Role, role === "leading" ? this.#epoch : null);
-    }
-    // The reason is in an earlier line; if there is none, it is unknown.
-    else if (message.includes(": looking")) {
+    } else if (message.includes(": looking")) {
+      // Usually an earlier line has ended the role with a reason. Otherwise the reason is unknown.
       this.#roleEnds(atMs, { type: "LEADER_LOST", reason: "" });
     }
   }
@@ -121,22 +173,28 @@ export class ApacheLog {
   }
 
   #leaderLost(atMs: number): void {
-    this.#exception = (text) => {
-      const reason = text.includes(SILENCE) ? silence(this.silenceMs) : text;
+    this.#onException = (text) => {
+      const reason = text.includes(TIMEOUT_EXCEPTION) ? silence(this.silenceMs) : text;
       this.#roleEnds(atMs, { type: "LEADER_LOST", reason });
     };
   }
 
   #leadingEnds(atMs: number, message: string): void {
     const isQuorumLost = message.includes("Not sufficient followers");
+
+    // If the log has not shown the role yet, only the loss of a quorum proves that the server led.
     const { role } = this.#record;
-    if (role !== "leading" && (role !== undefined || !isQuorumLost)) return;
+    const wasLeading = role === "leading" || (role === undefined && isQuorumLost);
+    if (!wasLeading) return;
+
     this.#roleEnds(atMs, { type: isQuorumLost ? "QUORUM_LOST" : "STEPPED_DOWN", reason: message });
   }
 
-  #severe(atMs: number): void {
-    this.#exception = (text) => {
+  /** A critical thread has died. An IOException means that the disk has failed. */
+  #severeError(atMs: number): void {
+    this.#onException = (text) => {
       if (!text.includes("IOException")) return;
+
       const isFull = text.includes("No space left on device");
       if (isFull) this.#record.note("full disk", atMs);
       this.#roleEnds(atMs, {
@@ -147,8 +205,10 @@ export class ApacheLog {
     };
   }
 
-  #learner(atMs: number, thread: string, message: string): void {
+  /** A message of the leader's thread for one learner: its arrival, an exception, or its end. */
+  #learnerMessage(atMs: number, thread: string, message: string): void {
     const [, kind, id] = /^(Follower|Observer) sid: (\d+)/.exec(message) ?? [];
+
     if (id !== undefined) {
       const sid = Number(id);
       this.#learners.set(thread, { sid, isSilent: false });
@@ -156,26 +216,29 @@ export class ApacheLog {
       if (kind === "Follower") this.#record.voter(atMs, [sid]);
       return;
     }
+
     const learner = this.#learners.get(thread);
     if (learner === undefined) return;
+
     if (message.includes("GOODBYE")) {
       this.#learners.delete(thread);
-      this.#record.learnerLeft(atMs, learner.sid, learner.isSilent);
+      this.#record.learnerLeft(atMs, learner.sid, { isSilent: learner.isSilent });
     } else {
-      this.#exception = (text) => {
-        learner.isSilent = text.includes(SILENCE);
+      this.#onException = (text) => {
+        learner.isSilent = text.includes(TIMEOUT_EXCEPTION);
       };
     }
   }
 
-  #refused(atMs: number, sid: number): void {
-    this.#exception = (text) => {
+  /** A connection to the election port of server `sid` could not be opened. */
+  #channelFailed(atMs: number, sid: number): void {
+    this.#onException = (text) => {
       if (!text.includes("Connection refused")) return;
+
       const times = this.refusals.get(sid) ?? [];
       this.refusals.set(sid, times);
-      // At first, the attempts are repeated several times per second.
-      if (atMs - (times.at(-1) ?? 0) >= 1000) times.push(atMs);
-      if (times.length > 10_000) times.splice(0, 5000);
+      if (atMs - (times.at(-1) ?? 0) >= MIN_REFUSAL_INTERVAL_MS) times.push(atMs);
+      if (times.length > MAX_REFUSALS) times.splice(0, MAX_REFUSALS / 2);
     };
   }
 }

@@ -25,7 +25,8 @@ afterEach(() => vi.restoreAllMocks());
 afterAll(() => rmSync(folder, { recursive: true }));
 
 const HEADER =
-  '[1,"server",{"format":1,"self":1,"standalone":false,"kind":"participant","forceSync":true,"beganMs":1000,"quorum":{"voters":[1,2,3]}}]\n';
+  '[1,"server",{"format":1,"self":1,"standalone":false,"kind":"participant",' +
+  '"forceSync":true,"beganMs":1000,"quorum":{"voters":[1,2,3]}}]\n';
 const file = (name: string, text: string): string => {
   writeFileSync(join(folder, name), text);
   return join(folder, name);

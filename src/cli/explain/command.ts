@@ -1,6 +1,10 @@
 /**
- * `zoetrope explain FILE…`: reads the traces and logs of an ensemble's servers and reports
- * incidents with their causes.
+ * `zoetrope explain FILE…`: reads the traces and logs of an ensemble's servers, and reports its
+ * outages ("incidents") with their causes, and other events worth knowing ("notes").
+ *
+ * A trace is a server's detailed record of the steps of its statecharts. Ordinary logs are
+ * translated into the same steps, so that one analysis (src/common/incidents) serves both. Its
+ * input is a list of *incarnations*: runs of a server's process, from start to end.
  */
 
 import { createReadStream, writeFileSync } from "node:fs";
@@ -20,12 +24,13 @@ import { decodeTraceLine } from "./trace-decoder.ts";
 
 const command = commandLine(
   "zoetrope explain",
-  `Shows when an ensemble had no leader, which servers were unavailable, and why: a server was killed, stopped, paused,
-  removed from the configuration or disconnected from the others, or its disk failed. Logs also show who led, slow and
-  full disks, expired sessions and refused connections. If the files do not show the cause, the report says so.
+  `Shows when an ensemble had no leader, which servers were unavailable, and why: a server was
+  killed, stopped, paused, removed from the configuration or disconnected from the others, or its
+  disk failed. Logs also show who led, slow and full disks, expired sessions and refused
+  connections. If the files do not show the cause, the report says so.
 
-  Traces show more causes than logs. Give the files of all servers to find all causes. Apache's logs contain no time
-  zone; their times are read as UTC.`,
+  Traces show more causes than logs. Give the files of all servers to find all causes. Apache's logs
+  contain no time zone; their times are read as UTC.`,
 )
   .argument(
     "<files...>",
@@ -45,7 +50,7 @@ async function explain(
   const logs: LogReader[] = [];
   for (const file of files) {
     try {
-      const reader = await read(file);
+      const reader = await readTraceOrLog(file);
       if (reader instanceof LogReader) {
         logs.push(reader);
       } else {
@@ -56,6 +61,7 @@ async function explain(
       throw new UsageError(`${file} cannot be read: ${(error as Error).message}`);
     }
   }
+
   const logged = joinLogs(logs);
   // If there are a trace and a log of the same server, the trace is used, because it contains more.
   const incarnations = [
@@ -67,8 +73,10 @@ async function explain(
   if (incarnations.length === 0 && logged.notes.length === 0) {
     throw new UsageError(`No trace or log of a server is in ${files.join(", ")}.`);
   }
+
   const incidents = incidentsOf(incarnations);
   const notes = [...logged.notes, ...leaderlessOf(incarnations, incidents)];
+
   if (page !== undefined) writePage(page, recordingOf(incarnations, incidents, notes));
   process.stdout.write(
     json ? jsonLines(incidents, notes) : reportText(incidents, notes, incarnations),
@@ -76,20 +84,21 @@ async function explain(
   return 0;
 }
 
-/** Writes the live page with the recording in it. */
+/** Writes a copy of the server's live page, with the recording embedded for the page to replay. */
 function writePage(file: string, recording: Recording): void {
   const page = builtFile("live.html");
   if (page === null) throw new UsageError("The page is not built: npm run build builds it.");
+
+  // "<" is escaped so that a text from a log cannot end the script element.
   const data = JSON.stringify(recording).replaceAll("<", "\\u003c");
   const element = `<script type="application/json" id="recording">${data}</script>`;
+
+  // The replacement is a function, because in a replacement text patterns such as $& are expanded.
+  const html = page.replace("<body>", () => `<body>\n${element}`);
+
   try {
-    // The page's own script contains patterns such as $&, which a replacement text would expand.
-    writeFileSync(
-      file,
-      page.replace("<body>", () => `<body>\n${element}`),
-      // The page contains what the logs and traces contain.
-      { mode: 0o600 },
-    );
+    // Only the owner may read the page, because it contains what the logs and traces contain.
+    writeFileSync(file, html, { mode: 0o600 });
   } catch (error) {
     throw new UsageError(`${file} cannot be written: ${(error as Error).message}`);
   }
@@ -101,46 +110,54 @@ function writePage(file: string, recording: Recording): void {
  */
 const PER_PACKET_LINE = /^\[\d+,"(in|out|log|apply|ask|done|disk)"/;
 
-/** Recognises a trace or a log by its first line. */
-async function read(file: string): Promise<IncarnationReader | LogReader> {
-  let reader: IncarnationReader | LogReader | null = null;
-  let number = 0;
-  /**
-   * The error of an incomplete line. A server that is killed leaves one at the end, or before its
-   * next start.
-   */
-  let torn: unknown = null;
-  for await (const line of createInterface({
+/** A line of a trace is a JSON array that begins with its number and its kind. */
+const TRACE_LINE = /^\[\d+,"/;
+
+/** Reads a file as a trace or as a log, depending on its first line. */
+async function readTraceOrLog(file: string): Promise<IncarnationReader | LogReader> {
+  const lines = createInterface({
     input: createReadStream(file),
     crlfDelay: Number.POSITIVE_INFINITY,
-  })) {
-    number++;
-    if (torn !== null && !line.startsWith('[1,"server"')) throw torn;
-    torn = null;
-    reader ??= /^\[\d+,"/.test(line) ? new IncarnationReader() : new LogReader();
+  });
+  let reader: IncarnationReader | LogReader | null = null;
+  let lineNumber = 0;
+  let tornLineError: unknown = null;
+
+  for await (const line of lines) {
+    lineNumber++;
+
+    // A server that is killed may leave an incomplete line in its trace. That is no damage if the
+    // file ends there, or continues with the next start of the server.
+    if (tornLineError !== null && !line.startsWith('[1,"server"')) throw tornLineError;
+    tornLineError = null;
+
+    reader ??= TRACE_LINE.test(line) ? new IncarnationReader() : new LogReader();
     if (reader instanceof LogReader) {
       reader.line(line);
     } else if (!PER_PACKET_LINE.test(line)) {
       try {
-        reader.readLine(decodeTraceLine(line, file, number));
+        reader.readLine(decodeTraceLine(line, file, lineNumber));
       } catch (error) {
-        if (line.endsWith("]")) throw error;
-        torn = error;
+        const isComplete = line.endsWith("]");
+        if (isComplete) throw error;
+        tornLineError = error;
       }
     }
   }
+
   if (reader instanceof LogReader && !reader.isLog) {
     throw new Error("it is neither a trace nor a log of Zoetrope or Apache ZooKeeper");
   }
   return reader ?? new LogReader();
 }
 
+/** An incident or a note with its sentence. `--json` also prints all its other fields. */
 interface Finding {
   readonly fromMs: number;
   readonly text: string;
 }
 
-/** Incidents and notes by time. */
+/** Incidents and notes, ordered by time. */
 function findingsOf(incidents: readonly Incident[], notes: readonly Note[]): Finding[] {
   return [
     ...incidents.map((incident) => ({ ...incident, text: sentenceOf(incident) })),
@@ -148,6 +165,7 @@ function findingsOf(incidents: readonly Incident[], notes: readonly Note[]): Fin
   ].sort((a, b) => a.fromMs - b.fromMs);
 }
 
+/** One line for each finding, followed by remarks on what the files show as a whole. */
 function reportText(
   incidents: readonly Incident[],
   notes: readonly Note[],
@@ -157,29 +175,36 @@ function reportText(
   const missing = [...new Set(incarnations.flatMap(({ voters }) => voters))].filter(
     (id) => !servers.includes(id),
   );
+
   const lines = findingsOf(incidents, notes).map(
     ({ fromMs, text }) => `${new Date(fromMs).toISOString()}  ${text}`,
   );
+
   if (incidents.length === 0) {
-    const led = incarnations.some(({ steps }) =>
+    const hasAnyoneLed = incarnations.some(({ steps }) =>
       steps.some(({ to }) => peerStates.matches(to, "leading.broadcast")),
     );
-    if (led && missing.length === 0) {
+    // A standalone server has the id 0, and is not expected to lead.
+    const isEnsemble = servers.some((server) => server !== 0);
+
+    if (hasAnyoneLed && missing.length === 0) {
       lines.push(
         lines.length === 0
           ? "Nothing happened: the ensemble kept its leader."
           : "The ensemble kept its leader.",
       );
-    } else if (!led && servers.some((server) => server !== 0)) {
+    } else if (!hasAnyoneLed && isEnsemble) {
       lines.push("None of these servers has led.");
     }
   }
+
   if (missing.length > 0) {
     lines.push(
       `The traces or logs of servers ${missing.join(", ")} are missing, ` +
         "so some causes may be unknown.",
     );
   }
+
   return `${lines.map(escapeControls).join("\n")}\n`;
 }
 

@@ -278,7 +278,8 @@ test("leader changes are reported with their epochs, and restarts with the end o
 
 test("a leader that a reconfig removed from the voters", () => {
   const configuration =
-    'configuration="server.1=a:1:2:participant\\nserver.2=b:1:2:participant\\nserver.3=c:1:2:observer\\nversion=100000002"';
+    'configuration="server.1=a:1:2:participant\\nserver.2=b:1:2:participant\\n' +
+    'server.3=c:1:2:observer\\nversion=100000002"';
   const leader = [
     "2026-12-24T13:06:20.429Z INFO  leading server=3 epoch=1 tookMs=589",
     `2026-12-24T13:06:25.930Z INFO  the configuration has changed ${configuration}`,

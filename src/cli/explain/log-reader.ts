@@ -1,7 +1,12 @@
 /**
- * Reads servers' ordinary logs, of Zoetrope and of Apache ZooKeeper. A file may contain the logs of
- * several servers, as the output of `zoetrope start` does, and text before each line, such as a
- * container's name.
+ * Reads servers' ordinary logs, of Zoetrope and of Apache ZooKeeper, for `zoetrope explain`. The
+ * result is a list of *incarnations* (runs of a server's process, with the steps of its
+ * statecharts), like the one that a trace gives.
+ *
+ * A file may contain the logs of several servers, as the output of `zoetrope start` does. Each line
+ * may have text before it, such as a container's name; that text is called the line's *source*.
+ * This file decides which server a line belongs to, and apache-log.ts and zoetrope-log.ts interpret
+ * the line.
  */
 
 import { peerStates } from "../../../spec/peer/peer.machine.ts";
@@ -12,88 +17,117 @@ import { APACHE_LINE, APACHE_TELLING, ApacheLog, silence } from "./apache-log.ts
 import { type LogIncarnation, LogRecord, UNKNOWN_STATE } from "./log-record.ts";
 import { readZoetropeLine, ZOETROPE_LINE, zoetropeServer } from "./zoetrope-log.ts";
 
+/** The time of a log message, in either format. */
 const TIME = /\d{4}-\d\d-\d\d[ T]\d\d:\d\d:\d\d[.,]\d{3}/;
+
 /** Times of a container's or the system's log, which may stand before a line. */
 const OTHER_TIMES = /\d{4}-\d\d-\d\dT\S+|[A-Z][a-z]{2} +\d+ \d\d:\d\d:\d\d/g;
-/** The prefix of `zoetrope start`. */
-const STARTED = /^\[(\d+)\] /;
+
+/** The source with which `zoetrope start` marks the lines of each server: "[2] ". */
+const START_COMMAND_PREFIX = /^\[(\d+)\] /;
+
 /** Maximum number of sources that are told apart in one file. */
 const MAX_SOURCES = 100;
 
 /** Reads the lines of one file. */
 export class LogReader {
-  /** Records by server id. A server whose id is not known yet has a negative number. */
+  /**
+   * What is known about each server, by id. A server whose id is not known yet has a negative key.
+   */
   readonly records = new Map<number, LogRecord>();
+  /** The parsers of Apache ZooKeeper's logs, by the same keys. */
   readonly apache = new Map<number, ApacheLog>();
+
   /** Whether a line of a known format was found. */
   isLog = false;
-  /** Servers by the text before their lines, because most lines do not contain a server id. */
+
+  /** The server of each source, because most lines do not contain a server id. */
   readonly #sources = new Map<string, number>();
-  /** The log to which the lines of a following stack trace belong. */
-  #continued: ApacheLog | null = null;
+  /**
+   * The Apache log that had the previous line. If a stack trace follows, it belongs to that log.
+   */
+  #previousLog: ApacheLog | null = null;
 
   line(line: string): void {
-    const text = line.startsWith('{"log":') ? unpacked(line) : line;
+    const text = line.startsWith('{"log":') ? unwrapDockerLine(line) : line;
+
+    // A line without a time continues the previous message. Only the first such line matters, which
+    // names the exception.
     if (!TIME.test(text)) {
-      this.#continued?.continued(text);
-      this.#continued = null;
+      this.#previousLog?.continued(text);
+      this.#previousLog = null;
       return;
     }
-    this.#continued = null;
+    this.#previousLog = null;
+
+    // Logs are long, so irrelevant lines are skipped cheaply. Zoetrope's times end with "Z".
     if (this.isLog && !APACHE_TELLING.test(text) && !text.includes("Z ")) return;
+
+    // A message may quote a client's text that looks like a line of the other format, so the match
+    // that begins first counts.
     const apache = APACHE_LINE.exec(text);
     const zoetrope = ZOETROPE_LINE.exec(text);
-    // A message may quote a client's text that looks like a line of the other format.
     if (apache !== null && (zoetrope === null || apache.index < zoetrope.index)) {
-      this.#apache(apache);
+      this.#readApacheLine(apache);
     } else if (zoetrope !== null) {
-      this.#zoetrope(zoetrope);
+      this.#readZoetropeLine(zoetrope);
     }
   }
 
-  #apache(line: RegExpExecArray): void {
+  #readApacheLine(line: RegExpExecArray): void {
     this.isLog = true;
     const [, time = "", myid = "", thread = "", message = ""] = line;
+
+    // Depending on the log's format, the id is in a field, in the thread's name or in a message.
     const id =
       myid ||
       (/\[myid=(\d+)\]/.exec(thread) ?? /^Starting quorum peer, myid=(\d+)/.exec(message))?.[1];
     const server = this.#serverOf(sourceOf(line), id ? Number(id) : null);
     if (!APACHE_TELLING.test(message)) return;
+
     let log = this.apache.get(server);
     if (log === undefined) {
-      log = new ApacheLog(this.#record(server, "ended"));
+      log = new ApacheLog(this.#recordOf(server, "ended"));
       this.apache.set(server, log);
     }
-    log.line(Date.parse(`${time.replace(" ", "T").replace(",", ".")}Z`), thread, message);
-    this.#continued = log;
+
+    // Apache's times have no zone, and are read as UTC.
+    const atMs = Date.parse(`${time.replace(" ", "T").replace(",", ".")}Z`);
+    log.line(atMs, thread, message);
+    this.#previousLog = log;
   }
 
-  #zoetrope(line: RegExpExecArray): void {
+  #readZoetropeLine(line: RegExpExecArray): void {
     this.isLog = true;
     const [, time = "", message = ""] = line;
+
     const source = sourceOf(line);
-    const id = STARTED.exec(source)?.[1] ?? zoetropeServer(message);
+    const id = START_COMMAND_PREFIX.exec(source)?.[1] ?? zoetropeServer(message);
     const server = this.#serverOf(source, id === null ? null : Number(id));
-    readZoetropeLine(this.#record(server, "killed"), Date.parse(time), message);
+    readZoetropeLine(this.#recordOf(server, "killed"), Date.parse(time), message);
   }
 
-  /** @param id server id in the line, or null */
+  /** The key of the server that wrote a line. `id` is the server id in the line, if it has one. */
   #serverOf(source: string, id: number | null): number {
     const known = this.#sources.get(source);
     if (known !== undefined && (id === null || id === known)) return known;
+
     if (this.#sources.size >= MAX_SOURCES) this.#sources.clear();
     const server = id ?? -1 - this.#sources.size;
     this.#sources.set(source, server);
-    // If a log begins after a rotation, the server id appears only later.
-    if (known !== undefined && known < 0 && !this.records.has(server)) this.#name(known, server);
+
+    // If a log begins after a rotation, the server id appears only later. What was read until then
+    // belongs to that server.
+    if (known !== undefined && known < 0 && !this.records.has(server)) this.#rekey(known, server);
     return server;
   }
 
-  #name(nameless: number, server: number): void {
-    const record = this.records.get(nameless);
-    const apache = this.apache.get(nameless);
-    this.records.delete(nameless);
-    this.apache.delete(nameless);
+  #rekey(provisionalKey: number, server: number): void {
+    const record = this.records.get(provisionalKey);
+    const apache = this.apache.get(provisionalKey);
+    this.records.delete(provisionalKey);
+    this.apache.delete(provisionalKey);
+
     if (record !== undefined) {
       record.server = server;
       this.records.set(server, record);
@@ -101,9 +135,10 @@ export class LogReader {
     if (apache !== undefined) this.apache.set(server, apache);
   }
 
-  #record(server: number, unannounced: "killed" | "ended"): LogRecord {
+  #recordOf(server: number, unannounced: "killed" | "ended"): LogRecord {
     const known = this.records.get(server);
     if (known !== undefined) return known;
+
     const record = new LogRecord(Math.max(server, 0), unannounced);
     this.records.set(server, record);
     return record;
@@ -116,7 +151,7 @@ function sourceOf({ input, index }: RegExpExecArray): string {
 }
 
 /** Docker stores each line as JSON: `{"log":"…\n","stream":"stdout","time":"…"}`. */
-function unpacked(line: string): string {
+function unwrapDockerLine(line: string): string {
   try {
     return (JSON.parse(line) as { log: string }).log.trimEnd();
   } catch {
@@ -124,51 +159,76 @@ function unpacked(line: string): string {
   }
 }
 
-/** Joins what several files tell: a server's log may be divided into files, in any order. */
+/**
+ * Combines the contents of several files. A server's log may be divided into files, in any order.
+ */
 export function joinLogs(readers: readonly LogReader[]): {
   incarnations: readonly Incarnation[];
   notes: readonly Note[];
 } {
   const records = readers.flatMap((reader) => [...reader.records.values()]);
-  const incarnations: LogIncarnation[] = [];
-  for (const incarnation of records
+  const incarnations = joinIncarnations(records);
+
+  // Apache's logs do not contain the list of voters, but each names some of them.
+  const namedVoters = new Set(incarnations.flatMap((incarnation) => incarnation.voters));
+  const voters = [...namedVoters].sort((a, b) => a - b);
+  for (const incarnation of incarnations) incarnation.voters = voters;
+
+  // What one of Apache's logs lacks may be in the log of another server.
+  const apacheLogs = readers.flatMap((reader) => [...reader.apache.values()]);
+  for (const log of apacheLogs) confirmEnds(incarnations, log.refusals);
+  fillInSilence(incarnations, Math.max(0, ...apacheLogs.map(({ silenceMs }) => silenceMs)));
+
+  return { incarnations, notes: records.flatMap(({ notes }) => notes) };
+}
+
+/** Orders the incarnations by time, and joins the parts of those that span several files. */
+function joinIncarnations(records: readonly LogRecord[]): LogIncarnation[] {
+  const parts = records
     .flatMap((record) => record.incarnations)
-    .sort((a, b) => a.beganMs - b.beganMs)) {
-    const previous = incarnations.findLast(({ server }) => server === incarnation.server);
-    if (previous === undefined || incarnation.hasStart) {
-      if (previous?.causeIfRecordEnds === "log ends") {
-        previous.causeIfRecordEnds = unannouncedEnd(records, incarnation.server);
-      }
-      incarnations.push(incarnation);
+    .sort((a, b) => a.beganMs - b.beganMs);
+
+  const incarnations: LogIncarnation[] = [];
+  for (const part of parts) {
+    const previous = incarnations.findLast(({ server }) => server === part.server);
+    if (previous !== undefined && !part.hasStart) {
+      appendPart(previous, part);
       continue;
     }
-    const state = previous.steps.findLast(({ chart }) => chart === "peer")?.to ?? UNKNOWN_STATE;
-    for (const step of incarnation.steps) {
-      previous.steps.push(
-        step.from === UNKNOWN_STATE ? { ...step, from: state, to: step.to || state } : step,
-      );
+
+    // A new start shows that the previous process has ended, and not only its log file.
+    if (previous?.causeIfRecordEnds === "log ends") {
+      previous.causeIfRecordEnds = unannouncedEnd(records, part.server);
     }
-    previous.voters.push(...incarnation.voters);
-    previous.stopped ||= incarnation.stopped;
-    previous.causeIfRecordEnds = incarnation.causeIfRecordEnds;
+    incarnations.push(part);
   }
-  // Apache's logs do not contain the list of voters, but each names some of them.
-  const voters = [...new Set(incarnations.flatMap((incarnation) => incarnation.voters))].sort(
-    (a, b) => a - b,
-  );
-  for (const incarnation of incarnations) incarnation.voters = voters;
-  const apache = readers.flatMap((reader) => [...reader.apache.values()]);
-  for (const log of apache) proveEnds(incarnations, log.refusals);
-  measureSilence(incarnations, Math.max(0, ...apache.map(({ silenceMs }) => silenceMs)));
-  return { incarnations, notes: records.flatMap(({ notes }) => notes) };
+  return incarnations;
+}
+
+/** Continues an incarnation with what a later log file says about the same process. */
+function appendPart(incarnation: LogIncarnation, part: LogIncarnation): void {
+  // The later file does not say in which state it begins, but the earlier one does.
+  const state = incarnation.steps.findLast(({ chart }) => chart === "peer")?.to ?? UNKNOWN_STATE;
+  for (const step of part.steps) {
+    incarnation.steps.push(
+      step.from === UNKNOWN_STATE ? { ...step, from: state, to: step.to || state } : step,
+    );
+  }
+
+  incarnation.voters.push(...part.voters);
+  incarnation.stopped ||= part.stopped;
+  incarnation.causeIfRecordEnds = part.causeIfRecordEnds;
 }
 
 function unannouncedEnd(records: readonly LogRecord[], server: number): "killed" | "ended" {
   return records.find((record) => record.server === server)?.unannounced ?? "ended";
 }
 
-/** A log names the time limits only at a start, but they are the same for the whole ensemble. */
-function measureSilence(incarnations: readonly LogIncarnation[], ms: number): void {
+/**
+ * Completes the steps in which a follower gave up a silent leader after an unknown time. A log
+ * names that time limit only at a start, but it is the same for the whole ensemble.
+ */
+function fillInSilence(incarnations: readonly LogIncarnation[], ms: number): void {
   for (const { steps } of incarnations) {
     for (const [at, step] of steps.entries()) {
       if (step.event["reason"] === silence(0)) {
@@ -178,8 +238,12 @@ function measureSilence(incarnations: readonly LogIncarnation[], ms: number): vo
   }
 }
 
-/** A server whose log ends has ended too if nothing listens on its election port afterwards. */
-function proveEnds(
+/**
+ * If a server's log ends, its process may still have been running. It has certainly ended if
+ * another server later found that nothing listened on its election port. `refusals` has those
+ * times, by server id.
+ */
+function confirmEnds(
   incarnations: readonly LogIncarnation[],
   refusals: ReadonlyMap<number, readonly number[]>,
 ): void {
@@ -192,8 +256,8 @@ function proveEnds(
   }
 }
 
-/** Servers notice the same incident within this time, in ms. */
-const TOGETHER_MS = 3000;
+/** Servers notice the same incident within this time of each other. */
+const SAME_INCIDENT_MS = 3000;
 
 /**
  * Finds periods in which a server had no leader and which no incident explains, because the
@@ -206,23 +270,29 @@ export function leaderlessOf(
   const notes: Note[] = [];
   for (const { server, steps } of incarnations) {
     let lostMs: number | null = null;
+
     for (const step of steps) {
       const { chart, from, to, event, atMs } = step;
       if (chart !== "peer" || isChangeOfMaster(step)) continue;
+
       if (!peerStates.matches(from, "leading.broadcast") && event.type === "LEADER_LOST") {
         lostMs ??= atMs;
       }
       if (!peerStates.hasTag(to, "established") || lostMs === null) continue;
+
+      // The server has a leader again, which ends the period.
       const fromMs = lostMs;
       const toMs = atMs;
       lostMs = null;
-      const isTold = incidents.some(
-        (incident) =>
-          incident.fromMs - TOGETHER_MS <= toMs &&
-          (incident.toMs ?? Number.POSITIVE_INFINITY) + TOGETHER_MS >= fromMs,
-      );
-      if (!isTold) notes.push({ kind: "without leader", server, fromMs, toMs, count: 1, value: 0 });
+      if (incidents.some((incident) => overlaps(incident, fromMs, toMs))) continue;
+
+      notes.push({ kind: "without leader", server, fromMs, toMs, count: 1, value: 0 });
     }
   }
   return notes;
+}
+
+function overlaps(incident: Incident, fromMs: number, toMs: number): boolean {
+  const incidentToMs = incident.toMs ?? Number.POSITIVE_INFINITY;
+  return incident.fromMs - SAME_INCIDENT_MS <= toMs && incidentToMs + SAME_INCIDENT_MS >= fromMs;
 }

@@ -1,6 +1,11 @@
 /**
- * What a log tells about one server, as steps of the same charts that a trace contains. Logs say
- * less than traces: only who led or followed, when that ended, and which learners a leader had.
+ * Collects what one log file says about one server, for `zoetrope explain`. The parsers of the log
+ * formats call a method for each relevant message.
+ *
+ * The analysis works on the steps of a server's statecharts, as a trace records them. So this class
+ * makes up the steps that the server must have taken, and groups them by *incarnation*: one run of
+ * the server's process. Logs say less than traces: only who led or followed, when that ended, and
+ * which learners (followers and observers) a leader had.
  */
 
 import type { StateOf } from "../../../spec/chart-states.ts";
@@ -14,8 +19,8 @@ import { type Note, NoteCollector } from "../../common/incidents/notes.ts";
 export type Role = "leading" | "following" | "observing";
 
 /**
- * Maximum number of steps and processes kept per file and server, so that memory is bounded; the
- * latest are kept.
+ * At least this many of the latest steps and incarnations are kept, and at most twice as many, so
+ * that a long log cannot exhaust the memory.
  */
 const MAX_KEPT = 20_000;
 
@@ -28,9 +33,10 @@ type StateName =
   | StateOf<typeof suspicionMachine>
   | typeof UNKNOWN_STATE;
 
-/** The log does not show the states between two roles; this one takes the longest. */
+/** A log does not show the states between two roles. This is the one that lasts longest. */
 const WITHOUT_ROLE = "looking.voting";
 
+/** An incarnation that is still being put together from logs. */
 export interface LogIncarnation extends Incarnation {
   voters: number[];
   causeIfRecordEnds: Incarnation["causeIfRecordEnds"];
@@ -41,16 +47,23 @@ export interface LogIncarnation extends Incarnation {
 export class LogRecord {
   /** Server id; 0 while it is unknown, and for a standalone server. */
   server: number;
-  /** How the previous process ended, if this start has no shutdown before it. */
+
+  /**
+   * How a process has ended if the log shows a new start but no shutdown. Zoetrope logs each
+   * shutdown, so its process was "killed". Apache ZooKeeper logs none, so it has just "ended".
+   */
   readonly unannounced: "killed" | "ended";
+
   readonly #incarnations: LogIncarnation[] = [];
   readonly #notes = new NoteCollector();
+
   /**
    * null: neither leads nor follows; undefined: unknown, because the log begins while the process
    * is running.
    */
   #role: Role | null | undefined;
-  /** Number of steps and processes. */
+
+  /** The number of steps and incarnations that are kept. */
   #kept = 0;
 
   constructor(server: number, unannounced: "killed" | "ended") {
@@ -58,6 +71,7 @@ export class LogRecord {
     this.unannounced = unannounced;
   }
 
+  /** Copies with the current server id, which may have been unknown when the steps were added. */
   get incarnations(): readonly LogIncarnation[] {
     const { server } = this;
     return this.#incarnations.map((incarnation) => ({
@@ -75,11 +89,15 @@ export class LogRecord {
     return this.#role;
   }
 
+  /** A process of the server has started. */
   starts(atMs: number, voters: readonly number[]): void {
     const previous = this.#incarnations.at(-1);
     if (previous !== undefined) previous.causeIfRecordEnds = this.unannounced;
+
     this.#role = null;
-    this.#begin(atMs, true).voters.push(...voters);
+    const incarnation = this.#beginIncarnation(atMs, { hasStart: true });
+    incarnation.voters.push(...voters);
+
     const after = previous?.stopped ? "stopped" : this.unannounced;
     this.#notes.add({
       kind: "starts",
@@ -91,17 +109,20 @@ export class LogRecord {
 
   /** The server was asked to stop. */
   stops(atMs: number): void {
-    this.#life(atMs).stopped = true;
+    this.#currentIncarnation(atMs).stopped = true;
     this.note("stops", atMs);
   }
 
+  /** The server is synchronized and begins to serve in this role. */
   serves(atMs: number, role: Role, epoch: number | null): void {
     if (this.#role === role) return;
+
     this.#step(atMs, "peer", `${role}.synchronization`, `${role}.broadcast`, {
       type: "SERVING",
       epoch,
     });
     this.#role = role;
+
     this.voter(atMs, role === "observing" ? [] : [this.server]);
     if (role === "leading" && epoch !== null) this.note("leads", atMs, { value: epoch });
   }
@@ -109,14 +130,15 @@ export class LogRecord {
   /** The server stops leading or following because of this event. */
   roleEnds(atMs: number, event: RecordedStep["event"]): void {
     if (this.#role === null) return;
+
     const from = this.#role === undefined ? UNKNOWN_STATE : (`${this.#role}.broadcast` as const);
     this.#step(atMs, "peer", from, WITHOUT_ROLE, event);
     this.#role = null;
   }
 
   /**
-   * The server doubts its leader, which may be itself, for this reason of
-   * spec/suspicion/cluster-view.ts.
+   * The server suspects that its leader, which may be the server itself, has failed. `failing` is
+   * the reason, in the words of spec/suspicion/cluster-view.ts.
    */
   suspects(atMs: number, failing: string | undefined): void {
     this.#step(atMs, "suspicion", "leader.trusting", "leader.suspecting", {
@@ -129,7 +151,10 @@ export class LogRecord {
     this.#step(atMs, `learner.${sid}`, "awaitingStart", "streaming", { type: "FOLLOWERINFO", sid });
   }
 
-  learnerLeft(atMs: number, sid: number, isSilent: boolean): void {
+  /**
+   * `isSilent`: whether the leader gave the learner up for its silence; otherwise the link broke.
+   */
+  learnerLeft(atMs: number, sid: number, { isSilent }: { readonly isSilent: boolean }): void {
     const type = isSilent ? "LEARNER_SILENT" : "LINK_CLOSED";
     this.#step(atMs, `learner.${sid}`, "streaming", "closed", { type });
   }
@@ -147,18 +172,19 @@ export class LogRecord {
     return voters.length > 0 && !voters.includes(this.server);
   }
 
-  /** Servers that take part in elections, as far as the log names them. */
+  /** The log names these servers as voters. */
   voter(atMs: number, ids: readonly number[]): void {
-    const { voters } = this.#life(atMs);
+    const { voters } = this.#currentIncarnation(atMs);
     for (const id of ids) if (!voters.includes(id)) voters.push(id);
   }
 
+  /** Adds a note: an event for the operator that is not an outage, such as a slow disk. */
   note(
-    kind: Parameters<NoteCollector["add"]>[0]["kind"],
+    kind: Note["kind"],
     fromMs: number,
-    more: { readonly count?: number; readonly value?: number } = {},
+    details: { readonly count?: number; readonly value?: number } = {},
   ): void {
-    this.#notes.add({ kind, server: this.server, fromMs, ...more });
+    this.#notes.add({ kind, server: this.server, fromMs, ...details });
   }
 
   #step(
@@ -168,16 +194,17 @@ export class LogRecord {
     to: StateName,
     event: RecordedStep["event"],
   ): void {
-    const { steps } = this.#life(atMs);
+    const { steps } = this.#currentIncarnation(atMs);
     steps.push({ atMs, server: this.server, chart, from, to, event });
-    this.#keep();
+    this.#countAndTrim();
   }
 
-  #life(atMs: number): LogIncarnation {
-    return this.#incarnations.at(-1) ?? this.#begin(atMs, false);
+  /** If the log has shown no start yet, an incarnation begins with the first relevant line. */
+  #currentIncarnation(atMs: number): LogIncarnation {
+    return this.#incarnations.at(-1) ?? this.#beginIncarnation(atMs, { hasStart: false });
   }
 
-  #begin(beganMs: number, hasStart: boolean): LogIncarnation {
+  #beginIncarnation(beganMs: number, { hasStart }: { readonly hasStart: boolean }): LogIncarnation {
     const incarnation: LogIncarnation = {
       server: this.server,
       beganMs,
@@ -188,20 +215,24 @@ export class LogRecord {
       hasStart,
     };
     this.#incarnations.push(incarnation);
-    this.#keep();
+    this.#countAndTrim();
     return incarnation;
   }
 
-  /** Counts a new step or process, and forgets the oldest half if there are too many. */
-  #keep(): void {
-    if (++this.#kept <= 2 * MAX_KEPT) return;
+  /** Counts a new step or incarnation, and drops the older half if there are too many. */
+  #countAndTrim(): void {
+    this.#kept++;
+    if (this.#kept <= 2 * MAX_KEPT) return;
+
     while (this.#kept > MAX_KEPT) {
       const [oldest] = this.#incarnations;
       if (oldest === undefined) return;
+
       this.#kept -= oldest.steps.splice(0, this.#kept - MAX_KEPT).length;
-      if (oldest.steps.length > 0 || this.#incarnations.length === 1) continue;
-      this.#incarnations.shift();
-      this.#kept--;
+      if (oldest.steps.length === 0 && this.#incarnations.length > 1) {
+        this.#incarnations.shift();
+        this.#kept--;
+      }
     }
   }
 }

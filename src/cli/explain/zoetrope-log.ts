@@ -1,29 +1,44 @@
-/** Reads the log of a Zoetrope server (src/host/logging/logger.ts). */
+/**
+ * Interprets the log of a Zoetrope server for `zoetrope explain`, and reports what it finds to a
+ * `LogRecord`. A line has a time, a level, a message, and the message's data as `key=value` pairs
+ * (src/host/logging/logger.ts).
+ */
 import { MASTER_CHANGE_REASON_SUFFIX } from "../../common/incidents/incidents.ts";
 import type { LogRecord } from "./log-record.ts";
 
 /** `2026-12-24T12:45:01.728Z INFO  the leader is lost reason="…"` */
 export const ZOETROPE_LINE =
   /(\d{4}-\d\d-\d\dT\d\d:\d\d:\d\d\.\d{3}Z) (?:DEBUG|INFO|WARN|ERROR) +(.*)$/;
-const SERVER = /^(?:Zoetrope \S+ starts|serving|leading) server=(\d+)/;
+
+/** The messages that contain the id of the server that wrote them. */
+const NAMES_SERVER = /^(?:Zoetrope \S+ starts|serving|leading) server=(\d+)/;
+
 const STARTS = /^Zoetrope \S+ starts /;
+
 /** Messages with text that a client has chosen, which must not be taken for the server's words. */
 const QUOTES_CLIENT = /^audit |^A client's login is refused|its client expects the ensemble/;
-const FAILINGS: Readonly<Record<string, string>> = {
+
+/** The reasons for suspecting a leader, from the log's words back to those of the statechart. */
+const SUSPICION_REASONS: Readonly<Record<string, string>> = {
   "it does not reach a quorum": "no quorum",
   "its disk hangs or is full": "disk",
 };
-const LOST_FOR_GOOD = /^the server stops: (\w+): /;
+
+/** The message of a server that stops because its storage has failed. Its group is the code. */
+const STORAGE_FAILURE = /^the server stops: (\w+): /;
 
 /** The server that wrote a line, if the line names it. */
 export function zoetropeServer(message: string): number | null {
-  const [, id] = SERVER.exec(message) ?? [];
+  const [, id] = NAMES_SERVER.exec(message) ?? [];
   return id === undefined ? null : Number(id);
 }
 
+/** Reads one message with its data. Messages that say nothing about the ensemble are ignored. */
 export function readZoetropeLine(record: LogRecord, atMs: number, message: string): void {
   if (QUOTES_CLIENT.test(message)) return;
+
   const value = (key: string): string => valueIn(message, key);
+
   if (STARTS.test(message)) {
     record.starts(atMs, (value("voters").match(/\d+/g) ?? []).map(Number));
   } else if (message.startsWith("the server stops reason=")) {
@@ -46,7 +61,8 @@ export function readZoetropeLine(record: LogRecord, atMs: number, message: strin
   } else if (message.startsWith("synchronizing a learner ")) {
     record.learnerJoined(atMs, Number(value("sid")));
   } else if (message.startsWith("a learner left ")) {
-    record.learnerLeft(atMs, Number(value("sid")), value("reason") === "LEARNER_SILENT");
+    const isSilent = value("reason") === "LEARNER_SILENT";
+    record.learnerLeft(atMs, Number(value("sid")), { isSilent });
   } else if (message.includes("code=SLOW_FSYNC")) {
     record.note("slow disk", atMs, { value: Number(value("tookMs")) });
   } else if (message.includes("code=DISK_FULL")) {
@@ -64,18 +80,18 @@ export function readZoetropeLine(record: LogRecord, atMs: number, message: strin
   } else if (message.startsWith("heartbeats have decided ")) {
     record.note("appointed", atMs, { value: Number(value("leader")) });
   } else if (message.startsWith("the leader is suspected ")) {
-    record.suspects(atMs, FAILINGS[value("reason")]);
+    record.suspects(atMs, SUSPICION_REASONS[value("reason")]);
   } else if (message.startsWith("sessions expired ")) {
     record.note("sessions expired", atMs, { count: Number(value("count")) });
   } else if (message.includes("(maxClientCnxns)")) {
     const [, limit] = /more than (\d+) from/.exec(message) ?? [];
-    // A message that is repeated too often is only counted.
+    // The logger replaces frequent repetitions of a message by their number, `suppressed`.
     record.note("connections refused", atMs, {
       count: Number(value("suppressed") || 1),
       value: Number(limit),
     });
   } else {
-    const [, code] = LOST_FOR_GOOD.exec(message) ?? [];
+    const [, code] = STORAGE_FAILURE.exec(message) ?? [];
     if (code !== undefined) record.roleEnds(atMs, { type: "STORAGE_FAILED", code });
   }
 }
@@ -85,6 +101,8 @@ function valueIn(message: string, key: string): string {
   const [, quoted, plain] =
     new RegExp(` ${key}=(?:("(?:[^"\\\\]|\\\\.)*")|(\\S*))`).exec(message) ?? [];
   if (quoted === undefined) return plain ?? "";
+
+  // A quoted value is a JSON string.
   try {
     return JSON.parse(quoted) as string;
   } catch {
@@ -92,7 +110,7 @@ function valueIn(message: string, key: string): string {
   }
 }
 
-/** Ids in lines like `server.1=host:2888:3888:participant;2181`. */
+/** The ids of the voters in a configuration, whose lines are like `server.1=host:2888:3888:…`. */
 function votersIn(configuration: string): number[] {
   const servers = [...configuration.matchAll(/^server\.(\d+)=(.*)$/gm)];
   return servers

@@ -1,4 +1,8 @@
-/** Reads all that a server would read at its start, and changes nothing. */
+/**
+ * For `zoetrope check-migration`: reads everything that a server would read at its start (zoo.cfg,
+ * key stores and data), and collects what would work, differ from Apache ZooKeeper, or stop the
+ * start. It changes nothing.
+ */
 import { X509Certificate } from "node:crypto";
 import { accessSync, constants, existsSync, readdirSync } from "node:fs";
 import { isIP } from "node:net";
@@ -17,20 +21,25 @@ import { openDirectory } from "../backup/commands/places.ts";
 import { verdictWhileRunning } from "../backup/commands/running-server.ts";
 import { Refusal } from "../backup/refusal.ts";
 
-/** The lists are of sentences. */
+/** The findings. Each list has sentences for the operator. */
 export interface FilesCheck {
   /** The server's `myid`; null if the configuration cannot be used. */
   id: number | null;
   /** Whether the server would start without data. */
   isEmpty: boolean;
+  /** What would work as it is. */
   readonly works: string[];
+  /** What would differ from Apache ZooKeeper or deserves a warning, but not prevent the start. */
   readonly differs: string[];
+  /** What would stop the start. */
   readonly stops: string[];
 }
 
-/** `given`: arguments of the form `-DKEY=VALUE`. */
-export async function checkFiles(file: string, given: readonly string[] = []): Promise<FilesCheck> {
+/** Checks a zoo.cfg and the files that it names. `flags` are arguments like `-DKEY=VALUE`. */
+export async function checkFiles(file: string, flags: readonly string[] = []): Promise<FilesCheck> {
   const found: FilesCheck = { id: null, isEmpty: false, works: [], differs: [], stops: [] };
+
+  // A failed check becomes a finding, so that one run shows the operator all problems.
   const attempt = async <T>(check: () => T | Promise<T>): Promise<T | null> => {
     try {
       return await check();
@@ -44,10 +53,13 @@ export async function checkFiles(file: string, given: readonly string[] = []): P
       return null;
     }
   };
-  const config = await attempt(() => readSettings(file, given, found));
+
+  const config = await attempt(() => readSettings(file, flags, found));
   if (config === null) return found;
+
   found.id = config.serverId;
   found.works.push(...describe(config));
+
   const { secureClientPort, clientPortUnification, sslQuorum, portUnification, adminEnabled } =
     config;
   const adminHasTls = adminEnabled && (config.adminForceHttps || config.adminPortUnification);
@@ -57,16 +69,21 @@ export async function checkFiles(file: string, given: readonly string[] = []): P
   if (sslQuorum || portUnification || adminHasTls) {
     await attempt(() => readStores(config, "ssl.quorum.", found));
   }
+
   await attempt(() => readData(config, found));
   return found;
 }
 
-/** Goes on without each setting that stops the start, to find the next one. */
+/**
+ * Loads the configuration. Loading stops at the first wrong setting, so that setting is recorded
+ * and removed, and loading is repeated to find the next one.
+ */
 function readSettings(file: string, given: readonly string[], found: FilesCheck): ServerConfig {
   const flags = jvmFlagsFor(file, given);
   const properties = new Map(flags.properties);
   const lines = readText(file, "configuration").split(/\r\n|\r|\n/);
   found.differs.push(...flags.warnings);
+
   for (;;) {
     try {
       const { config, warnings } = loadConfig(file, properties, lines.join("\n"));
@@ -74,92 +91,110 @@ function readSettings(file: string, given: readonly string[], found: FilesCheck)
       return config;
     } catch (error) {
       if (!(error instanceof ConfigError)) throw error;
+
+      // The setting is either a line of the file or a -D flag. Other errors cannot be skipped.
       const at = (error.line ?? 0) - 1;
       if (error.message.startsWith(`${file} line `) && lines[at]) {
         lines[at] = "";
-      } else if (!properties.delete(error.key)) {
-        throw error;
+      } else {
+        const wasFlag = properties.delete(error.key);
+        if (!wasFlag) throw error;
       }
       found.stops.push(error.message);
     }
   }
 }
 
+/** Sentences about the server's place in its ensemble, its ports, and its ways to log in. */
 function describe(config: ServerConfig): string[] {
-  const {
-    standalone,
-    serverId,
-    servers,
-    clientPort,
-    secureClientPort,
-    saslUsers,
-    kerberos,
-    enforcedAuthSchemes,
-  } = config;
-  const ports = [
-    clientPort && `port ${clientPort}`,
-    secureClientPort && `port ${secureClientPort} with TLS`,
-  ].filter(Boolean);
-  return [
-    standalone
+  const { serverId, servers, clientPort, secureClientPort } = config;
+  const sentences = [
+    config.standalone
       ? "It is a standalone server."
       : `It is server ${serverId} of ${servers.map(({ id }) => id).join(", ")}.`,
-    ports.length > 0 && `Clients connect to ${ports.join(" and ")}.`,
-    saslUsers !== null && `These users can log in with SASL: ${[...saslUsers.keys()].join(", ")}.`,
-    kerberos !== null && "Clients can log in with Kerberos.",
-    config.authProviders.size > 0 &&
-      `Modules add these schemes: ${[...config.authProviders.keys()].join(", ")}.`,
-    enforcedAuthSchemes.length > 0 && `Clients must log in (${enforcedAuthSchemes.join(" or ")}).`,
-    config.quorumAuth !== null && "Servers can log in to each other.",
-  ].filter((sentence) => sentence !== false);
+  ];
+
+  const ports: string[] = [];
+  if (clientPort) ports.push(`port ${clientPort}`);
+  if (secureClientPort) ports.push(`port ${secureClientPort} with TLS`);
+  if (ports.length > 0) sentences.push(`Clients connect to ${ports.join(" and ")}.`);
+
+  const { saslUsers, authProviders, enforcedAuthSchemes } = config;
+  if (saslUsers !== null) {
+    sentences.push(`These users can log in with SASL: ${[...saslUsers.keys()].join(", ")}.`);
+  }
+  if (config.kerberos !== null) sentences.push("Clients can log in with Kerberos.");
+  if (authProviders.size > 0) {
+    sentences.push(`Modules add these schemes: ${[...authProviders.keys()].join(", ")}.`);
+  }
+  if (enforcedAuthSchemes.length > 0) {
+    sentences.push(`Clients must log in (${enforcedAuthSchemes.join(" or ")}).`);
+  }
+  if (config.quorumAuth !== null) sentences.push("Servers can log in to each other.");
+
+  return sentences;
 }
 
+/** Opens the key store and the trust store for clients ("ssl.") or for servers ("ssl.quorum."). */
 function readStores(config: ServerConfig, prefix: "ssl." | "ssl.quorum.", found: FilesCheck): void {
   const settings = prefix === "ssl." ? config.clientTls : config.quorumTls;
   const context = new LiveContext(settings, prefix, ({ message }) =>
     found.differs.push(`${message}.`),
   );
   context.close();
+
   const { cert, ca } = context.options;
   if (cert === undefined) return;
-  const own = new X509Certificate(cert as string | Buffer);
-  const subject = own.subject.replaceAll("\n", ",");
+
+  const certificate = new X509Certificate(cert as string | Buffer);
+  const subject = certificate.subject.replaceAll("\n", ",");
   found.works.push(
-    `The stores of ${prefix}* have a key for ${subject}; trusted certificates: ` +
-      `${(ca as string[]).length}.`,
+    `The stores of ${prefix}* have a key for ${subject}; ` +
+      `trusted certificates: ${(ca as string[]).length}.`,
   );
+
+  const peersVerifyHostName =
+    prefix === "ssl.quorum." && config.sslQuorum && settings.hostnameVerification;
+  if (peersVerifyHostName) checkHostName(config, certificate, found);
+}
+
+/** Warns if the certificate does not name the host under which the other servers know this one. */
+function checkHostName(
+  config: ServerConfig,
+  certificate: X509Certificate,
+  found: FilesCheck,
+): void {
+  // An address such as 0.0.0.0 does not tell which name the other servers use.
   const host = config.servers.find(({ id }) => id === config.serverId)?.host ?? "0.0.0.0";
-  if (
-    prefix === "ssl." ||
-    !config.sslQuorum ||
-    !settings.hostnameVerification ||
-    /^[0.:]+$/.test(host)
-  ) {
-    return;
-  }
-  const misfit = certificateFits(own.toLegacyObject(), [host]);
-  if (misfit === undefined) return;
+  const isWildcardAddress = /^[0.:]+$/.test(host);
+  if (isWildcardAddress) return;
+
+  const mismatch = certificateFits(certificate.toLegacyObject(), [host]);
+  if (mismatch === undefined) return;
+
   const unless =
     isIP(host) === 0 ? "it names this host's address" : "reverse DNS gives one of its names";
   found.differs.push(
-    `Other servers will refuse this one's certificate, unless ${unless}: ${misfit.message}. ` +
+    `Other servers will refuse this one's certificate, unless ${unless}: ${mismatch.message}. ` +
       "Apache ZooKeeper 3.9 checks this only with fips-mode=false; " +
       "ssl.quorum.hostnameVerification=false turns it off here.",
   );
 }
 
+/** Checks the data directories, and runs the server's own recovery on them without writing. */
 async function readData(config: ServerConfig, found: FilesCheck): Promise<void> {
   const dirs = diskDirs(config.dataDir, config.dataLogDir);
   for (const directory of new Set([dirs.snap, dirs.log])) {
     try {
       accessSync(
-        config.createsDirectories ? nearest(directory) : directory,
+        config.createsDirectories ? nearestExisting(directory) : directory,
         constants.R_OK | constants.W_OK | constants.X_OK,
       );
     } catch (error) {
       throw new Refusal(`This user cannot write to ${directory}: ${reason(error)}.`);
     }
   }
+
   const has = (directory: string, prefix: "log." | "snapshot.") =>
     existsSync(directory) && readdirSync(directory).some((name) => name.startsWith(prefix));
   if (dirs.snap !== dirs.log && (has(dirs.snap, "log.") || has(dirs.log, "snapshot."))) {
@@ -167,12 +202,13 @@ async function readData(config: ServerConfig, found: FilesCheck): Promise<void> 
       `With a dataLogDir, logs belong only into ${dirs.log}, and snapshots only into ${dirs.snap}.`,
     );
   }
+
   found.isEmpty = !has(dirs.snap, "snapshot.") && !has(dirs.log, "log.");
   if (found.isEmpty) {
-    return void found.differs.push(
-      `There is no data in ${config.dataDir}: the server would start empty.`,
-    );
+    found.differs.push(`There is no data in ${config.dataDir}: the server would start empty.`);
+    return;
   }
+
   checkLogDirectory(dirs, "Is its volume mounted?");
   const hasLog = has(dirs.log, "log.");
   if (!hasLog) {
@@ -181,16 +217,18 @@ async function readData(config: ServerConfig, found: FilesCheck): Promise<void> 
         "Is dataLogDir right?",
     );
   }
-  // Listing a directory would create it.
+
+  // The recovery would create a missing directory when it lists it, so it gets existing ones.
   await using open = openDirectory({
-    data: nearest(dirs.data),
-    snap: nearest(dirs.snap),
-    log: nearest(dirs.log),
+    data: nearestExisting(dirs.data),
+    snap: nearestExisting(dirs.snap),
+    log: nearestExisting(dirs.log),
   });
   const { failure, reach, warnings } = await verdictWhileRunning(
     open.directory,
     storageConfig(config),
   );
+
   found.differs.push(...warnings.map(({ message }) => message));
   if (failure !== null) throw new Refusal(`${failure.message} ${failure.advice ?? ""}`.trim());
   if (hasLog) {
@@ -201,6 +239,6 @@ async function readData(config: ServerConfig, found: FilesCheck): Promise<void> 
 }
 
 /** The directory itself, or the next one above it that exists. */
-function nearest(directory: string): string {
-  return existsSync(directory) ? directory : nearest(dirname(directory));
+function nearestExisting(directory: string): string {
+  return existsSync(directory) ? directory : nearestExisting(dirname(directory));
 }

@@ -94,6 +94,7 @@ test("the zoo.cfg and the data of the next server are checked", async () => {
         ...more,
       ].join("\n"),
     );
+
   writeFileSync(join(home, "myid"), "2");
   writeFileSync(
     join(home, "java.env"),
@@ -106,6 +107,7 @@ test("the zoo.cfg and the data of the next server are checked", async () => {
     "ssl.keyStore.location=/missing.jks",
     "ssl.clientAuth=none",
   );
+
   const before = readdirSync(home);
   const containing = (...texts: string[]) => texts.map((text) => expect.stringContaining(text));
   expect(await checkFiles(file)).toEqual({
@@ -116,6 +118,7 @@ test("the zoo.cfg and the data of the next server are checked", async () => {
     stops: containing("com.example.Provider", "ssl.ocsp", "/missing.jks"),
   });
   expect(readdirSync(home)).toEqual(before);
+
   rmSync(join(home, "java.env"));
   write();
   mkdirSync(join(home, "version-2"));

@@ -15,12 +15,14 @@ import { type Member, type Software, survey } from "./survey.ts";
 
 const command = commandLine(
   "zoetrope check-migration",
-  `With a zoo.cfg: reads its settings, key stores, JAAS file and data directory, and says what would work, what would differ,
-  and what would stop the start. Exit code 0: the server would start. 1: it would not.
+  `With a zoo.cfg: reads its settings, key stores, JAAS file and data directory, and says what would
+  work, what would differ, and what would stop the start. Exit code 0: the server would start.
+  1: it would not.
 
-  With servers: tells how to replace the servers of a running Apache ZooKeeper ensemble by Zoetrope, one after the other, while
-  clients work. Call it before each step and after the last one. It checks that every server is caught up, and names the next
-  one. Exit code 0: the next server can be replaced, or all are. 1: not yet, and why.
+  With servers: tells how to replace the servers of a running Apache ZooKeeper ensemble by Zoetrope,
+  one after the other, while clients work. Call it before each step and after the last one. It
+  checks that every server is caught up, and names the next one. Exit code 0: the next server can be
+  replaced, or all are. 1: not yet, and why.
 
   It changes nothing.`,
 )
@@ -42,37 +44,52 @@ const command = commandLine(
 export const checkMigrationCommand = runnable(
   command,
   async (target, { back, config = null, D = [] }) => {
+    // The argument is either a file or a connect string.
     const isFile =
       target !== undefined &&
       config === null &&
       (/^[./]|\.(cfg|properties)$/.test(target) || existsSync(target));
     const file = isFile ? target : config;
     const files = file === null ? null : await checkFiles(file, D);
+
     if (target === undefined || isFile) {
       if (files === null || back) {
         throw new UsageError("Give a zoo.cfg, or the servers of a running ensemble.");
       }
-      say(
-        ...section("Works:", files.works),
-        ...section("Differs:", files.differs),
-        ...section("Stops the start:", files.stops),
-      );
-      say(files.stops.length === 0 ? "Zoetrope would start." : "Zoetrope would not start.");
-      return Number(files.stops.length > 0);
+      return reportFiles(files);
     }
+
     try {
-      return await check(target, back ? "ZooKeeper" : "Zoetrope", file, files);
+      return await checkEnsemble(target, back ? "ZooKeeper" : "Zoetrope", file, files);
     } catch (error) {
       throw error instanceof BadArguments ? new UsageError(error.message) : error;
     }
   },
 );
 
+/** Prints the findings about one server's files, and returns the exit code. */
+function reportFiles({ works, differs, stops }: FilesCheck): number {
+  say(
+    ...section("Works:", works),
+    ...section("Differs:", differs),
+    ...section("Stops the start:", stops),
+  );
+
+  const wouldStart = stops.length === 0;
+  say(wouldStart ? "Zoetrope would start." : "Zoetrope would not start.");
+  return wouldStart ? 0 : 1;
+}
+
 function section(title: string, sentences: readonly string[]): string[] {
   return sentences.length === 0 ? [] : [title, ...sentences.map((sentence) => `  ${sentence}`), ""];
 }
 
-async function check(
+/**
+ * Prints the state of a running ensemble and the next step of its migration, and returns the exit
+ * code. `file` is the zoo.cfg of the server that the operator wants to replace, if it was given,
+ * and `files` has the findings about it.
+ */
+async function checkEnsemble(
   servers: string,
   to: Software,
   file: string | null,
@@ -81,37 +98,47 @@ async function check(
   const id = files?.id ?? null;
   const found = await survey(servers);
   say(...table(found.members));
+
   const { problems, next, remarks } = planFor(found, to, id);
   if (next === null && problems.length === 0) {
     say("", `All servers run ${to} and are caught up. Nothing is left to replace.`);
     return 0;
   }
-  const mistaken: string[] = [];
+
+  // The given zoo.cfg must be that of the next server, and lead to its data.
+  const fileProblems: string[] = [];
   if (next !== null && id !== null && id !== next.id) {
     const isKnown = found.members.some((member) => member.id === id);
     const state = isKnown ? `runs ${to} already` : "is not among these addresses";
-    mistaken.push(`${file} belongs to server ${id}, which ${state}.`);
+    fileProblems.push(`${file} belongs to server ${id}, which ${state}.`);
   }
-  if (files?.isEmpty) mistaken.push(`The server of ${file} has no files.`);
-  const all = [...problems, ...(files?.stops ?? []), ...mistaken];
-  // Apache's servers accept all that ours do, and ignore the rest.
-  const notes = [...(files?.works ?? []), ...(to === "Zoetrope" ? (files?.differs ?? []) : [])];
-  if (notes.length > 0) say("", `${file}:`, ...notes.map((note) => `  ${note}`));
-  if (next === null || all.length > 0) {
-    say("", "Not ready:", ...all.map((problem) => `  ${problem}`));
+  if (files?.isEmpty) fileProblems.push(`The server of ${file} has no files.`);
+
+  // On the way back, differences do not matter: Apache's servers accept all settings that ours do,
+  // and ignore the rest.
+  const differences = to === "Zoetrope" ? (files?.differs ?? []) : [];
+  const findings = [...(files?.works ?? []), ...differences];
+  if (findings.length > 0) say("", `${file}:`, ...findings.map((finding) => `  ${finding}`));
+
+  const obstacles = [...problems, ...(files?.stops ?? []), ...fileProblems];
+  if (next === null || obstacles.length > 0) {
+    say("", "Not ready:", ...obstacles.map((obstacle) => `  ${obstacle}`));
     return 1;
   }
+
   say(
     "",
     `Ready. Replace this server next: ${nameOf(next)}. ${remarks.join(" ")}`,
-    ...steps(to, file, servers),
+    ...instructions(to, file, servers),
   );
   return 0;
 }
 
-function steps(to: Software, file: string | null, servers: string): string[] {
+/** The commands that replace one server. */
+function instructions(to: Software, file: string | null, servers: string): string[] {
   const config = file ?? "/etc/zookeeper/conf/zoo.cfg";
   const back = to === "ZooKeeper" ? " --back" : "";
+
   const commands =
     to === "Zoetrope"
       ? [
@@ -125,6 +152,7 @@ function steps(to: Software, file: string | null, servers: string): string[] {
             "# Apache's, with the same zoo.cfg and data directory, as the same user",
           ],
         ];
+
   return [
     "On its machine:",
     ...formatTable(commands, { indent: 2 }),
@@ -133,17 +161,28 @@ function steps(to: Software, file: string | null, servers: string): string[] {
   ];
 }
 
+/** One line for each server. */
 function table(members: readonly Member[]): string[] {
-  const rows = members.map(({ address, id, software, version, mode, problem }) => [
-    id === null ? "server ?" : `server ${id}`,
-    address,
-    software === null ? "unknown" : software === "Zoetrope" ? software : `${software} ${version}`,
-    mode ?? "does not serve",
-    problem === null ? "caught up" : "not caught up",
+  const rows = members.map((member) => [
+    member.id === null ? "server ?" : `server ${member.id}`,
+    member.address,
+    softwareText(member),
+    member.mode ?? "does not serve",
+    member.problem === null ? "caught up" : "not caught up",
   ]);
   return formatTable(rows);
 }
 
+function softwareText({ software, version }: Member): string {
+  if (software === null) return "unknown";
+
+  // The version that Zoetrope reports is that of the protocol, and not its own.
+  return software === "Zoetrope" ? software : `${software} ${version}`;
+}
+
+/**
+ * Prints lines. Control characters are escaped, because servers and files provide parts of them.
+ */
 function say(...lines: readonly string[]): void {
   process.stdout.write(`${escapeLines(lines.join("\n"))}\n`);
 }

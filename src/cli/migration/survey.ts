@@ -1,21 +1,23 @@
 /**
- * Asks each server of a running ensemble what it is, and whether it is caught up. Works with Apache
- * ZooKeeper's servers too.
+ * For `zoetrope check-migration`: asks each server of a running ensemble which software and role it
+ * has, and whether it is caught up with its leader. Only the monitoring command `srvr` and an
+ * ordinary client session are used, so this works with Apache ZooKeeper's servers too.
  */
-import { setTimeout as passes } from "node:timers/promises";
+import { setTimeout as sleep } from "node:timers/promises";
 import { parseConnectString } from "../../client/connection/connect-string.ts";
 import { connect } from "../../client/index.ts";
 import { askFourLetterWord } from "../four-letter-query.ts";
 
 export type Software = "Zoetrope" | "ZooKeeper";
 
+/** What is known about the server at one address. */
 export interface Member {
   /** `host:port` for clients. */
   readonly address: string;
   /** Its `myid`; null if no session could be opened. */
   readonly id: number | null;
   readonly software: Software | null;
-  /** Such as 3.8.0; null if it did not tell. */
+  /** A ZooKeeper version such as 3.8.0; null if the server did not report one. */
   readonly version: string | null;
   /** leader, follower, observer, standalone or read-only; null if it does not serve. */
   readonly mode: string | null;
@@ -25,19 +27,28 @@ export interface Member {
 
 export interface Survey {
   readonly members: readonly Member[];
-  /** The ids in the ensemble's own list; empty if it has none. */
+  /** The server ids in the ensemble's configuration (/zookeeper/config); empty if it has none. */
   readonly listed: readonly number[];
 }
 
-/** Time in ms for a session and a `sync`. */
-const PATIENCE_MS = 10_000;
+/** The time limit for opening a session and completing a `sync`. */
+const CATCH_UP_TIMEOUT_MS = 10_000;
 
-/** @throws BadArguments if the connect string is invalid */
+/** The time limit for closing that session. */
+const CLOSE_TIMEOUT_MS = 1000;
+
+/**
+ * Asks all servers of the connect string at the same time.
+ * @throws BadArguments if the connect string is invalid
+ */
 export async function survey(connectString: string): Promise<Survey> {
   const { servers } = parseConnectString(connectString);
-  const answers = await Promise.all(servers.map(({ host, port }) => ask(host, port)));
-  const list = answers.find(({ config }) => config !== "")?.config ?? "";
-  const listed = [...list.matchAll(/^server\.(\d+)=/gm)].map(([, id]) => Number(id));
+  const answers = await Promise.all(servers.map(({ host, port }) => askServer(host, port)));
+
+  const configText = answers.find(({ config }) => config !== "")?.config ?? "";
+  const listed = [...configText.matchAll(/^server\.(\d+)=/gm)].map(([, id]) => Number(id));
+
+  // A session id reveals only the lowest byte of a server's id. The configuration has the rest.
   const members = answers.map(({ member }) => ({
     ...member,
     id: listed.find((id) => id % 256 === member.id) ?? member.id,
@@ -51,29 +62,36 @@ interface Answer {
   readonly config: string;
 }
 
-async function ask(host: string, port: number): Promise<Answer> {
+async function askServer(host: string, port: number): Promise<Answer> {
   const address = `${host.includes(":") ? `[${host}]` : host}:${port}`;
-  const silent = { address, id: null, software: null, version: null, mode: null };
+  const unusable = (problem: string): Answer => ({
+    member: { address, id: null, software: null, version: null, mode: null, problem },
+    config: "",
+  });
+
   let text: string;
   try {
     text = await askFourLetterWord(host, port, "srvr");
   } catch (error) {
-    return {
-      member: { ...silent, problem: `does not answer: ${(error as Error).message}` },
-      config: "",
-    };
+    return unusable(`does not answer: ${(error as Error).message}`);
   }
+
   const version = /^Zookeeper version: ([\d.]+)/m.exec(text)?.[1] ?? null;
-  if (version === null) return { member: { ...silent, problem: refusalIn(text) }, config: "" };
+  if (version === null) return unusable(problemIn(text));
+
   const software = /^Zookeeper version: \S*-zoetrope-/m.test(text) ? "Zoetrope" : "ZooKeeper";
   const mode = /^Mode: (.+)$/m.exec(text)?.[1] ?? null;
-  const { id, config, problem } = await caughtUp(address);
+  const { id, config, problem } = await checkCaughtUp(address);
   return { member: { address, id, software, version, mode, problem }, config };
 }
 
-function refusalIn(answer: string): string {
+/** Explains an answer to `srvr` that does not contain a version. */
+function problemIn(answer: string): string {
   if (answer.includes("not in the whitelist")) {
-    return "does not answer the four-letter word srvr; add it to 4lw.commands.whitelist in its zoo.cfg";
+    return (
+      "does not answer the four-letter word srvr; " +
+      "add it to 4lw.commands.whitelist in its zoo.cfg"
+    );
   }
   if (answer.includes("not currently serving")) {
     return "does not serve: it has no leader, or has not received the leader's data yet";
@@ -81,35 +99,36 @@ function refusalIn(answer: string): string {
   return "does not answer like a ZooKeeper server, or requires TLS on this port";
 }
 
-/** A `sync` is answered when the server has applied everything that the leader had committed. */
-async function caughtUp(
+/**
+ * Opens a session and sends a `sync`, which is answered when the server has applied everything that
+ * the leader had committed. On the way it learns the server's id and configuration.
+ */
+async function checkCaughtUp(
   address: string,
 ): Promise<{ id: number | null; config: string; problem: string | null }> {
-  const zk = connect(address, { sessionTimeoutMs: PATIENCE_MS });
-  const late = new AbortController();
+  const zk = connect(address, { sessionTimeoutMs: CATCH_UP_TIMEOUT_MS });
   let id: number | null = null;
   let config = "";
+
   const check = async (): Promise<string | null> => {
     await zk.connected();
-    // Servers put the lowest byte of their number into the ids of the sessions that they create.
+    // A server puts the lowest byte of its id into the highest byte of the session ids it creates.
     id = Number((zk.sessionId >> 56n) & 0xffn);
     await zk.sync("/");
     config = (await zk.getConfig()).data?.toString() ?? "";
     return null;
   };
-  const patience = passes(
-    PATIENCE_MS,
-    `did not catch up with the leader within ${PATIENCE_MS / 1000} s`,
-    {
-      signal: late.signal,
-    },
-  ).catch(() => null);
+
+  const timer = new AbortController();
+  const tooSlow = `did not catch up with the leader within ${CATCH_UP_TIMEOUT_MS / 1000} s`;
+  const timeout = sleep(CATCH_UP_TIMEOUT_MS, tooSlow, { signal: timer.signal }).catch(() => null);
   const problem = await Promise.race([
     check().catch((error: Error) => `does not serve a client: ${error.message}`),
-    patience,
+    timeout,
   ]);
-  late.abort();
-  // Without an answer, its session expires.
-  await Promise.race([zk.close().catch(() => {}), passes(1000)]);
+  timer.abort();
+
+  // If the server does not answer the close either, the session is left to expire.
+  await Promise.race([zk.close().catch(() => {}), sleep(CLOSE_TIMEOUT_MS)]);
   return { id, config, problem };
 }

@@ -1,4 +1,9 @@
-/** `zoetrope cli`: an interactive shell like zkCli.sh, or a single command. */
+/**
+ * `zoetrope cli`: an interactive shell like ZooKeeper's zkCli.sh, or a single command.
+ *
+ * The shell's commands are in src/client/shell. This file connects them to the process: it parses
+ * the options, in zkCli's syntax, and reads lines from a terminal or a pipe.
+ */
 
 import { createInterface } from "node:readline";
 import type { Readable, Writable } from "node:stream";
@@ -13,28 +18,34 @@ import {
 import { systemProperties } from "../../server/config/properties.ts";
 import { complete } from "./completion.ts";
 
+/** The streams of the shell, which tests replace. */
 export interface CliIo {
   readonly input: Readable;
   readonly output: Writable;
   readonly errors: Writable;
   /**
-   * Whether the input is a terminal: then show a prompt, complete words and keep a history for the
-   * arrow keys.
+   * Whether the user is at a terminal. The shell then shows a prompt, completes words, and keeps a
+   * history for the arrow keys.
    */
   readonly terminal: boolean;
 }
 
 interface CliOptions {
+  /** The connect string. */
   readonly server: string;
   readonly timeoutMs: number;
   readonly readOnly: boolean;
   readonly waitForConnection: boolean;
+  /** The settings for TLS and SASL. */
   readonly protection: ClientProtection;
   /** Whether to print results as JSON. */
   readonly json: boolean;
   /** The command to run; empty for the interactive shell. */
   readonly command: readonly string[];
 }
+
+/** Wraps the printing of a watch event, which may arrive while the user is typing. */
+type Interruption = (print: () => void) => void;
 
 const HELP = `Usage: zoetrope cli [OPTIONS] [COMMAND …]
 
@@ -51,13 +62,16 @@ Without a command: a shell that reads commands line by line.
 Commands:
 `;
 
+/** Runs the shell on the streams of this process, and returns the exit code. */
 export async function cliCommand(argv: readonly string[]): Promise<number> {
   const { stdin: input, stdout: output, stderr: errors } = process;
-  // A later `--help` may be data: `cli create /a --help`.
+
+  // Only a first `--help` asks for help. A later one may be data: `cli create /a --help`.
   if (argv[0] === "--help" || argv[0] === "-h") {
     output.write(HELP + Shell.commandUsages);
     return 0;
   }
+
   return runCli(argv, {
     input,
     output,
@@ -67,12 +81,14 @@ export async function cliCommand(argv: readonly string[]): Promise<number> {
 }
 
 /**
- * `[-server LIST] [-timeout MS] [-r] [-waitforconnection] [-client-configuration FILE] [--json]
- * [COMMAND …]`
+ * Runs the shell, or the single command in `argv`. See HELP for the options.
  * @returns the exit code: that of the last command
  */
 export async function runCli(argv: readonly string[], io: CliIo): Promise<number> {
-  const printError = (text: string): void => void io.errors.write(escapeLines(text));
+  const printError = (text: string): void => {
+    io.errors.write(escapeLines(text));
+  };
+
   try {
     const options = parseOptions(argv);
     return await run(options, io, printError);
@@ -87,21 +103,27 @@ async function run(
   io: CliIo,
   printError: (text: string) => void,
 ): Promise<number> {
-  // A terminal would obey control characters in a node's data. A pipe gets the data as it is; JSON
-  // means the same either way.
-  const escapes = options.json || ("isTTY" in io.output && io.output.isTTY === true);
-  const print = (text: string): void => void io.output.write(escapes ? escapeLines(text) : text);
+  // A terminal would obey control characters in a node's data, so they are escaped. A pipe gets the
+  // data as it is. In JSON, escaping does not change the meaning.
+  const shouldEscape = options.json || ("isTTY" in io.output && io.output.isTTY === true);
+  const print = (text: string): void => {
+    io.output.write(shouldEscape ? escapeLines(text) : text);
+  };
   if (!options.json) print(`Connecting to ${options.server}\n`);
-  let interrupting = (text: () => void): void => text();
+
+  // Until there is a prompt, events are simply printed. `interact` replaces this function.
+  let interrupting: Interruption = (printEvent) => printEvent();
   const shell = new Shell({
     ...options,
     interactive: options.command.length === 0,
     print,
     printError,
-    interrupting: (text) => interrupting(text),
+    interrupting: (printEvent) => interrupting(printEvent),
   });
+
   try {
     if (options.waitForConnection) await connectedWithin(shell, options.timeoutMs);
+
     if (options.command.length > 0) {
       await shell.run(options.command);
     } else {
@@ -116,10 +138,11 @@ async function run(
   }
 }
 
+/** Reads lines and runs them, until the input ends or the user quits. */
 async function interact(
   shell: Shell,
   { input, output, terminal }: CliIo,
-  onInterruption: (hook: (print: () => void) => void) => void,
+  setInterruption: (hook: Interruption) => void,
 ): Promise<void> {
   const reader = createInterface({
     input,
@@ -129,41 +152,50 @@ async function interact(
       complete(line, Shell.commandNames, shell.zk).then((result) => callback(null, result));
     },
   });
-  let waiting = false;
-  const ask = (): void => {
+
+  let isPrompting = false;
+  const showPrompt = (): void => {
     if (!terminal) return;
-    waiting = true;
+
+    isPrompting = true;
     reader.setPrompt(shell.prompt);
     reader.prompt();
   };
-  onInterruption((print) => {
+
+  setInterruption((print) => {
     print();
-    // The event interrupted the line being typed: print the prompt and the line again, since the
-    // state in the prompt may have changed.
-    if (!waiting) return;
+    if (!isPrompting) return;
+
+    // The event has interrupted the line being typed, so the line is shown again. The prompt is
+    // renewed too, because it contains the state of the connection, which may have changed.
     reader.setPrompt(shell.prompt);
     reader.prompt(true);
   });
   reader.on("SIGINT", () => reader.close());
-  ask();
+
+  showPrompt();
   for await (const line of reader) {
-    waiting = false;
+    isPrompting = false;
     await shell.line(line);
-    // The program that reads the output has exited.
-    if (shell.ended || output.destroyed || output.errored !== null) break;
-    ask();
+
+    const isOutputClosed = output.destroyed || output.errored !== null;
+    if (shell.ended || isOutputClosed) break;
+    showPrompt();
   }
-  waiting = false;
+
+  isPrompting = false;
   reader.close();
 }
 
+/** Waits for the connection, and fails with zkCli's message if it does not come in time. */
 async function connectedWithin(shell: Shell, timeoutMs: number): Promise<void> {
   let timer: NodeJS.Timeout | undefined;
-  const late = new Promise<never>((_, reject) => {
+  const timeout = new Promise<never>((_, reject) => {
     timer = setTimeout(() => reject(new CliError("KeeperErrorCode = ConnectionLoss")), timeoutMs);
   });
+
   try {
-    await Promise.race([shell.zk.connected(), late]);
+    await Promise.race([shell.zk.connected(), timeout]);
   } finally {
     clearTimeout(timer);
   }
@@ -174,20 +206,22 @@ function parseOptions(argv: readonly string[]): CliOptions {
   let timeoutMs = 30_000;
   let readOnly = false;
   let waitForConnection = false;
-  let file: string | null = null;
+  let configFile: string | null = null;
   const properties: string[] = [];
   let json = false;
-  let i = 0;
-  for (; argv[i]?.startsWith("-") === true; i++) {
-    const option = argv[i]!;
+
+  // Options are taken from the front. What remains is the command.
+  const rest = [...argv];
+  while (rest[0]?.startsWith("-") === true) {
+    const option = rest.shift()!;
     switch (option) {
       case "-server":
-        server = argumentOf(option, argv[++i]);
+        server = argumentOf(option, rest.shift());
         break;
       case "-timeout":
-        timeoutMs = Number(argumentOf(option, argv[++i]));
+        timeoutMs = Number(argumentOf(option, rest.shift()));
         if (!Number.isInteger(timeoutMs) || timeoutMs <= 0) {
-          throw new CliError(`-timeout takes milliseconds`);
+          throw new CliError("-timeout takes milliseconds");
         }
         break;
       case "-r":
@@ -200,14 +234,15 @@ function parseOptions(argv: readonly string[]): CliOptions {
         waitForConnection = true;
         break;
       case "-client-configuration":
-        file = argumentOf(option, argv[++i]);
+        configFile = argumentOf(option, rest.shift());
         break;
       default:
         if (!option.startsWith("-D")) throw new CliError(`Unrecognized option: ${option}`);
         properties.push(option);
     }
   }
-  const protection = protectionIn(file, properties);
+
+  const protection = readProtection(configFile, properties);
   return {
     server,
     timeoutMs,
@@ -215,11 +250,12 @@ function parseOptions(argv: readonly string[]): CliOptions {
     waitForConnection,
     protection,
     json,
-    command: argv.slice(i),
+    command: rest,
   };
 }
 
-function protectionIn(file: string | null, properties: readonly string[]): ClientProtection {
+/** Reads the settings for TLS and SASL from the client's configuration file and the `-D` flags. */
+function readProtection(file: string | null, properties: readonly string[]): ClientProtection {
   try {
     return readClientConfiguration(file, systemProperties(properties));
   } catch (error) {

@@ -1,4 +1,7 @@
-/** Tab completion of commands and paths (JLineZNodeCompleter). */
+/**
+ * Tab completion of commands and znode paths in the shell of `zoetrope cli`, like ZooKeeper's
+ * JLineZNodeCompleter.
+ */
 import type { ZooKeeper } from "../../client/index.ts";
 import { childPath } from "../../client/paths.ts";
 
@@ -9,30 +12,36 @@ export async function complete(
   zk: ZooKeeper,
 ): Promise<[candidates: string[], word: string]> {
   const word = /\S*$/.exec(line)![0];
-  if (word.startsWith("/")) return [await paths(word, zk), word];
-  const isFirst = line.trimStart() === word || /^\s*help\s+\S*$/.test(line);
-  return [isFirst ? commands.filter((name) => name.startsWith(word)) : [], word];
+  if (word.startsWith("/")) return [await completePath(word, zk), word];
+
+  // A command's name is expected as the first word, and after `help`.
+  const expectsCommand = line.trimStart() === word || /^\s*help\s+\S*$/.test(line);
+  return [expectsCommand ? commands.filter((name) => name.startsWith(word)) : [], word];
 }
 
 /** More paths than this are not listed one by one. */
 const MAX_LISTED = 200;
 
-async function paths(word: string, zk: ZooKeeper): Promise<string[]> {
+async function completePath(word: string, zk: ZooKeeper): Promise<string[]> {
   if (zk.state !== "connected" && zk.state !== "readOnly") return [];
+
   const slash = word.lastIndexOf("/");
   const parent = slash === 0 ? "/" : word.slice(0, slash);
   try {
     const found = await pathsBelow(parent, word, zk);
-    // The word is the path of a node: its children follow.
-    const below = found.length === 1 && found[0] === word ? await pathsBelow(word, word, zk) : [];
-    return shortened(below.length > 0 ? below : found, word);
+
+    // If the word is already the path of a node, and of no other, its children are offered.
+    const isComplete = found.length === 1 && found[0] === word;
+    const below = isComplete ? await pathsBelow(word, word, zk) : [];
+    return limitCandidates(below.length > 0 ? below : found, word);
   } catch {
-    // The node does not exist, or there is no connection: no candidates, and no error message while
+    // The node does not exist, or the connection is lost. An error message would only disturb the
     // typing.
     return [];
   }
 }
 
+/** The sorted paths of a node's children that begin with the prefix. */
 async function pathsBelow(parent: string, prefix: string, zk: ZooKeeper): Promise<string[]> {
   const names = await zk.getChildren(parent);
   return names
@@ -42,16 +51,19 @@ async function pathsBelow(parent: string, prefix: string, zk: ZooKeeper): Promis
 }
 
 /**
- * A node may have a million children: then only what their paths have in common, or the first and
- * the last ones.
+ * A node may have a million children. If there are too many candidates, this returns only their
+ * common prefix. If that adds nothing to the word, it returns the first and the last candidates.
  */
-function shortened(sorted: string[], word: string): string[] {
+function limitCandidates(sorted: string[], word: string): string[] {
   const first = sorted[0];
   const last = sorted.at(-1);
   if (sorted.length <= MAX_LISTED || first === undefined || last === undefined) return sorted;
-  let length = 0;
-  while (length < first.length && first[length] === last[length]) length++;
-  if (length > word.length) return [first.slice(0, length)];
+
+  // In a sorted list, the common prefix of all is that of the first and the last.
+  let common = 0;
+  while (common < first.length && first[common] === last[common]) common++;
+  if (common > word.length) return [first.slice(0, common)];
+
   return [
     ...sorted.slice(0, MAX_LISTED / 2),
     `… ${sorted.length - MAX_LISTED} more`,

@@ -1,8 +1,10 @@
 /**
- * `zoetrope start` (npm start): an ensemble on this machine, with one process per server, for
- * trying out failures. A server that was killed is restarted after some seconds, so that the others
- * can be seen to continue. A server that exits by itself has reported the reason and is not
- * restarted, since the same would happen again.
+ * `zoetrope start` (npm start): runs an ensemble on this machine, with one process per server, for
+ * trying out failures.
+ *
+ * A server that was killed is restarted after some seconds, so that the user can watch the others
+ * continue without it. A server that exits by itself has reported the reason, and is not restarted,
+ * because the same would happen again.
  */
 
 import { randomBytes } from "node:crypto";
@@ -27,12 +29,15 @@ import {
 } from "./ensemble-plan.ts";
 import { choosePorts } from "./free-ports.ts";
 
+/** How often the servers are asked for their roles while there is no leader. */
 const POLL_MS = 150;
-/** Time in ms after which a missing leader is reported; the ensemble may still elect one later. */
-const LEADER_PATIENCE_MS = 20_000;
+/** After this time a missing leader is reported. The ensemble may still elect one later. */
+const NO_LEADER_WARNING_MS = 20_000;
 const RESTART_AFTER_MS = 5000;
-const STOP_PATIENCE_MS = 10_000;
+/** A server that has not ended this long after SIGTERM is killed. */
+const STOP_TIMEOUT_MS = 10_000;
 
+/** The latest process of one server. */
 interface RunningMember {
   readonly plan: MemberPlan;
   readonly child: Pick<Subprocess, "pid" | "kill">;
@@ -40,10 +45,13 @@ interface RunningMember {
 }
 
 /** How a process ended: by a signal or with an exit code. */
-interface End {
+interface ProcessEnd {
   readonly code: number | null;
   readonly signal: NodeJS.Signals | null;
 }
+
+/** A running server and its mode, such as "leader"; null while it does not serve. */
+type MemberMode = readonly [member: RunningMember, mode: string | null];
 
 /** Runs until Ctrl-C, or until the last server has ended. */
 export const startCommand = runnable(startCommandLine, async (options) => {
@@ -55,19 +63,21 @@ export const startCommand = runnable(startCommandLine, async (options) => {
   }
 });
 
+/** Starts, watches, restarts and stops the servers' processes. */
 class Ensemble {
   readonly #plan: EnsemblePlan;
-  readonly #ended: (code: number) => void;
-  #members: RunningMember[] = [];
-  readonly #restarts = new Set<NodeJS.Timeout>();
-  #stopping = false;
-  #watching = false;
-  /** Whether the connection instructions have been printed. */
-  #introduced = false;
+  /** Called with the command's exit code when no server runs or will be restarted. */
+  readonly #onEnded: (code: number) => void;
 
-  constructor(plan: EnsemblePlan, ended: (code: number) => void) {
+  #members: RunningMember[] = [];
+  readonly #restartTimers = new Set<NodeJS.Timeout>();
+  #isStopping = false;
+  #isAwaitingLeader = false;
+  #hasPrintedInstructions = false;
+
+  constructor(plan: EnsemblePlan, onEnded: (code: number) => void) {
     this.#plan = plan;
-    this.#ended = ended;
+    this.#onEnded = onEnded;
   }
 
   start(): void {
@@ -92,143 +102,186 @@ class Ensemble {
         stdin: "ignore",
         buffer: false,
         reject: false,
+        // This process has built the checkout already.
         env: { ZOETROPE_SKIP_BUILD: "1" },
       },
     );
+
     const member: RunningMember = { plan, child, running: true };
+
+    // Each line of a server's output is marked with the server's id.
     for (const stream of [child.stdout, child.stderr]) {
       createInterface({ input: stream }).on("line", (line) =>
         process.stdout.write(`[${plan.id}] ${line}\n`),
       );
     }
+
     void child.then(({ exitCode: code = null, signal = null }) =>
       this.#memberEnded(member, { code, signal }),
     );
     return member;
   }
 
-  #memberEnded(member: RunningMember, { code, signal }: End): void {
+  #memberEnded(member: RunningMember, end: ProcessEnd): void {
     member.running = false;
-    const left = this.#members.filter((other) => other.running).length;
-    if (!this.#stopping) {
-      const running = `${left} of ${this.#members.length} run`;
-      if (signal !== null) {
-        say(
-          `Server ${member.plan.id} was killed (${signal}), ${running}. ` +
-            `It is restarted in ${RESTART_AFTER_MS / 1000} s.`,
-        );
-        this.#startLater(member);
-      } else {
-        const again = `bin/zoetrope server ${relative(process.cwd(), join(member.plan.directory, "zoo.cfg"))}`;
-        say(
-          `Server ${member.plan.id} has ended (exit code ${code}), ${running}. ` +
-            `Start it again with: ${again}`,
-        );
-      }
-      if (left > 0) void this.#announceLeader();
+    const runningCount = this.#runningMembers().length;
+
+    if (!this.#isStopping) {
+      this.#handleUnplannedEnd(member, end, runningCount);
+      if (runningCount > 0) void this.#announceLeader();
     }
-    if (left === 0 && this.#restarts.size === 0) this.#ended(this.#stopping ? 0 : 1);
+
+    if (runningCount === 0 && this.#restartTimers.size === 0) {
+      this.#onEnded(this.#isStopping ? 0 : 1);
+    }
   }
 
-  #startLater(member: RunningMember): void {
+  /** Tells the user that a server has ended, and schedules its restart if it was killed. */
+  #handleUnplannedEnd(member: RunningMember, end: ProcessEnd, runningCount: number): void {
+    const { id, directory } = member.plan;
+    const running = `${runningCount} of ${this.#members.length} run`;
+
+    if (end.signal !== null) {
+      say(
+        `Server ${id} was killed (${end.signal}), ${running}. ` +
+          `It is restarted in ${RESTART_AFTER_MS / 1000} s.`,
+      );
+      this.#restartLater(member);
+    } else {
+      const configFile = relative(process.cwd(), join(directory, "zoo.cfg"));
+      say(
+        `Server ${id} has ended (exit code ${end.code}), ${running}. ` +
+          `Start it again with: bin/zoetrope server ${configFile}`,
+      );
+    }
+  }
+
+  #restartLater(member: RunningMember): void {
     const timer = setTimeout(() => {
-      this.#restarts.delete(timer);
+      this.#restartTimers.delete(timer);
       this.#members[this.#members.indexOf(member)] = this.#startMember(member.plan);
       void this.#announceLeader();
     }, RESTART_AFTER_MS);
-    this.#restarts.add(timer);
+    this.#restartTimers.add(timer);
   }
 
   /**
-   * Asks all running servers until one is the leader, then prints who leads and, the first time,
-   * how to connect.
+   * Polls the running servers until all serve and one is the leader. Then prints who leads and, the
+   * first time, how to connect.
    */
   async #announceLeader(): Promise<void> {
-    if (this.#watching) return;
-    this.#watching = true;
-    const deadline = performance.now() + LEADER_PATIENCE_MS;
-    let told = false;
-    while (!this.#stopping && this.#members.some((member) => member.running)) {
-      const modes = await this.#modes();
-      if (
-        modes.every(([, mode]) => mode !== null) &&
-        modes.some(([, mode]) => mode === "leader" || mode === "standalone")
-      ) {
-        say(serverLines(this.#plan, modes));
-        if (!this.#introduced) say(introduction(this.#plan));
-        this.#introduced = true;
+    if (this.#isAwaitingLeader) return;
+    this.#isAwaitingLeader = true;
+
+    const warnAtMs = performance.now() + NO_LEADER_WARNING_MS;
+    let hasWarned = false;
+    while (!this.#isStopping && this.#runningMembers().length > 0) {
+      const modes = await this.#askModes();
+      const allServe = modes.every(([, mode]) => mode !== null);
+      const hasLeader = modes.some(([, mode]) => mode === "leader" || mode === "standalone");
+
+      if (allServe && hasLeader) {
+        say(statusText(this.#plan, modes));
+        if (!this.#hasPrintedInstructions) say(instructions(this.#plan));
+        this.#hasPrintedInstructions = true;
         break;
       }
-      if (!told && performance.now() > deadline) {
-        told = true;
+
+      if (!hasWarned && performance.now() > warnAtMs) {
+        hasWarned = true;
         say("No leader yet. An ensemble serves while more than half of its servers run.");
       }
       await new Promise((wake) => setTimeout(wake, POLL_MS));
     }
-    this.#watching = false;
+
+    this.#isAwaitingLeader = false;
   }
 
-  async #modes(): Promise<(readonly [RunningMember, string | null])[]> {
-    const running = this.#members.filter((member) => member.running);
-    return Promise.all(
-      running.map(async (member) => [member, await modeOf(HOST, member.plan.clientPort)] as const),
-    );
+  async #askModes(): Promise<MemberMode[]> {
+    const askMode = async (member: RunningMember): Promise<MemberMode> => [
+      member,
+      await modeOf(HOST, member.plan.clientPort),
+    ];
+    return Promise.all(this.#runningMembers().map(askMode));
+  }
+
+  #runningMembers(): RunningMember[] {
+    return this.#members.filter((member) => member.running);
   }
 
   #stop(): void {
-    if (this.#stopping) return;
-    this.#stopping = true;
+    if (this.#isStopping) return;
+    this.#isStopping = true;
     say("Stopping.");
-    for (const timer of this.#restarts) clearTimeout(timer);
-    this.#restarts.clear();
-    const running = () => this.#members.filter((member) => member.running);
-    if (running().length === 0) return this.#ended(0);
-    for (const { child } of running()) child.kill("SIGTERM");
+
+    for (const timer of this.#restartTimers) clearTimeout(timer);
+    this.#restartTimers.clear();
+
+    // Usually the end of the last process ends the command, but all may be awaiting their restart.
+    if (this.#runningMembers().length === 0) {
+      this.#onEnded(0);
+      return;
+    }
+
+    for (const { child } of this.#runningMembers()) child.kill("SIGTERM");
     setTimeout(() => {
-      for (const { plan, child } of running()) {
+      for (const { plan, child } of this.#runningMembers()) {
         say(`Server ${plan.id} does not end; killing it. Its log keeps every acknowledged write.`);
         child.kill("SIGKILL");
       }
-    }, STOP_PATIENCE_MS).unref();
+    }, STOP_TIMEOUT_MS).unref();
   }
 }
 
-function serverLines(
-  plan: EnsemblePlan,
-  modes: readonly (readonly [RunningMember, string | null])[],
-): string {
-  const servers = modes.map(([{ plan: member, child }, mode]) => {
-    const marked = mode === "leader" ? "leads" : mode === "follower" ? "follows" : mode;
-    return `  server ${member.id}  ${HOST}:${member.clientPort}  ${marked}  (pid ${child.pid})`;
-  });
-  const all = plan.members.length;
-  const running =
-    all === 1
-      ? "one server"
-      : `${modes.length === all ? all : `${modes.length} of ${all}`} servers`;
+/** A headline, and a line for each running server with its address, role and process id. */
+function statusText(plan: EnsemblePlan, modes: readonly MemberMode[]): string {
+  const servers = modes.map(
+    ([{ plan: member, child }, mode]) =>
+      `  server ${member.id}  ${HOST}:${member.clientPort}  ${roleText(mode)}  (pid ${child.pid})`,
+  );
+
+  const running = countText(modes.length, plan.members.length);
   return [`Zoetrope is running: ${running}; data in ${plan.dataDir}`, ...servers].join("\n");
 }
 
-function introduction(plan: EnsemblePlan): string {
-  const all = plan.members.map((member) => `${HOST}:${member.clientPort}`).join(",");
-  const [first, ...others] = plan.members.map((member) => `${HOST}:${member.adminPort}`);
+function roleText(mode: string | null): string | null {
+  if (mode === "leader") return "leads";
+  if (mode === "follower") return "follows";
+  return mode;
+}
+
+/** "one server", "3 servers" or "2 of 3 servers". */
+function countText(running: number, total: number): string {
+  if (total === 1) return "one server";
+  return running === total ? `${total} servers` : `${running} of ${total} servers`;
+}
+
+/** Tells the user how to watch the ensemble, connect to it, and choose its leader. */
+function instructions(plan: EnsemblePlan): string {
+  const connectString = plan.members.map((member) => `${HOST}:${member.clientPort}`).join(",");
+  const adminAddresses = plan.members.map((member) => `${HOST}:${member.adminPort}`);
+  const [first, ...others] = adminAddresses;
+  const adminUrls = adminAddresses.map((address) => `http://${address}`).join(" ");
+
+  // The shell reads the password from its file, so that the password is not printed.
   const password = `"$(cat '${superPasswordFile(plan).replaceAll("'", "'\\''")}')"`;
-  const lead = `bin/zoetrope lead 1 --admin ${[first, ...others].join(",")} --auth digest:super:${password}`;
+  const leadOptions = `--admin ${adminAddresses.join(",")} --auth digest:super:${password}`;
+
   return [
     `Watch it: http://${first}/${others.length === 0 ? "" : `?with=${others.join(",")}`}`,
-    "/commands, /metrics and /readyz of each server: " +
-      `${[first, ...others].map((at) => `http://${at}`).join(" ")}`,
+    `/commands, /metrics and /readyz of each server: ${adminUrls}`,
     "Connect with any ZooKeeper client:",
-    `  bin/zoetrope cli -server ${all}`,
-    `  zkCli.sh -server ${all}`,
-    `  kazoo: KazooClient(hosts="${all}")`,
-    ...(others.length === 0 ? [] : ["Choose the leader:", `  ${lead}`]),
+    `  bin/zoetrope cli -server ${connectString}`,
+    `  zkCli.sh -server ${connectString}`,
+    `  kazoo: KazooClient(hosts="${connectString}")`,
+    ...(others.length === 0 ? [] : ["Choose the leader:", `  bin/zoetrope lead 1 ${leadOptions}`]),
     "Ctrl-C stops it; the data is kept for the next start.",
   ].join("\n");
 }
 
 /**
- * Checks for problems before any process is started.
+ * Locks the data directory, chooses the ports and writes the servers' files. Problems with these
+ * are thus found before any process is started.
  * @returns the plan with its final ports, and a function that releases the data directory
  * @throws UsageError with one sentence
  */
@@ -243,10 +296,12 @@ async function prepare(wanted: EnsemblePlan): Promise<{ plan: EnsemblePlan; rele
     if (!(error instanceof StartError)) throw error;
     throw new UsageError(`${error.message} Choose another directory with --data.`);
   });
+
   const { plan, notes } = await choosePorts(wanted);
   for (const note of notes) say(note);
-  inDirectory(dataDir, () => secretIn(sessionSecretFile(plan)));
-  const superPassword = inDirectory(dataDir, () => secretIn(superPasswordFile(plan)));
+
+  inDirectory(dataDir, () => readOrCreateSecret(sessionSecretFile(plan)));
+  const superPassword = inDirectory(dataDir, () => readOrCreateSecret(superPasswordFile(plan)));
   for (const member of plan.members) {
     inDirectory(member.directory, () => {
       mkdirSync(member.directory, { recursive: true });
@@ -254,19 +309,24 @@ async function prepare(wanted: EnsemblePlan): Promise<{ plan: EnsemblePlan; rele
       writeFileSync(join(member.directory, "zoo.cfg"), zooCfg(plan, member, superPassword));
     });
   }
+
   return { plan, release };
 }
 
-/** Creates the secret if the file is missing, or was left empty by a crash. */
-function secretIn(file: string): string {
-  const known = existsSync(file) ? readFileSync(file, "utf8").trim() : "";
-  if (known !== "") return known;
+/** Returns the secret in a file. It is created if the file is missing, or a crash left it empty. */
+function readOrCreateSecret(file: string): string {
+  const existing = existsSync(file) ? readFileSync(file, "utf8").trim() : "";
+  if (existing !== "") return existing;
+
   const secret = randomBytes(32).toString("hex");
   writeFileSync(file, `${secret}\n`, { mode: 0o600, flush: true });
   return secret;
 }
 
-/** @throws UsageError with one sentence if the files cannot be written */
+/**
+ * Runs a function that writes to this directory.
+ * @throws UsageError with one sentence if it fails
+ */
 function inDirectory<T>(directory: string, write: () => T): T {
   try {
     return write();
@@ -278,6 +338,7 @@ function inDirectory<T>(directory: string, write: () => T): T {
   }
 }
 
+/** Errors of the file system in plain words. */
 const REASONS: Readonly<Record<string, string>> = {
   EACCES: "permission denied",
   EPERM: "not permitted",

@@ -1,17 +1,18 @@
 /**
- * The servers that `zoetrope start` will run, with their ports and directories, and the zoo.cfg of
- * each.
+ * The options of `zoetrope start`, and the plan that follows from them: which servers will run on
+ * this machine, with which ports and directories, and the zoo.cfg of each.
  */
 import { createHash } from "node:crypto";
 import { join, resolve } from "node:path";
 import { commandLine, integer, type OptionsOf, UsageError } from "../command-line.ts";
 
+/** One server of the ensemble. */
 export interface MemberPlan {
   readonly id: number;
   readonly clientPort: number;
   readonly quorumPort: number;
   readonly electionPort: number;
-  /** Preferred port of the AdminServer; another one is used if it is taken. */
+  /** The port of the AdminServer, which serves HTTP for operators. */
   readonly adminPort: number;
   /** data/N, which contains myid, zoo.cfg and version-2. */
   readonly directory: string;
@@ -22,10 +23,14 @@ export interface EnsemblePlan {
   readonly dataDir: string;
 }
 
-/** The usual ports: 2181 for clients, 2888 for the quorum, 3888 for elections. */
+/**
+ * The other ports keep their usual distance from the client port: 2181 for clients, 2888 for the
+ * quorum, 3888 for elections.
+ */
 const QUORUM_OFFSET = 2888 - 2181;
 const ELECTION_OFFSET = 3888 - 2181;
 const ADMIN_PORT = 8080;
+
 export const HOST = "127.0.0.1";
 
 export const startCommandLine = commandLine(
@@ -42,17 +47,22 @@ export const startCommandLine = commandLine(
   )
   .option("--data <dir>", "directory for their data", "./data");
 
-/** @throws UsageError */
+/**
+ * The plan with the preferred ports. free-ports.ts replaces those that are taken.
+ * @throws UsageError
+ */
 export function planEnsemble({
   servers,
   clientPort: first,
   data,
 }: OptionsOf<typeof startCommandLine>): EnsemblePlan {
   if (![1, 3, 5].includes(servers)) throw new UsageError(`--servers is 1, 3 or 5, not ${servers}.`);
-  const highest = 65_536 - servers;
-  if (first > highest) {
-    throw new UsageError(`--client-port is a port from 1 to ${highest}, not ${first}.`);
+
+  const maxPort = 65_536 - servers;
+  if (first > maxPort) {
+    throw new UsageError(`--client-port is a port from 1 to ${maxPort}, not ${first}.`);
   }
+
   const dataDir = resolve(data);
   const members = Array.from({ length: servers }, (_, index) => ({
     id: index + 1,
@@ -65,20 +75,25 @@ export function planEnsemble({
   return { members, dataDir };
 }
 
+/** The file with the secret from which all servers derive the passwords of sessions. */
 export function sessionSecretFile({ dataDir }: EnsemblePlan): string {
   return join(dataDir, "session-secret");
 }
 
+/** The file with the password of the user "super", whom no ACL restricts. */
 export function superPasswordFile({ dataDir }: EnsemblePlan): string {
   return join(dataDir, "super-password");
 }
 
-/** The configuration of a single server has no server lines, so that it is standalone. */
+/** The text of one server's zoo.cfg. */
 export function zooCfg(plan: EnsemblePlan, member: MemberPlan, superPassword: string): string {
   const superHash = createHash("sha1").update(`super:${superPassword}`).digest("base64");
+
+  // The live page of each server also reads from the AdminServers of the others.
   const origins = plan.members.flatMap(({ adminPort }) =>
     [HOST, "localhost"].map((host) => `http://${host}:${adminPort}`),
   );
+
   const lines = [
     "# Overwritten by every `zoetrope start`. To change it, make a copy.",
     "tickTime=2000",
@@ -96,6 +111,8 @@ export function zooCfg(plan: EnsemblePlan, member: MemberPlan, superPassword: st
     "zoetrope.adminClients=local",
     `zoetrope.adminOrigins=${origins.join(",")}`,
   ];
+
+  // A single server gets no server lines, so that it runs standalone.
   if (plan.members.length > 1) {
     for (const { id, quorumPort, electionPort } of plan.members) {
       lines.push(`server.${id}=${HOST}:${quorumPort}:${electionPort}`);

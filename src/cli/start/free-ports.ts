@@ -1,15 +1,18 @@
 /**
- * Chooses the ports between the servers of `zoetrope start`: the usual ones, or other free ones if
- * those may be taken.
+ * Chooses the ports for the servers of `zoetrope start`. The client ports are the user's choice,
+ * and are only checked. The quorum, election and admin ports are the usual ones, or other free ones
+ * if those may be taken.
  */
 import { readFileSync } from "node:fs";
 import { createServer } from "node:net";
 import { UsageError } from "../command-line.ts";
 import { type EnsemblePlan, HOST, type MemberPlan } from "./ensemble-plan.ts";
 
-/** Start of the range that is searched for free ports; no well-known service uses it. */
+/** The range that is searched for free ports. It ends below the system's outgoing ports. */
 const FIRST_SPARE = 10_000;
 const LAST_SPARE = 32_000;
+
+const MAX_PORT = 65_535;
 
 /**
  * Checks the client ports, and replaces ports between servers that are in use or that the system
@@ -21,69 +24,67 @@ export async function choosePorts(
   plan: EnsemblePlan,
 ): Promise<{ plan: EnsemblePlan; notes: string[] }> {
   const outgoing = outgoingPorts();
-  const mayBeTaken = (port: number) => port >= outgoing.first && port <= outgoing.last;
+  const isOutgoing = (port: number) => port >= outgoing.first && port <= outgoing.last;
+
   for (const { clientPort } of plan.members) await checkClientPort(clientPort);
+
   const notes: string[] = [];
   const { clientPort: first } = plan.members[0]!;
-  if (mayBeTaken(first + plan.members.length - 1)) {
+  if (isOutgoing(first + plan.members.length - 1)) {
     notes.push(
-      `The system uses ports from ${outgoing.first} to ${outgoing.last} for outgoing ` +
-        "connections, so a server's client port may already be in use.",
+      `The system uses ports from ${outgoing.first} to ${outgoing.last} ` +
+        "for outgoing connections, so a server's client port may already be in use.",
     );
   }
 
   const spare = sparePorts(first);
   const used = new Set(plan.members.map((member) => member.clientPort));
-  const choose = async (customary: number): Promise<number> => {
-    let port = customary;
-    while (
-      port > 65_535 ||
-      used.has(port) ||
-      mayBeTaken(port) ||
-      (await portProblem(port)) !== null
-    ) {
-      port = spare.next().value as number;
-    }
+  const isUsable = async (port: number): Promise<boolean> =>
+    port <= MAX_PORT && !used.has(port) && !isOutgoing(port) && (await portProblem(port)) === null;
+  const choose = async (preferred: number): Promise<number> => {
+    let port = preferred;
+    while (!(await isUsable(port))) port = spare.next().value as number;
     used.add(port);
     return port;
   };
+
+  // A single server needs no quorum and election ports.
+  const isStandalone = plan.members.length === 1;
   const members: MemberPlan[] = [];
   for (const member of plan.members) {
-    // A single server needs no quorum and election ports.
-    const alone = plan.members.length === 1;
     members.push({
       ...member,
-      quorumPort: alone ? member.quorumPort : await choose(member.quorumPort),
-      electionPort: alone ? member.electionPort : await choose(member.electionPort),
+      quorumPort: isStandalone ? member.quorumPort : await choose(member.quorumPort),
+      electionPort: isStandalone ? member.electionPort : await choose(member.electionPort),
       adminPort: await choose(member.adminPort),
     });
   }
-  const moved = members.some(
+
+  const hasOtherPorts = members.some(
     (member, at) =>
       member.quorumPort !== plan.members[at]!.quorumPort ||
       member.electionPort !== plan.members[at]!.electionPort,
   );
-  if (moved) {
+  if (hasOtherPorts) {
     const ports = members.map(
       ({ id, quorumPort, electionPort }) => `${quorumPort} and ${electionPort} (server ${id})`,
     );
     notes.push(`The usual ports between servers may be taken; they use ${ports.join(", ")}.`);
   }
+
   return { plan: { ...plan, members }, notes };
 }
 
 /**
- * The search starts at a position that depends on the client port, so that ensembles started at the
- * same time choose different ports.
+ * Yields the spare ports, each once. The search starts at a position that depends on the client
+ * port, so that ensembles that are started at the same time choose different ports.
  */
 function* sparePorts(clientPort: number): Generator<number, never> {
   const count = LAST_SPARE - FIRST_SPARE;
-  for (let step = 0; ; step++) {
-    if (step === count) {
-      throw new UsageError(`There are no free ports between ${FIRST_SPARE} and ${LAST_SPARE}.`);
-    }
-    yield FIRST_SPARE + ((clientPort * 97 + step) % count);
-  }
+  const start = clientPort * 97;
+  for (let step = 0; step < count; step++) yield FIRST_SPARE + ((start + step) % count);
+
+  throw new UsageError(`There are no free ports between ${FIRST_SPARE} and ${LAST_SPARE}.`);
 }
 
 async function checkClientPort(port: number): Promise<void> {
@@ -100,7 +101,10 @@ async function checkClientPort(port: number): Promise<void> {
   }
 }
 
-/** The range for outgoing connections: read from the system on Linux, otherwise IANA's. */
+/**
+ * The ports that the system assigns to outgoing connections. On Linux the range is read from the
+ * system; otherwise it is IANA's.
+ */
 function outgoingPorts(): { first: number; last: number } {
   try {
     const [first, last] = readFileSync("/proc/sys/net/ipv4/ip_local_port_range", "utf8")
@@ -109,11 +113,11 @@ function outgoingPorts(): { first: number; last: number } {
       .map(Number);
     return { first: first!, last: last! };
   } catch {
-    return { first: 49_152, last: 65_535 };
+    return { first: 49_152, last: MAX_PORT };
   }
 }
 
-/** Tries to listen on a port; returns the error code, or null. */
+/** Tries to listen on a port. Returns the error's code, or null if the port is free. */
 export function portProblem(port: number): Promise<string | null> {
   return new Promise((resolve) => {
     const probe = createServer();

@@ -190,7 +190,8 @@ test("an op that is not allowed in a multi causes an error with its type", () =>
 });
 
 test("repeated entries of an ACL are read as often as they were written", () => {
-  const [a, b] = ["a", "b"].map((id) => ({ perms: 31, scheme: "sasl", id })) as [Acl, Acl];
+  const a: Acl = { perms: 31, scheme: "sasl", id: "a" };
+  const b: Acl = { perms: 31, scheme: "sasl", id: "b" };
   for (const acl of [[a, a, a, b, a, a], [a, a], [b]]) {
     const bytes = Buffer.concat([encode(records.aclList, acl), encode(records.aclList, acl)]);
     const reader = new JuteReader(bytes);
