@@ -18,7 +18,7 @@ import { bitnami } from "./bitnami.ts";
 import { confluent } from "./confluent.ts";
 import { Variables } from "./image.ts";
 import { official } from "./official.ts";
-import { prepare, UNPROTECTED } from "./prepare.ts";
+import { prepare, UNPROTECTED_MARKER } from "./prepare.ts";
 
 /** The pause between attempts to set the ACLs, while the server does not serve yet. */
 const RETRY_MS = 200;
@@ -80,7 +80,7 @@ function setUp(name: string, { onlyOfficial }: { readonly onlyOfficial: boolean 
   for (const warning of warnings) process.stderr.write(`${warning}\n`);
 
   // ACLs can be set only once the server runs, so a background process waits for that.
-  if (setup.owners !== undefined && existsSync(join(dataDir, UNPROTECTED))) {
+  if (setup.owners !== undefined && existsSync(join(dataDir, UNPROTECTED_MARKER))) {
     const args = [process.argv[1]!, "container", "--protect", configFile];
     spawn(process.execPath, args, {
       stdio: ["ignore", "ignore", "inherit"],
@@ -128,7 +128,7 @@ async function protectRoot(configFile: string): Promise<void> {
         });
       }
 
-      rmSync(join(config.dataDir, UNPROTECTED), { force: true });
+      rmSync(join(config.dataDir, UNPROTECTED_MARKER), { force: true });
       return;
     } catch {
       await sleep(RETRY_MS);

@@ -29,7 +29,7 @@ import { type Image, type Owner, refusal, type Setup, type Variables } from "./i
 const FALLBACK_DIR = "/dev/shm/zoetrope";
 
 /** A marker file in the data directory. It exists until the root of a new tree has got its ACL. */
-export const UNPROTECTED = "zoetrope.unprotected";
+export const UNPROTECTED_MARKER = "zoetrope.unprotected";
 
 /** Names of variables that may decide membership, the place of data, or protection. */
 const CRITICAL_NAME = new RegExp(
@@ -133,7 +133,7 @@ function writeDataFiles(
 ): void {
   try {
     makeDirectory(dataDir);
-    if (protectsRoot && !hasData(dataDir)) writeFileSync(join(dataDir, UNPROTECTED), "");
+    if (protectsRoot && !hasData(dataDir)) writeFileSync(join(dataDir, UNPROTECTED_MARKER), "");
     if (myid !== undefined && readIfThere(join(dataDir, "myid"))?.trim() !== myid) {
       writeFileSync(join(dataDir, "myid"), `${myid}\n`);
     }

@@ -17,7 +17,7 @@ export const APACHE_LINE = new RegExp(
 );
 
 /** Matches the messages that `ApacheLog` understands. Most say nothing about the ensemble. */
-export const APACHE_TELLING = new RegExp(
+export const APACHE_RELEVANT_MESSAGE = new RegExp(
   [
     "Starting quorum peer",
     "Starting server",
@@ -51,7 +51,7 @@ const MIN_REFUSAL_INTERVAL_MS = 1000;
 const MAX_REFUSALS = 10_000;
 
 /** The reason for giving up a leader after this long a silence, as Zoetrope's own log words it. */
-export function silence(ms: number): string {
+export function silenceReason(ms: number): string {
   return `${SILENCE_REASON_PREFIX}${ms} ms`;
 }
 
@@ -98,13 +98,13 @@ export class ApacheLog {
   }
 
   /** Reads the first line of a stack trace, which belongs to the previous message. */
-  continued(text: string): void {
+  readExceptionLine(text: string): void {
     this.#onException?.(text);
     this.#onException = null;
   }
 
-  /** Reads a message that `APACHE_TELLING` has matched. */
-  line(atMs: number, thread: string, message: string): void {
+  /** Reads a message that `APACHE_RELEVANT_MESSAGE` has matched. */
+  readMessage(atMs: number, thread: string, message: string): void {
     this.#onException = null;
     const record = this.#record;
     const numberIn = (pattern: RegExp): number => Number(pattern.exec(message)?.[1] ?? 0);
@@ -134,20 +134,20 @@ export class ApacheLog {
     } else if (message.startsWith("syncLimit set to")) {
       this.#syncLimit = numberIn(/(\d+)/);
     } else if (message.startsWith("fsync-ing")) {
-      record.note("slow disk", atMs, { value: numberIn(/took (\d+)ms/) });
+      record.addNote("slow disk", atMs, { value: numberIn(/took (\d+)ms/) });
     } else if (message.startsWith("Expiring session")) {
-      record.note("sessions expired", atMs);
+      record.addNote("sessions expired", atMs);
     } else if (message.includes("Too many connections from")) {
       // Apache counts repetitions: "[13 times] Message: …".
       const count = numberIn(/^\[(\d+) times\]/) || 1;
-      record.note("connections refused", atMs, { count, value: numberIn(/max is (\d+)/) });
+      record.addNote("connections refused", atMs, { count, value: numberIn(/max is (\d+)/) });
     }
   }
 
   /** A new leader names the voters that support it, and its zxid. */
   #quorumFormed(atMs: number, message: string): void {
     const [, supporters = ""] = /sids: \[\[?([\d, ]*)\]/.exec(message) ?? [];
-    this.#record.voter(atMs, supporters.split(",").map(Number));
+    this.#record.addVoters(atMs, supporters.split(",").map(Number));
 
     // The upper half of a zxid is its epoch.
     const zxid = BigInt(/zxid: (0x[0-9a-f]+)/.exec(message)?.[1] ?? 0);
@@ -174,7 +174,7 @@ export class ApacheLog {
 
   #leaderLost(atMs: number): void {
     this.#onException = (text) => {
-      const reason = text.includes(TIMEOUT_EXCEPTION) ? silence(this.silenceMs) : text;
+      const reason = text.includes(TIMEOUT_EXCEPTION) ? silenceReason(this.silenceMs) : text;
       this.#roleEnds(atMs, { type: "LEADER_LOST", reason });
     };
   }
@@ -196,7 +196,7 @@ export class ApacheLog {
       if (!text.includes("IOException")) return;
 
       const isFull = text.includes("No space left on device");
-      if (isFull) this.#record.note("full disk", atMs);
+      if (isFull) this.#record.addNote("full disk", atMs);
       this.#roleEnds(atMs, {
         type: "STORAGE_FAILED",
         code: isFull ? "DISK_FULL" : "EIO",
@@ -213,7 +213,7 @@ export class ApacheLog {
       const sid = Number(id);
       this.#learners.set(thread, { sid, isSilent: false });
       this.#record.learnerJoined(atMs, sid);
-      if (kind === "Follower") this.#record.voter(atMs, [sid]);
+      if (kind === "Follower") this.#record.addVoters(atMs, [sid]);
       return;
     }
 

@@ -19,7 +19,7 @@ import { sentenceOf } from "../../common/incidents/sentences.ts";
 import { escapeControls } from "../../common/untrusted-text.ts";
 import { builtFile } from "../../host/http/built-file.ts";
 import { commandLine, type OptionsOf, runnable, UsageError } from "../command-line.ts";
-import { joinLogs, LogReader, leaderlessOf } from "./log-reader.ts";
+import { joinLogs, LogReader, unexplainedOutagesOf } from "./log-reader.ts";
 import { decodeTraceLine } from "./trace-decoder.ts";
 
 const command = commandLine(
@@ -75,7 +75,7 @@ async function explain(
   }
 
   const incidents = incidentsOf(incarnations);
-  const notes = [...logged.notes, ...leaderlessOf(incarnations, incidents)];
+  const notes = [...logged.notes, ...unexplainedOutagesOf(incarnations, incidents)];
 
   if (page !== undefined) writePage(page, recordingOf(incarnations, incidents, notes));
   process.stdout.write(
@@ -133,7 +133,7 @@ async function readTraceOrLog(file: string): Promise<IncarnationReader | LogRead
 
     reader ??= TRACE_LINE.test(line) ? new IncarnationReader() : new LogReader();
     if (reader instanceof LogReader) {
-      reader.line(line);
+      reader.readLine(line);
     } else if (!PER_PACKET_LINE.test(line)) {
       try {
         reader.readLine(decodeTraceLine(line, file, lineNumber));

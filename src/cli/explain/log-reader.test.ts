@@ -3,7 +3,7 @@ import { expect, test } from "vitest";
 import { type Incident, incidentsOf } from "../../common/incidents/incidents.ts";
 import { noteSentence } from "../../common/incidents/notes.ts";
 import { sentenceOf } from "../../common/incidents/sentences.ts";
-import { joinLogs, LogReader, leaderlessOf } from "./log-reader.ts";
+import { joinLogs, LogReader, unexplainedOutagesOf } from "./log-reader.ts";
 
 type Ensemble = "apache" | "zoetrope";
 
@@ -15,7 +15,7 @@ const outages = (ensemble: Ensemble, servers = [1, 2, 3]): string[] =>
 function read(...texts: readonly string[]) {
   const readers = texts.map((text) => {
     const reader = new LogReader();
-    for (const line of text.split("\n")) reader.line(line);
+    for (const line of text.split("\n")) reader.readLine(line);
     return reader;
   });
   const { incarnations, notes } = joinLogs(readers);
@@ -65,7 +65,7 @@ test("an observer that changes from the leader to a follower was not away", () =
     at("55.732", "serving server=4 leader=3 epoch=3 tookMs=45"),
   ];
   const { lives: incarnations, incidents } = read(leader.join("\n"), observer.join("\n"));
-  expect([...incidents, ...leaderlessOf(incarnations, incidents)]).toEqual([]);
+  expect([...incidents, ...unexplainedOutagesOf(incarnations, incidents)]).toEqual([]);
   // Without the observer's log, nobody knows why it left.
   expect(told(leader.join("\n"))).toEqual([
     "Server 4 was lost for an unknown reason and has not come back.",

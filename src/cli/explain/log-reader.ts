@@ -13,7 +13,7 @@ import { peerStates } from "../../../spec/peer/peer.machine.ts";
 import type { Incarnation } from "../../common/incidents/incarnations.ts";
 import { type Incident, isChangeOfMaster } from "../../common/incidents/incidents.ts";
 import type { Note } from "../../common/incidents/notes.ts";
-import { APACHE_LINE, APACHE_TELLING, ApacheLog, silence } from "./apache-log.ts";
+import { APACHE_LINE, APACHE_RELEVANT_MESSAGE, ApacheLog, silenceReason } from "./apache-log.ts";
 import { type LogIncarnation, LogRecord, UNKNOWN_STATE } from "./log-record.ts";
 import { readZoetropeLine, ZOETROPE_LINE, zoetropeServer } from "./zoetrope-log.ts";
 
@@ -48,20 +48,20 @@ export class LogReader {
    */
   #previousLog: ApacheLog | null = null;
 
-  line(line: string): void {
+  readLine(line: string): void {
     const text = line.startsWith('{"log":') ? unwrapDockerLine(line) : line;
 
     // A line without a time continues the previous message. Only the first such line matters, which
     // names the exception.
     if (!TIME.test(text)) {
-      this.#previousLog?.continued(text);
+      this.#previousLog?.readExceptionLine(text);
       this.#previousLog = null;
       return;
     }
     this.#previousLog = null;
 
     // Logs are long, so irrelevant lines are skipped cheaply. Zoetrope's times end with "Z".
-    if (this.isLog && !APACHE_TELLING.test(text) && !text.includes("Z ")) return;
+    if (this.isLog && !APACHE_RELEVANT_MESSAGE.test(text) && !text.includes("Z ")) return;
 
     // A message may quote a client's text that looks like a line of the other format, so the match
     // that begins first counts.
@@ -83,7 +83,7 @@ export class LogReader {
       myid ||
       (/\[myid=(\d+)\]/.exec(thread) ?? /^Starting quorum peer, myid=(\d+)/.exec(message))?.[1];
     const server = this.#serverOf(sourceOf(line), id ? Number(id) : null);
-    if (!APACHE_TELLING.test(message)) return;
+    if (!APACHE_RELEVANT_MESSAGE.test(message)) return;
 
     let log = this.apache.get(server);
     if (log === undefined) {
@@ -93,7 +93,7 @@ export class LogReader {
 
     // Apache's times have no zone, and are read as UTC.
     const atMs = Date.parse(`${time.replace(" ", "T").replace(",", ".")}Z`);
-    log.line(atMs, thread, message);
+    log.readMessage(atMs, thread, message);
     this.#previousLog = log;
   }
 
@@ -135,11 +135,11 @@ export class LogReader {
     if (apache !== undefined) this.apache.set(server, apache);
   }
 
-  #recordOf(server: number, unannounced: "killed" | "ended"): LogRecord {
+  #recordOf(server: number, endWithoutShutdown: "killed" | "ended"): LogRecord {
     const known = this.records.get(server);
     if (known !== undefined) return known;
 
-    const record = new LogRecord(Math.max(server, 0), unannounced);
+    const record = new LogRecord(Math.max(server, 0), endWithoutShutdown);
     this.records.set(server, record);
     return record;
   }
@@ -198,7 +198,7 @@ function joinIncarnations(records: readonly LogRecord[]): LogIncarnation[] {
 
     // A new start shows that the previous process has ended, and not only its log file.
     if (previous?.causeIfRecordEnds === "log ends") {
-      previous.causeIfRecordEnds = unannouncedEnd(records, part.server);
+      previous.causeIfRecordEnds = endWithoutShutdownOf(records, part.server);
     }
     incarnations.push(part);
   }
@@ -220,8 +220,8 @@ function appendPart(incarnation: LogIncarnation, part: LogIncarnation): void {
   incarnation.causeIfRecordEnds = part.causeIfRecordEnds;
 }
 
-function unannouncedEnd(records: readonly LogRecord[], server: number): "killed" | "ended" {
-  return records.find((record) => record.server === server)?.unannounced ?? "ended";
+function endWithoutShutdownOf(records: readonly LogRecord[], server: number): "killed" | "ended" {
+  return records.find((record) => record.server === server)?.endWithoutShutdown ?? "ended";
 }
 
 /**
@@ -231,8 +231,8 @@ function unannouncedEnd(records: readonly LogRecord[], server: number): "killed"
 function fillInSilence(incarnations: readonly LogIncarnation[], ms: number): void {
   for (const { steps } of incarnations) {
     for (const [at, step] of steps.entries()) {
-      if (step.event["reason"] === silence(0)) {
-        steps[at] = { ...step, event: { ...step.event, reason: silence(ms) } };
+      if (step.event["reason"] === silenceReason(0)) {
+        steps[at] = { ...step, event: { ...step.event, reason: silenceReason(ms) } };
       }
     }
   }
@@ -263,7 +263,7 @@ const SAME_INCIDENT_MS = 3000;
  * Finds periods in which a server had no leader and which no incident explains, because the
  * leader's trace or log is missing.
  */
-export function leaderlessOf(
+export function unexplainedOutagesOf(
   incarnations: readonly Incarnation[],
   incidents: readonly Incident[],
 ): Note[] {

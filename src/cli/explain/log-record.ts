@@ -52,7 +52,7 @@ export class LogRecord {
    * How a process has ended if the log shows a new start but no shutdown. Zoetrope logs each
    * shutdown, so its process was "killed". Apache ZooKeeper logs none, so it has just "ended".
    */
-  readonly unannounced: "killed" | "ended";
+  readonly endWithoutShutdown: "killed" | "ended";
 
   readonly #incarnations: LogIncarnation[] = [];
   readonly #notes = new NoteCollector();
@@ -66,9 +66,9 @@ export class LogRecord {
   /** The number of steps and incarnations that are kept. */
   #kept = 0;
 
-  constructor(server: number, unannounced: "killed" | "ended") {
+  constructor(server: number, endWithoutShutdown: "killed" | "ended") {
     this.server = server;
-    this.unannounced = unannounced;
+    this.endWithoutShutdown = endWithoutShutdown;
   }
 
   /** Copies with the current server id, which may have been unknown when the steps were added. */
@@ -92,13 +92,13 @@ export class LogRecord {
   /** A process of the server has started. */
   starts(atMs: number, voters: readonly number[]): void {
     const previous = this.#incarnations.at(-1);
-    if (previous !== undefined) previous.causeIfRecordEnds = this.unannounced;
+    if (previous !== undefined) previous.causeIfRecordEnds = this.endWithoutShutdown;
 
     this.#role = null;
     const incarnation = this.#beginIncarnation(atMs, { hasStart: true });
     incarnation.voters.push(...voters);
 
-    const after = previous?.stopped ? "stopped" : this.unannounced;
+    const after = previous?.stopped ? "stopped" : this.endWithoutShutdown;
     this.#notes.add({
       kind: "starts",
       server: this.server,
@@ -110,7 +110,7 @@ export class LogRecord {
   /** The server was asked to stop. */
   stops(atMs: number): void {
     this.#currentIncarnation(atMs).stopped = true;
-    this.note("stops", atMs);
+    this.addNote("stops", atMs);
   }
 
   /** The server is synchronized and begins to serve in this role. */
@@ -123,8 +123,8 @@ export class LogRecord {
     });
     this.#role = role;
 
-    this.voter(atMs, role === "observing" ? [] : [this.server]);
-    if (role === "leading" && epoch !== null) this.note("leads", atMs, { value: epoch });
+    this.addVoters(atMs, role === "observing" ? [] : [this.server]);
+    if (role === "leading" && epoch !== null) this.addNote("leads", atMs, { value: epoch });
   }
 
   /** The server stops leading or following because of this event. */
@@ -163,7 +163,7 @@ export class LogRecord {
   votersChanged(atMs: number, voters: readonly number[]): void {
     const state = this.#role ? (`${this.#role}.broadcast` as const) : UNKNOWN_STATE;
     this.#step(atMs, "peer", state, state, { type: "MEMBERSHIP_CHANGED", quorum: { voters } });
-    this.voter(atMs, voters);
+    this.addVoters(atMs, voters);
   }
 
   /** Whether the server is an observer, as far as the log shows. */
@@ -173,13 +173,13 @@ export class LogRecord {
   }
 
   /** The log names these servers as voters. */
-  voter(atMs: number, ids: readonly number[]): void {
+  addVoters(atMs: number, ids: readonly number[]): void {
     const { voters } = this.#currentIncarnation(atMs);
     for (const id of ids) if (!voters.includes(id)) voters.push(id);
   }
 
   /** Adds a note: an event for the operator that is not an outage, such as a slow disk. */
-  note(
+  addNote(
     kind: Note["kind"],
     fromMs: number,
     details: { readonly count?: number; readonly value?: number } = {},

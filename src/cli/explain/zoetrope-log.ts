@@ -64,29 +64,29 @@ export function readZoetropeLine(record: LogRecord, atMs: number, message: strin
     const isSilent = value("reason") === "LEARNER_SILENT";
     record.learnerLeft(atMs, Number(value("sid")), { isSilent });
   } else if (message.includes("code=SLOW_FSYNC")) {
-    record.note("slow disk", atMs, { value: Number(value("tookMs")) });
+    record.addNote("slow disk", atMs, { value: Number(value("tookMs")) });
   } else if (message.includes("code=DISK_FULL")) {
-    record.note("full disk", atMs);
+    record.addNote("full disk", atMs);
   } else if (message.includes("code=DISK_STALLED")) {
-    record.note("hanging disk", atMs);
+    record.addNote("hanging disk", atMs);
   } else if (message.includes("code=HISTORY_ELSEWHERE")) {
-    record.note("history elsewhere", atMs);
+    record.addNote("history elsewhere", atMs);
   } else if (message.includes("code=DAMAGED")) {
-    record.note(value("cause") === "TREE_DIFFERS" ? "tree differs" : "damaged", atMs);
+    record.addNote(value("cause") === "TREE_DIFFERS" ? "tree differs" : "damaged", atMs);
   } else if (message.includes("code=SET_ASIDE")) {
-    record.note("set aside", atMs);
+    record.addNote("set aside", atMs);
   } else if (message.includes("code=SCRUB_FOUND_DAMAGE")) {
-    record.note("scrubbed", atMs);
+    record.addNote("scrubbed", atMs);
   } else if (message.startsWith("heartbeats have decided ")) {
-    record.note("appointed", atMs, { value: Number(value("leader")) });
+    record.addNote("appointed", atMs, { value: Number(value("leader")) });
   } else if (message.startsWith("the leader is suspected ")) {
     record.suspects(atMs, SUSPICION_REASONS[value("reason")]);
   } else if (message.startsWith("sessions expired ")) {
-    record.note("sessions expired", atMs, { count: Number(value("count")) });
+    record.addNote("sessions expired", atMs, { count: Number(value("count")) });
   } else if (message.includes("(maxClientCnxns)")) {
     const [, limit] = /more than (\d+) from/.exec(message) ?? [];
     // The logger replaces frequent repetitions of a message by their number, `suppressed`.
-    record.note("connections refused", atMs, {
+    record.addNote("connections refused", atMs, {
       count: Number(value("suppressed") || 1),
       value: Number(limit),
     });

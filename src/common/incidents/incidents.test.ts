@@ -82,7 +82,7 @@ function livesInLogs({ servers, logMessages }: LabEnsemble): readonly Incarnatio
   const readers = servers.map(({ id }) => {
     const reader = new LogReader();
     for (const { server, logMessage, atMs } of logMessages) {
-      if (server === id) reader.line(formatLogMessage(logMessage, atMs).trimEnd());
+      if (server === id) reader.readLine(formatLogMessage(logMessage, atMs).trimEnd());
     }
     return reader;
   });

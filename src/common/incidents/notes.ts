@@ -89,15 +89,15 @@ export class NoteCollector {
       this.#expiryWindow = { fromMs, count: 0 };
     }
 
-    const window = this.#expiryWindow;
-    const isReported = window.count >= MIN_EXPIRED_SESSIONS;
-    window.count += count;
+    const expired = this.#expiryWindow;
+    const isReported = expired.count >= MIN_EXPIRED_SESSIONS;
+    expired.count += count;
 
     if (isReported) {
       this.#combineOrBegin(occurrence);
-    } else if (window.count >= MIN_EXPIRED_SESSIONS) {
+    } else if (expired.count >= MIN_EXPIRED_SESSIONS) {
       // Report the whole window from its beginning, and then extend the note to this line's time.
-      this.#combineOrBegin({ ...occurrence, fromMs: window.fromMs, count: window.count });
+      this.#combineOrBegin({ ...occurrence, fromMs: expired.fromMs, count: expired.count });
       this.#combineOrBegin({ ...occurrence, count: 0 });
     }
   }
