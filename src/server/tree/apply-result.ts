@@ -1,22 +1,35 @@
+/**
+ * What the Database records when it applies a txn: the result from which the client's reply is
+ * written, and a sample of the tree's digests for operators.
+ */
 import type { Zxid } from "../../../spec/vocabulary.ts";
 import { assert } from "../../common/assert.ts";
 import type { JuteWriter } from "../../common/protocol/jute/jute-writer.ts";
 import { CLIENT_STAT_WORDS, type DataTree, writeWords } from "./data-tree.ts";
 import type { Znode } from "./store/znode-records.ts";
 
-/** The result of a txn; valid until the next apply. */
+/**
+ * The result of a txn. The Database reuses the object, so it is valid only until the next apply.
+ */
 export class ApplyResult {
   /** An ErrorCode. Always OK for a multi, whose results have their own codes. */
   err = 0;
-  /** OpCode of the txn or sub-txn; error if it failed. */
+
+  /** OpCode of the txn or sub-txn; OpCode.error for an error txn, and within a failed multi. */
   type = 0;
+
   /** Path of a create, delete, setData, setACL or check; null otherwise. */
   path: string | null = null;
+
   /** The node that was created or changed. A later sub-txn may have deleted it; use `writeStat`. */
   node: Znode | undefined = undefined;
-  /** Results of the sub-txns of a multi. */
+
+  /** Results of the sub-txns of a multi; null for other txns. */
   results: readonly ApplyResult[] | null = null;
+
   readonly #tree: DataTree;
+
+  // The Stat that `capture` has saved. The array is reused, so a flag says whether it is valid.
   #captured: Int32Array | null = null;
   #isCaptured = false;
 
@@ -29,20 +42,27 @@ export class ApplyResult {
    * setData and setACL.
    */
   writeStat(writer: JuteWriter): void {
-    if (this.#isCaptured) return writeWords(writer, this.#captured!);
+    if (this.#isCaptured) {
+      writeWords(writer, this.#captured!);
+      return;
+    }
+
     assert(this.node !== undefined, "There is a Stat where a node was created or changed.");
     this.#tree.writeStat(writer, this.node);
   }
 
-  /** Keeps the present Stat, because the node may change before it is read. Only for Database. */
+  /**
+   * Saves the node's Stat, which a later sub-txn of the same multi may change. Only for Database.
+   */
   capture(): void {
     if (this.node === undefined) return;
+
     this.#captured ??= new Int32Array(CLIENT_STAT_WORDS);
     this.#tree.fillStat(this.node, this.#captured);
     this.#isCaptured = true;
   }
 
-  /** Only for Database. */
+  /** Overwrites the previous result. Only for Database. */
   set(type: number, err: number, path: string | null, node: Znode | undefined): this {
     this.type = type;
     this.err = err;
@@ -54,20 +74,34 @@ export class ApplyResult {
   }
 }
 
+/** The tree's digest after the txn `zxid`, as two unsigned 32-bit halves. */
+export interface ZxidDigest {
+  readonly zxid: Zxid;
+  readonly hi: number;
+  readonly lo: number;
+}
+
+/** The digest is recorded at each zxid that is a multiple of this number. */
+const DIGEST_INTERVAL = 128;
+const MAX_DIGESTS = 1024;
+
 /**
- * The digests listed by the `hash` command: every 128th zxid, the last 1024 of them
+ * The recent digests that the `hash` command lists, so that an operator can compare servers
  * (DataTree.logZxidDigest).
  */
 export class DigestHistory {
-  readonly #entries: { readonly zxid: Zxid; readonly hi: number; readonly lo: number }[] = [];
+  readonly #entries: ZxidDigest[] = [];
 
+  /** Called after each txn; most calls record nothing. */
   record(zxid: Zxid, hi: number, lo: number): void {
     if (zxid % DIGEST_INTERVAL !== 0) return;
+
     this.#entries.push({ zxid, hi, lo });
-    if (this.#entries.length > DIGEST_LIMIT) this.#entries.shift();
+    if (this.#entries.length > MAX_DIGESTS) this.#entries.shift();
   }
 
-  entries(): readonly { readonly zxid: Zxid; readonly hi: number; readonly lo: number }[] {
+  /** Oldest first. */
+  entries(): readonly ZxidDigest[] {
     return this.#entries;
   }
 
@@ -75,6 +109,3 @@ export class DigestHistory {
     this.#entries.length = 0;
   }
 }
-
-const DIGEST_INTERVAL = 128;
-const DIGEST_LIMIT = 1024;

@@ -1,4 +1,11 @@
-/** Read access to the replicated znodes. Only Database.apply changes them. */
+/**
+ * Read access to the replicated znodes, for requests, recovery and the backup tools. Only
+ * Database.apply changes the znodes.
+ *
+ * A `Znode` is not an object but the number of a record of integers in the ZnodeStore, so its
+ * properties are read with methods: `tree.version(tree.get("/a"))`. The `write…` methods copy from
+ * the store straight into a reply in ZooKeeper's wire format (Jute), without creating objects.
+ */
 import type { Acl, Zxid } from "../../../spec/vocabulary.ts";
 import { JuteWriter } from "../../common/protocol/jute/jute-writer.ts";
 import { threshold } from "../../common/threshold.ts";
@@ -34,8 +41,9 @@ import type { ZnodeStore } from "./store/znode-store.ts";
 export type { EphemeralKind } from "./ephemeral-owner.ts";
 
 /**
- * The stored stat (StatPersisted); clients see `cversion` as 2 * stored - numChildren. Times are in
- * ms since 1970.
+ * The stat as it is stored and written to snapshots (StatPersisted). Its `cversion` counts only
+ * creates; clients see 2 * cversion - numChildren, which counts deletes too. Times are in ms since
+ * 1970.
  */
 export interface StoredStat {
   readonly czxid: number;
@@ -53,33 +61,44 @@ export interface StoredStat {
 /** Number of 32-bit words in the Stat sent to clients: 68 bytes. */
 export const CLIENT_STAT_WORDS = 17;
 
-/** Receives the result of `fillRecord`. */
+/** A copy of a node's stat, sizes and checksums, which `fillRecord` writes. */
 export interface NodeNumbers extends Mutable<StoredStat> {
   childCount: number;
   dataLength: number;
+  /** CRC-32 of the path. */
   pathCrc: number;
+  /** CRC-32 of path and data. */
   contentCrc: number;
+  /** CRC-32 of path, data and stat: the node's share of the tree's digest. */
   digestCrc: number;
 }
 
 type Mutable<T> = { -readonly [Key in keyof T]: T[Key] };
 
 const TWO_32 = 2 ** 32;
+
 /** A longer list of children needs more memory than a writer starts with. */
 const LONG_LIST_BYTES = threshold("long list", 96 * 1024, 10);
 
+/** A read-only view of the znodes. */
 export class DataTree {
   /** Prefetches nodes for callers that know several upcoming reads. */
   readonly warmer: CacheWarmer;
+
   readonly #store: ZnodeStore;
   readonly #acls: AclCache;
   readonly #extendedTypes: boolean;
+
+  // Scratch space, reused by every call.
   readonly #path = new PathBytes();
   readonly #stat = new Int32Array(CLIENT_STAT_WORDS);
-  /** The result of the last `childList`; usually collected some time after it was sent. */
+
+  /**
+   * The cached result of `childList`. It is usually garbage-collected some time after it was sent.
+   */
   #list: WeakRef<Buffer> | null = null;
 
-  /** `extendedTypes`: owners with top byte 0xff are TTLs, not sessions. */
+  /** @param extendedTypes whether an owner whose top byte is 0xff is a TTL, and not a session */
   constructor(store: ZnodeStore, acls: AclCache, extendedTypes: boolean) {
     this.warmer = new CacheWarmer(store);
     this.#store = store;
@@ -91,6 +110,7 @@ export class DataTree {
     return ROOT;
   }
 
+  /** The node with this path; undefined if there is none. */
   get(path: string): Znode | undefined {
     this.#path.set(path);
     return orUndefined(this.#store.find(this.#path.bytes, 0, this.#path.length));
@@ -103,8 +123,10 @@ export class DataTree {
     return orUndefined(this.#store.find(bytes, start, end));
   }
 
+  /** Builds the node's path. The time this takes grows with the node's depth. */
   path(node: Znode): string {
     if (node === ROOT) return "/";
+
     const length = this.#store.pathBytes(node);
     const bytes = this.#path.room(length);
     this.#store.writePathBefore(node, bytes, length);
@@ -124,7 +146,7 @@ export class DataTree {
     return this.#store.pathBytes(node);
   }
 
-  /** The last component; "" for the root. */
+  /** The last component of the path; "" for the root. */
   name(node: Znode): string {
     return this.#store.name(node);
   }
@@ -133,20 +155,23 @@ export class DataTree {
     return orUndefined(this.#store.parent(node));
   }
 
-  /** A view into the tree's memory, valid until the next apply. */
+  /** The node's data. It is a view into the tree's memory, valid until the next txn is applied. */
   data(node: Znode): Buffer | null {
     const length = this.#store.word(node, DATA_LENGTH);
     if (length < 0) return null;
+
     const from = this.#store.dataOffset(node);
     return this.#store.cellBytes(node).subarray(from, from + length);
   }
 
-  /** Also 0 if the data is null. */
+  /** Length of the data in bytes; 0 if the data is null. */
   dataLength(node: Znode): number {
     return Math.max(0, this.#store.word(node, DATA_LENGTH));
   }
 
-  /** -1 = world:anyone ALL. */
+  /**
+   * The key under which the AclCache has the node's ACL; -1 for the open ACL (world:anyone ALL).
+   */
   aclKey(node: Znode): number {
     return this.#store.word(node, ACL);
   }
@@ -155,7 +180,7 @@ export class DataTree {
     return this.#acls.list(this.aclKey(node));
   }
 
-  /** Approximate size of the encoded ACL. */
+  /** Approximate size of the encoded ACL, in bytes. */
   aclBytes(node: Znode): number {
     return this.#acls.bytes(this.aclKey(node));
   }
@@ -164,7 +189,7 @@ export class DataTree {
     return this.#store.word(node, VERSION);
   }
 
-  /** The stored value, which counts creates only. */
+  /** The stored cversion, which counts only the creation of children. */
   cversion(node: Znode): number {
     return this.#store.word(node, CVERSION);
   }
@@ -202,15 +227,19 @@ export class DataTree {
     return kindOfOwner(store.word(node, OWNER), store.word(node, OWNER + 1), this.#extendedTypes);
   }
 
-  /** The stored value, which is also set for containers and TTL nodes. */
+  /**
+   * The stored owner. Unlike the owner that clients see, it is also set for containers and TTL
+   * nodes.
+   */
   ephemeralOwner(node: Znode): bigint {
     return joinHalves(this.#store.word(node, OWNER), this.#store.word(node, OWNER + 1));
   }
 
-  /** Reads all numbers of the node at once. */
+  /** Copies the node's stat, sizes and checksums into an existing object. */
   fillRecord(node: Znode, into: NodeNumbers): void {
     const page = this.#store.page(node);
     const at = this.#store.at(node);
+
     into.czxid = page[at + CZXID]! * TWO_32 + (page[at + CZXID + 1]! >>> 0);
     into.mzxid = page[at + MZXID]! * TWO_32 + (page[at + MZXID + 1]! >>> 0);
     into.pzxid = page[at + PZXID]! * TWO_32 + (page[at + PZXID + 1]! >>> 0);
@@ -219,9 +248,11 @@ export class DataTree {
     into.version = page[at + VERSION]!;
     into.cversion = page[at + CVERSION]!;
     into.aversion = page[at + AVERSION]!;
+
     const ownerHigh = page[at + OWNER]!;
     const ownerLow = page[at + OWNER + 1]!;
     into.ephemeralOwner = (ownerHigh | ownerLow) === 0 ? 0n : joinHalves(ownerHigh, ownerLow);
+
     into.childCount = page[at + CHILD_COUNT]!;
     into.dataLength = Math.max(0, page[at + DATA_LENGTH]!);
     into.pathCrc = page[at + PATH_CRC]!;
@@ -229,6 +260,7 @@ export class DataTree {
     into.digestCrc = page[at + DIGEST]!;
   }
 
+  /** The stored stat, as a new object. */
   stat(node: Znode): StoredStat {
     return {
       czxid: this.czxid(node),
@@ -253,6 +285,7 @@ export class DataTree {
     return this.#store.word(node, DIGEST);
   }
 
+  /** Calls `visit` for each child, in no particular order. `visit` must not change the tree. */
   forEachChild(node: Znode, visit: (child: Znode) => void): void {
     const store = this.#store;
     for (let child = store.firstChild(node); child !== NO_NODE; child = store.nextSibling(child)) {
@@ -270,6 +303,8 @@ export class DataTree {
   descendantCount(node: Znode): number {
     const store = this.#store;
     if (node === ROOT) return store.count - 1;
+
+    // Walk the subtree depth first. `end` is the first node that is outside it.
     const end = store.after(node);
     let count = 0;
     for (let here = store.firstChild(node); here !== NO_NODE && here !== end; count++) {
@@ -286,7 +321,8 @@ export class DataTree {
   }
 
   /**
-   * Stores the Stat that clients see as big-endian words. Containers and TTL nodes show no owner.
+   * Stores the Stat that clients see in CLIENT_STAT_WORDS words, in the order of the wire format.
+   * Containers and TTL nodes show no owner.
    */
   fillStat(node: Znode, words: Int32Array): void {
     const page = this.#store.page(node);
@@ -294,10 +330,12 @@ export class DataTree {
     const children = page[at + CHILD_COUNT]!;
     const ownerHigh = page[at + OWNER]!;
     const ownerLow = page[at + OWNER + 1]!;
+
     const hasOwner = (ownerHigh | ownerLow) !== 0;
     const isSession =
       hasOwner && kindOfOwner(ownerHigh, ownerLow, this.#extendedTypes) === "ephemeral";
     const length = page[at + DATA_LENGTH]!;
+
     words[0] = page[at + CZXID]!;
     words[1] = page[at + CZXID + 1]!;
     words[2] = page[at + MZXID]!;
@@ -307,6 +345,7 @@ export class DataTree {
     words[6] = page[at + MTIME]!;
     words[7] = page[at + MTIME + 1]!;
     words[8] = page[at + VERSION]!;
+    // Each child that is gone was created and deleted, and clients see both changes counted.
     words[9] = page[at + CVERSION]! * 2 - children;
     words[10] = page[at + AVERSION]!;
     words[11] = isSession ? ownerHigh : 0;
@@ -317,16 +356,17 @@ export class DataTree {
     words[16] = page[at + PZXID + 1]!;
   }
 
-  /** Writes length and bytes; the length is -1 for null. */
+  /** Writes the node's data with its length in front; the length is -1 for null. */
   writeData(writer: JuteWriter, node: Znode): void {
     const length = this.#store.word(node, DATA_LENGTH);
     writer.int(length);
+
     if (length <= 0) return;
     const from = this.#store.dataOffset(node);
     writer.rawRange(this.#store.cellBytes(node), from, from + length);
   }
 
-  /** Estimated size of the encoded list of children. */
+  /** Estimated size of the encoded list of children, in bytes. */
   childListBytes(node: Znode): number {
     return this.#store.childLists.bytes(node, this.numChildren(node));
   }
@@ -337,15 +377,17 @@ export class DataTree {
   }
 
   /**
-   * The vector of the children's names, which must not be changed: clients that list the same
-   * children get the same memory.
+   * The encoded vector of the children's names. The caller must not change it, because clients that
+   * list the same children get the same memory.
    */
   childList(node: Znode): Buffer {
-    const known = this.#store.childLists.listed === node ? this.#list?.deref() : undefined;
-    if (known !== undefined) return known;
+    const cached = this.#store.childLists.listed === node ? this.#list?.deref() : undefined;
+    if (cached !== undefined) return cached;
+
     const writer = new JuteWriter(this.childListBytes(node));
     this.writeChildren(writer, node);
     const list = writer.take();
+
     this.#store.childLists.listed = node;
     this.#list = new WeakRef(list);
     return list;
@@ -356,6 +398,7 @@ export class DataTree {
     const store = this.#store;
     const count = store.word(node, CHILD_COUNT);
     writer.vectorCount(count);
+
     const { arena } = store;
     for (let child = store.firstChild(node); child !== NO_NODE; ) {
       const page = store.page(child);
@@ -369,6 +412,7 @@ export class DataTree {
   }
 }
 
+/** Writes each word as a 32-bit integer. */
 export function writeWords(writer: JuteWriter, words: Int32Array): void {
   for (let i = 0; i < words.length; i++) writer.int(words[i]!);
 }
@@ -377,23 +421,23 @@ function orUndefined(node: Znode): Znode | undefined {
   return node === NO_NODE ? undefined : node;
 }
 
-// Visits all nodes at once, which takes too long for the tree of a server that serves.
+// The functions below visit all nodes at once, which takes too long for a server that has clients.
 
 /**
  * The node and everything below it, parents before their children. The tree must not change in the
  * meantime.
  */
 export function* nodesBelow(tree: DataTree, top: Znode): Generator<Znode> {
-  const waiting = [top];
-  for (let node = waiting.pop(); node !== undefined; node = waiting.pop()) {
+  const stack = [top];
+  for (let node = stack.pop(); node !== undefined; node = stack.pop()) {
     yield node;
-    tree.forEachChild(node, (child) => waiting.push(child));
+    tree.forEachChild(node, (child) => stack.push(child));
   }
 }
 
 /**
- * The last zxid in any node. Snapshots from before 3.6, and those received from a leader, contain
- * no other.
+ * The highest zxid in the stat of any node. Snapshots from before ZooKeeper 3.6, and those received
+ * from a leader, contain no other zxid.
  */
 export function newestChange(tree: DataTree): Zxid {
   let newest = 0;

@@ -1,6 +1,13 @@
 /**
- * The replicated state: znodes, sessions, and the last applied zxid (ZKDatabase,
- * DataTree.processTxn).
+ * The replicated state machine: znodes, sessions, and the last applied zxid (Apache's ZKDatabase
+ * and DataTree.processTxn). Every server applies the committed txns to its Database in zxid order,
+ * and so all servers have the same state.
+ *
+ * Nothing is validated here: the leader checked versions and permissions when it turned the request
+ * into a txn. Txns are also applied during recovery, over a fuzzy snapshot. Such a snapshot was
+ * written while txns went on, so it may already contain the effect of a txn that is replayed.
+ *
+ * Readers use `tree`. The changes of single nodes are in tree-edits.ts.
  */
 import {
   type Acl,
@@ -16,7 +23,7 @@ import type { Txn, TxnBody, TxnDigest } from "../../common/protocol/txn.ts";
 import { EventType } from "../../common/protocol/watch-events.ts";
 import { checkAcl } from "./acl/acl.ts";
 import { AclCache, OPEN_ACL, OPEN_ACL_KEY } from "./acl/acl-cache.ts";
-import { ApplyResult, DigestHistory } from "./apply-result.ts";
+import { ApplyResult, DigestHistory, type ZxidDigest } from "./apply-result.ts";
 import { DataTree } from "./data-tree.ts";
 import { DIGEST_VERSION, TreeDigest } from "./digest.ts";
 import { CONTAINER_OWNER, isValidTtl, ttlOwner } from "./ephemeral-owner.ts";
@@ -30,56 +37,79 @@ import type { WatchTriggers } from "./watches/watch-table.ts";
 
 export { ApplyResult } from "./apply-result.ts";
 
+/** The server's settings that affect the tree. */
 export interface DatabaseOptions {
   /** `digest.enabled`; default true. */
   readonly digest?: boolean;
+
   /** `zookeeper.extendedTypesEnabled` (TTL nodes); default false. */
   readonly extendedTypes?: boolean;
 }
 
-const SUB_RESULTS_KEPT = 1024;
+/** The result objects of this many sub-txns are reused. A larger multi allocates the rest. */
+const MAX_REUSED_SUB_RESULTS = 1024;
 
+/** The znode that holds the configuration of the ensemble. */
 export const CONFIG_PATH = "/zookeeper/config";
 const CONFIG_ACL: readonly Acl[] = [{ perms: Perms.READ, scheme: "world", id: "anyone" }];
 const EMPTY = Buffer.alloc(0);
 
+/** A new Database has no sessions, and only the root and the nodes of /zookeeper. */
 export class Database {
   /**
-   * Operations applied since the tree was loaded or a snapshot began: the work of a replay. A multi
-   * has many.
+   * Number of operations applied since the tree was loaded or a snapshot began, which is the work
+   * that a recovery would have to replay. Each sub-txn of a multi counts.
    */
   operations = 0;
+
   readonly tree: DataTree;
+
   /** Committed sessions and their timeouts in ms. */
   readonly sessions: Map<SessionId, number> = new Map();
+
   lastProcessedZxid: Zxid = ZERO_ZXID;
-  /** Called for every change while it is applied, before any reply. */
+
+  /** Notified of every change while it is applied, and thus before any reply. */
   watches: WatchTriggers | null = null;
-  /** Only for this folder (loading and taking snapshots). */
+
+  // The parts of the tree. They are public for the code that loads and takes snapshots.
   readonly store: ZnodeStore;
   readonly acls: AclCache = new AclCache();
   readonly owned: OwnedNodes;
   readonly edits: TreeEdits;
+
   /**
-   * Whether the tree is exactly the result of the txns up to `lastProcessedZxid`. False while the
-   * log is replayed over a fuzzy snapshot; digests are not recorded then.
+   * Whether the tree is exactly the result of the txns up to `lastProcessedZxid`. It is false while
+   * the log is replayed over a fuzzy snapshot, and while a learner synchronizes. Digests are not
+   * recorded then, and a digest that differs is no sign of damage.
    */
   exact = true;
+
   /**
-   * A snapshot lets txns pass after so many bytes. The simulator lowers this, so that its small
-   * trees change meanwhile.
+   * A snapshot pauses after this many bytes, so that txns can be applied. The simulator lowers the
+   * value, so that even its small trees change during a snapshot.
    */
   sliceBytes = 2 ** 20;
+
   readonly #quotas: Quotas;
+
+  /** null if digests are disabled. */
   readonly #digest: TreeDigest | null;
+
+  /**
+   * Where the epochs of this history ended, and at which txns the digest agreed with the leader's.
+   */
   lineage = new Lineage();
+
   readonly #history = new DigestHistory();
+
+  // Results are reused, so that applying a txn does not allocate one.
   readonly #result: ApplyResult;
-  /** Results of sub-txns, reused by the next multi. */
   readonly #subResults: ApplyResult[] = [];
 
   constructor(options: DatabaseOptions = {}) {
     const { digest = true, extendedTypes = false } = options;
+
     this.store = new ZnodeStore(digest);
     this.owned = new OwnedNodes(this.store, extendedTypes);
     this.tree = new DataTree(this.store, this.acls, extendedTypes);
@@ -87,13 +117,14 @@ export class Database {
     this.#digest = digest ? new TreeDigest() : null;
     this.edits = new TreeEdits(this.store, this.acls, this.owned, this.#quotas, this.#digest);
     this.#result = new ApplyResult(this.tree);
-    this.#plant();
+
+    this.#createSystemNodes();
   }
 
   /**
    * Applies a txn. Deterministic, never throws, and idempotent when a log is replayed over a fuzzy
    * snapshot. If the txn cannot be applied (replay may find a node already deleted), the result has
-   * an `err`.
+   * an `err`. The result is valid until the next call.
    */
   apply(txn: Txn): ApplyResult {
     const body = txn.body;
@@ -103,15 +134,22 @@ export class Database {
     } else {
       this.#applyOne(txn, body, result);
     }
+
+    // Zxids within an epoch are consecutive, so a jump shows where the previous epoch ended.
     if (txn.zxid > this.lastProcessedZxid + 1) {
       this.lineage.epochBegins(this.lastProcessedZxid, txn.zxid);
     }
+
     // Updated only after the whole txn, so that a snapshot that starts here contains all of a multi
     // or nothing of it.
     if (txn.zxid > this.lastProcessedZxid) this.lastProcessedZxid = txn.zxid;
+
+    // A txn carries the digest that the leader's tree has after it. Comparing the two reveals a
+    // tree that has diverged.
     const digest = this.#digest;
     if (digest !== null && this.exact) this.#history.record(txn.zxid, digest.hi, digest.lo);
     if (digest === null || txn.digest === null) return result;
+
     if (this.agreesWith(txn.digest)) {
       this.lineage.agrees(txn.zxid);
     } else {
@@ -121,7 +159,7 @@ export class Database {
   }
 
   /**
-   * Whether somebody with these ids has any of the permissions `perms` (bits of `Perms`) for this
+   * Whether a client with these ids has any of the permissions `perms` (bits of `Perms`) for this
    * node.
    */
   allows(node: Znode, perms: number, ids: readonly Id[]): boolean {
@@ -130,12 +168,14 @@ export class Database {
   }
 
   /**
-   * ACL of the node that an event is about. To be called while the event is delivered: the ACL of a
-   * deleted node is not kept longer.
+   * ACL of the node that a watch event is about. It must be called while the event is delivered,
+   * because the ACL of a deleted node is not kept longer.
    */
   aclOfEvent(type: EventType, path: string): readonly Acl[] {
     if (type === EventType.deleted) return this.edits.deletedAcl;
     if (type !== EventType.childrenChanged) return this.tree.acl(this.edits.node);
+
+    // The event is about the parent of the node that was edited.
     const node = this.tree.get(path);
     return node === undefined ? OPEN_ACL : this.tree.acl(node);
   }
@@ -146,8 +186,8 @@ export class Database {
   }
 
   /**
-   * Whether a write below this quota would exceed a hard limit (QUOTAEXCEEDED). See
-   * `Quotas.exceeds`.
+   * Whether a write that adds `bytes` and `count` nodes below this quota would exceed a hard limit
+   * (QUOTAEXCEEDED). `pending` is what earlier writes will add once they are applied.
    */
   exceedsQuota(
     quota: Znode,
@@ -172,17 +212,19 @@ export class Database {
    * particular order.
    */
   writeEphemerals(writer: JuteWriter, session: SessionId, prefix: string): void {
-    const wanted = Buffer.from(prefix);
-    const at = writer.offset;
-    let count = 0;
+    const prefixBytes = Buffer.from(prefix);
+    const countOffset = writer.offset;
     if (prefix === "") writer.ensureCapacity(this.owned.pathBytesOf(session));
+
+    // The count precedes the paths, but is known only after them.
     writer.vectorCount(0);
+    let count = 0;
     for (let node = this.owned.firstOf(session); node !== NO_NODE; node = this.owned.next(node)) {
-      if (wanted.length > 0 && !this.store.pathStartsWith(node, wanted)) continue;
+      if (prefixBytes.length > 0 && !this.store.pathStartsWith(node, prefixBytes)) continue;
       this.tree.writePath(writer, node);
       count++;
     }
-    writer.patchInt(at, count);
+    writer.patchInt(countOffset, count);
   }
 
   /** Sessions that own nodes, including any that are not in `sessions`. */
@@ -221,15 +263,15 @@ export class Database {
     return this.store.bytes + 1;
   }
 
-  /** Digest (version 2) of the present tree; null if `digest` is off. */
+  /** The current digest of the tree; null if digests are disabled. */
   get digest(): TxnDigest | null {
     const digest = this.#digest;
     return digest === null ? null : { version: DIGEST_VERSION, hi: digest.hi, lo: digest.lo };
   }
 
   /**
-   * False if `digest` is of version 2 and differs from the tree's. True if there is nothing to
-   * compare.
+   * Whether the tree has this digest. Also true if there is nothing to compare: one of the two
+   * digests is missing, or `digest` is of another version.
    */
   agreesWith(digest: TxnDigest | null): boolean {
     const own = this.#digest;
@@ -238,13 +280,15 @@ export class Database {
   }
 
   /** The digests that the `hash` command lists, oldest first. */
-  digestHistory(): readonly { readonly zxid: Zxid; readonly hi: number; readonly lo: number }[] {
+  digestHistory(): readonly ZxidDigest[] {
     return this.#history.entries();
   }
 
   /**
-   * Sets /zookeeper/config of an ensemble. `version`: version of the config, becomes mzxid;
-   * `timeMs`: the present time, becomes mtime.
+   * Sets /zookeeper/config of an ensemble, without a txn.
+   *
+   * @param version the version of the configuration, which becomes the node's mzxid
+   * @param timeMs the current time, which becomes the node's mtime
    */
   setConfigText(text: string, version: Zxid, timeMs: number): void {
     this.edits.setData(CONFIG_PATH, Buffer.from(text), -1, version, timeMs);
@@ -263,45 +307,58 @@ export class Database {
    */
   clear(): void {
     this.empty();
-    this.#plant();
+    this.#createSystemNodes();
   }
 
-  /** For the loader: removes even the nodes that every tree has. */
+  /** Like `clear`, but leaves only the root. It is called before a snapshot is loaded. */
   empty(): void {
     this.store.reset();
     this.acls.clear();
     this.owned.reset();
     this.#quotas.reset();
+
     this.#digest?.clear();
     this.#history.clear();
     this.lineage = new Lineage();
     this.operations = 0;
+
     this.sessions.clear();
     this.lastProcessedZxid = ZERO_ZXID;
   }
 
-  /** For the loader: called after all nodes were loaded. */
+  /** Completes the tree after all nodes of a snapshot were loaded. */
   loaded(): void {
-    this.#plant();
+    this.#createSystemNodes();
     this.#quotas.recountAll();
   }
 
+  /** Applies the body of a txn, or one sub-txn of a multi, and overwrites `result`. */
   #applyOne(txn: Txn, body: TxnBody, result: ApplyResult): void {
     this.operations++;
+
     switch (body.type) {
       case OpCode.create:
       case OpCode.create2:
-        return this.#create(txn, body, body.ephemeral ? txn.sessionId : 0n, result);
-      case OpCode.createContainer:
-        return this.#create(txn, body, CONTAINER_OWNER, result);
-      case OpCode.createTTL:
-        if (isValidTtl(body.ttl)) return this.#create(txn, body, ttlOwner(body.ttl), result);
-        result.set(body.type, ErrorCode.BADARGUMENTS, body.path, undefined);
+        this.#create(txn, body, body.ephemeral ? txn.sessionId : 0n, result);
         return;
+
+      case OpCode.createContainer:
+        this.#create(txn, body, CONTAINER_OWNER, result);
+        return;
+
+      case OpCode.createTTL:
+        if (isValidTtl(body.ttl)) {
+          this.#create(txn, body, ttlOwner(body.ttl), result);
+        } else {
+          result.set(body.type, ErrorCode.BADARGUMENTS, body.path, undefined);
+        }
+        return;
+
       case OpCode.delete:
       case OpCode.deleteContainer:
         result.set(body.type, this.#delete(body.path, txn.zxid), body.path, undefined);
         return;
+
       case OpCode.setData:
       case OpCode.reconfig: {
         const err = this.edits.setData(
@@ -312,33 +369,36 @@ export class Database {
           txn.time,
           txn.contentCrc,
         );
-        this.#finish(result, body.type, err, body.path);
+        this.#setEditResult(result, body.type, err, body.path);
         if (err === ErrorCode.OK) this.watches?.nodeDataChanged(body.path, txn.zxid);
         return;
       }
-      case OpCode.setACL:
-        this.#finish(
-          result,
-          body.type,
-          this.edits.setAcl(body.path, body.acl, body.version),
-          body.path,
-        );
+
+      case OpCode.setACL: {
+        const err = this.edits.setAcl(body.path, body.acl, body.version);
+        this.#setEditResult(result, body.type, err, body.path);
         return;
+      }
+
       case OpCode.check:
         // The version was checked when the multi was prepared.
         result.set(body.type, ErrorCode.OK, body.path, undefined);
         return;
+
       case OpCode.error:
         result.set(body.type, body.err, null, undefined);
         return;
+
       case OpCode.createSession:
         this.sessions.set(txn.sessionId, body.timeOut);
         result.set(body.type, ErrorCode.OK, null, undefined);
         return;
+
       case OpCode.closeSession:
         this.#closeSession(txn, body.paths);
         result.set(body.type, ErrorCode.OK, null, undefined);
         return;
+
       case OpCode.multi:
         // The codec refuses a multi inside a multi.
         result.set(body.type, ErrorCode.MARSHALLINGERROR, null, undefined);
@@ -357,7 +417,8 @@ export class Database {
       txn.time,
       txn.contentCrc,
     );
-    this.#finish(result, body.type, err, path);
+
+    this.#setEditResult(result, body.type, err, path);
     if (err === ErrorCode.OK) this.watches?.nodeCreated(path, txn.zxid);
   }
 
@@ -367,31 +428,36 @@ export class Database {
     return err;
   }
 
-  #finish(result: ApplyResult, type: number, err: number, path: string): void {
+  /** Reports the edit that was just made, with its node if it succeeded. */
+  #setEditResult(result: ApplyResult, type: number, err: number, path: string): void {
     result.set(type, err, path, err === ErrorCode.OK ? this.edits.node : undefined);
   }
 
   /**
-   * Deletes the listed paths in their order, and then what else the session owns. When a log is
-   * replayed over a fuzzy snapshot, listed paths may be missing or belong to somebody else.
+   * Removes a session and its ephemeral nodes: first the paths that the txn lists, in their order,
+   * and then any other nodes that the session owns. When a log is replayed over a fuzzy snapshot,
+   * listed paths may be missing or belong to another session.
    */
   #closeSession(txn: Txn, paths: readonly string[] | null): void {
     const { owned } = this;
     const { sessionId, zxid } = txn;
+
     if (paths !== null) {
       for (const path of paths) this.#delete(path, zxid);
     }
+
     for (let node = owned.firstOf(sessionId); node !== NO_NODE; ) {
-      // Only during replay can the node have children, which are deleted with it and may be next in
-      // the list.
+      // Only during replay can the node have children. They are deleted with it and may be next in
+      // the session's list, so the loop then starts again at the head of the list.
       const next = this.tree.numChildren(node) === 0 ? owned.next(node) : null;
       this.#deleteNode(node, zxid);
       node = next ?? owned.firstOf(sessionId);
     }
+
     this.sessions.delete(sessionId);
   }
 
-  /** The same as `#delete` for a known node: without watches, its path is not needed. */
+  /** Like `#delete`, for a known node. The node's path is built only if there are watches. */
   #deleteNode(node: Znode, zxid: Zxid): void {
     const { watches } = this;
     const path = watches === null || watches.isEmpty ? null : this.tree.path(node);
@@ -400,40 +466,44 @@ export class Database {
   }
 
   /**
-   * All sub-txns have the same zxid. A failed multi was logged with errors only: 0 before the op
-   * that failed, -2 after it.
+   * Applies the sub-txns of a multi, which all have the same zxid. If one of them is an error, the
+   * multi has failed and none is applied. In the results of a failed multi, the operations before
+   * the one that failed have the code OK, and those after it RUNTIMEINCONSISTENCY.
    */
   #applyMulti(txn: Txn, subs: readonly TxnBody[], result: ApplyResult): void {
-    const failed = subs.some((sub) => sub.type === OpCode.error);
+    const hasFailed = subs.some((sub) => sub.type === OpCode.error);
     const results: ApplyResult[] = [];
-    let culpritSeen = false;
+    let isAfterError = false;
+
     for (let i = 0; i < subs.length; i++) {
       const sub = subs[i]!;
-      const own = this.#subResult(i);
-      if (failed && sub.type !== OpCode.error) {
-        own.set(
-          OpCode.error,
-          culpritSeen ? ErrorCode.RUNTIMEINCONSISTENCY : ErrorCode.OK,
-          null,
-          undefined,
-        );
+      const subResult = this.#subResult(i);
+
+      if (hasFailed && sub.type !== OpCode.error) {
+        const err = isAfterError ? ErrorCode.RUNTIMEINCONSISTENCY : ErrorCode.OK;
+        subResult.set(OpCode.error, err, null, undefined);
       } else {
-        culpritSeen ||= sub.type === OpCode.error;
-        this.#applyOne(txn, sub, own);
-        // The answer to a plain create shows no Stat.
-        if (sub.type !== OpCode.create) own.capture();
+        isAfterError ||= sub.type === OpCode.error;
+        this.#applyOne(txn, sub, subResult);
+
+        // A later sub-txn may change the node, so its Stat is saved now. The reply to a plain
+        // create has no Stat.
+        if (sub.type !== OpCode.create) subResult.capture();
       }
-      results.push(own);
+      results.push(subResult);
     }
+
     result.set(OpCode.multi, ErrorCode.OK, null, undefined);
     result.results = results;
   }
 
+  /** The object for the result of the sub-txn at this index. */
   #subResult(index: number): ApplyResult {
-    const known = this.#subResults[index];
-    if (known !== undefined) return known;
+    const reused = this.#subResults[index];
+    if (reused !== undefined) return reused;
+
     const added = new ApplyResult(this.tree);
-    if (index < SUB_RESULTS_KEPT) this.#subResults.push(added);
+    if (index < MAX_REUSED_SUB_RESULTS) this.#subResults.push(added);
     return added;
   }
 
@@ -441,19 +511,27 @@ export class Database {
    * Creates the nodes that every tree has. After loading an old snapshot, /zookeeper/config may be
    * missing.
    */
-  #plant(): void {
+  #createSystemNodes(): void {
+    // The root of an empty store has not been added to the digest yet.
     if (this.store.count === 1) this.edits.redigest(ROOT);
-    this.#plantNode("/zookeeper", OPEN_ACL);
-    this.#plantNode("/zookeeper/quota", OPEN_ACL);
-    if (this.#plantNode(CONFIG_PATH, CONFIG_ACL)) this.edits.setAcl(CONFIG_PATH, CONFIG_ACL, -1);
+
+    this.#createIfMissing("/zookeeper", OPEN_ACL);
+    this.#createIfMissing("/zookeeper/quota", OPEN_ACL);
+
+    // As in Apache, the config node starts with an aversion of -1.
+    const isConfigNew = this.#createIfMissing(CONFIG_PATH, CONFIG_ACL);
+    if (isConfigNew) this.edits.setAcl(CONFIG_PATH, CONFIG_ACL, -1);
   }
 
-  #plantNode(path: string, acl: readonly Acl[]): boolean {
+  /** Returns whether the node was created. */
+  #createIfMissing(path: string, acl: readonly Acl[]): boolean {
     if (this.tree.get(path) !== undefined) return false;
+
     // These nodes were not created by a txn: their stat is all zeros, and their parents' cversion
     // does not count them.
     return this.edits.create(path, EMPTY, acl, 0n, 0, 0, 0) === ErrorCode.OK;
   }
 }
 
+/** The body of any of the four kinds of create. */
 type CreateBody = Extract<TxnBody, { readonly parentCVersion: number }>;

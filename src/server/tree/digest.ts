@@ -1,7 +1,13 @@
 /**
- * Digest of the tree, version 2 (DigestCalculator, AdHash): the sum modulo 2^64 of one CRC-32 per
- * node over path, data and stored stat. Servers that applied the same txns have the same sum, so a
- * divergence is noticed at the next txn.
+ * The digest of the tree, with which servers notice that their trees have diverged. Each txn
+ * carries the leader's digest after that txn, and every server compares it with its own.
+ *
+ * The algorithm is Apache ZooKeeper's version 2 (DigestCalculator, AdHash): the sum modulo 2^64 of
+ * one CRC-32 per node, over path, data and stored stat. Because it is a sum, a change of one node
+ * only subtracts the node's old CRC and adds the new one.
+ *
+ * The functions here work on plain values. The leader uses them to predict the digest after a txn
+ * that it has not applied yet.
  */
 import { isSystemPath } from "../../common/protocol/path.ts";
 import type { StoredStat } from "./data-tree.ts";
@@ -21,8 +27,12 @@ import {
   VERSION,
 } from "./store/znode-records.ts";
 
+/** The version of the algorithm, as it appears in txns and snapshots. */
 export const DIGEST_VERSION = 2;
 
+const TWO_32 = 2 ** 32;
+
+// Reused by every call, so that computing a digest allocates nothing.
 const scratchPath = new PathBytes();
 const scratchStat = new Int32Array(STAT_WORDS);
 
@@ -32,8 +42,12 @@ export function pathCrc(path: string): number {
   return crc32(scratchPath.bytes, 0, scratchPath.length, 0);
 }
 
-/** CRC-32 of a node, computed from the CRC-32 of its path and data; signed. */
-export function nodeDigest(content: number, stat: StoredStat): number {
+/**
+ * A node's share of the digest, as a signed CRC-32.
+ *
+ * @param contentCrc the CRC-32 of the node's path and data
+ */
+export function nodeDigest(contentCrc: number, stat: StoredStat): number {
   putLong(CZXID, stat.czxid);
   putLong(MZXID, stat.mzxid);
   putLong(PZXID, stat.pzxid);
@@ -42,13 +56,15 @@ export function nodeDigest(content: number, stat: StoredStat): number {
   scratchStat[VERSION] = stat.version;
   scratchStat[CVERSION] = stat.cversion;
   scratchStat[AVERSION] = stat.aversion;
+
   const { ephemeralOwner: owner } = stat;
   scratchStat[OWNER] = owner === 0n ? 0 : highHalf(owner);
   scratchStat[OWNER + 1] = owner === 0n ? 0 : lowHalf(owner);
-  return crc32Words(scratchStat, 0, STAT_WORDS, content);
+
+  return crc32Words(scratchStat, 0, STAT_WORDS, contentCrc);
 }
 
-/** Nodes below /zookeeper are excluded; /zookeeper itself is included. */
+/** Whether a node is part of the digest. Nodes below /zookeeper are not; /zookeeper itself is. */
 export function countsInDigest(path: string): boolean {
   return !isSystemPath(path);
 }
@@ -76,8 +92,7 @@ export class TreeDigest {
   }
 }
 
-const TWO_32 = 2 ** 32;
-
+/** Stores a zxid or time in two words of `scratchStat`, the upper half first. */
 function putLong(at: number, value: number): void {
   const high = Math.floor(value / TWO_32);
   scratchStat[at] = high;

@@ -1,53 +1,81 @@
-/** What is known of the txns that a tree has gone through (decision 14). */
+/**
+ * What a server knows about the history that led to its tree, beyond the tree itself. The Database
+ * updates it with each txn. It has two parts (see docs/decisions/0014-repair-from-peers.md):
+ *
+ * - Where each epoch ended. With this, a leader can tell whether a learner's last txn belongs to
+ *   the ensemble's history, even when the log of that time is gone.
+ * - How the tree's digest compared with the leader's, which each txn carries. Servers exchange this
+ *   in heartbeats, so that a quorum can tell whose tree is wrong. A "dissent" is the first txn at
+ *   which the two digests differed.
+ */
 import type { OwnComparison } from "../../../spec/suspicion/divergence.ts";
 import { NO_ZXID, type Zxid } from "../../../spec/vocabulary.ts";
 
+/** Older epochs are forgotten. */
 const MAX_EPOCHS = 1000;
-const EPOCH_BYTES = 16;
+
+/** An entry of `epochEnds` consists of two zxids, as big-endian longs. */
+const ZXID_BYTES = 8;
+const EPOCH_BYTES = 2 * ZXID_BYTES;
+
+/** The maximum size of `Lineage.epochEnds`. */
 export const MAX_EPOCH_ENDS_BYTES = MAX_EPOCHS * EPOCH_BYTES;
 
+/** The lineage of one tree. A tree that is loaded from a snapshot starts a new one. */
 export class Lineage {
-  /** The last txn before each epoch, and that epoch's first. */
+  /** For each epoch, oldest first: its `first` txn, which came directly `after` that other txn. */
   readonly #epochs: { readonly after: Zxid; readonly first: Zxid }[] = [];
+
+  /**
+   * The digests were equal after every txn from `#since` to `#agreed`. NO_ZXID if none is known.
+   */
   #since = NO_ZXID;
   #agreed = NO_ZXID;
+
+  /** The last txn before `#since` at which the digests were equal. */
   #agreedBefore = NO_ZXID;
+
+  /** The first txn after `#agreed` at which the digests differed, with this tree's digest. */
   #dissent: OwnComparison["dissent"] = null;
 
+  /** Records that the txn `first` followed directly after the txn `after` of an earlier epoch. */
   epochBegins(after: Zxid, first: Zxid): void {
-    if (this.#epochs.push({ after, first }) > MAX_EPOCHS) this.#epochs.shift();
+    this.#epochs.push({ after, first });
+    if (this.#epochs.length > MAX_EPOCHS) this.#epochs.shift();
   }
 
   /**
-   * Where the epochs have ended, as pairs of longs. A snapshot does not show that, so these bytes
-   * go with it.
+   * Where the epochs have ended, encoded as pairs of longs. The format of a snapshot has no place
+   * for this, so these bytes are stored and sent beside the snapshot.
    */
   get epochEnds(): Buffer {
     const longs = this.#epochs.flatMap(({ after, first }) => [BigInt(after), BigInt(first)]);
-    const bytes = Buffer.alloc(8 * longs.length);
-    for (const [index, long] of longs.entries()) bytes.writeBigInt64BE(long, 8 * index);
+    const bytes = Buffer.alloc(ZXID_BYTES * longs.length);
+    for (const [index, long] of longs.entries()) bytes.writeBigInt64BE(long, ZXID_BYTES * index);
     return bytes;
   }
 
-  /** Takes the `epochEnds` that go with a snapshot of this zxid. */
+  /** Adopts the `epochEnds` that came with a snapshot of `zxid`. Later epochs are left out. */
   inherit(epochEnds: Buffer, zxid: Zxid): void {
     const zxidAt = (at: number) => Number(epochEnds.readBigInt64BE(at)) as Zxid;
     for (let at = 0; at + EPOCH_BYTES <= epochEnds.length; at += EPOCH_BYTES) {
       const after = zxidAt(at);
-      const first = zxidAt(at + 8);
+      const first = zxidAt(at + ZXID_BYTES);
       if (after < first && first <= zxid) this.epochBegins(after, first);
     }
   }
 
   /**
-   * The last txn before `zxid` if this history is known to have skipped that one; otherwise `zxid`.
+   * The last txn of this history that is not after `zxid`. That is `zxid` itself, unless its epoch
+   * is known to have ended earlier.
    */
   lastUpTo(zxid: Zxid): Zxid {
     return this.#epochs.find(({ after, first }) => after < zxid && zxid < first)?.after ?? zxid;
   }
 
-  /** The tree has the digest that this txn carries. */
+  /** Records that the tree has the digest that this txn carries. */
   agrees(zxid: Zxid): void {
+    // The first agreement, or the first after a difference, starts a new run of agreeing txns.
     if (this.#since === NO_ZXID || this.#dissent !== null) {
       this.#agreedBefore = this.#agreed;
       this.#since = zxid;
@@ -56,7 +84,12 @@ export class Lineage {
     this.#agreed = zxid;
   }
 
-  /** `own`: the tree's digest; null if it may be fuzzy, or have been sent a history with a hole. */
+  /**
+   * Records that the tree does not have the digest that this txn carries.
+   *
+   * @param own the tree's digest; null if the difference proves nothing, because the tree may still
+   * be fuzzy or may have been sent a history with a gap
+   */
   differs(zxid: Zxid, own: { readonly hi: number; readonly lo: number } | null): void {
     if (own === null) {
       this.#since = NO_ZXID;
@@ -68,16 +101,20 @@ export class Lineage {
     }
   }
 
-  /** The next leader may have another tree. */
+  /**
+   * Forgets a dissent when the server's role changes, since the next leader may have another tree.
+   */
   roleChanges(): void {
     if (this.#dissent !== null) this.#since = NO_ZXID;
     this.#dissent = null;
   }
 
+  /** Whether the tree currently differs from the leader's. */
   get dissents(): boolean {
     return this.#dissent !== null;
   }
 
+  /** What this server has found, to be compared with the findings of the other servers. */
   get comparison(): OwnComparison {
     return {
       since: this.#since,

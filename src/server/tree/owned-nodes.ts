@@ -1,6 +1,11 @@
 /**
- * Lists of ephemeral nodes by session, of container nodes and of TTL nodes, linked through the
- * nodes' own records.
+ * Finds the znodes that the server must delete by itself, without searching the tree: the ephemeral
+ * nodes of a session that closes, container nodes, and TTL nodes. All of them are "owned": the
+ * `ephemeralOwner` of their stored stat is not 0.
+ *
+ * There is one doubly linked list per session, one of all containers and one of all TTL nodes. The
+ * links are the fields NEXT_OWNED and PREVIOUS_OWNED of the nodes' own records, so a list needs no
+ * memory per node.
  */
 import type { SessionId } from "../../../spec/vocabulary.ts";
 import { joinHalves, kindOfOwner, ttlOf } from "./ephemeral-owner.ts";
@@ -12,21 +17,27 @@ interface SessionNodes {
   readonly high: number;
   readonly low: number;
   first: Znode;
+  /** Total length of the nodes' paths. */
   pathBytes: number;
 }
 
+/** The lists of owned nodes. Each node must be passed to `add` and `remove`, whatever its kind. */
 export class OwnedNodes {
   readonly #store: ZnodeStore;
   readonly #extendedTypes: boolean;
   readonly #bySession = new Map<bigint, SessionNodes>();
-  /** The list that was changed last. One txn may change it thousands of times. */
+
+  /** The session's list that was changed last. One txn may change it thousands of times. */
   #recent: SessionNodes | null = null;
+
   /** Total length of the paths of all ephemeral nodes. */
   ephemeralPathBytes = 0;
+
   #firstContainer = NO_NODE;
   #firstTtl = NO_NODE;
   #ephemerals = 0;
-  /** The next node of each running `nodesOf`. */
+
+  /** The next node of each running `nodesOf`. `remove` advances a cursor whose node goes away. */
   readonly #cursors = new Set<{ node: Znode }>();
 
   constructor(store: ZnodeStore, extendedTypes: boolean) {
@@ -43,6 +54,7 @@ export class OwnedNodes {
     return this.#bySession.keys() as Iterable<SessionId>;
   }
 
+  /** The first of the session's ephemeral nodes; NO_NODE if it has none. */
   firstOf(session: bigint): Znode {
     return this.#bySession.get(session)?.first ?? NO_NODE;
   }
@@ -52,16 +64,19 @@ export class OwnedNodes {
     return this.#bySession.get(session)?.pathBytes ?? 0;
   }
 
+  /** The next node in the same list; NO_NODE at the end. */
   next(node: Znode): Znode {
     return this.#store.word(node, NEXT_OWNED) as Znode;
   }
 
   /**
-   * The tree may change between two nodes. An iteration that has begun must be finished or closed.
+   * Yields the session's ephemeral nodes. The tree may change between two nodes. An iteration that
+   * has begun must be finished or closed, or its cursor is never released.
    */
   *nodesOf(session: bigint): Generator<Znode> {
     const cursor = { node: this.firstOf(session) };
     this.#cursors.add(cursor);
+
     try {
       for (let { node } = cursor; node !== NO_NODE; node = cursor.node) {
         cursor.node = this.next(node);
@@ -72,37 +87,47 @@ export class OwnedNodes {
     }
   }
 
-  /** Adds a node whose OWNER is set. */
+  /** Adds a node to the list for its OWNER, which must be set. Persistent nodes are ignored. */
   add(node: Znode): void {
     const high = this.#store.word(node, OWNER);
     const low = this.#store.word(node, OWNER + 1);
+
     switch (kindOfOwner(high, low, this.#extendedTypes)) {
       case "persistent":
         return;
+
       case "container":
         this.#firstContainer = this.#push(node, this.#firstContainer);
         return;
+
       case "ttl":
         this.#firstTtl = this.#push(node, this.#firstTtl);
         return;
+
       case "ephemeral": {
         const list = this.#listOf(high, low);
         list.first = this.#push(node, list.first);
-        this.#count(list, node, 1);
+        this.#updateTotals(list, node, 1);
       }
     }
   }
 
+  /** Takes a node out of its list. It must be called while the node is still in the store. */
   remove(node: Znode): void {
     const high = this.#store.word(node, OWNER);
     const low = this.#store.word(node, OWNER + 1);
     const kind = kindOfOwner(high, low, this.#extendedTypes);
     if (kind === "persistent") return;
-    if (kind === "ephemeral") this.#count(this.#listOf(high, low), node, -1);
+
+    if (kind === "ephemeral") this.#updateTotals(this.#listOf(high, low), node, -1);
+
     const next = this.next(node);
     if (this.#cursors.size > 0) {
       for (const cursor of this.#cursors) if (cursor.node === node) cursor.node = next;
     }
+
+    // Unlink the node. If it was the first, its list gets a new head; a session's list that becomes
+    // empty is dropped.
     const previous = this.#store.word(node, PREVIOUS_OWNED) as Znode;
     if (next !== NO_NODE) this.#store.setWord(next, PREVIOUS_OWNED, previous);
     if (previous !== NO_NODE) {
@@ -140,23 +165,26 @@ export class OwnedNodes {
     this.#recent = null;
   }
 
-  /** Creates the list if the session has none. */
+  /** The list of the session whose id has these halves. It is created if the session has none. */
   #listOf(high: number, low: number): SessionNodes {
     if (this.#recent?.high === high && this.#recent.low === low) return this.#recent;
+
     const session = joinHalves(high, low);
-    const known = this.#bySession.get(session);
-    this.#recent = known ?? { high, low, first: NO_NODE, pathBytes: 0 };
-    if (known === undefined) this.#bySession.set(session, this.#recent);
+    const existing = this.#bySession.get(session);
+    this.#recent = existing ?? { high, low, first: NO_NODE, pathBytes: 0 };
+    if (existing === undefined) this.#bySession.set(session, this.#recent);
     return this.#recent;
   }
 
-  #count(list: SessionNodes, node: Znode, change: 1 | -1): void {
+  /** Counts an ephemeral node that was added (1) or is removed (-1). */
+  #updateTotals(list: SessionNodes, node: Znode, change: 1 | -1): void {
     const bytes = change * this.#store.pathBytes(node);
     list.pathBytes += bytes;
     this.ephemeralPathBytes += bytes;
     this.#ephemerals += change;
   }
 
+  /** Links `node` in front of `first`, and returns it as the new head of the list. */
   #push(node: Znode, first: Znode): Znode {
     this.#store.setWord(node, NEXT_OWNED, first);
     this.#store.setWord(node, PREVIOUS_OWNED, NO_NODE);

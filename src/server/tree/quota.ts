@@ -1,8 +1,13 @@
 /**
- * Quotas limit the number of nodes and bytes below a path. Limits and usage are stored as znodes
- * below /zookeeper/quota<path>, so the quota of a path is found by walking that subtree. (Apache
- * keeps a separate trie of the same shape.) Usage is not part of any txn: each server counts it
- * while applying.
+ * Quotas limit the number of nodes and bytes below a path. As in Apache ZooKeeper, limits and usage
+ * are stored as znodes. A quota on /app looks like this:
+ *
+ *     /zookeeper/quota/app                    the "quota node" of /app
+ *     /zookeeper/quota/app/zookeeper_limits   count=100,bytes=-1   (written by the operator)
+ *     /zookeeper/quota/app/zookeeper_stats    count=7,bytes=2048   (maintained by the server)
+ *
+ * So the quota of a path is found by walking that subtree. (Apache keeps a separate trie of the
+ * same shape.) Usage is not part of any txn: each server counts it while it applies txns.
  */
 import { crc32 } from "./store/crc32.ts";
 import { PathBytes } from "./store/path-bytes.ts";
@@ -12,15 +17,21 @@ import type { ZnodeStore } from "./store/znode-store.ts";
 const QUOTA_ROOT = Buffer.from("/zookeeper/quota");
 const QUOTA_ROOT_CRC = crc32(QUOTA_ROOT, 0, QUOTA_ROOT.length, 0);
 const LIMITS = Buffer.from("/zookeeper_limits");
+
 /** When a quota's node with this name is created, all nodes below the quota's path are counted. */
 export const STATS_NAME = "/zookeeper_stats";
 const STATS = Buffer.from(STATS_NAME);
+
 const SLASH = 0x2f;
+
 /**
- * Limits and usage are parsed for each write below the quota. All four numbers take less than half
- * of this.
+ * Limits and usage are parsed for each write below the quota, so their text must be short. All four
+ * numbers take less than half of this.
  */
-const LONGEST_TEXT_BYTES = 256;
+const MAX_TEXT_BYTES = 256;
+
+/** Pairs of `key=number`, separated by commas or semicolons. */
+const LIMITS_SYNTAX = /^(\w+=[+-]?\d*=?([,;]+|$))*$/;
 
 /** Content of `zookeeper_limits` and `zookeeper_stats` (StatsTrack). -1: no limit. */
 export interface StatsTrack {
@@ -31,8 +42,8 @@ export interface StatsTrack {
 }
 
 /**
- * `count=N,bytes=N`, optionally followed by `=;byteHardLimit=N;countHardLimit=N`. A number that
- * cannot be parsed means no limit.
+ * Parses `count=N,bytes=N`, optionally followed by `=;byteHardLimit=N;countHardLimit=N`. A number
+ * that cannot be parsed means no limit.
  */
 export function parseStats(text: string): StatsTrack {
   const values = new Map<string, number>();
@@ -40,6 +51,7 @@ export function parseStats(text: string): StatsTrack {
     const [key = "", value = ""] = pair.split("=");
     values.set(key, /^[+-]?\d+$/.test(value) ? Number(value) : -1);
   }
+
   return {
     count: values.get("count") ?? -1,
     bytes: values.get("bytes") ?? -1,
@@ -54,10 +66,7 @@ export function parseStats(text: string): StatsTrack {
  */
 export function areLimits(data: Buffer | null): boolean {
   if (data === null) return true;
-  return (
-    data.length <= LONGEST_TEXT_BYTES &&
-    /^(\w+=[+-]?\d*=?([,;]+|$))*$/.test(data.toString("latin1"))
-  );
+  return data.length <= MAX_TEXT_BYTES && LIMITS_SYNTAX.test(data.toString("latin1"));
 }
 
 /** Text of `zookeeper_stats`. */
@@ -65,10 +74,13 @@ export function formatUsage(count: number, bytes: number): string {
   return `count=${count},bytes=${bytes}`;
 }
 
+/** Finds the quota of a path, checks its hard limits, and keeps its usage up to date. */
 export class Quotas {
   readonly #store: ZnodeStore;
   readonly #path = new PathBytes();
-  #top = NO_NODE;
+
+  /** The node /zookeeper/quota, as last found; see `#findQuotaRoot`. */
+  #quotaRoot = NO_NODE;
 
   constructor(store: ZnodeStore) {
     this.#store = store;
@@ -76,16 +88,16 @@ export class Quotas {
 
   /** Called when the store is reset, after which the cached record may not exist. */
   reset(): void {
-    this.#top = NO_NODE;
+    this.#quotaRoot = NO_NODE;
   }
 
   /** Whether any path has a quota. */
   get exist(): boolean {
-    const top = this.#findTop();
-    return top !== NO_NODE && this.#store.firstChild(top) !== NO_NODE;
+    const quotaRoot = this.#findQuotaRoot();
+    return quotaRoot !== NO_NODE && this.#store.firstChild(quotaRoot) !== NO_NODE;
   }
 
-  /** The node below /zookeeper/quota with the limits for this path; NO_NODE if there is none. */
+  /** The quota node whose limits apply to this path; NO_NODE if there is none. */
   of(path: string): Znode {
     this.#path.set(path);
     return this.#find(this.#path.bytes, this.#path.length);
@@ -93,7 +105,10 @@ export class Quotas {
 
   /**
    * Whether a write would exceed a hard limit.
-   * @param bytes and `count`: increase of the usage by this write
+   *
+   * @param quota a quota node, or NO_NODE
+   * @param bytes increase of the data size by this write
+   * @param count increase of the number of nodes by this write
    * @param pending increase by earlier writes that have not been applied yet
    */
   exceeds(
@@ -103,37 +118,38 @@ export class Quotas {
     pending: { bytes: number; count: number },
   ): boolean {
     if (quota === NO_NODE) return false;
+
     const limits = this.#read(quota, LIMITS);
     const usage = this.#read(quota, STATS);
     if (limits === null || usage === null) return false;
-    if (
+
+    const exceedsCount =
       count !== 0 &&
       limits.countHardLimit > -1 &&
-      usage.count + pending.count + count > limits.countHardLimit
-    ) {
-      return true;
-    }
-    return (
+      usage.count + pending.count + count > limits.countHardLimit;
+    const exceedsBytes =
       bytes !== 0 &&
       limits.byteHardLimit > -1 &&
-      usage.bytes + pending.bytes + bytes > limits.byteHardLimit
-    );
+      usage.bytes + pending.bytes + bytes > limits.byteHardLimit;
+    return exceedsCount || exceedsBytes;
   }
 
   /**
-   * Called when a node was created (count 1), deleted (-1) or changed (0). Only the quota with the
-   * longest matching path counts it.
+   * Updates the usage after the node at `path[0, length)` was created (`count` 1), deleted (-1) or
+   * changed (0), and the data grew by `bytes`. Only the quota with the longest matching path counts
+   * the change.
    */
   used(path: Uint8Array, length: number, bytes: number, count: number): void {
     const quota = this.#find(path, length);
     if (quota === NO_NODE) return;
+
     const usage = this.#read(quota, STATS);
     if (usage !== null) this.#writeUsage(quota, usage.count + count, usage.bytes + bytes);
   }
 
   /**
-   * Called for new nodes below /zookeeper. If the node is the `zookeeper_stats` of a quota, counts
-   * the nodes that exist.
+   * Called for each new node below /zookeeper. If the node is the `zookeeper_stats` of a quota, the
+   * quota starts with the usage of the nodes that already exist.
    */
   created(node: Znode): void {
     const quota = this.#store.parent(node);
@@ -141,13 +157,15 @@ export class Quotas {
     if (this.#isQuota(quota)) this.#recount(quota);
   }
 
-  /** Called after loading a snapshot, whose usage may be older or newer than its nodes. */
+  /** Recounts every quota. The usage in a fuzzy snapshot may be older or newer than its nodes. */
   recountAll(): void {
     const store = this.#store;
-    const top = this.#findTop();
-    if (top === NO_NODE) return;
-    const end = store.after(top);
-    for (let node = store.firstChild(top); node !== NO_NODE && node !== end; ) {
+    const quotaRoot = this.#findQuotaRoot();
+    if (quotaRoot === NO_NODE) return;
+
+    // Walk the subtree depth first. `end` is the first node that is outside it.
+    const end = store.after(quotaRoot);
+    for (let node = store.firstChild(quotaRoot); node !== NO_NODE && node !== end; ) {
       if (this.#child(node, LIMITS) !== NO_NODE) this.#recount(node);
       const child = store.firstChild(node);
       node = child === NO_NODE ? store.after(node) : child;
@@ -155,49 +173,61 @@ export class Quotas {
   }
 
   /**
-   * /zookeeper/quota, which every write needs: cached as long as its record still belongs to it.
+   * The node /zookeeper/quota. Every write needs it, so it is cached. If it was deleted, its record
+   * has been cleared or reused, and has another path CRC.
    */
-  #findTop(): Znode {
+  #findQuotaRoot(): Znode {
     const store = this.#store;
-    if (this.#top === NO_NODE || store.pathCrc(this.#top) !== QUOTA_ROOT_CRC) {
-      this.#top = store.find(QUOTA_ROOT, 0, QUOTA_ROOT.length);
+    if (this.#quotaRoot === NO_NODE || store.pathCrc(this.#quotaRoot) !== QUOTA_ROOT_CRC) {
+      this.#quotaRoot = store.find(QUOTA_ROOT, 0, QUOTA_ROOT.length);
     }
-    return this.#top;
+    return this.#quotaRoot;
   }
 
-  /** The node below /zookeeper/quota for the longest prefix of this path that has limits. */
+  /**
+   * The quota node for the longest prefix of `path[0, length)` that has limits; NO_NODE if none.
+   */
   #find(path: Uint8Array, length: number): Znode {
     const store = this.#store;
-    let node = this.#findTop();
+    let node = this.#findQuotaRoot();
     if (node === NO_NODE || store.firstChild(node) === NO_NODE) return NO_NODE;
-    let longest = NO_NODE;
+
+    // Follow the components of the path below /zookeeper/quota, as far as they exist there.
+    let deepestQuota = NO_NODE;
     for (let slash = 0; slash < length && node !== NO_NODE; ) {
       let end = slash + 1;
       while (end < length && path[end] !== SLASH) end++;
+
       node = store.findChild(node, path, slash, end);
-      if (node !== NO_NODE && this.#child(node, LIMITS) !== NO_NODE) longest = node;
+      if (node !== NO_NODE && this.#child(node, LIMITS) !== NO_NODE) deepestQuota = node;
       slash = end;
     }
-    return longest;
+    return deepestQuota;
   }
 
   /** Whether the node is below /zookeeper/quota, not that node itself: the root has no quota. */
   #isQuota(node: Znode): boolean {
     const store = this.#store;
-    const top = this.#findTop();
-    for (let here = node === top ? NO_NODE : node; here !== NO_NODE; here = store.parent(here)) {
-      if (here === top) return true;
+    const quotaRoot = this.#findQuotaRoot();
+    if (node === quotaRoot) return false;
+
+    for (let here = node; here !== NO_NODE; here = store.parent(here)) {
+      if (here === quotaRoot) return true;
     }
     return false;
   }
 
+  /** Sets the usage of a quota by counting the subtree that it limits. */
   #recount(quota: Znode): void {
     if (this.#child(quota, STATS) === NO_NODE) return;
+
+    // The limited path is the path of the quota node without the leading /zookeeper/quota.
     const store = this.#store;
     const length = store.pathBytes(quota);
     const path = Buffer.allocUnsafe(length);
     store.writePathBefore(quota, path, length);
     const top = store.find(path, QUOTA_ROOT.length, length);
+
     let count = 0;
     let bytes = 0;
     const end = top === NO_NODE || top === ROOT ? NO_NODE : store.after(top);
@@ -207,6 +237,7 @@ export class Quotas {
       const child = store.firstChild(node);
       node = child === NO_NODE ? store.after(node) : child;
     }
+
     this.#writeUsage(quota, count, bytes);
   }
 
@@ -214,14 +245,17 @@ export class Quotas {
     this.#store.setData(this.#child(quota, STATS), Buffer.from(formatUsage(count, bytes)));
   }
 
+  /** Parses the quota's child LIMITS or STATS; null if that child does not exist. */
   #read(quota: Znode, name: Buffer): StatsTrack | null {
     const node = this.#child(quota, name);
     if (node === NO_NODE) return null;
+
     const from = this.#store.dataOffset(node);
-    const length = Math.min(LONGEST_TEXT_BYTES, Math.max(0, this.#store.word(node, DATA_LENGTH)));
+    const length = Math.min(MAX_TEXT_BYTES, Math.max(0, this.#store.word(node, DATA_LENGTH)));
     return parseStats(this.#store.cellBytes(node).toString("utf8", from, from + length));
   }
 
+  /** `name` begins with a slash. */
   #child(node: Znode, name: Buffer): Znode {
     return this.#store.findChild(node, name, 0, name.length);
   }

@@ -1,7 +1,12 @@
 /**
- * The four ways in which a txn changes the tree. Each never throws and is idempotent under replay
- * over a fuzzy snapshot (one whose nodes are of different ages). They keep digest, ACL use counts,
- * owners and quota usage consistent, and return ErrorCodes.
+ * The four ways in which a txn changes the tree: create, delete, setData and setAcl. The Database
+ * calls them. They keep the digest, the use counts of ACLs, the lists of ephemeral nodes and the
+ * quota usage consistent with the znodes.
+ *
+ * Recovery replays txns over a fuzzy snapshot, whose nodes were written at different times. A txn
+ * may therefore meet a node that is already newer than the txn, next to a parent that is older. So
+ * an edit sets absolute values instead of incrementing, and returns an ErrorCode instead of
+ * throwing. Replaying the log then ends in the same tree, whatever the snapshot had caught.
  */
 import type { Acl } from "../../../spec/vocabulary.ts";
 import { ErrorCode } from "../../common/protocol/error-codes.ts";
@@ -32,11 +37,14 @@ import type { ZnodeStore } from "./store/znode-store.ts";
 
 const NO_BYTES = Buffer.alloc(0);
 
+/** Changes the znodes of one store. */
 export class TreeEdits {
   /** The node that the last successful edit created or changed. */
   node: Znode = NO_NODE;
-  /** ACL of the last deleted node; it determines who receives the event. */
+
+  /** ACL of the last deleted node; it determines who receives the watch event. */
   deletedAcl: readonly Acl[] = OPEN_ACL;
+
   readonly #store: ZnodeStore;
   readonly #acls: AclCache;
   readonly #owned: OwnedNodes;
@@ -59,8 +67,11 @@ export class TreeEdits {
   }
 
   /**
-   * `parentCVersion`: the parent's cversion after this create; -1 = the present one plus 1.
-   * `contentCrc`: see Txn.
+   * Creates a node, and returns an ErrorCode.
+   *
+   * @param owner the ephemeralOwner of the stat; 0 for a persistent node
+   * @param parentCVersion the parent's cversion after this create; -1 for the current one plus 1
+   * @param contentCrc CRC-32 of path and data if the caller knows it; otherwise 0
    */
   create(
     path: string,
@@ -76,19 +87,22 @@ export class TreeEdits {
     const { bytes, length, slash } = this.#path.set(path);
     const parent = this.#parent(bytes, slash);
     if (parent === NO_NODE) return ErrorCode.NONODE;
+
+    // A path that ends with a slash is the root, or is invalid.
     if (slash === length - 1) return length === 1 ? ErrorCode.NODEEXISTS : ErrorCode.BADARGUMENTS;
-    // A replayed create must not undo the effect of a later one, already in the snapshot, on the
-    // parent.
+
     const cversion = store.word(parent, CVERSION);
-    const reached = parentCVersion === -1 ? cversion + 1 : parentCVersion;
+    const newCVersion = parentCVersion === -1 ? cversion + 1 : parentCVersion;
+
     const existing = store.findChild(parent, bytes, slash, length);
     if (existing !== NO_NODE) {
       // During replay, the snapshot contains the node, but possibly not the change of its parent
       // nor (from an older server) its ACL.
-      this.#raiseParent(parent, reached, zxid);
+      this.#updateParentOnCreate(parent, newCVersion, zxid);
       this.#replaceAcl(existing, acl);
       return ErrorCode.NODEEXISTS;
     }
+
     const node = store.insert(parent, bytes, slash, length, data, contentCrc);
     store.setWord(node, ACL, this.#acls.use(acl));
     store.setLong(node, CZXID, zxid);
@@ -96,30 +110,38 @@ export class TreeEdits {
     store.setLong(node, PZXID, zxid);
     store.setLong(node, CTIME, time);
     store.setLong(node, MTIME, time);
+
     if (owner !== 0n) {
       store.setWord(node, OWNER, highHalf(owner));
       store.setWord(node, OWNER + 1, lowHalf(owner));
       this.#owned.add(node);
     }
-    this.#raiseParent(parent, reached, zxid);
+
+    this.#updateParentOnCreate(parent, newCVersion, zxid);
     this.redigest(node);
+
     if (store.isSystem(node)) this.#quotas.created(node);
     this.#quotas.used(bytes, length, data === null ? 0 : data.length, 1);
+
     this.node = node;
     return ErrorCode.OK;
   }
 
+  /** Deletes a node, and returns an ErrorCode. */
   delete(path: string, zxid: number): number {
     const store = this.#store;
     const { bytes, length, slash } = this.#path.set(path);
     const parent = this.#parent(bytes, slash);
     if (parent === NO_NODE) return ErrorCode.NONODE;
     if (slash === length - 1) return ErrorCode.BADARGUMENTS;
-    // Also if the snapshot no longer contains the node: it may still contain the parent as it was
-    // before.
-    this.#changeChildren(parent, zxid);
+
+    // The parent is updated even if the node is missing. A fuzzy snapshot may lack the node, and
+    // still contain the parent as it was before the delete (ZOOKEEPER-3249).
+    this.#updateParentOnDelete(parent, zxid);
+
     const node = store.findChild(parent, bytes, slash, length);
     if (node === NO_NODE) return ErrorCode.NONODE;
+
     this.#delete(node, bytes, length);
     return ErrorCode.OK;
   }
@@ -127,15 +149,26 @@ export class TreeEdits {
   /** Like `delete`, for a node that is in the tree, without looking it up. */
   deleteNode(node: Znode, zxid: number): void {
     const store = this.#store;
-    this.#changeChildren(store.parent(node), zxid);
-    if (!this.#quotas.exist) return this.#delete(node, NO_BYTES, 0);
+    this.#updateParentOnDelete(store.parent(node), zxid);
+
+    // Only quotas need the node's path, so it is not built without them.
+    if (!this.#quotas.exist) {
+      this.#delete(node, NO_BYTES, 0);
+      return;
+    }
+
     const length = store.pathBytes(node);
     const path = Buffer.allocUnsafe(length);
     store.writePathBefore(node, path, length);
     this.#delete(node, path, length);
   }
 
-  /** `version`: the version after the change. */
+  /**
+   * Replaces a node's data, and returns an ErrorCode.
+   *
+   * @param version the node's version after the change
+   * @param contentCrc CRC-32 of path and data if the caller knows it; otherwise 0
+   */
   setData(
     path: string,
     data: Buffer | null,
@@ -148,22 +181,26 @@ export class TreeEdits {
     const { bytes, length } = this.#path.set(path);
     const node = store.find(bytes, 0, length);
     if (node === NO_NODE) return ErrorCode.NONODE;
+
     const growth = (data === null ? 0 : data.length) - Math.max(0, store.word(node, DATA_LENGTH));
     store.setData(node, data, contentCrc);
     store.setLong(node, MZXID, zxid);
     store.setLong(node, MTIME, time);
     store.setWord(node, VERSION, version);
+
     this.redigest(node);
     if (growth !== 0) this.#quotas.used(bytes, length, growth, 0);
+
     this.node = node;
     return ErrorCode.OK;
   }
 
-  /** `aversion`: the version after the change. */
+  /** Replaces a node's ACL, and returns an ErrorCode. `aversion` is the value after the change. */
   setAcl(path: string, acl: readonly Acl[], aversion: number): number {
     const { bytes, length } = this.#path.set(path);
     const node = this.#store.find(bytes, 0, length);
     if (node === NO_NODE) return ErrorCode.NONODE;
+
     this.#replaceAcl(node, acl);
     this.#store.setWord(node, AVERSION, aversion);
     this.redigest(node);
@@ -174,51 +211,71 @@ export class TreeEdits {
   /** Updates the digest after the node's stat or data changed. */
   redigest(node: Znode): void {
     if (this.#digest === null || this.#store.isSystem(node)) return;
-    const before = this.#store.word(node, DIGEST);
-    const now = this.#store.digestOf(node);
-    this.#store.setWord(node, DIGEST, now);
-    this.#digest.subtract(before);
-    this.#digest.add(now);
+
+    const oldCrc = this.#store.word(node, DIGEST);
+    const newCrc = this.#store.digestOf(node);
+    this.#store.setWord(node, DIGEST, newCrc);
+    this.#digest.subtract(oldCrc);
+    this.#digest.add(newCrc);
   }
 
+  /** The parent of the path whose last slash is at `slash`; NO_NODE if there is none. */
   #parent(bytes: Buffer, slash: number): Znode {
     return slash < 0 ? NO_NODE : this.#store.find(bytes, 0, slash);
   }
 
-  /** Updates the parent of a node that this txn deletes. */
-  #changeChildren(parent: Znode, zxid: number): void {
+  /**
+   * Raises the parent's pzxid. A replayed delete must not lower a newer value from the snapshot.
+   */
+  #updateParentOnDelete(parent: Znode, zxid: number): void {
     if (zxid <= this.#store.long(parent, PZXID)) return;
+
     this.#store.setLong(parent, PZXID, zxid);
     this.redigest(parent);
   }
 
-  #raiseParent(parent: Znode, cversion: number, zxid: number): void {
+  /**
+   * Raises the parent's cversion, and sets its pzxid. A replayed create must not undo the effect of
+   * a later create that the snapshot already contains.
+   */
+  #updateParentOnCreate(parent: Znode, cversion: number, zxid: number): void {
     if (cversion <= this.#store.word(parent, CVERSION)) return;
+
     this.#store.setWord(parent, CVERSION, cversion);
     this.#store.setLong(parent, PZXID, zxid);
     this.redigest(parent);
   }
 
   #replaceAcl(node: Znode, acl: readonly Acl[]): void {
-    const old = this.#store.word(node, ACL);
-    const key = this.#acls.use(acl);
-    if (key !== old) {
-      for (const cursor of this.#store.cursors) cursor.replacingAcl(node, old);
-      this.#store.setWord(node, ACL, key);
+    const oldKey = this.#store.word(node, ACL);
+    const newKey = this.#acls.use(acl);
+
+    // A running snapshot has already written its table of ACLs, which may lack the new key.
+    if (newKey !== oldKey) {
+      for (const cursor of this.#store.cursors) cursor.replacingAcl(node, oldKey);
+      this.#store.setWord(node, ACL, newKey);
     }
-    this.#acls.release(old);
+
+    this.#acls.release(oldKey);
   }
 
-  /** `path`: the node's path, `length` bytes, for its quota. */
+  /**
+   * Deletes a node whose parent has been updated. Its path, `path[0, length)`, selects the quota.
+   */
   #delete(node: Znode, path: Uint8Array, length: number): void {
     const store = this.#store;
     this.deletedAcl = this.#acls.list(store.word(node, ACL));
-    if (store.firstChild(node) !== NO_NODE) return this.#removeBelow(node);
+
+    if (store.firstChild(node) !== NO_NODE) {
+      this.#removeSubtree(node);
+      return;
+    }
+
     this.#quotas.used(path, length, -Math.max(0, store.word(node, DATA_LENGTH)), -1);
-    this.#remove(node);
+    this.#removeLeaf(node);
   }
 
-  #remove(node: Znode): void {
+  #removeLeaf(node: Znode): void {
     this.#owned.remove(node);
     this.#acls.release(this.#store.word(node, ACL));
     this.#digest?.subtract(this.#store.word(node, DIGEST));
@@ -226,22 +283,27 @@ export class TreeEdits {
   }
 
   /**
-   * Needed only in replay: the snapshot contains children of a later node with the same name. The
-   * following txns create that node and its children again.
+   * Removes a node with all its descendants. This happens only in replay, when the snapshot
+   * contains the children of a later node with the same name. The following txns create that node
+   * and its children again.
    */
-  #removeBelow(top: Znode): void {
+  #removeSubtree(top: Znode): void {
     const store = this.#store;
+
+    // Descend to a leaf, remove it, and continue at its parent.
     for (let node = top; ; ) {
       const child = store.firstChild(node);
       if (child !== NO_NODE) {
         node = child;
         continue;
       }
+
       const parent = store.parent(node);
-      this.#remove(node);
+      this.#removeLeaf(node);
       if (node === top || parent === ROOT) break;
       node = parent;
     }
+
     this.#quotas.recountAll();
   }
 }

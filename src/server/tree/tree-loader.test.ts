@@ -178,19 +178,23 @@ test("the result is the same wherever the body is divided, and whatever size is 
     body.node(`/ä/${i}`, { data: i % 7 === 0 ? null : "d".repeat((i * 37) % 400) });
   }
   const bytes = body.end();
+
   const behind = Buffer.from("what follows");
   const wanted = load(bytes).database;
   const all = Buffer.concat([bytes, behind]);
+
   for (const size of [all.length, 1, 13, 1024, 5000, 20_011]) {
     const database = new Database();
     const loader = new TreeLoader(database);
     let at = 0;
     for (; !loader.done; at += size) loader.push(all.subarray(at, at + size));
+
     const cut = `${size} bytes at a time`;
     expect(loader.bodyBytes, cut).toBe(bytes.length);
     expect(Buffer.concat([loader.rest(), all.subarray(at)]), cut).toEqual(behind);
     expect(database.digest, cut).toEqual(wanted.digest);
     expect(database.nodeCount, cut).toBe(wanted.nodeCount);
+
     for (let i = 0; i < 600; i++) {
       const node = database.tree.get(`/ä/${i}`);
       expect(node === undefined ? undefined : database.tree.data(node)?.length, cut).toBe(

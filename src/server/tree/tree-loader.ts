@@ -1,6 +1,16 @@
 /**
- * Reads the body of a snapshot, from a file or from a leader, into a database
- * (SerializeUtils.deserializeSnapshot).
+ * Reads the body of a snapshot, from a file or from a leader, into a Database (Apache's
+ * SerializeUtils.deserializeSnapshot). The body consists of these entries, all big-endian:
+ *
+ *     int count, then for each session:  long id, int timeout
+ *     int count, then for each ACL:      long key, int count, count * (int perms, scheme, id)
+ *     for each node, parents first:      path, data, long key of its ACL, stat (60 bytes)
+ *     end marker:                        the path "/" (the root's own path is written as "")
+ *
+ * Paths, data, schemes and ids are "fields": an int length (-1 for null), followed by the bytes.
+ *
+ * The body arrives in chunks that may end anywhere. Entries are parsed in place, and only an entry
+ * that spans chunks is copied.
  */
 import type { Acl, SessionId } from "../../../spec/vocabulary.ts";
 import { assert } from "../../common/assert.ts";
@@ -25,7 +35,9 @@ import {
 } from "./store/znode-records.ts";
 
 /**
- * `offset`: position of the entry in the body, and `path`, if they are known.
+ * The body of a snapshot is malformed. The error has the `offset` of the entry in the body and the
+ * node's `path`, if they are known. Its code is one of these:
+ *
  * - BAD_LENGTH: a length or count below -1, or above the limit.
  * - BAD_PATH: not a valid node path.
  * - MISSING_PARENT, DUPLICATE_NODE: the nodes are in a wrong order.
@@ -36,47 +48,82 @@ export class TreeLoadError extends OperatingError<
 > {}
 
 const SLASH = 0x2f;
-/** Bytes of the next chunk to join at first; most entries are shorter. */
-const BRIDGE_BYTES = 1024;
+
+/**
+ * To complete an entry, at least this much of the next chunk is copied. Most entries are shorter.
+ */
+const MIN_BRIDGE_BYTES = 1024;
+
+const INT_BYTES = 4;
+const ACL_KEY_BYTES = 8;
 const SESSION_BYTES = 12;
 const STAT_BYTES = 60;
+
+/** The key of an ACL, and the number of its entries. */
+const ACL_HEADER_BYTES = ACL_KEY_BYTES + INT_BYTES;
+
+/** The field that holds the path "/". */
+const END_MARKER_BYTES = INT_BYTES + 1;
+
+/** In place of the end of a node's path, which errors show: the path is not known. */
+const NO_PATH = -1;
+
 /**
  * Longer than any server's data, path or ACL can be. Acknowledged data must be readable whatever
  * this server's settings are.
  */
 const DEFAULT_MAX_FIELD_BYTES = 2 ** 30;
+
 /** Encoded size of an ACL entry with empty texts: permissions and two lengths. */
 const MIN_ACL_BYTES = 12;
+
 /**
  * ACL of nodes whose ACL is missing in the file (older fuzzy snapshots): nobody has access until
  * replay sets the ACL.
  */
 const LOCKED_ACL: readonly Acl[] = [{ perms: 0, scheme: "world", id: "anyone" }];
+
 /** If the upper half of a long is at least this, the number may not be a safe integer. */
 const SAFE_HIGH = 2 ** 21;
+
 const NOTHING = Buffer.alloc(0);
 
+/** The part of the body that comes next. */
 type Part = "sessionCount" | "sessions" | "aclCount" | "acls" | "nodes" | "done";
 
+/** Loads one snapshot: `push` its chunks in order until `done` is true. */
 export class TreeLoader {
   readonly #database: Database;
   readonly #maxFieldBytes: number;
+
   /** Maps ACL keys of the file to those of the tree. */
   readonly #keys = new Map<number, number>();
+
   #part: Part = "sessionCount";
+
+  /** Number of sessions or ACLs that are still to come in the current part. */
   #remaining = 0;
+
   #rootSeen = false;
   #missingAcls = 0;
-  /** Bytes not consumed yet start at `#at`. */
+
+  /** The buffer that is being parsed. */
   #bytes: Buffer = NOTHING;
+
   /** View of the same memory: a DataView reads a number in one instruction. */
   #view: DataView = new DataView(NOTHING.buffer, 0, 0);
+
+  /** Where the current entry starts in `#bytes`. Offsets within an entry are relative to this. */
   #at = 0;
-  /** Incomplete entry: its chunks are kept until they have at least `#needed` bytes. */
+
+  /** The chunks of an incomplete entry. They are kept until they have at least `#needed` bytes. */
   #waiting: Buffer[] = [];
   #waitingBytes = 0;
-  #needed = 4;
+  #needed = INT_BYTES;
+
+  /** Total size of the entries that have been read. */
   #consumed = 0;
+
   /** The node that was read last. */
   #previous = ROOT;
 
@@ -88,23 +135,30 @@ export class TreeLoader {
   }
 
   /**
-   * Throws TreeLoadError; the database must then be cleared before it is used. Does not refer to
-   * the chunk after returning.
+   * Parses the next chunk. The bytes of an incomplete entry are kept without a copy, so the caller
+   * must not overwrite the chunk.
+   *
+   * @throws TreeLoadError; the database must then be cleared before it is used
    */
   push(chunk: Buffer): void {
     assert(this.#part !== "done", "What follows the end marker is not the loader's.");
-    const waited = this.#waitingBytes;
+
+    const earlierBytes = this.#waitingBytes;
     this.#waiting.push(chunk);
     this.#waitingBytes += chunk.length;
+
     // An incomplete entry is parsed again only when enough bytes have arrived, so that small chunks
     // of a large node are not copied repeatedly.
     if (this.#waitingBytes < this.#needed) return;
-    const from = waited === 0 ? 0 : this.#bridge(chunk, waited);
+
+    // First complete the entry that began in earlier chunks, then parse the rest in place.
+    const from = earlierBytes === 0 ? 0 : this.#bridge(chunk, earlierBytes);
     if (from >= 0) {
-      this.#lookAt(chunk);
+      this.#setBuffer(chunk);
       this.#at = from;
       this.#readEntries(chunk.length);
     }
+
     const rest = this.#bytes.subarray(this.#at);
     this.#waiting = rest.length === 0 ? [] : [rest];
     this.#waitingBytes = rest.length;
@@ -113,33 +167,45 @@ export class TreeLoader {
   /**
    * Parses the entry that began in earlier chunks, joined with only as much of this chunk as
    * needed. Returns where the rest of the chunk starts; -1 if the whole chunk was not enough.
+   *
+   * @param earlierBytes number of unparsed bytes from the earlier chunks
    */
-  #bridge(chunk: Buffer, waited: number): number {
-    const before = this.#waiting.slice(0, -1);
+  #bridge(chunk: Buffer, earlierBytes: number): number {
+    const earlierChunks = this.#waiting.slice(0, -1);
     let borrowed = 0;
     let at = 0;
+
+    // The size of an entry shows only field by field, so each attempt borrows more of the chunk.
     while (borrowed < chunk.length) {
-      borrowed = Math.min(
-        chunk.length,
-        Math.max(borrowed * 4, at + this.#needed - waited, BRIDGE_BYTES),
-      );
-      this.#lookAt(Buffer.concat([...before, chunk.subarray(0, borrowed)], waited + borrowed));
+      const missing = at + this.#needed - earlierBytes;
+      borrowed = Math.min(chunk.length, Math.max(borrowed * 4, missing, MIN_BRIDGE_BYTES));
+
+      const pieces = [...earlierChunks, chunk.subarray(0, borrowed)];
+      this.#setBuffer(Buffer.concat(pieces, earlierBytes + borrowed));
       this.#at = at;
-      this.#readEntries(waited);
-      if (this.#at >= waited) return this.#at - waited;
+      this.#readEntries(earlierBytes);
+
+      if (this.#at >= earlierBytes) return this.#at - earlierBytes;
       at = this.#at;
     }
+
     return -1;
   }
 
-  #lookAt(bytes: Buffer): void {
+  #setBuffer(bytes: Buffer): void {
     this.#bytes = bytes;
     this.#view = new DataView(bytes.buffer, bytes.byteOffset, bytes.length);
   }
 
   /** Parses the complete entries that begin before `end`. */
   #readEntries(end: number): void {
-    while (this.#part !== "done" && this.#at < end && this.#readEntry()) this.#needed = 1;
+    while (this.#part !== "done" && this.#at < end) {
+      const isComplete = this.#readEntry();
+      if (!isComplete) return;
+
+      // Nothing is known yet about the size of the next entry.
+      this.#needed = 1;
+    }
   }
 
   /** Whether the end marker was read. */
@@ -166,100 +232,132 @@ export class TreeLoader {
     return this.#bytes.subarray(this.#at);
   }
 
-  /** Returns false if the entry is incomplete; `#needed` is then the smallest size it can have. */
+  /**
+   * Reads the entry at `#at`. Like the other `#read…` methods, it returns false and consumes
+   * nothing if the entry is incomplete; `#needed` is then the smallest size that the entry can
+   * have.
+   */
   #readEntry(): boolean {
     switch (this.#part) {
       case "sessionCount":
         return this.#readCount("sessions");
+
       case "sessions":
         if (this.#remaining === 0) return this.#enter("aclCount");
         return this.#readSession();
+
       case "aclCount":
         return this.#readCount("acls");
+
       case "acls":
         if (this.#remaining === 0) return this.#enter("nodes");
         return this.#readAcl();
+
       default:
         return this.#readNode();
     }
   }
 
+  /** Continues with the next part. Returns true, since parsing can go on. */
   #enter(part: Part): boolean {
     this.#part = part;
     return true;
   }
 
   #readCount(next: Part): boolean {
-    if (!this.#has(4)) return false;
+    if (!this.#has(INT_BYTES)) return false;
+
     const count = this.#bytes.readInt32BE(this.#at);
     if (count < 0) throw this.#error("BAD_LENGTH", { length: count });
+
     this.#remaining = count;
-    this.#consume(4);
+    this.#consume(INT_BYTES);
     return this.#enter(next);
   }
 
   #readSession(): boolean {
     if (!this.#has(SESSION_BYTES)) return false;
+
     const id = this.#bytes.readBigInt64BE(this.#at) as SessionId;
     this.#database.sessions.set(id, this.#bytes.readInt32BE(this.#at + 8));
+
     this.#remaining--;
     this.#consume(SESSION_BYTES);
     return true;
   }
 
   #readAcl(): boolean {
-    if (!this.#has(12)) return false;
-    const entries = this.#bytes.readInt32BE(this.#at + 8);
+    if (!this.#has(ACL_HEADER_BYTES)) return false;
+
+    const entries = this.#bytes.readInt32BE(this.#at + ACL_KEY_BYTES);
     if (entries < -1 || entries > this.#maxFieldBytes / MIN_ACL_BYTES) {
       throw this.#error("BAD_LENGTH", { length: entries });
     }
-    let end = 12;
+
+    // Make sure that the whole list has arrived: skip the permissions, scheme and id of each entry.
+    let end = ACL_HEADER_BYTES;
     for (let i = 0; i < entries; i++) {
-      end = this.#endOfField(end + 4, -1);
-      if (end > 0) end = this.#endOfField(end, -1);
+      const schemeEnd = this.#endOfField(end + INT_BYTES, NO_PATH);
+      if (schemeEnd < 0) return false;
+
+      end = this.#endOfField(schemeEnd, NO_PATH);
       if (end < 0) return false;
     }
-    const reader = new JuteReader(this.#bytes, this.#at + 12, this.#at + end);
+
+    const reader = new JuteReader(this.#bytes, this.#at + ACL_HEADER_BYTES, this.#at + end);
     const acl: Acl[] = [];
     for (let i = 0; i < entries; i++) {
       acl.push({ perms: reader.int(), scheme: reader.ustring() ?? "", id: reader.ustring() ?? "" });
     }
-    // The loader itself holds one use of each ACL until all nodes are loaded.
+
+    // The loader itself holds one use of each ACL until all nodes are loaded. If the file has a key
+    // twice, the later list wins.
     const fileKey = this.#long(0);
-    const known = this.#keys.get(fileKey);
-    if (known !== undefined) this.#database.acls.release(known);
+    const replacedKey = this.#keys.get(fileKey);
+    if (replacedKey !== undefined) this.#database.acls.release(replacedKey);
     this.#keys.set(fileKey, this.#database.acls.use(acl));
+
     this.#remaining--;
     this.#consume(end);
     return true;
   }
 
   #readNode(): boolean {
-    const pathEnd = this.#endOfField(0, -1);
+    const pathEnd = this.#endOfField(0, NO_PATH);
     if (pathEnd < 0) return false;
-    if (pathEnd === 5 && this.#bytes[this.#at + 4] === SLASH) {
+
+    const isEndMarker = pathEnd === END_MARKER_BYTES && this.#bytes[this.#at + INT_BYTES] === SLASH;
+    if (isEndMarker) {
       this.#consume(pathEnd);
       this.#finish();
       return this.#enter("done");
     }
+
     const dataEnd = this.#endOfField(pathEnd, pathEnd);
-    if (dataEnd < 0 || !this.#has(dataEnd + 8 + STAT_BYTES)) return false;
+    const entryEnd = dataEnd + ACL_KEY_BYTES + STAT_BYTES;
+    if (dataEnd < 0 || !this.#has(entryEnd)) return false;
+
     this.#insert(pathEnd, dataEnd);
-    this.#consume(dataEnd + 8 + STAT_BYTES);
+    this.#consume(entryEnd);
     return true;
   }
 
-  /** `pathEnd` and `dataEnd` are relative to `#at`; ACL key and stat follow the data. */
+  /**
+   * Adds the node of the complete entry at `#at`. `pathEnd` and `dataEnd` are relative to `#at`.
+   */
   #insert(pathEnd: number, dataEnd: number): void {
     const { store, acls, owned, edits } = this.#database;
     const view = this.#view;
-    const dataFrom = this.#at + pathEnd + 4;
-    const entry = this.#at + dataEnd;
-    const hasData = view.getInt32(dataFrom - 4) >= 0;
-    const node = this.#place(pathEnd, dataFrom, hasData ? entry : -1);
+
+    const dataFrom = this.#at + pathEnd + INT_BYTES;
+    const dataTo = this.#at + dataEnd;
+    const hasData = view.getInt32(dataFrom - INT_BYTES) >= 0;
+    const node = this.#addToStore(pathEnd, dataFrom, hasData ? dataTo : -1);
+
+    // Copy the stat (StatPersisted) straight into the node's record.
     const page = store.page(node);
     const at = store.at(node);
-    const stat = entry + 8;
+    const stat = dataTo + ACL_KEY_BYTES;
     this.#copyLong(stat, page, at + CZXID, pathEnd);
     this.#copyLong(stat + 8, page, at + MZXID, pathEnd);
     this.#copyLong(stat + 16, page, at + CTIME, pathEnd);
@@ -270,27 +368,32 @@ export class TreeLoader {
     page[at + OWNER] = view.getInt32(stat + 44);
     page[at + OWNER + 1] = view.getInt32(stat + 48);
     this.#copyLong(stat + 52, page, at + PZXID, pathEnd);
+
     const key = this.#keyOf(this.#long(dataEnd));
     acls.retain(key);
     page[at + ACL] = key;
+
     owned.add(node);
     edits.redigest(node);
   }
 
   /**
-   * Adds the node. Its path ends at `pathEnd`, relative to `#at`; its data is from `dataFrom` to
-   * `dataEnd`, which is -1 for null.
+   * Adds a node with its path and data, and returns it. The path ends at `pathEnd`, relative to
+   * `#at`. The data is `#bytes[dataFrom, dataTo)`; `dataTo` is -1 for null.
    */
-  #place(pathEnd: number, dataFrom: number, dataEnd: number): Znode {
+  #addToStore(pathEnd: number, dataFrom: number, dataTo: number): Znode {
     const { store } = this.#database;
-    let start = this.#at + 4;
+    let start = this.#at + INT_BYTES;
     let end = this.#at + pathEnd;
+
+    // The empty path is the root, which every store already has.
     if (start === end) {
       if (this.#rootSeen) throw this.#error("DUPLICATE_NODE", { pathEnd });
       this.#rootSeen = true;
-      store.setData(ROOT, dataEnd < 0 ? null : this.#bytes.subarray(dataFrom, dataEnd));
+      store.setData(ROOT, dataTo < 0 ? null : this.#bytes.subarray(dataFrom, dataTo));
       return ROOT;
     }
+
     let path = this.#bytes;
     if (!isAscii(path, start, end)) {
       // Text written by Java may be malformed UTF-8. Decoding and encoding it again gives a valid
@@ -299,30 +402,37 @@ export class TreeLoader {
       start = 0;
       end = path.length;
     }
+
     let slash = end - 1;
     while (slash > start && path[slash] !== SLASH) slash--;
     if (path[start] !== SLASH || slash === end - 1) throw this.#error("BAD_PATH", { pathEnd });
-    // All known servers write a node's descendants right after it.
+
+    // All known servers write a node's descendants right after it, so the parent is the previous
+    // node or one of its ancestors. Only another order needs the index.
     let parent = store.findAbove(this.#previous, path, start, slash);
     if (parent === NO_NODE) {
-      this.#index();
+      this.#indexNodes();
       parent = store.find(path, start, slash);
     }
     if (parent === NO_NODE) throw this.#error("MISSING_PARENT", { pathEnd });
-    this.#previous = store.append(parent, path, slash, end, this.#bytes, dataFrom, dataEnd);
+
+    this.#previous = store.append(parent, path, slash, end, this.#bytes, dataFrom, dataTo);
     return this.#previous;
   }
 
-  #index(): void {
+  /** Enters the nodes that were added so far into the store's index, which reveals duplicates. */
+  #indexNodes(): void {
     const { store, tree } = this.#database;
-    const twice = store.indexAppended();
-    if (twice !== NO_NODE) {
-      throw new TreeLoadError({ code: "DUPLICATE_NODE", path: tree.path(twice) });
+    const duplicate = store.indexAppended();
+    if (duplicate !== NO_NODE) {
+      throw new TreeLoadError({ code: "DUPLICATE_NODE", path: tree.path(duplicate) });
     }
   }
 
+  /** Translates an ACL key of the file. An ACL that the file lacks becomes LOCKED_ACL. */
   #keyOf(fileKey: number): number {
     if (fileKey === OPEN_ACL_KEY) return OPEN_ACL_KEY;
+
     let key = this.#keys.get(fileKey);
     if (key === undefined) {
       this.#missingAcls++;
@@ -332,30 +442,39 @@ export class TreeLoader {
     return key;
   }
 
-  /** Releases the loader's uses of ACLs; those that no node uses are removed. */
+  /** Completes the database after the end marker. */
   #finish(): void {
-    this.#index();
+    this.#indexNodes();
+
+    // Releasing the loader's own uses removes the ACLs that no node has.
     for (const key of this.#keys.values()) this.#database.acls.release(key);
     this.#keys.clear();
+
     this.#database.loaded();
   }
 
   /**
    * End, relative to `#at`, of the length-prefixed field that starts at `start`; -1 if it is
-   * incomplete. `pathEnd`: end of the path if known, else -1.
+   * incomplete. `pathEnd` is only for the error: the end of the node's path, or NO_PATH.
    */
   #endOfField(start: number, pathEnd: number): number {
-    if (!this.#has(start + 4)) return -1;
+    if (!this.#has(start + INT_BYTES)) return -1;
+
     const length = this.#view.getInt32(this.#at + start);
     if (length < -1 || length > this.#maxFieldBytes) {
       throw this.#error("BAD_LENGTH", { pathEnd, length });
     }
-    const end = start + 4 + Math.max(0, length);
+
+    const end = start + INT_BYTES + Math.max(0, length);
     return this.#has(end) ? end : -1;
   }
 
+  /**
+   * Whether the first `bytes` bytes of the entry have arrived. If not, `push` will wait for them.
+   */
   #has(bytes: number): boolean {
     if (this.#bytes.length - this.#at >= bytes) return true;
+
     this.#needed = bytes;
     return false;
   }
@@ -365,6 +484,7 @@ export class TreeLoader {
     this.#consumed += bytes;
   }
 
+  /** Reads the long at `offset`, relative to `#at`. */
   #long(offset: number): number {
     const at = this.#at + offset;
     return this.#view.getInt32(at) * 2 ** 32 + this.#view.getUint32(at + 4);
@@ -377,18 +497,21 @@ export class TreeLoader {
       const value = this.#long(from - this.#at);
       if (!Number.isSafeInteger(value)) throw this.#error("OUT_OF_RANGE", { pathEnd, value });
     }
+
     words[to] = high;
     words[to + 1] = this.#view.getInt32(from + 4);
   }
 
-  /** `pathEnd`: end of the path of the entry at `#at` if known, else -1. */
+  /** An error about the entry at `#at`. With `pathEnd`, the error names the node. */
   #error(
     code: TreeLoadError["code"],
     facts: { readonly pathEnd?: number; readonly length?: number; readonly value?: number },
   ): TreeLoadError {
-    const { pathEnd = -1, ...others } = facts;
+    const { pathEnd = NO_PATH, ...others } = facts;
     const path =
-      pathEnd < 0 ? {} : { path: this.#bytes.toString("utf8", this.#at + 4, this.#at + pathEnd) };
+      pathEnd === NO_PATH
+        ? {}
+        : { path: this.#bytes.toString("utf8", this.#at + INT_BYTES, this.#at + pathEnd) };
     return new TreeLoadError({ code, offset: this.#consumed, ...path, ...others });
   }
 }

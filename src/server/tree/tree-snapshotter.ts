@@ -1,8 +1,15 @@
 /**
- * The body of a snapshot, which a leader also streams to a learner that is too far behind:
- * sessions, ACL map, nodes, end marker (SerializeUtils.serializeSnapshot). It is taken in slices
- * while txns are applied, so it is fuzzy: each node has the state in which it was written.
- * Replaying the txns after `zxid` makes it consistent.
+ * Writes the body of a snapshot, for a file or for a learner that is too far behind (Apache's
+ * SerializeUtils.serializeSnapshot). The body consists of these entries, all big-endian:
+ *
+ *     int count, then for each session:  long id, int timeout
+ *     int count, then for each ACL:      long key, int count, count * (int perms, scheme, id)
+ *     for each node, depth first:        path, data, long key of its ACL, stat (60 bytes)
+ *     end marker:                        the path "/" (the root's own path is written as "")
+ *
+ * The nodes are written in slices, and txns are applied between the slices. So the snapshot is
+ * fuzzy: each node has the state that it had when it was written. Replaying the txns after the
+ * snapshot's `zxid` makes it consistent.
  */
 import type { Zxid } from "../../../spec/vocabulary.ts";
 import { assert } from "../../common/assert.ts";
@@ -32,11 +39,14 @@ export { TreeLoader } from "./tree-loader.ts";
 /** Slices are cut from blocks of memory, whose size doubles from the first to the last of these. */
 const FIRST_BLOCK_BYTES = threshold("snapshot block", 8 * 1024, 128);
 const LAST_BLOCK_BYTES = 256 * 1024;
-/** Two lengths, the ACL's key and the stat. */
+
+/** Size of a node without its path and data: their two lengths, the ACL's key and the stat. */
 const FIXED_NODE_BYTES = 4 + 4 + 8 + 60;
+
+/** The path "/", with its length. */
 const END_MARKER = Buffer.from([0, 0, 0, 1, 0x2f]);
 
-/** StatPersisted's fields in file order; upper half of a long first. */
+/** The words of a node's record in the order of the file (StatPersisted). */
 const STAT_ORDER = [
   CZXID,
   CZXID + 1,
@@ -55,32 +65,47 @@ const STAT_ORDER = [
   PZXID + 1,
 ];
 
-/** About the size of a snapshot of the tree. */
+/** Estimates the size in bytes of a snapshot of the database. */
 export function snapshotBytesOf({ approximateDataSize, nodeCount }: Database): number {
   return approximateDataSize + nodeCount * FIXED_NODE_BYTES;
 }
 
+/** One snapshot in progress. Call `next` until it returns null, or `close` to give up. */
 export class TreeSnapshotter implements TreeCursor {
-  /** See Lineage. They are no part of the stream. */
+  /** Where the epochs of this history ended (`Lineage.epochEnds`). It is not part of the body. */
   readonly epochEnds: Buffer;
+
   /** The database's lastProcessedZxid when the snapshot started: replay continues after it. */
   readonly zxid: Zxid;
+
   readonly #store: ZnodeStore;
   readonly #sliceBytes: number;
+
+  /** This is the n-th snapshot of the store. Nodes record how many had started before them. */
   readonly #serial: number;
+
   /** Sessions and ACLs at the start of the snapshot; null once they have been returned. */
   #head: Buffer | null;
-  /** The next node to write. */
+
+  /** The next node to write; NO_NODE after the last. */
   #next: Znode = ROOT;
+
+  /**
+   * ended: the end marker was returned. closed: the caller gave up. abandoned: the tree is gone.
+   */
   #state: "running" | "ended" | "closed" | "abandoned" = "running";
+
   /**
    * Original ACL keys of nodes whose ACL was replaced since the start: the map that was written
    * does not contain newer keys.
    */
   readonly #aclAtStart = new Map<Znode, number>();
+
+  /** The block of memory that is being filled. */
   #out = Buffer.alloc(0);
   #view = new DataView(this.#out.buffer);
-  /** The present slice is `#out[#from, #used)`. */
+
+  /** The current slice is `#out[#from, #used)`. */
   #from = 0;
   #used = 0;
 
@@ -89,33 +114,40 @@ export class TreeSnapshotter implements TreeCursor {
     this.zxid = database.lastProcessedZxid;
     this.#store = database.store;
     this.#sliceBytes = database.sliceBytes;
-    this.#serial = ++database.store.snapshotsStarted;
+
+    database.store.snapshotsStarted++;
+    this.#serial = database.store.snapshotsStarted;
+
+    // Sessions and ACLs are copied at once, so they are exactly those of `zxid`.
     this.#head = writeHead(database);
     database.store.cursors.push(this);
   }
 
   /**
-   * Returns the next bytes: about `budgetNodes` nodes or `sliceBytes`, whichever comes first; null
-   * after the end marker.
+   * Returns the next slice, or null after the end marker. The first slice has the sessions and
+   * ACLs. Each further slice ends after `budgetNodes` nodes or about `sliceBytes` bytes, whichever
+   * comes first.
    */
   next(budgetNodes: number): Buffer | null {
     assert(
       this.#state === "running" || this.#state === "ended",
       "A snapshot that was given up has no next bytes.",
     );
+
     const head = this.#head;
     if (head !== null) {
       this.#head = null;
       return head;
     }
+
     if (this.#state === "ended") return null;
-    for (
-      let nodes = 0;
-      nodes < budgetNodes && this.#used - this.#from < this.#sliceBytes && this.#next !== NO_NODE;
-      nodes++
-    ) {
-      this.#step();
+
+    for (let nodes = 0; nodes < budgetNodes && this.#next !== NO_NODE; nodes++) {
+      const isSliceFull = this.#used - this.#from >= this.#sliceBytes;
+      if (isSliceFull) break;
+      this.#visitNext();
     }
+
     if (this.#next === NO_NODE) {
       this.#reserve(END_MARKER.length);
       END_MARKER.copy(this.#out, this.#used);
@@ -123,14 +155,15 @@ export class TreeSnapshotter implements TreeCursor {
       this.close();
       this.#state = "ended";
     }
+
     const slice = this.#out.subarray(this.#from, this.#used);
     this.#from = this.#used;
     return slice;
   }
 
   /**
-   * Ends the snapshot early. It must be called, or the tree would notify this snapshot of changes
-   * forever.
+   * Ends the snapshot early. A caller that stops before the end marker must call this, or the tree
+   * would notify this snapshot of changes forever.
    */
   close(): void {
     const at = this.#store.cursors.indexOf(this);
@@ -139,8 +172,8 @@ export class TreeSnapshotter implements TreeCursor {
   }
 
   /**
-   * Whether the end marker was returned. Then no node in the snapshot is newer than the present
-   * tree.
+   * Whether the end marker was returned. Txns that are applied from then on are not in the
+   * snapshot.
    */
   get ended(): boolean {
     return this.#state === "ended";
@@ -151,25 +184,31 @@ export class TreeSnapshotter implements TreeCursor {
     return this.#state === "abandoned";
   }
 
+  /** Called by the store before it removes a node. The snapshot must not continue at that node. */
   removing(node: Znode): void {
     if (node === this.#next) this.#next = this.#store.after(node);
   }
 
+  /** Called before a node's ACL is replaced. The snapshot keeps writing the old key. */
   replacingAcl(node: Znode, oldKey: number): void {
     if (!this.#aclAtStart.has(node)) this.#aclAtStart.set(node, oldKey);
   }
 
+  /** Called by the store when the database is emptied. */
   abandon(): void {
     this.#state = "abandoned";
   }
 
-  /** Skips nodes created since the start, with everything below them: replay creates them. */
-  #step(): void {
+  /** Writes or skips one node, and advances in depth-first order. */
+  #visitNext(): void {
     const node = this.#next;
+
+    // Nodes created since the start are skipped, with everything below them: replay creates them.
     if (this.#store.bornAfter(node) >= this.#serial) {
       this.#next = this.#store.after(node);
       return;
     }
+
     this.#writeNode(node);
     const child = this.#store.firstChild(node);
     this.#next = child === NO_NODE ? this.#store.after(node) : child;
@@ -181,51 +220,70 @@ export class TreeSnapshotter implements TreeCursor {
     const words = store.at(node);
     const pathLength = store.pathBytes(node);
     const dataLength = page[words + DATA_LENGTH]!;
+
     this.#reserve(FIXED_NODE_BYTES + pathLength + Math.max(0, dataLength));
     const out = this.#out;
     const view = this.#view;
+
+    // The path.
     view.setInt32(this.#used, pathLength);
     let at = this.#used + 4 + pathLength;
     store.writePathBefore(node, out, at);
+
+    // The data.
     view.setInt32(at, dataLength);
     at += 4;
     if (dataLength > 0) {
       const from = store.dataOffset(node);
       at += store.cellBytes(node).copy(out, at, from, from + dataLength);
     }
-    const acl = this.#aclAtStart.get(node) ?? page[words + ACL]!;
-    view.setInt32(at, acl < 0 ? -1 : 0);
-    view.setInt32(at + 4, acl);
+
+    // The key of the ACL, as a long: its upper half is only the sign.
+    const aclKey = this.#aclAtStart.get(node) ?? page[words + ACL]!;
+    view.setInt32(at, aclKey < 0 ? -1 : 0);
+    view.setInt32(at + 4, aclKey);
     at += 8;
+
+    // The stat.
     for (let i = 0; i < STAT_ORDER.length; i++, at += 4) {
       view.setInt32(at, page[words + STAT_ORDER[i]!]!);
     }
+
     this.#used = at;
   }
 
+  /**
+   * Makes room for `bytes` more bytes. If the block is full, the current slice moves to a new one;
+   * the old block is not reused, because the slices that were returned still refer to it.
+   */
   #reserve(bytes: number): void {
     if (this.#used + bytes <= this.#out.length) return;
-    const begun = this.#used - this.#from;
-    const usual = Math.min(
+
+    const usedBySlice = this.#used - this.#from;
+    const usualBytes = Math.min(
       Math.max(this.#out.length * 2, FIRST_BLOCK_BYTES.value),
       LAST_BLOCK_BYTES,
     );
-    const block = Buffer.allocUnsafeSlow(Math.max(begun * 2 + bytes, usual));
+    const block = Buffer.allocUnsafeSlow(Math.max(usedBySlice * 2 + bytes, usualBytes));
     this.#out.copy(block, 0, this.#from, this.#used);
+
     this.#out = block;
     this.#view = new DataView(block.buffer, block.byteOffset);
     this.#from = 0;
-    this.#used = begun;
+    this.#used = usedBySlice;
   }
 }
 
+/** Encodes what precedes the nodes: the sessions, and the map of ACLs. */
 function writeHead(database: Database): Buffer {
   const writer = new JuteWriter();
+
   writer.int(database.sessions.size);
   for (const [id, timeoutMs] of database.sessions) {
     writer.int64(id);
     writer.int(timeoutMs);
   }
+
   writer.int(database.acls.size);
   database.acls.forEach((key, acl) => {
     writer.long(key);
@@ -236,5 +294,6 @@ function writeHead(database: Database): Buffer {
       writer.ustring(id);
     }
   });
+
   return writer.take();
 }

@@ -1,5 +1,8 @@
 /**
- * ACL lists, each stored once per tree under a key that nodes refer to (ReferenceCountedACLCache).
+ * The ACLs of a tree (Apache's ReferenceCountedACLCache). Many znodes have the same ACL, so each
+ * list is stored once, and a node holds only the list's integer key. A list is removed when the
+ * last node stops using it.
+ *
  * Lists are equal if their entries are equal and in the same order. Keys are never reused, so that
  * a running snapshot can rely on them.
  */
@@ -10,19 +13,24 @@ import { Perms } from "../../../common/protocol/opcodes.ts";
 import { TextMap } from "../store/text-map.ts";
 import { indexIfCostly } from "./acl-index.ts";
 
-/** Key of world:anyone ALL, which is never in a snapshot's map. */
+/** Key of the open ACL. That list is not stored in the cache, nor in a snapshot's map of ACLs. */
 export const OPEN_ACL_KEY = -1;
+
+/** The ACL that allows everything to everyone (ZooDefs.Ids.OPEN_ACL_UNSAFE). */
 export const OPEN_ACL: readonly Acl[] = [{ perms: Perms.ALL, scheme: "world", id: "anyone" }];
 
 interface CachedAcl {
   readonly key: number;
   readonly acl: readonly Acl[];
+  /** The list as a string, by which equal lists are found. */
   readonly text: string;
   uses: number;
 }
 
+/** A key must fit into one word of a node's record. */
 const MAX_KEY = 2 ** 31 - 1;
 
+/** Interns ACLs, and counts their uses. */
 export class AclCache {
   readonly #byText = new TextMap<CachedAcl>();
   readonly #byKey = new Map<number, CachedAcl>();
@@ -33,45 +41,55 @@ export class AclCache {
     return this.#byKey.size;
   }
 
+  /** The list with this key, which must be in use. */
   list(key: number): readonly Acl[] {
     if (key === OPEN_ACL_KEY) return OPEN_ACL;
+
     const cached = this.#byKey.get(key);
     assert(cached !== undefined, "A node's ACL is in the cache.");
     return cached.acl;
   }
 
-  /** Approximate size of the encoded list; 0 for the open one. */
+  /** Approximate size in bytes of the encoded list; 0 for the open ACL. */
   bytes(key: number): number {
     return this.#byKey.get(key)?.text.length ?? 0;
   }
 
-  /** Returns the key of this list and increments its use count. */
+  /** Returns the key of this list and increments its use count. A new list is copied and stored. */
   use(acl: readonly Acl[]): number {
     if (isOpen(acl)) return OPEN_ACL_KEY;
+
     const text = textOf(acl);
     let cached = this.#byText.get(text);
     if (cached === undefined) {
       assert(this.#lastKey < MAX_KEY, "A tree never sees 2^31 different ACLs.");
       const copy = acl.map(({ perms, scheme, id }) => ({ perms, scheme, id }));
       indexIfCostly(copy);
-      cached = { key: ++this.#lastKey, acl: copy, text, uses: 0 };
+
+      this.#lastKey++;
+      cached = { key: this.#lastKey, acl: copy, text, uses: 0 };
       this.#byText.set(text, cached);
       this.#byKey.set(cached.key, cached);
     }
+
     cached.uses++;
     return cached.key;
   }
 
-  /** Increments the use count. */
+  /** Increments the use count of a list that is already stored. */
   retain(key: number): void {
     if (key === OPEN_ACL_KEY) return;
     this.#byKey.get(key)!.uses++;
   }
 
+  /** Decrements the use count, and removes the list when the count reaches 0. */
   release(key: number): void {
     if (key === OPEN_ACL_KEY) return;
+
     const cached = this.#byKey.get(key)!;
-    if (--cached.uses > 0) return;
+    cached.uses--;
+    if (cached.uses > 0) return;
+
     this.#byKey.delete(key);
     this.#byText.delete(cached.text);
   }
@@ -93,7 +111,7 @@ function isOpen(acl: readonly Acl[]): boolean {
   return only.perms === Perms.ALL && only.scheme === "world" && only.id === "anyone";
 }
 
-/** The lengths before each text make the result unambiguous. */
+/** A string that only equal lists share. The lengths of scheme and id make it unambiguous. */
 function textOf(acl: readonly Acl[]): string {
   let text = "";
   for (const { perms, scheme, id } of acl) {

@@ -1,6 +1,9 @@
 /**
- * ACL checks, and the normalization of the lists that nodes store (ZooKeeperServer.checkACL,
- * PrepRequestProcessor.fixupACL).
+ * Access control: whether an ACL permits an operation (Apache's ZooKeeperServer.checkACL), and the
+ * validation of an ACL that a client wants to store (PrepRequestProcessor.fixupACL).
+ *
+ * An ACL is a list of entries `scheme:id` with permission bits. A client has a list of identities
+ * (`ids`) in the same form: its IP address, and whatever it has authenticated as.
  */
 import type { Acl, Id } from "../../../../spec/vocabulary.ts";
 import { threshold } from "../../../common/threshold.ts";
@@ -9,46 +12,59 @@ import { isIpPattern } from "./ip-pattern.ts";
 
 /** If entries and identities make more pairs than this, an index is used. */
 const MAX_PAIRS = threshold("ACL index", 32, 1);
+
 /** Encoded size of an entry without its two texts. */
 const PERMS_AND_LENGTHS_BYTES = 12;
 
 export { OPEN_ACL } from "./acl-cache.ts";
 
 /**
- * `perms`: bits of Perms, of which one must be granted. An empty list allows everything, and so
- * does an id of scheme "super".
+ * Whether the ACL grants at least one of the permissions `perms` (bits of `Perms`) to a client with
+ * these identities. An empty ACL allows everything, and so does an identity of scheme "super".
  */
 export function checkAcl(acl: readonly Acl[], perms: number, ids: readonly Id[]): boolean {
   if (acl.length === 0) return true;
   if (isAnyone(acl[0]!) && (acl[0]!.perms & perms) !== 0) return true;
-  if (acl.length * (ids.length || 1) > MAX_PAIRS.value) return (granted(acl, ids) & perms) !== 0;
+
+  const pairs = acl.length * (ids.length || 1);
+  if (pairs > MAX_PAIRS.value) return (granted(acl, ids) & perms) !== 0;
+
   for (let i = 0; i < ids.length; i++) {
     if (ids[i]!.scheme === "super") return true;
   }
+
   for (let i = 0; i < acl.length; i++) {
     const entry = acl[i]!;
     if ((entry.perms & perms) === 0) continue;
     if (isAnyone(entry)) return true;
+
     // The index remembers which addresses match, so that they are not parsed for each check.
     if (entry.scheme === "ip") return (granted(acl, ids) & perms) !== 0;
+
     for (let j = 0; j < ids.length; j++) {
       const id = ids[j]!;
       if (id.scheme === entry.scheme && id.id === entry.id) return true;
     }
   }
+
   return false;
 }
 
-/** Number of bytes by which the expansion of "auth" entries may still enlarge a request. */
+/** Limits the expansion of "auth" entries. All operations of a request share one such budget. */
 export interface AclGrowth {
+  /** Number of bytes by which the request may still grow. `fixupAcl` reduces it. */
   left: number;
 }
 
 /**
  * The list that a create or setACL stores: without duplicates, and with "auth" replaced by the
- * connection's authenticated ids. Returns null for INVALIDACL: the list is empty, a scheme is not
- * in `schemes`, a scheme rejects its id, "auth" is used without authentication, or the expansion
- * exceeds `growth` (a thousand entries of a client with fifty identities become fifty thousand).
+ * connection's authenticated ids. Returns null for INVALIDACL, in these cases:
+ *
+ * - The list is empty.
+ * - A scheme is not in `schemes`, or an id is not valid for its scheme.
+ * - "auth" is used by a client that has not authenticated.
+ * - The expansion exceeds `growth`. (A thousand entries of a client with fifty identities would
+ *   become fifty thousand.)
  */
 export function fixupAcl(
   acl: readonly Acl[] | null,
@@ -58,16 +74,19 @@ export function fixupAcl(
 ): readonly Acl[] | null {
   if (acl === null || acl.length === 0) return null;
   if (acl.length === 1 && isAnyone(acl[0] as Acl)) return acl;
+
   const fixed: Acl[] = [];
   const unique = acl.length === 1 ? acl : withoutDuplicates(acl);
   for (const entry of unique) {
     if (entry.scheme === "auth") {
       const authenticated = ids.filter(({ scheme }) => scheme !== "ip" && schemes.includes(scheme));
       if (authenticated.length === 0) return null;
+
       for (const id of authenticated) {
         growth.left -= PERMS_AND_LENGTHS_BYTES + id.scheme.length + Buffer.byteLength(id.id);
       }
       if (growth.left < 0) return null;
+
       for (const id of authenticated) {
         fixed.push({ perms: entry.perms, scheme: id.scheme, id: id.id });
       }
@@ -77,6 +96,7 @@ export function fixupAcl(
       fixed.push(entry);
     }
   }
+
   return fixed;
 }
 
@@ -86,10 +106,11 @@ function withoutDuplicates(acl: readonly Acl[]): readonly Acl[] {
   return acl.filter((entry, at) => {
     // Repeated entries are decoded to the same object.
     if (entry === acl[at - 1]) return false;
+
     const { perms, scheme, id } = entry;
-    const before = seen.size;
+    const sizeBefore = seen.size;
     seen.add(`${perms} ${scheme.length} ${scheme}${id}`);
-    return seen.size > before;
+    return seen.size > sizeBefore;
   });
 }
 
@@ -106,6 +127,7 @@ function isAnyone(entry: Acl): boolean {
   return entry.scheme === "world" && entry.id === "anyone";
 }
 
+/** Whether the entry's id is valid for its scheme. */
 function isStorable(entry: Acl): boolean {
   switch (entry.scheme) {
     case "world":
@@ -115,28 +137,32 @@ function isStorable(entry: Acl): boolean {
     case "ip":
       return isIpPattern(entry.id);
     case "x509":
-      // RFC 2253: attributes with values.
+      // A distinguished name (RFC 2253) begins with an attribute and its value.
       return /^[^=,]+=/.test(entry.id);
     case "sasl":
       return isPrincipal(entry.id);
     default:
-      // The scheme of an authProvider.
+      // A scheme that was added with an authProvider setting.
       return entry.id !== "";
   }
 }
 
-/** `name`, or a Kerberos name `name[/host]@realm` (KerberosName). */
+/** Whether the id is a plain `name`, or a Kerberos name `name[/host]@realm` (KerberosName). */
 function isPrincipal(id: string): boolean {
   return !id.includes("@") || /^[^/@]*(\/[^/@]*)?@[^/@]*$/.test(id);
 }
 
 /**
- * Two parts separated by a colon, counted like Java's split, which ignores empty parts at the end.
+ * Whether the id has the form `user:digest`. The parts are counted like Java's split, which ignores
+ * empty parts at the end.
  */
 function isDigestId(id: string): boolean {
   const colon = id.indexOf(":");
   if (colon < 0) return false;
-  if (id.indexOf(":", colon + 1) < 0) return colon < id.length - 1;
+
+  const hasOneColon = id.indexOf(":", colon + 1) < 0;
+  if (hasOneColon) return colon < id.length - 1;
+
   const parts = id.split(":");
   while (parts.length > 0 && parts.at(-1) === "") parts.pop();
   return parts.length === 2;

@@ -1,22 +1,38 @@
 /**
- * Ids of scheme "ip": `address` or `address/bits` (IPAuthenticationProvider; IPv6 as from ZooKeeper
- * 3.9.4). IPv4 patterns match only IPv4 addresses, and IPv6 patterns only IPv6 addresses.
+ * Matches client addresses against ACL entries of scheme "ip". The id of such an entry is a
+ * pattern: `address`, or `address/bits` for all addresses with the same first bits, as in
+ * `10.0.0.0/8` (Apache's IPAuthenticationProvider; IPv6 as from ZooKeeper 3.9.4).
+ *
+ * IPv4 patterns match only IPv4 addresses, and IPv6 patterns only IPv6 addresses.
  */
 
 /** 32-bit words, most significant first: one for IPv4, four for IPv6. */
 type Address = readonly number[];
 
+const WORD_BITS = 32;
+const IPV6_GROUPS = 8;
+
+/** A dual-stack socket shows an IPv4 address with this prefix. */
+const MAPPED_PREFIX = "::ffff:";
+
+/** Whether the text is a valid id of scheme "ip". */
 export function isIpPattern(pattern: string): boolean {
   return parsePattern(pattern) !== null;
 }
 
 /**
- * For each pattern: its permissions, its number of bits, the number of words of its address, and
- * these words.
+ * Parsed patterns, one after the other in a flat array, since an ACL may have tens of thousands:
+ *
+ *     | permissions | bits to compare | number of words | the words of the address... |
  */
 export type IpPatterns = readonly number[];
 
-/** Invalid patterns are left out, since they match no address. */
+/** The numbers of a pattern that precede its address. */
+const HEADER_LENGTH = 3;
+
+/**
+ * Parses the "ip" entries of an ACL. Invalid patterns are left out, since they match no address.
+ */
 export function parseIpPatterns(
   entries: readonly { readonly perms: number; readonly id: string }[],
 ): IpPatterns {
@@ -39,28 +55,38 @@ export function grantedToIp(patterns: IpPatterns, address: string): number {
     address.startsWith(MAPPED_PREFIX) ? address.slice(MAPPED_PREFIX.length) : address,
   );
   if (actual === null) return 0;
+
   let perms = 0;
-  for (let at = 0; at < patterns.length; at += 3 + patterns[at + 2]!) {
-    let matches = patterns[at + 2] === actual.length;
-    for (let word = 0, bits = patterns[at + 1]!; matches && bits > 0; word++, bits -= 32) {
-      matches = (patterns[at + 3 + word]! ^ actual[word]!) >>> Math.max(0, 32 - bits) === 0;
-    }
-    if (matches) perms |= patterns[at]!;
+  for (let at = 0; at < patterns.length; at += HEADER_LENGTH + patterns[at + 2]!) {
+    if (matches(patterns, at, actual)) perms |= patterns[at]!;
   }
   return perms;
 }
 
-const MAPPED_PREFIX = "::ffff:";
+/** Whether the pattern that starts at index `at` matches the address. */
+function matches(patterns: IpPatterns, at: number, address: Address): boolean {
+  const isSameFamily = patterns[at + 2] === address.length;
+  if (!isSameFamily) return false;
 
+  for (let word = 0, bitsLeft = patterns[at + 1]!; bitsLeft > 0; word++, bitsLeft -= WORD_BITS) {
+    const difference = patterns[at + HEADER_LENGTH + word]! ^ address[word]!;
+    const ignoredBits = Math.max(0, WORD_BITS - bitsLeft);
+    if (difference >>> ignoredBits !== 0) return false;
+  }
+  return true;
+}
+
+/** Like the other parsers below, it returns null if the text is invalid. */
 function parsePattern(
   pattern: string,
 ): { readonly address: Address; readonly bits: number } | null {
   const slash = pattern.indexOf("/");
   const address = parseAddress(slash < 0 ? pattern : pattern.slice(0, slash));
   if (address === null) return null;
-  const most = address.length * 32;
-  const bits = slash < 0 ? most : parseNumber(pattern.slice(slash + 1));
-  return bits === null || bits > most ? null : { address, bits };
+
+  const maxBits = address.length * WORD_BITS;
+  const bits = slash < 0 ? maxBits : parseNumber(pattern.slice(slash + 1));
+  return bits === null || bits > maxBits ? null : { address, bits };
 }
 
 function parseAddress(text: string): Address | null {
@@ -70,6 +96,7 @@ function parseAddress(text: string): Address | null {
 function parseIpv4(text: string): Address | null {
   const parts = text.split(".");
   if (parts.length !== 4) return null;
+
   let address = 0;
   for (const part of parts) {
     const byte = parseNumber(part);
@@ -84,19 +111,28 @@ function parseIpv4(text: string): Address | null {
  * ignored.
  */
 function parseIpv6(text: string): Address | null {
-  const [before = "", after, ...more] = text.split("%", 1)[0]!.split("::");
+  const withoutZone = text.split("%", 1)[0]!;
+  const [beforeGap = "", afterGap, ...more] = withoutZone.split("::");
   if (more.length > 0) return null;
-  const head = groupsOf(before);
-  const tail = groupsOf(after ?? "");
-  const missing = 8 - head.length - tail.length;
-  if (after === undefined ? missing !== 0 : missing < 1) return null;
+
+  // `::` stands for at least one group of zeros. Without it, all groups must be there.
+  const head = groupsOf(beforeGap);
+  const tail = groupsOf(afterGap ?? "");
+  const missing = IPV6_GROUPS - head.length - tail.length;
+  const hasValidLength = afterGap === undefined ? missing === 0 : missing >= 1;
+  if (!hasValidLength) return null;
+
   const groups = [...head, ...Array<string>(missing).fill("0"), ...tail];
   if (!groups.every((group) => /^[0-9a-fA-F]{1,4}$/.test(group))) return null;
+
+  // Two groups of 16 bits make a word.
   const numbers = groups.map((group) => Number.parseInt(group, 16));
   return [0, 2, 4, 6].map((at) => ((numbers[at] as number) << 16) | (numbers[at + 1] as number));
 }
 
-const groupsOf = (text: string): string[] => (text === "" ? [] : text.split(":"));
+function groupsOf(text: string): string[] {
+  return text === "" ? [] : text.split(":");
+}
 
 function parseNumber(text: string): number | null {
   return /^\+?\d{1,9}$/.test(text) ? Number(text) : null;

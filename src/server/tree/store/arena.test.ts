@@ -48,7 +48,9 @@ test("cells never overlap, in whatever order they are allocated and freed", () =
 
 test("a freed cell is reused for the next one of its size", () => {
   const arena = new Arena();
-  const [first] = [arena.allocate(100), arena.allocate(100)];
+  const first = arena.allocate(100);
+  arena.allocate(100);
+
   arena.free(first);
   expect(arena.allocate(98)).toBe(first);
 });

@@ -1,35 +1,59 @@
 /**
- * Memory for names and data: one cell per node, outside the JavaScript heap. A cell is a number
- * ("ref"); its bytes are in `slab(ref)` from `offset(ref)` on.
+ * The allocator for the names and data of znodes, which are kept outside the JavaScript heap so
+ * that the garbage collector never visits them. ZnodeStore gives each node one block of memory,
+ * called a cell.
  *
- * Small cells are in slabs of 64 KiB, each divided into cells of one size (a slab allocator): a
- * freed cell fits the next one exactly, so nothing needs compaction, and an empty slab returns to
- * the pool for any size. At most an eighth of a cell is wasted, plus rounding to 16 bytes. Each
- * cell above 8 KiB has its own slab.
+ * This is a slab allocator. A slab of 64 KiB is divided into cells of one size, its size class. A
+ * freed cell fits the next cell of that class exactly, so nothing needs compaction. At most an
+ * eighth of a cell is wasted, plus rounding to a unit of 16 bytes. Each cell above 8 KiB has a slab
+ * of its own.
+ *
+ *     slab:  | used | free | used | free | used |   never allocated    |
+ *                     ^  |          ^           ^
+ *         firstFreeUnit  +--next----+           firstFreshUnit
+ *
+ * A cell is identified by a 32-bit number, its "ref". Its bytes are in `slab(ref)`, from
+ * `offset(ref)` on.
+ *
+ *     ref:   | slab number (20 bits) | offset in the slab, in units (12 bits) |
  */
 import { assert } from "../../../common/assert.ts";
 
 const SLAB_BYTES = 65536;
+
+/** Sizes and offsets of cells are multiples of this unit. */
 const UNIT_BYTES = 16;
-/** A ref consists of a slab number and the index of a unit in it. */
+
+/** Shifting right by this many bits converts bytes to units. */
+const UNIT_SHIFT = 4;
+
+/** The lower bits of a ref, which hold the offset of the cell in units. */
 const UNIT_BITS = 12;
 const UNIT_MASK = (1 << UNIT_BITS) - 1;
 const MAX_SLABS = 2 ** (32 - UNIT_BITS);
+
+/** A larger cell gets a slab of its own, whose size is a multiple of LARGE_ROUNDING_BYTES. */
 const MAX_SMALL_BYTES = 8192;
 const LARGE_ROUNDING_BYTES = 4096;
 
-/** Cell sizes in units. Each is the largest that fits a given number of times into a slab. */
+/** The cell size in bytes of each size class, in ascending order. */
 const SIZES = ((): number[] => {
   const sizes: number[] = [];
+
+  // Up to 256 bytes, every multiple of the unit is a class.
   for (let size = UNIT_BYTES; size <= 256; size += UNIT_BYTES) sizes.push(size);
+
+  // Above that, the classes are about an eighth apart. Each size is the largest one that fits into
+  // a slab `cells` times.
   for (let cells = 224; cells >= 8; cells -= Math.max(1, cells >> 3)) {
     const size = Math.floor(SLAB_BYTES / cells / UNIT_BYTES) * UNIT_BYTES;
     if (size > sizes.at(-1)!) sizes.push(size);
   }
+
   return sizes;
 })();
 
-/** Size class for a number of units. */
+/** The smallest size class for a given number of units. */
 const CLASS_OF = ((): Uint8Array => {
   const classes = new Uint8Array(MAX_SMALL_BYTES / UNIT_BYTES + 1);
   for (let units = 0; units < classes.length; units++) {
@@ -38,37 +62,51 @@ const CLASS_OF = ((): Uint8Array => {
   return classes;
 })();
 
+/** In place of a size class: the slab is one large cell. */
 const LARGE = -1;
+
+/** In place of a size class: the slab has no memory, and its number can be reused. */
 const UNUSED = -2;
 
+/** The bookkeeping of one slab. */
 class Slab {
-  /** Index into SIZES, LARGE, or UNUSED. */
+  /** An index into SIZES, or LARGE, or UNUSED. */
   sizeClass = UNUSED;
-  /** Cells in use. */
-  used = 0;
+
+  usedCells = 0;
+
   /**
-   * Unit of the first free cell, or -1. The first two bytes of a free cell hold the unit of the
-   * next free cell + 1.
+   * Offset in units of the first cell in the free list; -1 if the list is empty. The first two
+   * bytes of a free cell hold the offset of the next free cell, plus 1.
    */
-  free = -1;
-  /** Units from here on have never been allocated. */
-  fresh = 0;
-  /** Index of this slab in the list of its class's slabs with free cells; -1 if it is full. */
-  partialAt = -1;
+  firstFreeUnit = -1;
+
+  /** Offset in units from which the slab has never been allocated. */
+  firstFreshUnit = 0;
+
+  /** Index of this slab in the arena's list of partial slabs of its class; -1 if it is full. */
+  partialIndex = -1;
 }
 
 const NO_BYTES = Buffer.alloc(0);
 
+/** Allocates and frees cells. */
 export class Arena {
+  /** Bookkeeping by slab number. */
   readonly #slabs: Slab[] = [];
+
   /**
    * Memory by slab number. It is separate from the bookkeeping, so that reading a cell touches only
    * this array.
    */
   readonly #bytes: Buffer[] = [];
-  /** Per size class: the slabs that have free cells. */
+
+  /** For each size class, the numbers of its partial slabs: those with room for another cell. */
   readonly #partial: number[][] = SIZES.map(() => []);
+
+  /** Slab numbers that can be reused. */
   readonly #unused: number[] = [];
+
   #reserved = 0;
 
   /** Bytes allocated from the operating system. */
@@ -76,115 +114,144 @@ export class Arena {
     return this.#reserved;
   }
 
+  /** The buffer that contains the cell. */
   slab(ref: number): Buffer {
     return this.#bytes[ref >>> UNIT_BITS]!;
   }
 
+  /** Offset in bytes of the cell in its slab. */
   offset(ref: number): number {
     return (ref & UNIT_MASK) * UNIT_BYTES;
   }
 
-  /** A cell of at least `size` bytes, with arbitrary content. */
+  /** Returns the ref of a cell of at least `size` bytes. The cell's content is arbitrary. */
   allocate(size: number): number {
     if (size > MAX_SMALL_BYTES) return this.#allocateLarge(size);
-    const sizeClass = CLASS_OF[(size + UNIT_BYTES - 1) >>> 4]!;
+
+    const sizeClass = CLASS_OF[(size + UNIT_BYTES - 1) >>> UNIT_SHIFT]!;
     const partial = this.#partial[sizeClass]!;
-    const number = partial.length > 0 ? partial[partial.length - 1]! : this.#addSlab(sizeClass);
-    const slab = this.#slabs[number]!;
-    const cellUnits = SIZES[sizeClass]! >>> 4;
-    let unit = slab.free;
+    const slabNumber = partial.length > 0 ? partial[partial.length - 1]! : this.#addSlab(sizeClass);
+    const slab = this.#slabs[slabNumber]!;
+    const cellUnits = SIZES[sizeClass]! >>> UNIT_SHIFT;
+
+    // Take a freed cell if there is one, and otherwise the next fresh one.
+    let unit = slab.firstFreeUnit;
     if (unit >= 0) {
-      slab.free = this.#bytes[number]!.readUInt16LE(unit * UNIT_BYTES) - 1;
+      slab.firstFreeUnit = this.#bytes[slabNumber]!.readUInt16LE(unit * UNIT_BYTES) - 1;
     } else {
-      unit = slab.fresh;
-      slab.fresh += cellUnits;
+      unit = slab.firstFreshUnit;
+      slab.firstFreshUnit += cellUnits;
     }
-    slab.used++;
-    if (slab.free < 0 && slab.fresh + cellUnits > SLAB_BYTES / UNIT_BYTES) {
+    slab.usedCells++;
+
+    const isFull =
+      slab.firstFreeUnit < 0 && slab.firstFreshUnit + cellUnits > SLAB_BYTES / UNIT_BYTES;
+    if (isFull) {
       partial.pop();
-      slab.partialAt = -1;
+      slab.partialIndex = -1;
     }
-    return ((number << UNIT_BITS) | unit) >>> 0;
+
+    return ((slabNumber << UNIT_BITS) | unit) >>> 0;
   }
 
+  /** Frees a cell. Its ref must not be used afterwards. */
   free(ref: number): void {
-    const number = ref >>> UNIT_BITS;
-    const slab = this.#slabs[number]!;
-    if (slab.sizeClass === LARGE) return this.#retire(number, slab);
-    const unit = ref & UNIT_MASK;
-    this.#bytes[number]!.writeUInt16LE(slab.free + 1, unit * UNIT_BYTES);
-    slab.free = unit;
-    slab.used--;
-    const partial = this.#partial[slab.sizeClass]!;
-    if (slab.partialAt < 0) {
-      slab.partialAt = partial.length;
-      partial.push(number);
+    const slabNumber = ref >>> UNIT_BITS;
+    const slab = this.#slabs[slabNumber]!;
+    if (slab.sizeClass === LARGE) {
+      this.#releaseSlab(slabNumber, slab);
+      return;
     }
-    // The last slab with free cells is kept: otherwise creating and deleting one node repeatedly
-    // would allocate and free a slab each time.
-    if (slab.used === 0 && partial.length > 1) this.#retire(number, slab);
+
+    // Put the cell at the head of the slab's free list.
+    const unit = ref & UNIT_MASK;
+    this.#bytes[slabNumber]!.writeUInt16LE(slab.firstFreeUnit + 1, unit * UNIT_BYTES);
+    slab.firstFreeUnit = unit;
+    slab.usedCells--;
+
+    // A slab that was full has room again.
+    const partial = this.#partial[slab.sizeClass]!;
+    if (slab.partialIndex < 0) {
+      slab.partialIndex = partial.length;
+      partial.push(slabNumber);
+    }
+
+    // The last partial slab of a class is kept even if it is empty. Otherwise creating and deleting
+    // one node repeatedly would allocate and free a slab each time.
+    if (slab.usedCells === 0 && partial.length > 1) this.#releaseSlab(slabNumber, slab);
   }
 
   /**
-   * Whether a cell of this size would be in the same size class, so that it can be rewritten in
-   * place.
+   * Whether `size` bytes belong in a cell of the same size as this one, so that the cell can be
+   * rewritten in place.
    */
   fits(ref: number, size: number): boolean {
-    const number = ref >>> UNIT_BITS;
-    const slab = this.#slabs[number]!;
+    const slabNumber = ref >>> UNIT_BITS;
+    const slab = this.#slabs[slabNumber]!;
     if (slab.sizeClass === LARGE) {
-      return size > MAX_SMALL_BYTES && roundLarge(size) === this.#bytes[number]!.length;
+      return size > MAX_SMALL_BYTES && roundLarge(size) === this.#bytes[slabNumber]!.length;
     }
-    return size <= MAX_SMALL_BYTES && CLASS_OF[(size + UNIT_BYTES - 1) >>> 4] === slab.sizeClass;
+
+    return (
+      size <= MAX_SMALL_BYTES && CLASS_OF[(size + UNIT_BYTES - 1) >>> UNIT_SHIFT] === slab.sizeClass
+    );
   }
 
   #allocateLarge(size: number): number {
     const length = roundLarge(size);
-    const number = this.#takeNumber(Buffer.allocUnsafeSlow(length));
-    const slab = this.#slabs[number]!;
+    const slabNumber = this.#registerSlab(Buffer.allocUnsafeSlow(length));
+    const slab = this.#slabs[slabNumber]!;
     slab.sizeClass = LARGE;
     this.#reserved += length;
-    return (number << UNIT_BITS) >>> 0;
+
+    return (slabNumber << UNIT_BITS) >>> 0;
   }
 
+  /** Adds an empty slab to a class that has no partial slab, and returns the slab's number. */
   #addSlab(sizeClass: number): number {
-    const number = this.#takeNumber(Buffer.allocUnsafeSlow(SLAB_BYTES));
-    const slab = this.#slabs[number]!;
+    const slabNumber = this.#registerSlab(Buffer.allocUnsafeSlow(SLAB_BYTES));
+    const slab = this.#slabs[slabNumber]!;
     slab.sizeClass = sizeClass;
-    slab.used = 0;
-    slab.free = -1;
-    slab.fresh = 0;
-    slab.partialAt = 0;
-    this.#partial[sizeClass]!.push(number);
+    slab.usedCells = 0;
+    slab.firstFreeUnit = -1;
+    slab.firstFreshUnit = 0;
+    slab.partialIndex = 0;
+
+    this.#partial[sizeClass]!.push(slabNumber);
     this.#reserved += SLAB_BYTES;
-    return number;
+    return slabNumber;
   }
 
-  #takeNumber(bytes: Buffer): number {
+  /** Assigns a slab number to this memory. */
+  #registerSlab(bytes: Buffer): number {
     const reused = this.#unused.pop();
     if (reused !== undefined) {
       this.#bytes[reused] = bytes;
       return reused;
     }
+
     assert(this.#slabs.length < MAX_SLABS, "The tree's memory has room for 64 GiB of cells.");
     this.#slabs.push(new Slab());
     this.#bytes.push(bytes);
     return this.#slabs.length - 1;
   }
 
-  #retire(number: number, slab: Slab): void {
+  /** Gives up the memory of a slab that has no cells in use. */
+  #releaseSlab(slabNumber: number, slab: Slab): void {
+    // Remove a slab of small cells from the partial list, by moving the last entry into its place.
     if (slab.sizeClass >= 0) {
       const partial = this.#partial[slab.sizeClass]!;
       const last = partial.pop()!;
-      if (last !== number) {
-        partial[slab.partialAt] = last;
-        this.#slabs[last]!.partialAt = slab.partialAt;
+      if (last !== slabNumber) {
+        partial[slab.partialIndex] = last;
+        this.#slabs[last]!.partialIndex = slab.partialIndex;
       }
     }
-    this.#reserved -= this.#bytes[number]!.length;
-    this.#bytes[number] = NO_BYTES;
+
+    this.#reserved -= this.#bytes[slabNumber]!.length;
+    this.#bytes[slabNumber] = NO_BYTES;
     slab.sizeClass = UNUSED;
-    this.#unused.push(number);
+    this.#unused.push(slabNumber);
   }
 }
 

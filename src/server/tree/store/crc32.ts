@@ -1,36 +1,46 @@
 /**
- * CRC-32 (the polynomial of zlib and java.util.zip.CRC32), which can be continued: `crc32(b,
- * crc32(a, 0))` is the checksum of a followed by b. It is used for the digest, and as the hash of
- * paths in the index. Values are signed 32-bit integers.
+ * CRC-32 with the polynomial of zlib and java.util.zip.CRC32. It is used for the digest of the
+ * tree, and as the hash of paths in the index. Values are signed 32-bit integers.
+ *
+ * A checksum can be continued: given the checksum of some bytes, the functions return the checksum
+ * of those bytes followed by the new ones. So the CRC of a path follows from that of its parent.
  *
  * Short input is computed in JavaScript, because a native call costs more (measured: 100 bytes take
  * 90 ns here and 200 ns through node:zlib; 1 KB takes 1.3 µs and 0.66 µs).
  */
 import { crc32 as nativeCrc32 } from "node:zlib";
 
+/** Input of at least this length goes to node:zlib. */
 const NATIVE_FROM_BYTES = 256;
 
+/** The polynomial of IEEE 802.3, with its bits reversed. */
+const POLYNOMIAL = 0xedb88320;
+
 /**
- * Eight tables of 256 words ("slicing by 8"): table k advances the checksum of a byte by k more
- * bytes.
+ * The eight tables of the "slicing by 8" algorithm, which processes eight bytes per step. Table k
+ * holds the checksum of each byte value followed by k zero bytes.
  */
 const TABLES = ((): Int32Array[] => {
   const tables = Array.from({ length: 8 }, () => new Int32Array(256));
+
   for (let byte = 0; byte < 256; byte++) {
     let word = byte;
     for (let bit = 0; bit < 8; bit++) {
-      word = (word & 1) !== 0 ? (word >>> 1) ^ 0xedb88320 : word >>> 1;
+      word = (word & 1) !== 0 ? (word >>> 1) ^ POLYNOMIAL : word >>> 1;
     }
     tables[0]![byte] = word;
   }
+
   for (let k = 1; k < 8; k++) {
     for (let byte = 0; byte < 256; byte++) {
       const before = tables[k - 1]![byte]!;
       tables[k]![byte] = (before >>> 8) ^ tables[0]![before & 255]!;
     }
   }
+
   return tables;
 })();
+
 const T0 = TABLES[0]!;
 const T1 = TABLES[1]!;
 const T2 = TABLES[2]!;
@@ -40,12 +50,17 @@ const T5 = TABLES[5]!;
 const T6 = TABLES[6]!;
 const T7 = TABLES[7]!;
 
-/** `crc`: checksum of the preceding bytes, 0 if there are none. */
+/**
+ * Returns the checksum of `bytes[start, end)`.
+ *
+ * @param crc the checksum of the preceding bytes; 0 if there are none
+ */
 export function crc32(bytes: Uint8Array, start: number, end: number, crc: number): number {
   if (end - start >= NATIVE_FROM_BYTES) {
-    const all = start === 0 && end === bytes.length;
-    return nativeCrc32(all ? bytes : bytes.subarray(start, end), crc >>> 0) | 0;
+    const isWholeArray = start === 0 && end === bytes.length;
+    return nativeCrc32(isWholeArray ? bytes : bytes.subarray(start, end), crc >>> 0) | 0;
   }
+
   let c = ~crc;
   let i = start;
   for (; i + 8 <= end; i += 8) {
@@ -59,7 +74,10 @@ export function crc32(bytes: Uint8Array, start: number, end: number, crc: number
       T1[bytes[i + 6]!]! ^
       T0[bytes[i + 7]!]!;
   }
+
+  // Up to seven bytes remain.
   for (; i < end; i++) c = T0[(c ^ bytes[i]!) & 255]! ^ (c >>> 8);
+
   return ~c;
 }
 
@@ -68,6 +86,7 @@ export function crc32Words(words: Int32Array, start: number, count: number, crc:
   let c = ~crc;
   let i = start;
   const end = start + count;
+
   for (; i + 2 <= end; i += 2) {
     const first = words[i]!;
     const second = words[i + 1]!;
@@ -81,6 +100,8 @@ export function crc32Words(words: Int32Array, start: number, count: number, crc:
       T1[(second >>> 8) & 255]! ^
       T0[second & 255]!;
   }
+
+  // One word remains if the count is odd.
   if (i < end) {
     const last = words[i]!;
     c =
@@ -89,5 +110,6 @@ export function crc32Words(words: Int32Array, start: number, count: number, crc:
       T1[((c >>> 16) ^ (last >>> 8)) & 255]! ^
       T0[((c >>> 24) ^ last) & 255]!;
   }
+
   return ~c;
 }

@@ -1,8 +1,14 @@
 /**
- * A map from texts to values that uses no hash, and that finds the keys with which a text begins.
- * Each operation takes time proportional to the length of a key. It is a PATRICIA tree (Morrison
- * 1968): a search looks only at the characters in which keys differ, and compares the whole key at
- * the end. There are at most two nodes for each key.
+ * A map with string keys that uses no hash, and that can list the keys that are prefixes of a given
+ * string. The watch table finds the recursive watches above a path with it, and TextMap stores its
+ * very long keys in it.
+ *
+ * It is a PATRICIA tree (Morrison 1968): a search looks only at the characters in which keys
+ * differ, and compares the whole key at the end. Each operation takes time proportional to the
+ * length of a key, and there are at most two nodes for each key. With "/app", "/app/a" and "/apt":
+ *
+ *     root -"/"-> depth 3 -+-"p"-> depth 4: "/app" -"/"-> depth 6: "/app/a"
+ *                          +-"t"-> depth 4: "/apt"
  */
 
 interface Entry<V> {
@@ -14,12 +20,15 @@ interface Entry<V> {
 interface Node<V> {
   /** All keys in and below this node have the same first `depth` characters. */
   readonly depth: number;
+
   /** The key of length `depth`, if there is one. */
   entry: Entry<V> | null;
-  /** By the character at `depth`. */
+
+  /** The subtrees, by the code of the character that their keys have at index `depth`. */
   children: Map<number, Node<V>> | null;
 }
 
+/** A map from strings to values of type V. `get`, `set`, `delete` and `clear` work as in a Map. */
 export class RadixTree<V> {
   size = 0;
   readonly #root: Node<V> = { depth: 0, entry: null, children: null };
@@ -33,14 +42,19 @@ export class RadixTree<V> {
     const similar = this.#similarTo(key);
     const common = commonLength(key, similar, 0);
     let node = this.#descend(key, common);
+
+    // If the key branches off between `node` and its child, a new node is needed at the fork.
     if (node.depth < common) {
       const below = childFor(node, key) as Node<V>;
       node = attach(node, key, { depth: common, entry: null, children: null });
       attach(node, similar, below);
     }
+
+    // Unless the key ends at this node, it gets a leaf of its own.
     if (node.depth < key.length) {
       node = attach(node, key, { depth: key.length, entry: null, children: null });
     }
+
     if (node.entry === null) this.size++;
     node.entry = { key, value };
   }
@@ -49,18 +63,22 @@ export class RadixTree<V> {
   delete(key: string): boolean {
     let node = this.#descend(key, key.length);
     if (node.entry?.key !== key) return false;
+
     node.entry = null;
     this.size--;
+
+    // Remove the nodes that no longer have an entry or a fork. An only child moves up.
     while (node !== this.#root && node.entry === null && (node.children?.size ?? 0) < 2) {
       const parent = this.#descend(key, node.depth - 1);
-      const only = anyChild(node);
-      if (only === undefined) {
+      const onlyChild = anyChild(node);
+      if (onlyChild === undefined) {
         parent.children?.delete(key.charCodeAt(parent.depth));
       } else {
-        attach(parent, key, only);
+        attach(parent, key, onlyChild);
       }
       node = parent;
     }
+
     return true;
   }
 
@@ -70,25 +88,30 @@ export class RadixTree<V> {
     this.size = 0;
   }
 
-  /** The keys with which the text begins, shortest first; this includes the text itself. */
+  /** The keys that are prefixes of `text`, shortest first. A key equal to `text` is included. */
   prefixesOf(text: string): string[] {
     const keys: string[] = [];
     let compared = 0;
+
     for (
       let node: Node<V> | undefined = this.#root;
       node !== undefined;
       node = childFor(node, text)
     ) {
       if (node.entry === null) continue;
+
+      // The descent has skipped characters, so they are compared now, each only once.
       compared = commonLength(text, node.entry.key, compared);
       if (compared < node.depth) break;
       keys.push(node.entry.key);
     }
+
     return keys;
   }
 
-  /** In no particular order. */
+  /** All keys with their values, in no particular order. */
   *entries(): Generator<readonly [string, V]> {
+    // Breadth first: the array grows while the loop runs over it.
     const nodes = [this.#root];
     for (const { entry, children } of nodes) {
       if (entry !== null) yield [entry.key, entry.value];
@@ -105,7 +128,7 @@ export class RadixTree<V> {
     }
   }
 
-  /** A key that has the longest common beginning with this text; "" if the tree is empty. */
+  /** A key that has the longest common prefix with `text`; "" if the tree is empty. */
   #similarTo(text: string): string {
     let node: Node<V> | undefined = this.#descend(text, Number.POSITIVE_INFINITY);
     while (node?.entry === null) node = anyChild(node);
@@ -113,6 +136,7 @@ export class RadixTree<V> {
   }
 }
 
+/** The child in which a search for `key` continues. */
 function childFor<V>(node: Node<V>, key: string): Node<V> | undefined {
   return node.depth < key.length ? node.children?.get(key.charCodeAt(node.depth)) : undefined;
 }
@@ -121,16 +145,17 @@ function anyChild<V>(node: Node<V>): Node<V> | undefined {
   return node.children?.values().next().value;
 }
 
+/** Makes `child` the subtree of `parent` in which `key` belongs, and returns `child`. */
 function attach<V>(parent: Node<V>, key: string, child: Node<V>): Node<V> {
   parent.children ??= new Map();
   parent.children.set(key.charCodeAt(parent.depth), child);
   return child;
 }
 
-/** Length of the common beginning of two texts whose first `known` characters are equal. */
+/** Length of the common prefix of two strings whose first `known` characters are equal. */
 function commonLength(a: string, b: string, known: number): number {
-  const most = Math.min(a.length, b.length);
-  let at = known;
-  while (at < most && a.charCodeAt(at) === b.charCodeAt(at)) at++;
-  return at;
+  const maxLength = Math.min(a.length, b.length);
+  let length = known;
+  while (length < maxLength && a.charCodeAt(length) === b.charCodeAt(length)) length++;
+  return length;
 }

@@ -1,29 +1,34 @@
+/**
+ * A cache of one entry for ZnodeStore's lookups of very long paths.
+ *
+ * A lookup verifies its result by comparing the name of each level of the path, and a path may have
+ * half a million levels. A single write looks up its path several times, so the store remembers
+ * the long path that it found last.
+ */
 import { threshold } from "../../../common/threshold.ts";
 import { NO_NODE, type Znode } from "./znode-records.ts";
 
-/** Shorter paths have few levels. */
+/** Paths of at least this length are cached. Shorter ones have few levels. */
 export const LONG_PATH_BYTES = threshold("long path", 1024, 4);
 
-/**
- * The long path that was found last. To find a path, the name of each of its levels is compared,
- * and there may be half a million. A write finds its path several times.
- */
+/** The long path that was found last, and its node. */
 export class RecentPath {
   #node: Znode = NO_NODE;
   #bytes: Buffer = Buffer.alloc(0);
 
-  /** Returns NO_NODE if `bytes[start, end)` is another path. */
+  /** The cached node if `bytes[start, end)` is its path; otherwise NO_NODE. */
   find(bytes: Uint8Array, start: number, end: number): Znode {
     if (this.#node === NO_NODE || end - start !== this.#bytes.length) return NO_NODE;
     return this.#bytes.compare(bytes, start, end) === 0 ? this.#node : NO_NODE;
   }
 
+  /** Caches `node` under a copy of its path, `bytes[start, end)`. */
   keep(node: Znode, bytes: Uint8Array, start: number, end: number): void {
     this.#node = node;
     this.#bytes = Buffer.from(bytes.subarray(start, end));
   }
 
-  /** To be called for each node that is removed. */
+  /** Must be called for each node that is removed, because node numbers are reused. */
   removed(node: Znode): void {
     if (node === this.#node) this.clear();
   }

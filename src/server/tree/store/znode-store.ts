@@ -1,7 +1,19 @@
 /**
- * Storage of znodes: each has a record of integers and a cell of the arena for name and data.
- * Siblings are linked to each other, and an index maps paths to nodes. The rest of this folder
- * refers to nodes by number.
+ * The data structure behind the tree of znodes. It knows paths, names and data, but nothing of txns
+ * or of the meaning of a stat. DataTree reads it, and TreeEdits changes it.
+ *
+ * A node is a number, which selects a record of integers (znode-records.ts). The node's name and
+ * data are in a "cell", a block of memory outside the JavaScript heap (arena.ts). Whole paths are
+ * not stored: a path is built or compared by walking from the node up to the root.
+ *
+ *     hash index                record                         cell
+ *     CRC-32 of the path -----> | stat, lengths, CRCs |        | name | data |
+ *                               | CELL ---------------|------> ^
+ *                               | PARENT, FIRST_CHILD |
+ *                               | NEXT_SIBLING, ...   |------> other records
+ *
+ * Methods take paths as ranges of UTF-8 bytes, so that a read needs no string. `bytes[start, end)`
+ * is a whole path. In `bytes[slash, end)`, a slash is followed by the name of one child.
  */
 
 import { assert } from "../../../common/assert.ts";
@@ -33,59 +45,79 @@ import {
 } from "./znode-records.ts";
 
 const SLASH = 0x2f;
+
 /** Up to this length, a loop is faster than a native call. */
 const SHORT_BYTES = 64;
+
 const SYSTEM_ROOT = Buffer.from("/zookeeper");
 const SYSTEM_ROOT_CRC = crc32(SYSTEM_ROOT, 0, SYSTEM_ROOT.length, 0);
 
 /**
- * An iteration over the tree that lasts several turns of the event loop and must be told about
- * removals.
+ * An iteration over the tree that lasts several turns of the event loop, such as a snapshot. It is
+ * notified before each change that concerns it.
  */
 export interface TreeCursor {
+  /** The node is about to be removed; its links are still intact. */
   removing(node: Znode): void;
+
+  /** The node's ACL, whose key is `oldKey`, is about to be replaced. */
   replacingAcl(node: Znode, oldKey: number): void;
+
   /** The whole tree is about to be replaced. */
   abandon(): void;
 }
 
+/** Finds, adds and removes znodes. A new store has only the root. */
 export class ZnodeStore extends ZnodeRecords {
+  /** The memory for names and data. */
   arena = new Arena();
+
+  /** The running iterations. Each adds and removes itself. */
   readonly cursors: TreeCursor[] = [];
+
   childLists = new ChildLists();
-  /** Snapshots started so far. */
+
+  /**
+   * Number of snapshots started so far. New nodes record it, so that running snapshots skip them.
+   */
   snapshotsStarted = 0;
-  readonly #digest: boolean;
+
+  readonly #digestEnabled: boolean;
   readonly #index: PathIndex = new PathIndex(this);
+
   /**
    * Nodes whose chain in the index was full, by parent and name. An attacker can easily create
    * thousands of paths with the same CRC-32, and searching them in a chain would block the server.
    */
-  readonly #crowded = new TextMap<Znode>();
+  readonly #overflow = new TextMap<Znode>();
+
   readonly #recent = new RecentPath();
   #count = 0;
   #bytes = 0;
-  /** The number of the last records that are not in the index yet. */
+
+  /** Number of nodes that `append` has added and that are not in the index yet. */
   #appended = 0;
 
-  /** `digest`: whether to maintain CONTENT_CRC. */
-  constructor(digest: boolean) {
+  /** @param digestEnabled whether CONTENT_CRC covers the data, which only the digest needs */
+  constructor(digestEnabled: boolean) {
     super();
-    this.#digest = digest;
+    this.#digestEnabled = digestEnabled;
     this.#addRoot();
   }
 
   /** Removes all nodes but the root, whose ACL becomes open. */
   reset(): void {
     for (const cursor of this.cursors.splice(0)) cursor.abandon();
+
     this.arena = new Arena();
     this.#index.reset();
-    this.#crowded.clear();
+    this.#overflow.clear();
     this.#recent.clear();
     this.childLists = new ChildLists();
     this.releaseAll();
     this.#bytes = 0;
     this.#appended = 0;
+
     this.#addRoot();
   }
 
@@ -94,7 +126,7 @@ export class ZnodeStore extends ZnodeRecords {
     return this.#count;
   }
 
-  /** Total size of all paths and data. */
+  /** Total size of all paths and data, in bytes. */
   get bytes(): number {
     return this.#bytes;
   }
@@ -132,6 +164,7 @@ export class ZnodeStore extends ZnodeRecords {
     return this.word(node, MARKS) >>> 1;
   }
 
+  /** Length of the path in bytes; 0 for the root. */
   pathBytes(node: Znode): number {
     return this.word(node, PATH_BYTES);
   }
@@ -146,6 +179,7 @@ export class ZnodeStore extends ZnodeRecords {
     for (let here = node; here !== ROOT; here = this.parent(here)) {
       const length = this.word(here, NAME_LENGTH);
       at -= length;
+
       const ref = this.word(here, CELL);
       const from = this.arena.offset(ref);
       const cell = this.arena.slab(ref);
@@ -154,32 +188,42 @@ export class ZnodeStore extends ZnodeRecords {
       } else {
         for (let i = 0; i < length; i++) target[at + i] = cell[from + i]!;
       }
+
       target[--at] = SLASH;
     }
     return at;
   }
 
-  /** Compares without building the path, since most paths do not match. */
+  /**
+   * Whether the node's path starts with `prefix`. The path is not built, since most do not match.
+   */
   pathStartsWith(node: Znode, prefix: Uint8Array): boolean {
     let at = this.pathBytes(node);
     if (at < prefix.length) return false;
+
+    // Walk towards the root. `at` is the offset in the path at which the name of `here` starts.
     for (let here = node; here !== ROOT; here = this.parent(here)) {
       const length = this.nameLength(here);
       at -= length;
+
+      // This name and the slash before it lie beyond the prefix.
       if (at > prefix.length) {
         at--;
         continue;
       }
+
       const bytes = this.cellBytes(here);
       const from = this.cellOffset(here) - at;
       const end = Math.min(at + length, prefix.length);
       for (let i = at; i < end; i++) if (bytes[from + i] !== prefix[i]) return false;
+
       at--;
       if (prefix[at] !== SLASH) return false;
     }
     return true;
   }
 
+  /** The last component of the path; "" for the root. */
   name(node: Znode): string {
     const ref = this.word(node, CELL);
     const from = this.arena.offset(ref);
@@ -199,6 +243,7 @@ export class ZnodeStore extends ZnodeRecords {
     return this.arena.offset(this.word(node, CELL));
   }
 
+  /** Offset of the node's data in `cellBytes`. */
   dataOffset(node: Znode): number {
     return this.cellOffset(node) + this.word(node, NAME_LENGTH);
   }
@@ -209,27 +254,30 @@ export class ZnodeStore extends ZnodeRecords {
   }
 
   /**
-   * The node with the path `bytes[start, end)`; NO_NODE if there is none. Paths are compared byte
-   * by byte.
+   * The node with the path `bytes[start, end)`; NO_NODE if there is none. Both "" and "/" are the
+   * root. Paths are compared byte by byte.
    */
   find(bytes: Uint8Array, start: number, end: number): Znode {
     const length = end - start;
     if (length === 0 || (length === 1 && bytes[start] === SLASH)) return ROOT;
+
     if (length >= LONG_PATH_BYTES.value) return this.#findLong(bytes, start, end);
-    return this.#findAny(bytes, start, end);
+    return this.#findUncached(bytes, start, end);
   }
 
   #findLong(bytes: Uint8Array, start: number, end: number): Znode {
     const recent = this.#recent.find(bytes, start, end);
     if (recent !== NO_NODE) return recent;
-    const node = this.#findAny(bytes, start, end);
+
+    const node = this.#findUncached(bytes, start, end);
     if (node !== NO_NODE) this.#recent.keep(node, bytes, start, end);
     return node;
   }
 
-  #findAny(bytes: Uint8Array, start: number, end: number): Znode {
+  #findUncached(bytes: Uint8Array, start: number, end: number): Znode {
     const length = end - start;
     const crc = crc32(bytes, start, end, 0);
+
     let node = this.#index.first(crc);
     while (node !== NO_NODE) {
       const page = this.page(node);
@@ -243,19 +291,26 @@ export class ZnodeStore extends ZnodeRecords {
       }
       node = page[at + NEXT_IN_BUCKET]! as Znode;
     }
-    return this.#crowded.size === 0 ? NO_NODE : this.#findByLevels(bytes, start, end);
+
+    // The node may be in the overflow map, where it can only be found from its parent.
+    return this.#overflow.size === 0 ? NO_NODE : this.#findByLevels(bytes, start, end);
   }
 
+  /** Descends from the root, one component of the path at a time. */
   #findByLevels(bytes: Uint8Array, start: number, end: number): Znode {
     let node = bytes[start] === SLASH ? ROOT : NO_NODE;
-    for (let slash = start, to = start + 1; slash < end && node !== NO_NODE; slash = to++) {
-      while (to < end && bytes[to] !== SLASH) to++;
-      node = this.findChild(node, bytes, slash, to);
+    let slash = start;
+    while (slash < end && node !== NO_NODE) {
+      let nameEnd = slash + 1;
+      while (nameEnd < end && bytes[nameEnd] !== SLASH) nameEnd++;
+
+      node = this.findChild(node, bytes, slash, nameEnd);
+      slash = nameEnd;
     }
     return node;
   }
 
-  #crowdedKey(node: Znode): string {
+  #overflowKey(node: Znode): string {
     return childKey(
       this.parent(node),
       this.cellBytes(node),
@@ -264,19 +319,16 @@ export class ZnodeStore extends ZnodeRecords {
     );
   }
 
-  /** The child whose name is `bytes[slash + 1, end)`. */
+  /** The child whose name is `bytes[slash + 1, end)`; NO_NODE if there is none. */
   findChild(parent: Znode, bytes: Uint8Array, slash: number, end: number): Znode {
-    return this.#childWith(
-      crc32(bytes, slash, end, this.word(parent, PATH_CRC)),
-      parent,
-      bytes,
-      slash,
-      end,
-    );
+    const crc = crc32(bytes, slash, end, this.word(parent, PATH_CRC));
+    return this.#childWith(crc, parent, bytes, slash, end);
   }
 
+  /** Like `findChild`, given the CRC-32 of the child's path. It does not read `bytes[slash]`. */
   #childWith(crc: number, parent: Znode, bytes: Uint8Array, slash: number, end: number): Znode {
     const length = end - slash - 1;
+
     let node = this.#index.first(crc);
     while (node !== NO_NODE) {
       const page = this.page(node);
@@ -291,15 +343,17 @@ export class ZnodeStore extends ZnodeRecords {
       }
       node = page[at + NEXT_IN_BUCKET]! as Znode;
     }
-    return this.#crowded.size === 0
-      ? NO_NODE
-      : (this.#crowded.get(childKey(parent, bytes, slash + 1, end)) ?? NO_NODE);
+
+    if (this.#overflow.size === 0) return NO_NODE;
+    return this.#overflow.get(childKey(parent, bytes, slash + 1, end)) ?? NO_NODE;
   }
 
   /**
    * Adds a child named `bytes[slash + 1, end)`, which must not exist yet, with a stat of zeros. It
    * is inserted before its siblings, so that a running snapshot does not meet new nodes among those
-   * still to be visited. `contentCrc`: CRC-32 of path and data if known, else 0.
+   * still to be visited.
+   *
+   * @param contentCrc CRC-32 of path and data if the caller knows it; otherwise 0
    */
   insert(
     parent: Znode,
@@ -310,8 +364,10 @@ export class ZnodeStore extends ZnodeRecords {
     contentCrc = 0,
   ): Znode {
     const pathCrc = crc32(bytes, slash, end, this.word(parent, PATH_CRC));
-    const node = this.#enter(parent, bytes, slash, end, pathCrc, data === null ? -1 : data.length);
+    const dataLength = data === null ? -1 : data.length;
+    const node = this.#addNode(parent, bytes, slash, end, pathCrc, dataLength);
     this.#addToIndex(node);
+
     const crc = contentCrc === 0 ? this.#contentCrc(pathCrc, data) : contentCrc;
     if (data !== null) this.cellBytes(node).set(data, this.dataOffset(node));
     this.setWord(node, CONTENT_CRC, crc);
@@ -319,8 +375,11 @@ export class ZnodeStore extends ZnodeRecords {
   }
 
   /**
-   * For the loader, after `reset` and before any `remove`. Like `insert`, with the data at
-   * `source[from, to)` (`to` is -1 for null), but the node cannot be found before `indexAppended`.
+   * Adds a node while a snapshot is loaded. Like `insert`, with the data at `source[from, to)`
+   * (`to` is -1 for null), but the node cannot be found until `indexAppended` is called.
+   *
+   * It may be used only after `reset` and before any `remove`, because `indexAppended` relies on
+   * consecutive node numbers.
    */
   append(
     parent: Znode,
@@ -333,7 +392,8 @@ export class ZnodeStore extends ZnodeRecords {
   ): Znode {
     const pathCrc = crc32(bytes, slash, end, this.word(parent, PATH_CRC));
     this.#appended++;
-    const node = this.#enter(parent, bytes, slash, end, pathCrc, to < 0 ? -1 : to - from);
+    const node = this.#addNode(parent, bytes, slash, end, pathCrc, to < 0 ? -1 : to - from);
+
     if (to > from) {
       const cell = this.cellBytes(node);
       const at = this.dataOffset(node);
@@ -343,39 +403,40 @@ export class ZnodeStore extends ZnodeRecords {
         for (let i = 0; i < to - from; i++) cell[at + i] = source[from + i]!;
       }
     }
-    this.setWord(
-      node,
-      CONTENT_CRC,
-      to < 0 || !this.#digest ? pathCrc : crc32(source, from, to, pathCrc),
-    );
+
+    const contentCrc = to < 0 || !this.#digestEnabled ? pathCrc : crc32(source, from, to, pathCrc);
+    this.setWord(node, CONTENT_CRC, contentCrc);
     return node;
   }
 
   /**
    * Enters the appended nodes into the index. That is faster for all at once, since their number is
    * known and the processor can wait for several cache misses at a time.
+   *
    * @returns a node whose path occurs twice, which leaves the store unusable; otherwise NO_NODE
    */
   indexAppended(): Znode {
     this.#index.reserve(this.#count);
+
     for (; this.#appended > 0; this.#appended--) {
       const node = (ROOT + this.#count - this.#appended) as Znode;
+
+      // A cell has no slash before the name, but the search does not read that byte.
       const slash = this.cellOffset(node) - 1;
       const end = this.dataOffset(node);
-      if (
-        this.#childWith(this.pathCrc(node), this.parent(node), this.cellBytes(node), slash, end) !==
-        NO_NODE
-      ) {
-        return node;
-      }
+      const cell = this.cellBytes(node);
+      const duplicate = this.#childWith(this.pathCrc(node), this.parent(node), cell, slash, end);
+      if (duplicate !== NO_NODE) return node;
+
       this.#addToIndex(node);
     }
+
     return NO_NODE;
   }
 
   /**
-   * `node` or the one above it that has the path `bytes[start, end)`; NO_NODE if none has. It needs
-   * no index.
+   * Searches `node` and its ancestors for the path `bytes[start, end)`, and returns NO_NODE if none
+   * of them has it. This search does not need the index.
    */
   findAbove(node: Znode, bytes: Uint8Array, start: number, end: number): Znode {
     let here = node;
@@ -384,11 +445,11 @@ export class ZnodeStore extends ZnodeRecords {
   }
 
   #addToIndex(node: Znode): void {
-    if (!this.#index.add(node)) this.#crowded.set(this.#crowdedKey(node), node);
+    if (!this.#index.add(node)) this.#overflow.set(this.#overflowKey(node), node);
   }
 
   /** Adds a child without its data, and reserves room for the data after the name. */
-  #enter(
+  #addNode(
     parent: Znode,
     bytes: Uint8Array,
     slash: number,
@@ -400,33 +461,39 @@ export class ZnodeStore extends ZnodeRecords {
     const length = end - slash - 1;
     const page = this.page(node);
     const at = this.at(node);
+
+    // The name goes into a new cell.
     const dataBytes = Math.max(dataLength, 0);
     const ref = this.arena.allocate(length + dataBytes);
     const cell = this.arena.slab(ref);
     const from = this.arena.offset(ref);
     for (let i = 0; i < length; i++) cell[from + i] = bytes[slash + 1 + i]!;
+
     page[at + NAME_LENGTH] = length;
     page[at + DATA_LENGTH] = dataLength;
     page[at + CELL] = ref;
     page[at + PATH_BYTES] = this.word(parent, PATH_BYTES) + length + 1;
     page[at + PATH_CRC] = pathCrc;
-    const system = this.isSystem(parent) || this.#isSystemRoot(parent);
-    page[at + MARKS] = (this.snapshotsStarted << 1) | (system ? 1 : 0);
+
+    const isSystem = this.isSystem(parent) || this.#isSystemRoot(parent);
+    page[at + MARKS] = (this.snapshotsStarted << 1) | (isSystem ? 1 : 0);
+
     this.#link(parent, node);
     this.#count++;
     this.#bytes += page[at + PATH_BYTES]! + dataBytes;
     return node;
   }
 
-  /** The node must have no children. */
+  /** Removes a node, which must have no children. */
   remove(node: Znode): void {
     assert(node !== ROOT && this.firstChild(node) === NO_NODE, "Only leaves are removed.");
     for (const cursor of this.cursors) cursor.removing(node);
-    if (this.#crowded.size === 0 || !this.#crowded.delete(this.#crowdedKey(node))) {
-      this.#index.remove(node);
-    }
+
+    const wasInOverflow = this.#overflow.size > 0 && this.#overflow.delete(this.#overflowKey(node));
+    if (!wasInOverflow) this.#index.remove(node);
     this.#recent.removed(node);
     this.#unlink(node);
+
     this.arena.free(this.word(node, CELL));
     const page = this.page(node);
     const at = this.at(node);
@@ -435,12 +502,18 @@ export class ZnodeStore extends ZnodeRecords {
     this.#count--;
   }
 
-  /** `contentCrc`: CRC-32 of path and data if known, else 0. */
+  /**
+   * Replaces the node's data with a copy of `data`. The stat is left to the caller.
+   *
+   * @param contentCrc CRC-32 of path and data if the caller knows it; otherwise 0
+   */
   setData(node: Znode, data: Uint8Array | null, contentCrc = 0): void {
     const page = this.page(node);
     const at = this.at(node);
     const nameLength = page[at + NAME_LENGTH]!;
     const size = nameLength + (data === null ? 0 : data.length);
+
+    // If the new size needs another size of cell, the name moves to a new cell.
     let ref = page[at + CELL]!;
     if (!this.arena.fits(ref, size)) {
       const old = this.arena.slab(ref);
@@ -451,6 +524,7 @@ export class ZnodeStore extends ZnodeRecords {
       ref = moved;
       page[at + CELL] = ref;
     }
+
     const pathCrc = page[at + PATH_CRC]!;
     if (data !== null) this.arena.slab(ref).set(data, this.arena.offset(ref) + nameLength);
     this.#bytes += size - nameLength - Math.max(0, page[at + DATA_LENGTH]!);
@@ -458,7 +532,7 @@ export class ZnodeStore extends ZnodeRecords {
     page[at + CONTENT_CRC] = contentCrc === 0 ? this.#contentCrc(pathCrc, data) : contentCrc;
   }
 
-  /** CRC-32 of the present path, data and stat. */
+  /** Computes the CRC-32 of the node's current path, data and stat. */
   digestOf(node: Znode): number {
     const page = this.page(node);
     const at = this.at(node);
@@ -469,12 +543,12 @@ export class ZnodeStore extends ZnodeRecords {
     const root = this.take();
     assert(root === ROOT, "The root is the first node.");
     this.setWord(root, CELL, this.arena.allocate(0));
-    this.setWord(root, ACL, -1);
+    this.setWord(root, ACL, -1); // The key of the open ACL.
     this.#count = 1;
   }
 
   #contentCrc(pathCrc: number, data: Uint8Array | null): number {
-    return data === null || !this.#digest ? pathCrc : crc32(data, 0, data.length, pathCrc);
+    return data === null || !this.#digestEnabled ? pathCrc : crc32(data, 0, data.length, pathCrc);
   }
 
   #isSystemRoot(node: Znode): boolean {
@@ -484,17 +558,23 @@ export class ZnodeStore extends ZnodeRecords {
     );
   }
 
+  /**
+   * Whether the node's path equals the bytes before `end`. They are compared from last to first.
+   */
   #hasPath(node: Znode, bytes: Uint8Array, end: number): boolean {
     let at = end;
     for (let here = node; here !== ROOT; here = this.word(here, PARENT) as Znode) {
       const length = this.word(here, NAME_LENGTH);
       at -= length;
       if (!this.#hasName(this.word(here, CELL), length, bytes, at)) return false;
-      if (bytes[--at] !== SLASH) return false;
+
+      at--;
+      if (bytes[at] !== SLASH) return false;
     }
     return true;
   }
 
+  /** Whether the cell `ref` begins with the `length` bytes at `start`. */
   #hasName(ref: number, length: number, bytes: Uint8Array, start: number): boolean {
     const cell = this.arena.slab(ref);
     const from = this.arena.offset(ref);
@@ -504,8 +584,10 @@ export class ZnodeStore extends ZnodeRecords {
     return true;
   }
 
+  /** Makes `node` the first child of `parent`. */
   #link(parent: Znode, node: Znode): void {
     this.childLists.changed(parent, this.nameLength(node), 1);
+
     const next = this.word(parent, FIRST_CHILD) as Znode;
     this.setWord(node, PARENT, parent);
     this.setWord(node, NEXT_SIBLING, next);
@@ -514,9 +596,11 @@ export class ZnodeStore extends ZnodeRecords {
     this.setWord(parent, CHILD_COUNT, this.word(parent, CHILD_COUNT) + 1);
   }
 
+  /** Takes `node` out of its parent's list of children. */
   #unlink(node: Znode): void {
     const parent = this.parent(node);
     this.childLists.changed(parent, this.nameLength(node), -1);
+
     const next = this.nextSibling(node);
     const previous = this.word(node, PREVIOUS_SIBLING) as Znode;
     if (previous === NO_NODE) {
@@ -529,19 +613,25 @@ export class ZnodeStore extends ZnodeRecords {
   }
 }
 
+/** A key for the overflow map. Latin-1 maps each byte to one character, even in invalid UTF-8. */
 function childKey(parent: Znode, bytes: Uint8Array, start: number, end: number): string {
-  return `${parent}/${Buffer.from(bytes.buffer, bytes.byteOffset + start, end - start).toString("latin1")}`;
+  const name = Buffer.from(bytes.buffer, bytes.byteOffset + start, end - start).toString("latin1");
+  return `${parent}/${name}`;
 }
 
 /** Estimated size of a short name with its length field. */
 const CHILD_BYTES = 24;
+
 /** Longer names are rare, and are counted with their true length. */
 const SHORT_NAME_BYTES = 64;
 
-/** What is known about lists of children without building them. */
+/**
+ * Tracks the size of getChildren replies without building them, and whether a cached one is valid.
+ */
 class ChildLists {
-  /** The node whose children were listed last, until they change. */
+  /** The node whose list of children DataTree has cached; NO_NODE once these children change. */
   listed: Znode = NO_NODE;
+
   /** Total length of the long names among a node's children, if there are any. */
   readonly #longNames = new Map<Znode, number>();
 
@@ -557,6 +647,7 @@ class ChildLists {
   changed(parent: Znode, nameBytes: number, change: 1 | -1): void {
     if (parent === this.listed) this.listed = NO_NODE;
     if (nameBytes <= SHORT_NAME_BYTES) return;
+
     const bytes = (this.#longNames.get(parent) ?? 0) + change * nameBytes;
     if (bytes === 0) {
       this.#longNames.delete(parent);

@@ -8,13 +8,15 @@ import { WatchTable } from "./watch-table.ts";
 const client = { name: "client" };
 
 /** While the client was away, /new and a child of /old were created; /old itself is unchanged. */
-function world() {
+function reconnectingClient() {
   const database = new Database();
   const txns = new Txns();
   database.apply(txns.create("/old"));
   const relativeZxid = txns.zxid;
-  const told: string[] = [];
+
+  const missed: string[] = [];
   const watches = new WatchTable<typeof client>(() => undefined);
+
   const resume = (
     lists: Partial<Record<"dataWatches" | "existWatches" | "childWatches", string[]>>,
   ): string[] => {
@@ -25,17 +27,18 @@ function world() {
       client,
       { relativeZxid, ...none, ...lists },
       (_, type, path) => {
-        told.push(`${type} ${path}`);
+        missed.push(`${type} ${path}`);
       },
     );
     expect(pieces.next().done).toBe(true);
-    return told.splice(0);
+    return missed.splice(0);
   };
+
   return { database, txns, watches, resume, relativeZxid };
 }
 
 test("watches on unchanged nodes are registered again", () => {
-  const { watches, resume } = world();
+  const { watches, resume } = reconnectingClient();
   expect(
     resume({ dataWatches: ["/old"], existWatches: ["/none"], childWatches: ["/old"] }),
   ).toEqual([]);
@@ -45,7 +48,7 @@ test("watches on unchanged nodes are registered again", () => {
 });
 
 test("missed changes are reported at once in the order of the lists, and these watches are not registered", () => {
-  const { database, txns, watches, resume } = world();
+  const { database, txns, watches, resume } = reconnectingClient();
   database.apply(txns.create("/old/child"));
   database.apply(txns.setData("/old", "x", 1));
   database.apply(txns.create("/new"));
@@ -65,14 +68,14 @@ test("missed changes are reported at once in the order of the lists, and these w
 });
 
 test("a changed list of children does not trigger data watches, and vice versa", () => {
-  const { database, txns, watches, resume } = world();
+  const { database, txns, watches, resume } = reconnectingClient();
   database.apply(txns.create("/old/child"));
   expect(resume({ dataWatches: ["/old"] })).toEqual([]);
   expect(watches.has(client, "/old", "data")).toBe(true);
 });
 
 test("persistent watches are registered without reporting earlier changes", () => {
-  const { database, watches, relativeZxid } = world();
+  const { database, watches, relativeZxid } = reconnectingClient();
   const pieces = setWatches(
     database.tree,
     watches,

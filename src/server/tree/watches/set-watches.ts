@@ -1,3 +1,10 @@
+/**
+ * Restores a client's watches after it has reconnected (Apache's DataTree.setWatches).
+ *
+ * Watches belong to a connection, so the client sends them again, with the last zxid that it has
+ * seen. If a watched node has changed since that zxid, the client gets the event that it missed.
+ * Otherwise the watch is registered again.
+ */
 import { EventType } from "../../../common/protocol/watch-events.ts";
 import type { DataTree } from "../data-tree.ts";
 import { type WatchKind, type WatchTable, weightOf } from "./watch-table.ts";
@@ -11,6 +18,7 @@ type Paths = readonly (string | null)[] | null;
 export interface SetWatchesLists {
   /** The last zxid that the client has seen; it knows all changes up to there. */
   readonly relativeZxid: number;
+
   readonly dataWatches: Paths;
   readonly existWatches: Paths;
   readonly childWatches: Paths;
@@ -18,15 +26,16 @@ export interface SetWatchesLists {
   readonly persistentRecursiveWatches?: Paths;
 }
 
-/** Registering so many watches takes about a millisecond. */
-const WATCHES_OF_PIECE = 1000;
+/** The work is paused after this many watches, which take about a millisecond to register. */
+const WATCHES_PER_SLICE = 1000;
 
 /**
- * Registers the watches that still apply, and reports the events that the client missed
- * (DataTree.setWatches). A node that was created and deleted in the meantime is not noticed.
+ * Registers the watches that still apply, and calls `missedEvent` for the others. A node that was
+ * created and deleted in the meantime is not noticed.
  *
- * There may be tens of thousands, so the caller may apply txns after each piece: a path that
- * changes before its turn has been missed too.
+ * There may be tens of thousands of watches, so the generator yields after each slice, and the
+ * caller may then apply txns. If a txn changes a path that has not been handled yet, that change is
+ * reported as missed too.
  */
 export function* setWatches<W extends object>(
   tree: DataTree,
@@ -35,34 +44,41 @@ export function* setWatches<W extends object>(
   lists: SetWatchesLists,
   missedEvent: (watcher: W, type: EventType, path: string) => void,
 ): Generator<void, void> {
-  let left = WATCHES_OF_PIECE;
-  for (const { paths, kind, missed } of missedBy(tree, lists)) {
+  let budget = WATCHES_PER_SLICE;
+
+  for (const { paths, kind, missed } of watchGroups(tree, lists)) {
     for (const path of paths ?? []) {
       if (path === null) continue;
+
       const event = missed(path);
       if (event === null) {
         watches.add(watcher, path, kind);
       } else {
         missedEvent(watcher, event, path);
       }
-      left -= weightOf(path);
-      if (left > 0) continue;
-      left = WATCHES_OF_PIECE;
-      yield;
+
+      budget -= weightOf(path);
+      if (budget <= 0) {
+        budget = WATCHES_PER_SLICE;
+        yield;
+      }
     }
   }
 }
 
-interface Kind {
+/** One list of the request, and how its watches are restored. */
+interface WatchGroup {
   readonly paths: Paths | undefined;
   readonly kind: WatchKind;
+
   /** The event that the client has missed; null if there was none. */
   missed(path: string): EventType | null;
 }
 
-function missedBy(tree: DataTree, lists: SetWatchesLists): readonly Kind[] {
+function watchGroups(tree: DataTree, lists: SetWatchesLists): readonly WatchGroup[] {
   const { relativeZxid } = lists;
   const nothing = (): null => null;
+
   return [
     {
       paths: lists.dataWatches,
@@ -73,6 +89,7 @@ function missedBy(tree: DataTree, lists: SetWatchesLists): readonly Kind[] {
         return tree.mzxid(node) > relativeZxid ? EventType.dataChanged : null;
       },
     },
+    // These watches were set by `exists` on a node that did not exist.
     {
       paths: lists.existWatches,
       kind: "data",
@@ -87,6 +104,7 @@ function missedBy(tree: DataTree, lists: SetWatchesLists): readonly Kind[] {
         return tree.pzxid(node) > relativeZxid ? EventType.childrenChanged : null;
       },
     },
+    // As in Apache, persistent watches get no events for the time without a connection.
     { paths: lists.persistentWatches, kind: "persistent", missed: nothing },
     { paths: lists.persistentRecursiveWatches, kind: "persistentRecursive", missed: nothing },
   ];

@@ -276,6 +276,7 @@ test("the table behaves like a simple set of registrations", () => {
     EventType.dataChanged,
     EventType.childrenChanged,
   );
+
   const step = fc.oneof(
     { weight: 5, arbitrary: fc.record({ do: fc.constant("add" as const), watcher, path, kind }) },
     {
@@ -285,10 +286,12 @@ test("the table behaves like a simple set of registrations", () => {
     { weight: 1, arbitrary: fc.record({ do: fc.constant("close" as const), watcher }) },
     { weight: 4, arbitrary: fc.record({ do: fc.constant("trigger" as const), path, type }) },
   );
+
   fc.assert(
     fc.property(fc.array(step, { maxLength: 80, size: "max" }), (steps) => {
       const { watches, take } = table();
       const plain = new PlainWatches();
+
       for (const each of steps) {
         if (each.do === "add") {
           watches.add(each.watcher, each.path, each.kind);
@@ -303,6 +306,7 @@ test("the table behaves like a simple set of registrations", () => {
           watches.trigger(each.path, each.type, ZXID);
           expect(take().sort()).toEqual(plain.trigger(each.path, NAMES[each.type]!, connections));
         }
+
         expect(watches.watchCount).toBe(plain.count);
       }
     }),

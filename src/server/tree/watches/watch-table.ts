@@ -1,8 +1,14 @@
 /**
- * The watches on this server (WatchManager, its two tables and WatcherModeManager in one). A
- * registration is a record of integers in two lists, one per path and one per watcher. An event
- * costs time only for the watchers it reaches, a closing connection only for its own registrations,
- * and watches need no JavaScript objects.
+ * The watches that clients have set on this server. The Database reports each change of a znode to
+ * the table, which passes the event and its recipients to a "sink" that sends the notifications.
+ *
+ * A "watcher" is a client connection. All watches of one watcher on one path form a "registration",
+ * with one bit per kind of watch. A registration is a numbered record (0 means none) in the list of
+ * its path and in the list of its watcher. So an event costs time only for the watchers that it
+ * reaches, and a closing connection only for its own registrations.
+ *
+ * This class replaces Apache's two WatchManagers (the "data table" and the "child table") and its
+ * WatcherModeManager.
  *
  * As from 3.9 on, the kinds of watches of one connection on one path are independent of each other
  * (ZOOKEEPER-4466, -4471).
@@ -16,8 +22,9 @@ import { WatchRecords } from "./watch-records.ts";
 
 /** Called by the database while it applies a txn. */
 export interface WatchTriggers {
-  /** Whether there are no watches at all, so that nobody needs to be told anything. */
+  /** Whether there are no watches at all. The database then need not build paths for events. */
   readonly isEmpty: boolean;
+
   nodeCreated(path: string, zxid: Zxid): void;
   nodeDeleted(path: string, zxid: Zxid): void;
   nodeDataChanged(path: string, zxid: Zxid): void;
@@ -30,8 +37,8 @@ export type WatchKind = "data" | "child" | "persistent" | "persistentRecursive";
 export type WatchSelection = WatchKind | "any";
 
 /**
- * Called while a txn is applied, once for each event, with everybody who is to receive it. Must not
- * apply another txn, but may remove watchers.
+ * Called while a txn is applied, once for each event, with all watchers that are to receive it. The
+ * array is reused after the call. A sink must not apply another txn, but may remove watchers.
  */
 export type WatchSink<W> = (
   watchers: readonly W[],
@@ -40,12 +47,13 @@ export type WatchSink<W> = (
   zxid: Zxid,
 ) => void;
 
-/** Bits of a registration: one per kind. Standard watches are removed after one event. */
+// Bits of a registration: one per kind. The standard watches, DATA and CHILD, fire only once.
 const DATA = 1;
 const CHILD = 2;
 const PERSISTENT = 4;
 const RECURSIVE = 8;
-/** The kinds that Apache keeps in each of its two tables. */
+
+// The kinds that Apache keeps in each of its two tables.
 const DATA_TABLE = DATA | PERSISTENT | RECURSIVE;
 const CHILD_TABLE = CHILD | PERSISTENT;
 
@@ -57,35 +65,58 @@ const BITS: Readonly<Record<WatchSelection, number>> = {
   any: DATA_TABLE | CHILD_TABLE,
 };
 
-/** A path in the tree of recursive watches takes up to two nodes, one of them with a Map. */
-const bytesOfBits = (bits: number): number => ((bits & RECURSIVE) === 0 ? 0 : 352);
-/** No watch takes more memory, besides the characters of its path. */
+/** A path in the radix tree of recursive watches takes up to two nodes, one of them with a Map. */
+const BYTES_OF_RECURSIVE_WATCH = 352;
+
+/** The memory that a registration with these bits takes outside its record. */
+function bytesOfBits(bits: number): number {
+  return (bits & RECURSIVE) === 0 ? 0 : BYTES_OF_RECURSIVE_WATCH;
+}
+
+/** No watch takes more memory than this, not counting the characters of its path. */
 const MAX_BYTES_OF_WATCH = 512;
 
-/** Removing so many registrations takes one or two milliseconds. */
-const REMOVALS_OF_TURN = threshold("removed watches", 2000, 1);
+/**
+ * Registrations of closed connections to remove per turn of the event loop. This takes one or two
+ * milliseconds.
+ */
+const REMOVALS_PER_TURN = threshold("removed watches", 2000, 1);
 
-/** A watch on this path may take as long to add or remove as so many on short paths. */
+/**
+ * The cost of adding or removing a watch on this path, where a short path costs 1. Every 64
+ * characters count as one more watch.
+ */
 export function weightOf(path: string): number {
   return 1 + (path.length >>> 6);
 }
 
+/** All watches of one server. W is the type of the watchers. */
 export class WatchTable<W extends object> implements WatchTriggers {
   readonly #sink: WatchSink<W>;
   #records = new WatchRecords<W>(bytesOfBits);
+
   /**
-   * Recipients of the present event. They are collected first, because the sink may change the
+   * Recipients of the current event. They are collected first, because the sink may change the
    * table.
    */
   readonly #reached: W[] = [];
+
+  // Number of registrations that Apache would have in each of its two tables.
   #dataWatches = 0;
   #childWatches = 0;
+
   /** The paths with recursive watches, and how many watches each has. */
   readonly #recursive = new RadixTree<number>();
-  /** Watchers that were removed, but still have registrations, which no event reaches. */
+
+  /**
+   * Watchers that were removed, but whose registrations are not all gone yet. They get no events.
+   */
   readonly #leaving = new Set<W>();
+
   /** Number of registrations that may still be removed before the next `sweep`. */
-  #removalsLeft = REMOVALS_OF_TURN.value;
+  #removalsLeft = REMOVALS_PER_TURN.value;
+
+  /** Number of calls of `add` since the last `takeGrowth`. */
   #added = 0;
 
   constructor(sink: WatchSink<W>) {
@@ -96,9 +127,12 @@ export class WatchTable<W extends object> implements WatchTriggers {
     return this.#records.count === 0;
   }
 
+  /** Sets a watch. Setting the same watch again changes nothing. */
   add(watcher: W, path: string, kind: WatchKind): void {
-    // Registrations must not be added faster than old ones are removed.
+    // Registrations must not be added faster than old ones are removed, so each addition raises the
+    // budget for removals.
     if (this.#leaving.size > 0) this.#removalsLeft += weightOf(path);
+
     this.#added++;
     const record = this.#records.ensure(watcher, path);
     this.#setBits(record, this.#records.bits(record) | BITS[kind]);
@@ -110,8 +144,8 @@ export class WatchTable<W extends object> implements WatchTriggers {
   }
 
   /**
-   * The most bytes by which the table can have grown since the last call, besides the characters of
-   * paths.
+   * An upper bound for the bytes by which the table has grown since the last call, not counting the
+   * characters of paths.
    */
   takeGrowth(): number {
     const bytes = this.#added * MAX_BYTES_OF_WATCH;
@@ -119,15 +153,16 @@ export class WatchTable<W extends object> implements WatchTriggers {
     return bytes;
   }
 
-  /** checkWatches. */
+  /** Whether the watcher has such a watch on this path (the request checkWatches). */
   has(watcher: W, path: string, selection: WatchSelection): boolean {
     const record = this.#records.find(watcher, path);
     return record !== 0 && (this.#records.bits(record) & BITS[selection]) !== 0;
   }
 
-  /** removeWatches; returns false if there was no such watch (NOWATCHER). */
+  /** Removes watches (the request removeWatches). Returns false if there were none (NOWATCHER). */
   remove(watcher: W, path: string, selection: WatchSelection): boolean {
     if (!this.has(watcher, path, selection)) return false;
+
     const record = this.#records.find(watcher, path);
     this.#setBits(record, this.#records.bits(record) & ~BITS[selection]);
     return true;
@@ -142,16 +177,20 @@ export class WatchTable<W extends object> implements WatchTriggers {
   }
 
   /**
-   * To be called at the end of each turn. Returns whether registrations of removed watchers are
-   * left for the next.
+   * Continues to remove the registrations of closed connections, and frees unused memory once that
+   * is done. It must be called at the end of each turn of the event loop.
+   *
+   * @returns whether registrations are left for the next turn
    */
   sweep(): boolean {
     for (const watcher of this.#leaving) {
       if (!this.#removeSome(watcher)) break;
       this.#leaving.delete(watcher);
     }
-    this.#removalsLeft = REMOVALS_OF_TURN.value;
+
+    this.#removalsLeft = REMOVALS_PER_TURN.value;
     if (this.#leaving.size > 0) return true;
+
     if (this.#records.isMostlyUnused) this.#records = this.#records.compacted();
     return false;
   }
@@ -164,8 +203,8 @@ export class WatchTable<W extends object> implements WatchTriggers {
   }
 
   /**
-   * Triggers NodeDeleted, once for a watcher in both tables, then NodeChildrenChanged on the
-   * parent.
+   * Triggers NodeDeleted, then NodeChildrenChanged on the parent. A watcher with both a data and a
+   * child watch on the node gets one NodeDeleted.
    */
   nodeDeleted(path: string, zxid: Zxid): void {
     if (this.#records.count === 0) return;
@@ -173,23 +212,32 @@ export class WatchTable<W extends object> implements WatchTriggers {
     this.trigger(parentOf(path), EventType.childrenChanged, zxid);
   }
 
+  /** Triggers NodeDataChanged. */
   nodeDataChanged(path: string, zxid: Zxid): void {
     if (this.#records.count === 0) return;
     this.trigger(path, EventType.dataChanged, zxid);
   }
 
-  /** Passes one event to the sink before it returns. */
+  /**
+   * Passes one event to the sink, if any watch matches, and removes the standard watches it fires.
+   */
   trigger(path: string, type: EventType, zxid: Zxid): void {
     const records = this.#records;
+
     records.startGathering();
     this.#gather(path, reachedBy(type), type);
+
+    // Recursive watches on ancestors match too. A prefix is an ancestor only if it ends before a
+    // slash: /app is not above /apple.
     if (this.#recursive.size > 0 && type !== EventType.childrenChanged) {
       for (const above of this.#recursive.prefixesOf(path)) {
         if (above === "/" || path[above.length] === "/") this.#gather(above, RECURSIVE, type);
       }
     }
+
     const reached = this.#reached;
     if (reached.length === 0) return;
+
     this.#sink(reached, type, path, zxid);
     reached.length = 0;
   }
@@ -199,10 +247,12 @@ export class WatchTable<W extends object> implements WatchTriggers {
     return this.#dataWatches + this.#childWatches;
   }
 
+  /** Number of registrations with a data, persistent or recursive watch. */
   get dataWatchCount(): number {
     return this.#dataWatches;
   }
 
+  /** Number of different paths or watchers among those registrations. It scans the whole table. */
   countWithDataWatches(what: "paths" | "watchers"): number {
     return this.#records.countDistinct(what, DATA_TABLE);
   }
@@ -223,14 +273,19 @@ export class WatchTable<W extends object> implements WatchTriggers {
   dataWatchesOf(watcher: W): string[] {
     const records = this.#records;
     const first = records.firstOfWatcher(watcher);
+
     let count = 0;
     for (let at = first; at !== 0; at = records.nextOfWatcher(at)) {
-      count += one(records.bits(at) & DATA_TABLE);
+      count += oneIfAny(records.bits(at) & DATA_TABLE);
     }
-    // A growing array would leave twice its size as garbage.
+
+    // The array gets its final size at once, since a growing array would leave twice its size as
+    // garbage. It is filled from the end, because the list has the newest registration first.
     const paths = new Array<string>(count);
     for (let at = first; at !== 0; at = records.nextOfWatcher(at)) {
-      if ((records.bits(at) & DATA_TABLE) !== 0) paths[--count] = records.path(at);
+      if ((records.bits(at) & DATA_TABLE) === 0) continue;
+      count--;
+      paths[count] = records.path(at);
     }
     return paths;
   }
@@ -244,7 +299,9 @@ export class WatchTable<W extends object> implements WatchTriggers {
     this.#leaving.clear();
   }
 
-  /** Returns whether all registrations of the watcher are removed now. */
+  /**
+   * Removes registrations of the watcher within this turn's budget. Returns whether all are gone.
+   */
   #removeSome(watcher: W): boolean {
     let record = this.#records.firstOfWatcher(watcher);
     while (record !== 0 && this.#removalsLeft > 0) {
@@ -256,30 +313,38 @@ export class WatchTable<W extends object> implements WatchTriggers {
     return record === 0;
   }
 
+  /** Adds to `#reached` the watchers that have one of the kinds in `mask` on this path. */
   #gather(path: string, mask: number, type: EventType): void {
     const records = this.#records;
     let record = records.firstOfPath(path);
     while (record !== 0) {
+      // The record may be removed below, so its successor is read first.
       const next = records.nextOfPath(record);
       const bits = records.bits(record);
+
       if ((bits & mask) !== 0) {
         const watcher = records.watcher(record);
         const hasLeft = this.#leaving.size > 0 && this.#leaving.has(watcher);
         if (!hasLeft && records.gatherOnce(record)) this.#reached.push(watcher);
+
+        // A standard watch is used up by its event. A watcher that has left loses all its watches.
         const spent = hasLeft ? bits : bits & spentBy(type) & mask;
         if (spent !== 0) this.#setBits(record, bits & ~spent);
       }
+
       record = next;
     }
   }
 
-  /** Updates the counts, and removes a registration without bits. */
+  /** Changes the bits of a registration and updates the counts. Without bits, it is removed. */
   #setBits(record: number, bits: number): void {
     const before = this.#records.bits(record);
-    this.#dataWatches += one(bits & DATA_TABLE) - one(before & DATA_TABLE);
-    this.#childWatches += one(bits & CHILD_TABLE) - one(before & CHILD_TABLE);
-    const recursive = one(bits & RECURSIVE) - one(before & RECURSIVE);
-    if (recursive !== 0) this.#countRecursive(this.#records.path(record), recursive);
+    this.#dataWatches += oneIfAny(bits & DATA_TABLE) - oneIfAny(before & DATA_TABLE);
+    this.#childWatches += oneIfAny(bits & CHILD_TABLE) - oneIfAny(before & CHILD_TABLE);
+
+    const recursiveChange = oneIfAny(bits & RECURSIVE) - oneIfAny(before & RECURSIVE);
+    if (recursiveChange !== 0) this.#countRecursive(this.#records.path(record), recursiveChange);
+
     if (bits === 0) {
       this.#records.remove(record);
     } else {
@@ -312,7 +377,7 @@ function spentBy(type: EventType): number {
   return type === EventType.childrenChanged ? CHILD : DATA;
 }
 
-function one(bits: number): number {
+function oneIfAny(bits: number): number {
   return bits === 0 ? 0 : 1;
 }
 
