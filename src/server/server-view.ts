@@ -86,7 +86,7 @@ function viewOf(
     troubles: () => [
       ...server.storage.health.troubles,
       ...member.identity.troubles,
-      ...(peer.hasTag("established") && server.database.lineage.dissents
+      ...(peer.hasTag("established") && server.database.lineage.hasDissent
         ? ["Its tree differs from its leader's."]
         : []),
     ],

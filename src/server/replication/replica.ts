@@ -126,7 +126,7 @@ export class Replica implements RoleState {
 
   exact(exact: boolean): void {
     this.database.exact = exact;
-    this.database.lineage.roleChanges();
+    this.database.lineage.forgetDissent();
     if (!exact) this.#decoded.fill(null);
   }
 
@@ -174,7 +174,7 @@ export class Replica implements RoleState {
     countWrites(this.#counters.writeSizes, body);
     this.#counters.propagationMs.add(Math.max(0, this.#environment.wallMs() - txn.time));
     if (database.exact) this.#storage.log.markCommitted(txn.zxid);
-    if (txn.digest !== null && database.lineage.dissents) this.#reportMismatch(txn);
+    if (txn.digest !== null && database.lineage.hasDissent) this.#reportMismatch(txn);
     this.#service.committed(txn, result);
     // The txn may be truncated later, but nothing could remove its parts from a snapshot with an
     // earlier zxid.

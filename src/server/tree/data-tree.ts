@@ -128,7 +128,7 @@ export class DataTree {
     if (node === ROOT) return "/";
 
     const length = this.#store.pathBytes(node);
-    const bytes = this.#path.room(length);
+    const bytes = this.#path.reserve(length);
     this.#store.writePathBefore(node, bytes, length);
     return bytes.toString("utf8", 0, length);
   }
@@ -136,7 +136,7 @@ export class DataTree {
   /** Writes the path of a node that is not the root, without creating a string. */
   writePath(writer: JuteWriter, node: Znode): void {
     const length = this.#store.pathBytes(node);
-    const bytes = this.#path.room(length);
+    const bytes = this.#path.reserve(length);
     this.#store.writePathBefore(node, bytes, length);
     writer.bufferRange(bytes, 0, length);
   }
@@ -305,11 +305,11 @@ export class DataTree {
     if (node === ROOT) return store.count - 1;
 
     // Walk the subtree depth first. `end` is the first node that is outside it.
-    const end = store.after(node);
+    const end = store.nextAfterSubtree(node);
     let count = 0;
     for (let here = store.firstChild(node); here !== NO_NODE && here !== end; count++) {
       const child = store.firstChild(here);
-      here = child === NO_NODE ? store.after(here) : child;
+      here = child === NO_NODE ? store.nextAfterSubtree(here) : child;
     }
     return count;
   }

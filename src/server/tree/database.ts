@@ -137,7 +137,7 @@ export class Database {
 
     // Zxids within an epoch are consecutive, so a jump shows where the previous epoch ended.
     if (txn.zxid > this.lastProcessedZxid + 1) {
-      this.lineage.epochBegins(this.lastProcessedZxid, txn.zxid);
+      this.lineage.recordEpochStart(this.lastProcessedZxid, txn.zxid);
     }
 
     // Updated only after the whole txn, so that a snapshot that starts here contains all of a multi
@@ -151,9 +151,9 @@ export class Database {
     if (digest === null || txn.digest === null) return result;
 
     if (this.agreesWith(txn.digest)) {
-      this.lineage.agrees(txn.zxid);
+      this.lineage.recordAgreement(txn.zxid);
     } else {
-      this.lineage.differs(txn.zxid, this.exact ? digest : null);
+      this.lineage.recordDifference(txn.zxid, this.exact ? digest : null);
     }
     return result;
   }
@@ -306,12 +306,12 @@ export class Database {
    * abandoned.
    */
   clear(): void {
-    this.empty();
+    this.beginLoading();
     this.#createSystemNodes();
   }
 
   /** Like `clear`, but leaves only the root. It is called before a snapshot is loaded. */
-  empty(): void {
+  beginLoading(): void {
     this.store.reset();
     this.acls.clear();
     this.owned.reset();
@@ -327,7 +327,7 @@ export class Database {
   }
 
   /** Completes the tree after all nodes of a snapshot were loaded. */
-  loaded(): void {
+  finishLoading(): void {
     this.#createSystemNodes();
     this.#quotas.recountAll();
   }
@@ -513,7 +513,7 @@ export class Database {
    */
   #createSystemNodes(): void {
     // The root of an empty store has not been added to the digest yet.
-    if (this.store.count === 1) this.edits.redigest(ROOT);
+    if (this.store.count === 1) this.edits.updateDigest(ROOT);
 
     this.#createIfMissing("/zookeeper", OPEN_ACL);
     this.#createIfMissing("/zookeeper/quota", OPEN_ACL);

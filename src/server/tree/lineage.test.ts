@@ -34,7 +34,7 @@ class Ensemble {
   }
 
   diff(index: number): void {
-    this.servers[index]!.lineage.roleChanges();
+    this.servers[index]!.lineage.forgetDissent();
     this.#apply(index, false);
   }
 
@@ -51,7 +51,7 @@ class Ensemble {
     this.diff(index);
     this.#leader = this.servers[index]!;
     this.#zxid = makeZxid(epochOf(this.#zxid) + 1, 0);
-    for (const { lineage } of this.servers) lineage.roleChanges();
+    for (const { lineage } of this.servers) lineage.forgetDissent();
   }
 
   get outvoted() {
@@ -66,9 +66,9 @@ class Ensemble {
     const server = this.servers[index]!;
     for (const { zxid, digest } of this.#txns.slice(server.applied)) {
       if (digest === server.tree) {
-        server.lineage.agrees(zxid);
+        server.lineage.recordAgreement(zxid);
       } else {
-        server.lineage.differs(zxid, isExact ? { hi: 0, lo: server.tree } : null);
+        server.lineage.recordDifference(zxid, isExact ? { hi: 0, lo: server.tree } : null);
       }
     }
     server.applied = this.#txns.length;

@@ -39,7 +39,7 @@ export class Lineage {
   #dissent: OwnComparison["dissent"] = null;
 
   /** Records that the txn `first` followed directly after the txn `after` of an earlier epoch. */
-  epochBegins(after: Zxid, first: Zxid): void {
+  recordEpochStart(after: Zxid, first: Zxid): void {
     this.#epochs.push({ after, first });
     if (this.#epochs.length > MAX_EPOCHS) this.#epochs.shift();
   }
@@ -61,7 +61,7 @@ export class Lineage {
     for (let at = 0; at + EPOCH_BYTES <= epochEnds.length; at += EPOCH_BYTES) {
       const after = zxidAt(at);
       const first = zxidAt(at + ZXID_BYTES);
-      if (after < first && first <= zxid) this.epochBegins(after, first);
+      if (after < first && first <= zxid) this.recordEpochStart(after, first);
     }
   }
 
@@ -74,7 +74,7 @@ export class Lineage {
   }
 
   /** Records that the tree has the digest that this txn carries. */
-  agrees(zxid: Zxid): void {
+  recordAgreement(zxid: Zxid): void {
     // The first agreement, or the first after a difference, starts a new run of agreeing txns.
     if (this.#since === NO_ZXID || this.#dissent !== null) {
       this.#agreedBefore = this.#agreed;
@@ -90,7 +90,7 @@ export class Lineage {
    * @param own the tree's digest; null if the difference proves nothing, because the tree may still
    * be fuzzy or may have been sent a history with a gap
    */
-  differs(zxid: Zxid, own: { readonly hi: number; readonly lo: number } | null): void {
+  recordDifference(zxid: Zxid, own: { readonly hi: number; readonly lo: number } | null): void {
     if (own === null) {
       this.#since = NO_ZXID;
     } else {
@@ -104,13 +104,13 @@ export class Lineage {
   /**
    * Forgets a dissent when the server's role changes, since the next leader may have another tree.
    */
-  roleChanges(): void {
+  forgetDissent(): void {
     if (this.#dissent !== null) this.#since = NO_ZXID;
     this.#dissent = null;
   }
 
   /** Whether the tree currently differs from the leader's. */
-  get dissents(): boolean {
+  get hasDissent(): boolean {
     return this.#dissent !== null;
   }
 

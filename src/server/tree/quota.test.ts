@@ -1,7 +1,7 @@
 import { describe, expect, test } from "vitest";
 import { createBody, SESSION, Txns } from "../../testing/support/tree-txns.ts";
 import { Database } from "./database.ts";
-import { areLimits, formatUsage, parseStats } from "./quota.ts";
+import { formatUsage, isValidLimitsText, parseStats } from "./quota.ts";
 import { TreeLoader, TreeSnapshotter } from "./tree-snapshotter.ts";
 
 const QUOTA = "/zookeeper/quota";
@@ -139,9 +139,11 @@ test("text that is not a valid limit is detected", () => {
     "count=3,bytes=-1=;byteHardLimit=10;countHardLimit=5",
     "count=,bytes=7",
   ];
-  expect(readable.filter((text) => !areLimits(Buffer.from(text)))).toEqual([]);
+  expect(readable.filter((text) => !isValidLimitsText(Buffer.from(text)))).toEqual([]);
   expect(
-    ["10", "count=ten", "count", "count=1 bytes=2"].filter((text) => areLimits(Buffer.from(text))),
+    ["10", "count=ten", "count", "count=1 bytes=2"].filter((text) =>
+      isValidLimitsText(Buffer.from(text)),
+    ),
   ).toEqual([]);
 });
 

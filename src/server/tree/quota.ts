@@ -64,7 +64,7 @@ export function parseStats(text: string): StatsTrack {
  * Whether the data can be parsed as limits. Unknown keys are allowed, as in Apache; empty text
  * means no limits.
  */
-export function areLimits(data: Buffer | null): boolean {
+export function isValidLimitsText(data: Buffer | null): boolean {
   if (data === null) return true;
   return data.length <= MAX_TEXT_BYTES && LIMITS_SYNTAX.test(data.toString("latin1"));
 }
@@ -92,7 +92,7 @@ export class Quotas {
   }
 
   /** Whether any path has a quota. */
-  get exist(): boolean {
+  get hasAny(): boolean {
     const quotaRoot = this.#findQuotaRoot();
     return quotaRoot !== NO_NODE && this.#store.firstChild(quotaRoot) !== NO_NODE;
   }
@@ -139,7 +139,7 @@ export class Quotas {
    * changed (0), and the data grew by `bytes`. Only the quota with the longest matching path counts
    * the change.
    */
-  used(path: Uint8Array, length: number, bytes: number, count: number): void {
+  addUsage(path: Uint8Array, length: number, bytes: number, count: number): void {
     const quota = this.#find(path, length);
     if (quota === NO_NODE) return;
 
@@ -151,7 +151,7 @@ export class Quotas {
    * Called for each new node below /zookeeper. If the node is the `zookeeper_stats` of a quota, the
    * quota starts with the usage of the nodes that already exist.
    */
-  created(node: Znode): void {
+  systemNodeCreated(node: Znode): void {
     const quota = this.#store.parent(node);
     if (this.#store.findChild(quota, STATS, 0, STATS.length) !== node) return;
     if (this.#isQuota(quota)) this.#recount(quota);
@@ -164,11 +164,11 @@ export class Quotas {
     if (quotaRoot === NO_NODE) return;
 
     // Walk the subtree depth first. `end` is the first node that is outside it.
-    const end = store.after(quotaRoot);
+    const end = store.nextAfterSubtree(quotaRoot);
     for (let node = store.firstChild(quotaRoot); node !== NO_NODE && node !== end; ) {
       if (this.#child(node, LIMITS) !== NO_NODE) this.#recount(node);
       const child = store.firstChild(node);
-      node = child === NO_NODE ? store.after(node) : child;
+      node = child === NO_NODE ? store.nextAfterSubtree(node) : child;
     }
   }
 
@@ -230,12 +230,12 @@ export class Quotas {
 
     let count = 0;
     let bytes = 0;
-    const end = top === NO_NODE || top === ROOT ? NO_NODE : store.after(top);
+    const end = top === NO_NODE || top === ROOT ? NO_NODE : store.nextAfterSubtree(top);
     for (let node = top; node !== NO_NODE && node !== end; ) {
       count++;
       bytes += Math.max(0, store.word(node, DATA_LENGTH));
       const child = store.firstChild(node);
-      node = child === NO_NODE ? store.after(node) : child;
+      node = child === NO_NODE ? store.nextAfterSubtree(node) : child;
     }
 
     this.#writeUsage(quota, count, bytes);

@@ -118,10 +118,10 @@ export class TreeEdits {
     }
 
     this.#updateParentOnCreate(parent, newCVersion, zxid);
-    this.redigest(node);
+    this.updateDigest(node);
 
-    if (store.isSystem(node)) this.#quotas.created(node);
-    this.#quotas.used(bytes, length, data === null ? 0 : data.length, 1);
+    if (store.isSystem(node)) this.#quotas.systemNodeCreated(node);
+    this.#quotas.addUsage(bytes, length, data === null ? 0 : data.length, 1);
 
     this.node = node;
     return ErrorCode.OK;
@@ -152,7 +152,7 @@ export class TreeEdits {
     this.#updateParentOnDelete(store.parent(node), zxid);
 
     // Only quotas need the node's path, so it is not built without them.
-    if (!this.#quotas.exist) {
+    if (!this.#quotas.hasAny) {
       this.#delete(node, NO_BYTES, 0);
       return;
     }
@@ -188,8 +188,8 @@ export class TreeEdits {
     store.setLong(node, MTIME, time);
     store.setWord(node, VERSION, version);
 
-    this.redigest(node);
-    if (growth !== 0) this.#quotas.used(bytes, length, growth, 0);
+    this.updateDigest(node);
+    if (growth !== 0) this.#quotas.addUsage(bytes, length, growth, 0);
 
     this.node = node;
     return ErrorCode.OK;
@@ -203,13 +203,13 @@ export class TreeEdits {
 
     this.#replaceAcl(node, acl);
     this.#store.setWord(node, AVERSION, aversion);
-    this.redigest(node);
+    this.updateDigest(node);
     this.node = node;
     return ErrorCode.OK;
   }
 
   /** Updates the digest after the node's stat or data changed. */
-  redigest(node: Znode): void {
+  updateDigest(node: Znode): void {
     if (this.#digest === null || this.#store.isSystem(node)) return;
 
     const oldCrc = this.#store.word(node, DIGEST);
@@ -231,7 +231,7 @@ export class TreeEdits {
     if (zxid <= this.#store.long(parent, PZXID)) return;
 
     this.#store.setLong(parent, PZXID, zxid);
-    this.redigest(parent);
+    this.updateDigest(parent);
   }
 
   /**
@@ -243,7 +243,7 @@ export class TreeEdits {
 
     this.#store.setWord(parent, CVERSION, cversion);
     this.#store.setLong(parent, PZXID, zxid);
-    this.redigest(parent);
+    this.updateDigest(parent);
   }
 
   #replaceAcl(node: Znode, acl: readonly Acl[]): void {
@@ -271,7 +271,7 @@ export class TreeEdits {
       return;
     }
 
-    this.#quotas.used(path, length, -Math.max(0, store.word(node, DATA_LENGTH)), -1);
+    this.#quotas.addUsage(path, length, -Math.max(0, store.word(node, DATA_LENGTH)), -1);
     this.#removeLeaf(node);
   }
 

@@ -129,7 +129,7 @@ export class TreeLoader {
 
   /** Empties the database. When the loader is `done`, the caller sets `lastProcessedZxid`. */
   constructor(database: Database, maxFieldBytes = DEFAULT_MAX_FIELD_BYTES) {
-    database.empty();
+    database.beginLoading();
     this.#database = database;
     this.#maxFieldBytes = maxFieldBytes;
   }
@@ -374,7 +374,7 @@ export class TreeLoader {
     page[at + ACL] = key;
 
     owned.add(node);
-    edits.redigest(node);
+    edits.updateDigest(node);
   }
 
   /**
@@ -409,7 +409,7 @@ export class TreeLoader {
 
     // All known servers write a node's descendants right after it, so the parent is the previous
     // node or one of its ancestors. Only another order needs the index.
-    let parent = store.findAbove(this.#previous, path, start, slash);
+    let parent = store.findInAncestors(this.#previous, path, start, slash);
     if (parent === NO_NODE) {
       this.#indexNodes();
       parent = store.find(path, start, slash);
@@ -450,7 +450,7 @@ export class TreeLoader {
     for (const key of this.#keys.values()) this.#database.acls.release(key);
     this.#keys.clear();
 
-    this.#database.loaded();
+    this.#database.finishLoading();
   }
 
   /**

@@ -186,7 +186,7 @@ export class TreeSnapshotter implements TreeCursor {
 
   /** Called by the store before it removes a node. The snapshot must not continue at that node. */
   removing(node: Znode): void {
-    if (node === this.#next) this.#next = this.#store.after(node);
+    if (node === this.#next) this.#next = this.#store.nextAfterSubtree(node);
   }
 
   /** Called before a node's ACL is replaced. The snapshot keeps writing the old key. */
@@ -204,14 +204,14 @@ export class TreeSnapshotter implements TreeCursor {
     const node = this.#next;
 
     // Nodes created since the start are skipped, with everything below them: replay creates them.
-    if (this.#store.bornAfter(node) >= this.#serial) {
-      this.#next = this.#store.after(node);
+    if (this.#store.snapshotsStartedBefore(node) >= this.#serial) {
+      this.#next = this.#store.nextAfterSubtree(node);
       return;
     }
 
     this.#writeNode(node);
     const child = this.#store.firstChild(node);
-    this.#next = child === NO_NODE ? this.#store.after(node) : child;
+    this.#next = child === NO_NODE ? this.#store.nextAfterSubtree(node) : child;
   }
 
   #writeNode(node: Znode): void {

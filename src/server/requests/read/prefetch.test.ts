@@ -14,7 +14,7 @@ function stage() {
   for (let i = 0; i < NODES; i++) {
     client.send(request(i, ...op.create(`/n${i}`, { data: `data ${i}` })));
   }
-  expect(server.database.tree.warmer.worthwhile).toBe(true);
+  expect(server.database.tree.warmer.isWorthwhile).toBe(true);
   return server;
 }
 
@@ -60,7 +60,7 @@ test("prefetching arbitrary bytes throws nothing and changes nothing", () => {
   const { warmer } = database.tree;
   fc.assert(
     fc.property(fc.uint8Array({ maxLength: 400 }), fc.nat(400), (bytes, at) => {
-      warmer.expect(bytes, Math.min(at, bytes.length), bytes.length);
+      warmer.announce(bytes, Math.min(at, bytes.length), bytes.length);
       warmer.warm();
     }),
   );

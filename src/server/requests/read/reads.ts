@@ -14,7 +14,7 @@ import type { ServerCounters } from "../../../common/telemetry/counters.ts";
 import { redactAcl } from "../../tree/acl/acl.ts";
 import { CLIENT_STAT_WORDS, type DataTree } from "../../tree/data-tree.ts";
 import type { Database } from "../../tree/database.ts";
-import { GROUP } from "../../tree/store/cache-warmer.ts";
+import { READS_PER_GROUP } from "../../tree/store/cache-warmer.ts";
 import type { Znode } from "../../tree/store/znode-records.ts";
 import { setWatches } from "../../tree/watches/set-watches.ts";
 import type { WatchKind, WatchSelection, WatchTable } from "../../tree/watches/watch-table.ts";
@@ -152,21 +152,21 @@ export class Reads {
    */
   prefetch(bytes: Buffer, start: number, end: number): number {
     const { warmer } = this.#database.tree;
-    if (!warmer.worthwhile) return GROUP;
+    if (!warmer.isWorthwhile) return READS_PER_GROUP;
     let at = start;
     let frames = 0;
-    for (; frames < GROUP && end - at >= PATH_OFFSET; frames++) {
+    for (; frames < READS_PER_GROUP && end - at >= PATH_OFFSET; frames++) {
       const frameEnd = at + 4 + bytes.readInt32BE(at);
       if (frameEnd <= at || frameEnd > end) break;
       if (startsWithPath(bytes.readInt32BE(at + OP_OFFSET))) {
         const path = at + PATH_OFFSET;
         const pathEnd = path + bytes.readInt32BE(path - 4);
-        if (pathEnd >= path && pathEnd <= frameEnd) warmer.expect(bytes, path, pathEnd);
+        if (pathEnd >= path && pathEnd <= frameEnd) warmer.announce(bytes, path, pathEnd);
       }
       at = frameEnd;
     }
     warmer.warm();
-    return frames === 0 ? GROUP : frames;
+    return frames === 0 ? READS_PER_GROUP : frames;
   }
 
   #record(connection: ClientConnection, writer: JuteWriter, op: number, bytes: Buffer): number {

@@ -14,7 +14,7 @@ import {
   lowHalf,
   ttlOwner,
 } from "../../tree/ephemeral-owner.ts";
-import { areLimits, STATS_NAME } from "../../tree/quota.ts";
+import { isValidLimitsText, STATS_NAME } from "../../tree/quota.ts";
 import { NO_NODE } from "../../tree/store/znode-records.ts";
 import type { ServingConfig } from "../serving-options.ts";
 import type { ChangeRecord, ChangeRecords, OwnedNodes } from "./change-records.ts";
@@ -353,7 +353,7 @@ export class PrepareChange {
 
 /** Unreadable limits would prevent all later creates below their path, as they do in Apache. */
 function isBadLimit(path: string, data: Buffer | null): boolean {
-  return isOfQuota(path, "/zookeeper_limits") && !areLimits(data);
+  return isOfQuota(path, "/zookeeper_limits") && !isValidLimitsText(data);
 }
 
 function isOfQuota(path: string, name: string): boolean {

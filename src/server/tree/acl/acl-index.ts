@@ -36,9 +36,9 @@ const indexes = new WeakMap<readonly Acl[], AclIndex>();
 const identityIndexes = new WeakMap<readonly Id[], IdentityIndex>();
 
 /** The permissions (bits of `Perms`) that the ACL grants to a client with these identities. */
-export function granted(acl: readonly Acl[], ids: readonly Id[]): number {
+export function grantedPerms(acl: readonly Acl[], ids: readonly Id[]): number {
   const isAclShorter = acl.length <= MAX_SCANNED && ids.length > MAX_SCANNED;
-  return indexOf(acl).granted(isAclShorter ? relevantTo(acl, ids) : ids);
+  return indexOf(acl).grantedPerms(isAclShorter ? relevantTo(acl, ids) : ids);
 }
 
 /**
@@ -123,7 +123,7 @@ class AclIndex {
     }
   }
 
-  granted(ids: readonly Id[]): number {
+  grantedPerms(ids: readonly Id[]): number {
     // Lists of identities are replaced, never changed, and the same client often asks again.
     if (ids === this.#lastIds) return this.#lastPerms;
     const cached = this.#byClient?.get(ids);

@@ -7,7 +7,7 @@
  */
 import type { Acl, Id } from "../../../../spec/vocabulary.ts";
 import { threshold } from "../../../common/threshold.ts";
-import { granted } from "./acl-index.ts";
+import { grantedPerms } from "./acl-index.ts";
 import { isIpPattern } from "./ip-pattern.ts";
 
 /** If entries and identities make more pairs than this, an index is used. */
@@ -27,7 +27,7 @@ export function checkAcl(acl: readonly Acl[], perms: number, ids: readonly Id[])
   if (isAnyone(acl[0]!) && (acl[0]!.perms & perms) !== 0) return true;
 
   const pairs = acl.length * (ids.length || 1);
-  if (pairs > MAX_PAIRS.value) return (granted(acl, ids) & perms) !== 0;
+  if (pairs > MAX_PAIRS.value) return (grantedPerms(acl, ids) & perms) !== 0;
 
   for (let i = 0; i < ids.length; i++) {
     if (ids[i]!.scheme === "super") return true;
@@ -39,7 +39,7 @@ export function checkAcl(acl: readonly Acl[], perms: number, ids: readonly Id[])
     if (isAnyone(entry)) return true;
 
     // The index remembers which addresses match, so that they are not parsed for each check.
-    if (entry.scheme === "ip") return (granted(acl, ids) & perms) !== 0;
+    if (entry.scheme === "ip") return (grantedPerms(acl, ids) & perms) !== 0;
 
     for (let j = 0; j < ids.length; j++) {
       const id = ids[j]!;

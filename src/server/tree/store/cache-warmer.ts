@@ -1,6 +1,6 @@
 /**
  * Prefetches what a group of reads will need from a tree that is larger than the CPU caches. The
- * code that answers reads announces the paths of pipelined requests with `expect`, calls `warm`,
+ * code that answers reads announces the paths of pipelined requests with `announce`, calls `warm`,
  * and then answers the requests one by one.
  *
  * A single read waits for memory up to four times in sequence:
@@ -32,7 +32,7 @@ import type { ZnodeStore } from "./znode-store.ts";
  * Reads per group. Their data, 20 to 60 KB, stays in the CPU core's own cache until they are
  * answered.
  */
-export const GROUP = 96;
+export const READS_PER_GROUP = 96;
 
 /** Smaller trees fit into the caches, since a node takes about 250 bytes. */
 const LARGE_TREE_NODES = threshold("large tree", 4096, 1);
@@ -50,8 +50,8 @@ export class CacheWarmer {
   readonly #store: ZnodeStore;
 
   /** For each announced read: the CRC-32 of its path, and the node that its lookup has reached. */
-  readonly #crcs = new Int32Array(GROUP);
-  readonly #nodes = new Int32Array(GROUP);
+  readonly #crcs = new Int32Array(READS_PER_GROUP);
+  readonly #nodes = new Int32Array(READS_PER_GROUP);
 
   /** Number of announced reads. */
   #count = 0;
@@ -64,7 +64,7 @@ export class CacheWarmer {
   }
 
   /** Whether the tree is large enough for prefetching to pay off. */
-  get worthwhile(): boolean {
+  get isWorthwhile(): boolean {
     return this.#store.count >= LARGE_TREE_NODES.value;
   }
 
@@ -72,8 +72,8 @@ export class CacheWarmer {
    * Announces a lookup of the path `bytes[start, end)`. Paths beyond the size of a group are
    * ignored until `warm` is called.
    */
-  expect(bytes: Uint8Array, start: number, end: number): void {
-    if (this.#count < GROUP) this.#crcs[this.#count++] = crc32(bytes, start, end, 0);
+  announce(bytes: Uint8Array, start: number, end: number): void {
+    if (this.#count < READS_PER_GROUP) this.#crcs[this.#count++] = crc32(bytes, start, end, 0);
   }
 
   /** Prefetches for all announced paths, then clears the list. */
@@ -87,7 +87,7 @@ export class CacheWarmer {
 
   /** Finds the first node of each hash chain. */
   #touchIndex(): void {
-    for (let i = 0; i < this.#count; i++) this.#nodes[i] = this.#store.firstWith(this.#crcs[i]!);
+    for (let i = 0; i < this.#count; i++) this.#nodes[i] = this.#store.firstInChain(this.#crcs[i]!);
   }
 
   /**

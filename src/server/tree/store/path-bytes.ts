@@ -18,7 +18,7 @@ export class PathBytes {
   slash = -1;
 
   /** Returns the buffer, with room for `length` bytes. Its previous content may be lost. */
-  room(length: number): Buffer {
+  reserve(length: number): Buffer {
     if (this.bytes.length < length) this.bytes = Buffer.allocUnsafe(length * 2);
     return this.bytes;
   }

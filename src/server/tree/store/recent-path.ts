@@ -23,13 +23,13 @@ export class RecentPath {
   }
 
   /** Caches `node` under a copy of its path, `bytes[start, end)`. */
-  keep(node: Znode, bytes: Uint8Array, start: number, end: number): void {
+  remember(node: Znode, bytes: Uint8Array, start: number, end: number): void {
     this.#node = node;
     this.#bytes = Buffer.from(bytes.subarray(start, end));
   }
 
   /** Must be called for each node that is removed, because node numbers are reused. */
-  removed(node: Znode): void {
+  forget(node: Znode): void {
     if (node === this.#node) this.clear();
   }
 

@@ -144,7 +144,7 @@ export class ZnodeStore extends ZnodeRecords {
   }
 
   /** The next node in depth-first order that is not below `node`; NO_NODE at the end. */
-  after(node: Znode): Znode {
+  nextAfterSubtree(node: Znode): Znode {
     let here = node;
     while (here !== NO_NODE) {
       const sibling = this.nextSibling(here);
@@ -160,7 +160,7 @@ export class ZnodeStore extends ZnodeRecords {
   }
 
   /** Number of snapshots that had been started when the node was created. */
-  bornAfter(node: Znode): number {
+  snapshotsStartedBefore(node: Znode): number {
     return this.word(node, MARKS) >>> 1;
   }
 
@@ -249,7 +249,7 @@ export class ZnodeStore extends ZnodeRecords {
   }
 
   /** First node of the index chain for this CRC; the chain also holds nodes with other CRCs. */
-  firstWith(crc: number): Znode {
+  firstInChain(crc: number): Znode {
     return this.#index.first(crc);
   }
 
@@ -270,7 +270,7 @@ export class ZnodeStore extends ZnodeRecords {
     if (recent !== NO_NODE) return recent;
 
     const node = this.#findUncached(bytes, start, end);
-    if (node !== NO_NODE) this.#recent.keep(node, bytes, start, end);
+    if (node !== NO_NODE) this.#recent.remember(node, bytes, start, end);
     return node;
   }
 
@@ -438,7 +438,7 @@ export class ZnodeStore extends ZnodeRecords {
    * Searches `node` and its ancestors for the path `bytes[start, end)`, and returns NO_NODE if none
    * of them has it. This search does not need the index.
    */
-  findAbove(node: Znode, bytes: Uint8Array, start: number, end: number): Znode {
+  findInAncestors(node: Znode, bytes: Uint8Array, start: number, end: number): Znode {
     let here = node;
     while (this.pathBytes(here) > end - start) here = this.parent(here);
     return this.pathBytes(here) === end - start && this.#hasPath(here, bytes, end) ? here : NO_NODE;
@@ -491,7 +491,7 @@ export class ZnodeStore extends ZnodeRecords {
 
     const wasInOverflow = this.#overflow.size > 0 && this.#overflow.delete(this.#overflowKey(node));
     if (!wasInOverflow) this.#index.remove(node);
-    this.#recent.removed(node);
+    this.#recent.forget(node);
     this.#unlink(node);
 
     this.arena.free(this.word(node, CELL));
