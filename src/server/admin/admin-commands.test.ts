@@ -9,7 +9,7 @@ import {
   standaloneConfig,
 } from "../../testing/support/example-server-view.ts";
 import { ADMIN_COMMAND_NAMES, answerCommand } from "./admin-commands.ts";
-import { question } from "./command.ts";
+import { query } from "./command.ts";
 import type { ServingMode } from "./view.ts";
 
 function ask(
@@ -82,7 +82,7 @@ test("for short names, the answer contains the long name", () => {
 });
 
 test("a command that only reads cannot change the counters (type error)", () => {
-  question({
+  query({
     run: (view) => {
       // @ts-expect-error counters can be read and not reset
       const { reset } = view.counters;

@@ -1,6 +1,7 @@
 /**
- * The operator's commands as JSON, under the names of Apache's AdminServer (Commands.runCommand,
- * JsonOutputter).
+ * Answers the operator's commands as JSON, for the HTTP route `/commands/<name>`. Names and formats
+ * are those of Apache's AdminServer (Commands.runCommand, JsonOutputter), so that existing
+ * monitoring tools work. The commands themselves are defined in commands/.
  */
 import { type Arguments, type Command, CommandError } from "./command.ts";
 import { COMMANDS } from "./commands/index.ts";
@@ -9,6 +10,7 @@ import type { OperatedServer } from "./view.ts";
 
 const NOT_SERVING = "This ZooKeeper instance is not currently serving requests";
 
+/** Each command under its long name and under each of its short names. */
 const BY_NAME: ReadonlyMap<string, Command> = new Map(
   COMMANDS.flatMap((command) => command.names.map((name) => [name, command] as const)),
 );
@@ -19,8 +21,8 @@ export const ADMIN_COMMAND_NAMES: readonly string[] = COMMANDS.flatMap(({ names 
 ).sort();
 
 /**
- * The answer as a sequence of strings. Errors are answers too: `error` has the message, and is null
- * otherwise.
+ * Runs a command, and returns its JSON answer in short pieces. Errors are answers too: the member
+ * `error` has the message, and is null otherwise.
  */
 export function answerCommand(
   server: OperatedServer,
@@ -33,10 +35,14 @@ export function answerCommand(
 function answer(server: OperatedServer, name: string, args: Arguments): JsonObject {
   const command = BY_NAME.get(name);
   if (command === undefined) return { command: name, error: `Unknown command: ${name}` };
+
   const longName = command.names[0] as string;
-  if (command.whileNotServing !== "all" && server.view.mode() === null) {
+
+  const isAvailable = command.whileNotServing === "all" || server.view.mode() !== null;
+  if (!isAvailable) {
     return { command: longName, error: NOT_SERVING };
   }
+
   try {
     return { ...command.json(server, args), command: longName, error: null };
   } catch (error) {

@@ -1,7 +1,20 @@
 /**
- * A command for operators. It computes a record, and each output format (four-letter word, JSON of
- * the AdminServer) is a function of that record. A `question` receives only the server's read-only
- * view; an `order` also receives the actions that change the server.
+ * How a command for operators, such as `srvr` or `mntr`, is defined. A command has up to two output
+ * formats: text, when it is sent as a four-letter word to the client port, and JSON, when it is
+ * requested from the AdminServer over HTTP.
+ *
+ * The command's `run` computes a record, and each format is a function of that record:
+ *
+ *     const dirs = query({
+ *       names: ["dirs"],
+ *       word: "dirs",
+ *       run: ({ host }) => host.dataDirSize(),
+ *       text: (bytes) => `datadir_size: ${bytes}\n`,
+ *       json: (bytes) => ({ datadir_size: bytes }),
+ *     });
+ *
+ * A `query` receives only the server's read-only view. A `mutation` receives the actions that
+ * change the server.
  */
 import type { JsonObject } from "./json.ts";
 import type { OperatedServer, ServerActions, ServerView } from "./view.ts";
@@ -14,33 +27,46 @@ export class CommandError extends Error {
   override readonly name = "CommandError";
 }
 
+/** The names and output formats of a command whose record has the type R. */
 interface Renderings<R> {
   /**
    * Names at the AdminServer: the long one, which the answer contains, then the short ones. Without
    * names, there is only a four-letter word.
    */
   readonly names?: readonly string[];
+
+  /** The members of the JSON answer, apart from `command` and `error`. */
   readonly json?: (record: R) => JsonObject;
+
+  /** The four-letter word. Without it, the command exists only at the AdminServer. */
   readonly word?: string;
+
   /**
-   * A text that can be long is given in short pieces, between which the server may do other work.
+   * The answer to the four-letter word. A text that can be long is given in short pieces, between
+   * which the server may do other work.
    */
   readonly text?: (record: R) => string | Iterable<string>;
-  /** Which formats are available while the server does not serve clients; by default none. */
+
+  /**
+   * Which formats are available while the server does not serve clients, for example during an
+   * election: only the four-letter word, or both. By default neither is.
+   */
   readonly whileNotServing?: "words" | "all";
 }
 
-export interface Question<R> extends Renderings<R> {
+/** The definition of a command that only reads. */
+export interface Query<R> extends Renderings<R> {
   readonly run: (view: ServerView, args: Arguments) => R;
 }
 
-export interface Order<R> extends Renderings<R> {
-  readonly run: (acts: ServerActions, args: Arguments) => R;
+/** The definition of a command that changes the server. */
+export interface Mutation<R> extends Renderings<R> {
+  readonly run: (actions: ServerActions, args: Arguments) => R;
 }
 
-/** A question or an order with any type of record. */
+/** A query or a mutation, ready to be run. `text` and `json` each run it and format its record. */
 export interface Command {
-  readonly changes: boolean;
+  readonly isMutation: boolean;
   readonly names: readonly string[];
   readonly word: string | null;
   readonly whileNotServing: "words" | "all" | null;
@@ -48,21 +74,26 @@ export interface Command {
   readonly json: (server: OperatedServer, args: Arguments) => JsonObject;
 }
 
-export function question<R>(parts: Question<R>): Command {
-  return command(parts, false, ({ view }, args) => parts.run(view, args));
+/** Defines a command that only reads. */
+export function query<R>(definition: Query<R>): Command {
+  const command = bindFormats(definition, ({ view }, args) => definition.run(view, args));
+  return { isMutation: false, ...command };
 }
 
-export function order<R>(parts: Order<R>): Command {
-  return command(parts, true, ({ acts }, args) => parts.run(acts, args));
+/** Defines a command that changes the server. */
+export function mutation<R>(definition: Mutation<R>): Command {
+  const command = bindFormats(definition, ({ acts }, args) => definition.run(acts, args));
+  return { isMutation: true, ...command };
 }
 
-function command<R>(
-  { names = [], word, whileNotServing, text = () => "", json = () => ({}) }: Renderings<R>,
-  changes: boolean,
+/** Joins `run` with each format, so that commands with different records fit into one list. */
+function bindFormats<R>(
+  renderings: Renderings<R>,
   run: (server: OperatedServer, args: Arguments) => R,
-): Command {
+): Omit<Command, "isMutation"> {
+  const { names = [], word, whileNotServing, text = () => "", json = () => ({}) } = renderings;
+
   return {
-    changes,
     names,
     word: word ?? null,
     whileNotServing: whileNotServing ?? null,

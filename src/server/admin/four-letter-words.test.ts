@@ -71,9 +71,11 @@ Latency min/avg/max: 0/2.5/7
   test("cons shows more details for connections with a session", () => {
     expect(ask("cons")).toBe(
       " /127.0.0.1:34754[0](queued=0,recved=1,sent=0)\n" +
-        " /127.0.0.1:34700[1](queued=0,recved=11,sent=10,sid=0x1000012dbfc0000,lop=GETC,est=1795377139277,to=10000," +
+        " /127.0.0.1:34700[1](queued=0,recved=11,sent=10," +
+        "sid=0x1000012dbfc0000,lop=GETC,est=1795377139277,to=10000," +
         "lcxid=0xa,lzxid=0x5,lresp=1240010,llat=7,minlat=0,avglat=3,maxlat=7)\n" +
-        " /127.0.0.1:34706[1](queued=0,recved=0,sent=0,sid=0x1000012dbfc0001,lop=PING,est=1795377139277,to=10000," +
+        " /127.0.0.1:34706[1](queued=0,recved=0,sent=0," +
+        "sid=0x1000012dbfc0001,lop=PING,est=1795377139277,to=10000," +
         "lcxid=0xfffffffffffffffe,lzxid=0x6,lresp=1240023,llat=0,minlat=0,avglat=0,maxlat=0)\n\n",
     );
   });
@@ -138,6 +140,7 @@ Connections Sets (1)/(3):
   test("mntr prints one line per key, and doubles with a decimal point", () => {
     const text = ask("mntr", "leader", memberConfig)!;
     expect(text).toMatch(/^(zk_[a-z0-9_]+\t[^\t\n]+\n)+$/);
+
     const values = Object.fromEntries(
       text
         .trimEnd()
@@ -159,6 +162,7 @@ Connections Sets (1)/(3):
       zk_last_proposal_size: "48",
       zk_avg_fsynctime: "0.0",
     });
+
     const single = ask("mntr")!;
     expect(single).not.toContain("peer_state");
     expect(single).not.toContain("quorum_size");

@@ -1,6 +1,7 @@
 /**
- * Formats numbers, dates and connections like the toString methods of Java and ZooKeeper, because
- * monitoring scripts parse them.
+ * Text formats for the operator's commands. Numbers, dates and connections are printed like the
+ * toString methods of Java and Apache ZooKeeper, because monitoring scripts parse them. Text that
+ * clients have chosen is escaped, because it ends up on an operator's terminal.
  */
 
 import { formatSessionId, type SessionId } from "../../../spec/vocabulary.ts";
@@ -29,7 +30,8 @@ export function javaDate(wallMs: number): string {
 
 /** A long in hex; negative numbers as 64-bit two's complement. */
 function hexLong(value: number): string {
-  return `0x${value < 0 ? BigInt.asUintN(64, BigInt(value)).toString(16) : value.toString(16)}`;
+  const unsigned = value < 0 ? BigInt.asUintN(64, BigInt(value)) : value;
+  return `0x${unsigned.toString(16)}`;
 }
 
 /** Names of the last operation by op code, as in FinalRequestProcessor. */
@@ -65,27 +67,23 @@ const LAST_OP_NAMES: ReadonlyMap<number, string> = new Map([
   [107, "HOMI"],
 ]);
 
+/** The abbreviation that `cons` shows for a connection's last operation; "NA" if there is none. */
 export function lastOperation(opCode: number): string {
   return LAST_OP_NAMES.get(opCode) ?? "NA";
 }
 
-/**
- * The interest set of Java NIO: 1 if the connection is being read, plus 4 if output waits for the
- * socket.
- */
+// The bits of java.nio.channels.SelectionKey.
+const OP_READ = 1;
+const OP_WRITE = 4;
+
+/** The interest set of Java NIO: whether the connection is being read, and whether output waits. */
 export function interestOps({ reading, writing }: ConnectionView): number {
-  return (reading ? 1 : 0) | (writing ? 4 : 0);
+  return (reading ? OP_READ : 0) | (writing ? OP_WRITE : 0);
 }
 
-/** Average of a Java long, rounded towards zero. */
-export function wholeAverage({
-  count,
-  sum,
-}: {
-  readonly count: number;
-  readonly sum: number;
-}): number {
-  return count === 0 ? 0 : Math.trunc(sum / count);
+/** The average as Java's integer division computes it: rounded towards zero. */
+export function wholeAverage(series: { readonly count: number; readonly sum: number }): number {
+  return series.count === 0 ? 0 : Math.trunc(series.sum / series.count);
 }
 
 /**
@@ -95,22 +93,53 @@ export function wholeAverage({
 export const NOTABLE_MEMORY_BYTES = 65_536;
 
 /**
- * One line of stat (brief) or cons (full); see NIOServerCnxn.dumpConnectionInfo. The number in
- * brackets is the interest set. `memoryBytes`: memory used for this client.
+ * The line for a connection in `stat` (NIOServerCnxn.dumpConnectionInfo). The number in brackets is
+ * the interest set: ` /127.0.0.1:34754[1](queued=0,recved=1,sent=0)`.
  */
-export function connectionLine(connection: ConnectionView, full: boolean, memoryBytes = 0): string {
-  const { remote, sessionId, counters, timeoutMs } = connection;
-  const address = ` /${bracketed(remote.host)}:${remote.port}[${interestOps(connection).toString(16)}]`;
-  const brief = `(queued=${counters.outstanding},recved=${counters.received},sent=${counters.sent}`;
-  const memory = memoryBytes < NOTABLE_MEMORY_BYTES ? "" : `,mem=${memoryBytes}`;
-  if (!full || sessionId === (0n as SessionId)) return `${address}${brief}${memory})`;
-  const { latency } = counters;
-  return (
-    `${address}${brief},sid=${formatSessionId(sessionId)},lop=${lastOperation(counters.lastOp)}` +
-    `,est=${counters.establishedMs},to=${timeoutMs},lcxid=${hexLong(counters.lastCxid)},lzxid=${hexLong(counters.lastZxid)}` +
-    `,lresp=${Math.trunc(counters.lastResponseMs)},llat=${counters.lastLatencyMs},minlat=${latency.min}` +
-    `,avglat=${wholeAverage(latency)},maxlat=${latency.max}${memory})`
-  );
+export function briefConnectionLine(connection: ConnectionView): string {
+  return connectionLine(connection, []);
+}
+
+/**
+ * The line for a connection in `cons`, which also describes its session.
+ *
+ * @param memoryBytes the memory that the server uses for this client
+ */
+export function fullConnectionLine(connection: ConnectionView, memoryBytes: number): string {
+  const hasSession = connection.sessionId !== (0n as SessionId);
+  const details = hasSession ? sessionDetails(connection) : [];
+  if (memoryBytes >= NOTABLE_MEMORY_BYTES) details.push(`mem=${memoryBytes}`);
+
+  return connectionLine(connection, details);
+}
+
+function connectionLine(connection: ConnectionView, details: readonly string[]): string {
+  const { remote, counters } = connection;
+  const address = `/${bracketed(remote.host)}:${remote.port}`;
+  const fields = [
+    `queued=${counters.outstanding}`,
+    `recved=${counters.received}`,
+    `sent=${counters.sent}`,
+    ...details,
+  ];
+
+  return ` ${address}[${interestOps(connection).toString(16)}](${fields.join(",")})`;
+}
+
+function sessionDetails({ sessionId, timeoutMs, counters }: ConnectionView): string[] {
+  return [
+    `sid=${formatSessionId(sessionId)}`,
+    `lop=${lastOperation(counters.lastOp)}`,
+    `est=${counters.establishedMs}`,
+    `to=${timeoutMs}`,
+    `lcxid=${hexLong(counters.lastCxid)}`,
+    `lzxid=${hexLong(counters.lastZxid)}`,
+    `lresp=${Math.trunc(counters.lastResponseMs)}`,
+    `llat=${counters.lastLatencyMs}`,
+    `minlat=${counters.latency.min}`,
+    `avglat=${wholeAverage(counters.latency)}`,
+    `maxlat=${counters.latency.max}`,
+  ];
 }
 
 /**
@@ -122,7 +151,10 @@ export function* indented(head: string, lines: Iterable<string>): Generator<stri
   for (const line of lines) yield* escaped("\t", line, "\n");
 }
 
-/** Escaping a name of a million control characters at once would take too long. */
+/**
+ * Text is escaped in pieces of this length: a million control characters at once would take too
+ * long.
+ */
 const PIECE_CHARACTERS = 8192;
 
 /** Yields `text` in pieces with its control characters escaped, between `before` and `after`. */
@@ -134,11 +166,13 @@ export function escaped(before: string, text: string, after: string): Iterable<s
 
 function* escapedLong(before: string, text: string, after: string): Generator<string> {
   yield before;
+
   for (let from = 0, to = 0; from < text.length; from = to) {
     to = from + PIECE_CHARACTERS;
     // The halves of a surrogate pair must be encoded together.
     if ((text.codePointAt(to - 1) ?? 0) > 0xffff) to++;
     yield escapeControls(text.slice(from, to));
   }
+
   yield after;
 }

@@ -1,7 +1,10 @@
 /**
- * JSON as printed by Apache's AdminServer (Jackson's DefaultPrettyPrinter): blanks around colons,
- * arrays on one line. JSON.stringify is not sufficient, because session ids and zxids need all 64
- * bits and Java prints whole doubles with a decimal point.
+ * Prints the answers of the AdminServer. The layout is that of Apache's (Jackson's
+ * DefaultPrettyPrinter): blanks around colons, arrays on one line.
+ *
+ * JSON.stringify is not sufficient, for three reasons: session ids and zxids need all 64 bits, Java
+ * prints whole doubles with a decimal point, and a list of a million watches must be printed in
+ * pieces so that it does not block the server.
  */
 import { escaped, javaDouble } from "./java-format.ts";
 
@@ -23,10 +26,15 @@ export class Members {
   }
 }
 
+/** A plain object, whose members are printed in the order of Object.entries. */
 export interface JsonObject {
   readonly [key: string]: Json;
 }
-/** An iterable is printed as an array, whose elements are computed while it is printed. */
+
+/**
+ * What `printJson` accepts. An iterable is printed as an array, and is read only while it is
+ * printed.
+ */
 export type Json =
   | string
   | number
@@ -39,12 +47,14 @@ export type Json =
   | JsonObject;
 
 /**
- * Yields short strings, so that the sender of a long answer can pause in between. There is no
- * newline at the end.
+ * Yields the JSON text in short strings, so that the sender of a long answer can pause in between.
+ * There is no newline at the end.
+ *
+ * @param indent what begins a line at the current depth: a newline and blanks
  */
 export function* printJson(value: Json, indent = "\n"): Generator<string> {
-  // JSON does not escape some control characters that terminals interpret.
   if (typeof value === "string") {
+    // JSON.stringify does not escape some control characters that terminals interpret.
     yield* escaped("", JSON.stringify(value), "");
   } else if (value === null || typeof value !== "object") {
     yield `${value}`;
@@ -63,25 +73,30 @@ function isArray(value: object): value is Iterable<Json> {
 
 function* printArray(elements: Iterable<Json>, indent: string): Generator<string> {
   yield "[ ";
-  let first = true;
+
+  let isEmpty = true;
   for (const element of elements) {
-    if (!first) yield ", ";
-    first = false;
+    if (!isEmpty) yield ", ";
+    isEmpty = false;
     yield* printJson(element, indent);
   }
-  yield first ? "]" : " ]";
+
+  yield isEmpty ? "]" : " ]";
 }
 
 function* printObject(
   entries: Iterable<readonly [string, Json]>,
   indent: string,
 ): Generator<string> {
-  const deeper = `${indent}  `;
-  let first = true;
+  const memberIndent = `${indent}  `;
+
+  let isEmpty = true;
   for (const [key, value] of entries) {
-    yield* escaped(`${first ? "{" : ","}${deeper}`, JSON.stringify(key), " : ");
-    first = false;
-    yield* printJson(value, deeper);
+    const separator = isEmpty ? "{" : ",";
+    isEmpty = false;
+    yield* escaped(`${separator}${memberIndent}`, JSON.stringify(key), " : ");
+    yield* printJson(value, memberIndent);
   }
-  yield first ? "{ }" : `${indent}}`;
+
+  yield isEmpty ? "{ }" : `${indent}}`;
 }

@@ -2,6 +2,9 @@
  * The metrics of this server, with Apache ZooKeeper's names and types (ServerMetrics,
  * ZooKeeperServer.registerMetrics). mntr, the AdminServer's monitor and the Prometheus endpoint all
  * print this list. Metrics that are not measured here are omitted rather than reported as 0.
+ *
+ * Nothing is measured in this file: it gives names to the server's counters when they are asked
+ * for.
  */
 
 import { OpCode } from "../../common/protocol/opcodes.ts";
@@ -9,6 +12,7 @@ import type { ReadonlyCounters } from "../../common/telemetry/counters.ts";
 import { BOUNDS_MS, type Distribution } from "../../common/telemetry/series.ts";
 import type { ServerView } from "./view.ts";
 
+/** Prometheus labels, which tell apart the series of one metric. */
 export type Labels = Readonly<Record<string, string>>;
 
 interface Named {
@@ -16,6 +20,7 @@ interface Named {
   readonly labels?: Labels;
 }
 
+/** A single number: a gauge can go up and down, a counter only grows. */
 export interface NumberMetric extends Named {
   readonly type: "gauge" | "counter";
   readonly value: number;
@@ -23,7 +28,7 @@ export interface NumberMetric extends Named {
   readonly isDouble?: true;
 }
 
-/** In the unit given by the name, otherwise in ms. */
+/** A distribution of values. Their unit is in the name; if the name has none, it is ms. */
 export interface SummaryMetric extends Named {
   readonly type: "summary";
   readonly series: Series;
@@ -31,16 +36,20 @@ export interface SummaryMetric extends Named {
   readonly quantiles: readonly number[];
 }
 
-interface HistogramMetric extends Named {
+/** Numbers of durations by bucket. Only the Prometheus endpoint has histograms. */
+export interface HistogramMetric extends Named {
   readonly type: "histogram";
-  /** One element more than `boundsSeconds`: the last one counts all larger values. */
+  /** The upper bound of each bucket, in ascending order. */
   readonly boundsSeconds: readonly number[];
+  /** Values per bucket, with one more element than `boundsSeconds` for all larger values. */
   readonly counts: ArrayLike<number>;
   readonly sumSeconds: number;
 }
 
+/** A metric of any of Prometheus's four types. */
 export type Metric = NumberMetric | SummaryMetric | HistogramMetric;
 
+/** What a summary reads of a distribution. */
 type Series = Pick<
   ReadonlyCounters<Distribution>,
   "count" | "sum" | "min" | "max" | "average" | "quantile"
@@ -49,7 +58,10 @@ type Series = Pick<
 const MEDIAN = [0.5];
 const QUANTILES = [0.5, 0.9, 0.99];
 
-/** Metrics of the tree and of the role exist only while clients are served. */
+/**
+ * The metrics that all outputs share. Those of the tree and the role exist only while clients are
+ * served.
+ */
 export function metricsOf(view: ServerView): (NumberMetric | SummaryMetric)[] {
   const gauges = view.mode() === null ? [] : [...serverGauges(view), ...ensembleGauges(view)];
   return [...gauges, ...countersOf(view), ...summariesOf(view)];
@@ -59,6 +71,7 @@ function counter(name: string, value: number): NumberMetric {
   return { type: "counter", name, value };
 }
 
+/** Creates a gauge. */
 export function gauge(name: string, value: number, labels?: Labels): NumberMetric {
   return labels === undefined
     ? { type: "gauge", name, value }
@@ -68,6 +81,7 @@ export function gauge(name: string, value: number, labels?: Labels): NumberMetri
 function serverGauges(view: ServerView): NumberMetric[] {
   const { counters, host } = view;
   const clientMemory = view.clientMemory.now();
+
   return [
     gauge("ephemerals_count", view.ephemeralCount()),
     gauge("num_alive_connections", view.connectionCount()),
@@ -89,7 +103,7 @@ function serverGauges(view: ServerView): NumberMetric[] {
     gauge("min_client_response_size", counters.responseSize.min),
     gauge("max_client_response_size", counters.responseSize.max),
     gauge("auth_failed_count", counters.authFailed),
-    // Not Apache's.
+    // Apache does not have the following.
     gauge("client_memory_bytes", clientMemory.totalBytes),
     gauge("client_memory_largest_bytes", clientMemory.largestBytes),
     gauge("client_memory_limit_bytes", view.clientMemory.limitBytes),
@@ -99,14 +113,18 @@ function serverGauges(view: ServerView): NumberMetric[] {
 /** Metrics of a role disappear when the role ends, so `leader_uptime` identifies the leader. */
 function ensembleGauges(view: ServerView): NumberMetric[] {
   if (view.config.standalone) return [];
+
   const quorumSize = gauge("quorum_size", view.quorumSize());
   const leader = view.leader();
+
+  // A follower may serve observers in place of the leader.
   if (leader === null) {
     const observers = view.observers();
     return observers === null
       ? [quorumSize]
       : [quorumSize, gauge("synced_observers", observers.length)];
   }
+
   const { proposalSize } = view.counters;
   return [
     quorumSize,
@@ -148,7 +166,7 @@ function countersOf({ counters, config }: ServerView): NumberMetric[] {
     counter("looking_count", counters.elections),
     counter("diff_count", counters.diffsSent),
     counter("snap_count", counters.snapsSent),
-    // Not in Apache: steps of the chart interpreter, about 0 per request.
+    // Apache does not have this: steps of the statechart interpreter, which requests should bypass.
     counter("chart_steps", counters.chartSteps),
   ];
 }
@@ -160,18 +178,19 @@ function summariesOf({ counters, config }: ServerView): SummaryMetric[] {
     series,
     quantiles,
   });
-  const own = config.standalone ? 0 : counters.updateLatency.count;
+
+  // The writes of this server's own clients, as opposed to those that came through other servers.
+  const localWrites = config.standalone ? 0 : counters.updateLatency.count;
+  const otherWrites = Math.max(0, counters.txnsApplied - localWrites);
+
   return [
     summary("readlatency", counters.readLatency),
     summary("updatelatency", counters.updateLatency),
     summary("propagation_latency", counters.propagationMs),
     summary("proposal_latency", counters.proposalMs),
     summary("quorum_ack_latency", counters.quorumAckMs),
-    summary("local_write_committed_time_ms", withinOneStep(own)),
-    summary(
-      "server_write_committed_time_ms",
-      withinOneStep(Math.max(0, counters.txnsApplied - own)),
-    ),
+    summary("local_write_committed_time_ms", zeroDurations(localWrites)),
+    summary("server_write_committed_time_ms", zeroDurations(otherWrites)),
     summary("fsynctime", counters.fsyncMs, MEDIAN),
     // A group of txns is written and synced in one operation.
     summary("sync_processor_queue_flush_time_ms", counters.fsyncMs),
@@ -182,7 +201,7 @@ function summariesOf({ counters, config }: ServerView): SummaryMetric[] {
     summary("snapshottime", counters.snapshotMs, MEDIAN),
     summary("dbinittime", counters.recoveryMs, MEDIAN),
     summary("election_time", counters.electionMs, MEDIAN),
-    // Both end when this server serves.
+    // An election is timed until this server serves again, so the two are the same.
     summary("unavailable_time", counters.electionMs, MEDIAN),
     ...["created", "deleted", "changed", "children"].map((event, at) =>
       summary(`node_${event}_watch_count`, counters.watchersReached[at]!, MEDIAN),
@@ -196,10 +215,10 @@ function summariesOf({ counters, config }: ServerView): SummaryMetric[] {
 }
 
 /**
- * Time from a commit to its application. Both happen in the same step, so it is always below a
- * millisecond.
+ * A series of `count` durations of 0 ms, for the time from a commit until its txn is applied. The
+ * server does both while it processes one input, so that time is always below a millisecond.
  */
-function withinOneStep(count: number): Series {
+function zeroDurations(count: number): Series {
   return {
     count,
     sum: 0,
@@ -210,8 +229,7 @@ function withinOneStep(count: number): Series {
   };
 }
 
-// Metrics that Apache ZooKeeper does not have: latency by operation, the state of each chart, and
-// the lag of each learner.
+// The metrics below exist only at the Prometheus endpoint, and Apache ZooKeeper does not have them.
 
 const BOUNDS_SECONDS = BOUNDS_MS.map((ms) => ms / 1000);
 
@@ -221,16 +239,22 @@ export function* exportedMetrics(view: ServerView): Generator<Metric> {
   yield* operationTimes(view);
   yield* chartStates(view);
   yield* learnerLags(view);
+
+  // The health of the disk and of the leader, as this server sees it.
   yield gauge("zoetrope_disk_full", view.diskIsFull() ? 1 : 0);
   const { isDiskStalled, doubtsLeader, isConstrained } = view.suspicion();
   yield gauge("zoetrope_disk_stalled", Number(isDiskStalled));
   yield gauge("zoetrope_leader_suspected", Number(doubtsLeader));
   yield gauge("zoetrope_election_constrained", Number(isConstrained));
   yield gauge("zoetrope_unreachable_voters", view.unreachable().length);
+
+  // Damaged files: their repair from other servers, and the scrubber that looks for them.
   yield gauge("zoetrope_damaged", Number(view.damage() !== null));
   yield counter("zoetrope_repairs", view.counters.repairs);
   yield counter("zoetrope_scrub_rounds", view.counters.scrubRounds);
   yield counter("zoetrope_scrub_findings", view.counters.scrubFindings);
+
+  // Leader changes that heartbeats have caused.
   yield counter("zoetrope_leader_suspicions", view.counters.leaderSuspicions);
   yield counter("zoetrope_leader_desertions", view.counters.leadersAbandoned);
   yield counter("zoetrope_leader_appointments", view.counters.leaderAppointments);
@@ -241,6 +265,7 @@ function* operationTimes({ counters: { operations } }: ServerView): Generator<Me
   for (const [operation, opCode] of Object.entries(OpCode)) {
     const times = operations.of(opCode);
     if (times === undefined) continue;
+
     yield {
       type: "histogram",
       name: "zoetrope_request_seconds",
@@ -252,18 +277,22 @@ function* operationTimes({ counters: { operations } }: ServerView): Generator<Me
   }
 }
 
-/** One series with value 1 for the present state of each chart. */
+/**
+ * For each statechart of the server, a series with the value 1 whose label is the current state.
+ */
 function* chartStates(view: ServerView): Generator<Metric> {
   for (const { name, state } of view.charts()) {
     yield gauge("zoetrope_chart_state", 1, { chart: name, state });
   }
 }
 
+/** On a leader: how far each learner is behind, in txns, seconds and bytes. */
 function* learnerLags(view: ServerView): Generator<Metric> {
   const learners = view.leader()?.synced ?? [];
   const nowMs = view.monotonicMs();
   const lag = (name: string, value: (learner: (typeof learners)[number]) => number): Metric[] =>
     learners.map((learner) => gauge(name, value(learner), { learner: String(learner.id) }));
+
   yield* lag("zoetrope_learner_unacked_txns", ({ unackedTxns }) => unackedTxns);
   yield* lag("zoetrope_learner_lag_seconds", ({ unackedSinceMs: since }) =>
     since === null ? 0 : (nowMs - since) / 1000,

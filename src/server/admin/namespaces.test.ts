@@ -17,11 +17,13 @@ test("write sizes are counted by the first element of the path", async () => {
   });
   ensemble.start();
   expect(await ensemble.until(() => ensemble.serving().length === 1, 5000)).toBe(true);
+
   const zk = ensemble.client();
   await ensemble.get(zk.create("/app", "12345"));
   await ensemble.get(zk.create("/app/node", "1"));
   await ensemble.get(zk.create("/application"));
   await ensemble.get(zk.delete("/app/node"));
+
   const { server } = ensemble.server(1);
   const lines = new FourLetterWords(server!).answer("mntr", Buffer.alloc(0))!.split("\n");
   const found = lines.filter((line) => /^zk_(cnt|sum)_.*_per_namespace/.test(line));
@@ -31,6 +33,7 @@ test("write sizes are counted by the first element of the path", async () => {
     "zk_cnt_application_write_per_namespace\t1",
     "zk_sum_application_write_per_namespace\t12",
   ]);
+
   expect([...exposition(metricsOf(server!.view))]).toContain(
     'write_per_namespace_count{key="application",} 1.0\n',
   );

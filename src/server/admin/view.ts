@@ -1,7 +1,11 @@
 /**
- * What operator commands can read of a server (ServerView) and do to it (ServerActions). The view
- * is read-only and computed on demand, so a command that receives only the view cannot change
- * anything.
+ * The interface between a server and the operator's commands, metrics and health probes: what they
+ * can read (ServerView) and what they can do (ServerActions). src/server/server-view.ts implements
+ * both. The view is read-only and computed on demand, so a command that receives only the view
+ * cannot change anything.
+ *
+ * A "chart" is one of the statecharts that run the server's protocol, and a "step" is one of its
+ * transitions. A "learner" is a follower or an observer.
  */
 
 import type { TransferContext } from "../../../spec/ensemble/leadership-transfer.machine.ts";
@@ -22,44 +26,65 @@ import type { LeaderView, SyncedLearnerView } from "../replication/leader/leader
 /** The values of srvr's `Mode:` line. */
 export type ServingMode = "standalone" | "leader" | "follower" | "observer" | "read-only";
 
+/** Everything that operators can read of a running server. */
 export interface ServerView {
   readonly config: ServerConfig;
   readonly counters: ReadonlyCounters<ServerCounters>;
   readonly host: HostFacts;
+
   /** null while the server does not serve clients (looking, synchronizing, recovering). */
   mode(): ServingMode | null;
+
   /**
-   * State in QuorumPeer's words: `leading - broadcast`, `following - synchronization`, `looking`.
-   * Only in ensembles.
+   * The server's state in the words of Apache's QuorumPeer: `leading - broadcast`, `following -
+   * synchronization`, `looking`. Only in ensembles.
    */
   peerState(): string;
+
+  /** The chart of the server's role: looking, following, observing, leading or standalone. */
   peerChart(): ChartView;
+
   /** The rules by which clients log in. */
   readonly authentication: Pick<Authentication, "prove" | "admits" | "enforcedSchemes">;
+
   /** Whether the disk is full and writes are waiting. */
   diskIsFull(): boolean;
+
   /**
-   * What is wrong with this server's history, until it has been repaired (decision 14); otherwise
-   * null.
+   * What is wrong with this server's files, until other servers have repaired them; otherwise null.
    */
   damage(): string | null;
-  /** Lasting faults under which the server goes on, as sentences. */
+
+  /** Lasting faults that do not stop the server, as sentences for the operator. */
   troubles(): readonly string[];
-  /** What the suspicion chart says (decision 13). A full disk stalls too. */
+
+  /** What the failure detector has concluded from heartbeats and from the disk's response times. */
   suspicion(): {
+    /** The disk is full or hangs. */
     readonly hasDiskFailed: boolean;
+    /** The disk is slow, full or hangs. */
     readonly isDiskStalled: boolean;
+    /** This server suspects that its leader has failed. */
     readonly doubtsLeader: boolean;
+    /** Nobody can lead until the server with the newest txns reaches a quorum. */
     readonly isConstrained: boolean;
+    /** Ids of the servers that have no history, and therefore no vote. */
     readonly withoutHistory: readonly number[];
   };
-  /** The charts of the server itself, with their present states. */
+
+  /** The charts of the server itself, with their current states. */
+
   charts(): Iterable<{ readonly name: string; readonly state: string }>;
-  /** Number of steps of all charts since the start, and the latest ones, oldest first. */
-  chartSteps(): { readonly written: number; readonly lines: readonly TracedStep[] };
+
   /**
-   * The running charts with their content. `stepped` is called for each of their steps until `end`
-   * is called.
+   * The number of steps that all charts have taken since the start, and the latest steps, oldest
+   * first.
+   */
+  chartSteps(): { readonly written: number; readonly lines: readonly TracedStep[] };
+
+  /**
+   * Subscribes to the charts. It returns the running charts with their content, and calls `stepped`
+   * for each of their steps until `end` is called.
    */
   watchCharts(stepped: ChartWatcher): {
     readonly running: readonly {
@@ -69,62 +94,91 @@ export interface ServerView {
     }[];
     end(): void;
   };
+
   /**
-   * Number of messages of elections and synchronizations since the start, and those after the given
-   * number, oldest first, as far as they are kept. All, if the number is from before a restart.
+   * The messages of elections and synchronizations. `written` is their number since the start.
+   * `messages` are those after the first `after`, oldest first, as far as they are still kept. If
+   * `after` is from before a restart, all kept messages are returned.
    */
   messages(after: number): {
     readonly written: number;
     readonly messages: readonly ServerMessage[];
   };
-  /** Present time in monotonic ms and in ms since 1970. */
+
+  /** The current time on the monotonic clock. */
   monotonicMs(): number;
+
+  /** The current time in ms since 1970. */
   wallMs(): number;
+
+  /** The zxid of the last txn that was applied to the tree. */
   lastProcessedZxid(): Zxid;
+
   /**
-   * The same, but at least the beginning of a leader's epoch, as Apache's commands show it
-   * (Leader.startZkServer).
+   * The zxid that Apache's commands show. It is `lastProcessedZxid`, except that a leader shows at
+   * least the beginning of its own epoch (Leader.startZkServer).
    */
   shownZxid(): Zxid;
+
   /** Number of nodes as counted by Apache: the root counts twice, so a new tree has 5. */
   nodeCount(): number;
+
   /** Number of all ephemeral znodes. */
   ephemeralCount(): number;
+
   /** Total size of paths and data in bytes. */
   approximateDataSize(): number;
+
   /** Digests of the tree at every 128th zxid, oldest first, as two 32-bit halves. */
   digestHistory(): Iterable<{ readonly zxid: Zxid; readonly hi: number; readonly lo: number }>;
+
   /** Sessions that own ephemeral znodes, with their paths. */
   ephemerals(): Iterable<readonly [SessionId, Iterable<string>]>;
+
   /** All client connections of this server, including those without a session. */
   connections(): Iterable<ConnectionView>;
   connectionCount(): number;
+
   readonly clientMemory: ClientMemoryView;
   readonly sessions: SessionsView;
   readonly watches: WatchesView;
+
   /** Text of /zookeeper/config; "" on a standalone server. */
   ensembleConfigText(): string;
-  /** Number of voters in the present configuration; 0 on a standalone server. */
+
+  /** Number of voters in the current configuration; 0 on a standalone server. */
   quorumSize(): number;
+
   /** null unless this server is the leader. */
   leader(): LeaderView | null;
+
   /** Observers that learn from this server; null if it accepts none. */
   observers(): readonly SyncedLearnerView[] | null;
-  /** Members in the present configuration; none on a standalone server. */
+
+  /** Members in the current configuration; none on a standalone server. */
   members(): readonly ServerSpec[];
+
   /**
-   * Where this server listens for clients without TLS; `host` is null for all addresses. null: it
-   * does not.
+   * Where this server listens for clients without TLS; null if it does not. `host` is null if it
+   * listens on all addresses.
    */
   clientAddress(): { readonly host: string | null; readonly port: number } | null;
+
   /** Voters that this server has no connection to. */
   unreachable(): readonly ServerSpec[];
-  /** The leader that this server follows, or itself; null while there is none, and standalone. */
+
+  /**
+   * The leader that this server follows, or itself; null without a leader, and on a standalone
+   * server.
+   */
   leaderId(): ServerId | null;
-  /** The latest order to transfer the leadership. */
+
+  /** The state of the latest request to transfer the leadership to another server. */
   leadershipTransfer(): LeadershipTransferView;
+
   /** For an observer, the id of the server it learns from; null otherwise. */
   observedServerId(): number | null;
+
   /**
    * The mask of ZooTrace. It has no effect here, and is kept so that `gtmk` returns what `stmk` has
    * set.
@@ -132,6 +186,7 @@ export interface ServerView {
   traceMask(): bigint;
 }
 
+/** A leadership transfer: the chosen successor, why it was refused, and who was elected. */
 export interface LeadershipTransferView
   extends Pick<TransferContext, "successor" | "refusal" | "elected"> {
   readonly isUnderWay: boolean;
@@ -141,10 +196,14 @@ export interface LeadershipTransferView
 export interface ServerActions {
   /** Resets latency, packet and size statistics. */
   resetStatistics(): void;
+
   /** Resets the statistics of each client connection. */
   resetConnectionStatistics(): void;
+
   /** Resets the statistics of each learner. */
   resetLearnerStatistics(): void;
+
+  /** Sets what `ServerView.traceMask` returns. */
   setTraceMask(mask: bigint): void;
 }
 
@@ -156,7 +215,7 @@ export interface OperatedServer {
 
 /** State of a chart. */
 interface ChartView {
-  /** `following.synchronization.awaitingPlan`; "" before the start. */
+  /** A path such as `following.synchronization.awaitingPlan`; "" before the start. */
   readonly state: string;
   /** The chart's description of this state. */
   readonly description: string;
@@ -166,10 +225,12 @@ interface ChartView {
   readonly done: boolean;
 }
 
+/** One client connection. */
 export interface ConnectionView {
   readonly remote: RemoteAddress;
   /** 0n until the session is established. */
   readonly sessionId: SessionId;
+  /** The session's timeout. */
   readonly timeoutMs: number;
   readonly counters: ReadonlyCounters<ConnectionCounters>;
   /** False while reading is paused. */
@@ -178,49 +239,65 @@ export interface ConnectionView {
   readonly writing: boolean;
 }
 
-/** zoetrope.clientMemory, in bytes. */
+/** The memory that the server holds on behalf of its clients, in bytes. */
 interface ClientMemoryView {
-  /** zoetrope.clientMemory. */
+  /** The setting zoetrope.clientMemory. */
   readonly limitBytes: number;
-  /** Of all clients together, and of the one that has most. */
+
+  /** The memory of all clients together, and of the client that has the most. */
   now(): { readonly totalBytes: number; readonly largestBytes: number };
+
+  /** The memory of one client. */
   of(connection: ConnectionView): number;
 }
 
+/** The sessions that this server knows. */
 export interface SessionsView {
-  /** Number of local sessions. */
+  /** Number of local sessions, which only this server knows. */
   localCount(): number;
+
   /** Committed sessions with their timeouts in ms. */
   all(): Iterable<readonly [SessionId, number]>;
+
+  /** Number of committed sessions. */
   count(): number;
-  /** Buckets of the expiry queue, earliest first, in monotonic ms; null on learners. */
+
+  /** Sessions grouped by the monotonic time of their expiry, earliest first; null on learners. */
   buckets(): Iterable<{
     readonly expiresAtMs: number;
     readonly sessions: Iterable<SessionId>;
   }> | null;
 }
 
-/** `data…`: watches set by getData and exists, which are listed by wchs, wchc and wchp. */
+/** The watches on this server. Data watches are those that getData, exists and addWatch set. */
 export interface WatchesView {
   /** Number of data and child watches. */
   watchCount(): number;
+
   dataWatchCount(): number;
+
+  // The numbers of sessions and of paths that have data watches.
   dataWatchingSessions(): number;
   dataWatchedPaths(): number;
+
+  // Both lists are computed while they are read.
   dataWatchesByPath(): Iterable<readonly [string, Iterable<SessionId>]>;
   dataWatchesBySession(): Iterable<readonly [SessionId, Iterable<string>]>;
 }
 
 /** Information about the machine, provided by the host. */
 export interface HostFacts {
-  /** The lines of `envi` after the version. */
+  /** The keys and values that `envi` prints after the version. */
   environment(): Iterable<readonly [string, string]>;
+
   /** The latest snapshot on disk; null if there is none. */
   lastSnapshot(): { readonly zxid: Zxid; readonly takenAtMs: number } | null;
+
   /** Total size of the files in `version-2` below dataDir and dataLogDir, in bytes. */
   dataDirSize(): number;
   logDirSize(): number;
-  /** -1 if the platform does not provide it. */
+
+  /** Numbers of file descriptors; -1 if the platform does not provide them. */
   openFileDescriptors(): number;
   maxFileDescriptors(): number;
 }

@@ -1,11 +1,19 @@
-/** Commands about this server's role in the ensemble, its health, and the digests of its tree. */
+/**
+ * The operator's commands about this server's role in the ensemble, its health, and the digests of
+ * its tree. Their names and answers are Apache ZooKeeper's.
+ *
+ * Each command computes a record in `run`, which `text` formats for the four-letter `word` and
+ * `json` for the AdminServer.
+ */
 import { counterOf, epochOf, formatZxid } from "../../../../spec/vocabulary.ts";
 import { bracketed, endpointsOf, type ServerSpec } from "../../config/ensemble/server-address.ts";
-import { CommandError, order, question } from "../command.ts";
+import { DIGEST_VERSION } from "../../tree/digest.ts";
+import { CommandError, mutation, query } from "../command.ts";
 import { type Json, type JsonObject, Members } from "../json.ts";
 import type { ServerView } from "../view.ts";
 
-const ruok = question({
+/** "Are you ok?" The word shows only that the process runs, not that it serves clients. */
+const ruok = query({
   names: ["ruok"],
   word: "ruok",
   whileNotServing: "words",
@@ -13,17 +21,21 @@ const ruok = question({
   text: () => "imok",
 });
 
-const isro = question({
+/** Whether the server is in read-only mode. The word answers "null" while no clients are served. */
+const isro = query({
   names: ["is_read_only", "isro"],
   word: "isro",
   whileNotServing: "words",
   run: (view) => view.mode(),
-  text: (mode) => (mode === null ? "null" : mode === "read-only" ? "ro" : "rw"),
+  text: (mode) => {
+    if (mode === null) return "null";
+    return mode === "read-only" ? "ro" : "rw";
+  },
   json: (mode) => ({ read_only: mode === "read-only" }),
 });
 
-/** Digests of the tree at every 128th zxid, as signed 64-bit integers. */
-const hash = question({
+/** Digests of the tree at every 128th zxid, as signed 64-bit integers, for comparing servers. */
+const hash = query({
   names: ["hash"],
   word: "hash",
   run: (view) =>
@@ -38,13 +50,12 @@ const hash = question({
   }),
 });
 
-/** The value of DigestCalculator.DIGEST_VERSION. */
-const DIGEST_VERSION = 2;
-
-const leader = question({
+/** Which server leads. A standalone server answers with an error. */
+const leader = query({
   names: ["leader", "lead"],
   run: (view) => {
     if (view.config.standalone) throw new CommandError("server is not initialized");
+
     const id = view.leaderId();
     return {
       isLeader: id === view.config.serverId,
@@ -58,20 +69,21 @@ const leader = question({
   }),
 });
 
-const observers = question({
+/** The observers that learn from this server, with their traffic. */
+const observers = query({
   names: ["observers", "obsr"],
   run: (view) => ({
     learners: view.observers() ?? [],
-    toWallMs: view.wallMs() - view.monotonicMs(),
+    monotonicToWallMs: view.wallMs() - view.monotonicMs(),
     lastZxid: view.lastProcessedZxid(),
   }),
-  json: ({ learners, toWallMs, lastZxid }) => ({
+  json: ({ learners, monotonicToWallMs, lastZxid }) => ({
     synced_observers: learners.length,
     observers: learners.map((learner) => ({
       remote_socket_address: `/${learner.from}`,
       sid: learner.id,
-      established: Math.round(learner.connectedAtMs + toWallMs),
-      // All packets of a turn are sent with one write, so there is no queue of packets.
+      established: Math.round(learner.connectedAtMs + monotonicToWallMs),
+      // All packets of a turn of the event loop are sent with one write, so none is ever queued.
       queued_packets: 0,
       queued_packets_size: learner.unsentBytes,
       packets_received: learner.traffic.received,
@@ -82,17 +94,20 @@ const observers = question({
   }),
 });
 
-const orst = order({
+/** Resets the counters that `observers` shows. */
+const orst = mutation({
   names: ["observer_connection_stat_reset", "orst"],
-  run: (acts) => acts.resetLearnerStatistics(),
+  run: (actions) => actions.resetLearnerStatistics(),
 });
 
-const votingView = question({
+/** The voting members of the current configuration, with their addresses. */
+const votingView = query({
   names: ["voting_view"],
   run: (view) =>
     view
       .members()
-      .flatMap((server) => (server.kind === "participant" ? [withClient(server, view)] : [])),
+      .filter((server) => server.kind === "participant")
+      .map((server) => withClientAddress(server, view)),
   json: (voters) => ({
     current_config: new Members(voters.map((voter) => [String(voter.id), memberJson(voter)])),
   }),
@@ -101,10 +116,9 @@ const votingView = question({
 /**
  * Adds this server's own client address, which may come from clientPort instead of the server line.
  */
-function withClient(server: ServerSpec, view: ServerView): ServerSpec {
-  return server.id === view.config.serverId
-    ? { ...server, client: view.clientAddress() ?? server.client }
-    : server;
+function withClientAddress(server: ServerSpec, view: ServerView): ServerSpec {
+  if (server.id !== view.config.serverId) return server;
+  return { ...server, client: view.clientAddress() ?? server.client };
 }
 
 function memberJson(server: ServerSpec): Json {
@@ -122,23 +136,25 @@ function memberJson(server: ServerSpec): Json {
   };
 }
 
-const zabstate = question({
+/** This server's addresses, its last zxid, and its phase of Zab. */
+const zabstate = query({
   names: ["zabstate"],
   whileNotServing: "all",
   run: (view) => {
     const own = view.members().find((server) => server.id === view.config.serverId);
-    return view.config.standalone || view.mode() === null || own === undefined
-      ? null
-      : { view, own };
+    const isServingMember = !view.config.standalone && view.mode() !== null && own !== undefined;
+    return isServingMember ? { view, own } : null;
   },
   json: (member) =>
     member === null ? { voting: false, zabstate: "" } : zabJson(member.view, member.own),
 });
 
+/** @param own this server's entry in the configuration */
 function zabJson(view: ServerView, own: ServerSpec): JsonObject {
   const { config } = view;
   const zxid = view.shownZxid();
   const client = view.clientAddress();
+
   return {
     myid: config.serverId,
     is_leader: view.leaderId() === config.serverId,
@@ -149,6 +165,7 @@ function zabJson(view: ServerView, own: ServerSpec): JsonObject {
     last_zxid: formatZxid(zxid),
     zab_epoch: epochOf(zxid),
     zab_counter: counterOf(zxid),
+    // The phase, which is the second part of "leading - broadcast".
     zabstate: view.peerState().split(" - ")[1] ?? "",
   };
 }
@@ -170,4 +187,5 @@ function addressJson(host: string, port: number): JsonObject {
   };
 }
 
+/** The commands of this file, for the list of all commands. */
 export const ENSEMBLE_COMMANDS = [ruok, isro, hash, leader, observers, orst, votingView, zabstate];

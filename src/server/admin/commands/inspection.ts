@@ -1,10 +1,14 @@
 /**
- * The latest steps of a server's charts, and its load: all that the live page asks for each second,
- * because a request costs more than its answer. Not a command of Apache ZooKeeper.
+ * The two AdminServer commands that feed the live page, which shows the protocol of a running
+ * ensemble in a browser: `charts` lists the latest steps of the server's statecharts, and
+ * `messages` the latest messages between servers. Apache ZooKeeper has neither.
+ *
+ * The page polls every second. Each answer includes everything else that the page needs, such as
+ * the server's load, because another request would cost more than the longer answer.
  */
 import type { TracedStep } from "../../../common/charts/chart-trace.ts";
 import type { ServerMessage } from "../../../common/telemetry/message-log.ts";
-import { question } from "../command.ts";
+import { query } from "../command.ts";
 import { Double, type Json } from "../json.ts";
 
 /**
@@ -12,53 +16,44 @@ import { Double, type Json } from "../json.ts";
  * them. A client that passes the last answer's `steps_written` misses nothing, unless the server's
  * buffer overflowed in between.
  */
-const charts = question({
+const charts = query({
   names: ["charts"],
   whileNotServing: "all",
   run: (view, args) => {
     const after = Number(args("after") ?? 0);
     const { written, lines } = view.chartSteps();
-    // A larger number was received before the last restart of this server.
-    const fresh =
-      after > written ? lines : lines.slice(Math.max(0, lines.length - (written - after)));
-    return { view, written, fresh };
+
+    // The buffer has only the latest steps. If `after` is beyond all steps, the client got that
+    // number before this server restarted, and has seen none of them.
+    const firstUnseen = after > written ? 0 : Math.max(0, lines.length - (written - after));
+    return { view, written, unseen: lines.slice(firstUnseen) };
   },
-  json: ({ view, written, fresh }) => ({
+  json: ({ view, written, unseen }) => ({
     server: view.config.serverId,
     mode: view.mode(),
     leader: view.leaderId(),
     last_zxid: view.lastProcessedZxid(),
-    monotonic_ms: Math.round(view.monotonicMs() * 10) / 10,
+    monotonic_ms: roundToTenths(view.monotonicMs()),
     packets_received: view.counters.packetsReceived,
     avg_latency: new Double(view.counters.latency.average()),
     members: view.members().map(({ id, host, kind }) => ({ id, host, kind })),
     steps_written: written,
-    steps: fresh.map(stepJson),
+    steps: unseen.map(stepJson),
   }),
 });
 
-/** An array instead of an object, since there can be a thousand of them. */
+/** A step is an array instead of an object, since an answer can have a thousand of them. */
 function stepJson({ atMs, chart, from, event, to, reason }: TracedStep): Json {
-  return [
-    Math.round(atMs * 10) / 10,
-    chart,
-    from,
-    event,
-    to,
-    ...(typeof reason === "string" ? [reason] : []),
-  ];
+  const step = [roundToTenths(atMs), chart, from, event, to];
+  return typeof reason === "string" ? [...step, reason] : step;
 }
-
-export const CHART_COMMANDS = [charts];
-
-// The messages between servers, for the live page. Not a command of Apache ZooKeeper.
 
 /**
  * `?after=N`: messages of elections and synchronizations after the Nth since the start, oldest
  * first. Proposals, acks and commits are not recorded; the difference between two answers of a
  * leader shows how many there were.
  */
-const messages = question({
+const messages = query({
   names: ["messages"],
   whileNotServing: "all",
   run: (view, args) => ({ view, ...view.messages(Number(args("after") ?? 0)) }),
@@ -66,7 +61,7 @@ const messages = question({
     const leader = view.leader();
     return {
       server: view.config.serverId,
-      monotonic_ms: tenths(view.monotonicMs()),
+      monotonic_ms: roundToTenths(view.monotonicMs()),
       messages_written: written,
       messages: messages.map(messageJson),
       last_proposed: leader?.lastProposed ?? null,
@@ -82,11 +77,12 @@ const messages = question({
 });
 
 function messageJson({ atMs, sent, peer, name, zxid, count }: ServerMessage): Json {
-  return [tenths(atMs), sent ? "to" : "from", peer, name, zxid, count];
+  return [roundToTenths(atMs), sent ? "to" : "from", peer, name, zxid, count];
 }
 
-function tenths(ms: number): number {
+function roundToTenths(ms: number): number {
   return Math.round(ms * 10) / 10;
 }
 
-export const MESSAGE_COMMANDS = [messages];
+/** The commands of this file, for the list of all commands. */
+export const INSPECTION_COMMANDS = [charts, messages];

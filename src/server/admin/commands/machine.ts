@@ -1,42 +1,49 @@
 /**
- * Configuration and environment of a server: conf, envi, dirs, its settings file, its latest
- * snapshot, the trace mask.
+ * The operator's commands about a server's configuration and the machine that it runs on: settings,
+ * environment, data directories, latest snapshot, and trace mask. Their names and answers are
+ * Apache ZooKeeper's.
+ *
+ * Each command computes a record in `run`, which `text` formats for the four-letter `word` and
+ * `json` for the AdminServer.
  */
 
 import { FULL_VERSION } from "../../../common/version.ts";
 import { ruleFor } from "../../config/keys/config-keys.ts";
 import { parseProperties } from "../../config/properties.ts";
-import { CommandError, order, question } from "../command.ts";
+import { CommandError, mutation, query } from "../command.ts";
 import type { JsonObject } from "../json.ts";
 import type { ServerView } from "../view.ts";
 
 /**
- * Keys of `conf` with their JSON names; null if only the four-letter word has the key
- * (ZooKeeperServerConf).
+ * A setting as `conf` shows it (ZooKeeperServerConf): its key in the text, its key in JSON (null if
+ * only the text has it), and its value.
  */
-type Setting = readonly [word: string, json: string | null, value: string | number];
+type Setting = readonly [textKey: string, jsonKey: string | null, value: string | number];
 
-const conf = question({
+/** The settings in effect. The text of an ensemble's server also lists the members. */
+const conf = query({
   names: ["configuration", "conf", "config"],
   word: "conf",
   run: (view) => ({
-    settings: settings(view),
+    general: generalSettings(view),
     backlog: view.config.clientPortListenBacklog,
     ensemble: ensembleSettings(view),
     membership: view.ensembleConfigText(),
   }),
-  text: ({ settings: all, ensemble, membership }) => {
-    const lines = [...all, ...ensemble].map(([key, , value]) => `${key}=${value}\n`).join("");
+  text: ({ general, ensemble, membership }) => {
+    const lines = [...general, ...ensemble].map(([key, , value]) => `${key}=${value}\n`).join("");
     return ensemble.length === 0 ? lines : `${lines}membership: \n${membership}`;
   },
-  json: ({ settings: all, backlog }) => {
+  json: ({ general, backlog }) => {
     const json: Record<string, string | number> = {};
-    for (const [, key, value] of all) if (key !== null) json[key] = value;
+    for (const [, key, value] of general) {
+      if (key !== null) json[key] = value;
+    }
     return { ...json, client_port_listen_backlog: backlog };
   },
 });
 
-function settings({ config, host, clientAddress }: ServerView): Setting[] {
+function generalSettings({ config, host, clientAddress }: ServerView): Setting[] {
   return [
     ["clientPort", "client_port", clientAddress()?.port ?? -1],
     ["secureClientPort", null, config.secureClientPort ?? -1],
@@ -56,6 +63,7 @@ function settings({ config, host, clientAddress }: ServerView): Setting[] {
 function ensembleSettings(view: ServerView): Setting[] {
   const { config } = view;
   if (config.standalone) return [];
+
   const own = view.members().find((server) => server.id === config.serverId);
   return [
     ["initLimit", null, config.initLimitTicks],
@@ -68,31 +76,37 @@ function ensembleSettings(view: ServerView): Setting[] {
 }
 
 /**
- * Only on standalone servers, as in Apache. Passwords are masked, because the command needs no
- * authentication.
+ * The configuration file as it was at the start. As in Apache, only a standalone server shows it.
+ * Passwords are masked, because the command needs no authentication.
  */
-const icfg = question({
+const icfg = query({
   names: ["initial_configuration", "icfg"],
   run: ({ config }) => (config.standalone ? withoutSecrets(config.text) : null),
   json: (text) => ({ initial_configuration: text }),
 });
 
 /**
- * The settings as the server has read them. Comments, misspelled keys and stray words may be
- * passwords too.
+ * Rewrites a configuration file so that it shows only values that are known to be public. Comments,
+ * misspelled keys and stray words may be passwords too, so they are left out or masked.
  */
 function withoutSecrets(text: string): string {
   const lines = parseProperties(text).map(({ key, value }) => {
     const rule = ruleFor(key);
-    if (rule === undefined && value === "") return "";
-    const isPublic = rule?.secret === false || /^server\.\d+$/.test(key);
-    // A backslash at the end of a line makes the next setting a part of this value.
-    return `${key}=${isPublic && !/password|superdigest/i.test(value) ? value : "********"}\n`;
+    const isStrayWord = rule === undefined && value === "";
+    if (isStrayWord) return "";
+
+    // A backslash at the end of a line makes the next setting a part of this value, so even the
+    // value of a public key may contain a secret.
+    const isPublicKey = rule?.secret === false || /^server\.\d+$/.test(key);
+    const mayContainSecret = /password|superdigest/i.test(value);
+    return `${key}=${isPublicKey && !mayContainSecret ? value : "********"}\n`;
   });
+
   return lines.join("");
 }
 
-const envi = question({
+/** The server's version, and facts about its host. */
+const envi = query({
   names: ["environment", "env", "envi"],
   word: "envi",
   whileNotServing: "all",
@@ -101,14 +115,16 @@ const envi = question({
   json: (entries) => Object.fromEntries(entries),
 });
 
-const sysp = question({
+/** Apache lists Java's system properties. Here they are the facts about the host, sorted by key. */
+const sysp = query({
   names: ["system_properties", "sysp"],
   whileNotServing: "all",
   run: ({ host }) => [...host.environment()].sort(([a], [b]) => (a < b ? -1 : 1)),
   json: (entries) => Object.fromEntries(entries),
 });
 
-const dirs = question({
+/** The sizes of the snapshot directory and of the log directory, in bytes. */
+const dirs = query({
   names: ["dirs"],
   word: "dirs",
   run: ({ host }) => ({ dataDirBytes: host.dataDirSize(), logDirBytes: host.logDirSize() }),
@@ -120,8 +136,8 @@ const dirs = question({
   }),
 });
 
-/** Zxid in hex without 0x, and time in seconds. */
-const lsnp = question({
+/** The latest snapshot: its zxid in hex without 0x, and its time in seconds since 1970. */
+const lsnp = query({
   names: ["last_snapshot", "lsnp"],
   run: ({ host }) => host.lastSnapshot(),
   json: (snapshot) =>
@@ -132,7 +148,8 @@ const lsnp = question({
 
 const maskJson = (mask: bigint): JsonObject => ({ tracemask: mask });
 
-const gtmk = question({
+/** Returns the mask that selects Apache's trace logging. It is stored, but has no effect here. */
+const gtmk = query({
   names: ["get_trace_mask", "gtmk"],
   word: "gtmk",
   whileNotServing: "all",
@@ -141,21 +158,24 @@ const gtmk = question({
   json: maskJson,
 });
 
-const stmk = order({
+/** Sets the mask that `gtmk` returns. */
+const stmk = mutation({
   names: ["set_trace_mask", "stmk"],
   word: "stmk",
   whileNotServing: "all",
-  run: (acts, args) => {
+  run: (actions, args) => {
     const text = args("traceMask") ?? "";
     if (!/^[+-]?\d{1,19}$/.test(text)) {
       throw new CommandError("setTraceMask requires long traceMask argument");
     }
+
     const mask = BigInt(text);
-    acts.setTraceMask(mask);
+    actions.setTraceMask(mask);
     return mask;
   },
   text: String,
   json: maskJson,
 });
 
+/** The commands of this file, for the list of all commands. */
 export const MACHINE_COMMANDS = [conf, icfg, envi, sysp, dirs, lsnp, gtmk, stmk];

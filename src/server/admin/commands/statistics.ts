@@ -1,15 +1,20 @@
 /**
- * srvr, stat and cons, and the commands that reset their counters (ServerStats,
+ * The operator's commands that show traffic statistics (srvr, stat, cons), and those that reset
+ * them (srst, crst). The answers are Apache ZooKeeper's (ServerStats,
  * NIOServerCnxn.dumpConnectionInfo).
+ *
+ * Each command computes a record in `run`, which `text` formats for the four-letter `word` and
+ * `json` for the AdminServer.
  */
 import { formatZxid, type SessionId, type Zxid } from "../../../../spec/vocabulary.ts";
 import type { ReadonlyCounters } from "../../../common/telemetry/counters.ts";
 import type { SizeRange } from "../../../common/telemetry/series.ts";
 import { FULL_VERSION } from "../../../common/version.ts";
 import { bracketed } from "../../config/ensemble/server-address.ts";
-import { order, question } from "../command.ts";
+import { mutation, query } from "../command.ts";
 import {
-  connectionLine,
+  briefConnectionLine,
+  fullConnectionLine,
   interestOps,
   javaDouble,
   lastOperation,
@@ -19,6 +24,7 @@ import {
 import { Double, type Json, type JsonObject } from "../json.ts";
 import type { ConnectionView, ServerView, ServingMode } from "../view.ts";
 
+/** The numbers of the whole server, from which srvr and stat print their answers. */
 interface Statistics {
   readonly version: string;
   readonly mode: ServingMode | null;
@@ -26,12 +32,14 @@ interface Statistics {
   readonly packetsReceived: number;
   readonly packetsSent: number;
   readonly connectionCount: number;
+  /** Requests that have been received but not answered. */
   readonly outstanding: number;
   readonly lastProcessedZxid: Zxid;
   readonly nodeCount: number;
   readonly responseBytes: ReadonlyCounters<SizeRange>;
   /** Only on leaders. */
   readonly proposalBytes: ReadonlyCounters<SizeRange> | null;
+  /** Number of fsyncs that took longer than the threshold for a warning. */
   readonly slowFsyncs: number;
   readonly dataDirBytes: number;
   readonly logDirBytes: number;
@@ -42,6 +50,7 @@ interface Statistics {
 function statistics(view: ServerView): Statistics {
   const { counters, host } = view;
   const mode = view.mode();
+
   return {
     version: FULL_VERSION,
     mode,
@@ -66,24 +75,29 @@ function statistics(view: ServerView): Statistics {
   };
 }
 
-/** The lines of srvr; stat inserts its list of clients after the version. */
+/** The text of srvr and stat. `clients`: the list that stat inserts after the version. */
 function* statisticsText(record: Statistics, clients: Iterable<string>): Generator<string> {
   const { latencyMs, mode, proposalBytes } = record;
+
   const readOnly = mode === "read-only" ? "READ-ONLY mode; serving only read-only clients\n" : "";
-  const proposals =
-    proposalBytes === null
-      ? ""
-      : "Proposal sizes last/min/max: " +
-        `${proposalBytes.last}/${proposalBytes.min}/${proposalBytes.max}\n`;
   yield `Zookeeper version: ${record.version}\n${readOnly}`;
   yield* clients;
-  yield "Latency min/avg/max: " +
-    `${latencyMs.min}/${javaDouble(latencyMs.average)}/${latencyMs.max}\n` +
-    `Received: ${record.packetsReceived}\nSent: ${record.packetsSent}\n` +
-    `Connections: ${record.connectionCount}\n` +
-    `Outstanding: ${record.outstanding}\nZxid: ${formatZxid(record.lastProcessedZxid)}\n` +
-    `Mode: ${mode}\n` +
-    `Node count: ${record.nodeCount}\n${proposals}`;
+
+  const lines = [
+    `Latency min/avg/max: ${latencyMs.min}/${javaDouble(latencyMs.average)}/${latencyMs.max}`,
+    `Received: ${record.packetsReceived}`,
+    `Sent: ${record.packetsSent}`,
+    `Connections: ${record.connectionCount}`,
+    `Outstanding: ${record.outstanding}`,
+    `Zxid: ${formatZxid(record.lastProcessedZxid)}`,
+    `Mode: ${mode}`,
+    `Node count: ${record.nodeCount}`,
+  ];
+  if (proposalBytes !== null) {
+    const { last, min, max } = proposalBytes;
+    lines.push(`Proposal sizes last/min/max: ${last}/${min}/${max}`);
+  }
+  yield `${lines.join("\n")}\n`;
 }
 
 function statisticsJson(record: Statistics): JsonObject {
@@ -121,7 +135,8 @@ function sizesJson({ last, min, max }: ReadonlyCounters<SizeRange>): JsonObject 
   return { last_buffer_size: last, min_buffer_size: min, max_buffer_size: max };
 }
 
-const srvr = question({
+/** The server's mode, last zxid, latency and traffic. */
+const srvr = query({
   names: ["server_stats", "srvr"],
   word: "srvr",
   run: statistics,
@@ -129,52 +144,53 @@ const srvr = question({
   json: statisticsJson,
 });
 
-const stat = question({
+/** Like srvr, with a short line for each client connection. */
+const stat = query({
   names: ["stats", "stat"],
   word: "stat",
   run: (view) => ({ server: statistics(view), connections: view.connections() }),
   text: ({ server, connections }) =>
-    statisticsText(
-      server,
-      connectionLines("Clients:\n", connections, (each) => connectionLine(each, false)),
-    ),
+    statisticsText(server, connectionLines("Clients:\n", connections, briefConnectionLine)),
   json: ({ server, connections }) => ({
     ...statisticsJson(server),
     ...connectionsJson(connections, briefJson),
   }),
 });
 
-const cons = question({
+/** The details of each client connection and its session. */
+const cons = query({
   names: ["connections", "cons"],
   word: "cons",
   run: (view) => ({ connections: view.connections(), memory: view.clientMemory }),
   text: ({ connections, memory }) =>
-    connectionLines("", connections, (each) => connectionLine(each, true, memory.of(each))),
+    connectionLines("", connections, (each) => fullConnectionLine(each, memory.of(each))),
   json: ({ connections, memory }) =>
     connectionsJson(connections, (each) => ({ ...fullJson(each), ...memoryJson(memory.of(each)) })),
 });
 
 function* connectionLines(
-  head: string,
+  heading: string,
   connections: Iterable<ConnectionView>,
-  line: (each: ConnectionView) => string,
+  formatLine: (connection: ConnectionView) => string,
 ): Generator<string> {
-  yield head;
-  for (const connection of connections) yield `${line(connection)}\n`;
+  yield heading;
+  for (const connection of connections) yield `${formatLine(connection)}\n`;
   yield "\n";
 }
 
 function connectionsJson(
   connections: Iterable<ConnectionView>,
-  json: (each: ConnectionView) => Json,
+  toJson: (connection: ConnectionView) => Json,
 ): JsonObject {
-  return { connections: mapped(connections, json), secure_connections: [] };
+  return { connections: mapLazily(connections, toJson), secure_connections: [] };
 }
 
-function* mapped<T>(elements: Iterable<T>, json: (element: T) => Json): Generator<Json> {
-  for (const element of elements) yield json(element);
+/** Converts each element only when it is printed, since there can be very many. */
+function* mapLazily<T>(elements: Iterable<T>, toJson: (element: T) => Json): Generator<Json> {
+  for (const element of elements) yield toJson(element);
 }
 
+/** A connection as stat shows it. */
 function briefJson(connection: ConnectionView): JsonObject {
   const { remote, counters } = connection;
   return {
@@ -186,10 +202,12 @@ function briefJson(connection: ConnectionView): JsonObject {
   };
 }
 
+/** A connection as cons shows it: with the details of its session, if it has one yet. */
 function fullJson(connection: ConnectionView): JsonObject {
   const { sessionId, timeoutMs, counters } = connection;
   const brief = briefJson(connection);
   if (sessionId === (0n as SessionId)) return brief;
+
   return {
     ...brief,
     session_id: BigInt.asIntN(64, sessionId),
@@ -206,22 +224,26 @@ function fullJson(connection: ConnectionView): JsonObject {
   };
 }
 
+/** Apache has no such member, so it is added only for a connection that takes much memory. */
 function memoryJson(bytes: number): JsonObject {
   return bytes < NOTABLE_MEMORY_BYTES ? {} : { memory_bytes: bytes };
 }
 
-const srst = order({
+/** Resets the statistics that srvr shows. */
+const srst = mutation({
   names: ["stat_reset", "srst"],
   word: "srst",
-  run: (acts) => acts.resetStatistics(),
+  run: (actions) => actions.resetStatistics(),
   text: () => "Server stats reset.\n",
 });
 
-const crst = order({
+/** Resets the statistics that cons shows. */
+const crst = mutation({
   names: ["connection_stat_reset", "crst"],
   word: "crst",
-  run: (acts) => acts.resetConnectionStatistics(),
+  run: (actions) => actions.resetConnectionStatistics(),
   text: () => "Connection stats reset.\n",
 });
 
+/** The commands of this file, for the list of all commands. */
 export const STATISTICS_COMMANDS = [srvr, stat, cons, srst, crst];

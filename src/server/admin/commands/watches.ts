@@ -1,11 +1,18 @@
-/** wchs, wchc, wchp: watches of getData and exists on this server (WatchManager.dumpWatches). */
+/**
+ * The operator's commands that list the watches on this server (WatchManager.dumpWatches). As in
+ * Apache ZooKeeper, they show only data watches: those set by getData, exists and addWatch.
+ *
+ * Each command computes a record in `run`, which `text` formats for the four-letter word and `json`
+ * for the AdminServer.
+ */
 import { formatSessionId, type SessionId } from "../../../../spec/vocabulary.ts";
-import { question } from "../command.ts";
+import { query } from "../command.ts";
 import { indented } from "../java-format.ts";
 import { type Json, Members } from "../json.ts";
 import { sessionJson } from "./sessions.ts";
 
-const wchs = question({
+/** How many watches there are. */
+const wchs = query({
   names: ["watch_summary", "wchs"],
   word: "wchs",
   run: ({ watches }) => ({
@@ -22,7 +29,8 @@ const wchs = question({
   }),
 });
 
-const wchc = question({
+/** The watched paths of each session. */
+const wchc = query({
   names: ["watches", "wchc"],
   word: "wchc",
   run: ({ watches }) => watches.dataWatchesBySession(),
@@ -39,7 +47,8 @@ function* bySessionJson(
   for (const [session, paths] of bySession) yield [String(sessionJson(session)), paths];
 }
 
-const wchp = question({
+/** The watching sessions of each path. */
+const wchp = query({
   names: ["watches_by_path", "wchp"],
   word: "wchp",
   run: ({ watches }) => watches.dataWatchesByPath(),
@@ -58,4 +67,5 @@ function* byPathJson(
   for (const [path, sessions] of byPath) yield [path, Array.from(sessions, sessionJson)];
 }
 
+/** The commands of this file, for the list of all commands. */
 export const WATCH_COMMANDS = [wchs, wchc, wchp];
