@@ -1,7 +1,12 @@
 /**
- * What the proofs know about epochs, histories and quorums. There are no integers and no sequences,
- * and no sort has a size ("Paxos Made EPR", OOPSLA 2017). model-tests/proof/axioms.test.ts checks
- * each axiom on zxids and on spec/quorum.ts.
+ * The vocabulary of the proofs, and all that they assume about epochs, histories and quorums.
+ *
+ * These are uninterpreted sorts: the solver knows no integers and no sequences, only the axioms
+ * below, and no sort has a size ("Paxos Made EPR", OOPSLA 2017). So the proofs hold for any number
+ * of servers, epochs and txns. A test checks each axiom on real zxids and on spec/quorum.ts.
+ *
+ * An axiom holds for all values of its logical variables. `given(a, b).holds(c)` reads "if a and b,
+ * then c", and `constant(name, parameters, sort)` declares a function or relation.
  */
 import {
   and,
@@ -17,31 +22,57 @@ import {
 } from "./logic.ts";
 
 export type Server = Term<"Server">;
+
+/** A set of servers. */
 export type Servers = Term<"Servers">;
+
 export type Epoch = Term<"Epoch">;
+
 /**
  * A sequence of txns with ascending zxids. It also stands for its last txn, and for the tree that
- * its txns make.
+ * its txns make. So "the txn g is in the history h" is written `prefix(g, h)`.
  */
 export type History = Term<"History">;
 
-// The names in all formulas. l is a leader or a candidate.
+// --- The logical variables of all formulas
+
+/** Any server. */
 export const s = named("Server", "s");
+/** A leader or a candidate. */
 export const l = named("Server", "l");
+/** A second leader. */
 export const k = named("Server", "k");
+
+/** An epoch; where a formula orders two, usually the earlier one. */
 export const d = named("Epoch", "d");
+/** An epoch. */
 export const e = named("Epoch", "e");
+
+/** A history or txn; where a formula orders two, usually the earlier one. */
 export const g = named("History", "g");
+/** A history or txn. */
 export const h = named("History", "h");
+
+/** A set of servers, usually a quorum. */
 export const q = named("Servers", "q");
+
+// A third epoch, a third history and a second set of servers, which only the axioms need.
 const f = named("Epoch", "f");
 const i = named("History", "i");
 const p = named("Servers", "p");
 
+// --- Epochs
+
+/** The epoch of a new server. */
 export const epoch0 = constant("epoch0", [], "Epoch")();
+
+/** d <= e. */
 export const atMost = constant("atMost", [d, e], "Bool");
+
+/** a < b. */
 export const below = (a: Epoch, b: Epoch): Formula => not(atMost(b, a));
 
+/** Epochs are totally ordered. */
 export const EPOCH_AXIOMS = {
   "epochs are ordered": or(atMost(d, e), atMost(e, d)),
   "the order of epochs is transitive": given(atMost(d, e), atMost(e, f)).holds(atMost(d, f)),
@@ -49,16 +80,26 @@ export const EPOCH_AXIOMS = {
   "epoch 0 is the first": atMost(epoch0, e),
 };
 
+// --- Histories
+
+/** The history without any txn. */
 export const empty = constant("empty", [], "History")();
+
 /** h begins with g, or is g. */
 export const prefix = constant("prefix", [g, h], "Bool");
+
 /** h is g and one more txn. */
 export const oneMore = constant("oneMore", [g, h], "Bool");
-/** Compares the last zxids. That is all that servers tell each other about their histories. */
+
+/**
+ * The last zxid of g is at most that of h. Servers tell each other no more about their histories.
+ */
 export const zxidAtMost = constant("zxidAtMost", [g, h], "Bool");
-/** The epoch in the last zxid. */
+
+/** The epoch in the last zxid of h. */
 export const lastEpoch = constant("lastEpoch", [h], "Epoch");
 
+/** Histories form a tree: they may branch, but never join again. */
 export const PREFIX_AXIOMS = {
   "a history begins with itself and with the empty one": and(prefix(h, h), prefix(empty, h)),
   "the empty history has the zxid 0": equal(lastEpoch(empty), epoch0),
@@ -73,6 +114,7 @@ export const PREFIX_AXIOMS = {
   ),
 };
 
+/** How the order of zxids relates to prefixes and to epochs. */
 export const ZXID_AXIOMS = {
   "the order of zxids is transitive": given(zxidAtMost(g, h), zxidAtMost(h, i)).holds(
     zxidAtMost(g, i),
@@ -86,15 +128,26 @@ export const ZXID_AXIOMS = {
   ),
 };
 
+// --- Quorums
+
+/** s is in the set q. */
 export const member = constant("member", [s, q], "Bool");
+
+/** The set q is a quorum. */
 export const quorum = constant("quorum", [q], "Bool");
+
+/** The set of all servers. The proofs need only that it is a quorum. */
 export const everybody = constant("everybody", [], "Servers")();
 
+/** The formula holds for each server of the set. */
 export const each = (servers: Servers, holds: (server: Server) => Formula): Formula =>
   forAll("Server", (server) => given(member(server, servers)).holds(holds(server)));
+
+/** The formula holds for at least one server of the set. */
 export const some = (servers: Servers, holds: (server: Server) => Formula): Formula =>
   not(each(servers, (server) => not(holds(server))));
 
+/** Quorums need only intersect, so the proofs cover majorities, weights and groups alike. */
 export const QUORUM_AXIOMS = {
   "there is a quorum": quorum(everybody),
   "two quorums share a server": given(quorum(p), quorum(q)).holds(

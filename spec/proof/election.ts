@@ -1,7 +1,14 @@
 /**
- * Fast leader election on top of zab.ts. No theorem about Zab rests on it, because a leader
- * compares histories again in `lead`. It only makes that comparison succeed. So a server may also
- * join a leader, or appoint one, without these actions.
+ * Fast leader election as an abstract protocol on top of zab.ts, and the proof that the winner is
+ * not behind its voters.
+ *
+ * No theorem about Zab rests on this, because a leader compares histories again in the action
+ * `lead`. The election only makes that comparison succeed. So a server may also join a leader, or
+ * appoint one, without these actions.
+ *
+ * An action can happen whenever its guards hold. `given(a).holds(b)` reads "if a, then b". The
+ * logical variables: s is a server, l a candidate, d and h the currentEpoch and the history that
+ * the candidate has named, r a round of the election, and q a set of servers.
  */
 import { d, each, h, l, q, quorum, type Server, s } from "./axioms.ts";
 import {
@@ -23,20 +30,30 @@ import { currentEpoch, history, intact, notMoreRecent, standingOf } from "./zab.
 
 const r = named("Round", "r");
 
+// --- The state: relations that are false at the start
+
 /** l has proposed itself with the currentEpoch d and the history h. */
 const stood = variable("stood", [l, d, h], FALSE);
+
+/** s has voted in round r for l with d and h. */
 export const voted = variable("voted", [s, r, l, d, h], FALSE);
+
+/** Some server has counted a quorum of such votes. */
 const elected = variable("elected", [r, l, d, h], FALSE);
-/**
- * For the proof: s was intact and had d and h on its disk when it proposed itself; when it voted in
- * round r.
- */
+
+// --- Records for the proof, which no guard reads
+
+/** s was intact (not damaged) and had d and h on its disk when it proposed itself. */
 const hadAsCandidate = variable("hadAsCandidate", [s, d, h], FALSE);
+
+/** s was intact and had d and h on its disk when it voted in round r. */
 const hadAsVoter = variable("hadAsVoter", [s, r, d, h], FALSE);
 
+// The entries of these records for what s has on its disk now.
 const asCandidate = hadAsCandidate(s, ...standingOf(s));
 const asVoter = hadAsVoter(s, r, ...standingOf(s));
 
+/** The steps of an election. */
 export const ELECTION_ACTIONS = {
   stand: {
     about:
@@ -50,6 +67,7 @@ export const ELECTION_ACTIONS = {
     },
     effects: [set(stood(s, d, h), TRUE), set(asCandidate, or(asCandidate, intact(s)))],
   },
+
   vote: {
     about: "s votes in round r for l, with the currentEpoch d and the history h.",
     params: { s, r, l, d, h },
@@ -60,6 +78,7 @@ export const ELECTION_ACTIONS = {
     },
     effects: [set(voted(s, r, l, d, h), TRUE), set(asVoter, or(asVoter, intact(s)))],
   },
+
   elect: {
     about: "s counts the votes of q in round r, and takes l for the leader.",
     params: { s, r, l, d, h, q },
@@ -71,6 +90,7 @@ export const ELECTION_ACTIONS = {
   },
 } satisfies Actions;
 
+/** When it voted in round r, the voter had nothing more recent than d and h. */
 const wasNotAhead = (voter: Server): Formula =>
   exists("Epoch", (epoch) =>
     exists("History", (own) =>
@@ -78,9 +98,11 @@ const wasNotAhead = (voter: Server): Formula =>
     ),
   );
 
+/** There is a quorum for each of whose servers the formula holds. */
 const someQuorum = (holds: (voter: Server) => Formula): Formula =>
   exists("Servers", (voters) => and(quorum(voters), each(voters, holds)));
 
+/** The invariants are proved by induction over the actions, and the theorem follows from them. */
 export const ELECTION_PROOF = {
   uses: [],
   invariants: {

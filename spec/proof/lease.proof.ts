@@ -1,4 +1,16 @@
-/** What is proved about lease.ts. */
+/**
+ * The proof that no client believes in a session that has expired, for the protocol of lease.ts.
+ *
+ * The argument: a server answers only early in a lease, and a client believes an answer for only a
+ * part of the timeout. The leader that confirmed the lease, and every later leader, counts the
+ * timeout from no earlier than the start of the lease. So the belief ends before any of them can
+ * expire the session. An expiry that an earlier leader proposed is never delivered.
+ *
+ * The solver proves the `invariants` of each lemma by induction over all actions, and its
+ * `theorems` directly, from only what the lemma `uses`. `given(a, b).holds(c)` reads "if a and b,
+ * then c", for all values of the logical variables: s is a server, d and e are epochs, g and h are
+ * histories (or their last txns), and x is a session.
+ */
 import { ANSWER_UNTIL } from "../serving/lease-renewal.machine.ts";
 import {
   atMost,
@@ -50,11 +62,13 @@ import {
 } from "./zab.ts";
 
 const { oneLeader, withinEpoch, commits, proposals, nothingReturns } = ZAB_PROOF;
+
 const EPOCHS = [
   oneLeader.theorems["an epoch begins once"],
   withinEpoch.invariants["an established epoch has begun"],
 ];
 
+/** Once an epoch has begun, a quorum has promised not to follow earlier leaders. */
 const deposed = {
   uses: [
     EPOCH_AXIOMS,
@@ -69,6 +83,7 @@ const deposed = {
   },
 } satisfies Lemma;
 
+/** A leader expires a session only a whole timeout after its last sign of life. */
 const tracker = {
   uses: [LEASE_AXIOMS, ...EPOCHS, deposed.invariants],
   invariants: {
@@ -88,6 +103,7 @@ const tracker = {
   },
 } satisfies Lemma;
 
+/** An expiry is in a history only if the leader that proposed it had expired the session. */
 const expiries = {
   uses: [LEASE_AXIOMS, ...EPOCHS, tracker.invariants["only an established leader tracks"]],
   invariants: {
@@ -100,6 +116,7 @@ const expiries = {
   },
 } satisfies Lemma;
 
+/** No leader from the lease's epoch on counts the timeout from before the start of the lease. */
 const leases = {
   uses: [EPOCH_AXIOMS, QUORUM_AXIOMS, LEASE_AXIOMS, deposed.invariants, tracker.invariants],
   invariants: {
@@ -119,6 +136,7 @@ const leases = {
   },
 } satisfies Lemma;
 
+/** The conclusion, from the lemmas above and from those about Zab. */
 const belief = {
   uses: [
     LEASE_AXIOMS,
@@ -137,4 +155,5 @@ const belief = {
   },
 } satisfies Lemma;
 
+/** The lemmas, in the order in which they are proved. */
 export const LEASE_PROOF = [deposed, tracker, expiries, leases, belief];

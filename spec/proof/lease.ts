@@ -1,6 +1,14 @@
 /**
- * Session leases on top of zab.ts (decision 9): state and actions. lease.proof.ts says what is
- * proved about them.
+ * Session leases as an abstract protocol on top of zab.ts: their state and their actions.
+ * lease.proof.ts proves that no client believes in a session that has expired.
+ *
+ * Only the leader expires sessions, but any server answers clients, and an answer makes a client
+ * believe that its session is alive. So a server answers only while it has a "lease": the leader
+ * has confirmed that it counts the session's timeout from no earlier than a certain time, and a
+ * quorum has followed that leader since (docs/decisions/0009-clients-stay-when-a-leader-goes.md).
+ *
+ * The logical variables: s is a server, l a leader, e its epoch, q a set of servers, h a history
+ * (or its last txn), x a session, and t a time. An action can happen whenever its guards hold.
  *
  * All times are true times, which no server knows. A server measures durations on its own clock, so
  * a guard says only what follows from that measurement if the clock is as wrong as MAX_DRIFT
@@ -49,65 +57,94 @@ import { acceptedEpoch, established, initial, ZAB_ACTIONS } from "./zab.ts";
  * clock by half as much.
  */
 const MAX_DRIFT = 1 / 1000;
-/** Assumed: an answer reaches its client within this part of the session's timeout, or never. */
-const MAX_DELAY = 1 / 150;
+
 /**
- * A client gives up its connection after a silence of this part of the timeout
+ * Assumed: an answer reaches its client within this fraction of the session's timeout, or never.
+ */
+const MAX_DELAY = 1 / 150;
+
+/**
+ * A client gives up its connection after a silence of this fraction of the timeout
  * (ClientCnxn.readTimeout).
  */
 const CLIENT_WAITS = 2 / 3;
 
+/** A session. */
 export const x = named("Session", "x");
+/** A point in time. */
 const t = named("Time", "t");
 
+/** The timeout of the session x. */
 const timeout = constant("timeout", [x], "Time");
-/**
- * Whether the last txn of h is a closeSession that no client has asked for, and of which session.
- */
+
+/** The last txn of h is an expiry: a closeSession that no client has asked for. */
 export const isExpiry = constant("isExpiry", [h], "Bool");
+
+/** The session that the last txn of h ends. */
 export const sessionOf = constant("sessionOf", [h], "Session");
 
+/** All that is assumed about sessions. */
 export const LEASE_AXIOMS = {
   "a timeout is positive": not(notAfter(timeout(x), time(0))),
   "the empty history ends no session": not(isExpiry(empty)),
 };
 
+/** The true time. */
 export const now = variable("now", [], time(0))();
+
 /** When s has last sent a PING or an ACK to the leader of e. */
 export const followedAt = variable("followedAt", [s, e], time(0));
 
 // --- The session tracker of the leader of e
 
+/** The leader of e has started the timeout of x. */
 export const tracks = variable("tracks", [e, x], FALSE);
+
+/** The leader of e has found that x has timed out. */
 export const expired = variable("expired", [e, x], FALSE);
-/** When the leader has last been told of the client; the same, but not after the expiry. */
+
+/** When the leader was last told that the client of x is alive. */
 export const reportedAt = variable("reportedAt", [e, x], time(0));
+
+/** The time from which the leader counts the timeout. It follows `reportedAt` until x expires. */
 export const touchedAt = variable("touchedAt", [e, x], time(0));
 
 // --- The connection of x at s
 
+/** Whether s has a lease for x, the time from which it counts, and the epoch that confirmed it. */
 export const hasLease = variable("hasLease", [s, x], FALSE);
 export const leaseFrom = variable("leaseFrom", [s, x], time(0));
 export const leaseEpoch = variable("leaseEpoch", [s, x], epoch0);
+
+/** Whether s has sent anything to the client of x, and when it last did. */
 export const hasAnswered = variable("hasAnswered", [s, x], FALSE);
 export const answeredAt = variable("answeredAt", [s, x], time(0));
 
+// --- Abbreviations for formulas
+
 type Time = Term<"Time">;
 
-/** Some clock shows that `duration` is at most, or at least, this part of the timeout. */
-export const seemsAtMost = (duration: Time, part: number): Formula =>
-  notAfter(duration, times(part / (1 - MAX_DRIFT), timeout(x)));
-const seemsAtLeast = (duration: Time, part: number): Formula =>
-  notAfter(times(part / (1 + MAX_DRIFT), timeout(x)), duration);
+/** A slow clock may show that `duration` is at most this fraction of the timeout of x. */
+export const seemsAtMost = (duration: Time, fraction: number): Formula =>
+  notAfter(duration, times(fraction / (1 - MAX_DRIFT), timeout(x)));
 
+/** A fast clock may show that `duration` is at least this fraction of the timeout of x. */
+const seemsAtLeast = (duration: Time, fraction: number): Formula =>
+  notAfter(times(fraction / (1 + MAX_DRIFT), timeout(x)), duration);
+
+/** This txn is the expiry of x. */
 export const expires = (txn: History): Formula => and(isExpiry(txn), equal(sessionOf(txn), x));
+
+/** By the clock of the leader of e, the timeout of x and a margin may have passed. */
 export const isOverdue = seemsAtLeast(minus(now, touchedAt(e, x)), 1 + EXPIRY_MARGIN);
-/** The client of x may take itself for connected to s. */
+
+/** The client of x may still consider itself connected to s, because of the last answer. */
 export const believes = and(
   hasAnswered(s, x),
   seemsAtMost(minus(minus(now, answeredAt(s, x)), times(MAX_DELAY, timeout(x))), CLIENT_WAITS),
 );
 
+/** The guards of every new lease. The quorum shows that no later leader had begun at the time t. */
 const CONFIRMED = {
   "the leader tracks x": tracks(e, x),
   "the lease does not get older": notAfter(leaseFrom(s, x), t),
@@ -116,8 +153,10 @@ const CONFIRMED = {
     notAfter(t, followedAt(server, e)),
   ),
 };
+
 const NEW_LEASE = [set(hasLease(s, x), TRUE), set(leaseFrom(s, x), t), set(leaseEpoch(s, x), e)];
 
+/** The steps of the leader's session tracker, and of the server that the client is connected to. */
 export const LEASE_ACTIONS = {
   wait: {
     about: "Time passes until t.",
@@ -125,12 +164,14 @@ export const LEASE_ACTIONS = {
     guards: { "time does not go back": notAfter(now, t) },
     effects: [set(now, t)],
   },
+
   follow: {
     about: "s sends a PING or an ACK to the leader of e, or is that leader.",
     params: { s, e },
     guards: { "e is the acceptedEpoch on the disk": equal(acceptedEpoch(s), e) },
     effects: [set(followedAt(s, e), now)],
   },
+
   track: {
     about: "l starts the timeout of a session that it has inherited or that it creates.",
     params: { l, e, x },
@@ -143,6 +184,7 @@ export const LEASE_ACTIONS = {
     },
     effects: [set(tracks(e, x), TRUE), set(reportedAt(e, x), now), set(touchedAt(e, x), now)],
   },
+
   touch: {
     about: "l learns that the client of x was heard. An expiry is final.",
     params: { l, e, x },
@@ -152,6 +194,7 @@ export const LEASE_ACTIONS = {
       set(touchedAt(e, x), ifElse(expired(e, x), touchedAt(e, x), now)),
     ],
   },
+
   expire: {
     about: "l finds that x has timed out.",
     params: { l, e, x },
@@ -161,6 +204,8 @@ export const LEASE_ACTIONS = {
     },
     effects: [set(expired(e, x), TRUE)],
   },
+
+  // Zab's own action, with one more guard.
   propose: {
     ...ZAB_ACTIONS.propose,
     guards: {
@@ -170,6 +215,7 @@ export const LEASE_ACTIONS = {
       ),
     },
   },
+
   grantLease: {
     about:
       "The leader of e has confirmed the session for which a new connection asked s at the time t.",
@@ -177,6 +223,7 @@ export const LEASE_ACTIONS = {
     guards: { ...CONFIRMED, "the leader has found x alive since t": notAfter(t, touchedAt(e, x)) },
     effects: NEW_LEASE,
   },
+
   renewLease: {
     about:
       "The leader of e has confirmed the report that s heard the client at the time t. " +
@@ -193,6 +240,7 @@ export const LEASE_ACTIONS = {
     },
     effects: NEW_LEASE,
   },
+
   answer: {
     about: "s sends something to the client of x.",
     params: { s, x },

@@ -1,9 +1,18 @@
 /**
- * The language of the abstract protocols: first-order logic with sorts, in the manner of Ivy (Padon
- * et al., PLDI 2016). A formula is data. model-tests/proof hands it to the solver, and evaluates it
- * on the states of real servers.
+ * The language in which the abstract protocols and their proofs are written: first-order logic with
+ * sorts, in the manner of Ivy (Padon et al., PLDI 2016).
+ *
+ * The functions of this file evaluate nothing. They build syntax trees, so that the same definition
+ * serves twice: the proof hands it to the SMT solver, and the refinement check evaluates it on the
+ * states of real servers. For example:
+ *
+ *     const s = named("Server", "s");                    // a logical variable
+ *     const leading = variable("leading", [s], FALSE);   // state: one boolean per server
+ *     const guard = not(leading(s));                     // a formula
+ *     const effect = set(leading(s), TRUE);              // an assignment
  */
 
+/** The types of the logic. "Servers" is a set of servers. */
 export type Sort =
   | "Bool"
   | "Time"
@@ -14,13 +23,14 @@ export type Sort =
   | "Round"
   | "Session";
 
-/** A parameter of an action, or a quantified variable. */
+/** A logical variable: a parameter of an action, or a quantified variable. */
 export interface Name<S extends Sort = Sort> {
   readonly kind: "name";
   readonly sort: S;
   readonly name: string;
 }
 
+/** A constant or a state variable, applied to arguments: `leading(s)`. */
 export interface Application<S extends Sort = Sort> {
   readonly kind: "application";
   readonly sort: S;
@@ -28,9 +38,10 @@ export interface Application<S extends Sort = Sort> {
   readonly args: readonly Term[];
 }
 
-/** As SMT-LIB writes them. */
+/** The built-in operators, as SMT-LIB writes them. "ite" is if-then-else. */
 export type Operator = "and" | "or" | "not" | "=" | "ite" | "<=" | "-" | "*";
 
+/** An expression whose value has the sort S. */
 export type Term<S extends Sort = Sort> =
   | Name<S>
   | Application<S>
@@ -48,8 +59,10 @@ export type Term<S extends Sort = Sort> =
       readonly body: Formula;
     };
 
+/** A term that is true or false. */
 export type Formula = Term<"Bool">;
 
+/** A function from `params` to a value of `sort`: either a constant or a state variable. */
 export interface Declaration {
   readonly name: string;
   readonly params: readonly Name[];
@@ -62,59 +75,68 @@ export interface Declaration {
 }
 
 /**
- * Formulas by name, or by the sentence that they express. Each holds for all values of the names in
- * it.
+ * Formulas by name, or by the sentence that they express. Each is meant for all values of the
+ * logical variables in it.
  */
 export type Statements = Readonly<Record<string, Formula>>;
 
 /** One atomic step. It can happen for any values of `params` for which all guards hold. */
 export interface Action {
+  /** What the step means, as a sentence for readers. */
   readonly about: string;
   readonly params: Readonly<Record<string, Name>>;
   readonly guards: Statements;
-  /** They happen at once: every term has the value from before the step. */
+  /** The assignments happen at once: every term in them has its value from before the step. */
   readonly effects: readonly Assignment[];
 }
 
+/** Changes a state variable at the arguments of `target`, and nowhere else. */
 export interface Assignment {
   readonly target: Application;
   readonly value: Term;
 }
 
+/** Actions by name. */
 export type Actions = Readonly<Record<string, Action>>;
 
+/** A state machine, with its assumptions and its proof. */
 export interface Protocol<A extends Actions = Actions> {
   /** All that is assumed. No axiom may mention a state variable. */
   readonly axioms: Statements;
   readonly actions: A;
+  /** The lemmas in order; each may use the earlier ones. */
   readonly proof: readonly Lemma[];
 }
 
-/** A part of a proof. The solver is told nothing else, which keeps it fast. */
+/** A part of a proof. The solver is given only what the lemma `uses`, which keeps it fast. */
 export interface Lemma {
   /** Axioms, and what earlier lemmas have proved. */
   readonly uses: readonly (Formula | Statements)[];
+
   /**
-   * Names that stand for the same arbitrary value in all invariants, and throughout the induction.
+   * Logical variables that stand for the same arbitrary value in all invariants, and throughout the
+   * induction.
    */
   readonly fixes?: readonly Name[];
-  /** Together they hold at the start, and every action keeps them. */
+
+  /** Proved by induction: together they hold at the start, and every action preserves them. */
   readonly invariants?: Statements;
-  /** They follow without induction. */
+
+  /** Proved without induction, from the invariants and from what the lemma uses. */
   readonly theorems?: Statements;
 }
 
-export const named = <S extends Sort>(sort: S, name: string): Name<S> => ({
-  kind: "name",
-  sort,
-  name,
-});
+/** Creates a logical variable. */
+export function named<S extends Sort>(sort: S, name: string): Name<S> {
+  return { kind: "name", sort, name };
+}
 
+/** One term for each parameter, of that parameter's sort. */
 type Arguments<Params extends readonly Name[]> = {
   readonly [I in keyof Params]: Term<Params[I]["sort"]>;
 };
 
-/** A function or relation that never changes. The solver knows only what axioms say about it. */
+/** Declares a function or relation that never changes. The solver knows only its axioms. */
 export function constant<const Params extends readonly Name[], S extends Sort>(
   name: string,
   params: Params,
@@ -123,7 +145,7 @@ export function constant<const Params extends readonly Name[], S extends Sort>(
   return declare<Params, S>({ name, params, sort, initially: null });
 }
 
-/** A part of the state, with one value for all values of `params`. */
+/** Declares a part of the state, which has a value for each combination of `params`. */
 export function variable<const Params extends readonly Name[], S extends Sort>(
   name: string,
   params: Params,
@@ -132,6 +154,7 @@ export function variable<const Params extends readonly Name[], S extends Sort>(
   return declare<Params, S>({ name, params, sort: initially.sort, initially });
 }
 
+/** Returns a function that applies the declaration to arguments. */
 function declare<Params extends readonly Name[], S extends Sort>(
   of: Declaration & { readonly sort: S },
 ) {
@@ -144,17 +167,20 @@ function declare<Params extends readonly Name[], S extends Sort>(
   return Object.assign(apply, { declaration: of });
 }
 
-export const set = <S extends Sort>(
-  target: Application<S>,
-  value: Term<NoInfer<S>>,
-): Assignment => ({ target, value });
+/** An effect of an action: `target` gets the value `value`. */
+export function set<S extends Sort>(target: Application<S>, value: Term<NoInfer<S>>): Assignment {
+  return { target, value };
+}
 
 function operation<S extends Sort>(sort: S, operator: Operator, ...args: Term[]): Term<S> {
   return { kind: "operation", sort, operator, args };
 }
 
+// --- Connectives
+
 export const TRUE: Formula = { kind: "literal", sort: "Bool", value: true };
 export const FALSE: Formula = { kind: "literal", sort: "Bool", value: false };
+
 export const and = (...parts: Formula[]): Formula => operation("Bool", "and", ...parts);
 export const or = (...parts: Formula[]): Formula => operation("Bool", "or", ...parts);
 export const not = (formula: Formula): Formula => operation("Bool", "not", formula);
@@ -166,29 +192,45 @@ export const given = (...premises: Formula[]) => ({
   holds: (...conclusions: Formula[]): Formula => or(not(and(...premises)), and(...conclusions)),
 });
 
+/** The value `a` if the condition holds, and otherwise `b`. */
 export const ifElse = <S extends Sort>(
   condition: Formula,
   a: Term<S>,
   b: Term<NoInfer<S>>,
 ): Term<S> => operation(a.sort, "ite", condition, a, b);
 
+// --- Quantifiers
+
+/** Number of quantifiers built so far, from which their variables get unique names. */
 let quantifiers = 0;
 
-/** The name is new, so that it cannot capture one in the body. */
-export function forAll<S extends Sort>(sort: S, body: (each: Name<S>) => Formula): Formula {
-  const each = named(sort, `any${++quantifiers}`);
-  return { kind: "forAll", sort: "Bool", names: [each], body: body(each) };
+/**
+ * The body holds for every value of the sort. The variable is new, so it cannot capture another.
+ */
+export function forAll<S extends Sort>(sort: S, body: (bound: Name<S>) => Formula): Formula {
+  quantifiers++;
+  const bound = named(sort, `any${quantifiers}`);
+  return { kind: "forAll", sort: "Bool", names: [bound], body: body(bound) };
 }
 
-export const exists = <S extends Sort>(sort: S, body: (one: Name<S>) => Formula): Formula =>
-  not(forAll(sort, (each) => not(body(each))));
+/** The body holds for at least one value of the sort. */
+export function exists<S extends Sort>(sort: S, body: (bound: Name<S>) => Formula): Formula {
+  return not(forAll(sort, (bound) => not(body(bound))));
+}
 
-// Times and durations are real numbers.
+// --- Times and durations, which are real numbers
 
 type Time = Term<"Time">;
 
+/** A literal. */
 export const time = (value: number): Time => ({ kind: "literal", sort: "Time", value });
+
+/** a <= b. */
 export const notAfter = (a: Time, b: Time): Formula => operation("Bool", "<=", a, b);
+
+/** a - b. */
 export const minus = (a: Time, b: Time): Time => operation("Time", "-", a, b);
+
+/** factor * duration. The factor is a plain number, which keeps the arithmetic linear. */
 export const times = (factor: number, duration: Time): Time =>
   operation("Time", "*", time(factor), duration);

@@ -1,6 +1,22 @@
 /**
- * What is proved about zab.ts, lemma by lemma. The promises are the theorems whose names are one
- * word.
+ * The safety proof of Zab as zab.ts defines it, lemma by lemma. The theorems whose names are one
+ * word, such as Agreement, are the results; all else leads to them.
+ *
+ * The solver proves the `invariants` of each lemma by induction over all actions, and its
+ * `theorems` directly, from only what the lemma `uses`. `given(a, b).holds(c)` reads "if a and b,
+ * then c", for all values of the logical variables:
+ *
+ *     s         a server
+ *     l, k      leaders
+ *     q         a set of servers
+ *     d, e      epochs
+ *     g, h      histories
+ *     E, H, Q   an epoch, a history and a set of servers that a lemma keeps fixed
+ *
+ * A history also stands for its last txn, so `prefix(g, h)` says that h contains the txn g. A
+ * server "promises" an epoch with ACKEPOCH, and "joins" it by acknowledging NEWLEADER. An epoch has
+ * "begun" when its leader has chosen its initial history, and is "established" when a quorum has
+ * joined. A server is "intact" unless its files are damaged.
  */
 import {
   atMost,
@@ -56,6 +72,7 @@ import {
   synchronizing,
 } from "./zab.ts";
 
+/** An epoch has one leader, because each server promises it once and two quorums share a server. */
 const oneLeader = {
   uses: [EPOCH_AXIOMS, QUORUM_AXIOMS],
   invariants: {
@@ -92,11 +109,13 @@ const oneLeader = {
   },
 } satisfies Lemma;
 
+/** The facts about epochs that most later lemmas use. */
 const EPOCHS = [
   oneLeader.theorems["an epoch begins once"],
   oneLeader.invariants["a server that leads has begun its epoch"],
 ];
 
+/** All that is sent and acknowledged in one epoch is a prefix of its leader's history. */
 const withinEpoch = {
   uses: [PREFIX_AXIOMS, QUORUM_AXIOMS, ...EPOCHS, oneLeader.theorems.OneLeaderPerEpoch],
   invariants: {
@@ -122,6 +141,7 @@ const withinEpoch = {
   },
 } satisfies Lemma;
 
+/** Clients see only what is committed, and only what a quorum has acknowledged is committed. */
 const commits = {
   uses: [PREFIX_AXIOMS, QUORUM_AXIOMS["there is a quorum"], ...EPOCHS, withinEpoch.invariants],
   invariants: {
@@ -137,6 +157,7 @@ const commits = {
   },
 } satisfies Lemma;
 
+/** Every txn on an intact disk was proposed by the leader of the epoch in its zxid. */
 const proposals = {
   uses: [PREFIX_AXIOMS, ...EPOCHS, withinEpoch.invariants],
   invariants: {
@@ -153,6 +174,7 @@ const proposals = {
   },
 } satisfies Lemma;
 
+/** How the two epochs on a server's disk relate to each other, and to what the server has sent. */
 const epochFiles = {
   uses: [EPOCH_AXIOMS, withinEpoch.invariants, proposals.invariants],
   invariants: {
@@ -165,6 +187,7 @@ const epochFiles = {
 const GROWS = withinEpoch.invariants["a leader's history only grows"];
 const HAS_BEGUN = withinEpoch.invariants["an established epoch has begun"];
 
+/** Within an epoch, comparing zxids is the same as comparing histories. */
 const zxids = {
   uses: [
     PREFIX_AXIOMS,
@@ -185,6 +208,7 @@ const zxids = {
   },
 } satisfies Lemma;
 
+// One arbitrary epoch, txn and set of servers, which stay the same throughout an induction.
 const E = named("Epoch", "E");
 const H = named("History", "H");
 const Q = named("Servers", "Q");
@@ -239,6 +263,7 @@ const acrossEpochs = {
   },
 } satisfies Lemma;
 
+/** A delivered txn is committable, so the lemma above applies to it. */
 const nothingIsLost = {
   uses: [
     PREFIX_AXIOMS["prefix is transitive"],
@@ -250,7 +275,10 @@ const nothingIsLost = {
   theorems: {
     /** Every later leader begins with an acknowledged write, however many servers are damaged. */
     LeaderCompleteness: given(delivered(d, h), begun(e), below(d, e)).holds(prefix(h, initial(e))),
-    /** At every moment, each quorum of intact servers has it on a disk. */
+
+    /**
+     * At every moment, each quorum of intact servers has an acknowledged write on one of its disks.
+     */
     Durability: given(delivered(e, h), quorum(q), each(q, intact)).holds(
       some(q, (server) => prefix(h, history(server))),
     ),
@@ -259,6 +287,7 @@ const nothingIsLost = {
 
 const IS_COMMITTED = commits.invariants["what is delivered is committed"];
 
+/** The properties of atomic broadcast, as the paper names them. */
 const oneHistory = {
   uses: [
     EPOCH_AXIOMS,
@@ -272,8 +301,10 @@ const oneHistory = {
   theorems: {
     /** Nothing is delivered but what a leader has proposed. */
     Integrity: given(delivered(e, h)).holds(broadcast(h)),
+
     /** Agreement and total order: all that clients ever see is one history. */
     Agreement: given(delivered(d, g), delivered(e, h)).holds(or(prefix(g, h), prefix(h, g))),
+
     /**
      * A leader proposes only after it has committed all that is ever delivered in earlier epochs.
      */
@@ -285,6 +316,7 @@ const oneHistory = {
   },
 } satisfies Lemma;
 
+/** The order of txns from different leaders follows from Agreement. */
 const leadersInOrder = {
   uses: [ZXID_AXIOMS, oneHistory.theorems.Agreement],
   theorems: {
@@ -302,9 +334,11 @@ const establishable = and(
   quorum(Q),
   each(Q, (server) => or(joined(server, E), atMost(acceptedEpoch(server), E))),
 );
+
 /** H is a txn of an earlier leader, and E began without it. */
 const dropped = and(establishable, below(lastEpoch(H), E), not(prefix(H, initial(E))));
 
+/** The counterpart of `acrossEpochs`: a txn that an epoch has dropped reaches no later epoch. */
 const afterDropping = {
   uses: [
     EPOCH_AXIOMS,
@@ -339,6 +373,7 @@ const afterDropping = {
   },
 } satisfies Lemma;
 
+/** The lemma above, applied to an epoch that is established. */
 const nothingReturns = {
   uses: [
     PREFIX_AXIOMS["prefix is transitive"],
@@ -350,8 +385,8 @@ const nothingReturns = {
   ],
   theorems: {
     /**
-     * A txn that an established epoch has dropped is never delivered. So its write may be submitted
-     * again (decision 9).
+     * A txn that an established epoch has dropped is never delivered. So a server may submit that
+     * write again to the new leader, without the risk that it takes effect twice.
      */
     NoTxnReturns: given(
       established(e),
@@ -362,6 +397,7 @@ const nothingReturns = {
   },
 } satisfies Lemma;
 
+/** The lemmas, in the order in which they are proved. */
 export const ZAB_PROOF = {
   oneLeader,
   withinEpoch,
