@@ -1,10 +1,15 @@
 /**
- * Some invariants of a list. A check can evaluate only those that its view of the world is
- * sufficient for.
+ * Selects invariants from a list by their names. A checker uses this if it can observe only a part
+ * of the system: the history checker, for example, has logs and replies but no server's memory.
+ *
+ * The result has the types of just those invariants, so the checker must supply only the fields
+ * that their `holds` functions read.
  */
-export function byName<T extends { readonly name: string }, N extends T["name"]>(
-  all: readonly T[],
-  ...names: readonly N[]
-): Extract<T, { name: N }>[] {
-  return all.filter((one): one is Extract<T, { name: N }> => names.includes(one.name as N));
+export function byName<Invariant extends { readonly name: string }, Name extends Invariant["name"]>(
+  invariants: readonly Invariant[],
+  ...names: readonly Name[]
+): Extract<Invariant, { name: Name }>[] {
+  return invariants.filter((invariant): invariant is Extract<Invariant, { name: Name }> =>
+    names.includes(invariant.name as Name),
+  );
 }

@@ -1,29 +1,46 @@
 /**
- * Locks, permits and elections: what one contender, its caller and the servers' queue must agree
- * on.
+ * Invariants of the client's recipes for locks, permits and leader elections. The model checker
+ * evaluates them in every state of the contender's statechart.
+ *
+ * A "contender" is one call that waits for the lock or holds it. It creates an ephemeral sequential
+ * node, and these nodes form a queue on the servers: the first node holds the lock. The holder also
+ * has a "lease", a time by its own clock in which its session cannot expire. If the lease runs out,
+ * the application is told to stop its work.
  */
 
+/** One contender, its caller, and the queue on the servers. */
 export interface ContenderView {
-  /** The caller was granted, and has neither released nor been told to stop. */
+  /** The caller was granted the lock, and has neither released it nor been told to stop. */
   readonly believes: boolean;
+
   /** The first node of the queue is the contender's. */
   readonly isFirst: boolean;
+
   /**
-   * Somebody else has deleted its node, and the event has not arrived. No lease can prevent that.
+   * Another client has deleted the contender's node, and the watch event has not arrived yet. No
+   * lease can prevent that.
    */
   readonly robbed: boolean;
-  /** Number of its nodes in the client's present session. */
+
+  /** Number of the contender's nodes in the client's current session. */
   readonly nodes: number;
+
   /** The contender has ended, and its client has not. */
   readonly done: boolean;
-  /** Its lease has run out. */
+
+  /** The contender's lease has run out. */
   readonly timedOut: boolean;
+
   /** Time has passed without a connection, or between a request and its answer. */
   readonly wasSlow: boolean;
-  /** It has removed its node at the moment in which it told a holder that the lease had run out. */
+
+  /** The contender removed its node in the same step in which it told the holder to stop. */
   readonly hasty: boolean;
 }
 
+/**
+ * These must hold in every state. `id` and `name` appear in reports; `sentence` states the rule.
+ */
 export const CONTENDER_INVARIANTS = [
   {
     id: "R1",

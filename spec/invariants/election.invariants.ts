@@ -1,29 +1,46 @@
 /**
- * Properties of elections (E1 to E7 in the project's list), for the states of the election model.
- * The comparison of votes is implemented independently here.
+ * The properties of fast leader election, which the model checker evaluates on the election
+ * statecharts of a few servers. There are four kinds: invariants of each state, invariants of each
+ * step, one liveness property, and goals that some run must reach.
+ *
+ * Servers exchange notifications, which carry a vote and the sender's state. A server has "settled"
+ * once it has left LOOKING. It settles if a quorum casts the same vote in its round, or if a quorum
+ * of settled servers names a leader that it can join.
+ *
+ * Votes are compared by code of this file, so that a mistake in production's comparison is noticed.
  */
 
 import type { QuorumConfig } from "../quorum.ts";
 import { isQuorum, isVoter } from "../quorum.ts";
 import type { Epoch, PeerState, ServerId, Vote, Zxid } from "../vocabulary.ts";
 
-/** The content of a server's disk. */
+/** How far a server's history reaches, according to its disk. */
 export interface ElectionHistory {
   readonly currentEpoch: Epoch;
   readonly lastZxid: Zxid;
 }
 
+/** The election state of one server. */
 export interface ElectionServer {
   readonly self: ServerId;
+
   /** idle: the server is down or has not started yet. */
   readonly phase: "idle" | "looking" | "settled";
+
+  /** The logical clock of the election. */
   readonly round: number;
+
+  /** The server's own vote; once it has settled, its decision. */
   readonly vote: Vote;
+
+  /** The votes that the server has counted in this round. */
   readonly votedFor: readonly Heard[];
+
+  /** Notifications from servers that have settled, whatever their round. */
   readonly words: readonly Heard[];
 }
 
-/** The latest notification from one server to another. */
+/** The latest notification that a server has received from another one. */
 export interface Heard {
   readonly from: ServerId;
   readonly state: PeerState;
@@ -37,17 +54,19 @@ export interface Decision {
   readonly vote: Vote;
   /** Votes of this round. */
   readonly ballots: readonly Heard[];
-  /** Notifications of servers that have finished their election, whatever their round. */
+  /** Notifications from servers that have settled, whatever their round. */
   readonly words: readonly Heard[];
 }
 
+/** The state of all servers. */
 export interface ElectionWorld {
   readonly quorum: QuorumConfig;
-  /** A history grows only when an epoch is established. */
   readonly servers: readonly ElectionServer[];
+  /** In the election model, a history grows only when an epoch is established. */
   historyOf(server: ServerId): ElectionHistory;
 }
 
+/** One transition of the model. */
 interface ElectionStep {
   readonly before: ElectionWorld;
   readonly after: ElectionWorld;
@@ -55,6 +74,7 @@ interface ElectionStep {
   readonly decision: Decision | null;
 }
 
+/** A property of every state. `id` and `name` appear in reports; `sentence` states the property. */
 export interface ElectionInvariant {
   readonly id: string;
   readonly name: string;
@@ -62,6 +82,7 @@ export interface ElectionInvariant {
   holds(world: ElectionWorld): boolean;
 }
 
+/** A property of every transition. */
 export interface ElectionStepInvariant {
   readonly id: string;
   readonly name: string;
@@ -70,6 +91,7 @@ export interface ElectionStepInvariant {
   happens(step: ElectionStep): boolean;
 }
 
+/** These must hold in every state. */
 export const ELECTION_INVARIANTS: readonly ElectionInvariant[] = [
   {
     id: "E4",
@@ -78,13 +100,10 @@ export const ELECTION_INVARIANTS: readonly ElectionInvariant[] = [
       "While all servers have the same configuration, only its voters are counted or elected.",
     holds: ({ quorum, servers }) =>
       servers.every(({ phase, vote, votedFor, words }) => {
-        const counted = [...votedFor, ...words];
-        return (
-          counted.every(
-            (heard) => isVoter(quorum, heard.from) && isVoter(quorum, heard.vote.leader),
-          ) &&
-          (phase !== "settled" || isVoter(quorum, vote.leader))
+        const countsOnlyVoters = [...votedFor, ...words].every(
+          (received) => isVoter(quorum, received.from) && isVoter(quorum, received.vote.leader),
         );
+        return countsOnlyVoters && (phase !== "settled" || isVoter(quorum, vote.leader));
       }),
   },
   {
@@ -98,6 +117,7 @@ export const ELECTION_INVARIANTS: readonly ElectionInvariant[] = [
   },
 ];
 
+/** These must hold for every step: `happens` must never return true. */
 export const ELECTION_STEP_INVARIANTS: readonly ElectionStepInvariant[] = [
   {
     id: "E1",
@@ -105,9 +125,10 @@ export const ELECTION_STEP_INVARIANTS: readonly ElectionStepInvariant[] = [
     sentence:
       "Within a round a server moves only to a larger vote: by epoch, then zxid, then server id.",
     happens: anyServer(({ quorum }, before, after) => {
-      if (before.phase !== "looking" || after.phase !== "looking" || before.round !== after.round) {
-        return false;
-      }
+      const staysInRound =
+        before.phase === "looking" && after.phase === "looking" && before.round === after.round;
+      if (!staysInRound) return false;
+
       return isVoter(quorum, after.self) && compareVotes(after.vote, before.vote) < 0;
     }),
   },
@@ -123,19 +144,21 @@ export const ELECTION_STEP_INVARIANTS: readonly ElectionStepInvariant[] = [
     name: "JoinsConfirmedLeader",
     sentence: "A server joins a running ensemble only if the leader itself confirms that it leads.",
     happens: ({ before: { servers, quorum }, decision }) => {
-      if (
-        decision === null ||
-        hasEqualVotes(quorum, decision) ||
-        !isNamedByQuorum(quorum, decision)
-      ) {
-        return false;
-      }
+      if (decision === null) return false;
+
+      // A server "joins" if it decides without having counted a quorum of equal votes itself.
+      const joins = !hasEqualVotes(quorum, decision) && isNamedByQuorum(quorum, decision);
+      if (!joins) return false;
+
+      // If the others name this server as leader, they may mean an election from before its
+      // restart. The server may believe them only if they name its current round.
       const { self, vote, words } = decision;
-      // If other servers name this one as leader, this refers to the present round, or to one
-      // before its restart.
       if (vote.leader === self) {
-        return servers.some((one) => one.self === self && one.round !== vote.electionEpoch);
+        return servers.some(
+          (server) => server.self === self && server.round !== vote.electionEpoch,
+        );
       }
+
       return !words.some(({ from, state }) => from === vote.leader && state === "LEADING");
     },
   },
@@ -156,24 +179,20 @@ export const ELECTION_STEP_INVARIANTS: readonly ElectionStepInvariant[] = [
       "a later epoch, or a larger zxid of the same epoch.",
     happens: ({ before, decision }) => {
       if (decision === null) return false;
-      // Servers that have finished their election may have joined later, so their notifications are
-      // not votes for the leader.
+
+      // Servers that have settled may have joined the leader later, so their notifications are not
+      // votes for it.
       const ballots = decision.ballots.filter(({ state }) => state === "LOOKING");
       if (!hasEqualVotes(before.quorum, { ...decision, ballots })) return false;
+
       const { vote } = decision;
-      // If a server has changed since, its history at that time is unknown: it may follow another
-      // leader, or have stored the epoch of this one.
-      const stands = (id: ServerId): boolean => {
-        const {
-          phase,
-          round,
-          vote: now,
-        } = before.servers.find(({ self }) => self === id) as ElectionServer;
-        const isSame = phase === "looking" || (phase === "settled" && id === vote.leader);
-        return isSame && round === vote.electionEpoch && now.leader === vote.leader;
-      };
-      return ballots.some(({ from, vote: theirs }) => {
-        if (!isSameVote(theirs, vote) || !stands(from) || !stands(vote.leader)) return false;
+      return ballots.some(({ from, vote: ballot }) => {
+        if (!isSameVote(ballot, vote)) return false;
+
+        // If a server has moved on since it voted, its history at that time is unknown: it may
+        // follow another leader, or have stored the epoch of this one.
+        if (!stillVotes(before, from, vote) || !stillVotes(before, vote.leader, vote)) return false;
+
         return compareHistories(before.historyOf(from), before.historyOf(vote.leader)) > 0;
       });
     },
@@ -185,15 +204,19 @@ export const ELECTION_STEP_INVARIANTS: readonly ElectionStepInvariant[] = [
       "The round of a running server never decreases, " +
       "except that a non-voter begins each election in round 0.",
     happens: anyServer(({ quorum }, before, after) => {
-      if (!isVoter(quorum, after.self) && before.phase === "settled" && after.round === 0) {
-        return false;
-      }
+      const isNonVoterStarting =
+        !isVoter(quorum, after.self) && before.phase === "settled" && after.round === 0;
+      if (isNonVoterStarting) return false;
+
       return before.phase !== "idle" && after.phase !== "idle" && after.round < before.round;
     }),
   },
 ];
 
-/** E6: reachable without a further fault from every state in which a quorum is running. */
+/**
+ * Liveness. From every state in which `applies` is true, a state in which `holds` is true must be
+ * reachable without a further fault.
+ */
 export const EVERYONE_SETTLES = {
   id: "E6",
   name: "AllServersDecide",
@@ -211,27 +234,30 @@ export const EVERYONE_SETTLES = {
   },
 } as const;
 
-/** E7: goals that must be reached in some run; otherwise the bounds prove nothing. */
+/**
+ * States that some run must reach. Otherwise the bounds of the search are too small to prove
+ * anything.
+ */
 export const ELECTION_GOALS = {
   quorum: {
     id: "E7",
     name: "QuorumFollows",
     sentence: "A quorum follows one leader.",
-    holds: ({ quorum, servers }: ElectionWorld) => isEnsemble(quorum, servers, () => true),
+    holds: ({ quorum, servers }: ElectionWorld) => hasLeader(quorum, servers),
   },
   withoutOne: {
     id: "E7",
     name: "QuorumWithoutOne",
     sentence: "A quorum follows one leader while a server is down.",
     holds: ({ quorum, servers }: ElectionWorld) =>
-      servers.some(({ phase }) => phase === "idle") && isEnsemble(quorum, servers, () => true),
+      servers.some(({ phase }) => phase === "idle") && hasLeader(quorum, servers),
   },
   again: {
     id: "E7",
     name: "ElectedAgain",
     sentence: "A quorum follows a leader of a later round.",
     holds: ({ quorum, servers }: ElectionWorld) =>
-      isEnsemble(quorum, servers, ({ vote }) => vote.electionEpoch > 1),
+      hasLeader(quorum, servers, ({ vote }) => vote.electionEpoch > 1),
   },
   late: {
     id: "E7",
@@ -245,7 +271,7 @@ export const ELECTION_GOALS = {
     name: "ElectedInLaterEpoch",
     sentence: "A quorum elects a leader for an epoch that an earlier leader established.",
     holds: ({ quorum, servers }: ElectionWorld) =>
-      isEnsemble(
+      hasLeader(
         quorum,
         servers,
         ({ vote }) => vote.electionEpoch > 1 && vote.peerEpoch > LAST_START_EPOCH,
@@ -253,34 +279,49 @@ export const ELECTION_GOALS = {
   },
 } as const;
 
-/** Servers start with epochs up to this one. */
+/** In the initial states of the model, no server has a later epoch than this. */
 const LAST_START_EPOCH = 1;
 
-function isEnsemble(
+/** Whether a quorum has settled on a leader that has settled too, and that `isWanted` accepts. */
+function hasLeader(
   quorum: QuorumConfig,
   servers: readonly ElectionServer[],
-  leads: (leader: ElectionServer) => boolean,
+  isWanted: (leader: ElectionServer) => boolean = () => true,
 ): boolean {
   return servers.some((leader) => {
-    if (leader.phase !== "settled" || leader.vote.leader !== leader.self || !leads(leader)) {
-      return false;
-    }
+    if (!hasSettledOn(leader, leader.self) || !isWanted(leader)) return false;
+
     return isQuorum(quorum, (id) =>
-      servers.some(
-        ({ self, phase, vote }) =>
-          self === id && phase === "settled" && vote.leader === leader.self,
-      ),
+      servers.some((server) => server.self === id && hasSettledOn(server, leader.self)),
     );
   });
+}
+
+function hasSettledOn({ phase, vote }: ElectionServer, leader: ServerId): boolean {
+  return phase === "settled" && vote.leader === leader;
+}
+
+/**
+ * Whether the server `id` still supports the leader of `vote` in the same round, and has not begun
+ * to follow it.
+ */
+function stillVotes({ servers }: ElectionWorld, id: ServerId, vote: Vote): boolean {
+  const server = servers.find(({ self }) => self === id) as ElectionServer;
+  const isLookingOrLeader =
+    server.phase === "looking" || (server.phase === "settled" && id === vote.leader);
+
+  return (
+    isLookingOrLeader && server.round === vote.electionEpoch && server.vote.leader === vote.leader
+  );
 }
 
 function isRunning(servers: readonly ElectionServer[], id: ServerId): boolean {
   return servers.some(({ self, phase }) => self === id && phase !== "idle");
 }
 
-/** For steps that concern a single server: checks each server that changed. */
+/** Turns a check of one server's change into a check of a step: did it happen to any server? */
 function anyServer(
-  happens: (world: ElectionWorld, before: ElectionServer, after: ElectionServer) => boolean,
+  happens: (view: ElectionWorld, before: ElectionServer, after: ElectionServer) => boolean,
 ) {
   return ({ before, after }: ElectionStep): boolean =>
     before.servers.some((server, i) => {
@@ -293,28 +334,31 @@ function anyServer(
 function hasEqualVotes(quorum: QuorumConfig, { ballots, vote, round }: Decision): boolean {
   if (vote.electionEpoch !== round) return false;
   return isQuorum(quorum, (id) =>
-    ballots.some((one) => one.from === id && isSameVote(one.vote, vote)),
+    ballots.some((ballot) => ballot.from === id && isSameVote(ballot.vote, vote)),
   );
 }
 
 /**
- * Whether a quorum names the leader: servers that have finished their election, either alone or
- * together with the voters of this round.
+ * Whether a quorum names the leader. The quorum consists either of the voters of this round, or of
+ * servers that have settled in any round.
  */
 function isNamedByQuorum(quorum: QuorumConfig, decision: Decision): boolean {
-  const named = (heard: readonly Heard[]) =>
+  const isQuorumOf = (notifications: readonly Heard[]) =>
     isQuorum(quorum, (id) =>
-      heard.some((one) => one.from === id && isSameLeader(one.vote, decision.vote)),
+      notifications.some(({ from, vote }) => from === id && isSameLeader(vote, decision.vote)),
     );
-  return named(inRound(decision)) || named(decision.words);
+
+  return isQuorumOf(votesOfRound(decision)) || isQuorumOf(decision.words);
 }
 
-/** The notification of a server that finished its election in this round is also its vote in it. */
-function inRound({ ballots, words, round }: Decision): readonly Heard[] {
+/**
+ * The votes of the decision's round. The notification of a server that settled in it counts as one.
+ */
+function votesOfRound({ ballots, words, round }: Decision): readonly Heard[] {
   return [...ballots, ...words.filter(({ vote }) => vote.electionEpoch === round)];
 }
 
-/** Servers may have finished their election in different rounds. */
+/** Compares leader and epoch, but not the round: servers may have settled in different rounds. */
 function isSameLeader(a: Vote, b: Vote): boolean {
   return a.leader === b.leader && a.peerEpoch === b.peerEpoch;
 }
@@ -323,11 +367,12 @@ function isSameVote(a: Vote, b: Vote): boolean {
   return isSameLeader(a, b) && a.zxid === b.zxid && a.electionEpoch === b.electionEpoch;
 }
 
-/** The order of votes, and of the histories that they represent. */
+/** Orders votes by epoch, then zxid, then server id. The result is positive if `a` wins. */
 function compareVotes(a: Vote, b: Vote): number {
   return a.peerEpoch - b.peerEpoch || a.zxid - b.zxid || a.leader - b.leader;
 }
 
+/** The result is positive if `a` is more recent. */
 function compareHistories(a: ElectionHistory, b: ElectionHistory): number {
   return a.currentEpoch - b.currentEpoch || a.lastZxid - b.lastZxid;
 }

@@ -1,14 +1,25 @@
 /**
- * The properties of changes of the configuration, in addition to those of Zab (zab.invariants.ts),
- * which must hold during the changes as well.
+ * The properties of dynamic reconfiguration, which the model checker evaluates while servers are
+ * added and removed. The properties of Zab (zab.invariants.ts) must hold during these changes too.
+ *
+ * A configuration is the list of an ensemble's members. It is changed by a reconfig txn, whose zxid
+ * is the version of the new configuration. The first configuration comes from a file, and has the
+ * version 0.
  */
 
 import { epochOf } from "../vocabulary.ts";
 import { ZAB_LIVENESS, type ZabInvariant, type ZabStepInvariant } from "./zab.invariants.ts";
-import { holds, type ServerView } from "./zab-view.ts";
+import { type ConfigurationView, holds, type ServerView, zxidOf } from "./zab-view.ts";
 
+/** Whether the server serves clients. */
 const serves = ({ phase }: ServerView): boolean => phase === "broadcast";
 
+/** The zxid of the txn that made the configuration; 0 if no txn did. */
+function versionOf(configuration: ConfigurationView | undefined): number {
+  return configuration?.txn ? zxidOf(configuration.txn) : 0;
+}
+
+/** These must hold in every state. */
 export const MEMBERSHIP_INVARIANTS: readonly ZabInvariant[] = [
   {
     id: "R1",
@@ -17,10 +28,12 @@ export const MEMBERSHIP_INVARIANTS: readonly ZabInvariant[] = [
       "A committed reconfig is durable on a quorum of the old configuration and on one of the new.",
     holds: ({ configurations }) =>
       configurations.every(({ txn, isQuorum }, i) => {
-        const before = configurations[i - 1];
-        const has = ({ durable }: ServerView): boolean =>
+        const previous = configurations[i - 1];
+        if (previous === undefined) return true;
+
+        const hasTxn = ({ durable }: ServerView): boolean =>
           durable !== null && txn !== null && holds(durable, txn);
-        return before === undefined || (before.isQuorum(has) && isQuorum(has));
+        return previous.isQuorum(hasTxn) && isQuorum(hasTxn);
       }),
   },
   {
@@ -31,17 +44,18 @@ export const MEMBERSHIP_INVARIANTS: readonly ZabInvariant[] = [
       "and no older one than its tree contains.",
     holds: ({ servers, configurations }) =>
       servers.filter(serves).every(({ configurationVersion, tree }) => {
-        const applied = configurations.findLast(
+        const isCommitted = configurations.some(
+          (configuration) => versionOf(configuration) === configurationVersion,
+        );
+        const lastApplied = configurations.findLast(
           ({ txn }) => txn !== null && tree !== null && holds(tree, txn),
         );
-        return (
-          configurations.some(({ txn }) => (txn?.[0] ?? 0) === configurationVersion) &&
-          configurationVersion >= (applied?.txn?.[0] ?? 0)
-        );
+        return isCommitted && configurationVersion >= versionOf(lastApplied);
       }),
   },
 ];
 
+/** Changes that no step may cause. Here the `sentence` describes the violation. */
 export const MEMBERSHIP_STEP_INVARIANTS: readonly ZabStepInvariant[] = [
   {
     id: "R3",
@@ -55,6 +69,7 @@ export const MEMBERSHIP_STEP_INVARIANTS: readonly ZabStepInvariant[] = [
   },
 ];
 
+/** States that must be reachable from every state without further faults. */
 export const MEMBERSHIP_LIVENESS: readonly ZabInvariant[] = [
   {
     id: "L2",
@@ -62,15 +77,15 @@ export const MEMBERSHIP_LIVENESS: readonly ZabInvariant[] = [
     sentence:
       "All servers are caught up (L1), also removed ones, " +
       "and use the configuration that was committed last, which contains their leader.",
-    holds: (view) =>
-      ZAB_LIVENESS.every((goal) => goal.holds(view)) &&
-      view.servers.every(
-        ({ role, self }) => role !== "leading" || view.configurations.at(-1)?.has(self) === true,
-      ) &&
-      view.servers.every(
-        ({ configurationVersion }) =>
-          configurationVersion === (view.configurations.at(-1)?.txn?.[0] ?? 0),
-      ),
+    holds: (view) => {
+      if (!ZAB_LIVENESS.every((goal) => goal.holds(view))) return false;
+
+      const latest = view.configurations.at(-1);
+      return view.servers.every(({ role, self, configurationVersion }) => {
+        const leadsWithoutVote = role === "leading" && latest?.has(self) !== true;
+        return !leadsWithoutVote && configurationVersion === versionOf(latest);
+      });
+    },
   },
 ];
 
@@ -93,8 +108,8 @@ export const MEMBERSHIP_GOALS: readonly ZabInvariant[] = [
     name: "the new configuration elects",
     sentence: "After a change was committed, a leader is established in a later epoch.",
     holds: ({ configurations, ghost }) => {
-      const change = configurations.length > 1 ? configurations.at(-1)?.txn : null;
-      return change != null && Math.max(...ghost.established) > epochOf(change[0]);
+      const reconfig = configurations.length > 1 ? configurations.at(-1)?.txn : null;
+      return reconfig != null && Math.max(...ghost.established) > epochOf(zxidOf(reconfig));
     },
   },
   {
@@ -106,7 +121,7 @@ export const MEMBERSHIP_GOALS: readonly ZabInvariant[] = [
         ({ role, phase, configurationVersion }) =>
           role === "leading" &&
           phase !== "broadcast" &&
-          configurations.every(({ txn }) => (txn?.[0] ?? 0) !== configurationVersion),
+          configurations.every((committed) => versionOf(committed) !== configurationVersion),
       ),
   },
   {

@@ -1,22 +1,32 @@
 /**
- * Properties of recovery from a fuzzy snapshot and the log after its zxid. Names and numbers are
- * those in the project's list of properties (I9, I10, I11, C3, C10, S5).
+ * Invariants of recovery. A snapshot is fuzzy: it is written while txns are applied, so it contains
+ * some of the changes after its zxid and not others. Recovery loads the snapshot and replays all
+ * txns after that zxid. The model checker interleaves txns with the steps of a snapshot in every
+ * way, and compares the recovered server with one that never stopped.
+ *
+ * The last part of the file is about the counter in a zxid, which must not overflow.
  */
 
 /** A recovered server, compared with one that never stopped, at the same zxid. */
 export interface RecoveredView {
   /** Paths whose node (data, ACL, stat, children) differs, and "sessions" if those differ. */
   readonly differences: readonly string[];
+
+  /** Whether both servers have the same digest, the checksum of the whole tree. */
   readonly digestsAgree: boolean;
+
   /** Ephemeral nodes whose session does not exist. */
   readonly ownerless: readonly string[];
+
   /** Multis that are only partially in the tree. */
   readonly halfMultis: readonly string[];
-  /** The answer to the next sequential create on both servers: a path or an error. */
+
+  /** The answer to the next sequential create, a path or an error: after recovery, and expected. */
   readonly nextName: string;
   readonly expectedName: string;
 }
 
+/** `id` and `name` appear in reports; `sentence` states what `holds` evaluates. */
 interface RecoveryInvariant {
   readonly id: string;
   readonly name: string;
@@ -24,6 +34,7 @@ interface RecoveryInvariant {
   holds(recovered: RecoveredView): boolean;
 }
 
+/** These must hold after every recovery. */
 export const REPLAY_INVARIANTS: readonly RecoveryInvariant[] = [
   {
     id: "I9",
@@ -62,11 +73,15 @@ export const REPLAY_INVARIANTS: readonly RecoveryInvariant[] = [
 
 /** The proposals of a leader. */
 export interface ProposedView {
+  /** The leader's own epoch. */
   readonly epoch: number;
   /** Zxids of its proposals, oldest first, as epoch and counter. */
   readonly proposed: readonly { readonly epoch: number; readonly counter: number }[];
 }
 
+/**
+ * A zxid has 32 bits for the epoch and 32 for the counter. A leader must stop before they run out.
+ */
 export const COUNTER_INVARIANTS = [
   {
     id: "I11",

@@ -1,51 +1,66 @@
 /**
- * What an ensemble promises its clients across failovers, moves and reconfigs (docs/guarantees.md),
- * as seen by an observer of all servers and clients.
+ * What an ensemble promises its clients (docs/guarantees.md) when leaders fail, clients move to
+ * other servers, and the configuration changes. The model checker evaluates these invariants on a
+ * view of all servers and clients at once. Some need only logs and replies, and the history checker
+ * evaluates those on the records of real ensembles too.
+ *
+ * A client numbers its requests in ascending order. That number is `xid` in the request and its
+ * answer, and `cxid` in the txn that a write becomes.
  */
 
 import { epochOf, type Zxid } from "../vocabulary.ts";
 import type { LoggedTxn, TxnHeader, WithLog } from "./session.invariants.ts";
 
+/** A committed txn, with the circumstances of its commit. */
 export interface CommittedTxn extends LoggedTxn {
   /** Whether it was committed with the initial history of a later epoch. */
   readonly isInherited: boolean;
   readonly isReconfig: boolean;
-  /** Those of the configuration before it. */
+  /** Ids of the voters in the configuration before this txn. */
   readonly voters: readonly number[];
 }
 
+/** An answer that a client has received. */
 export interface Answer {
   readonly xid: number;
-  /** Number of the client's connection. */
+  /** Which of the client's connections carried it; later connections have higher numbers. */
   readonly connection: number;
+  /** The zxid in the answer's header. */
   readonly zxid: number;
   /** Whether it says that a write has succeeded. */
   readonly wrote: boolean;
 }
 
+/** The committed history, and what each client and server has experienced. */
 export interface ServiceWorld {
   /** Every txn that an established leader has applied, in zxid order. */
   readonly log: readonly CommittedTxn[];
+
   /** Each established epoch, with its leader and the zxids of its initial history. */
   readonly epochs: readonly {
     readonly epoch: number;
     readonly leader: number;
     readonly history: readonly number[];
   }[];
+
   readonly clients: readonly {
     readonly session: string;
+    /** Such as "connected" or "expired", as the client sees it. */
     readonly phase: string;
     readonly answers: readonly Answer[];
     /** Requests whose connection ended before their answer, and the number of that connection. */
     readonly unanswered: readonly { readonly xid: number; readonly connection: number }[];
   }[];
+
   /**
-   * For each server: for how long it has had no leader at the end of its last turn, and its number
-   * of clients then.
+   * For each server, at the end of its last turn of the event loop: for how long it has had no
+   * leader, and how many clients it has.
    */
   readonly servers: readonly { readonly leaderlessMs: number; readonly clients: number }[];
+
   /** Whether anything has failed so far. A slow disk does not count. */
   readonly hasFailed: boolean;
+
   /**
    * Whether a client has left a silent server, although no fault so far could have silenced that
    * server.
@@ -56,8 +71,12 @@ export interface ServiceWorld {
 /** What the clients' records and the servers' logs show, even after a run. */
 export type RecordedWorld = WithLog & Pick<ServiceWorld, "clients">;
 
+/** For how long a voter without a leader may keep its clients, in the hope of a quick election. */
 export const LONGEST_WITHOUT_LEADER_MS = 1000;
 
+/**
+ * These must hold in every state. `id` and `name` appear in reports; `sentence` states the rule.
+ */
 export const SERVICE_INVARIANTS = [
   {
     id: "P3",
@@ -82,18 +101,18 @@ export const SERVICE_INVARIANTS = [
         const writes = writesOf(log, session);
         return unanswered.every(({ xid, connection }) => {
           const zxid = writes.get(xid);
-          return (
-            zxid === undefined ||
-            answers.every((later) => later.connection <= connection || later.zxid >= zxid)
-          );
+          if (zxid === undefined) return true;
+
+          // The write took effect, so it must precede every answer on a newer connection.
+          return answers.every((answer) => answer.connection <= connection || answer.zxid >= zxid);
         });
       }),
   },
   {
     id: "P5",
     name: "ConnectedMeansAlive",
-    // A frozen client cannot be told anything. A client gives up too late if its clock is slow, or
-    // if it takes an answer that was long under way for a fresh one.
+    // The provisos are needed because a frozen client cannot be told anything, and because a client
+    // gives up too late if its clock is slow or if it takes a long-delayed answer for a fresh one.
     sentence:
       "No client believes that it is connected when its session has expired, provided that it " +
       "runs, that answers arrive promptly or never, and that all clocks have the same rate.",
@@ -130,9 +149,10 @@ export const SERVICE_INVARIANTS = [
   {
     id: "P8",
     name: "SentAwayInTime",
-    // A request that a server swallows violates this too, because the client's pings wait behind
-    // it. The client counts from the last answer and the server from the lease, which a write can
-    // renew without being answered.
+    // A request that a server never answers violates this too, because the client's pings wait
+    // behind it. The last proviso is needed because the client measures its timeout from the last
+    // answer, while the server measures from the renewal of the session's lease, and a write can
+    // renew the lease without being answered.
     sentence:
       "A running server answers a client or disconnects it before that client gives up, " +
       "so that it has time to save its session, provided that no disk stalls and that its " +
@@ -164,7 +184,7 @@ export const SERVICE_INVARIANTS = [
   {
     id: "P11",
     name: "OnlyVotersPropose",
-    // With a longer history and no vote, it could block every election.
+    // Otherwise it would have the longest history but no vote, and could block every election.
     sentence: "A leader makes no txn after the reconfig that takes its vote.",
     holds: ({ log, epochs }: Pick<ServiceWorld, "log" | "epochs">) =>
       epochs.every(({ epoch, leader }) =>
@@ -173,7 +193,7 @@ export const SERVICE_INVARIANTS = [
   },
 ] as const;
 
-/** By cxid: the zxid of each successful write of a session. */
+/** The zxid of each successful write of a session, by the write's cxid. */
 function writesOf(log: readonly TxnHeader[], session: string): Map<number, number> {
   return new Map(
     log

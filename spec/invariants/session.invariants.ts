@@ -1,13 +1,20 @@
 /**
- * Properties of sessions, as the log and the clients show them. Their times and nodes are judged by
- * the simulator's oracle.
+ * Invariants of sessions that can be judged from the committed txns and from what clients were
+ * told. The model checker and the history checker evaluate them. When a session may expire, and
+ * what becomes of its ephemeral nodes, is checked by the simulator instead.
+ *
+ * This file also defines the view of a txn that the other invariants for clients use.
  */
 
+/** A committed txn, reduced to what the invariants need. */
 export interface TxnHeader {
   readonly zxid: number;
   readonly session: string;
+  /** The number that the client gave its request. */
   readonly cxid: number;
-  /** "error": the txn has a zxid but changed nothing. */
+  /**
+   * open and close: of the session. error: a failed write, which has a zxid but changed nothing.
+   */
   readonly kind: "open" | "close" | "write" | "error";
 }
 
@@ -16,6 +23,7 @@ export interface WithLog {
   readonly log: readonly TxnHeader[];
 }
 
+/** A committed txn with the node that it writes. */
 export interface LoggedTxn extends TxnHeader {
   /** The path that was written; "" if there is none. */
   readonly path: string;
@@ -23,25 +31,30 @@ export interface LoggedTxn extends TxnHeader {
   readonly ephemeral: boolean;
 }
 
+/** The committed txns in zxid order, and what each client knows about its session. */
 export interface SessionWorld {
   readonly log: readonly LoggedTxn[];
   readonly clients: readonly {
+    /** Such as "connected" or "expired", as the client sees it. */
     readonly phase: string;
     readonly session: string;
     /** Whether a reply contained SESSIONMOVED. */
     readonly toldMoved: boolean;
-    /** Whether only its server knows its session, which then ends without a txn. */
+    /** Whether the session is local: only its server knows it, and it ends without a txn. */
     readonly local?: boolean;
   }[];
 }
 
+/**
+ * These must hold in every state. `id` and `name` appear in reports; `sentence` states the rule.
+ */
 export const SESSION_INVARIANTS = [
   {
     id: "S1",
     name: "SessionIdsAreNew",
     sentence: "No session id is used twice.",
     holds: ({ log }: WithLog) =>
-      distinct(log.filter(({ kind }) => kind === "open").map(({ session }) => session)),
+      areDistinct(log.filter(({ kind }) => kind === "open").map(({ session }) => session)),
   },
   {
     id: "S3",
@@ -50,7 +63,7 @@ export const SESSION_INVARIANTS = [
     holds: ({ log }: WithLog) =>
       log.every(
         ({ kind, session }, at) =>
-          kind !== "close" || log.slice(at + 1).every((later) => isMute(later, session)),
+          kind !== "close" || log.slice(at + 1).every((later) => mayFollowClose(later, session)),
       ),
   },
   {
@@ -77,11 +90,12 @@ function isClosed(log: readonly LoggedTxn[], session: string): boolean {
   return log.some((txn) => txn.kind === "close" && txn.session === session);
 }
 
-function isMute({ kind, session }: TxnHeader, closed: string): boolean {
-  // Client and expiry may close the session at the same time.
-  return session !== closed || kind === "error" || kind === "close";
+/** Whether this txn is allowed after the closeSession of `closedSession`. */
+function mayFollowClose({ kind, session }: TxnHeader, closedSession: string): boolean {
+  // A second close is harmless: the client may close the session just as it expires.
+  return session !== closedSession || kind === "error" || kind === "close";
 }
 
-function distinct(values: readonly string[]): boolean {
+function areDistinct(values: readonly string[]): boolean {
   return new Set(values).size === values.length;
 }

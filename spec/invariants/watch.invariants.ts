@@ -1,21 +1,32 @@
-/** Guarantees for watches, from the view of an observer of the client's replies and events. */
+/**
+ * The guarantees for watches. The model checker evaluates them in every state of whole servers, by
+ * comparing the replies and watch events that each client has received with the committed changes.
+ */
 
+/** The watches of all clients, and the changes that they must report. */
 export interface WatchWorld {
   readonly clients: readonly {
+    /** The watches that the client has set, and that have not fired yet. */
     readonly watches: readonly {
       readonly path: string;
       /** The watch reports changes after this zxid. */
       readonly since: number;
     }[];
+
     /** A reply showed a change before its event arrived. */
     readonly late: boolean;
+
     /** The client's server has applied everything, and everything that it sent has arrived. */
     readonly settled: boolean;
   }[];
+
   /** Committed changes of data. */
   readonly changes: readonly { readonly path: string; readonly zxid: number }[];
 }
 
+/**
+ * These must hold in every state. `id` and `name` appear in reports; `sentence` states the rule.
+ */
 export const WATCH_INVARIANTS = [
   {
     id: "W1",
@@ -31,11 +42,12 @@ export const WATCH_INVARIANTS = [
       "even if the client reconnected in the meantime.",
     holds: ({ clients, changes }: WatchWorld) =>
       clients.every(({ settled, watches }) => {
-        return (
-          !settled ||
-          watches.every(
-            ({ path, since }) => !changes.some((c) => c.path === path && c.zxid > since),
-          )
+        // Until then, the event may still be on its way.
+        if (!settled) return true;
+
+        return watches.every(
+          ({ path, since }) =>
+            !changes.some((change) => change.path === path && change.zxid > since),
         );
       }),
   },

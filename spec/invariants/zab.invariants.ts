@@ -1,7 +1,16 @@
 /**
- * The properties of Zab as named in the paper (DSN'11) and ZooKeeper's TLA+ specifications (Z1 to
- * Z10), and further ones that an implementation needs (I1 to I8, I10). A server delivers the txns
- * that it applies while it serves, that is in the broadcast phase.
+ * The properties of Zab, which the model checker evaluates in every state and the checkers of
+ * running ensembles on what they observe. The letter of an id says where a property belongs:
+ *
+ * - Z: those of the paper (Junqueira et al., DSN 2011) and of ZooKeeper's TLA+ specifications
+ * - I: further ones that an implementation needs, about disks and memory
+ * - D: those for servers with damaged disks
+ * - L: liveness
+ * - G: goals, which show that a search has reached the interesting states
+ *
+ * In the paper's words, a "primary" is an established leader, and a server "delivers" the txns that
+ * it applies while it serves clients, that is in the broadcast phase. `ghost` is the checker's own
+ * record of all that was ever broadcast and committed.
  */
 
 import { epochOf, NO_EPOCH, NO_ZXID } from "../vocabulary.ts";
@@ -16,9 +25,15 @@ import {
   lastZxid,
   type ServerView,
   sameTxn,
+  type Txn,
   type ZabView,
+  zxidOf,
 } from "./zab-view.ts";
 
+/**
+ * A property of a state. `id` and `name` appear in reports; `sentence` states what `holds`
+ * evaluates.
+ */
 export interface ZabInvariant {
   readonly id: string;
   readonly name: string;
@@ -26,28 +41,33 @@ export interface ZabInvariant {
   holds(view: ZabView): boolean;
 }
 
-/** A change of a server that no step may cause. */
+/** A change of a server that no step may cause. Here the `sentence` describes the violation. */
 export interface ZabStepInvariant {
   readonly id: string;
   readonly name: string;
   readonly sentence: string;
-  /** `ghost`: the state before the step. */
+  /** Whether the step violates the property. `ghost` is the ghost state before the step. */
   happens(before: ServerView, after: ServerView, ghost: GhostView): boolean;
 }
 
 const NOTHING: History = [];
 
-const serves = ({ phase }: ServerView): boolean => phase === "broadcast";
-const leads = ({ role, phase }: ServerView): boolean =>
-  role === "leading" && (phase === "synchronization" || phase === "broadcast");
+/** Whether the server serves clients. */
+function serves({ phase }: ServerView): boolean {
+  return phase === "broadcast";
+}
+
+/** Whether the server is a leader that has finished discovery, and so has an epoch of its own. */
+function leads({ role, phase }: ServerView): boolean {
+  return role === "leading" && (phase === "synchronization" || phase === "broadcast");
+}
 
 /** The txns that each serving server has delivered. */
 function deliveries({ servers }: ZabView): History[] {
-  const delivered: History[] = [];
-  for (const server of servers) if (serves(server)) delivered.push(server.tree ?? NOTHING);
-  return delivered;
+  return servers.filter(serves).map(({ tree }) => tree ?? NOTHING);
 }
 
+/** Whether each unordered pair of different items agrees. */
 function everyPair<T>(items: readonly T[], agree: (a: T, b: T) => boolean): boolean {
   for (let i = 0; i < items.length; i++) {
     for (let j = i + 1; j < items.length; j++) {
@@ -57,50 +77,72 @@ function everyPair<T>(items: readonly T[], agree: (a: T, b: T) => boolean): bool
   return true;
 }
 
-const noAlarm = ({ ghost }: ZabView, id: string): boolean =>
-  !ghost.alarms.some((alarm) => alarm.startsWith(`${id}:`));
+/** Some violations show only during a step. The checker records those as alarms, under this id. */
+function noAlarm({ ghost }: ZabView, id: string): boolean {
+  return !ghost.alarms.some((alarm) => alarm.startsWith(`${id}:`));
+}
 
-const newestEstablished = ({ ghost }: ZabView): number => Math.max(0, ...ghost.established);
+function newestEstablished({ ghost }: ZabView): number {
+  return Math.max(0, ...ghost.established);
+}
 
-const isAbout = (history: History, other: History): boolean =>
-  history.every((txn) => holds(other, txn));
+/** Whether every txn of `history` is also in `other`, in any order. */
+function isSubset(history: History, other: History): boolean {
+  return history.every((txn) => holds(other, txn));
+}
 
-const indexIn = (history: History, wanted: History[number]): number =>
-  history.findIndex((txn) => sameTxn(txn, wanted));
+function isSameHistory(a: History, b: History): boolean {
+  return isPrefix(a, b) && isPrefix(b, a);
+}
 
-/** Whether every history with b has a before it. */
-const precedes = (history: History, a: History[number], b: History[number]): boolean => {
-  const at = indexIn(history, b);
-  if (at === -1) return true;
-  const before = indexIn(history, a);
-  return before !== -1 && before < at;
-};
+function indexIn(history: History, wanted: Txn): number {
+  return history.findIndex((txn) => sameTxn(txn, wanted));
+}
 
+/**
+ * Whether the history has `earlier` before `later`. That is also true if it does not have `later`.
+ */
+function precedes(history: History, earlier: Txn, later: Txn): boolean {
+  const laterIndex = indexIn(history, later);
+  if (laterIndex === -1) return true;
+
+  const earlierIndex = indexIn(history, earlier);
+  return earlierIndex !== -1 && earlierIndex < laterIndex;
+}
+
+/** Whether `other` has, before each txn of `history`, all that `history` has before that txn. */
+function keepsOrderOf(history: History, other: History): boolean {
+  return history.every((later, i) =>
+    history.slice(0, i).every((earlier) => precedes(other, earlier, later)),
+  );
+}
+
+/** Whether the same primary has broadcast `a` before `b`. */
+function isEarlierInEpoch(a: Txn, b: Txn): boolean {
+  return zxidOf(a) < zxidOf(b) && epochOf(zxidOf(a)) === epochOf(zxidOf(b));
+}
+
+/** These must hold in every state. */
 export const ZAB_INVARIANTS: readonly ZabInvariant[] = [
   {
     id: "Z1",
     name: "Integrity",
     sentence: "A server delivers only txns that a primary has broadcast.",
     holds: (view) =>
-      deliveries(view).every((delivered) => isAbout(delivered, view.ghost.broadcast)),
+      deliveries(view).every((delivered) => isSubset(delivered, view.ghost.broadcast)),
   },
   {
     id: "Z2",
     name: "Agreement",
     sentence: "If one server delivers a and another b, one of them delivers both.",
-    holds: (view) => everyPair(deliveries(view), (a, b) => isAbout(a, b) || isAbout(b, a)),
+    holds: (view) => everyPair(deliveries(view), (a, b) => isSubset(a, b) || isSubset(b, a)),
   },
   {
     id: "Z3",
     name: "TotalOrder",
     sentence: "If a server delivers a before b, each server that delivers b delivers a before it.",
     holds: (view) =>
-      everyPair(
-        deliveries(view),
-        (one, other) =>
-          one.every((b, i) => one.slice(0, i).every((a) => precedes(other, a, b))) &&
-          other.every((b, i) => other.slice(0, i).every((a) => precedes(one, a, b))),
-      ),
+      everyPair(deliveries(view), (a, b) => keepsOrderOf(a, b) && keepsOrderOf(b, a)),
   },
   {
     id: "Z4",
@@ -111,9 +153,7 @@ export const ZAB_INVARIANTS: readonly ZabInvariant[] = [
       const { broadcast } = view.ghost;
       return deliveries(view).every((delivered) =>
         broadcast.every((b) =>
-          broadcast.every(
-            (a) => a[0] >= b[0] || epochOf(a[0]) !== epochOf(b[0]) || precedes(delivered, a, b),
-          ),
+          broadcast.every((a) => !isEarlierInEpoch(a, b) || precedes(delivered, a, b)),
         ),
       );
     },
@@ -125,7 +165,7 @@ export const ZAB_INVARIANTS: readonly ZabInvariant[] = [
     holds: (view) =>
       deliveries(view).every((delivered) =>
         delivered.every(
-          (txn, i) => i === 0 || epochOf(txn[0]) >= epochOf((delivered[i - 1] as typeof txn)[0]),
+          ([zxid], i) => i === 0 || epochOf(zxid) >= epochOf(zxidOf(delivered[i - 1] as Txn)),
         ),
       ),
   },
@@ -138,14 +178,18 @@ export const ZAB_INVARIANTS: readonly ZabInvariant[] = [
     holds: (view) =>
       view.servers.every((primary) => {
         if (primary.role !== "leading" || !serves(primary)) return true;
-        const earlier = (history: History) =>
-          history.filter(([zxid]) => epochOf(zxid) < primary.epoch);
-        const mayKnow = newestEstablished(view) <= primary.epoch ? view.ghost.committed : NOTHING;
-        const delivered = primary.tree ?? NOTHING;
-        const followers = view.servers.filter((s) => serves(s) && s.epoch === primary.epoch);
-        return [mayKnow, ...followers.map((s) => s.tree ?? NOTHING)].every((h) =>
-          isAbout(earlier(h), delivered),
-        );
+
+        // A primary that has been replaced cannot know what its successors have committed.
+        const isNewest = newestEstablished(view) <= primary.epoch;
+        const committed = isNewest ? view.ghost.committed : NOTHING;
+        const deliveredInEpoch = view.servers
+          .filter((server) => serves(server) && server.epoch === primary.epoch)
+          .map(({ tree }) => tree ?? NOTHING);
+
+        return [committed, ...deliveredInEpoch].every((history) => {
+          const ofEarlierEpochs = history.filter(([zxid]) => epochOf(zxid) < primary.epoch);
+          return isSubset(ofEarlierEpochs, primary.tree ?? NOTHING);
+        });
       }),
   },
   {
@@ -183,11 +227,15 @@ export const ZAB_INVARIANTS: readonly ZabInvariant[] = [
     holds: ({ servers }) =>
       servers.every((follower) => {
         if (follower.role !== "following" || !follower.synchronized) return true;
+
         const { logged, tree, epoch } = follower;
+        const ofEarlierEpochs = (logged ?? NOTHING).filter(([zxid]) => epochOf(zxid) < epoch);
+        if (tree !== null && !isPrefix(ofEarlierEpochs, tree)) return false;
+
+        // If the leader has moved on, its log says nothing about this epoch any more.
         const leader = servers.find(({ self }) => self === follower.leader);
-        const initial = (logged ?? NOTHING).filter(([zxid]) => epochOf(zxid) < epoch);
-        if (tree !== null && !isPrefix(initial, tree)) return false;
         if (leader === undefined || !leads(leader) || leader.epoch !== epoch) return true;
+
         return logged !== null && leader.logged !== null && isPrefix(logged, leader.logged);
       }),
   },
@@ -206,7 +254,7 @@ export const ZAB_INVARIANTS: readonly ZabInvariant[] = [
         (leader) =>
           !leads(leader) ||
           leader.epoch < newestEstablished(view) ||
-          (leader.logged !== null && isAbout(view.ghost.committed, leader.logged)),
+          (leader.logged !== null && isSubset(view.ghost.committed, leader.logged)),
       ),
   },
   {
@@ -245,13 +293,14 @@ export const ZAB_INVARIANTS: readonly ZabInvariant[] = [
       "A server reports exactly the history that its disk contains, " +
       "and none after it has lost its data.",
     holds: ({ servers }) =>
-      servers.every(
-        ({ reported, durable, currentEpoch }) =>
-          reported === null ||
-          (durable !== null &&
-            (currentEpoch === NO_EPOCH ? NO_ZXID : lastZxid(durable)) === reported.zxid &&
-            currentEpoch === reported.epoch),
-      ),
+      servers.every(({ reported, durable, currentEpoch }) => {
+        if (reported === null) return true;
+        if (durable === null) return false;
+
+        // NO_EPOCH marks a server that has lost its data.
+        const zxidOnDisk = currentEpoch === NO_EPOCH ? NO_ZXID : lastZxid(durable);
+        return reported.zxid === zxidOnDisk && reported.epoch === currentEpoch;
+      }),
   },
   {
     id: "I8",
@@ -276,11 +325,12 @@ export const ZAB_INVARIANTS: readonly ZabInvariant[] = [
     holds: ({ servers }) =>
       everyPair(
         servers.flatMap(({ tree }) => (tree === null ? [] : [tree])),
-        (a, b) => lastZxid(a) !== lastZxid(b) || (isPrefix(a, b) && isPrefix(b, a)),
+        (a, b) => lastZxid(a) !== lastZxid(b) || isSameHistory(a, b),
       ),
   },
 ];
 
+/** No step may cause any of these changes. */
 export const ZAB_STEP_INVARIANTS: readonly ZabStepInvariant[] = [
   {
     id: "I4",
@@ -290,8 +340,9 @@ export const ZAB_STEP_INVARIANTS: readonly ZabStepInvariant[] = [
       // A leader may decide to truncate a txn that it commits a moment later. It then sends the txn
       // again and relies on no earlier ack.
       if (durable === null || bringing === "truncation") return false;
-      const now = after.durable ?? NOTHING;
-      return committed.some((txn) => holds(durable, txn) && !holds(now, txn));
+
+      const durableAfter = after.durable ?? NOTHING;
+      return committed.some((txn) => holds(durable, txn) && !holds(durableAfter, txn));
     },
   },
   {
@@ -304,8 +355,8 @@ export const ZAB_STEP_INVARIANTS: readonly ZabStepInvariant[] = [
 ];
 
 /**
- * With damaged disks, these two replace I4 and EpochsNeverDecrease: the damage itself removes txns,
- * and a server without a history has NO_EPOCH.
+ * Replaces CommittedLogDurability in searches with damaged disks, where the damage itself removes
+ * txns. A damaged server sets its currentEpoch to NO_EPOCH, and has no vote until it is repaired.
  */
 export const REPAIR_INVARIANT: ZabInvariant = {
   id: "D1",
@@ -322,6 +373,7 @@ export const REPAIR_INVARIANT: ZabInvariant = {
     ),
 };
 
+/** Replaces EpochsNeverDecrease in searches with damaged disks. */
 export const REPAIR_STEP_INVARIANT: ZabStepInvariant = {
   id: "D2",
   name: "PromisesOutliveDamage",
@@ -331,6 +383,7 @@ export const REPAIR_STEP_INVARIANT: ZabStepInvariant = {
     (after.currentEpoch < before.currentEpoch && after.currentEpoch !== NO_EPOCH),
 };
 
+/** A state that a search with damaged disks must reach. */
 export const REPAIR_GOAL: ZabInvariant = {
   id: "D3",
   name: "a server without a vote has the committed txns again",
@@ -339,7 +392,7 @@ export const REPAIR_GOAL: ZabInvariant = {
     ghost.committed.length > 0 &&
     servers.some(
       ({ currentEpoch, tree }) =>
-        currentEpoch === NO_EPOCH && isAbout(ghost.committed, tree ?? NOTHING),
+        currentEpoch === NO_EPOCH && isSubset(ghost.committed, tree ?? NOTHING),
     ),
 };
 
@@ -356,7 +409,7 @@ export const ZAB_LIVENESS: readonly ZabInvariant[] = [
       new Set(servers.map(({ epoch }) => epoch)).size === 1 &&
       everyPair(
         servers.flatMap(({ tree, durable }) => [tree ?? NOTHING, durable ?? NOTHING]),
-        (a, b) => isPrefix(a, b) && isPrefix(b, a),
+        isSameHistory,
       ),
   },
 ];

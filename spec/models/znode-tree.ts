@@ -1,15 +1,18 @@
 /**
  * The znode tree as a sequential reference model: the results that clients see if their requests
  * are executed one after the other (ZooKeeper programmer's guide, PrepRequestProcessor, DataTree).
- * It uses simple Maps and strings and is not optimized. Production is tested against it, and
- * histories of real clusters are replayed through it.
+ * It uses simple Maps and strings and is not optimized. The server's own tree is tested against it,
+ * and histories of real ensembles are replayed through it.
  *
- * Quotas are those that zkCli sets: none lies below another, and only the server writes their
- * usage.
+ * Where several errors apply to a write, the order of the checks decides which one the client gets.
+ *
+ * Only quotas as zkCli sets them are modelled: no quota lies below another, and only the server
+ * writes their usage.
  */
 import type { Acl, SessionId } from "../vocabulary.ts";
 import { type Caller, may, type Permission, storedAcl } from "./permissions.ts";
 
+/** The errors that a write can have, by the names of ZooKeeper's error codes. */
 export type ZnodeError =
   | "BADARGUMENTS"
   | "BADVERSION"
@@ -23,6 +26,7 @@ export type ZnodeError =
   /** In a failed multi: the op was not executed, because an earlier one failed. */
   | "RUNTIMEINCONSISTENCY";
 
+/** The kind of node to create. The object stands for a node with a TTL. */
 export type CreateMode =
   | "persistent"
   | "persistentSequential"
@@ -31,7 +35,7 @@ export type CreateMode =
   | "container"
   | { readonly ttlMs: number; readonly isSequential?: boolean };
 
-/** `version` -1 matches any. */
+/** An operation that can be part of a multi. `version` is the expected one; -1 matches any. */
 export type SubWrite =
   | {
       readonly op: "create";
@@ -49,6 +53,7 @@ export type SubWrite =
     }
   | { readonly op: "check"; readonly path: string; readonly version: number };
 
+/** A request that becomes a txn. */
 export type Write =
   | SubWrite
   | {
@@ -66,7 +71,9 @@ export interface Stamp {
   readonly session: SessionId;
   readonly zxid: number;
   readonly time: number;
-  /** Without it, neither permissions nor quotas are checked, as for a txn from a log. */
+  /**
+   * The sender. Without it, neither permissions nor quotas are checked, as for a txn from a log.
+   */
   readonly caller?: Caller | undefined;
 }
 
@@ -85,6 +92,7 @@ export interface ClientStat {
   readonly numChildren: number;
 }
 
+/** The result of a write, as its reply shows it. */
 export interface Outcome {
   /** null for success; always null for a multi, whose results have their own errors. */
   readonly err: ZnodeError | null;
@@ -96,14 +104,15 @@ export interface Outcome {
   readonly results?: readonly Outcome[];
 }
 
-/** A change that watches can report, in the order of occurrence. */
+/** A change that a watch can report. */
 export interface Change {
   readonly kind: "created" | "deleted" | "dataChanged" | "childrenChanged";
   readonly path: string;
-  /** Of the node at that moment, if it is known. Only those who may read it get the event. */
+  /** The node's ACL at that moment, if known. Only clients that may read the node get the event. */
   readonly acl?: readonly Acl[];
 }
 
+/** A znode. A write replaces the object; only the set of children is changed in place. */
 export interface ModelNode {
   readonly data: string | null;
   readonly acl: readonly Acl[];
@@ -118,39 +127,66 @@ export interface ModelNode {
   readonly aversion: number;
   /** "container", a TTL, the session of an ephemeral node, or null. */
   readonly owner: SessionId | "container" | { readonly ttlMs: number } | null;
-  /** Names. */
+  /** The names of the children. */
   readonly children: Set<string>;
 }
 
 const OPEN: readonly Acl[] = [{ perms: 31, scheme: "world", id: "anyone" }];
 const READ_ONLY: readonly Acl[] = [{ perms: 1, scheme: "world", id: "anyone" }];
+
+/** The limits and the usage of a quota on /a are children of `${QUOTAS}/a`. */
 export const QUOTAS = "/zookeeper/quota";
+
+/** The nodes that every tree has, and that cannot be deleted. */
 const PROTECTED = new Set(["/", "/zookeeper", "/zookeeper/config", "/zookeeper/quota"]);
 
-export class ZnodeTree {
-  /** By path. */
-  readonly nodes: Map<string, ModelNode>;
-  /** Timeouts in ms. */
-  readonly sessions: Map<SessionId, number>;
-  /** Changes by the last write. */
-  changes: Change[] = [];
-  /**
-   * The previous states of the nodes changed by the last write, newest last, from which a failed
-   * multi is reverted.
-   */
-  #before: [path: string, node: ModelNode | null][] = [];
+/** A sequential node's name ends with a number of this many digits. */
+const SEQUENCE_DIGITS = 10;
 
-  /** The sets of children that no clone shares; null if that holds for all. */
+/** A quota, and how much of it is used. */
+interface Quota {
+  /** The text of its node zookeeper_limits. */
+  readonly limits: string;
+  /** The path of its node zookeeper_stats. */
+  readonly statsPath: string;
+  readonly count: number;
+  readonly bytes: number;
+}
+
+/** The znodes and sessions of an ensemble. `write` changes them. */
+export class ZnodeTree {
+  /** The nodes by path. */
+  readonly nodes: Map<string, ModelNode>;
+
+  /** The open sessions, with their timeouts in ms. */
+  readonly sessions: Map<SessionId, number>;
+
+  /** The changes that the last write has made, in order. */
+  changes: Change[] = [];
+
+  /**
+   * The previous states of the nodes that the last write has changed, newest last. It reverts a
+   * failed multi.
+   */
+  #undoLog: [path: string, node: ModelNode | null][] = [];
+
+  /**
+   * A clone shares the sets of children with its original, and each copies a set before changing
+   * it. These are the sets that this tree has already copied; null if it was never cloned.
+   */
   #unshared: Set<Set<string>> | null = null;
 
+  /** Creates the tree of a new ensemble. `original` is for `clone`. */
   constructor(original?: ZnodeTree) {
     this.nodes = new Map(original?.nodes);
     this.sessions = new Map(original?.sessions);
     if (original !== undefined) return;
+
     for (const path of PROTECTED) this.#put(path, makeNode("", OPEN, null, 0, 0));
     this.#put("/zookeeper/config", { ...makeNode("", READ_ONLY, null, 0, 0), aversion: -1 });
   }
 
+  /** A copy. Later writes to either tree do not affect the other. */
   clone(): ZnodeTree {
     const copy = new ZnodeTree(this);
     this.#unshared = new Set();
@@ -161,36 +197,44 @@ export class ZnodeTree {
   /** The path and all paths below it; none if there is no such node. */
   subtree(path: string): string[] {
     if (!this.nodes.has(path)) return [];
-    return [
-      path,
-      ...this.children(path).flatMap((name) => this.subtree(`${path === "/" ? "" : path}/${name}`)),
-    ];
+
+    const prefix = path === "/" ? "/" : `${path}/`;
+    return [path, ...this.children(path).flatMap((name) => this.subtree(prefix + name))];
   }
 
   /**
-   * Whether a leader may delete the node by itself at this time. `unusedMs`:
-   * znode.container.maxNeverUsedIntervalMs.
+   * Whether a leader may delete the node by itself at this time, because it is an empty container
+   * or its TTL has passed.
+   *
+   * @param unusedMs the setting znode.container.maxNeverUsedIntervalMs: the age at which a
+   * container that never had a child is deleted too; 0 for never
    */
   isRemovable(path: string, time: number, unusedMs = 0): boolean {
     const node = this.nodes.get(path);
     if (node === undefined || node.owner === null || node.children.size > 0) return false;
+
     if (node.owner === "container") {
       return node.cversion > 0 || (unusedMs > 0 && time - node.mtime > unusedMs);
     }
+
     return typeof node.owner === "object" && time - node.mtime > node.owner.ttlMs;
   }
 
+  /** The names of the node's children; none if there is no such node. */
   children(path: string): string[] {
     return [...(this.nodes.get(path)?.children ?? [])];
   }
 
+  /** The paths of the session's ephemeral nodes. */
   ephemeralsOf(session: SessionId): string[] {
     return [...this.nodes].filter(([, node]) => node.owner === session).map(([path]) => path);
   }
 
+  /** The stat that clients see; null if there is no such node. */
   stat(path: string): ClientStat | null {
     const node = this.nodes.get(path);
     if (node === undefined) return null;
+
     const numChildren = node.children.size;
     return {
       czxid: node.czxid,
@@ -207,21 +251,27 @@ export class ZnodeTree {
     };
   }
 
+  /** Executes a write, and sets `changes`. A write that fails changes nothing. */
   write(write: Write, stamp: Stamp): Outcome {
     this.changes = [];
-    this.#before = [];
+    this.#undoLog = [];
+
     switch (write.op) {
       case "multi":
         return this.#multi(write.ops, stamp);
+
       case "setACL":
         return this.#setAcl(write.path, write.acl, write.version, stamp);
+
       case "createSession":
         this.sessions.set(stamp.session, write.timeoutMs);
         return { err: null };
+
       case "closeSession":
         for (const path of this.ephemeralsOf(stamp.session)) this.#remove(path, stamp.zxid);
         this.sessions.delete(stamp.session);
         return { err: null };
+
       default:
         return this.#subWrite(write, stamp);
     }
@@ -248,24 +298,32 @@ export class ZnodeTree {
     if (!hasParent(write.path)) return { err: "BADARGUMENTS" };
     const acl = stamp.caller ? storedAcl(stamp.caller, write.acl) : write.acl;
     if (acl === null) return { err: "INVALIDACL" };
+
     const parentPath = parentOf(write.path);
     const parent = this.nodes.get(parentPath);
     if (parent === undefined) return { err: "NONODE" };
     if (this.#accessError(parentPath, "create", stamp) !== null) return { err: "NOAUTH" };
-    const suffix = isSequential(write.mode) ? String(parent.cversion).padStart(10, "0") : "";
+
+    // The number of a sequential node is the number of children that its parent ever had.
+    const suffix = isSequential(write.mode)
+      ? String(parent.cversion).padStart(SEQUENCE_DIGITS, "0")
+      : "";
     const path = write.path + suffix;
     if (!isPath(path)) return { err: "BADARGUMENTS" };
     if (this.nodes.has(path)) return { err: "NODEEXISTS" };
+
     if (typeof parent.owner === "bigint") return { err: "NOCHILDRENFOREPHEMERALS" };
     if (this.#exceedsQuota(path, 1, utf8Length(write.data ?? ""), stamp)) {
       return { err: "QUOTAEXCEEDED" };
     }
+
     this.#put(parentPath, { ...parent, cversion: parent.cversion + 1, pzxid: stamp.zxid });
-    this.#put(
-      path,
-      makeNode(write.data, acl, ownerOf(write.mode, stamp.session), stamp.zxid, stamp.time),
-    );
-    this.#count(path.startsWith(`${QUOTAS}/`) ? path.slice(QUOTAS.length) : path);
+    const owner = ownerOf(write.mode, stamp.session);
+    this.#put(path, makeNode(write.data, acl, owner, stamp.zxid, stamp.time));
+
+    // A new node below QUOTAS may complete a quota, whose usage is then counted for the first time.
+    this.#updateUsage(path.startsWith(`${QUOTAS}/`) ? path.slice(QUOTAS.length) : path);
+
     this.changes.push(
       { kind: "created", path, acl },
       { kind: "childrenChanged", path: parentPath, acl: parent.acl },
@@ -276,22 +334,27 @@ export class ZnodeTree {
   #delete(path: string, version: number, stamp: Stamp): Outcome {
     if (!hasParent(path) || PROTECTED.has(path)) return { err: "BADARGUMENTS" };
     if (this.#accessError(parentOf(path), "delete", stamp) === "NOAUTH") return { err: "NOAUTH" };
-    const err = this.nodes.has(path) ? this.#versionError(path, version) : "NONODE";
-    if (err !== null) return { err };
+
+    if (!this.nodes.has(path)) return { err: "NONODE" };
+    const versionError = this.#versionError(path, version);
+    if (versionError !== null) return { err: versionError };
     if (this.nodes.get(path)!.children.size > 0) return { err: "NOTEMPTY" };
+
     this.#remove(path, stamp.zxid);
     return { err: null };
   }
 
   #setData(path: string, data: string | null, version: number, stamp: Stamp): Outcome {
-    const growth = utf8Length(data ?? "") - utf8Length(this.nodes.get(path)?.data ?? "");
-    const err =
-      this.#accessError(path, "write", stamp) ??
-      (this.#exceedsQuota(path, 0, growth, stamp)
-        ? "QUOTAEXCEEDED"
-        : this.#versionError(path, version));
-    if (err !== null) return { err };
+    const accessError = this.#accessError(path, "write", stamp);
+    if (accessError !== null) return { err: accessError };
+
     const node = this.nodes.get(path)!;
+    const growth = utf8Length(data ?? "") - utf8Length(node.data ?? "");
+    if (this.#exceedsQuota(path, 0, growth, stamp)) return { err: "QUOTAEXCEEDED" };
+
+    const versionError = this.#versionError(path, version);
+    if (versionError !== null) return { err: versionError };
+
     this.#put(path, {
       ...node,
       data,
@@ -299,17 +362,20 @@ export class ZnodeTree {
       mzxid: stamp.zxid,
       mtime: stamp.time,
     });
-    this.#count(path);
+    this.#updateUsage(path);
+
     this.changes.push({ kind: "dataChanged", path, acl: node.acl });
     return { err: null, stat: this.stat(path)! };
   }
 
-  #setAcl(path: string, asked: readonly Acl[], version: number, stamp: Stamp): Outcome {
-    const acl = stamp.caller ? storedAcl(stamp.caller, asked) : asked;
+  #setAcl(path: string, requested: readonly Acl[], version: number, stamp: Stamp): Outcome {
+    const acl = stamp.caller ? storedAcl(stamp.caller, requested) : requested;
     if (acl === null) return { err: isPath(path) ? "INVALIDACL" : "BADARGUMENTS" };
+
     const err =
       this.#accessError(path, "admin", stamp) ?? this.#versionError(path, version, "aversion");
     if (err !== null) return { err };
+
     const node = this.nodes.get(path)!;
     this.#put(path, { ...node, acl, aversion: node.aversion + 1 });
     return { err: null, stat: this.stat(path)! };
@@ -318,19 +384,25 @@ export class ZnodeTree {
   /** Executes all ops or none. Later ops see the changes of earlier ones. */
   #multi(ops: readonly SubWrite[], stamp: Stamp): Outcome {
     const results: Outcome[] = [];
+
     for (const op of ops) {
       const outcome = this.#subWrite(op, stamp);
       results.push(outcome);
       if (outcome.err === null) continue;
-      for (const [path, node] of this.#before.toReversed()) this.#put(path, node);
+
+      // This op has failed: undo the earlier ones, and do not execute the later ones.
+      for (const [path, node] of this.#undoLog.toReversed()) this.#put(path, node);
       this.changes = [];
+
       const before = results.slice(0, -1).map((): Outcome => ({ err: null }));
       const after = ops.slice(results.length).map((): Outcome => ({ err: "RUNTIMEINCONSISTENCY" }));
       return { err: null, results: [...before, outcome, ...after] };
     }
+
     return { err: null, results };
   }
 
+  /** Why the caller cannot use this node with this permission; null if it can. */
   #accessError(path: string, permission: Permission, { caller }: Stamp): ZnodeError | null {
     const node = this.nodes.get(path);
     if (node === undefined) return isPath(path) ? "NONODE" : "BADARGUMENTS";
@@ -345,38 +417,47 @@ export class ZnodeTree {
     return expected === -1 || expected === this.nodes.get(path)![field] ? null : "BADVERSION";
   }
 
-  /** The quota of this path or of one above it, with what is used of it. */
-  #quotaOf(path: string): { limits: string; stats: string; count: number; bytes: number } | null {
+  /** The quota of this path or of its nearest ancestor that has one. The usage is counted anew. */
+  #quotaOf(path: string): Quota | null {
     if (path === "/" || this.nodes.get(QUOTAS)!.children.size === 0) return null;
+
     const limits = this.nodes.get(`${QUOTAS}${path}/zookeeper_limits`);
-    const stats = `${QUOTAS}${path}/zookeeper_stats`;
-    if (limits === undefined || !this.nodes.has(stats)) return this.#quotaOf(parentOf(path));
+    const statsPath = `${QUOTAS}${path}/zookeeper_stats`;
+    if (limits === undefined || !this.nodes.has(statsPath)) return this.#quotaOf(parentOf(path));
+
     const sizes = this.subtree(path).map((below) => utf8Length(this.nodes.get(below)!.data ?? ""));
     return {
       limits: limits.data ?? "",
-      stats,
+      statsPath,
       count: sizes.length,
       bytes: sizes.reduce((a, b) => a + b, 0),
     };
   }
 
+  /**
+   * Whether a write that adds `count` nodes and `bytes` bytes at this path exceeds a hard limit.
+   */
   #exceedsQuota(path: string, count: number, bytes: number, { caller }: Stamp): boolean {
     const quota = caller?.enforceQuota ? this.#quotaOf(path) : null;
     if (quota === null) return false;
-    const exceeds = (limit: RegExp, used: number, more: number) =>
-      more !== 0 && used + more > Number(limit.exec(quota.limits)?.[1] ?? Number.POSITIVE_INFINITY);
+
+    const exceeds = (limitPattern: RegExp, used: number, added: number): boolean => {
+      const limit = Number(limitPattern.exec(quota.limits)?.[1] ?? Number.POSITIVE_INFINITY);
+      return added !== 0 && used + added > limit;
+    };
     return (
       exceeds(/countHardLimit=(\d+)/, quota.count, count) ||
       exceeds(/byteHardLimit=(\d+)/, quota.bytes, bytes)
     );
   }
 
-  /** A quota's usage changes without a new version, and fires no watch. */
-  #count(path: string): void {
+  /** Rewrites the usage of the path's quota. That makes no new version, and fires no watch. */
+  #updateUsage(path: string): void {
     const quota = this.#quotaOf(path);
     if (quota === null) return;
-    this.#put(quota.stats, {
-      ...this.nodes.get(quota.stats)!,
+
+    this.#put(quota.statsPath, {
+      ...this.nodes.get(quota.statsPath)!,
       data: `count=${quota.count},bytes=${quota.bytes}`,
     });
   }
@@ -384,35 +465,39 @@ export class ZnodeTree {
   #remove(path: string, zxid: number): void {
     const { acl } = this.nodes.get(path)!;
     const parent = this.nodes.get(parentOf(path))!;
+
     this.#put(parentOf(path), { ...parent, pzxid: zxid });
     this.#put(path, null);
-    this.#count(path);
+    this.#updateUsage(path);
+
     this.changes.push(
       { kind: "deleted", path, acl },
       { kind: "childrenChanged", path: parentOf(path), acl: parent.acl },
     );
   }
 
-  /** The set of a node's children, which may be changed. Versions of a node share it. */
-  #childrenOf(path: string): Set<string> {
+  /** The set of a node's children, ready to be changed: it is copied first if a clone shares it. */
+  #writableChildren(path: string): Set<string> {
     const node = this.nodes.get(path)!;
     if (this.#unshared === null || this.#unshared.has(node.children)) return node.children;
+
     const children = new Set(node.children);
     this.#unshared.add(children);
     this.nodes.set(path, { ...node, children });
     return children;
   }
 
+  /** Stores a node, or removes it if `node` is null, and updates its parent's set of children. */
   #put(path: string, node: ModelNode | null): void {
-    this.#before.push([path, this.nodes.get(path) ?? null]);
-    if (path !== "/" && (node === null || !this.nodes.has(path))) {
-      this.#childrenOf(parentOf(path))[node === null ? "delete" : "add"](
-        path.slice(path.lastIndexOf("/") + 1),
-      );
-    }
+    this.#undoLog.push([path, this.nodes.get(path) ?? null]);
+    const isRoot = path === "/";
+
     if (node === null) {
+      if (!isRoot) this.#writableChildren(parentOf(path)).delete(nameOf(path));
       this.nodes.delete(path);
     } else {
+      const isNew = !this.nodes.has(path);
+      if (isNew && !isRoot) this.#writableChildren(parentOf(path)).add(nameOf(path));
       this.nodes.set(path, node);
     }
   }
@@ -423,6 +508,11 @@ export function parentOf(path: string): string {
   return path.slice(0, path.lastIndexOf("/")) || "/";
 }
 
+/** `/a/b` → `b`. */
+function nameOf(path: string): string {
+  return path.slice(path.lastIndexOf("/") + 1);
+}
+
 function makeNode(
   data: string | null,
   acl: readonly Acl[],
@@ -430,7 +520,6 @@ function makeNode(
   zxid: number,
   time: number,
 ): ModelNode {
-  const fresh = { version: 0, cversion: 0, aversion: 0, children: new Set<string>() };
   return {
     data,
     acl,
@@ -440,7 +529,10 @@ function makeNode(
     pzxid: zxid,
     ctime: time,
     mtime: time,
-    ...fresh,
+    version: 0,
+    cversion: 0,
+    aversion: 0,
+    children: new Set<string>(),
   };
 }
 
@@ -453,6 +545,7 @@ function isSequential(mode: CreateMode): boolean {
   return typeof mode === "object" ? mode.isSequential === true : mode.endsWith("Sequential");
 }
 
+/** The size of a text in bytes. Only a text that is not ASCII needs to be encoded for that. */
 function utf8Length(text: string): number {
   for (let at = 0; at < text.length; at++) {
     if (text.charCodeAt(at) > 0x7f) return new TextEncoder().encode(text).length;
@@ -460,14 +553,15 @@ function utf8Length(text: string): number {
   return text.length;
 }
 
-/** Checks that a path must pass before its parent is looked up. */
+/** Whether a parent can be looked up for this path. The whole path is validated only after that. */
 function hasParent(path: string): boolean {
   return path.includes("/") && !path.includes("\0");
 }
 
-/** PathUtils.validatePath. */
+/** Whether the path is valid (PathUtils.validatePath). */
 function isPath(path: string): boolean {
   if (path === "/") return true;
+
   const [first, ...names] = path.split("/");
   // biome-ignore lint/suspicious/noControlCharactersInRegex: control characters must be refused
   const forbidden = /[\u0000-\u001f\u007f-\u009f\ud800-\uf8ff\ufff0-\uffff]/;
