@@ -55,10 +55,10 @@ interface State {
   /** Since the leader last answered this session. */
   readonly quietTicks: number;
   readonly watched: boolean;
-  readonly robbed: boolean;
+  readonly hasUnnoticedDeletion: boolean;
   readonly timedOut: boolean;
   readonly wasSlow: boolean;
-  readonly hasty: boolean;
+  readonly removedNodeAtTimeout: boolean;
 }
 
 export const CONTENDER_CHECKS: readonly Check[] = [
@@ -86,10 +86,10 @@ export function contenderModel(machine: Machine = contenderMachine): Model<State
     expired: false,
     quietTicks: 0,
     watched: false,
-    robbed: false,
+    hasUnnoticedDeletion: false,
     timedOut: false,
     wasSlow: false,
-    hasty: false,
+    removedNodeAtTimeout: false,
   };
   const isClean = ({ chart }: State) => chart.status === "done";
   return plainModel<State>({
@@ -186,7 +186,7 @@ function* stepsOf(
     answer !== null ||
     work?.answer != null ||
     state.expired ||
-    state.robbed;
+    state.hasUnnoticedDeletion;
   yield to(isBusy ? "Delay" : "Tick", {
     timers: Object.fromEntries(
       Object.entries(state.timers).map(([type, left]) => [type, left - 1]),
@@ -207,11 +207,13 @@ function* stepsOf(
   if (state.quietTicks === EXPIRY_TICKS && !state.expired) {
     yield to("Expire", { expired: true, queue: without("own") });
   }
-  if (queue.includes("own")) yield to("Delete", { queue: without("own"), robbed: state.watched });
+  if (queue.includes("own")) {
+    yield to("Delete", { queue: without("own"), hasUnnoticedDeletion: state.watched });
+  }
   if (caller !== "left") yield to("Release", { caller: "left" }, { type: "RELEASE_REQUESTED" });
   yield to("Close", { client: "ended", queue: without("own") }, { type: "CLIENT_ENDED" });
 
-  const renewed = { expired: false, quietTicks: 0, watched: false, robbed: false };
+  const renewed = { expired: false, quietTicks: 0, watched: false, hasUnnoticedDeletion: false };
   if (client === "disconnected") {
     const given = [...new Set(queue.map((node) => (node === "own" ? "old" : node)))];
     // A client gives up after 4T/3. Earlier is what a closed session looks like to a client that
@@ -234,7 +236,9 @@ function* stepsOf(
     const event = { type: work.answer, timeoutMs: TIMEOUT_TICKS, ageMs: work.ageTicks };
     yield to("Answer", { work: null }, event);
   }
-  if (state.robbed) yield to("Event", { robbed: false, watched: false }, { type: "NODE_DELETED" });
+  if (state.hasUnnoticedDeletion) {
+    yield to("Event", { hasUnnoticedDeletion: false, watched: false }, { type: "NODE_DELETED" });
+  }
   // A contender that may not delete its node cannot help leaving it.
   if (work !== null && work.type !== "nodes.remove") {
     yield to("Refuse", { work: null }, { type: "REFUSED" });
@@ -242,13 +246,13 @@ function* stepsOf(
 }
 
 /** What a server does with the work; null if it has to wait. */
-function executed({ queue, robbed }: State, work: Work): Partial<State> | null {
+function executed({ queue, hasUnnoticedDeletion }: State, work: Work): Partial<State> | null {
   const answered = (answer: Work["answer"], changes: Partial<State> = {}) => ({
     ...changes,
     work: { ...work, answer },
   });
   // An event comes before the replies that reflect it.
-  if (robbed) return null;
+  if (hasUnnoticedDeletion) return null;
   if (work.type === "node.create") return answered("CREATED", { queue: [...queue, "own"] });
   if (work.type === "nodes.remove") {
     return answered("NODES_REMOVED", { queue: queue.filter((it) => it === "rival") });
@@ -281,16 +285,19 @@ function performed(before: State, { snapshot, actions }: StepResult<Machine>): S
       state.work =
         effect.type === "work.stop" ? null : { type: effect.type, answer: null, ageTicks: 0 };
     }
-    if (effect.type === "nodes.remove") Object.assign(state, { watched: false, robbed: false });
+    if (effect.type === "nodes.remove") {
+      Object.assign(state, { watched: false, hasUnnoticedDeletion: false });
+    }
   }
-  state.hasty = state.timedOut && !before.timedOut && state.work?.type === "nodes.remove";
+  state.removedNodeAtTimeout =
+    state.timedOut && !before.timedOut && state.work?.type === "nodes.remove";
   return { ...state, timers: Object.fromEntries(Object.entries(timers).sort()) };
 }
 
 function viewOf({ chart, caller, client, queue, ...state }: State): ContenderView {
   return {
     ...state,
-    believes: caller === "holds",
+    believesItHolds: caller === "holds",
     isFirst: queue[0] === "own",
     nodes: queue.filter((node) => node === "own").length,
     done: chart.status === "done" && client !== "ended",

@@ -11,7 +11,7 @@
 /** One contender, its caller, and the queue on the servers. */
 export interface ContenderView {
   /** The caller was granted the lock, and has neither released it nor been told to stop. */
-  readonly believes: boolean;
+  readonly believesItHolds: boolean;
 
   /** The first node of the queue is the contender's. */
   readonly isFirst: boolean;
@@ -20,7 +20,7 @@ export interface ContenderView {
    * Another client has deleted the contender's node, and the watch event has not arrived yet. No
    * lease can prevent that.
    */
-  readonly robbed: boolean;
+  readonly hasUnnoticedDeletion: boolean;
 
   /** Number of the contender's nodes in the client's current session. */
   readonly nodes: number;
@@ -35,7 +35,7 @@ export interface ContenderView {
   readonly wasSlow: boolean;
 
   /** The contender removed its node in the same step in which it told the holder to stop. */
-  readonly hasty: boolean;
+  readonly removedNodeAtTimeout: boolean;
 }
 
 /**
@@ -46,7 +46,8 @@ export const CONTENDER_INVARIANTS = [
     id: "R1",
     name: "HolderIsFirst",
     sentence: "Whoever believes to hold has the first node of the queue, so there is one holder.",
-    holds: ({ believes, isFirst, robbed }: ContenderView) => !believes || isFirst || robbed,
+    holds: ({ believesItHolds, isFirst, hasUnnoticedDeletion }: ContenderView) =>
+      !believesItHolds || isFirst || hasUnnoticedDeletion,
   },
   {
     id: "R2",
@@ -74,6 +75,6 @@ export const CONTENDER_INVARIANTS = [
     sentence:
       "A holder whose lease has run out gets time to stop before its own client " +
       "lets the next one in.",
-    holds: ({ hasty }: ContenderView) => !hasty,
+    holds: ({ removedNodeAtTimeout }: ContenderView) => !removedNodeAtTimeout,
   },
 ] as const;

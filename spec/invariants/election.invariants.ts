@@ -34,14 +34,14 @@ export interface ElectionServer {
   readonly vote: Vote;
 
   /** The votes that the server has counted in this round. */
-  readonly votedFor: readonly Heard[];
+  readonly ballots: readonly ReceivedVote[];
 
   /** Notifications from servers that have settled, whatever their round. */
-  readonly words: readonly Heard[];
+  readonly outOfElection: readonly ReceivedVote[];
 }
 
 /** The latest notification that a server has received from another one. */
-export interface Heard {
+export interface ReceivedVote {
   readonly from: ServerId;
   readonly state: PeerState;
   readonly vote: Vote;
@@ -53,13 +53,13 @@ export interface Decision {
   readonly round: number;
   readonly vote: Vote;
   /** Votes of this round. */
-  readonly ballots: readonly Heard[];
+  readonly ballots: readonly ReceivedVote[];
   /** Notifications from servers that have settled, whatever their round. */
-  readonly words: readonly Heard[];
+  readonly outOfElection: readonly ReceivedVote[];
 }
 
 /** The state of all servers. */
-export interface ElectionWorld {
+export interface ElectionView {
   readonly quorum: QuorumConfig;
   readonly servers: readonly ElectionServer[];
   /** In the election model, a history grows only when an epoch is established. */
@@ -68,8 +68,8 @@ export interface ElectionWorld {
 
 /** One transition of the model. */
 interface ElectionStep {
-  readonly before: ElectionWorld;
-  readonly after: ElectionWorld;
+  readonly before: ElectionView;
+  readonly after: ElectionView;
   /** The decision of the server that finished its election in this step, if any. */
   readonly decision: Decision | null;
 }
@@ -79,7 +79,7 @@ export interface ElectionInvariant {
   readonly id: string;
   readonly name: string;
   readonly sentence: string;
-  holds(world: ElectionWorld): boolean;
+  holds(view: ElectionView): boolean;
 }
 
 /** A property of every transition. */
@@ -99,8 +99,8 @@ export const ELECTION_INVARIANTS: readonly ElectionInvariant[] = [
     sentence:
       "While all servers have the same configuration, only its voters are counted or elected.",
     holds: ({ quorum, servers }) =>
-      servers.every(({ phase, vote, votedFor, words }) => {
-        const countsOnlyVoters = [...votedFor, ...words].every(
+      servers.every(({ phase, vote, ballots, outOfElection }) => {
+        const countsOnlyVoters = [...ballots, ...outOfElection].every(
           (received) => isVoter(quorum, received.from) && isVoter(quorum, received.vote.leader),
         );
         return countsOnlyVoters && (phase !== "settled" || isVoter(quorum, vote.leader));
@@ -111,8 +111,8 @@ export const ELECTION_INVARIANTS: readonly ElectionInvariant[] = [
     name: "BallotsOfThisRound",
     sentence: "A server counts only the votes of its current round.",
     holds: ({ servers }) =>
-      servers.every(({ round, votedFor }) =>
-        votedFor.every(({ vote }) => vote.electionEpoch === round),
+      servers.every(({ round, ballots }) =>
+        ballots.every(({ vote }) => vote.electionEpoch === round),
       ),
   },
 ];
@@ -152,14 +152,14 @@ export const ELECTION_STEP_INVARIANTS: readonly ElectionStepInvariant[] = [
 
       // If the others name this server as leader, they may mean an election from before its
       // restart. The server may believe them only if they name its current round.
-      const { self, vote, words } = decision;
+      const { self, vote, outOfElection } = decision;
       if (vote.leader === self) {
         return servers.some(
           (server) => server.self === self && server.round !== vote.electionEpoch,
         );
       }
 
-      return !words.some(({ from, state }) => from === vote.leader && state === "LEADING");
+      return !outOfElection.some(({ from, state }) => from === vote.leader && state === "LEADING");
     },
   },
   {
@@ -221,9 +221,9 @@ export const EVERYONE_SETTLES = {
   id: "E6",
   name: "AllServersDecide",
   sentence: "While a quorum is running, all running servers eventually follow one running leader.",
-  applies: ({ quorum, servers }: ElectionWorld): boolean =>
+  applies: ({ quorum, servers }: ElectionView): boolean =>
     isQuorum(quorum, (id) => isRunning(servers, id)),
-  holds: ({ quorum, servers }: ElectionWorld): boolean => {
+  holds: ({ quorum, servers }: ElectionView): boolean => {
     const running = servers.filter(({ phase }) => phase !== "idle");
     const leader = running[0]?.vote.leader;
     return (
@@ -243,34 +243,34 @@ export const ELECTION_GOALS = {
     id: "E7",
     name: "QuorumFollows",
     sentence: "A quorum follows one leader.",
-    holds: ({ quorum, servers }: ElectionWorld) => hasLeader(quorum, servers),
+    holds: ({ quorum, servers }: ElectionView) => hasLeader(quorum, servers),
   },
   withoutOne: {
     id: "E7",
     name: "QuorumWithoutOne",
     sentence: "A quorum follows one leader while a server is down.",
-    holds: ({ quorum, servers }: ElectionWorld) =>
+    holds: ({ quorum, servers }: ElectionView) =>
       servers.some(({ phase }) => phase === "idle") && hasLeader(quorum, servers),
   },
   again: {
     id: "E7",
     name: "ElectedAgain",
     sentence: "A quorum follows a leader of a later round.",
-    holds: ({ quorum, servers }: ElectionWorld) =>
+    holds: ({ quorum, servers }: ElectionView) =>
       hasLeader(quorum, servers, ({ vote }) => vote.electionEpoch > 1),
   },
   late: {
     id: "E7",
     name: "JoinsLate",
     sentence: "A server joins an ensemble that was elected in an earlier round.",
-    holds: ({ servers }: ElectionWorld) =>
+    holds: ({ servers }: ElectionView) =>
       servers.some(({ phase, round, vote }) => phase === "settled" && vote.electionEpoch < round),
   },
   laterEpoch: {
     id: "E7",
     name: "ElectedInLaterEpoch",
     sentence: "A quorum elects a leader for an epoch that an earlier leader established.",
-    holds: ({ quorum, servers }: ElectionWorld) =>
+    holds: ({ quorum, servers }: ElectionView) =>
       hasLeader(
         quorum,
         servers,
@@ -305,7 +305,7 @@ function hasSettledOn({ phase, vote }: ElectionServer, leader: ServerId): boolea
  * Whether the server `id` still supports the leader of `vote` in the same round, and has not begun
  * to follow it.
  */
-function stillVotes({ servers }: ElectionWorld, id: ServerId, vote: Vote): boolean {
+function stillVotes({ servers }: ElectionView, id: ServerId, vote: Vote): boolean {
   const server = servers.find(({ self }) => self === id) as ElectionServer;
   const isLookingOrLeader =
     server.phase === "looking" || (server.phase === "settled" && id === vote.leader);
@@ -321,7 +321,7 @@ function isRunning(servers: readonly ElectionServer[], id: ServerId): boolean {
 
 /** Turns a check of one server's change into a check of a step: did it happen to any server? */
 function anyServer(
-  happens: (view: ElectionWorld, before: ElectionServer, after: ElectionServer) => boolean,
+  happens: (view: ElectionView, before: ElectionServer, after: ElectionServer) => boolean,
 ) {
   return ({ before, after }: ElectionStep): boolean =>
     before.servers.some((server, i) => {
@@ -343,19 +343,19 @@ function hasEqualVotes(quorum: QuorumConfig, { ballots, vote, round }: Decision)
  * servers that have settled in any round.
  */
 function isNamedByQuorum(quorum: QuorumConfig, decision: Decision): boolean {
-  const isQuorumOf = (notifications: readonly Heard[]) =>
+  const isQuorumOf = (notifications: readonly ReceivedVote[]) =>
     isQuorum(quorum, (id) =>
       notifications.some(({ from, vote }) => from === id && isSameLeader(vote, decision.vote)),
     );
 
-  return isQuorumOf(votesOfRound(decision)) || isQuorumOf(decision.words);
+  return isQuorumOf(votesOfRound(decision)) || isQuorumOf(decision.outOfElection);
 }
 
 /**
  * The votes of the decision's round. The notification of a server that settled in it counts as one.
  */
-function votesOfRound({ ballots, words, round }: Decision): readonly Heard[] {
-  return [...ballots, ...words.filter(({ vote }) => vote.electionEpoch === round)];
+function votesOfRound({ ballots, outOfElection, round }: Decision): readonly ReceivedVote[] {
+  return [...ballots, ...outOfElection.filter(({ vote }) => vote.electionEpoch === round)];
 }
 
 /** Compares leader and epoch, but not the round: servers may have settled in different rounds. */

@@ -38,11 +38,12 @@ export interface LoginEnd {
   readonly undecided: boolean;
 
   /** Whether a timer limits the login. */
-  readonly timed: boolean;
+  readonly hasTimer: boolean;
 }
 
 /** Whether this end still waits for a proof that it demands. */
-const distrusts = ({ demandsProof, peerProved }: LoginEnd): boolean => demandsProof && !peerProved;
+const awaitsProof = ({ demandsProof, peerProved }: LoginEnd): boolean =>
+  demandsProof && !peerProved;
 
 /**
  * On the election port, the protocol makes the connecting end introduce itself before the login. So
@@ -61,7 +62,7 @@ export const LOGIN_INVARIANTS = [
     sentence:
       "Where a proof is demanded, " +
       "a peer without one is sent only the login and the server's id and addresses.",
-    holds: (end: LoginEnd) => !distrusts(end) || end.messagesSent === 0,
+    holds: (end: LoginEnd) => !awaitsProof(end) || end.messagesSent === 0,
   },
   {
     id: "A2",
@@ -70,7 +71,7 @@ export const LOGIN_INVARIANTS = [
       "Where a proof is demanded, a peer without one is not heard, " +
       "and does not count as leader or learner.",
     holds: (end: LoginEnd) =>
-      !distrusts(end) || (end.bytesReceived === 0 && (!end.announced || introducesItself(end))),
+      !awaitsProof(end) || (end.bytesReceived === 0 && (!end.announced || introducesItself(end))),
   },
   {
     id: "A3",
@@ -79,6 +80,6 @@ export const LOGIN_INVARIANTS = [
       "A peer cannot keep a login undecided. " +
       "For connections to a leader, the limit for connecting ensures this.",
     holds: (end: LoginEnd) =>
-      !end.undecided || end.timed || (end.side === "connecting" && !end.electionPort),
+      !end.undecided || end.hasTimer || (end.side === "connecting" && !end.electionPort),
   },
 ] as const;

@@ -9,7 +9,7 @@
 
 import { epochOf } from "../vocabulary.ts";
 import { ZAB_LIVENESS, type ZabInvariant, type ZabStepInvariant } from "./zab.invariants.ts";
-import { type ConfigurationView, holds, type ServerView, zxidOf } from "./zab-view.ts";
+import { type ConfigurationView, contains, type ServerView, zxidOf } from "./zab-view.ts";
 
 /** Whether the server serves clients. */
 const serves = ({ phase }: ServerView): boolean => phase === "broadcast";
@@ -32,7 +32,7 @@ export const MEMBERSHIP_INVARIANTS: readonly ZabInvariant[] = [
         if (previous === undefined) return true;
 
         const hasTxn = ({ durable }: ServerView): boolean =>
-          durable !== null && txn !== null && holds(durable, txn);
+          durable !== null && txn !== null && contains(durable, txn);
         return previous.isQuorum(hasTxn) && isQuorum(hasTxn);
       }),
   },
@@ -48,7 +48,7 @@ export const MEMBERSHIP_INVARIANTS: readonly ZabInvariant[] = [
           (configuration) => versionOf(configuration) === configurationVersion,
         );
         const lastApplied = configurations.findLast(
-          ({ txn }) => txn !== null && tree !== null && holds(tree, txn),
+          ({ txn }) => txn !== null && tree !== null && contains(tree, txn),
         );
         return isCommitted && configurationVersion >= versionOf(lastApplied);
       }),

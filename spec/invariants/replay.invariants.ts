@@ -16,10 +16,10 @@ export interface RecoveredView {
   readonly digestsAgree: boolean;
 
   /** Ephemeral nodes whose session does not exist. */
-  readonly ownerless: readonly string[];
+  readonly orphanedEphemerals: readonly string[];
 
   /** Multis that are only partially in the tree. */
-  readonly halfMultis: readonly string[];
+  readonly partialMultis: readonly string[];
 
   /** The answer to the next sequential create, a path or an error: after recovery, and expected. */
   readonly nextName: string;
@@ -54,13 +54,13 @@ export const REPLAY_INVARIANTS: readonly RecoveryInvariant[] = [
     id: "S5",
     name: "EphemeralsHaveSessions",
     sentence: "An ephemeral node exists only as long as its session, also in a recovered tree.",
-    holds: ({ ownerless }) => ownerless.length === 0,
+    holds: ({ orphanedEphemerals }) => orphanedEphemerals.length === 0,
   },
   {
     id: "C3",
     name: "MultiIsAtomic",
     sentence: "Either all changes of a multi are in the tree, or none.",
-    holds: ({ halfMultis }) => halfMultis.length === 0,
+    holds: ({ partialMultis }) => partialMultis.length === 0,
   },
   {
     id: "C10",

@@ -32,7 +32,7 @@ export interface Answer {
 }
 
 /** The committed history, and what each client and server has experienced. */
-export interface ServiceWorld {
+export interface ServiceView {
   /** Every txn that an established leader has applied, in zxid order. */
   readonly log: readonly CommittedTxn[];
 
@@ -69,10 +69,10 @@ export interface ServiceWorld {
 }
 
 /** What the clients' records and the servers' logs show, even after a run. */
-export type RecordedWorld = WithLog & Pick<ServiceWorld, "clients">;
+export type RecordedView = WithLog & Pick<ServiceView, "clients">;
 
 /** For how long a voter without a leader may keep its clients, in the hope of a quick election. */
-export const LONGEST_WITHOUT_LEADER_MS = 1000;
+export const MAX_WITHOUT_LEADER_MS = 1000;
 
 /**
  * These must hold in every state. `id` and `name` appear in reports; `sentence` states the rule.
@@ -84,7 +84,7 @@ export const SERVICE_INVARIANTS = [
     sentence:
       "If a client is told that its write has succeeded, " +
       "this very write is committed with that zxid.",
-    holds: ({ log, clients }: RecordedWorld) =>
+    holds: ({ log, clients }: RecordedView) =>
       clients.every(({ session, answers }) => {
         const writes = writesOf(log, session);
         return answers.every(({ xid, zxid, wrote }) => !wrote || writes.get(xid) === zxid);
@@ -96,7 +96,7 @@ export const SERVICE_INVARIANTS = [
     sentence:
       "Once a client has been answered on a newer connection, " +
       "no write from an older one takes effect.",
-    holds: ({ log, clients }: RecordedWorld) =>
+    holds: ({ log, clients }: RecordedView) =>
       clients.every(({ session, answers, unanswered }) => {
         const writes = writesOf(log, session);
         return unanswered.every(({ xid, connection }) => {
@@ -116,7 +116,7 @@ export const SERVICE_INVARIANTS = [
     sentence:
       "No client believes that it is connected when its session has expired, provided that it " +
       "runs, that answers arrive promptly or never, and that all clocks have the same rate.",
-    holds: ({ log, clients }: RecordedWorld) =>
+    holds: ({ log, clients }: RecordedView) =>
       clients.every(
         ({ session, phase }) =>
           phase !== "connected" ||
@@ -127,16 +127,16 @@ export const SERVICE_INVARIANTS = [
     id: "P6",
     name: "LeaderlessServerLetsGo",
     sentence: "A voter that knows that it has no leader keeps its clients for a second at most.",
-    holds: ({ servers }: Pick<ServiceWorld, "servers">) =>
+    holds: ({ servers }: Pick<ServiceView, "servers">) =>
       servers.every(
-        ({ leaderlessMs, clients }) => clients === 0 || leaderlessMs <= LONGEST_WITHOUT_LEADER_MS,
+        ({ leaderlessMs, clients }) => clients === 0 || leaderlessMs <= MAX_WITHOUT_LEADER_MS,
       ),
   },
   {
     id: "P7",
     name: "NoWriteOvertakes",
     sentence: "No answer shows a write that its client has sent after the request.",
-    holds: ({ log, clients }: Pick<ServiceWorld, "log" | "clients">) =>
+    holds: ({ log, clients }: Pick<ServiceView, "log" | "clients">) =>
       clients.every(({ session, answers }) =>
         log.every(
           (txn) =>
@@ -157,7 +157,7 @@ export const SERVICE_INVARIANTS = [
       "A running server answers a client or disconnects it before that client gives up, " +
       "so that it has time to save its session, provided that no disk stalls and that its " +
       "leader does not fall silent during a write which follows a pause.",
-    holds: ({ timedOut }: Pick<ServiceWorld, "timedOut">) => !timedOut,
+    holds: ({ timedOut }: Pick<ServiceView, "timedOut">) => !timedOut,
   },
   {
     id: "P9",
@@ -165,7 +165,7 @@ export const SERVICE_INVARIANTS = [
     sentence:
       "Without a fault or a reconfig, every request is answered, " +
       "even if an observer changes its master.",
-    holds: ({ hasFailed, log, clients }: Pick<ServiceWorld, "hasFailed" | "log" | "clients">) =>
+    holds: ({ hasFailed, log, clients }: Pick<ServiceView, "hasFailed" | "log" | "clients">) =>
       hasFailed ||
       log.some(({ isReconfig }) => isReconfig) ||
       clients.every(({ unanswered }) => unanswered.length === 0),
@@ -174,7 +174,7 @@ export const SERVICE_INVARIANTS = [
     id: "P10",
     name: "EphemeralsAreGlobal",
     sentence: "Only a session that the whole ensemble knows creates ephemeral nodes.",
-    holds: ({ log }: Pick<ServiceWorld, "log">) =>
+    holds: ({ log }: Pick<ServiceView, "log">) =>
       log.every(
         ({ ephemeral, session, zxid }) =>
           !ephemeral ||
@@ -186,7 +186,7 @@ export const SERVICE_INVARIANTS = [
     name: "OnlyVotersPropose",
     // Otherwise it would have the longest history but no vote, and could block every election.
     sentence: "A leader makes no txn after the reconfig that takes its vote.",
-    holds: ({ log, epochs }: Pick<ServiceWorld, "log" | "epochs">) =>
+    holds: ({ log, epochs }: Pick<ServiceView, "log" | "epochs">) =>
       epochs.every(({ epoch, leader }) =>
         log.every(({ zxid, voters }) => epochOf(zxid as Zxid) !== epoch || voters.includes(leader)),
       ),

@@ -32,14 +32,14 @@ export interface LoggedTxn extends TxnHeader {
 }
 
 /** The committed txns in zxid order, and what each client knows about its session. */
-export interface SessionWorld {
+export interface SessionView {
   readonly log: readonly LoggedTxn[];
   readonly clients: readonly {
     /** Such as "connected" or "expired", as the client sees it. */
     readonly phase: string;
     readonly session: string;
     /** Whether a reply contained SESSIONMOVED. */
-    readonly toldMoved: boolean;
+    readonly gotSessionMoved: boolean;
     /** Whether the session is local: only its server knows it, and it ends without a txn. */
     readonly local?: boolean;
   }[];
@@ -72,14 +72,14 @@ export const SESSION_INVARIANTS = [
     sentence:
       "If another server has taken over a client's session, " +
       "the old server closes the connection instead of answering SESSIONMOVED.",
-    holds: ({ clients }: Pick<SessionWorld, "clients">) =>
-      clients.every(({ toldMoved }) => !toldMoved),
+    holds: ({ clients }: Pick<SessionView, "clients">) =>
+      clients.every(({ gotSessionMoved }) => !gotSessionMoved),
   },
   {
     id: "S9",
     name: "ExpiredOnlyIfClosed",
     sentence: "A client is told that its session has expired only if the session was closed.",
-    holds: ({ log, clients }: Pick<SessionWorld, "log" | "clients">) =>
+    holds: ({ log, clients }: Pick<SessionView, "log" | "clients">) =>
       clients.every(
         ({ phase, session, local }) => phase !== "expired" || local || isClosed(log, session),
       ),

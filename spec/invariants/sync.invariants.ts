@@ -7,7 +7,7 @@
  */
 
 /** The syncs of a run. Both numbers are positions in the order of all writes, such as zxids. */
-export interface SyncWorld {
+export interface SyncView {
   readonly answered: readonly {
     /** How far writes had been acknowledged, by any server, when the sync was sent. */
     readonly acknowledgedBefore: number;
@@ -23,7 +23,7 @@ export const SYNC_INVARIANTS = [
     name: "SyncSeesAcknowledgedWrites",
     sentence:
       "A read after a sync sees every write that was acknowledged before the sync was sent.",
-    holds: ({ answered }: SyncWorld) =>
+    holds: ({ answered }: SyncView) =>
       answered.every(({ acknowledgedBefore, known }) => known >= acknowledgedBefore),
   },
 ] as const;

@@ -4,7 +4,7 @@
  */
 
 /** The watches of all clients, and the changes that they must report. */
-export interface WatchWorld {
+export interface WatchView {
   readonly clients: readonly {
     /** The watches that the client has set, and that have not fired yet. */
     readonly watches: readonly {
@@ -32,7 +32,7 @@ export const WATCH_INVARIANTS = [
     id: "W1",
     name: "EventBeforeReply",
     sentence: "A client receives the event before any reply that shows the change.",
-    holds: ({ clients }: WatchWorld) => clients.every(({ late }) => !late),
+    holds: ({ clients }: WatchView) => clients.every(({ late }) => !late),
   },
   {
     id: "W4",
@@ -40,7 +40,7 @@ export const WATCH_INVARIANTS = [
     sentence:
       "A watch reports the first change after it was set, " +
       "even if the client reconnected in the meantime.",
-    holds: ({ clients, changes }: WatchWorld) =>
+    holds: ({ clients, changes }: WatchView) =>
       clients.every(({ settled, watches }) => {
         // Until then, the event may still be on its way.
         if (!settled) return true;

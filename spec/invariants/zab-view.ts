@@ -35,7 +35,7 @@ export interface ServerView {
   readonly phase: Phase;
 
   /** What a learner is doing to get its leader's history: TRUNC, SNAP, or logging txns. */
-  readonly bringing: "truncation" | "snapshot" | "history" | null;
+  readonly syncStep: "truncation" | "snapshot" | "history" | null;
 
   /** The server it follows; for a leader, itself. */
   readonly leader: ServerId | null;
@@ -62,7 +62,7 @@ export interface ServerView {
   readonly tree: History | null;
 
   /** Recent committed txns in memory, from which learners are synchronized. */
-  readonly window: History;
+  readonly committedLog: History;
 
   /** Whether it has acknowledged NEWLEADER of its epoch, or is an established leader. */
   readonly synchronized: boolean;
@@ -139,31 +139,31 @@ export function lastZxid(history: History): Zxid {
 }
 
 /** Whether both txns have the same zxid and the same content. */
-export function sameTxn(a: Txn, b: Txn): boolean {
+export function isSameTxn(a: Txn, b: Txn): boolean {
   return a[0] === b[0] && a[1] === b[1];
 }
 
 /** Whether the txn is anywhere in the history. */
-export function holds(history: History, txn: Txn): boolean {
-  return history.some((other) => sameTxn(other, txn));
+export function contains(history: History, txn: Txn): boolean {
+  return history.some((other) => isSameTxn(other, txn));
 }
 
 /** Whether `history` begins with `prefix`, or is equal to it. */
 export function isPrefix(prefix: History, history: History): boolean {
   return (
-    prefix.length <= history.length && prefix.every((txn, i) => sameTxn(txn, history[i] as Txn))
+    prefix.length <= history.length && prefix.every((txn, i) => isSameTxn(txn, history[i] as Txn))
   );
 }
 
 /** Whether one of the histories is a prefix of the other. */
-export function comparable(a: History, b: History): boolean {
+export function areComparable(a: History, b: History): boolean {
   return isPrefix(a, b) || isPrefix(b, a);
 }
 
 /** Whether `history` ends with `suffix`, or is equal to it. */
 export function isSuffix(suffix: History, history: History): boolean {
   const start = history.length - suffix.length;
-  return start >= 0 && suffix.every((txn, i) => sameTxn(txn, history[start + i] as Txn));
+  return start >= 0 && suffix.every((txn, i) => isSameTxn(txn, history[start + i] as Txn));
 }
 
 /** Whether each zxid directly follows its predecessor or is the first of a later epoch. */

@@ -15,23 +15,23 @@
 
 import { epochOf, NO_EPOCH, NO_ZXID } from "../vocabulary.ts";
 import {
-  comparable,
+  areComparable,
+  contains,
   type GhostView,
   type History,
-  holds,
   isContinuous,
   isPrefix,
+  isSameTxn,
   isSuffix,
   lastZxid,
   type ServerView,
-  sameTxn,
   type Txn,
   type ZabView,
   zxidOf,
 } from "./zab-view.ts";
 
 /**
- * A property of a state. `id` and `name` appear in reports; `sentence` states what `holds`
+ * A property of a state. `id` and `name` appear in reports; `sentence` states what `contains`
  * evaluates.
  */
 export interface ZabInvariant {
@@ -88,7 +88,7 @@ function newestEstablished({ ghost }: ZabView): number {
 
 /** Whether every txn of `history` is also in `other`, in any order. */
 function isSubset(history: History, other: History): boolean {
-  return history.every((txn) => holds(other, txn));
+  return history.every((txn) => contains(other, txn));
 }
 
 function isSameHistory(a: History, b: History): boolean {
@@ -96,7 +96,7 @@ function isSameHistory(a: History, b: History): boolean {
 }
 
 function indexIn(history: History, wanted: Txn): number {
-  return history.findIndex((txn) => sameTxn(txn, wanted));
+  return history.findIndex((txn) => isSameTxn(txn, wanted));
 }
 
 /**
@@ -196,7 +196,7 @@ export const ZAB_INVARIANTS: readonly ZabInvariant[] = [
     id: "Z7",
     name: "PrefixConsistency",
     sentence: "Of two servers' delivered histories one is a prefix of the other.",
-    holds: (view) => everyPair(deliveries(view), comparable),
+    holds: (view) => everyPair(deliveries(view), areComparable),
   },
   {
     id: "Z8",
@@ -263,7 +263,7 @@ export const ZAB_INVARIANTS: readonly ZabInvariant[] = [
     sentence: "Committed txns are durable on a quorum, also after TRUNC, SNAP and restarts.",
     holds: (view) =>
       view.ghost.committed.every((txn) =>
-        view.isQuorum(({ durable }) => durable !== null && holds(durable, txn)),
+        view.isQuorum(({ durable }) => durable !== null && contains(durable, txn)),
       ),
   },
   {
@@ -311,7 +311,7 @@ export const ZAB_INVARIANTS: readonly ZabInvariant[] = [
     holds: (view) =>
       noAlarm(view, "I8") &&
       view.servers.every(
-        ({ durable, logged, tree, window }) =>
+        ({ durable, logged, tree, committedLog: window }) =>
           durable !== null &&
           isContinuous(durable) &&
           (logged === null || isContinuous(logged)) &&
@@ -336,13 +336,13 @@ export const ZAB_STEP_INVARIANTS: readonly ZabStepInvariant[] = [
     id: "I4",
     name: "CommittedStaysLogged",
     sentence: "A committed txn disappears from a server's disk without a TRUNC.",
-    happens: ({ durable, bringing }, after, { committed }) => {
+    happens: ({ durable, syncStep: bringing }, after, { committed }) => {
       // A leader may decide to truncate a txn that it commits a moment later. It then sends the txn
       // again and relies on no earlier ack.
       if (durable === null || bringing === "truncation") return false;
 
       const durableAfter = after.durable ?? NOTHING;
-      return committed.some((txn) => holds(durable, txn) && !holds(durableAfter, txn));
+      return committed.some((txn) => contains(durable, txn) && !contains(durableAfter, txn));
     },
   },
   {
@@ -368,7 +368,7 @@ export const REPAIR_INVARIANT: ZabInvariant = {
       (txn) =>
         !view.isQuorum(
           ({ durable, currentEpoch }) =>
-            currentEpoch !== NO_EPOCH && !holds(durable ?? NOTHING, txn),
+            currentEpoch !== NO_EPOCH && !contains(durable ?? NOTHING, txn),
         ),
     ),
 };
@@ -420,7 +420,7 @@ export const ZAB_GOALS: readonly ZabInvariant[] = [
     id: "G1",
     name: "a txn commits",
     sentence: "A leader commits a write.",
-    holds: ({ ghost }) => ghost.broadcast.some((txn) => holds(ghost.committed, txn)),
+    holds: ({ ghost }) => ghost.broadcast.some((txn) => contains(ghost.committed, txn)),
   },
   {
     id: "G2",
@@ -439,13 +439,13 @@ export const ZAB_GOALS: readonly ZabInvariant[] = [
     id: "G4",
     name: "an uncommitted txn is truncated",
     sentence: "A server truncates its log.",
-    holds: ({ servers }) => servers.some(({ bringing }) => bringing === "truncation"),
+    holds: ({ servers }) => servers.some(({ syncStep: bringing }) => bringing === "truncation"),
   },
   {
     id: "G5",
     name: "a server is synchronized with a snapshot",
     sentence: "A server stores a tree that it has received.",
-    holds: ({ servers }) => servers.some(({ bringing }) => bringing === "snapshot"),
+    holds: ({ servers }) => servers.some(({ syncStep: bringing }) => bringing === "snapshot"),
   },
   {
     id: "G6",
@@ -453,7 +453,7 @@ export const ZAB_GOALS: readonly ZabInvariant[] = [
     sentence: "A follower logs a part of its leader's history.",
     holds: ({ servers }) =>
       servers.some(
-        ({ bringing, logged, durable }) =>
+        ({ syncStep: bringing, logged, durable }) =>
           bringing === "history" && logged?.length !== durable?.length,
       ),
   },

@@ -26,7 +26,7 @@ import {
   TRUE,
   variable,
 } from "./logic.ts";
-import { currentEpoch, history, intact, notMoreRecent, standingOf } from "./zab.ts";
+import { currentEpoch, history, intact, notMoreRecent, recencyOf } from "./zab.ts";
 
 const r = named("Round", "r");
 
@@ -50,8 +50,8 @@ const hadAsCandidate = variable("hadAsCandidate", [s, d, h], FALSE);
 const hadAsVoter = variable("hadAsVoter", [s, r, d, h], FALSE);
 
 // The entries of these records for what s has on its disk now.
-const asCandidate = hadAsCandidate(s, ...standingOf(s));
-const asVoter = hadAsVoter(s, r, ...standingOf(s));
+const asCandidate = hadAsCandidate(s, ...recencyOf(s));
+const asVoter = hadAsVoter(s, r, ...recencyOf(s));
 
 /** The steps of an election. */
 export const ELECTION_ACTIONS = {
@@ -74,7 +74,7 @@ export const ELECTION_ACTIONS = {
     guards: {
       "s is not damaged": intact(s),
       "l has proposed itself so": stood(l, d, h),
-      "s has no more recent history": notMoreRecent(standingOf(s), [d, h]),
+      "s has no more recent history": notMoreRecent(recencyOf(s), [d, h]),
     },
     effects: [set(voted(s, r, l, d, h), TRUE), set(asVoter, or(asVoter, intact(s)))],
   },

@@ -135,16 +135,14 @@ export const delivered = variable("delivered", [e, h], FALSE);
 // --- Abbreviations for formulas
 
 /** What decides which of two servers has the more recent history. */
-type Standing = readonly [currentEpoch: Epoch, history: History];
+type Recency = readonly [currentEpoch: Epoch, history: History];
 
 /** The currentEpoch and the history on the server's disk. */
-export const standingOf = (server: Server): Standing => [currentEpoch(server), history(server)];
+export const recencyOf = (server: Server): Recency => [currentEpoch(server), history(server)];
 
 /** The first is not more recent than the second: by currentEpoch, then by last zxid (ℓ.1.2). */
-export const notMoreRecent = (
-  [epochA, historyA]: Standing,
-  [epochB, historyB]: Standing,
-): Formula => or(below(epochA, epochB), and(equal(epochA, epochB), zxidAtMost(historyA, historyB)));
+export const notMoreRecent = ([epochA, historyA]: Recency, [epochB, historyB]: Recency): Formula =>
+  or(below(epochA, epochB), and(equal(epochA, epochB), zxidAtMost(historyA, historyB)));
 
 /** The server's acks in this epoch include the txn. */
 export const hasAcked = (server: Server, epoch: Epoch, txn: History): Formula =>
@@ -213,7 +211,7 @@ export const ZAB_ACTIONS = {
       "none of them has reported a more recent history": each(q, (other) =>
         or(
           equal(other, l),
-          notMoreRecent([reportedEpoch(other, e), reportedHistory(other, e)], standingOf(l)),
+          notMoreRecent([reportedEpoch(other, e), reportedHistory(other, e)], recencyOf(l)),
         ),
       ),
     },

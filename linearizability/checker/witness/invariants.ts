@@ -5,7 +5,7 @@
 import { byName } from "../../../spec/invariants/by-name.ts";
 import { CLIENT_INVARIANTS } from "../../../spec/invariants/client.invariants.ts";
 import {
-  type RecordedWorld,
+  type RecordedView,
   SERVICE_INVARIANTS,
 } from "../../../spec/invariants/service.invariants.ts";
 import { SESSION_INVARIANTS, type TxnHeader } from "../../../spec/invariants/session.invariants.ts";
@@ -132,7 +132,7 @@ class Sessions {
     }
   }
 
-  runtimeOf(ops: readonly number[]): RecordedWorld {
+  runtimeOf(ops: readonly number[]): RecordedView {
     const { session: sessions, xid, conn, zxid, outcome, op } = this.#history.operations;
     const expiry = this.#expiries.get(sessions[ops[0]!]!);
     const rows = [...ops.map((i) => this.#rows.get(i)), expiry].filter((row) => row !== undefined);

@@ -6,7 +6,7 @@
 import { REFINEMENT } from "../../../model-tests/refinement/actor.ts";
 import { before } from "../../../model-tests/refinement/intercept.ts";
 import { Refinement } from "../../../model-tests/refinement/refinement.ts";
-import { LONGEST_WITHOUT_LEADER_MS } from "../../../spec/invariants/service.invariants.ts";
+import { MAX_WITHOUT_LEADER_MS } from "../../../spec/invariants/service.invariants.ts";
 import { counterOf, epochOf, type SessionId, type Zxid } from "../../../spec/vocabulary.ts";
 import type { LogMessage } from "../../../src/common/io/environment.ts";
 import { decodeTxn, type Txn } from "../../../src/common/protocol/txn.ts";
@@ -194,7 +194,7 @@ export class Oracle implements Facts {
     watched.lostLeaderMs =
       member.peer.context.kind === "observer" ? null : (watched.lostLeaderMs ?? nowMs);
     const leaderlessMs = Math.floor(nowMs - (watched.lostLeaderMs ?? nowMs));
-    if (leaderlessMs <= LONGEST_WITHOUT_LEADER_MS) return;
+    if (leaderlessMs <= MAX_WITHOUT_LEADER_MS) return;
     const hasClients = [...service.connections()].some(({ state }) => isServed[state]);
     this.verdict.require(
       "LeaderlessServerLetsGo",

@@ -34,7 +34,7 @@ export function differences<State>(
     compare(name, member.exited ? "failed" : member.path);
     compare(`${name}.accepted`, String(member.epochOnDisk("accepted")));
     compare(`${name}.epoch`, String(member.epochOnDisk("current")));
-    const { tree, durable, window } = (state as ZabState).view.servers[index] as ServerView;
+    const { tree, durable, committedLog } = (state as ZabState).view.servers[index] as ServerView;
     const compareExtent = (what: string, real: Extent | null, modelled: History | null): void => {
       if (modelled === null) return;
       const ours = textOf(real);
@@ -51,7 +51,7 @@ export function differences<State>(
       }
     }
     const sent = member.window.map(formatZxid).join(" ");
-    const sendable = window.map(([zxid]) => formatZxid(zxid)).join(" ");
+    const sendable = committedLog.map(([zxid]) => formatZxid(zxid)).join(" ");
     if (sent !== sendable) found.push(`${name} can send [${sent}], not [${sendable}]`);
     compareExtent("disk", member.durable, durable);
   }

@@ -7,7 +7,7 @@ import {
   ELECTION_STEP_INVARIANTS,
   type ElectionHistory,
   type ElectionServer,
-  type ElectionWorld as ElectionView,
+  type ElectionView,
   EVERYONE_SETTLES,
 } from "../../../spec/invariants/election.invariants.ts";
 import type { QuorumConfig } from "../../../spec/quorum.ts";

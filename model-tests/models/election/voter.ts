@@ -13,7 +13,7 @@ import type { Ballot } from "../../../spec/election/vote-order.ts";
 import type {
   Decision,
   ElectionServer,
-  Heard,
+  ReceivedVote,
 } from "../../../spec/invariants/election.invariants.ts";
 import type { QuorumConfig } from "../../../spec/quorum.ts";
 import type { PeerState, ServerId, Vote } from "../../../spec/vocabulary.ts";
@@ -127,8 +127,8 @@ export class Voters {
       phase: phaseOf(chart),
       round,
       vote: proposal,
-      votedFor: heardOf(ballots),
-      words: heardOf(outOfElection),
+      ballots: heardOf(ballots),
+      outOfElection: heardOf(outOfElection),
     };
     this.#views[state] = made;
     return made;
@@ -157,7 +157,7 @@ export class Voters {
           round,
           vote,
           ballots: heardOf(ballots),
-          words: heardOf(outOfElection),
+          outOfElection: heardOf(outOfElection),
         };
         outputs.push({ type: "decides", decision: this.#decisions.intern(decision) });
       },
@@ -178,7 +178,7 @@ function phaseOf(state: ChartState): ElectionServer["phase"] {
   return typeof value === "object" && "settled" in value ? "settled" : "looking";
 }
 
-function heardOf(ballots: Readonly<Record<number, Ballot>>): Heard[] {
+function heardOf(ballots: Readonly<Record<number, Ballot>>): ReceivedVote[] {
   return Object.entries(ballots).map(([from, { state, vote }]) => ({
     from: Number(from) as ServerId,
     state,

@@ -9,7 +9,7 @@ import {
   ELECTION_GOALS,
   type ElectionHistory,
   type ElectionServer,
-  type ElectionWorld as ElectionView,
+  type ElectionView,
 } from "../../../spec/invariants/election.invariants.ts";
 import {
   ZAB_GOALS,

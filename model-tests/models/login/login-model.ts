@@ -289,7 +289,7 @@ function viewsOf({ setup, ends, proved }: LoginState): LoginEnd[] {
       messagesSent: sent.filter((text) => text === MESSAGE).length,
       bytesReceived: received.length,
       undecided: inputs !== null,
-      timed: timer !== null,
+      hasTimer: timer !== null,
     };
   });
 }

@@ -203,8 +203,10 @@ function factsOf(
   for (const view of all) {
     if (view.differences.length > 0) facts.set("differs", view.differences.join(" "));
     if (!view.digestsAgree) facts.set("digest", "differs");
-    if (view.ownerless.length > 0) facts.set("without session", view.ownerless.join(" "));
-    if (view.halfMultis.length > 0) facts.set("half a multi", view.halfMultis.join(", "));
+    if (view.orphanedEphemerals.length > 0) {
+      facts.set("without session", view.orphanedEphemerals.join(" "));
+    }
+    if (view.partialMultis.length > 0) facts.set("half a multi", view.partialMultis.join(", "));
     if (view.nextName !== view.expectedName) {
       facts.set("next name", `${view.nextName}, not ${view.expectedName}`);
     }

@@ -143,8 +143,10 @@ export function judge(
   return {
     differences,
     digestsAgree: digestOf(database) === expected.digest,
-    ownerless: dump.ephemerals.filter(([id]) => !known.has(id)).flatMap(([, owned]) => owned),
-    halfMultis: script.txns.slice(0, count).flatMap((txn) => halfOf(txn, database)),
+    orphanedEphemerals: dump.ephemerals
+      .filter(([id]) => !known.has(id))
+      .flatMap(([, owned]) => owned),
+    partialMultis: script.txns.slice(0, count).flatMap((txn) => halfOf(txn, database)),
     nextName: nextSequential(rules, database),
     expectedName: expected.nextName,
   };

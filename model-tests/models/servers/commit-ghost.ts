@@ -1,7 +1,7 @@
 /**
  * What is committed in a run, which no single server knows. It watches the servers' logs and trees.
  */
-import type { CommittedTxn, ServiceWorld } from "../../../spec/invariants/service.invariants.ts";
+import type { CommittedTxn, ServiceView } from "../../../spec/invariants/service.invariants.ts";
 import { epochOf, formatSessionId, type Zxid } from "../../../spec/vocabulary.ts";
 import { OpCode } from "../../../src/common/protocol/opcodes.ts";
 import { decodeTxn, type Txn } from "../../../src/common/protocol/txn.ts";
@@ -16,7 +16,7 @@ const KINDS: Readonly<Record<number, CommittedTxn["kind"]>> = {
 
 export class CommitGhost {
   readonly log: CommittedTxn[] = [];
-  readonly epochs: ServiceWorld["epochs"][number][] = [];
+  readonly epochs: ServiceView["epochs"][number][] = [];
   /** Every txn that a server has passed to its log. */
   readonly #proposed = new Map<number, Txn>();
   readonly #committed: (txn: CommittedTxn) => void;

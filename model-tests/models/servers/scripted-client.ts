@@ -95,7 +95,7 @@ export class ScriptedClient {
   /** The greatest zxid in a reply or an event. */
   seenZxid = 0;
   wentBack = false;
-  toldMoved = false;
+  gotSessionMoved = false;
   late = false;
   /** Whether its server has applied everything and it has read everything. */
   settled = false;
@@ -251,7 +251,7 @@ export class ScriptedClient {
     if (zxid < 0) return void this.unanswered.push({ xid, connection });
     const succeeded = err === ErrorCode.OK;
     this.wentBack ||= zxid < (this.answers.at(-1)?.zxid ?? 0);
-    this.toldMoved ||= err === ErrorCode.SESSIONMOVED;
+    this.gotSessionMoved ||= err === ErrorCode.SESSIONMOVED;
     this.seenZxid = Math.max(this.seenZxid, zxid);
     this.answers.push({
       xid,

@@ -4,7 +4,7 @@
  * any more, but an earlier answer may be in transit.
  */
 
-import { SYNC_INVARIANTS, type SyncWorld } from "../../../spec/invariants/sync.invariants.ts";
+import { SYNC_INVARIANTS, type SyncView } from "../../../spec/invariants/sync.invariants.ts";
 import type { QuorumConfig } from "../../../spec/quorum.ts";
 import type { ServerId, Zxid } from "../../../spec/vocabulary.ts";
 import {
@@ -26,7 +26,7 @@ export function syncBoundsText({ syncs, writes }: SyncBounds): string {
   return `3 servers, ${syncs} syncs, ${writes} writes, a newer leader elected at any moment`;
 }
 
-export interface SyncState extends SyncWorld {
+export interface SyncState extends SyncView {
   /** The inputs of the proof: s a sync, a and b an answer of server 2 or 3, w a commit. */
   readonly moves: string;
   /** Pings in transit to each follower, and answers in transit back. */

@@ -1,9 +1,9 @@
 /** History variables of the whole run, which the model keeps because no server stores them. */
 
 import {
+  contains,
   type GhostView,
   type History,
-  holds,
   isPrefix,
   lastZxid,
 } from "../../../spec/invariants/zab-view.ts";
@@ -35,7 +35,7 @@ function step(ghost: GhostView, output: GhostOutput): GhostView {
       if (isPrefix(history, ghost.committed)) return ghost;
       if (isPrefix(ghost.committed, history)) return { ...ghost, committed: history };
       const lost = ghost.committed
-        .filter((txn) => !holds(history, txn))
+        .filter((txn) => !contains(history, txn))
         .map(([zxid]) => formatZxid(zxid));
       const last = formatZxid(lastZxid(history));
       return alarmed(

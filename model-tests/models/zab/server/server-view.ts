@@ -24,7 +24,7 @@ export function serverView({ charts, parts }: MemberSetting, state: ServerState)
     self,
     role: state.stopped ? "none" : role,
     phase: state.stopped ? "stopped" : phaseOf(path),
-    bringing: BRINGING[path] ?? null,
+    syncStep: SYNC_STEPS[path] ?? null,
     leader: context.leader,
     epoch: role === "none" ? (0 as Epoch) : context.newEpoch,
     acceptedEpoch: disk.acceptedEpoch,
@@ -37,7 +37,7 @@ export function serverView({ charts, parts }: MemberSetting, state: ServerState)
           ? null
           : [...durable, ...pending],
     tree: context.treeInDoubt ? null : tree,
-    window,
+    committedLog: window,
     synchronized:
       path === "following.synchronization.awaitingUpToDate" ||
       path === "following.broadcast" ||
@@ -62,7 +62,7 @@ function phaseOf(path: string): Phase {
   return peerStates.matches(path, "failed") ? "stopped" : "looking";
 }
 
-const BRINGING: Readonly<Record<string, ServerView["bringing"]>> = {
+const SYNC_STEPS: Readonly<Record<string, ServerView["syncStep"]>> = {
   "following.synchronization.truncating": "truncation",
   "following.synchronization.truncatingThenLogging": "truncation",
   "following.synchronization.persistingSnapshot": "snapshot",
