@@ -6,9 +6,9 @@
  * data are in a "cell", a block of memory outside the JavaScript heap (arena.ts). Whole paths are
  * not stored: a path is built or compared by walking from the node up to the root.
  *
- *     hash index                record                         cell
- *     CRC-32 of the path -----> | stat, lengths, CRCs |        | name | data |
- *                               | CELL ---------------|------> ^
+ *     hash index                record
+ *     CRC-32 of the path -----> | stat, lengths, CRCs |        cell
+ *                               | CELL ---------------|------> | name | data |
  *                               | PARENT, FIRST_CHILD |
  *                               | NEXT_SIBLING, ...   |------> other records
  *
