@@ -1,4 +1,7 @@
-/** Information about the machine and the process for `envi`, `conf`, `dirs` and `mntr`. */
+/**
+ * Information about the machine and the process, for the monitoring commands `envi`, `conf`, `dirs`
+ * and `mntr`. The server does no I/O itself, so it gets these functions from its host.
+ */
 import { readdirSync, readFileSync, statSync } from "node:fs";
 import {
   arch,
@@ -74,11 +77,13 @@ function userName(): string {
   }
 }
 
+/** The snapshot with the highest zxid, or null. A purge may remove files while they are listed. */
 function lastSnapshot(directory: string): { zxid: Zxid; takenAtMs: number } | null {
   const snapshots = namesIn(directory)
     .map((name) => parseSnapshotName({ name, size: 0 }))
     .filter((file) => file !== null)
     .sort((a, b) => b.zxid - a.zxid);
+
   for (const { name, zxid } of snapshots) {
     const entry = statSync(join(directory, name), { throwIfNoEntry: false });
     if (entry !== undefined) return { zxid, takenAtMs: entry.mtimeMs };
@@ -96,6 +101,7 @@ function directorySize(directory: string): number {
   return bytes;
 }
 
+/** -1 if the directory cannot be read, as on systems without /proc. */
 function entryCount(directory: string): number {
   const names = namesIn(directory);
   return names.length === 0 ? -1 : names.length;
@@ -109,6 +115,7 @@ function namesIn(directory: string): string[] {
   }
 }
 
+/** The limit on open files; -1 if it is unknown. */
 function maxFileDescriptors(): number {
   try {
     const limits = readFileSync("/proc/self/limits", "utf8");

@@ -1,3 +1,7 @@
+/**
+ * Chooses the transport of each of a server's ports from its settings: plain TCP or TLS, and
+ * between servers perhaps a SASL login on top of that.
+ */
 import type { TraceSink } from "../common/charts/chart-trace.ts";
 import type { Cryptography } from "../common/io/cryptography.ts";
 import type { Logger } from "../common/io/environment.ts";
@@ -9,8 +13,8 @@ import { LiveContext } from "./tls/live-context.ts";
 import { TlsTransport } from "./tls/tls-transport.ts";
 
 /**
- * `members`: the present servers of the ensemble. `traced`: receives the steps of logins between
- * servers.
+ * @param members returns the current members of the ensemble
+ * @param traced receives the steps of logins between servers, for the trace
  * @throws StartError if the certificates cannot be used
  */
 export function transportsFor(
@@ -21,53 +25,58 @@ export function transportsFor(
   traced?: TraceSink,
 ): Transports {
   const { clientTls, quorumTls, clientPortUnification, sslQuorum, portUnification } = config;
+
+  // A context watches the files of its certificates until it is closed.
   const contexts: LiveContext[] = [];
-  const contextOf = (...options: ConstructorParameters<typeof LiveContext>): LiveContext => {
+  const openContext = (...options: ConstructorParameters<typeof LiveContext>): LiveContext => {
     const context = new LiveContext(...options);
     contexts.push(context);
     return context;
   };
+
   let client = plain;
   let secureClient = plain;
   if (config.secureClientPort !== null || clientPortUnification) {
     const options = {
-      context: contextOf(clientTls, "ssl.", logger),
+      context: openContext(clientTls, "ssl.", logger),
       settings: clientTls,
       connects: "plain",
       acceptedHosts: clientTls.clientHostnameVerification === true ? () => [] : null,
       logger,
     } as const;
-    secureClient = new TlsTransport({ ...options, accepts: "tls", called: "secureClientPort" });
+    secureClient = new TlsTransport({ ...options, accepts: "tls", portName: "secureClientPort" });
     if (clientPortUnification) {
-      client = new TlsTransport({ ...options, accepts: "both", called: "clientPort" });
+      client = new TlsTransport({ ...options, accepts: "both", portName: "clientPort" });
     }
   }
+
   let quorum = plain;
   if (sslQuorum || portUnification) {
-    const verified = quorumTls.clientHostnameVerification ?? quorumTls.hostnameVerification;
+    const verifiesHost = quorumTls.clientHostnameVerification ?? quorumTls.hostnameVerification;
+    const memberHosts = () =>
+      members()
+        .flatMap(endpointsOf)
+        .map(({ host }) => host);
     quorum = new TlsTransport({
-      context: contextOf(quorumTls, "ssl.quorum.", logger),
+      context: openContext(quorumTls, "ssl.quorum.", logger),
       settings: { ...quorumTls, clientAuth: "need" },
       accepts: portUnification ? "both" : "tls",
       connects: sslQuorum ? "tls" : "plain",
-      acceptedHosts: verified
-        ? () =>
-            members()
-              .flatMap(endpointsOf)
-              .map(({ host }) => host)
-        : null,
+      acceptedHosts: verifiesHost ? memberHosts : null,
       logger,
-      called: "ports for servers",
+      portName: "ports for servers",
     });
   }
+
   const { quorumAuth: auth } = config;
-  const between = (port: "election" | "quorum"): Transport =>
+  const betweenServers = (port: "election" | "quorum"): Transport =>
     auth === null ? quorum : withLogins(quorum, { auth, port, cryptography, logger, traced });
-  const learners = between("quorum");
+  const learners = betweenServers("quorum");
+
   return {
     client,
     secureClient,
-    election: between("election"),
+    election: betweenServers("election"),
     quorum: learners,
     observerMaster: learners,
     close() {

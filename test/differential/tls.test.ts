@@ -187,7 +187,7 @@ async function reachedBy(trustStoreLocation: string, chains: typeof CLIENTS): Pr
     connects: "tls",
     acceptedHosts: null,
     logger: () => {},
-    called: "",
+    portName: "",
   });
   const reached: string[] = [];
   for (const [name, files] of Object.entries(chains)) {

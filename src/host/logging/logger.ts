@@ -1,7 +1,10 @@
 /**
- * The operator's log: one line per report on standard output, `2026-11-22T19:52:29.123Z INFO
- * message key=value …`. It uses no logging library: the smallest good one (pino) costs every server
- * 22 ms at the start and 9 MB, for a few lines per minute.
+ * The operator's log, with one line for each message:
+ *
+ *     2026-11-22T19:52:29.123Z INFO  message key=value …
+ *
+ * It uses no logging library: the smallest good one (pino) would cost every server 22 ms at the
+ * start and 9 MB, for a few lines per minute.
  */
 
 import type { Logger, LogMessage } from "../../common/io/environment.ts";
@@ -14,31 +17,39 @@ const LEVELS = { debug: 0, info: 1, warn: 2, error: 3 } as const;
  * keeps sending invalid data cannot fill the disk with log messages.
  */
 const MAX_REPEATS = 20;
+
 /**
  * The same for messages that begin alike, since the rest may be text that a client or a peer has
  * chosen.
  */
 const MAX_SIMILAR = 200;
+
 /** Maximum length of a message, and of each value. A stack trace or a list of servers fits. */
 const MAX_CHARACTERS = 8192;
+
 const WINDOW_MS = 10_000;
+
+/** Maximum number of different messages that are counted. At this limit all counts start anew. */
 const MAX_MESSAGES = 1000;
 
+/** How often a message has occurred in its current time window. */
 interface Repeats {
   windowStartMs: number;
   count: number;
 }
 
 export interface LoggerOptions {
+  /** Messages below this level are dropped. */
   readonly level: LogMessage["level"];
   readonly write: (line: string) => void;
-  /** Present time in ms since 1970. */
+  /** Returns the current time in ms since 1970. */
   readonly nowMs: () => number;
 }
 
 /**
- * A reporter that writes lines. If a message occurs more than 20 times in 10 s, or its first three
- * words more than 200 times, further ones are only counted, and the count is logged later.
+ * A logger that writes lines. If a message occurs more than 20 times in 10 s, or its first three
+ * words more than 200 times, further ones are only counted. The count is logged when the message
+ * next occurs after these 10 s.
  */
 export function createLogger(options: LoggerOptions): Logger {
   const admitsSame = repeatLimit(MAX_REPEATS, options.write);
@@ -46,6 +57,7 @@ export function createLogger(options: LoggerOptions): Logger {
   return (logMessage) => {
     const { level } = logMessage;
     if (LEVELS[level] < LEVELS[options.level]) return;
+
     const nowMs = options.nowMs();
     const message = shortened(logMessage.message);
     if (admitsSame(level, message, nowMs) && admitsSimilar(level, beginningOf(message), nowMs)) {
@@ -55,19 +67,21 @@ export function createLogger(options: LoggerOptions): Logger {
 }
 
 /** Returns a function that counts a message and tells whether it may be written. */
-function repeatLimit(most: number, write: LoggerOptions["write"]) {
+function repeatLimit(maxRepeats: number, write: LoggerOptions["write"]) {
   const repeats = new Map<string, Repeats>();
   return (level: LogMessage["level"], message: string, nowMs: number): boolean => {
     const seen = repeats.get(message);
-    if (seen !== undefined && nowMs - seen.windowStartMs < WINDOW_MS) return ++seen.count <= most;
-    if (seen !== undefined && seen.count > most) {
-      write(
-        formatLogMessage(
-          { level, message, data: { suppressed: seen.count - most } },
-          seen.windowStartMs + WINDOW_MS,
-        ),
-      );
+    if (seen !== undefined && nowMs - seen.windowStartMs < WINDOW_MS) {
+      seen.count++;
+      return seen.count <= maxRepeats;
     }
+
+    // A new window begins. Tell how many lines the last one has left out.
+    if (seen !== undefined && seen.count > maxRepeats) {
+      const data = { suppressed: seen.count - maxRepeats };
+      write(formatLogMessage({ level, message, data }, seen.windowStartMs + WINDOW_MS));
+    }
+
     if (repeats.size >= MAX_MESSAGES) repeats.clear();
     repeats.set(message, { windowStartMs: nowMs, count: 1 });
     return true;
@@ -80,25 +94,29 @@ function beginningOf(message: string): string {
 }
 
 function shortened(text: string): string {
-  return text.length <= MAX_CHARACTERS
-    ? text
-    : `${text.slice(0, MAX_CHARACTERS - 32)}... (${text.length} characters)`;
+  if (text.length <= MAX_CHARACTERS) return text;
+
+  const roomForSuffix = 32;
+  return `${text.slice(0, MAX_CHARACTERS - roomForSuffix)}... (${text.length} characters)`;
 }
 
+/** One line of the log, with its newline. `wallMs` is the time in ms since 1970. */
 export function formatLogMessage({ level, message, data }: LogMessage, wallMs: number): string {
-  let line =
-    `${new Date(wallMs).toISOString()} ${level.toUpperCase().padEnd(5)} ` +
-    `${oneLine(shortened(message))}`;
+  const time = new Date(wallMs).toISOString();
+  let line = `${time} ${level.toUpperCase().padEnd(5)} ${oneLine(shortened(message))}`;
   for (const [key, value] of Object.entries(data ?? {})) line += ` ${key}=${formatValue(value)}`;
   return `${line}\n`;
 }
 
+/** A bigint, such as a session id, is hexadecimal. Text is quoted unless it is a single word. */
 function formatValue(value: unknown): string {
   if (typeof value === "bigint") return `0x${BigInt.asUintN(64, value).toString(16)}`;
   if (value instanceof Error) return escapeControls(JSON.stringify(shortened(value.message)));
+
   if (typeof value !== "string") {
     return escapeControls(shortened(JSON.stringify(value) ?? "undefined"));
   }
+
   const text = shortened(value);
   return escapeControls(/^[^\s"=]+$/.test(text) ? text : JSON.stringify(text));
 }
@@ -112,6 +130,7 @@ function oneLine(text: string): string {
 export function processReportLog(): Logger {
   // A closed pipe (`zoetrope server … | head`) ends the log, not the server.
   process.stdout.on("error", () => {});
+
   const asked = process.env["ZOETROPE_LOG_LEVEL"] ?? "info";
   return createLogger({
     level: asked in LEVELS ? (asked as LogMessage["level"]) : "info",

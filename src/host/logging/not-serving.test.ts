@@ -13,8 +13,10 @@ test("a server that cannot serve logs the reason after two checks, then once per
     { ...view, mode: () => mode, unreachable: () => memberConfig.servers.slice(1, 2) },
     (logMessage) => void logMessages.push(logMessage),
   );
+
   vi.advanceTimersByTime(60_000);
   expect(logMessages).toEqual([]);
+
   mode = null;
   vi.advanceTimersByTime(10_000);
   expect(logMessages).toEqual([]);
@@ -26,11 +28,14 @@ test("a server that cannot serve logs the reason after two checks, then once per
       data: { why: expect.stringContaining("Not connected to: server 2") },
     },
   ]);
+
   vi.advanceTimersByTime(60_000);
   expect(logMessages).toHaveLength(2);
+
   mode = "follower";
   vi.advanceTimersByTime(120_000);
   expect(logMessages).toHaveLength(2);
+
   mode = null;
   stop();
   vi.advanceTimersByTime(120_000);

@@ -1,36 +1,44 @@
 /**
- * Resolves the names of other servers without depending on the name service: if it fails or takes
- * long, the last known addresses are used. The system's resolver cannot be cancelled and occupies a
- * thread, so each name is asked once at a time.
+ * Resolves the host names of other servers, so that an ensemble survives an outage of DNS: if a
+ * lookup fails or takes long, the last known addresses are used. A lookup of the system cannot be
+ * cancelled and occupies a thread, so only one runs for each name at a time.
  */
 import type { LookupAddress } from "node:dns";
 import type { LookupFunction } from "node:net";
 
 /** How long a connection waits for fresh addresses if older ones are known. */
-const PATIENCE_MS = 100;
+const MAX_WAIT_MS = 100;
 
 type Resolve = (
   host: string,
   done: (error: NodeJS.ErrnoException | null, addresses: LookupAddress[]) => void,
 ) => void;
 
-const askSystem: Resolve = (host, done) =>
-  void process
-    .getBuiltinModule("node:dns/promises")
-    .lookup(host, { all: true })
-    .then(
-      (addresses) => done(null, addresses),
-      (error) => done(error, []),
-    );
+/** Answers one caller with the known addresses, or with this error if there are none. */
+type Answer = (error: NodeJS.ErrnoException | null) => void;
+
+const askSystem: Resolve = (host, done) => {
+  const { lookup } = process.getBuiltinModule("node:dns/promises");
+  lookup(host, { all: true }).then(
+    (addresses) => done(null, addresses),
+    (error) => done(error, []),
+  );
+};
 
 /** @returns a function for the option `lookup` of a socket */
 export function cachingLookup(resolve: Resolve = askSystem): LookupFunction {
   const known = new Map<string, LookupAddress[]>();
-  const waiting = new Map<string, Set<(error: NodeJS.ErrnoException | null) => void>>();
+
+  /** For each lookup in progress, the callers that have no answer yet. */
+  const waiting = new Map<string, Set<Answer>>();
+
   return (host, { all }, callback) => {
     const callers = waiting.get(host) ?? new Set();
-    const answer = (error: NodeJS.ErrnoException | null): void => {
-      if (!callers.delete(answer)) return;
+    const answer: Answer = (error) => {
+      // Both the timer and the lookup call this function, and the first of them answers.
+      const wasWaiting = callers.delete(answer);
+      if (!wasWaiting) return;
+
       const addresses = known.get(host) ?? [];
       const [first] = addresses;
       if (first === undefined) {
@@ -41,19 +49,21 @@ export function cachingLookup(resolve: Resolve = askSystem): LookupFunction {
         callback(null, first.address, first.family);
       }
     };
+
     callers.add(answer);
-    if (known.has(host)) setTimeout(answer, PATIENCE_MS, null).unref();
+    if (known.has(host)) setTimeout(answer, MAX_WAIT_MS, null).unref();
     if (waiting.has(host)) return;
+
     waiting.set(host, callers);
     resolve(host, (error, addresses) => {
       waiting.delete(host);
       if (error === null) {
         known.set(host, addresses);
-      }
-      // The name service says that the name is gone. Its address may be given to another machine.
-      else if (error.code === "ENOTFOUND") {
+      } else if (error.code === "ENOTFOUND") {
+        // DNS works, and says that the name is gone. Another machine may get its address.
         known.delete(host);
       }
+
       for (const caller of [...callers]) caller(error);
     });
   };
@@ -65,6 +75,7 @@ export function cachingLookup(resolve: Resolve = askSystem): LookupFunction {
  */
 export const lookUpServer = cachingLookup();
 
+/** All addresses of a host, through the same cache. */
 export function addressesOfServer(host: string): Promise<readonly LookupAddress[]> {
   return new Promise((resolve, reject) =>
     lookUpServer(host, { all: true }, (error, addresses) =>

@@ -1,4 +1,8 @@
-/** Connects sockets between servers to their logins (`QuorumLogin`), until these release them. */
+/**
+ * Adds the SASL login between servers (`quorum.auth.*`) to a transport. `QuorumLogin` decides what
+ * happens, without I/O; this file passes it the events of a socket and performs its effects. Once
+ * the login has released a connection, its bytes flow directly between the socket and the server.
+ */
 import type { Socket } from "node:net";
 import type { TraceSink } from "../../common/charts/chart-trace.ts";
 import type { Logger } from "../../common/io/environment.ts";
@@ -16,98 +20,124 @@ export interface QuorumAuthOptions extends QuorumLoginOptions {
   readonly traced?: TraceSink | undefined;
 }
 
-/** A connection with a login in progress passes its bytes to this function. */
-interface LoggingIn extends Socket {
+interface LoginSocket extends Socket {
+  /** While the login is in progress, received bytes go to this function and not to the server. */
   login?: ((input: LoginInput) => void) | undefined;
 }
 
+/** Returns a transport like `inner`, whose connections begin with a login. */
 export function withLogins(inner: Transport, options: QuorumAuthOptions): Transport {
   const { auth, port, logger, traced } = options;
-  let logins = 0;
-  const taking = (take: Take) => (socket: LoggingIn, bytes: Buffer) => {
+
+  /** Numbers the logins, for the trace. */
+  let loginCount = 0;
+
+  const throughLogin = (take: Take) => (socket: LoginSocket, bytes: Buffer) => {
     // TLS may still deliver records that arrived together with a refused login.
     if (socket.destroyed) return;
+
     if (socket.login === undefined) {
       take(socket, bytes);
     } else {
       socket.login({ type: "RECEIVED", bytes });
     }
   };
+
   return {
     server: (accepted, take) =>
       inner.server(
-        (socket, tls) => begin(socket, "ACCEPTED", () => accepted(socket, tls), take),
-        taking(take),
+        (socket, tls) => beginLogin(socket, "ACCEPTED", () => accepted(socket, tls), take),
+        throughLogin(take),
       ),
-    connect(host, number, ready, take) {
+    connect(host, portNumber, ready, take) {
       const socket = inner.connect(
         host,
-        number,
-        () => begin(socket, "CONNECTED", ready, take),
-        taking(take),
+        portNumber,
+        () => beginLogin(socket, "CONNECTED", ready, take),
+        throughLogin(take),
       );
       return socket;
     },
   };
 
-  function begin(
-    socket: LoggingIn,
+  /** @param announce tells the server that it has this connection */
+  function beginLogin(
+    socket: LoginSocket,
     type: "ACCEPTED" | "CONNECTED",
     announce: () => void,
     take: Take,
   ): void {
     const { write, end, remoteAddress, remotePort } = socket;
     const login = new QuorumLogin(options);
-    const name = `login.${port}.${++logins}`;
+    loginCount++;
+    const name = `login.${port}.${loginCount}`;
     let timer: NodeJS.Timeout | undefined;
+
     const step = (input: LoginInput): void => login.step(input).forEach(perform);
-    function perform(effect: LoginOutput): unknown {
+
+    function perform(effect: LoginOutput): void {
       switch (effect.type) {
         case "socket.write":
-          return write.call(socket, effect.bytes);
+          write.call(socket, effect.bytes);
+          break;
+
         case "socket.end":
-          return socket.end();
+          socket.end();
+          break;
+
         case "connection.announce":
-          return announce();
+          announce();
+          break;
+
+        // Until "output.release", what the server writes to the socket goes to the login.
         case "output.hold":
-          return Object.assign(socket, {
+          Object.assign(socket, {
             write: (bytes: Buffer) => step({ type: "WRITE", bytes }),
             end: () => step({ type: "FINISH" }),
           });
+          break;
+
         case "output.release":
-          return Object.assign(socket, { write, end });
+          Object.assign(socket, { write, end });
+          break;
+
         case "input.release":
           socket.login = undefined;
-          return effect.bytes.length > 0 && take(socket, effect.bytes);
-        case "connection.refuse": {
-          const message = `A server's login on the ${port} port is refused: ${effect.reason}`;
+          if (effect.bytes.length > 0) take(socket, effect.bytes);
+          break;
+
+        case "connection.refuse":
           logger({
             level: "warn",
-            message,
+            message: `A server's login on the ${port} port is refused: ${effect.reason}`,
             data: { remote: { host: remoteAddress, port: remotePort } },
           });
-          return socket.destroy();
-        }
-        case "connection.abandon": {
-          const data = { server: `${remoteAddress}:${remotePort}`, user: auth.login?.username };
+          socket.destroy();
+          break;
+
+        case "connection.abandon":
           logger({
             level: "error",
             message: `Another server ${effect.reason} on its ${port} port`,
-            data,
+            data: { server: `${remoteAddress}:${remotePort}`, user: auth.login?.username },
           });
-          return socket.destroy();
-        }
+          socket.destroy();
+          break;
+
         case "timer":
           clearTimeout(timer);
           if (effect.delayMs !== null) {
             timer = setTimeout(step, effect.delayMs, { type: "TIMER_FIRED", id: effect.id });
           }
-          return;
+          break;
       }
     }
+
     socket.login = step;
     socket.on("error", closeOnError);
-    socket.once("end", () => step({ type: "ENDED" })).once("close", () => step({ type: "CLOSED" }));
+    socket.once("end", () => step({ type: "ENDED" }));
+    socket.once("close", () => step({ type: "CLOSED" }));
+
     login.chart.onTransition = (from, event, to) =>
       traced?.(name, from, event, to, performance.now());
     login.chart.start();

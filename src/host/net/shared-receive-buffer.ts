@@ -16,13 +16,15 @@ interface Handle {
   setNoDelay?(enable: boolean): void;
 }
 
+/** libuv's handle of a listening socket. */
 interface Listener {
   onconnection?(failure: unknown, handle: Handle | undefined): void;
 }
 
 type SocketOptions = ConstructorParameters<typeof Socket>[0];
 
-let received: Buffer | null = null;
+/** Created at its first use, and shared by all servers of this process. */
+let sharedBuffer: Buffer | null = null;
 
 /** Receives data as a view of the shared buffer, which is valid until the function returns. */
 export type Take = (socket: Socket, chunk: Buffer) => void;
@@ -42,35 +44,41 @@ export function sharedBufferServer(accepted: (socket: Socket) => void, take: Tak
   const server = createServer({ noDelay: true, pauseOnConnect: true }, (socket) =>
     accepted(socket.on("data", (chunk: Buffer) => take(socket, chunk)).resume()),
   );
-  // Shared by all connections, since there may be many thousands.
+
+  // All connections share these options, since there may be many thousands.
   const reading = onread(take);
+
   server.on("listening", () => {
     const listener = (server as unknown as { _handle: Listener | null })._handle;
-    const usual = listener?.onconnection;
-    if (listener === null || typeof usual !== "function") return;
+    const acceptAsUsual = listener?.onconnection;
+    if (listener === null || typeof acceptAsUsual !== "function") return;
+
     listener.onconnection = (failure, handle) => {
       if (
         failure ||
         typeof handle?.useUserBuffer !== "function" ||
         typeof handle.setNoDelay !== "function"
       ) {
-        usual.call(listener, failure, handle);
+        acceptAsUsual.call(listener, failure, handle);
         return;
       }
+
       handle.setNoDelay(true);
       accepted(new Socket({ handle, onread: reading } as SocketOptions).resume());
     };
   });
+
   return server;
 }
 
+/** The option `onread` of a socket, which makes it receive into the shared buffer. */
 function onread(take: Take): {
   readonly buffer: Buffer;
   callback(this: Socket, bytes: number, memory: Uint8Array): boolean;
 } {
-  received ??= Buffer.allocUnsafeSlow(RECEIVE_BYTES);
+  sharedBuffer ??= Buffer.allocUnsafeSlow(RECEIVE_BYTES);
   return {
-    buffer: received,
+    buffer: sharedBuffer,
     // Node calls it as a method of the socket.
     callback(bytes, memory) {
       take(this, (memory as Buffer).subarray(0, bytes));

@@ -47,6 +47,7 @@ test("a server whose host name cannot be resolved yet listens as soon as it can"
     }
   }) as unknown as typeof dns.lookup);
   onTestFinished(() => lookup.mockRestore());
+
   const { sockets: host, inputs, told } = sockets();
   host.listen({ type: "listen", port: "client", host: "zk-0.zk", number: port! });
   await vi.waitUntil(() => told.length > 0);
@@ -54,6 +55,7 @@ test("a server whose host name cannot be resolved yet listens as soon as it can"
     `The client port ${port} is not open yet: its host name zk-0.zk does not resolve. ` +
       "It is tried again every second.",
   ]);
+
   resolves = true;
   await vi.waitUntil(() => inputs.length > 0, { timeout: 5000 });
   expect(inputs).toEqual([{ type: "LISTENING", port: "client" }]);
@@ -98,9 +100,11 @@ test("small messages to a peer that does not read do not occupy a whole slab eac
   onTestFinished(() => void client.destroy());
   await vi.waitUntil(() => inputs.length > 1);
   const socket = (inputs[1] as Extract<Input, { type: "SOCKET_ACCEPTED" }>).socket;
+
   // More than fits into the kernel's socket buffer.
   const zeros = Buffer.alloc(16 * 2 ** 20);
   host.write(socket, zeros, null);
+
   const pool = new SlabPool(65_536, 1000);
   const texts = Array.from({ length: 500 }, (_, i) => `message ${i};`);
   for (const text of texts) {
@@ -108,6 +112,7 @@ test("small messages to a peer that does not read do not occupy a whole slab eac
     host.write(socket, slab.memory.subarray(0, slab.memory.write(text)), slab);
   }
   expect(pool.freeCount).toBe(1);
+
   const expected = texts.join("");
   const received: Buffer[] = [];
   let left = zeros.length + expected.length;

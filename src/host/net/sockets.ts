@@ -1,7 +1,9 @@
 /**
- * TCP sockets of one server process: takes effects and returns inputs. Received data is passed on
- * immediately; writes are sent in the order of the effects. Ids of accepted sockets are odd, ids of
- * sockets that the server opens are even.
+ * The listening ports and the connections of one server. The server does no I/O, and knows a
+ * connection only by a number. The methods of `Sockets` perform its effects (`socket.write`,
+ * `listen`, …) in order, and what happens on the network is delivered to it as inputs.
+ *
+ * Accepted connections get odd numbers here. The server gives even numbers to those that it opens.
  */
 import { type AddressInfo, isIP, type Socket, type Server as TcpServer } from "node:net";
 import type { Duplex } from "node:stream";
@@ -22,6 +24,7 @@ type ListenEffect = Extract<Effect, { type: "listen" }>;
 type ConnectEffect = Extract<Effect, { type: "socket.connect" }>;
 
 export interface SocketsOptions {
+  /** Passes an input to the server. */
   readonly deliver: (input: Input) => void;
   readonly logger: Logger;
   readonly transports: Transports;
@@ -32,18 +35,18 @@ export interface SocketsOptions {
    * (electionPortBindRetry); 0: unlimited.
    */
   readonly bindRetries: number;
-  /** The hosts of the members. */
+  /** The host names or addresses of the ensemble's current members. */
   peerHosts?(): readonly string[];
 }
 
 const BIND_RETRY_MS = 1000;
-/**
- * Number of attempts after which a host name that does not refer to this machine is reported again.
- */
+
+/** While its own host name does not lead to this machine, a server warns at every 30th attempt. */
 const ATTEMPTS_PER_WARNING = 30;
+
 /**
- * Election messages are answered whether the peer reads or not. A new connection repeats the latest
- * one.
+ * A server answers election messages whether its peer reads them or not, so the answers could pile
+ * up without limit. Closing the connection loses nothing: a new one repeats the latest message.
  */
 const MAX_UNSENT_ELECTION_BYTES = 256 * 1024;
 
@@ -55,36 +58,43 @@ interface HostSocket extends Duplex {
   hostId: SocketId;
   /** The error that closed the socket. */
   failure: string | undefined;
-  /** Whether bytes are copied (encrypted) when they are written. */
-  copies: boolean;
-  forElection: boolean;
+  /** Whether a write copies its bytes at once, as TLS does to encrypt them. */
+  copiesOnWrite: boolean;
+  isForElection: boolean;
 }
 
 export class Sockets {
   readonly #deliver: (input: Input) => void;
   readonly #options: SocketsOptions;
   readonly #sockets = new Map<SocketId, Duplex>();
+
   /**
-   * By host name: where a port has been opened. The next one opens there too, even if the name
-   * service is down.
+   * For each host name, the address at which a port was opened. The next port opens there too, even
+   * if DNS is down by then.
    */
   readonly #ownAddresses = new Map<string, string>();
-  /** Ports between servers may be open at several addresses. */
+
+  /** By port, host and number, because a port for other servers may have several addresses. */
   readonly #listeners = new Map<
     string,
     { readonly port: ListenPort; readonly server: TcpServer }
   >();
+
+  // The listeners that all sockets share.
   readonly #take: Take;
   readonly #closed: (this: HostSocket) => void;
-  #nextAccepted = 1;
+
+  #nextAcceptedId = 1;
 
   constructor(options: SocketsOptions) {
     const { deliver } = options;
     const sockets = this.#sockets;
     this.#options = options;
     this.#deliver = deliver;
+
     this.#take = (socket, chunk) =>
       deliver({ type: "SOCKET_DATA", socket: (socket as Duplex as HostSocket).hostId, chunk });
+
     this.#closed = function () {
       const { hostId: socket, failure: error } = this;
       sockets.delete(socket);
@@ -96,64 +106,87 @@ export class Sockets {
     };
   }
 
+  /**
+   * Opens a port, and delivers LISTENING or LISTEN_FAILED.
+   * @param attempt how many earlier attempts have failed
+   */
   listen(effect: ListenEffect, attempt = 0): void {
     const { port, host, number } = effect;
-    const address = `${port} ${host} ${number}`;
-    this.#listeners.get(address)?.server.close();
-    const server = this.#options.transports[port].server(
+    const { transports, clientBacklog } = this.#options;
+    const key = `${port} ${host} ${number}`;
+
+    this.#listeners.get(key)?.server.close();
+    const server = transports[port].server(
       (socket, tls) => this.#accept(port, socket, tls),
       this.#take,
     );
-    this.#listeners.set(address, { port, server });
-    const isOpen = () => this.#listeners.get(address)?.server === server;
-    server.on("error", (error: NodeJS.ErrnoException) => {
-      if (!isOpen()) return;
-      const { bindRetries, logger } = this.#options;
-      if (host !== null && error.code === "EADDRNOTAVAIL") this.#ownAddresses.delete(host);
-      const notYetHere = host !== null && isNotYetHere(host, error);
-      if (notYetHere && attempt % ATTEMPTS_PER_WARNING === 0) {
-        const problem =
-          error.code === "EADDRNOTAVAIL" ? "leads to another machine" : "does not resolve";
-        const message =
-          `The ${port} port ${number} is not open yet: its host name ${host} ${problem}. ` +
-          "It is tried again every second.";
-        logger({ level: "warn", message });
-      }
-      // The previous process may still be using this port. An ensemble must start automatically, so
-      // its ports are tried again; for the client port, the error is reported.
-      const isBusy =
-        error.code === "EADDRINUSE" &&
-        !isForClients(port) &&
-        (bindRetries === 0 || attempt < bindRetries);
-      if (notYetHere || isBusy) {
-        setTimeout(() => {
-          if (isOpen()) this.listen(effect, attempt + 1);
-        }, BIND_RETRY_MS).unref();
-        return;
-      }
-      this.#deliver({ type: "LISTEN_FAILED", port, error: describe(error) });
+    this.#listeners.set(key, { port, server });
+
+    // The port may be closed, or opened anew, before this attempt has an outcome.
+    const isWanted = () => this.#listeners.get(key)?.server === server;
+    const retry = (): void => {
+      if (isWanted()) this.listen(effect, attempt + 1);
+    };
+    server.on("error", (error) => {
+      if (isWanted()) this.#listenFailed(effect, attempt, error, retry);
     });
     server.on("listening", () => {
-      if (!isOpen()) return;
-      if (host !== null) this.#ownAddresses.set(host, (server.address() as AddressInfo).address);
-      if (isForClients(port)) {
-        // Testcontainers and scripts wait for these words of Apache ZooKeeper.
-        const message = `binding to port ${host === null ? "0.0.0.0/0.0.0.0" : `/${host}`}:${number}`;
-        this.#options.logger({ level: "info", message, data: { setting: `${port}Port` } });
-      }
-      this.#deliver({ type: "LISTENING", port });
+      if (isWanted()) this.#listening(effect, server);
     });
-    const backlog =
-      isForClients(port) && this.#options.clientBacklog > 0
-        ? { backlog: this.#options.clientBacklog }
-        : {};
+
     server.listen({
       port: number,
       ...(host === null ? {} : { host: this.#ownAddresses.get(host) ?? host }),
-      ...backlog,
+      ...(isForClients(port) && clientBacklog > 0 ? { backlog: clientBacklog } : {}),
     });
   }
 
+  #listening({ port, host, number }: ListenEffect, server: TcpServer): void {
+    if (host !== null) this.#ownAddresses.set(host, (server.address() as AddressInfo).address);
+
+    if (isForClients(port)) {
+      // Testcontainers and scripts wait for these words of Apache ZooKeeper.
+      const address = host === null ? "0.0.0.0/0.0.0.0" : `/${host}`;
+      const message = `binding to port ${address}:${number}`;
+      this.#options.logger({ level: "info", message, data: { setting: `${port}Port` } });
+    }
+
+    this.#deliver({ type: "LISTENING", port });
+  }
+
+  /** Tries again later if the problem may pass, and otherwise tells the server. */
+  #listenFailed(
+    { port, host, number }: ListenEffect,
+    attempt: number,
+    error: NodeJS.ErrnoException,
+    retry: () => void,
+  ): void {
+    const { bindRetries, logger } = this.#options;
+    if (host !== null && error.code === "EADDRNOTAVAIL") this.#ownAddresses.delete(host);
+
+    const awaitsDns = host !== null && mayBeStaleName(host, error);
+    if (awaitsDns && attempt % ATTEMPTS_PER_WARNING === 0) {
+      const problem =
+        error.code === "EADDRNOTAVAIL" ? "leads to another machine" : "does not resolve";
+      const message =
+        `The ${port} port ${number} is not open yet: its host name ${host} ${problem}. ` +
+        "It is tried again every second.";
+      logger({ level: "warn", message });
+    }
+
+    // The previous process may still be using the port. An ensemble must come up without an
+    // operator, so ports for other servers are tried again. A client port in use is reported.
+    const hasRetriesLeft = bindRetries === 0 || attempt < bindRetries;
+    const awaitsFreePort = error.code === "EADDRINUSE" && !isForClients(port) && hasRetriesLeft;
+
+    if (awaitsDns || awaitsFreePort) {
+      setTimeout(retry, BIND_RETRY_MS).unref();
+    } else {
+      this.#deliver({ type: "LISTEN_FAILED", port, error: describe(error) });
+    }
+  }
+
+  /** Closes a port at all its addresses. Its connections stay open. */
   unlisten(port: ListenPort): void {
     for (const [address, listener] of this.#listeners) {
       if (listener.port !== port) continue;
@@ -162,36 +195,44 @@ export class Sockets {
     }
   }
 
+  /** Connects to another server, and delivers SOCKET_CONNECTED or SOCKET_CLOSED. */
   connect({ socket: id, host, port, to, timeoutMs }: ConnectEffect): void {
     const ready = (): void => {
       clearTimeout(timer);
       this.#deliver({ type: "SOCKET_CONNECTED", socket: id });
     };
     const socket = this.#options.transports[to].connect(host, port, ready, this.#take);
+
     const timer = setTimeout(
       () => socket.destroy(new Error(`no answer within ${timeoutMs} ms`)),
       timeoutMs,
     );
     socket.once("close", () => clearTimeout(timer));
+
     this.#adopt(id, socket, to);
   }
 
-  /** `slab`: the memory that contains `bytes`, to be released when the kernel has accepted them. */
+  /**
+   * @param slab the pooled block of memory that contains `bytes`, or null. It is released for reuse
+   * once the socket no longer needs the bytes.
+   */
   write(id: SocketId, bytes: Buffer, slab: Slab | null): void {
     const socket = this.#sockets.get(id);
     if (socket === undefined) {
       slab?.release();
       return;
     }
+
     if (slab === null) {
-      if ((socket as HostSocket).forElection && socket.writableLength > MAX_UNSENT_ELECTION_BYTES) {
+      const { isForElection } = socket as HostSocket;
+      if (isForElection && socket.writableLength > MAX_UNSENT_ELECTION_BYTES) {
         this.destroy(id);
       } else {
         socket.write(bytes);
       }
     } else if (socket.writableLength > 0) {
-      // Earlier output still waits, perhaps because the peer does not read: a few bytes must not
-      // keep a whole slab.
+      // Earlier output still waits, perhaps because the peer does not read. A small write is then
+      // copied, so that a few bytes do not hold a whole slab.
       if (bytes.length > slab.memory.length / 2) {
         socket.write(bytes, slab.release);
       } else {
@@ -202,14 +243,15 @@ export class Sockets {
       socket.write(bytes);
       // The kernel nearly always accepts the data at once. Otherwise the slab is left to the
       // garbage collector: a callback for each write would make all writes slower.
-      if (socket.writableLength === 0 || (socket as HostSocket).copies) slab.release();
+      if (socket.writableLength === 0 || (socket as HostSocket).copiesOnWrite) slab.release();
     }
   }
 
-  /** Reports when everything written so far was accepted by the kernel. */
+  /** Delivers SOCKET_DRAINED when the kernel has accepted everything that was written so far. */
   drain(id: SocketId): void {
     const socket = this.#sockets.get(id);
     if (socket === undefined) return;
+
     const drained = (): void => {
       if (this.#sockets.has(id)) this.#deliver({ type: "SOCKET_DRAINED", socket: id });
     };
@@ -220,28 +262,38 @@ export class Sockets {
     }
   }
 
+  /** Closes a connection after its output has been sent. */
   close(id: SocketId): void {
     const socket = this.#sockets.get(id);
     if (socket === undefined) return;
+
     // TLS holds the output back until it has checked the other side, and `end` would send it.
-    if (socket.writableCorked > 0) return this.destroy(id);
+    if (socket.writableCorked > 0) {
+      this.destroy(id);
+      return;
+    }
+
     socket.end();
     // Further data from the other side is ignored, but must be read; otherwise its FIN would not be
     // noticed.
     socket.resume();
   }
 
+  /** Closes a connection at once, and drops the output that still waits. */
   destroy(id: SocketId): void {
     const socket = this.#sockets.get(id);
     if (socket === undefined) return;
+
     // Data that the kernel accepts at once was already sent, so that an answer written just before
     // is not lost.
     socket.destroy(socket.writableLength > 0 ? DISCARDED : undefined);
   }
 
+  /** Stops reading from a connection, so that TCP slows its sender down. */
   pause(id: SocketId): void {
     const socket = this.#sockets.get(id);
     if (socket === undefined) return;
+
     // TLS notices the other side's end even during a pause. It must not end the output before
     // reading continues.
     socket.allowHalfOpen = true;
@@ -251,6 +303,7 @@ export class Sockets {
   resume(id: SocketId): void {
     const socket = this.#sockets.get(id);
     if (socket === undefined) return;
+
     socket.allowHalfOpen = false;
     if (socket.readableEnded) socket.end();
     socket.resume();
@@ -263,29 +316,32 @@ export class Sockets {
   }
 
   /**
-   * Adds a client whose bytes do not arrive at the client port. `carrier`: the connection that
-   * transports them.
+   * Adds a client that has not come through the client port, such as a browser with a WebSocket.
+   * @param carrier the TCP or TLS connection below `stream`, which has the client's address
    */
   join(stream: Duplex, carrier: Socket): void {
-    const id = this.#accepted("client", stream, carrier, null);
+    const id = this.#announce("client", stream, carrier, null);
     stream.on("data", (chunk: Buffer) => this.#deliver({ type: "SOCKET_DATA", socket: id, chunk }));
   }
 
   #accept(port: ListenPort, socket: Socket, tls: TlsPeer | null): void {
-    // This server may never have called the one that calls it, and must know its address if the
-    // name service fails later.
+    // This server may never have connected to the peer that connects to it. It looks up all members
+    // now, so that their addresses are cached if DNS fails later.
     if (port === "election") {
       for (const host of this.#options.peerHosts?.() ?? []) {
         if (isIP(host) === 0) lookUpServer(host, {}, () => {});
       }
     }
-    this.#accepted(port, socket, socket, tls);
+
+    this.#announce(port, socket, socket, tls);
   }
 
-  #accepted(port: ListenPort, stream: Duplex, carrier: Socket, tls: TlsPeer | null): SocketId {
-    const id = this.#nextAccepted;
-    this.#nextAccepted += 2;
+  /** Numbers an incoming connection, and delivers SOCKET_ACCEPTED. */
+  #announce(port: ListenPort, stream: Duplex, carrier: Socket, tls: TlsPeer | null): SocketId {
+    const id = this.#nextAcceptedId;
+    this.#nextAcceptedId += 2;
     this.#adopt(id, stream, port);
+
     const remote = {
       host: plainAddress(carrier.remoteAddress ?? ""),
       port: carrier.remotePort ?? 0,
@@ -294,14 +350,16 @@ export class Sockets {
     return id;
   }
 
+  /** Makes a connection known under its number, until it closes. */
   #adopt(id: SocketId, socket: Duplex, port: ListenPort): void {
-    const known = socket as HostSocket;
-    known.hostId = id;
-    known.failure = undefined;
-    known.forElection = port === "election";
-    known.copies = "encrypted" in socket;
+    const hostSocket = socket as HostSocket;
+    hostSocket.hostId = id;
+    hostSocket.failure = undefined;
+    hostSocket.isForElection = port === "election";
+    hostSocket.copiesOnWrite = "encrypted" in socket;
+
     this.#sockets.set(id, socket);
-    socket.on("error", noteFailure).on("close", this.#closed);
+    socket.on("error", recordFailure).on("close", this.#closed);
   }
 }
 
@@ -309,14 +367,15 @@ function isForClients(port: ListenPort): boolean {
   return port === "client" || port === "secureClient";
 }
 
-function noteFailure(this: Duplex, cause: NodeJS.ErrnoException): void {
+function recordFailure(this: Duplex, cause: NodeJS.ErrnoException): void {
   if (cause !== DISCARDED) (this as HostSocket).failure = describe(cause);
 }
 
 const NOTHING = Buffer.alloc(0);
+
 /**
- * Without a given error, Node creates one for each write that still waits, and there may be
- * thousands.
+ * The error with which a socket is destroyed on purpose. Without one, Node would create an error
+ * for each write that still waits, and there may be thousands.
  */
 const DISCARDED = new Error("the connection was closed by this server");
 
@@ -334,10 +393,10 @@ function describe(error: NodeJS.ErrnoException): string {
 }
 
 /**
- * In container platforms, a host name may be unknown at first, or still refer to the previous
- * location of the container.
+ * Whether listening failed because of a host name that DNS may soon correct. On container
+ * platforms, a name may be unknown at first, or still refer to the container's previous location.
  */
-function isNotYetHere(host: string, { code = "" }: NodeJS.ErrnoException): boolean {
+function mayBeStaleName(host: string, { code = "" }: NodeJS.ErrnoException): boolean {
   return isIP(host) === 0 && ["ENOTFOUND", "EAI_AGAIN", "EADDRNOTAVAIL"].includes(code);
 }
 

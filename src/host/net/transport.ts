@@ -1,19 +1,24 @@
-/** Abstraction of plain and encrypted connections. All sockets have the same interface. */
+/**
+ * A transport opens and accepts connections of one kind: plain TCP (here), TLS (tls-transport.ts),
+ * or either of them with a login (quorum-auth.ts). It hands a socket over only when it is ready for
+ * use, so that `Sockets` can treat all kinds alike.
+ */
 import type { Server, Socket } from "node:net";
 import type { ListenPort, TlsPeer } from "../../common/io/inputs-and-effects.ts";
 import { lookUpServer } from "./name-cache.ts";
 import { sharedBufferServer, sharedBufferSocket, type Take } from "./shared-receive-buffer.ts";
 
 /**
- * Called for a connection that is ready for use. `tls`: what the handshake has verified; null for a
- * plain connection. Received data is passed to `Take`.
+ * Called for an incoming connection that is ready for use.
+ * @param tls what the handshake has verified; null for a plain connection
  */
 export type Accepted = (socket: Socket, tls: TlsPeer | null) => void;
 
 export interface Transport {
-  /** A server that is not listening yet. */
+  /** Creates a server that is not listening yet. `take` gets the data of all its connections. */
   server(accepted: Accepted, take: Take): Server;
-  /** `ready`: called when data can be sent. A failed connection emits "error", then "close". */
+
+  /** Calls `ready` when data can be sent. A failed connection emits "error", then "close". */
   connect(host: string, port: number, ready: () => void, take: Take): Socket;
 }
 
@@ -25,6 +30,7 @@ export function closeOnError(this: Socket): void {
   this.destroy();
 }
 
+/** TCP without encryption. */
 export const plain: Transport = {
   server: (accepted, take) => sharedBufferServer((socket) => accepted(socket, null), take),
   connect(host, port, ready, take) {
@@ -37,5 +43,6 @@ export const plain: Transport = {
 
 /** The transport of each port, for both incoming and outgoing connections. */
 export interface Transports extends Readonly<Record<ListenPort, Transport>> {
+  /** Stops watching the files of certificates. */
   close(): void;
 }

@@ -42,6 +42,7 @@ test.skipIf(!openssl)(
         "pass:secret",
         ...args,
       ]);
+
     store("key.p12", "-in", pem);
     store("trust.p12", "-nokeys", "-in", authority.certificate);
     writeFileSync(file("old.jks"), Buffer.from("feedfeed00000002", "hex"));
@@ -52,12 +53,14 @@ test.skipIf(!openssl)(
       trustStoreLocation: file("trust.p12"),
       trustStorePassword: "secret",
     };
+
     const { options } = readCertificates(settings, "ssl.");
     createSecureContext(options);
     const base64 = (text: string) => text.replace(/-----[^-]+-----|\s/g, "");
     expect((options.ca as string[]).map(base64)).toEqual([
       base64(readFileSync(authority.certificate, "utf8")),
     ]);
+
     expect(() => readCertificates({ ...settings, trustStorePassword: "guess" }, "ssl.")).toThrow(
       "the password is wrong",
     );
@@ -124,6 +127,7 @@ test.skipIf(!openssl || !javaCompiler)(
       "-storepass",
       "secret",
     ]);
+
     const stores = {
       keyStoreLocation: store,
       keyStorePassword: "secret",

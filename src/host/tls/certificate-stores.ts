@@ -1,6 +1,8 @@
 /**
- * Reads the key store, trust store and revocation lists of `ssl.*` and converts them for Node's
- * TLS.
+ * Reads the files that the settings `ssl.*` name, and converts them to options for Node's TLS. In
+ * Java's terms, the key store has this side's private key and certificate, and the trust store has
+ * the certificates by which the other side is judged. Each may be PEM, PKCS#12 or JKS; the content
+ * tells which.
  */
 import { readFileSync } from "node:fs";
 import type { SecureContextOptions } from "node:tls";
@@ -21,15 +23,22 @@ export type TlsPrefix = "ssl." | "ssl.quorum.";
 
 /** First byte of a PKCS#12 store. */
 const DER_SEQUENCE = 0x30;
+
 const OWN_CERTIFICATE = /-----BEGIN (?:X509 |TRUSTED )?CERTIFICATE-----/;
 const PRIVATE_KEY = /-----BEGIN (?:[A-Z]+ )*PRIVATE KEY-----/;
 const CERTIFICATE = /-----BEGIN CERTIFICATE-----[^-]+-----END CERTIFICATE-----/g;
 const REVOCATION_LIST = /-----BEGIN X509 CRL-----[^-]+-----END X509 CRL-----/g;
 
-/** Only the trust store decides who is trusted; without one, nobody is. @throws StartError */
+/** Reads a file. `key` is the setting that names it, for messages. */
+type ReadStore = (file: string, key: string) => Buffer;
+
+/**
+ * Only the trust store decides who is trusted; without one, nobody is.
+ * @throws StartError
+ */
 export function readCertificates(settings: TlsSettings, prefix: TlsPrefix): Certificates {
   const files: string[] = [];
-  const read = (file: string, key: string): Buffer => {
+  const read: ReadStore = (file, key) => {
     files.push(file);
     try {
       return readFileSync(file);
@@ -37,68 +46,91 @@ export function readCertificates(settings: TlsSettings, prefix: TlsPrefix): Cert
       throw unusable(file, key, (error as Error).message, error);
     }
   };
-  const password = (value: string | null, path: string | null, key: string): string | null =>
-    path === null
-      ? value
-      : read(path, key)
-          .toString("utf8")
-          .replace(/\r?\n$/, "");
+  const readPassword = (value: string | null, file: string | null, key: string): string | null => {
+    if (file === null) return value;
+    const text = read(file, key).toString("utf8");
+    return text.replace(/\r?\n$/, "");
+  };
 
-  const passphrase = password(
+  const { keyStoreLocation, trustStoreLocation } = settings;
+  const passphrase = readPassword(
     settings.keyStorePassword,
     settings.keyStorePasswordPath,
     `${prefix}keyStore.passwordPath`,
   );
+
   // Without `ca`, Node would trust the authorities that browsers trust.
   const options: SecureContextOptions = { ca: [], ...(passphrase === null ? {} : { passphrase }) };
-  const { keyStoreLocation, trustStoreLocation, crlLocation } = settings;
+
   if (keyStoreLocation !== null) {
     const key = `${prefix}keyStore.location`;
     const bytes = read(keyStoreLocation, key);
-    const lacks = whatKeyStoreLacks(bytes);
-    if (lacks !== null) throw unusable(keyStoreLocation, key, lacks);
-    // OpenSSL finds both the private key and the certificate chain in the same text.
-    const identity = isPem(bytes)
-      ? { key: bytes, cert: bytes }
-      : inStore(bytes, keyStoreLocation, key, () =>
-          (isJks(bytes) ? identityInJks : identityInPkcs12)(bytes, passphrase ?? ""),
-        );
-    if (identity === null) throw unusable(keyStoreLocation, key, "it has no private key");
-    Object.assign(options, identity);
+    Object.assign(options, identityIn(bytes, passphrase ?? "", keyStoreLocation, key));
   }
-  const lists: string[] = [];
+
+  let listsInTrustStore: readonly string[] = [];
   if (trustStoreLocation !== null) {
     const key = `${prefix}trustStore.location`;
     const bytes = read(trustStoreLocation, key);
-    const passwordKey = `${prefix}trustStore.passwordPath`;
-    const secret =
-      password(settings.trustStorePassword, settings.trustStorePasswordPath, passwordKey) ?? "";
-    options.ca = trusted(bytes, secret, trustStoreLocation, key).flatMap(trustAnchorsOf);
-    lists.push(...(bytes.toString("latin1").match(REVOCATION_LIST) ?? []));
+    const password = readPassword(
+      settings.trustStorePassword,
+      settings.trustStorePasswordPath,
+      `${prefix}trustStore.passwordPath`,
+    );
+    options.ca = trustedIn(bytes, password ?? "", trustStoreLocation, key).flatMap(trustAnchorsOf);
+    listsInTrustStore = bytes.toString("latin1").match(REVOCATION_LIST) ?? [];
   }
-  if (settings.crl) {
-    const key = `${prefix}crl`;
-    if (crlLocation !== null) {
-      const locationKey = `zoetrope.${key}.location`;
-      const found = read(crlLocation, locationKey).toString("latin1").match(REVOCATION_LIST);
-      if (found === null) {
-        throw unusable(crlLocation, locationKey, "it holds no revocation list (BEGIN X509 CRL)");
-      }
-      lists.push(...found);
-    }
-    if (lists.length === 0) {
-      const where = `the trust store or in the file that zoetrope.${prefix}crl.location names`;
-      throw new StartError(
-        "NO_CRL",
-        `${key}=true needs revocation lists (BEGIN X509 CRL) in ${where}; there are none.`,
-      );
-    }
-    options.crl = lists;
-  }
-  // As in Java, a chain may end at any certificate of the trust store. OpenSSL needs the root to
-  // check revocation lists.
+
+  if (settings.crl) options.crl = revocationLists(listsInTrustStore, settings, prefix, read);
+
+  // As in Java, a chain may end at any certificate of the trust store. But to check revocation
+  // lists, OpenSSL needs the chain up to its root.
   options.allowPartialTrustChain = !settings.crl;
+
   return { options, files };
+}
+
+/** The private key and the certificate chain in a key store, both in PEM. */
+function identityIn(bytes: Buffer, password: string, file: string, key: string) {
+  const lacks = whatKeyStoreLacks(bytes);
+  if (lacks !== null) throw unusable(file, key, lacks);
+
+  // OpenSSL finds both the private key and the certificate chain in the same text.
+  if (isPem(bytes)) return { key: bytes, cert: bytes };
+
+  const parse = isJks(bytes) ? identityInJks : identityInPkcs12;
+  const identity = explainFailure(bytes, file, key, () => parse(bytes, password));
+  if (identity === null) throw unusable(file, key, "it has no private key");
+  return identity;
+}
+
+/** The revocation lists of the trust store and of `crlLocation`. There must be at least one. */
+function revocationLists(
+  inTrustStore: readonly string[],
+  { crlLocation }: TlsSettings,
+  prefix: TlsPrefix,
+  read: ReadStore,
+): string[] {
+  const lists = [...inTrustStore];
+  const locationKey = `zoetrope.${prefix}crl.location`;
+
+  if (crlLocation !== null) {
+    const found = read(crlLocation, locationKey).toString("latin1").match(REVOCATION_LIST);
+    if (found === null) {
+      throw unusable(crlLocation, locationKey, "it holds no revocation list (BEGIN X509 CRL)");
+    }
+    lists.push(...found);
+  }
+
+  if (lists.length === 0) {
+    const where = `the trust store or in the file that ${locationKey} names`;
+    throw new StartError(
+      "NO_CRL",
+      `${prefix}crl=true needs revocation lists (BEGIN X509 CRL) in ${where}; there are none.`,
+    );
+  }
+
+  return lists;
 }
 
 function isPem(bytes: Buffer): boolean {
@@ -110,6 +142,7 @@ function whatKeyStoreLacks(bytes: Buffer): string | null {
   if (!isPem(bytes)) {
     return bytes[0] === DER_SEQUENCE || isJks(bytes) ? null : "it is neither PEM, PKCS#12 nor JKS";
   }
+
   const text = bytes.toString("latin1");
   if (!PRIVATE_KEY.test(text)) {
     return "it has no private key; append the key to the certificate, in the same file";
@@ -117,19 +150,21 @@ function whatKeyStoreLacks(bytes: Buffer): string | null {
   return OWN_CERTIFICATE.test(text) ? null : "it has no certificate, only a private key";
 }
 
-function trusted(bytes: Buffer, password: string, file: string, key: string): string[] {
+/** The certificates of a trust store, in PEM. */
+function trustedIn(bytes: Buffer, password: string, file: string, key: string): string[] {
+  const parse = isJks(bytes) ? trustedInJks : trustedInPkcs12;
   const certificates = isPem(bytes)
     ? (bytes.toString("latin1").match(CERTIFICATE) ?? [])
-    : inStore(bytes, file, key, () =>
-        (isJks(bytes) ? trustedInJks : trustedInPkcs12)(bytes, password),
-      );
+    : explainFailure(bytes, file, key, () => parse(bytes, password));
+
   if (certificates.length === 0) throw unusable(file, key, "it holds no certificate");
   return certificates;
 }
 
-function inStore<T>(bytes: Buffer, file: string, key: string, read: () => T): T {
+/** Runs `parse` on a JKS or PKCS#12 store, and turns its error into advice for the operator. */
+function explainFailure<T>(bytes: Buffer, file: string, key: string, parse: () => T): T {
   try {
-    return read();
+    return parse();
   } catch (error) {
     if (isJks(bytes)) {
       throw unusable(
@@ -139,6 +174,7 @@ function inStore<T>(bytes: Buffer, file: string, key: string, read: () => T): T 
         error,
       );
     }
+
     const why =
       error instanceof OldEncryptionError
         ? `it is encrypted with ${error.message}; convert it`

@@ -1,11 +1,13 @@
-/** Reads Java's own format of key stores, which keytool wrote by default up to Java 8. */
+/** Reads key stores and trust stores in Java's format JKS, keytool's default up to Java 8. */
 import { createRequire } from "node:module";
 import type * as Jks from "jks-js";
 
+/** The first four bytes of a JKS file. */
 const MAGIC = 0xfeedfeed;
 
-/** Few servers need the library, and it takes long to load. */
 const require = createRequire(import.meta.url);
+
+/** Loads the library at its first use: few servers need it, and it takes long to load. */
 const library = (): typeof Jks => require("jks-js");
 
 export function isJks(file: Buffer): boolean {
@@ -31,8 +33,9 @@ export function identityInJks(
   password: string,
 ): { key: string; cert: string } | null {
   const { parseJks, decrypt } = library();
-  const entry = parseJks(file, password).find((one) => "chain" in one);
+  const entry = parseJks(file, password).find((candidate) => "chain" in candidate);
   if (entry === undefined) return null;
+
   return {
     key: decrypt(entry.protectedPrivateKey, password),
     cert: entry.chain.map(pemOf).join(""),

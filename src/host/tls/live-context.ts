@@ -1,6 +1,7 @@
 /**
- * The present certificates. When their files change, new connections use the new ones; existing
- * connections are not affected.
+ * The certificates, protocols and ciphers of one set of TLS settings (`ssl.*` or `ssl.quorum.*`),
+ * kept up to date, so that certificates can be renewed without a restart. When their files change,
+ * new connections use the new certificates; existing connections are not affected.
  */
 import { unwatchFile, watchFile } from "node:fs";
 import type { SecureContext, SecureContextOptions, Server } from "node:tls";
@@ -14,7 +15,8 @@ import { readCertificates, type TlsPrefix } from "./certificate-stores.ts";
  * Files are polled instead of watched: Kubernetes updates a secret by changing a link beside it
  * (`..data`), which a watcher of the file does not notice.
  */
-const LOOK_INTERVAL_MS = 1000;
+const POLL_INTERVAL_MS = 1000;
+
 /**
  * Delay in ms before changed files are read, since key and certificate are often written one after
  * the other.
@@ -22,19 +24,24 @@ const LOOK_INTERVAL_MS = 1000;
 const SETTLE_MS = 300;
 
 const DAY_MS = 86_400_000;
+/** A certificate that expires sooner causes a warning. */
 const EXPIRES_SOON_DAYS = 30;
 
 type Protocol = NonNullable<SecureContextOptions["minVersion"]>;
 
+/** Watches its files until `close` is called. */
 export class LiveContext {
   /** Options for Node's secure context: certificates, protocols and ciphers. */
   options: SecureContextOptions;
   readonly #settings: TlsSettings;
   readonly #prefix: TlsPrefix;
   readonly #logger: Logger;
+
+  /** The TLS servers that get the new certificates after a change. */
   readonly #servers: Server[] = [];
-  #files: readonly string[] = [];
-  #settling: NodeJS.Timeout | undefined;
+
+  #watchedFiles: readonly string[] = [];
+  #reloadTimer: NodeJS.Timeout | undefined;
 
   /** @throws StartError if the certificates cannot be used */
   constructor(settings: TlsSettings, prefix: TlsPrefix, logger: Logger) {
@@ -44,7 +51,7 @@ export class LiveContext {
     this.options = this.#read();
   }
 
-  /** Makes a server use the present certificates, now and after each change. */
+  /** Makes a server use the current certificates, now and after each change. */
   supply(server: Server): void {
     this.#servers.push(server);
     this.#configure(server);
@@ -52,25 +59,26 @@ export class LiveContext {
 
   #configure(server: Server & { _sharedCreds?: SecureContext }): void {
     server.setSecureContext(this.options);
-    // Node's servers drop this option. Should its internals change, fewer certificates are
-    // accepted, never more.
+
+    // Node's servers drop this option, so it is set through their internals. Should those change,
+    // fewer certificates are accepted, never more.
     if (this.options.allowPartialTrustChain === true) {
       server._sharedCreds?.context.setAllowPartialTrustChain?.();
     }
   }
 
   close(): void {
-    clearTimeout(this.#settling);
-    for (const file of this.#files) unwatchFile(file, this.#changed);
-    this.#files = [];
+    clearTimeout(this.#reloadTimer);
+    for (const file of this.#watchedFiles) unwatchFile(file, this.#changed);
+    this.#watchedFiles = [];
   }
 
   readonly #changed = (): void => {
-    clearTimeout(this.#settling);
-    this.#settling = setTimeout(() => this.#renew(), SETTLE_MS).unref();
+    clearTimeout(this.#reloadTimer);
+    this.#reloadTimer = setTimeout(() => this.#reload(), SETTLE_MS).unref();
   };
 
-  #renew(): void {
+  #reload(): void {
     try {
       this.options = this.#read();
     } catch (error) {
@@ -80,12 +88,15 @@ export class LiveContext {
       this.#logger({ level: "warn", message, data: { error: (error as Error).message } });
       return;
     }
+
     this.#logger({ level: "info", message: `The certificates of ${this.#prefix}* were reloaded` });
     for (const server of this.#servers) this.#configure(server);
   }
 
+  /** Reads and checks the files, and watches them from now on. */
   #read(): SecureContextOptions {
     const { options, files } = readCertificates(this.#settings, this.#prefix);
+
     const { SSL_OP_NO_TICKET, SSL_OP_NO_RENEGOTIATION } =
       process.getBuiltinModule("node:crypto").constants;
     // A resumed session skips the check of the certificate, and a renegotiation can replace the one
@@ -96,6 +107,8 @@ export class LiveContext {
       secureOptions,
       ...protocolsAndCiphers(this.#settings, this.#prefix),
     };
+
+    // Creating a context reveals a wrong password or key now, and not at the first connection.
     const { createSecureContext } = process.getBuiltinModule("node:tls");
     try {
       const { context } = createSecureContext(complete);
@@ -107,25 +120,28 @@ export class LiveContext {
         cause: error,
       });
     }
+
     this.#watch(files);
     return complete;
   }
 
   #watch(files: readonly string[]): void {
     for (const file of files) {
-      if (!this.#files.includes(file)) {
-        watchFile(file, { interval: LOOK_INTERVAL_MS, persistent: false }, this.#changed);
+      if (!this.#watchedFiles.includes(file)) {
+        watchFile(file, { interval: POLL_INTERVAL_MS, persistent: false }, this.#changed);
       }
     }
-    this.#files = files;
+    this.#watchedFiles = files;
   }
 
   #warnOfExpiry(certificate: Buffer | null): void {
     if (certificate === null) return;
+
     const { X509Certificate } = process.getBuiltinModule("node:crypto");
     const { validTo, subject } = new X509Certificate(certificate);
     const days = Math.floor((Date.parse(validTo) - Date.now()) / DAY_MS);
     if (days >= EXPIRES_SOON_DAYS) return;
+
     const when = days < 0 ? "has expired" : `expires in ${days} days`;
     const data = { subject: subject.replaceAll("\n", ","), validTo };
     this.#logger({ level: "warn", message: `The certificate of ${this.#prefix}* ${when}`, data });
@@ -142,20 +158,25 @@ function explained(error: Error): string {
   return `the certificates cannot be used: ${message}`;
 }
 
+/** @throws StartError if none of the cipher suites can be used with the enabled versions */
 function protocolsAndCiphers(settings: TlsSettings, prefix: TlsPrefix): SecureContextOptions {
   const { protocol, enabledProtocols, cipherSuites } = settings;
   const enabled =
     enabledProtocols ??
     (protocol === null || protocol === "TLS" ? ["TLSv1.2", "TLSv1.3"] : [protocol]);
   if (cipherSuites === null) return versionRange(enabled);
+
   const { getCiphers } = process.getBuiltinModule("node:tls");
   const known = new Set(getCiphers());
   const usable = cipherSuites.map(opensslCipher).filter((name) => known.has(name.toLowerCase()));
-  // If the list has no suite for TLS 1.3, Node would use that version with its default suites.
+
+  // A version is enabled only if one of the suites is for it. Without a suite for TLS 1.3, Node
+  // would use that version with its default suites.
   const versions = enabled.filter((version) =>
     usable.some((name) => isForTls13(name) === (version === "TLSv1.3")),
   );
   if (versions.length > 0) return { ...versionRange(versions), ciphers: usable.join(":") };
+
   throw new StartError(
     "NO_CIPHER",
     `${prefix}ciphersuites contains no cipher suite of this Node.js for ` +
@@ -170,17 +191,17 @@ function versionRange(enabled: readonly string[]): SecureContextOptions {
   return { minVersion: PROTOCOLS[gap + 1] as Protocol, maxVersion: PROTOCOLS[newest] as Protocol };
 }
 
-// Converts names of cipher suites as used in Java (JSSE, IANA) to OpenSSL's names.
-
 function isForTls13(name: string): boolean {
   return /^TLS_(AES|CHACHA20)_/.test(name);
 }
 
-/** OpenSSL's own names are returned unchanged. */
+/** Converts Java's name of a cipher suite to OpenSSL's. OpenSSL's own names stay as they are. */
 export function opensslCipher(name: string): string {
   if (isForTls13(name) || !name.startsWith("TLS_")) return name;
+
   const [exchange, cipher] = name.slice("TLS_".length).split("_WITH_");
   if (exchange === undefined || cipher === undefined) return name;
+
   const algorithm = cipher
     .replace(/^AES_(\d+)/, "AES$1")
     // OpenSSL's names omit CBC, and the hash of CHACHA20.

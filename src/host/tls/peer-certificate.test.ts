@@ -34,7 +34,7 @@ test.skipIf(!openssl)(
       connects: "tls",
       acceptedHosts: null,
       logger,
-      called: "client port",
+      portName: "client port",
     });
     const server = transport
       .server(

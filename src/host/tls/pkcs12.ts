@@ -1,6 +1,10 @@
 /**
- * Reads PKCS#12 files (RFC 7292). Node's option `pfx` is no substitute: it refuses files without a
- * key, and it trusts every authority in a key store.
+ * Reads key stores and trust stores in the format PKCS#12 (RFC 7292). Such a file is a list of
+ * "safes", each of which may be encrypted with the password. A safe is a list of "bags", and a bag
+ * holds one private key or one certificate.
+ *
+ * Node's option `pfx` is no substitute: it refuses files without a key, and it trusts every
+ * authority in a key store.
  */
 import { createRequire } from "node:module";
 import type * as Forge from "node-forge";
@@ -27,6 +31,7 @@ const Oid = {
   trustedByJava: "2.16.840.1.113894.746875.1.1",
 } as const;
 
+/** Node's names of the hashes of PBKDF2, by the OID of their HMAC. */
 const HASHES: Readonly<Record<string, string>> = {
   "1.2.840.113549.2.7": "sha1",
   "1.2.840.113549.2.8": "sha224",
@@ -35,6 +40,7 @@ const HASHES: Readonly<Record<string, string>> = {
   "1.2.840.113549.2.11": "sha512",
 };
 
+/** The ciphers of PBES2, by OID. */
 const CIPHERS: Readonly<Record<string, readonly [name: string, keyBytes: number]>> = {
   "1.2.840.113549.3.7": ["des-ede3-cbc", 24],
   "2.16.840.1.101.3.4.1.2": ["aes-128-cbc", 16],
@@ -73,7 +79,9 @@ export function identityInPkcs12(
     (bag) => typeOf(bag) === Oid.keyBag || typeOf(bag) === Oid.encryptedKeyBag,
   );
   if (keyBag === undefined) return null;
+
   checkMac(file, password);
+  // Node decrypts the key, if its bag is encrypted.
   const { content } = derChild(keyBag, 1, DerTag.context0);
   const key = createPrivateKey({
     key: content,
@@ -81,17 +89,22 @@ export function identityInPkcs12(
     type: "pkcs8",
     passphrase: password,
   });
+
   const certificates = bags.flatMap(certificateIn);
   const own = certificates.filter((certificate) =>
     new X509Certificate(certificate).checkPrivateKey(key),
   );
+
   return {
     key: key.export({ format: "pem", type: "pkcs8" }).toString(),
     cert: [...new Set([...own, ...certificates])].join(""),
   };
 }
 
-/** OpenSSL does that first, and may then fail because it lacks RC2. */
+/**
+ * Throws if the file's checksum does not fit the password. OpenSSL verifies the checksum before
+ * anything else, and its later errors are ignored: it may merely lack the cipher RC2.
+ */
 function checkMac(file: Buffer, password: string): void {
   try {
     process
@@ -102,9 +115,10 @@ function checkMac(file: Buffer, password: string): void {
   }
 }
 
+/** The bags of all safes, decrypted. */
 function bagsIn(file: Buffer, password: string): DerValue[] {
   const safes = readDer(contentOf(derChild(readDer(file), 1)));
-  return derChildren(safes).flatMap((safe) => derChildren(readDer(contentsOf(safe, password))));
+  return derChildren(safes).flatMap((safe) => derChildren(readDer(openSafe(safe, password))));
 }
 
 /** The OID with which a safe, a bag, an attribute or an algorithm begins. */
@@ -122,15 +136,19 @@ function contentOf(info: DerValue): Buffer {
   return derChild(derChild(info, 1, DerTag.context0), 0, DerTag.octetString).content;
 }
 
-function contentsOf(safe: DerValue, password: string): Buffer {
+/** The content of a safe, decrypted if necessary. */
+function openSafe(safe: DerValue, password: string): Buffer {
   const type = typeOf(safe);
+
   if (type === Oid.data) return contentOf(safe);
   if (type !== Oid.encryptedData) {
     throw new DerError(`Contents of type ${type} are not understood.`);
   }
+
   const encrypted = derChild(derChild(derChild(safe, 1, DerTag.context0), 0), 1);
   const algorithm = derChild(encrypted, 1);
   const { content } = derChild(encrypted, 2);
+
   if (typeOf(algorithm) === Oid.rc2With40Bits) {
     return decryptRc2(content, derivedKey(algorithm, password));
   }
@@ -141,9 +159,10 @@ function contentsOf(safe: DerValue, password: string): Buffer {
   return Buffer.concat([decipher.update(content), decipher.final()]);
 }
 
-/** PBES2 with PBKDF2 (RFC 8018). */
+/** The decipher for PBES2 with PBKDF2 (RFC 8018), which current tools use. */
 function pbes2(algorithm: DerValue, password: string) {
   if (typeOf(algorithm) !== Oid.pbes2) throw new OldEncryptionError("an old cipher");
+
   const [derivation, scheme] = derChildren(derChild(algorithm, 1)) as [DerValue, DerValue];
   const [salt, iterations, ...options] = derChildren(derChild(derivation, 1)) as [
     DerValue,
@@ -154,6 +173,7 @@ function pbes2(algorithm: DerValue, password: string) {
   const hash = pseudoRandom === undefined ? "sha1" : HASHES[oidText(derChild(pseudoRandom, 0))];
   const cipher = CIPHERS[oidText(derChild(scheme, 0))];
   if (hash === undefined || cipher === undefined) throw new OldEncryptionError("an unusual cipher");
+
   const { createDecipheriv, pbkdf2Sync } = process.getBuiltinModule("node:crypto");
   const [name, keyBytes] = cipher;
   const rounds = iterations.content.readUIntBE(0, iterations.content.length);
@@ -163,7 +183,7 @@ function pbes2(algorithm: DerValue, password: string) {
 
 const SHA1_BLOCK_BYTES = 64;
 
-/** pbeWithSHAAnd3-KeyTripleDES-CBC. */
+/** The decipher for pbeWithSHAAnd3-KeyTripleDES-CBC. */
 function tripleDes(algorithm: DerValue, password: string) {
   const { key, iv } = derivedKey(algorithm, password);
   return process.getBuiltinModule("node:crypto").createDecipheriv("des-ede3-cbc", key, iv);
@@ -183,41 +203,47 @@ function decryptRc2(content: Buffer, { key, iv }: { key: Buffer; iv: Buffer }): 
 }
 
 /**
- * The key derivation of RFC 7292, appendix B.2. A shorter key is the beginning of this one of 24
- * bytes.
+ * Derives a key of 24 bytes and an IV from the password, as in RFC 7292, appendix B.2. A cipher
+ * with a shorter key uses the beginning of this one.
  */
 function derivedKey(algorithm: DerValue, password: string): { key: Buffer; iv: Buffer } {
   const { createHash } = process.getBuiltinModule("node:crypto");
   const [salt, iterations] = derChildren(derChild(algorithm, 1)) as [DerValue, DerValue];
   const rounds = iterations.content.readUIntBE(0, iterations.content.length);
+
+  // The salt and the password (UTF-16BE with a final NUL) are each repeated to fill whole blocks.
   const inBlocks = (bytes: Buffer) =>
     Buffer.alloc(Math.ceil(bytes.length / SHA1_BLOCK_BYTES) * SHA1_BLOCK_BYTES, bytes);
-  const input = Buffer.concat(
-    [salt.content, Buffer.from(`${password}\0`, "utf16le").swap16()].map(inBlocks),
-  );
+  const passwordBytes = Buffer.from(`${password}\0`, "utf16le").swap16();
+  const input = Buffer.concat([inBlocks(salt.content), inBlocks(passwordBytes)]);
+
   const derive = (purpose: "key" | "iv"): Buffer => {
-    let bytes: Buffer = Buffer.concat([
-      Buffer.alloc(SHA1_BLOCK_BYTES, purpose === "key" ? 1 : 2),
-      input,
-    ]);
+    const diversifier = Buffer.alloc(SHA1_BLOCK_BYTES, purpose === "key" ? 1 : 2);
+    let bytes: Buffer = Buffer.concat([diversifier, input]);
     for (let round = 0; round < rounds; round++) bytes = createHash("sha1").update(bytes).digest();
     return bytes;
   };
   const iv = derive("iv").subarray(0, 8);
-  const first = derive("key");
-  // The key is longer than one hash. For the second, the first hash plus 1 is added to each block
-  // of the input.
+  const firstHash = derive("key");
+
+  // The key is longer than one hash. The input of the second hash is changed: to each block, as a
+  // big-endian number, the repeated first hash plus 1 is added.
   for (let block = 0; block < input.length; block += SHA1_BLOCK_BYTES) {
-    for (let at = SHA1_BLOCK_BYTES - 1, sum = 1; at >= 0; at--, sum >>= 8) {
-      sum += input[block + at]! + first[at % first.length]!;
-      input[block + at] = sum & 0xff;
+    let carry = 1;
+    for (let index = SHA1_BLOCK_BYTES - 1; index >= 0; index--) {
+      const sum = carry + input[block + index]! + firstHash[index % firstHash.length]!;
+      input[block + index] = sum & 0xff;
+      carry = sum >> 8;
     }
   }
-  return { key: Buffer.concat([first, derive("key")], 24), iv };
+
+  return { key: Buffer.concat([firstHash, derive("key")], 24), iv };
 }
 
+/** The certificate of a bag in PEM; none if the bag holds something else. */
 function certificateIn(bag: DerValue): string[] {
   if (typeOf(bag) !== Oid.certificateBag) return [];
+
   const certificate = derChild(derChild(derChild(bag, 1, DerTag.context0), 0), 1, DerTag.context0);
   const base64 = derChild(certificate, 0, DerTag.octetString).content.toString("base64");
   return [

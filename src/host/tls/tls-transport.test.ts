@@ -29,13 +29,15 @@ test.skipIf(!openssl)(
       acceptedHosts: null,
       logger,
     } as const;
+
     const taken: string[] = [];
-    const server = new TlsTransport({ ...options, called: "port for servers" }).server(
+    const server = new TlsTransport({ ...options, portName: "port for servers" }).server(
       () => {},
       (_, chunk) => void taken.push(chunk.toString()),
     );
     server.listen(0, "127.0.0.1");
     await once(server, "listening");
+
     const dial = () => connect((server.address() as AddressInfo).port, "127.0.0.1");
     const silent = dial();
     const plain = dial();
@@ -45,6 +47,7 @@ test.skipIf(!openssl)(
       "A connection to the port for servers did not become secure: not a word within 100 ms",
     );
     expect([taken, plain.closed]).toEqual([["hello"], false]);
+
     plain.destroy();
     server.close();
     context.close();
@@ -68,6 +71,7 @@ test.skipIf(!openssl)(
     const context = new LiveContext(server, "ssl.quorum.", logger);
     // It has reported that the certificate expires soon.
     logMessages.length = 0;
+
     const settings = { ...server, clientAuth: "need" } as const;
     const options = {
       context,
@@ -75,7 +79,7 @@ test.skipIf(!openssl)(
       accepts: "tls",
       connects: "tls",
       logger,
-      called: "port for servers",
+      portName: "port for servers",
     } as const;
     const accepted: unknown[] = [];
     const listening = new TlsTransport({ ...options, acceptedHosts: () => ["zk1"] }).server(
@@ -85,6 +89,7 @@ test.skipIf(!openssl)(
     listening.listen(0, "127.0.0.1");
     await once(listening, "listening");
     const { port } = listening.address() as AddressInfo;
+
     for (const host of ["localhost", "elsewhere"]) {
       const pem = readFileSync(authority.issue(host, `/CN=${host}`, { hosts: `DNS:${host}` }));
       const socket = connectSecurely({

@@ -1,6 +1,8 @@
 /**
- * TLS based on Node's implementation, for ports that accept only TLS and for ports that also accept
- * plain connections.
+ * The transport for TLS, between a server and its clients or other servers. A port accepts either
+ * only TLS, or also plain connections ("port unification"), which lets an ensemble introduce TLS
+ * without downtime. A connection is handed to the server only after its certificate and host name
+ * have been checked.
  */
 import type { Server, Socket } from "node:net";
 import type { PeerCertificate, TLSSocket, Server as TlsServer } from "node:tls";
@@ -20,10 +22,11 @@ import { refusalOf } from "./peer-certificate.ts";
  */
 const MAX_HANDSHAKES = 1000;
 const HANDSHAKE_TIMEOUT_MS = 10_000;
+
 /** Time in ms after which a persistent error is reported again. */
 const REMIND_MS = 60_000;
 
-/** Apache ZooKeeper 3.9 does not check this between servers unless `fips-mode=false` is set. */
+/** Ends the message, because Apache ZooKeeper 3.9 checks this only with `fips-mode=false`. */
 const HOST_REMEDY =
   "Give it a certificate for its host, or set ssl.quorum.hostnameVerification=false.";
 
@@ -35,6 +38,7 @@ export interface TlsTransportOptions {
    * byte.
    */
   readonly accepts: "tls" | "both";
+  /** Whether outgoing connections use TLS. */
   readonly connects: "tls" | "plain";
   /**
    * Clients need a certificate for their address or, with `allowReverseDnsLookup`, for a name that
@@ -43,8 +47,8 @@ export interface TlsTransportOptions {
    */
   readonly acceptedHosts: (() => readonly string[]) | null;
   readonly logger: Logger;
-  /** Name of the port in messages: "client port", "port for servers". */
-  readonly called: string;
+  /** Names the port in messages, such as "secureClientPort". */
+  readonly portName: string;
 }
 
 /**
@@ -58,23 +62,24 @@ function beginsTls(chunk: Buffer): boolean {
 export class TlsTransport implements Transport {
   readonly #options: TlsTransportOptions;
 
-  /** The last reported error for each unreachable server, with its time. */
-  readonly #told = new Map<string, { readonly reason: string; readonly atMs: number }>();
+  /** For each server that cannot be reached, the last error that was logged, and when. */
+  readonly #loggedFailures = new Map<string, { readonly reason: string; readonly atMs: number }>();
 
   constructor(options: TlsTransportOptions) {
     this.#options = options;
   }
 
-  /**
-   * A refused connection is not reported, but an invalid certificate is, though not at every
-   * attempt.
-   */
-  #failed(server: string, { message: reason, code }: NodeJS.ErrnoException): void {
-    if (code?.startsWith("E") === true && !code.startsWith("ERR_")) return;
-    const told = this.#told.get(server);
+  /** Logs why a handshake with another server failed, but not the same reason at every attempt. */
+  #logFailure(server: string, { message: reason, code }: NodeJS.ErrnoException): void {
+    // An error such as ECONNREFUSED means that the server is down, which is no problem of TLS.
+    const isSystemError = code?.startsWith("E") === true && !code.startsWith("ERR_");
+    if (isSystemError) return;
+
+    const last = this.#loggedFailures.get(server);
     const atMs = performance.now();
-    if (told?.reason === reason && atMs - told.atMs < REMIND_MS) return;
-    this.#told.set(server, { reason, atMs });
+    if (last?.reason === reason && atMs - last.atMs < REMIND_MS) return;
+
+    this.#loggedFailures.set(server, { reason, atMs });
     this.#options.logger({
       level: "warn",
       message: `No secure connection to ${server}: ${reason}`,
@@ -85,6 +90,8 @@ export class TlsTransport implements Transport {
     const { accepts, context, settings } = this.#options;
     const { createServer } = process.getBuiltinModule("node:tls");
     const handshakes = new Handshakes(this.#options, accepted, take);
+
+    // This TLS server does not listen. The TCP server below hands it each connection.
     const tls = createServer({
       // Replaced by `supply`; the default would load the public authorities.
       ca: [],
@@ -96,14 +103,16 @@ export class TlsTransport implements Transport {
     });
     handshakes.attach(tls);
     context.supply(tls);
+
     return accepts === "both"
-      ? bothServer(accepted, take, handshakes, tls, settings.detectionTimeoutMs)
-      : tlsServer(handshakes, tls);
+      ? unifiedServer(accepted, take, handshakes, tls, settings.detectionTimeoutMs)
+      : tlsOnlyServer(handshakes, tls);
   }
 
   connect(host: string, port: number, ready: () => void, take: Take): Socket {
     const { connects, context, settings } = this.#options;
     if (connects === "plain") return plain.connect(host, port, ready, take);
+
     const { connect } = process.getBuiltinModule("node:tls");
     const { isIP } = process.getBuiltinModule("node:net");
     const socket: TLSSocket = connect({
@@ -117,30 +126,39 @@ export class TlsTransport implements Transport {
       checkServerIdentity: () => undefined,
     });
     socket.setNoDelay(true).on("error", closeOnError);
-    socket.once("error", (error) => this.#failed(`${host}:${port}`, error));
-    // Nothing is sent before the check.
+    socket.once("error", (error) => this.#logFailure(`${host}:${port}`, error));
+
+    // Nothing is sent before the other side's certificate is checked.
     socket.cork();
     socket.once("secureConnect", async () => {
       const refusal = refusalOf(socket, context.options, "server");
       if (refusal !== null) {
-        return void socket.destroy(new Error(`its certificate is refused: ${refusal}`));
+        socket.destroy(new Error(`its certificate is refused: ${refusal}`));
+        return;
       }
+
+      // If the member is listed by its address, its certificate may have a name of that address.
       const certificate = socket.getPeerCertificate();
       const address = socket.remoteAddress ?? "";
-      const misfit = settings.hostnameVerification
+      const mismatch = settings.hostnameVerification
         ? certificateFits(certificate, [address, host])
         : undefined;
-      const mayAsk = settings.allowReverseDnsLookup && isIP(host) !== 0;
-      if (misfit !== undefined && !(mayAsk && (await fitsNameOf(address, certificate, [])))) {
-        return void socket.destroy(
-          new Error(`its certificate is refused: ${misfit.message}. ${HOST_REMEDY}`),
+      const mayAskDns = settings.allowReverseDnsLookup && isIP(host) !== 0;
+      if (mismatch !== undefined && !(mayAskDns && (await fitsNameOf(address, certificate, [])))) {
+        socket.destroy(
+          new Error(`its certificate is refused: ${mismatch.message}. ${HOST_REMEDY}`),
         );
+        return;
       }
+
+      // The connection may have been closed during the lookup.
       if (socket.destroyed) return;
+
       socket.uncork();
       ready();
       socket.on("data", (chunk: Buffer) => take(socket, chunk));
     });
+
     return socket;
   }
 }
@@ -156,7 +174,7 @@ function remoteOf({ remoteAddress, remotePort }: Socket): {
   return { host: remoteAddress?.replace(/^::ffff:(?=\d+\.)/, ""), port: remotePort };
 }
 
-function tlsServer(handshakes: Handshakes, tls: TlsServer): Server {
+function tlsOnlyServer(handshakes: Handshakes, tls: TlsServer): Server {
   const { createServer } = process.getBuiltinModule("node:net");
   return createServer({ noDelay: true }, (socket) => {
     handshakes.opened(socket);
@@ -164,54 +182,63 @@ function tlsServer(handshakes: Handshakes, tls: TlsServer): Server {
   });
 }
 
-/** A connection that has not sent its first bytes yet. */
-interface UndecidedSocket extends Socket {
-  undecided?: boolean;
+/** A connection to a port that accepts both TLS and plain connections. */
+interface UnifiedSocket extends Socket {
+  /** True until its first bytes show which of the two it is. */
+  isUndecided?: boolean;
 }
 
-/**
- * The first byte shows whether a connection uses TLS. Plain ones are read as on other ports, at no
- * extra cost.
- */
-function bothServer(
+/** A server for both TLS and plain connections. Plain ones are read as on any other port. */
+function unifiedServer(
   accepted: Accepted,
   take: Take,
   handshakes: Handshakes,
   tls: TlsServer,
   detectionTimeoutMs: number,
 ): Server {
-  const decide: Take = (socket, chunk) => {
-    const undecided = socket as UndecidedSocket;
-    if (undecided.undecided !== true) return take(socket, chunk);
-    undecided.undecided = false;
+  const receive = (socket: UnifiedSocket, chunk: Buffer): void => {
+    if (socket.isUndecided !== true) {
+      take(socket, chunk);
+      return;
+    }
+    socket.isUndecided = false;
+
     if (!beginsTls(chunk)) {
       handshakes.end(socket);
       accepted(socket, null);
-      return take(socket, chunk);
+      take(socket, chunk);
+      return;
     }
+
     handshakes.begin(socket);
     socket.pause();
+
+    // TLS takes over the socket's handle, so it must wait until the current read is complete. The
+    // shared receive buffer is reused by then, hence the copy.
     const first = Buffer.from(chunk);
-    // Deferred until the present read of the socket is complete, because TLS reads from the
-    // underlying handle.
     setImmediate(() => {
       if (socket.destroyed) return;
       socket.unshift(first);
       tls.emit("connection", socket);
     });
   };
-  return sharedBufferServer((socket) => {
-    (socket as UndecidedSocket).undecided = true;
+
+  return sharedBufferServer((socket: UnifiedSocket) => {
+    socket.isUndecided = true;
     handshakes.opened(socket, detectionTimeoutMs);
-  }, decide);
+  }, receive);
 }
+
+/** What the handshake has verified about an accepted client, or the reason for refusing it. */
+type Verdict = TlsPeer | string;
 
 /** Limits the number and duration of handshakes, and decides which clients are accepted. */
 class Handshakes {
   readonly #options: TlsTransportOptions;
   readonly #accepted: Accepted;
   readonly #take: Take;
-  /** In the order of their start, with the timer that cancels each. */
+
+  /** The TCP sockets in a handshake, oldest first, each with the timer that cancels it. */
   readonly #pending = new Map<Socket, NodeJS.Timeout>();
 
   constructor(options: TlsTransportOptions, accepted: Accepted, take: Take) {
@@ -220,10 +247,12 @@ class Handshakes {
     this.#take = take;
   }
 
-  /** Starts the time limit for the connection's handshake. */
+  /**
+   * Starts or restarts the time limit of a connection, and cancels the oldest if there are many.
+   */
   begin(socket: Socket, limitMs = HANDSHAKE_TIMEOUT_MS): void {
     if (this.#pending.size >= MAX_HANDSHAKES && !this.#pending.has(socket)) {
-      const [oldest] = this.#pending.keys() as Iterator<Socket> as IterableIterator<Socket>;
+      const [oldest] = this.#pending.keys();
       if (oldest !== undefined) {
         this.#refuse(
           oldest,
@@ -231,15 +260,17 @@ class Handshakes {
         );
       }
     }
+
     const tooLong = (): void => {
       const what =
-        (socket as UndecidedSocket).undecided === true ? "not a word" : "no complete handshake";
+        (socket as UnifiedSocket).isUndecided === true ? "not a word" : "no complete handshake";
       this.#refuse(socket, `${what} within ${limitMs} ms`);
     };
     clearTimeout(this.#pending.get(socket));
     this.#pending.set(socket, setTimeout(tooLong, limitMs));
   }
 
+  /** A connection was accepted, and has not sent anything yet. */
   opened(socket: Socket, limitMs?: number): void {
     this.begin(socket, limitMs);
     socket.on("error", closeOnError).once("close", () => this.end(socket));
@@ -251,62 +282,80 @@ class Handshakes {
     this.#pending.delete(socket);
   }
 
+  /** Listens to the outcomes of this server's handshakes. */
   attach(tls: TlsServer): void {
-    tls.on("secureConnection", (socket) => this.#secure(socket));
+    tls.on("secureConnection", (socket) => this.#checkClient(socket));
     tls.on("tlsClientError", (error, socket) => {
+      // The connection may have been refused and logged already.
       const raw = rawSocket(socket);
-      // The connection was already refused and reported.
       if (!this.#pending.has(raw)) return;
-      // The client only checked whether the port is open, or was stopped; this is not an error.
-      if ((error as NodeJS.ErrnoException).code === "ECONNRESET") return this.end(raw);
-      this.#refuse(raw, explained(error));
-    });
-  }
 
-  #secure(socket: TLSSocket): void {
-    socket.on("error", closeOnError);
-    const { acceptedHosts, settings } = this.#options;
-    const judged = this.#judge(socket);
-    if (typeof judged === "string" || judged.certificate === null || acceptedHosts === null) {
-      return this.#decide(socket, judged);
-    }
-    const address = socket.remoteAddress ?? "";
-    const certificate = socket.getPeerCertificate();
-    const misfit = certificateFits(certificate, [address]);
-    if (misfit === undefined) return this.#decide(socket, judged);
-    const refusal = `${subjectOf(certificate)} is refused: ${misfit.message}`;
-    if (!settings.allowReverseDnsLookup) {
-      return this.#decide(socket, `${refusal} (allowReverseDnsLookup=false)`);
-    }
-    // The limits for handshakes still apply during the lookup.
-    void fitsNameOf(address, certificate, acceptedHosts()).then((fits) => {
-      if (!socket.destroyed) {
-        this.#decide(socket, fits ? judged : `${refusal} or a name of this address`);
+      if ((error as NodeJS.ErrnoException).code === "ECONNRESET") {
+        // The client only checked whether the port is open, or was stopped. That is not logged.
+        this.end(raw);
+      } else {
+        this.#refuse(raw, explained(error));
       }
     });
   }
 
-  #decide(socket: TLSSocket, judged: TlsPeer | string): void {
+  /** After the handshake: checks the client's certificate, and then that it fits its host. */
+  #checkClient(socket: TLSSocket): void {
+    const { acceptedHosts, settings } = this.#options;
+    socket.on("error", closeOnError);
+
+    const verdict = this.#judgeCertificate(socket);
+    if (typeof verdict === "string" || verdict.certificate === null || acceptedHosts === null) {
+      this.#finish(socket, verdict);
+      return;
+    }
+
+    const address = socket.remoteAddress ?? "";
+    const certificate = socket.getPeerCertificate();
+    const mismatch = certificateFits(certificate, [address]);
+    if (mismatch === undefined) {
+      this.#finish(socket, verdict);
+      return;
+    }
+
+    const refusal = `${subjectOf(certificate)} is refused: ${mismatch.message}`;
+    if (!settings.allowReverseDnsLookup) {
+      this.#finish(socket, `${refusal} (allowReverseDnsLookup=false)`);
+      return;
+    }
+
+    // The certificate may have a name of this address. The limits for handshakes still apply during
+    // the lookup.
+    void fitsNameOf(address, certificate, acceptedHosts()).then((fits) => {
+      if (socket.destroyed) return;
+      this.#finish(socket, fits ? verdict : `${refusal} or a name of this address`);
+    });
+  }
+
+  /** Hands the connection to the server, or closes it. */
+  #finish(socket: TLSSocket, verdict: Verdict): void {
     this.end(rawSocket(socket));
-    if (typeof judged === "string") {
-      this.#tell(socket, judged);
+    if (typeof verdict === "string") {
+      this.#logRefusal(socket, verdict);
       socket.destroy();
       return;
     }
-    this.#accepted(socket, judged);
+
+    this.#accepted(socket, verdict);
     socket.on("data", (chunk: Buffer) => this.#take(socket, chunk));
   }
 
-  /** The verified certificate, or the reason for a refusal. */
-  #judge(socket: TLSSocket): TlsPeer | string {
+  #judgeCertificate(socket: TLSSocket): Verdict {
     const { clientAuth } = this.#options.settings;
     if (clientAuth === "none") return { certificate: null };
+
     const certificate = socket.getPeerCertificate();
     if (certificate?.raw === undefined) {
       return clientAuth === "want"
         ? { certificate: null }
         : "it showed no certificate (clientAuth=need)";
     }
+
     const refusal = refusalOf(socket, this.#options.context.options, "client");
     return refusal === null
       ? { certificate: certificate.raw }
@@ -314,17 +363,17 @@ class Handshakes {
   }
 
   #refuse(socket: Socket, reason: string): void {
-    this.#tell(socket, reason);
+    this.#logRefusal(socket, reason);
     this.end(socket);
     socket.destroy();
   }
 
-  #tell(socket: Socket, reason: string): void {
-    const { called, logger } = this.#options;
+  #logRefusal(socket: Socket, reason: string): void {
+    const { portName, logger } = this.#options;
     const remote = remoteOf(socket);
     logger({
       level: "warn",
-      message: `A connection to the ${called} did not become secure: ${reason}`,
+      message: `A connection to the ${portName} did not become secure: ${reason}`,
       data: { remote },
     });
   }
@@ -339,6 +388,7 @@ function rawSocket(socket: TLSSocket): Socket {
   return ((socket as unknown as { _parent?: Socket })._parent ?? socket) as Socket;
 }
 
+/** Says in plain words why a client's handshake failed. */
 function explained(error: Error & { code?: string }): string {
   switch (error.code) {
     case "ERR_SSL_HTTP_REQUEST":
