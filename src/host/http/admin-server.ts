@@ -1,47 +1,40 @@
 /**
- * Apache ZooKeeper's AdminServer (JettyAdminServer): the operator's commands as JSON below
- * `admin.commandURL`, and health probes.
+ * The routes of the AdminServer that only read, as in Apache ZooKeeper's JettyAdminServer: the
+ * monitoring commands as JSON below `admin.commandURL`. It also has the probes `/livez` and
+ * `/readyz`, and the live page at `/`.
  */
 import type { IncomingMessage } from "node:http";
 import { ADMIN_COMMAND_NAMES, answerCommand } from "../../server/admin/admin-commands.ts";
 import { healthOf } from "../../server/admin/health.ts";
 import type { OperatedServer } from "../../server/admin/view.ts";
 import { builtFile } from "./built-file.ts";
+import { refuseUnlessGet } from "./command-answers.ts";
 import type { HttpAnswer, HttpRoute } from "./http-service.ts";
 
 /** The live page (src/web/live) as built by `scripts/web`. */
 const LIVE_PAGE = "live.html";
 
+/** @param commandUrl the path below which the commands are, such as `/commands` */
 export function adminRoutes(server: OperatedServer, commandUrl: string): HttpRoute[] {
   const index = (request: IncomingMessage): HttpAnswer =>
-    refused(request) ?? { body: indexPage(commandUrl) };
+    refuseUnlessGet(request) ?? { body: indexPage(commandUrl) };
+
+  const command = (url: URL): HttpAnswer => {
+    const name = decoded(url.pathname.slice(commandUrl.length + 1));
+    return {
+      headers: { "content-type": "application/json" },
+      body: answerCommand(server, name, (key) => url.searchParams.get(key) ?? undefined),
+    };
+  };
+
   return [
     { path: "/livez", urgent: true, handle: () => probe(server, "live") },
     { path: "/readyz", urgent: true, handle: () => probe(server, "ready") },
-    { path: "/", handle: (request) => refused(request) ?? livePage() },
+    { path: "/", handle: (request) => refuseUnlessGet(request) ?? livePage() },
     { path: commandUrl, handle: index },
     { path: `${commandUrl}/`, handle: index },
-    {
-      path: `${commandUrl}/*`,
-      handle: (request, url) =>
-        refused(request) ?? {
-          headers: { "content-type": "application/json" },
-          body: answerCommand(
-            server,
-            decoded(url.pathname.slice(commandUrl.length + 1)),
-            (name) => url.searchParams.get(name) ?? undefined,
-          ),
-        },
-    },
+    { path: `${commandUrl}/*`, handle: (request, url) => refuseUnlessGet(request) ?? command(url) },
   ];
-}
-
-/** Like Jetty, only GET and HEAD are allowed. */
-export function refused({ method }: IncomingMessage): HttpAnswer | null {
-  if (method === "GET" || method === "HEAD") return null;
-  return method === "TRACE"
-    ? { status: 403, body: "" }
-    : { status: 405, headers: { allow: "GET, HEAD" }, body: "" };
 }
 
 function livePage(): HttpAnswer {
@@ -52,12 +45,14 @@ function livePage(): HttpAnswer {
   return { headers: { "content-type": "text/html; charset=utf-8" }, body: page };
 }
 
+/** A list of links to all commands. */
 function indexPage(commandUrl: string): string {
   return ADMIN_COMMAND_NAMES.map(
     (name) => `<a href="${commandUrl}/${name}">${name}</a>\n<br/>\n`,
   ).join("");
 }
 
+/** Resolves percent escapes; text with a malformed escape stays as it is. */
 function decoded(text: string): string {
   try {
     return decodeURIComponent(text);
@@ -68,7 +63,7 @@ function decoded(text: string): string {
 
 /** Plain text for people and `kubectl describe`: `ok`, or the reason for a failure. */
 function probe(server: OperatedServer, question: "live" | "ready"): HttpAnswer {
-  const { [question]: answer } = healthOf(server.view);
+  const answer = healthOf(server.view)[question];
   return {
     status: answer.ok ? 200 : 503,
     headers: { "content-type": "text/plain; charset=utf-8" },

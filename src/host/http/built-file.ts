@@ -1,3 +1,4 @@
+/** Reads the web pages that the build bundles into `build/web`, such as the AdminServer's. */
 import { existsSync, readFileSync } from "node:fs";
 
 /** `build/web`, as seen from the compiled module or, in tests, from its source. */

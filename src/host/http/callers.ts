@@ -1,7 +1,8 @@
 /**
- * Whom an HTTP port serves. Any web page can make a browser send requests to any address, and it
- * can read the answers if it lets its own host name resolve to that address (DNS rebinding). The
- * headers Origin and Host show both.
+ * Decides which callers an HTTP port serves. Any web page can make a browser send requests to any
+ * address, even one behind a firewall. The page can also read the answers, if it lets its own host
+ * name resolve to that address (DNS rebinding). The header Origin reveals the first attack, and the
+ * header Host the second.
  */
 import type { IncomingHttpHeaders } from "node:http";
 import { isIP, type Socket } from "node:net";
@@ -10,6 +11,7 @@ import type { TLSSocket } from "node:tls";
 import type { ServerConfig } from "../../server/config/config.ts";
 import { endpointsOf } from "../../server/config/ensemble/server-address.ts";
 
+/** The names under which an HTTP port is known, and the pages that may use it. */
 export interface Site {
   /**
    * Host names of the port, in lower case. IP addresses are always accepted, since no other site
@@ -25,7 +27,10 @@ export interface Site {
   readonly aliases: boolean;
 }
 
-/** @param address at which the port listens; null: all addresses */
+/**
+ * The site of one of a server's HTTP ports.
+ * @param address at which the port listens; null: all addresses
+ */
 export function siteOf(
   config: Pick<ServerConfig, "adminOrigins" | "servers">,
   address: string | null,
@@ -38,6 +43,7 @@ export function siteOf(
     ...servers.flatMap(endpointsOf).map(({ host }) => host),
     ...origins.map((origin) => new URL(origin).hostname),
   ];
+
   return {
     names: names.map((name) => name.toLowerCase()),
     origins,
@@ -45,24 +51,29 @@ export function siteOf(
   };
 }
 
-/** Why the request may come from a foreign page; null if it does not. */
+/** Why the request is refused as one that a page of another site may have caused; null if not. */
 export function foreignPage(
   headers: IncomingHttpHeaders,
   { names, origins, aliases }: Site,
 ): string | null {
-  const { host, origin, "sec-fetch-site": from, "user-agent": agent = "" } = headers;
-  const isOwn =
+  const { host, origin, "sec-fetch-site": fetchSite, "user-agent": agent = "" } = headers;
+
+  // Browsers send no Origin when a link is followed, but Sec-Fetch-Site tells where it was.
+  const isFromAllowedPage =
     origin === undefined
-      ? from === undefined || from === "none" || from === "same-origin"
+      ? fetchSite === undefined || fetchSite === "none" || fetchSite === "same-origin"
       : [`http://${host}`, `https://${host}`, ...origins].includes(origin);
-  if (!isOwn) {
+  if (!isFromAllowedPage) {
     return (
       "Not for pages of other sites or links on them. " +
       "zoetrope.adminOrigins lists the pages that may ask"
     );
   }
-  const isBrowser = origin !== undefined || from !== undefined || agent.startsWith("Mozilla/");
+
+  const isBrowser = origin !== undefined || fetchSite !== undefined || agent.startsWith("Mozilla/");
   if (!isBrowser && (aliases || host === undefined)) return null;
+
+  // After a DNS rebinding, the page has the same origin as this port, but under a foreign name.
   const name = nameIn(host);
   if (isIP(name) !== 0 || names.includes(name)) return null;
   return (
@@ -72,18 +83,21 @@ export function foreignPage(
 }
 
 /**
- * Why a server whose clients all need TLS does not accept this connection in their place; null if
- * it does.
+ * A server without a plain client port requires TLS from its clients, and the HTTP port must not be
+ * a way around that.
+ * @returns why this connection is less protected than a client's must be; null if it is not
  */
 export function missingTls(
   socket: Socket,
   config: Pick<ServerConfig, "clientPort" | "clientTls">,
 ): string | null {
   if (config.clientPort !== null) return null;
+
   const { encrypted, authorized } = socket as Partial<TLSSocket>;
   if (encrypted !== true) {
     return "Clients need TLS here, because there is no clientPort: see admin.forceHttps";
   }
+
   if (config.clientTls.clientAuth !== "need" || authorized === true) return null;
   return "Clients need a certificate here (ssl.clientAuth): see admin.needClientAuth";
 }
@@ -94,6 +108,7 @@ export function nameIn(host = ""): string {
   return (address ?? name ?? "").toLowerCase();
 }
 
+/** Whether this name or address is reachable only from the machine itself. */
 export function isLoopback(host: string): boolean {
   return host === "localhost" || host === "::1" || /^(::ffff:)?127(\.\d+){3}$/.test(host);
 }

@@ -1,19 +1,22 @@
 /**
- * A connection as Node's HTTP parser sees it. The parser works through all that it is given, such
- * as thousands of pipelined requests, before anything else can run. So it gets the head of one
- * request, and more only after `pass`.
+ * A stream between a socket and Node's HTTP parser, which controls how much input the parser gets.
+ * The parser works through all that it is given, even thousands of pipelined requests, before
+ * anything else can run. So it gets only the head of one request (its first line and its headers),
+ * until `forwardInput` is called.
  */
 import type { Socket } from "node:net";
 import { Duplex } from "node:stream";
 
 /** Node's parser refuses a head of half this size, with status 431. */
 const MAX_HEAD_BYTES = 32_768;
+
 /**
  * Closing a socket with unread input resets it, so its client gets this many ms to read the answer
  * first.
  */
 const LINGER_MS = 1000;
-/** So many bytes are some hundred WebSocket frames at most. */
+
+/** The size of a paced piece of input, which holds some hundred WebSocket frames at most. */
 const PACED_BYTES = 4096;
 
 /**
@@ -22,17 +25,23 @@ const PACED_BYTES = 4096;
  */
 export function readHead(socket: Socket, arrived: (head: string) => void): void {
   let text = "";
-  const ended = (): void => void socket.destroy();
+  const ended = (): void => {
+    socket.destroy();
+  };
+
   const read = (chunk: Buffer): void => {
-    const before = text.length;
-    text += chunk.toString("latin1", 0, MAX_HEAD_BYTES - before);
+    const lengthBefore = text.length;
+    text += chunk.toString("latin1", 0, MAX_HEAD_BYTES - lengthBefore);
     const blankLine = /\n\r?\n/.exec(text);
     if (blankLine === null && text.length < MAX_HEAD_BYTES) return;
+
+    // A head that is too long is passed on incomplete, and the parser refuses it.
     const length = blankLine === null ? text.length : blankLine.index + blankLine[0].length;
     socket.pause().off("data", read).off("end", ended);
-    socket.unshift(chunk.subarray(length - before));
+    socket.unshift(chunk.subarray(length - lengthBefore));
     arrived(text.slice(0, length));
   };
+
   socket.on("data", read).on("end", ended).resume();
 }
 
@@ -41,6 +50,8 @@ export class HttpConnection extends Duplex {
   readonly tcp: Socket;
   /** The same, or the TLS connection on top of it. */
   readonly socket: Socket;
+
+  /** Ends the wait of `#waitForRoom`, which then checks its condition again. */
   #wake = (): void => {};
 
   constructor(tcp: Socket, socket: Socket) {
@@ -52,22 +63,26 @@ export class HttpConnection extends Duplex {
   }
 
   /**
-   * Passes on what follows the head. With `pace`, it does so in small pieces, each when `pace` runs
-   * it.
+   * Passes the input that follows the head on to the reader of this stream, until it ends.
+   * @param pace if given, the input is divided into small pieces, and `pace` decides when each is
+   * passed on
    */
-  async pass(pace?: (work: () => void) => Promise<void>): Promise<void> {
+  async forwardInput(pace?: (work: () => void) => Promise<void>): Promise<void> {
     try {
-      for await (const chunk of this.socket.iterator({
-        destroyOnReturn: false,
-      }) as AsyncIterable<Buffer>) {
-        const step = pace === undefined ? chunk.length : PACED_BYTES;
-        for (let at = 0; at < chunk.length; at += step) {
-          await this.#room();
+      const chunks: AsyncIterable<Buffer> = this.socket.iterator({ destroyOnReturn: false });
+      for await (const chunk of chunks) {
+        const pieceBytes = pace === undefined ? chunk.length : PACED_BYTES;
+        for (let offset = 0; offset < chunk.length; offset += pieceBytes) {
+          await this.#waitForRoom();
           if (this.destroyed) return;
-          const push = (): void => void this.push(chunk.subarray(at, at + step));
+
+          const push = (): void => {
+            this.push(chunk.subarray(offset, offset + pieceBytes));
+          };
           await (pace === undefined ? push() : pace(push));
         }
       }
+
       this.push(null);
     } catch (error) {
       this.destroy(error as Error);
@@ -77,7 +92,7 @@ export class HttpConnection extends Duplex {
   /**
    * Waits until earlier input is consumed, and until the client has read the output that it caused.
    */
-  async #room(): Promise<void> {
+  async #waitForRoom(): Promise<void> {
     while (
       !this.destroyed &&
       (this.writableNeedDrain || this.readableLength >= this.readableHighWaterMark)

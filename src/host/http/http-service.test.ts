@@ -117,17 +117,20 @@ test("a client whose WebSocket was refused is disconnected", async () => {
   });
   const port = await service.open();
   onTestFinished(() => service.close());
+
   const socket = connect({ host: "127.0.0.1", port, allowHalfOpen: true });
   onTestFinished(() => void socket.destroy());
   let answer = "";
   socket.on("data", (chunk) => {
     answer += chunk;
   });
+
   socket.write(
     "GET /client HTTP/1.1\r\nhost: x\r\nconnection: upgrade\r\nupgrade: websocket\r\n\r\n",
   );
   await new Promise((resolve) => socket.once("end", resolve));
   expect(answer).toMatch(/^HTTP\/1.1 403 /);
+
   // Bytes for a connection that is gone are answered by a reset.
   const reset = new Promise((resolve) => socket.once("error", resolve));
   const drip = setInterval(() => socket.write("a"), 500);

@@ -1,9 +1,11 @@
 /**
- * The HTTP server for probes, scrapes and people. It shares the event loop with the requests of
- * ZooKeeper's clients, which have priority: answers are created and sent in slices of a few
- * milliseconds, together they take at most a tenth of the loop's time, and clients that send or
- * read too slowly are disconnected. Node's HTTP module is loaded at the first connection, so that
- * it does not delay the start. A connection carries one request.
+ * An HTTP port, as the AdminServer and the exporter of metrics use it. It shares the event loop
+ * with the requests of ZooKeeper's clients, which have priority. So answers are created and sent in
+ * slices of a few milliseconds, which together take at most a tenth of the loop's time (see
+ * `Pacer`), and clients that send or read too slowly are disconnected.
+ *
+ * A connection carries one request. This class accepts connections itself and hands them to Node's
+ * HTTP parser, whose module is loaded only then, so that it does not delay the start.
  */
 
 import type { Server as HttpServer, IncomingMessage, ServerResponse } from "node:http";
@@ -15,6 +17,7 @@ import type { LiveContext } from "../tls/live-context.ts";
 import { refusalOf } from "../tls/peer-certificate.ts";
 import { foreignPage, type Site } from "./callers.ts";
 import { HttpConnection, readHead } from "./http-connection.ts";
+import { Pacer } from "./pacer.ts";
 
 export interface HttpAnswer {
   /** HTTP status; default 200. */
@@ -24,16 +27,18 @@ export interface HttpAnswer {
   readonly body: string | Iterable<string> | Readable;
 }
 
+/** The client that has sent a request. */
 export interface Caller {
   /** The TCP or TLS connection; `request.socket` is only a stream. */
   readonly socket: Socket;
   /**
-   * The caller is authorized: the body of its request is read, and new connections do not displace
-   * this one.
+   * Declares the caller authorized. Only then is the body of its request read, and new connections
+   * no longer displace this one.
    */
   trust(): void;
 }
 
+/** Answers the requests for one path. */
 export interface HttpRoute {
   /** `/livez`, or `/commands/*` for everything below. The first matching route is used. */
   readonly path: string;
@@ -78,6 +83,7 @@ export interface HttpServiceOptions {
   /** Time limit in ms for a request's headers. */
   readonly requestMs?: number;
   readonly routes: readonly HttpRoute[];
+  /** Decides which web pages may make a browser use this port. */
   readonly site: Site;
   /** null: plain HTTP. */
   readonly https?: HttpsOptions | null;
@@ -92,22 +98,22 @@ export interface HttpServiceOptions {
  * probes.
  */
 const MAX_CONNECTIONS = 64;
+
 /**
- * A head is parsed without waiting for a turn, and thousands of short lines would take
- * milliseconds.
+ * A head is parsed at once, not in slices, and thousands of short lines would take milliseconds.
  */
 const MAX_HEAD_LINES = 128;
-const REQUEST_MS = 10_000;
+
+const DEFAULT_REQUEST_MS = 10_000;
+
+/** A slice of an answer ends after this time, or at this size. */
 const SLICE_MS = 4;
 const SLICE_CHARACTERS = 65_536;
-/** After a slice, the event loop is left to others for this multiple of its duration. */
-const REST_FACTOR = 9;
-/**
- * On a busy machine a slice can take long without doing much; the pause after it is limited to this
- * many ms.
- */
-const LONGEST_REST_MS = 250;
 
+/** The first byte of a TLS connection. */
+const TLS_HANDSHAKE = 0x16;
+
+/** The headers of every answer. */
 const HEADERS = {
   connection: "close",
   "x-content-type-options": "nosniff",
@@ -118,21 +124,24 @@ const HEADERS = {
 export class HttpService {
   readonly #options: HttpServiceOptions;
   readonly #listener: TcpServer;
-  /** Connections that are not trusted, by `keyOf`, in the order of their arrival. */
-  readonly #connections = new Map<
+  readonly #pacer = new Pacer();
+
+  /**
+   * Connections that are not trusted, by `keyOf`, in the order of their arrival. `deadline` closes
+   * one whose request does not arrive in time.
+   */
+  readonly #untrusted = new Map<
     string,
     { readonly tcp: Socket; readonly deadline: NodeJS.Timeout }
   >();
+
   /** Trusted connections, except those whose answers are sent after this service was closed. */
   readonly #trusted = new Set<Socket>();
-  /** Work that waits for its turn, in order. */
-  readonly #waiting = new Map<HttpConnection, (open: boolean) => void>();
-  #nextTurn: NodeJS.Timeout | null = null;
+
+  // These servers never listen. Each is created when a connection first needs it.
   #http: HttpServer | null = null;
   #webSockets: HttpServer | null = null;
   #tls: TlsServer | null = null;
-  /** Monotonic time in ms until which no answer is continued. */
-  #pausedUntilMs = 0;
 
   constructor(options: HttpServiceOptions) {
     this.#options = options;
@@ -141,53 +150,79 @@ export class HttpService {
     );
   }
 
-  /** Returns the port it listens on. @throws the error of listening, such as EADDRINUSE */
+  /**
+   * @returns the port on which the service listens
+   * @throws the error of listening, such as EADDRINUSE
+   */
   async open(): Promise<number> {
     const { host, port } = this.#options;
     await new Promise<void>((resolve, reject) => {
       this.#listener.once("error", reject);
       this.#listener.listen({ port, ...(host === null ? {} : { host }) }, resolve);
     });
+
     // Accepting a connection can fail if there are no file descriptors left; only that connection
     // is lost.
     this.#listener.removeAllListeners("error").on("error", this.#options.failed);
+
     const address = this.#listener.address();
     return typeof address === "object" && address !== null ? address.port : port;
   }
 
   close(): void {
     this.#listener.close();
-    for (const { tcp } of this.#connections.values()) tcp.destroy();
+    for (const { tcp } of this.#untrusted.values()) tcp.destroy();
     for (const tcp of this.#trusted) tcp.destroy();
   }
 
   #accept(socket: Socket): void {
-    const connections = this.#connections;
-    for (const [key, { tcp }] of connections) {
-      if (connections.size < MAX_CONNECTIONS) break;
-      connections.delete(key);
+    this.#makeRoom();
+    this.#track(socket);
+
+    const { https } = this.#options;
+    if (https == null) {
+      this.#speakHttp(socket);
+    } else {
+      this.#detectTls(socket, https);
+    }
+  }
+
+  /** Closes the oldest untrusted connections until another one fits. */
+  #makeRoom(): void {
+    for (const [key, { tcp }] of this.#untrusted) {
+      if (this.#untrusted.size < MAX_CONNECTIONS) break;
+      this.#untrusted.delete(key);
       tcp.destroy();
     }
-    const deadline = setTimeout(() => socket.destroy(), this.#options.requestMs ?? REQUEST_MS);
+  }
+
+  /** Registers a new connection as untrusted, and starts its time limits. */
+  #track(socket: Socket): void {
+    const { requestMs = DEFAULT_REQUEST_MS, idleTimeoutMs } = this.#options;
+    const deadline = setTimeout(() => socket.destroy(), requestMs);
     const key = keyOf(socket);
+
     // A paused socket does not notice that it was reset, and its client may have used the same port
     // again.
-    connections.get(key)?.tcp.destroy();
-    connections.set(key, { tcp: socket, deadline });
+    this.#untrusted.get(key)?.tcp.destroy();
+    this.#untrusted.set(key, { tcp: socket, deadline });
+
     socket.once("close", () => {
       clearTimeout(deadline);
-      if (connections.get(key)?.tcp === socket) connections.delete(key);
+      if (this.#untrusted.get(key)?.tcp === socket) this.#untrusted.delete(key);
       this.#trusted.delete(socket);
     });
     socket.on("error", () => socket.destroy());
-    socket.setTimeout(this.#options.idleTimeoutMs, () => socket.destroy());
-    const { https } = this.#options;
-    if (https == null) return this.#speakHttp(socket);
-    // The first byte reveals whether a connection uses TLS.
+    socket.setTimeout(idleTimeoutMs, () => socket.destroy());
+  }
+
+  /** Chooses HTTP or HTTPS by the first byte, and puts that byte back. */
+  #detectTls(socket: Socket, https: HttpsOptions): void {
     socket.once("data", (first) => {
       socket.pause();
       setImmediate(() => {
         if (socket.destroyed) return;
+
         socket.unshift(first);
         if (first[0] === TLS_HANDSHAKE) {
           this.#speakHttps(socket, https);
@@ -200,49 +235,58 @@ export class HttpService {
     });
   }
 
-  /** @param socket a TCP connection, or the TLS connection on top of one */
+  /**
+   * Reads the head of a request, and gives only that to Node's parser.
+   * @param socket a TCP connection, or the TLS connection on top of one
+   */
   #speakHttp(socket: Socket): void {
     readHead(socket, (head) => {
-      const accepted = this.#connections.get(keyOf(socket));
-      if (accepted === undefined) return void socket.destroy();
+      const accepted = this.#untrusted.get(keyOf(socket));
+      if (accepted === undefined) {
+        socket.destroy();
+        return;
+      }
+
       const connection = new HttpConnection(accepted.tcp, socket);
       if (head.split("\n", MAX_HEAD_LINES + 1).length > MAX_HEAD_LINES) {
-        return void connection.end(
-          "HTTP/1.1 431 Request Header Fields Too Large\r\nconnection: close\r\n\r\n",
-        );
+        connection.end("HTTP/1.1 431 Request Header Fields Too Large\r\nconnection: close\r\n\r\n");
+        return;
       }
-      connection.once("close", () => this.#resume(connection));
+
+      connection.once("close", () => this.#pacer.resume(connection));
       this.#parserFor(head).emit("connection", connection);
       connection.push(head, "latin1");
     });
   }
 
-  #speakHttps(socket: Socket, { context, needsCertificate }: HttpsOptions): void {
-    if (this.#tls === null) {
-      const auth = { requestCert: needsCertificate, rejectUnauthorized: false };
-      const tls = process
-        .getBuiltinModule("node:tls")
-        .createServer({ ...context.options, ...auth });
-      tls.on("secureConnection", (secure) => {
-        secure.on("error", () => secure.destroy());
-        secure.authorized =
-          needsCertificate && refusalOf(secure, context.options, "client") === null;
-        if (needsCertificate && !secure.authorized) {
-          secure.destroy();
-        } else {
-          this.#speakHttp(secure);
-        }
-      });
-      tls.on("tlsClientError", (_, secure) => secure.destroy());
-      context.supply(tls);
-      this.#tls = tls;
-    }
+  #speakHttps(socket: Socket, https: HttpsOptions): void {
+    this.#tls ??= this.#createTlsServer(https);
     this.#tls.emit("connection", socket);
   }
 
+  #createTlsServer({ context, needsCertificate }: HttpsOptions): TlsServer {
+    // `refusalOf` judges certificates in place of Node, because it follows Java's rules.
+    const auth = { requestCert: needsCertificate, rejectUnauthorized: false };
+    const tls = process.getBuiltinModule("node:tls").createServer({ ...context.options, ...auth });
+
+    tls.on("secureConnection", (secure) => {
+      secure.on("error", () => secure.destroy());
+      secure.authorized = needsCertificate && refusalOf(secure, context.options, "client") === null;
+      if (needsCertificate && !secure.authorized) {
+        secure.destroy();
+      } else {
+        this.#speakHttp(secure);
+      }
+    });
+    tls.on("tlsClientError", (_, secure) => secure.destroy());
+
+    context.supply(tls);
+    return tls;
+  }
+
   /**
-   * Other upgrades than to a WebSocket are ignored: Java's HTTP client offers HTTP/2 with each
-   * request.
+   * Returns the server that parses this request. Only a request for a WebSocket gets one that
+   * handles upgrades, because Java's HTTP client offers an upgrade to HTTP/2 with each request.
    */
   #parserFor(head: string): HttpServer {
     const { upgrade, failed } = this.#options;
@@ -250,8 +294,10 @@ export class HttpService {
       process
         .getBuiltinModule("node:http")
         .createServer((request, response) => void this.#serve(request, response));
+
     this.#http ??= create();
     if (upgrade === undefined || !/^upgrade:[ \t]*websocket/im.test(head)) return this.#http;
+
     this.#webSockets ??= create().on("upgrade", (request, stream) => {
       this.#upgrade(request, upgrade).catch((error: unknown) => {
         stream.destroy();
@@ -262,68 +308,84 @@ export class HttpService {
   }
 
   async #upgrade(request: IncomingMessage, upgrade: Upgrade): Promise<void> {
-    const connection = this.#arrived(request);
-    if (connection === null || !(await this.#turn(connection))) return;
+    const pacer = this.#pacer;
+    const connection = this.#requestArrived(request);
+    if (connection === null || !(await pacer.waitForTurn(connection))) return;
+
+    // A WebSocket may be idle for long.
     connection.tcp.setTimeout(0);
+
     const startMs = performance.now();
     await upgrade(request, connection, connection.socket);
-    this.#rest(startMs);
-    if (connection.writableEnded) return;
-    await connection.pass(async (work) => {
-      if (!(await this.#turn(connection))) return;
-      const sinceMs = performance.now();
+    pacer.endSlice(startMs);
+
+    const wasRefused = connection.writableEnded;
+    if (wasRefused) return;
+
+    // The messages of the WebSocket are processed in slices too.
+    await connection.forwardInput(async (work) => {
+      if (!(await pacer.waitForTurn(connection))) return;
+      const sliceStartMs = performance.now();
       work();
-      this.#rest(sinceMs);
+      pacer.endSlice(sliceStartMs);
     });
   }
 
   /**
    * Ends the time limit for the request.
-   * @returns its connection; null if that is closed or has had its request
+   * @returns its connection; null if that is closed, or is trusted and so has had its request
    */
-  #arrived(request: IncomingMessage): HttpConnection | null {
+  #requestArrived(request: IncomingMessage): HttpConnection | null {
     const connection = request.socket as Duplex as HttpConnection;
-    const accepted = this.#connections.get(keyOf(connection.tcp));
+    const accepted = this.#untrusted.get(keyOf(connection.tcp));
     clearTimeout(accepted?.deadline);
     return accepted === undefined ? null : connection;
   }
 
   async #serve(request: IncomingMessage, response: ServerResponse): Promise<void> {
-    const connection = this.#arrived(request);
+    const connection = this.#requestArrived(request);
     if (connection === null) return;
+
     try {
       const url = urlOf(request);
-      const route = this.#options.routes.find((route) => fits(route, request, url)) ?? NOT_FOUND;
-      if (route.urgent !== true && !(await this.#turn(connection))) return;
+      const route = this.#options.routes.find((each) => matches(each, request, url)) ?? NOT_FOUND;
+      if (route.urgent !== true && !(await this.#pacer.waitForTurn(connection))) return;
       let startMs = performance.now();
+
+      // A page that is allowed to ask may also read the answer.
       const refusal = foreignPage(request.headers, this.#options.site);
       const { origin } = request.headers;
       if (refusal === null && origin !== undefined) {
         response.setHeader("access-control-allow-origin", origin).setHeader("vary", "origin");
       }
+
       const caller = { socket: connection.socket, trust: () => this.#trust(connection, route) };
       let answer =
         refusal === null
           ? route.handle(request, url, caller)
           : { status: 403, body: `${refusal}.\n` };
+
+      // The time in which a handler waits is not work.
       if (answer instanceof Promise) {
-        this.#rest(startMs);
+        this.#pacer.endSlice(startMs);
         answer = await answer;
         startMs = performance.now();
       }
+
       response.statusCode = answer.status ?? 200;
       for (const [name, value] of Object.entries({ ...HEADERS, ...answer.headers })) {
         response.setHeader(name, value);
       }
-      // If the file or the connection ends early, the other is closed too.
+
       if (answer.body instanceof Readable) {
+        // If the file or the connection ends early, the other is closed too.
         pipeline(answer.body, response, () => {});
-      }
-      // Probes do not wait, so pauses after them could add up without limit.
-      else if (route.urgent === true) {
+      } else if (route.urgent === true) {
+        // No rest follows: probes do not wait for a turn, so their rests could add up without
+        // limit.
         response.end(answer.body);
       } else {
-        await this.#send(connection, response, answer.body, startMs);
+        await this.#sendInSlices(connection, response, answer.body, startMs);
       }
     } catch (error) {
       this.#options.failed(error);
@@ -334,16 +396,18 @@ export class HttpService {
 
   #trust(connection: HttpConnection, route: HttpRoute): void {
     const { tcp } = connection;
-    this.#connections.delete(keyOf(tcp));
+    this.#untrusted.delete(keyOf(tcp));
     if (route.outlivesServer === true) {
       tcp.setTimeout(0);
     } else {
       this.#trusted.add(tcp);
     }
-    void connection.pass();
+
+    void connection.forwardInput();
   }
 
-  async #send(
+  /** @param startMs when the first slice began, which includes the work of the handler */
+  async #sendInSlices(
     connection: HttpConnection,
     response: ServerResponse,
     body: string | Iterable<string>,
@@ -351,52 +415,29 @@ export class HttpService {
   ): Promise<void> {
     if (typeof body === "string") {
       response.end(body);
-      return this.#rest(startMs);
+      this.#pacer.endSlice(startMs);
+      return;
     }
+
     let slice = "";
     let sliceStartMs = startMs;
     for (const piece of body) {
       slice += piece;
       if (slice.length < SLICE_CHARACTERS && performance.now() - sliceStartMs < SLICE_MS) continue;
-      const taken = response.write(slice);
+
+      const hasRoom = response.write(slice);
       slice = "";
-      this.#rest(sliceStartMs);
-      if (!taken) await drained(response);
-      if (!(await this.#turn(connection))) return;
+      this.#pacer.endSlice(sliceStartMs);
+
+      if (!hasRoom) await drained(response);
+      if (!(await this.#pacer.waitForTurn(connection))) return;
       sliceStartMs = performance.now();
     }
+
     response.end(slice);
-    this.#rest(sliceStartMs);
-  }
-
-  /** Waits until work for the connection is allowed. @returns false if it was closed */
-  #turn(connection: HttpConnection): Promise<boolean> {
-    if (connection.destroyed) return Promise.resolve(false);
-    this.#nextTurn ??= setTimeout(this.#giveTurn, 0);
-    return new Promise((resolve) => this.#waiting.set(connection, resolve));
-  }
-
-  readonly #giveTurn = (): void => {
-    const [first] = this.#waiting.keys();
-    const waitMs = Math.max(0, Math.ceil(this.#pausedUntilMs - performance.now()));
-    this.#nextTurn = first === undefined ? null : setTimeout(this.#giveTurn, waitMs);
-    if (first !== undefined && waitMs === 0) this.#resume(first);
-  };
-
-  #resume(connection: HttpConnection): void {
-    this.#waiting.get(connection)?.(!connection.destroyed);
-    this.#waiting.delete(connection);
-  }
-
-  #rest(sinceMs: number): void {
-    const nowMs = performance.now();
-    const restMs = Math.min((nowMs - sinceMs) * REST_FACTOR, LONGEST_REST_MS);
-    this.#pausedUntilMs = Math.max(this.#pausedUntilMs, nowMs) + restMs;
+    this.#pacer.endSlice(sliceStartMs);
   }
 }
-
-/** The first byte of a TLS connection. */
-const TLS_HANDSHAKE = 0x16;
 
 /** The same key for a connection and for the TLS connection on top of it. */
 function keyOf({ remoteAddress, remotePort, localAddress }: Socket): string {
@@ -405,19 +446,20 @@ function keyOf({ remoteAddress, remotePort, localAddress }: Socket): string {
 
 const NOT_FOUND: HttpRoute = { path: "", handle: () => ({ status: 404, body: "Not found\n" }) };
 
+/** The path and the query of a request; `/` if they are malformed. */
 function urlOf({ url = "/" }: IncomingMessage): URL {
   return URL.canParse(url, "http://localhost")
     ? new URL(url, "http://localhost")
     : new URL("http://localhost/");
 }
 
-function fits(
+function matches(
   { path, method }: HttpRoute,
   request: IncomingMessage,
-  { pathname: asked }: URL,
+  { pathname }: URL,
 ): boolean {
   if (method !== undefined && method !== request.method) return false;
-  return path.endsWith("*") ? asked.startsWith(path.slice(0, -1)) : asked === path;
+  return path.endsWith("*") ? pathname.startsWith(path.slice(0, -1)) : pathname === path;
 }
 
 /** Resolves when the client has accepted the written data or disconnected. */

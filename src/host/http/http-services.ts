@@ -1,4 +1,8 @@
-/** Opens the HTTP ports that the settings ask for: the AdminServer and the Prometheus endpoint. */
+/**
+ * Opens the HTTP ports that the settings ask for, and gives each its routes. The AdminServer has
+ * the operator's commands, health probes and a live page. The second port has only the metrics for
+ * Prometheus.
+ */
 
 import type { Socket } from "node:net";
 import { join } from "node:path";
@@ -21,8 +25,8 @@ import { snapshotRoute } from "./snapshot-route.ts";
 import { forSuperUser } from "./super-user.ts";
 import { webClients } from "./web-clients.ts";
 
-/** Actions that HTTP requests can cause, in addition to the operator's commands. */
-export interface HttpServiceActs {
+/** What the routes need from the host, because they do more than read the server's state. */
+export interface HttpActions {
   /** Begins a snapshot, unless one is being written. */
   readonly orderSnapshot: () => void;
   /** Begins to transfer the leadership; `ServerView.leadershipTransfer` shows the outcome. */
@@ -38,10 +42,12 @@ export interface HttpServiceActs {
   readonly audit: (event: AuditEvent) => void;
 }
 
+/** One HTTP port. */
 interface ServiceSettings {
-  readonly what: string;
-  /** The setting for the port. */
-  readonly key: string;
+  /** Names the port in the log. */
+  readonly name: string;
+  /** The key of zoo.cfg that chooses the port. */
+  readonly portKey: string;
   readonly host: string | null;
   readonly port: number;
   readonly routes: readonly HttpRoute[];
@@ -59,21 +65,30 @@ export function openHttpServices(
   server: OperatedServer,
   config: ServerConfig,
   logger: Logger,
-  acts: HttpServiceActs,
+  actions: HttpActions,
 ): () => void {
   const https = httpsFor(config, logger);
-  const services = servicesOf(server, config, https, acts, logger).map((service) =>
-    open(service, config.adminIdleTimeoutMs, logger),
-  );
+
+  const wanted: ServiceSettings[] = [];
+  if (config.adminEnabled) wanted.push(adminService(server, config, https, actions, logger));
+  if (config.metricsProviderClass?.endsWith(".PrometheusMetricsProvider") === true) {
+    wanted.push(metricsService(server, config));
+  }
+
+  const services = wanted.map((service) => open(service, config.adminIdleTimeoutMs, logger));
   return () => {
     for (const service of services) service.close();
     https?.context.close();
   };
 }
 
-/** @throws StartError if the certificates cannot be used */
+/**
+ * The HTTPS settings of the AdminServer; null if it speaks only HTTP.
+ * @throws StartError if the certificates cannot be used
+ */
 function httpsFor(config: ServerConfig, logger: Logger): HttpsOptions | null {
   if (!config.adminEnabled || !(config.adminPortUnification || config.adminForceHttps)) return null;
+
   return {
     context: new LiveContext(config.quorumTls, "ssl.quorum.", logger),
     required: config.adminForceHttps,
@@ -81,76 +96,74 @@ function httpsFor(config: ServerConfig, logger: Logger): HttpsOptions | null {
   };
 }
 
-function servicesOf(
+function adminService(
   server: OperatedServer,
   config: ServerConfig,
   https: HttpsOptions | null,
-  acts: HttpServiceActs,
+  actions: HttpActions,
   logger: Logger,
-): ServiceSettings[] {
+): ServiceSettings {
+  const { adminCommandUrl: commandUrl } = config;
   const site = siteOf(config, config.adminAddress);
   const restricted = (operation: string, route: HttpRoute): HttpRoute =>
-    forSuperUser(operation, route, { view: server.view, site, audit: acts.audit, logger });
-  const path = `${config.adminCommandUrl}/snapshot`;
-  const directory = join(config.dataDir, "version-2");
-  const snapshot = config.adminSnapshotEnabled
-    ? [snapshotRoute({ path, server, directory, order: acts.orderSnapshot })]
-    : [];
-  const restore = restoreRoutes({
-    commandUrl: config.adminCommandUrl,
+    forSuperUser(operation, route, { view: server.view, site, audit: actions.audit, logger });
+
+  const snapshot = snapshotRoute({
+    path: `${commandUrl}/snapshot`,
     server,
-    config,
-    replaceTree: acts.replaceTree,
+    directory: join(config.dataDir, "version-2"),
+    order: actions.orderSnapshot,
   });
-  const services: ServiceSettings[] = [];
-  if (config.adminEnabled) {
-    services.push({
-      what: "AdminServer",
-      key: "admin.serverPort",
-      host: config.adminAddress,
-      port: config.adminPort,
-      // The metrics are also available here, in case no exporter is configured.
-      routes: [
-        ...snapshot.map((route) => restricted("snapshot", route)),
-        ...restore.map((route) => restricted("restore", route)),
-        restricted(
-          "lead",
-          leadershipTransferRoute({
-            path: `${config.adminCommandUrl}/lead`,
-            server,
-            order: acts.transferLeadership,
-          }),
-        ),
-        inspectorRoute(),
-        ...adminRoutes(server, config.adminCommandUrl),
-        ...metricsRoutes(server, config.metricsExportProcess),
-      ],
+  const restore = restoreRoutes({ commandUrl, server, config, replaceTree: actions.replaceTree });
+  const lead = leadershipTransferRoute({
+    path: `${commandUrl}/lead`,
+    server,
+    order: actions.transferLeadership,
+  });
+
+  // The first matching route is used, so these commands come before the route for all others.
+  const routes = [
+    ...(config.adminSnapshotEnabled ? [restricted("snapshot", snapshot)] : []),
+    ...restore.map((route) => restricted("restore", route)),
+    restricted("lead", lead),
+    inspectorRoute(),
+    ...adminRoutes(server, commandUrl),
+    // The metrics are also available here, in case no exporter is configured.
+    ...metricsRoutes(server, config.metricsExportProcess),
+  ];
+
+  return {
+    name: "AdminServer",
+    portKey: "admin.serverPort",
+    host: config.adminAddress,
+    port: config.adminPort,
+    routes,
+    site,
+    https,
+    upgrade: webClients({
+      config,
       site,
-      https,
-      upgrade: webClients({
-        config,
-        site,
-        join: acts.join,
-        inspect: (webSocket) => sendInspection(server.view, webSocket),
-      }),
-    });
-  }
-  if (config.metricsProviderClass?.endsWith(".PrometheusMetricsProvider") === true) {
-    services.push({
-      what: "metrics",
-      key: "metricsProvider.httpPort",
-      host: config.metricsHttpHost,
-      port: config.metricsHttpPort,
-      routes: metricsRoutes(server, config.metricsExportProcess),
-      site: siteOf(config, config.metricsHttpHost),
-      https: null,
-    });
-  }
-  return services;
+      join: actions.join,
+      inspect: (webSocket) => sendInspection(server.view, webSocket),
+    }),
+  };
 }
 
+function metricsService(server: OperatedServer, config: ServerConfig): ServiceSettings {
+  return {
+    name: "metrics",
+    portKey: "metricsProvider.httpPort",
+    host: config.metricsHttpHost,
+    port: config.metricsHttpPort,
+    routes: metricsRoutes(server, config.metricsExportProcess),
+    site: siteOf(config, config.metricsHttpHost),
+    https: null,
+  };
+}
+
+/** Begins to listen, and logs the outcome when it is known. */
 function open(
-  { what, key, host, port, routes, site, https, upgrade }: ServiceSettings,
+  { name, portKey, host, port, routes, site, https, upgrade }: ServiceSettings,
   idleTimeoutMs: number,
   logger: Logger,
 ): HttpService {
@@ -159,9 +172,10 @@ function open(
     logger({
       level: "error",
       message: "An HTTP request failed.",
-      data: { server: what, error: stack },
+      data: { server: name, error: stack },
     });
   };
+
   const service = new HttpService({
     host,
     port,
@@ -172,20 +186,22 @@ function open(
     failed,
     ...(upgrade === undefined ? {} : { upgrade }),
   });
+
   service.open().then(
     () =>
       logger({
         level: "info",
-        message: `${what} listens`,
+        message: `${name} listens`,
         data: { host: host ?? "0.0.0.0", port },
       }),
     (error: NodeJS.ErrnoException) => {
       const reason = error.code === "EADDRINUSE" ? "the port is in use" : error.message;
       const message =
-        `The server continues without its ${what} port ${port}: ${reason}. ` +
-        `${key} chooses another.`;
+        `The server continues without its ${name} port ${port}: ${reason}. ` +
+        `${portKey} chooses another.`;
       logger({ level: "warn", message });
     },
   );
+
   return service;
 }

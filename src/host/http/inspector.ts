@@ -1,20 +1,25 @@
 /**
- * Shows the running charts in Stately's inspector: a stream of xstate's inspection messages, and a
- * page that passes them to the inspector. Only that page loads anything from another site.
+ * Shows a server's running statecharts in Stately's inspector, a web application for xstate. The
+ * server sends each step as a message on a WebSocket, and the page `/inspector` passes these
+ * messages to the inspector in a frame. No other page of the server loads anything from another
+ * site.
  */
 import type { WebSocket } from "ws";
 import { Inspection } from "../../common/charts/inspection.ts";
 import type { ServerView } from "../../server/admin/view.ts";
-import { refused } from "./admin-server.ts";
+import { refuseUnlessGet } from "./command-answers.ts";
 import type { HttpRoute } from "./http-service.ts";
 import { INSPECTION_PATH } from "./web-clients.ts";
 
 const INSPECTOR = "https://stately.ai/inspect";
+
 /** Keeps the connection open while no chart changes. */
 const PING_MS = 10_000;
+
 /** A receiver that lags behind by this much is disconnected. */
 const MAX_UNSENT_BYTES = 2 ** 22;
 
+/** Sends the charts that are running now, and then every step, until the WebSocket closes. */
 export function sendInspection(view: ServerView, webSocket: WebSocket): void {
   const inspection = new Inspection({
     server: view.config.serverId,
@@ -27,6 +32,7 @@ export function sendInspection(view: ServerView, webSocket: WebSocket): void {
       }
     },
   });
+
   const { running, end } = view.watchCharts((...step) => inspection.step(...step));
   const pings = setInterval(() => webSocket.ping(), PING_MS);
   webSocket.on("error", () => webSocket.terminate());
@@ -34,21 +40,23 @@ export function sendInspection(view: ServerView, webSocket: WebSocket): void {
     clearInterval(pings);
     end();
   });
+
   for (const { name, state, content } of running) inspection.actor(name, state, content);
 }
 
+/** Serves the page that embeds the inspector. */
 export function inspectorRoute(): HttpRoute {
   return {
     path: "/inspector",
     handle: (request) =>
-      refused(request) ?? {
+      refuseUnlessGet(request) ?? {
         headers: { "content-type": "text/html; charset=utf-8" },
         body: INSPECTOR_PAGE,
       },
   };
 }
 
-/** JSON.stringify throws for these, and an inspection must never harm its server. */
+/** JSON.stringify throws for a bigint, and an inspection must never harm its server. */
 function withoutBigInt(_key: string, value: unknown): unknown {
   return typeof value === "bigint" ? String(value) : value;
 }
@@ -78,7 +86,10 @@ iframe { flex: 1; border: 0; }
 const inspector = document.querySelector("iframe").contentWindow;
 const waiting = [];
 let target = null;
-const pass = (message) => (target === null ? waiting.push(message) : inspector.postMessage(message, target));
+const pass = (message) => {
+  if (target === null) waiting.push(message);
+  else inspector.postMessage(message, target);
+};
 addEventListener("message", ({ source, origin, data }) => {
   if (source !== inspector || data?.type !== "@statelyai.connected") return;
   target = origin;
@@ -86,13 +97,16 @@ addEventListener("message", ({ source, origin, data }) => {
 });
 const others = new URL(location.href).searchParams.get("with")?.split(",") ?? [];
 for (const address of [location.host, ...others]) {
-  const socket = new WebSocket((location.protocol === "https:" ? "wss://" : "ws://") + address + "${INSPECTION_PATH}");
+  const scheme = location.protocol === "https:" ? "wss://" : "ws://";
+  const socket = new WebSocket(scheme + address + "${INSPECTION_PATH}");
   let opened = false;
   socket.onopen = () => (opened = true);
   socket.onmessage = ({ data }) => pass(JSON.parse(data));
   // A page cannot read why a WebSocket was refused, only whether the server answers at all.
   socket.onclose = () => {
-    const tell = (text) => () => (document.getElementById("note").textContent = address + " " + text);
+    const tell = (text) => () => {
+      document.getElementById("note").textContent = address + " " + text;
+    };
     fetch("//" + address + "/commands/ruok", { mode: "no-cors" }).then(
       opened
         ? tell("has closed the connection. Reload this page to see its charts again.")

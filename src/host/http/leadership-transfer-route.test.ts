@@ -83,6 +83,7 @@ test("the answer names the new leader", async () => {
     error: "The leader has not changed: server 2 is unreachable",
     ordered: [2],
   });
+
   /** The transfer is under way from the order until the next step of a chart. */
   const leaders = (elected: number | null): Partial<ServerView> => {
     const views = [transfer({}), transfer({ isUnderWay: true })];
@@ -96,11 +97,13 @@ test("the answer names the new leader", async () => {
       },
     };
   };
+
   expect(await ask({ view: leaders(null) })).toMatchObject({
     status: 500,
     error: expect.stringContaining("has not found a leader"),
   });
   expect(await ask({ view: leaders(2) })).toEqual({ status: 200, error: null, ordered: [2] });
+
   const other = await ask({ view: leaders(3) });
   expect(other).toEqual({
     status: 500,

@@ -1,13 +1,13 @@
 /**
- * `POST /commands/lead?server=N`: makes another server of the ensemble the leader. Only the present
- * leader can do so.
+ * `POST /commands/lead?server=N`: makes another server of the ensemble the leader, and answers when
+ * the election has ended. Only the current leader can do so. Apache ZooKeeper has no such command.
  */
 
 import type { IncomingMessage } from "node:http";
 import { parseServerId, type ServerId } from "../../../spec/vocabulary.ts";
 import type { OperatedServer, ServerView } from "../../server/admin/view.ts";
+import { commandFailure, methodNotAllowed, NOT_SERVING } from "./command-answers.ts";
 import type { HttpAnswer, HttpRoute } from "./http-service.ts";
-import { problem } from "./snapshot-route.ts";
 
 export interface LeadershipTransferRouteOptions {
   readonly path: string;
@@ -16,7 +16,7 @@ export interface LeadershipTransferRouteOptions {
   readonly order: (successor: ServerId) => void;
 }
 
-const no = (status: number, error: string): HttpAnswer => problem(status, error, "lead");
+const failure = (status: number, error: string) => commandFailure("lead", status, error);
 
 export function leadershipTransferRoute({
   path,
@@ -24,49 +24,62 @@ export function leadershipTransferRoute({
   order,
 }: LeadershipTransferRouteOptions): HttpRoute {
   const handle = async (request: IncomingMessage, url: URL): Promise<HttpAnswer> => {
-    if (request.method !== "POST") return { status: 405, headers: { allow: "POST" }, body: "" };
+    if (request.method !== "POST") return methodNotAllowed("POST");
+
     const successor = parseServerId(url.searchParams.get("server") ?? "");
-    if (successor === null) return no(400, "The number of a server is missing: ?server=N");
+    if (successor === null) return failure(400, "The number of a server is missing: ?server=N");
+
     const mode = view.mode();
-    if (mode === null) return no(500, "This ZooKeeper instance is not currently serving requests");
-    if (mode === "standalone") return no(409, "This server belongs to no ensemble");
+    if (mode === null) return failure(500, NOT_SERVING);
+    if (mode === "standalone") return failure(409, "This server belongs to no ensemble");
+
     const leader = view.leaderId();
-    if (leader === successor) return no(409, `Server ${successor} already leads`);
-    if (mode !== "leader") return elsewhere(leader);
-    const present = view.leadershipTransfer();
-    if (present.isUnderWay) {
-      return no(409, `The leadership is just being transferred to server ${present.successor}`);
+    if (leader === successor) return failure(409, `Server ${successor} already leads`);
+    if (mode !== "leader") return referToLeader(leader);
+
+    const other = view.leadershipTransfer();
+    if (other.isUnderWay) {
+      return failure(409, `The leadership is just being transferred to server ${other.successor}`);
     }
+
     order(successor);
-    return outcome(view, successor);
+    return awaitOutcome(view, successor);
   };
+
   // With GET, `lead` is Apache's short name for the command `leader`.
   return { path, method: "POST", handle };
 }
 
-/** A client that knows the other servers' addresses can ask them (`zoetrope lead`). */
-function elsewhere(leader: ServerId | null): HttpAnswer {
-  const error = `Only the leader can do this: ${leader === null ? "there is none" : `server ${leader}`}`;
+/** Names the leader, so that a caller that knows its address (`zoetrope lead`) can ask there. */
+function referToLeader(leader: ServerId | null): HttpAnswer {
+  const who = leader === null ? "there is none" : `server ${leader}`;
+  const error = `Only the leader can do this: ${who}`;
   const body = JSON.stringify({ command: "lead", leader, error }, null, 2);
   return { status: 421, headers: { "content-type": "application/json" }, body };
 }
 
+/** Resolves at the next step of any of the server's statecharts. */
 function nextStep(view: ServerView): Promise<void> {
   return new Promise((resolve) => {
-    const { end } = view.watchCharts(() => resolve(end()));
+    const { end } = view.watchCharts(() => {
+      end();
+      resolve();
+    });
   });
 }
 
-async function outcome(view: ServerView, successor: ServerId): Promise<HttpAnswer> {
+async function awaitOutcome(view: ServerView, successor: ServerId): Promise<HttpAnswer> {
   while (view.leadershipTransfer().isUnderWay) await nextStep(view);
+
   const { refusal, elected: leader } = view.leadershipTransfer();
-  if (refusal !== null) return no(409, `The leader has not changed: ${refusal}`);
+  if (refusal !== null) return failure(409, `The leader has not changed: ${refusal}`);
   if (leader === null) {
-    return no(500, "This server has stepped down and has not found a leader yet");
+    return failure(500, "This server has stepped down and has not found a leader yet");
   }
   if (leader !== successor) {
-    return no(500, `Server ${leader} was elected instead of server ${successor}`);
+    return failure(500, `Server ${leader} was elected instead of server ${successor}`);
   }
+
   const body = JSON.stringify({ command: "lead", leader, error: null }, null, 2);
   return { headers: { "content-type": "application/json" }, body };
 }

@@ -1,4 +1,7 @@
-/** `/metrics` for Prometheus, compatible with Apache's PrometheusMetricsProvider. */
+/**
+ * The route `/metrics` for Prometheus, compatible with Apache's PrometheusMetricsProvider. The
+ * server's own metrics come from src/server/admin; those of the process are measured here.
+ */
 
 import { readdirSync } from "node:fs";
 import { monitorEventLoopDelay, PerformanceObserver, performance } from "node:perf_hooks";
@@ -12,57 +15,70 @@ import type { HttpRoute } from "./http-service.ts";
 const CONTENT_TYPE = "text/plain; version=0.0.4; charset=utf-8";
 
 /**
- * `withProcess`: whether to include memory, CPU and event loop metrics of the process
- * (`metricsProvider.exportJvmInfo`).
+ * @param withProcess whether to include memory, CPU and event loop metrics of the process
+ * (`metricsProvider.exportJvmInfo`)
  */
 export function metricsRoutes({ view }: OperatedServer, withProcess: boolean): HttpRoute[] {
-  let process: (() => Metric[]) | null = null;
+  let readProcessMetrics: (() => Metric[]) | null = null;
   return [
     {
       path: "/metrics",
       handle: () => {
         // Measuring the event loop starts with the first request.
-        process ??= withProcess ? processMetrics() : () => [];
+        readProcessMetrics ??= withProcess ? startProcessMetrics() : () => [];
         return {
           headers: { "content-type": CONTENT_TYPE },
-          body: exposition([...exportedMetrics(view), ...process()]),
+          body: exposition([...exportedMetrics(view), ...readProcessMetrics()]),
         };
       },
     },
   ];
 }
 
-// Memory, CPU and event loop metrics of this process. The names are those used by existing
-// dashboards: the Java client's `process_*` and `jvm_*` (for V8), and the usual `nodejs_*`.
-
 /**
- * Interval of the timer whose delay is measured, in ms. A shorter one would wake an idle server
- * more often than its beats.
+ * The interval of the timer whose delay is measured. A shorter one would wake an idle server more
+ * often than its heartbeats do.
  */
 const RESOLUTION_MS = 100;
-const NANOS = 1e9;
 
-/** Starts measuring; each call of the returned function covers the time since the previous one. */
-function processMetrics(): () => Metric[] {
+const NANOS_PER_SECOND = 1e9;
+const MICROS_PER_SECOND = 1e6;
+
+/** How late the timer was, in seconds, if it fired after this time; 0 without a measurement. */
+function lagSeconds(intervalNanos: number): number {
+  return Math.max(0, intervalNanos / NANOS_PER_SECOND - RESOLUTION_MS / 1000) || 0;
+}
+
+/**
+ * Starts to measure memory, CPU and event loop. The metrics have the names that existing dashboards
+ * use: the Java client's `process_*` and `jvm_*` (for V8), and the usual `nodejs_*`.
+ * @returns a function that reads the metrics; those of the event loop cover the time since its
+ * previous call
+ */
+function startProcessMetrics(): () => Metric[] {
   const delay = monitorEventLoopDelay({ resolution: RESOLUTION_MS });
   delay.enable();
+
+  // Garbage collections are exported as a summary with a count and a sum, but no quantiles.
   const collections = Object.assign(new MinMaxSum(), { quantile: () => Number.NaN });
   new PerformanceObserver((list) => {
     for (const { duration } of list.getEntries()) collections.add(duration / 1000);
   }).observe({ type: "gc" });
+
   let lastUtilization = performance.eventLoopUtilization();
   const startedAtSeconds = performance.timeOrigin / 1000;
+
   return () => {
     const { heapUsed, external, rss } = process.memoryUsage();
     const { user, system } = process.cpuUsage();
     const utilization = performance.eventLoopUtilization();
-    const late = (nanos: number): number => Math.max(0, nanos / NANOS - RESOLUTION_MS / 1000) || 0;
+
     const metrics: Metric[] = [
       gauge("jvm_memory_bytes_used", heapUsed, { area: "heap" }),
       gauge("jvm_memory_bytes_used", external, { area: "nonheap" }),
       gauge("jvm_memory_bytes_max", getHeapStatistics().heap_size_limit, { area: "heap" }),
-      ...getHeapSpaceStatistics().map((it) =>
-        gauge("jvm_memory_pool_bytes_used", it.space_used_size, { pool: it.space_name }),
+      ...getHeapSpaceStatistics().map((space) =>
+        gauge("jvm_memory_pool_bytes_used", space.space_used_size, { pool: space.space_name }),
       ),
       {
         type: "summary",
@@ -72,25 +88,30 @@ function processMetrics(): () => Metric[] {
         quantiles: [],
       },
       gauge("jvm_threads_current", countIn("/proc/self/task")),
-      { type: "counter", name: "process_cpu_seconds_total", value: (user + system) / 1e6 },
+      {
+        type: "counter",
+        name: "process_cpu_seconds_total",
+        value: (user + system) / MICROS_PER_SECOND,
+      },
       gauge("process_resident_memory_bytes", rss),
       gauge("process_start_time_seconds", startedAtSeconds),
       gauge("process_open_fds", countIn("/proc/self/fd")),
-      gauge("nodejs_eventloop_lag_p50_seconds", late(delay.percentile(50))),
-      gauge("nodejs_eventloop_lag_p99_seconds", late(delay.percentile(99))),
-      gauge("nodejs_eventloop_lag_max_seconds", late(delay.max)),
+      gauge("nodejs_eventloop_lag_p50_seconds", lagSeconds(delay.percentile(50))),
+      gauge("nodejs_eventloop_lag_p99_seconds", lagSeconds(delay.percentile(99))),
+      gauge("nodejs_eventloop_lag_max_seconds", lagSeconds(delay.max)),
       gauge(
         "nodejs_eventloop_utilization",
         performance.eventLoopUtilization(utilization, lastUtilization).utilization,
       ),
     ];
+
     delay.reset();
     lastUtilization = utilization;
     return metrics;
   };
 }
 
-/** -1 if the platform does not provide it. */
+/** The number of entries in a directory of /proc; -1 if the platform does not have it. */
 function countIn(directory: string): number {
   try {
     return readdirSync(directory).length;

@@ -45,11 +45,13 @@ test("a tree that arrives while another one is being restored is refused", async
       {} as Caller,
     );
   };
+
   const [first, second] = await Promise.all([restore(), restore()]);
   expect(first.body).toContain('"last_zxid" : 5');
   expect(second).toMatchObject({
     status: 409,
     body: expect.stringContaining("another tree is being restored"),
   });
+
   expect((await restore()).body).toContain('"last_zxid" : 5');
 });

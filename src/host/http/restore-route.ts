@@ -1,6 +1,6 @@
 /**
- * `/commands/restore` of ZooKeeper 3.9 (RestoreCommand): the body is a snapshot, which replaces the
- * server's tree.
+ * `POST /commands/restore` of ZooKeeper 3.9 (RestoreCommand). The body of the request is a
+ * snapshot, which replaces the tree of a standalone server.
  */
 import type { IncomingMessage } from "node:http";
 import type { Zxid } from "../../../spec/vocabulary.ts";
@@ -12,26 +12,30 @@ import { SnapshotParser } from "../../server/persistence/snapshot/snapshot-reade
 import { newestChange } from "../../server/tree/data-tree.ts";
 import { Database } from "../../server/tree/database.ts";
 import { withoutGzip } from "../disk/gzip.ts";
+import { commandFailure, methodNotAllowed, NOT_SERVING } from "./command-answers.ts";
 import type { HttpAnswer, HttpRoute } from "./http-service.ts";
-import { problem } from "./snapshot-route.ts";
 
 export interface RestoreRouteOptions {
   readonly commandUrl: string;
   readonly server: OperatedServer;
   readonly config: ServerConfig;
   /**
-   * `epoch`: as the operator gave it.
-   * @returns the first zxid of the server's new history.
+   * Restarts the server with this tree.
+   * @param epoch the epoch for the new history as the operator wrote it, if there is one
+   * @returns the first zxid of the server's new history
    * @throws EpochError
    */
   readonly replaceTree: (database: Database, epoch: string | null) => Promise<Zxid>;
 }
 
+/** The command's name, and Apache's short form of it. */
 const NAMES = ["restore", "rest"];
 
-/** Shared by the successive servers of this process. */
-let lastMs = Number.NEGATIVE_INFINITY;
-let replacing = false;
+// A restore replaces the server together with its routes, so this state must live outside them.
+let lastRestoreMs = Number.NEGATIVE_INFINITY;
+let isReplacing = false;
+
+const failure = (status: number, error: string) => commandFailure("restore", status, error);
 
 export function restoreRoutes({
   commandUrl,
@@ -39,54 +43,58 @@ export function restoreRoutes({
   config,
   replaceTree,
 }: RestoreRouteOptions): HttpRoute[] {
-  const no = (status: number, error: string): HttpAnswer => problem(status, error, "restore");
   const handle = async (request: IncomingMessage, url: URL): Promise<HttpAnswer> => {
-    if (request.method !== "POST") return { status: 405, headers: { allow: "POST" }, body: "" };
-    if (!config.adminRestoreEnabled) return no(503, "admin.restore.enabled=false");
+    if (request.method !== "POST") return methodNotAllowed("POST");
+    if (!config.adminRestoreEnabled) return failure(503, "admin.restore.enabled=false");
     if (!config.standalone) {
-      return no(
+      return failure(
         409,
         "This server belongs to an ensemble and would receive the others' tree again: " +
           "use zoetrope restore",
       );
     }
-    if (view.mode() === null) {
-      return no(500, "This ZooKeeper instance is not currently serving requests");
-    }
+    if (view.mode() === null) return failure(500, NOT_SERVING);
+
     const nowMs = view.monotonicMs();
-    if (nowMs - lastMs < config.restoreIntervalMs) {
-      return no(429, "Rate limited: see admin.rateLimiterIntervalInMS");
+    if (nowMs - lastRestoreMs < config.restoreIntervalMs) {
+      return failure(429, "Rate limited: see admin.rateLimiterIntervalInMS");
     }
-    lastMs = nowMs;
+    lastRestoreMs = nowMs;
+
     try {
-      const database = await treeIn(request, config);
-      // Two servers would otherwise start in the same directories.
-      if (replacing) return no(409, "Nothing was restored: another tree is being restored");
-      replacing = true;
+      // The whole snapshot is read first, so that a damaged one leaves the server untouched.
+      const database = await readTree(request, config);
+
+      // Two restores at the same time would start two servers in the same directories.
+      if (isReplacing) return failure(409, "Nothing was restored: another tree is being restored");
+      isReplacing = true;
       const zxid = await replaceTree(database, url.searchParams.get("epoch")).finally(() => {
-        replacing = false;
+        isReplacing = false;
       });
+
       const body = `{\n  "last_zxid" : ${zxid},\n  "command" : "restore",\n  "error" : null\n}`;
       return { headers: { "content-type": "application/json" }, body };
     } catch (error) {
       if (!(error instanceof Error)) throw error;
-      return no(
-        error instanceof OperatingError || error instanceof EpochError ? 400 : 500,
-        `Nothing was restored: ${error.message}`,
-      );
+
+      const isBadRequest = error instanceof OperatingError || error instanceof EpochError;
+      return failure(isBadRequest ? 400 : 500, `Nothing was restored: ${error.message}`);
     }
   };
+
   return NAMES.map((name) => ({ path: `${commandUrl}/${name}`, handle, outlivesServer: true }));
 }
 
-/** Reads chunks as they arrive, while the server continues to serve. */
-async function treeIn(request: IncomingMessage, config: ServerConfig): Promise<Database> {
+/** Parses the snapshot as its chunks arrive, while the server continues to serve. */
+async function readTree(request: IncomingMessage, config: ServerConfig): Promise<Database> {
   const database = new Database({
     digest: config.digestEnabled,
     extendedTypes: config.extendedTypesEnabled,
   });
   const parser = new SnapshotParser(database);
   for await (const chunk of withoutGzip(request)) parser.push(chunk);
+
+  // A snapshot is written while txns are applied, so its nodes may be newer than its zxid.
   database.lastProcessedZxid = Math.max(
     parser.end()?.zxid ?? 0,
     newestChange(database.tree),

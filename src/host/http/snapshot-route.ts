@@ -1,14 +1,20 @@
-/** `/commands/snapshot` of ZooKeeper 3.9 (SnapshotCommand): takes a snapshot and sends the file. */
+/**
+ * `GET /commands/snapshot` of ZooKeeper 3.9 (SnapshotCommand): makes the server write a snapshot,
+ * and sends the file. With `?streaming=false`, it answers only with its zxid and size.
+ */
 import { createReadStream, statSync } from "node:fs";
 import { basename, join } from "node:path";
 import { setTimeout as sleep } from "node:timers/promises";
 import { ZERO_ZXID } from "../../../spec/vocabulary.ts";
-import type { OperatedServer } from "../../server/admin/view.ts";
+import type { OperatedServer, ServerView } from "../../server/admin/view.ts";
 import { snapshotName } from "../../server/persistence/file-names.ts";
+import { commandFailure, methodNotAllowed, NOT_SERVING } from "./command-answers.ts";
 import type { HttpAnswer, HttpRoute } from "./http-service.ts";
 
-const POLL_MS = 20;
-const PATIENCE_MS = 600_000;
+const POLL_INTERVAL_MS = 20;
+const SNAPSHOT_TIMEOUT_MS = 600_000;
+
+const failure = (status: number, error: string) => commandFailure("snapshot", status, error);
 
 export interface SnapshotRouteOptions {
   readonly path: string;
@@ -25,45 +31,58 @@ export function snapshotRoute({
   directory,
   order,
 }: SnapshotRouteOptions): HttpRoute {
-  let underWay = false;
-  return {
-    path,
-    handle: async (request, url) => {
-      if (request.method !== "GET") return { status: 405, headers: { allow: "GET" }, body: "" };
-      if (view.mode() === null) {
-        return problem(500, "This ZooKeeper instance is not currently serving requests");
-      }
-      if (!view.config.syncEnabled) {
-        return problem(500, "This observer writes no snapshots (syncEnabled=false)");
-      }
-      if (underWay) return problem(429, "Rate limited: a snapshot is being taken");
-      underWay = true;
-      try {
-        const { snapshotMs, snapshotsFailed } = view.counters;
-        const taken = snapshotMs.count;
-        order();
-        const deadlineMs = view.monotonicMs() + PATIENCE_MS;
-        while (view.counters.snapshotMs.count === taken) {
-          if (view.monotonicMs() > deadlineMs) return problem(500, "No snapshot was taken in time");
-          if (view.counters.snapshotsFailed !== snapshotsFailed) {
-            return problem(500, "The snapshot failed: see the log");
-          }
-          await sleep(POLL_MS);
-        }
-        const zxid = view.host.lastSnapshot()?.zxid ?? ZERO_ZXID;
-        return file(
-          zxid,
-          join(directory, snapshotName(zxid, view.config.snapshotCompression)),
-          url.searchParams.get("streaming") !== "false",
-        );
-      } finally {
-        underWay = false;
-      }
-    },
+  let isUnderWay = false;
+
+  const handle: HttpRoute["handle"] = async (request, url) => {
+    if (request.method !== "GET") return methodNotAllowed("GET");
+    if (view.mode() === null) return failure(500, NOT_SERVING);
+    if (!view.config.syncEnabled) {
+      return failure(500, "This observer writes no snapshots (syncEnabled=false)");
+    }
+    if (isUnderWay) return failure(429, "Rate limited: a snapshot is being taken");
+
+    isUnderWay = true;
+    try {
+      const error = await takeSnapshot(view, order);
+      if (error !== null) return failure(500, error);
+
+      const zxid = view.host.lastSnapshot()?.zxid ?? ZERO_ZXID;
+      const file = join(directory, snapshotName(zxid, view.config.snapshotCompression));
+      return snapshotAnswer(zxid, file, {
+        streaming: url.searchParams.get("streaming") !== "false",
+      });
+    } finally {
+      isUnderWay = false;
+    }
   };
+
+  return { path, handle };
 }
 
-function file(zxid: number, path: string, streaming: boolean): HttpAnswer {
+/**
+ * Orders a snapshot, and waits until the server's counters show that one has ended.
+ * @returns why there is no new snapshot; null if there is one
+ */
+async function takeSnapshot(view: ServerView, order: () => void): Promise<string | null> {
+  const completedBefore = view.counters.snapshotMs.count;
+  const failedBefore = view.counters.snapshotsFailed;
+  order();
+
+  const deadlineMs = view.monotonicMs() + SNAPSHOT_TIMEOUT_MS;
+  while (view.counters.snapshotMs.count === completedBefore) {
+    if (view.monotonicMs() > deadlineMs) return "No snapshot was taken in time";
+    if (view.counters.snapshotsFailed !== failedBefore) return "The snapshot failed: see the log";
+    await sleep(POLL_INTERVAL_MS);
+  }
+
+  return null;
+}
+
+function snapshotAnswer(
+  zxid: number,
+  path: string,
+  { streaming }: { streaming: boolean },
+): HttpAnswer {
   const { size } = statSync(path);
   const headers = { last_zxid: `0x${zxid.toString(16)}`, snapshot_size: String(size) };
   if (!streaming) {
@@ -72,15 +91,11 @@ function file(zxid: number, path: string, streaming: boolean): HttpAnswer {
       body: '{\n  "command" : "snapshot",\n  "error" : null\n}',
     };
   }
-  const type = {
+
+  const download = {
     "content-type": "application/octet-stream",
     "content-length": String(size),
     "content-disposition": `attachment; filename="${basename(path)}"`,
   };
-  return { headers: { ...headers, ...type }, body: createReadStream(path) };
-}
-
-export function problem(status: number, error: string, command = "snapshot"): HttpAnswer {
-  const body = `{\n  "command" : "${command}",\n  "error" : ${JSON.stringify(error)}\n}`;
-  return { status, headers: { "content-type": "application/json" }, body };
+  return { headers: { ...headers, ...download }, body: createReadStream(path) };
 }

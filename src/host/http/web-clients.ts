@@ -1,7 +1,8 @@
 /**
- * WebSockets for pages: ZooKeeper's client protocol for the live page (src/web/live), which is a
- * normal client with the address of the browser, so that the usual ACLs apply; and the inspection
- * of charts.
+ * The two WebSockets of the AdminServer. `/client` carries ZooKeeper's client protocol for the live
+ * page (src/web/live): the browser becomes a normal client with its own address, so the usual ACLs
+ * apply. `/inspection` sends the steps of the server's statecharts (inspector.ts). The setting
+ * `zoetrope.adminClients` decides which browsers may use them.
  */
 import type { IncomingMessage } from "node:http";
 import type { Socket } from "node:net";
@@ -18,7 +19,8 @@ export const INSPECTION_PATH = "/inspection";
 const MAX_MESSAGE_BYTES = 2 ** 20;
 
 /**
- * A proxy need not add any of these, which is why `zoetrope.adminClients=local` is not the default.
+ * Headers that reveal a proxy, behind which a remote browser would look like a local one. A proxy
+ * need not add any of them, which is why `zoetrope.adminClients=local` is not the default.
  */
 const PROXY_HEADER = /^(forwarded|via|x-forwarded-.*|x-real-ip|x-envoy-.*)$/;
 
@@ -31,10 +33,16 @@ export interface WebClientsOptions {
   readonly inspect: (webSocket: WebSocket) => void;
 }
 
+/** Returns the handler for requests to open one of the two WebSockets. */
 export function webClients({ config, site, join, inspect }: WebClientsOptions): Upgrade {
   return async (request, socket, carrier) => {
     const refusal = refusalOf(request, carrier, config, site);
-    if (refusal !== null) return refuse(socket, refusal);
+    if (refusal !== null) {
+      refuse(socket, refusal);
+      return;
+    }
+
+    // The library is loaded only now, since most servers never need it.
     const { WebSocketServer, createWebSocketStream } = await import("ws");
     const sockets = new WebSocketServer({
       noServer: true,
@@ -63,12 +71,13 @@ export function refusalOf(
   }
   if (config.adminClients === "none") return "zoetrope.adminClients=none: no clients here";
   if (headers.origin === undefined) return "Only for pages, and the Origin header is missing";
+
   const refusal = foreignPage(headers, site) ?? missingTls(carrier, config);
   if (refusal !== null || config.adminClients === "all") return refusal;
-  const proxied = Object.keys(headers).some((name) => PROXY_HEADER.test(name));
-  if (!proxied && isLoopback(carrier.remoteAddress ?? "") && isLoopback(nameIn(headers.host))) {
-    return null;
-  }
+
+  const isProxied = Object.keys(headers).some((name) => PROXY_HEADER.test(name));
+  const isLocal = isLoopback(carrier.remoteAddress ?? "") && isLoopback(nameIn(headers.host));
+  if (isLocal && !isProxied) return null;
   return (
     "Only browsers on the server's own machine may be clients, " +
     "at localhost (zoetrope.adminClients=local)"
