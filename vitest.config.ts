@@ -80,6 +80,7 @@ export default defineConfig({
       { find: /^zoetrope$/, replacement: inCheckout("src/client/index.ts") },
       { find: /^zoetrope\/recipes$/, replacement: inCheckout("src/client/recipes/index.ts") },
       { find: /^zoetrope\/compat\/(.*)$/, replacement: inCheckout("src/client/compat/$1.ts") },
+      { find: /^zoetrope\/server$/, replacement: inCheckout("src/host/start-server.ts") },
       { find: /^zoetrope\/testing$/, replacement: inCheckout("src/testing/index.ts") },
     ],
   },

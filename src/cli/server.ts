@@ -1,8 +1,8 @@
 /** `zoetrope server [-Dzookeeper.KEY=VALUE …] CONFIG`: runs one server in this process. */
 import { jvmFlagsFor } from "../host/config/jvm-flags.ts";
-import { startFailure } from "../host/config/load-config.ts";
+import { loadConfig, startFailure } from "../host/config/load-config.ts";
 import { processReportLog } from "../host/logging/logger.ts";
-import { startServer } from "../host/start-server.ts";
+import { runServer } from "../host/server-host.ts";
 import { commandLine, runnable } from "./command-line.ts";
 
 const command = commandLine(
@@ -30,7 +30,7 @@ async function serve(file: string, flags: readonly string[]): Promise<number> {
     const { properties, warnings } = jvmFlagsFor(file, flags);
     for (const message of warnings) logger({ level: "warn", message });
 
-    const server = await startServer(file, logger, properties);
+    const server = await runServer(loadConfig(file, properties), logger);
 
     const stop = (reason: string): void => {
       logger({ level: "info", message: "the server stops", data: { reason } });

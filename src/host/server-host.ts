@@ -1,7 +1,11 @@
 /**
- * Runs one server in this process: collects inputs during a turn of the event loop, passes each to
- * the server, and performs the effects in order. This is the only place where a server is connected
- * to the clock, the network and the disk.
+ * Runs one server in this process. `Server` is deterministic and does no I/O: it takes inputs
+ * (received bytes, a finished write, a timer) and returns effects as data (write to a socket, set a
+ * timer). The host here connects it to the clock, the network and the disk.
+ *
+ * The host works in turns, which are usually those of the event loop. It passes each input to the
+ * server at once, collects the effects, and performs them in order at the end of the turn. So the
+ * replies of one turn share a write to their socket, and its txns share an fsync.
  */
 
 import { performance } from "node:perf_hooks";
@@ -10,12 +14,13 @@ import type { Cryptography } from "../common/io/cryptography.ts";
 import type { Environment, Logger } from "../common/io/environment.ts";
 import type { Effect, Effects, Input } from "../common/io/inputs-and-effects.ts";
 import { PRODUCT_VERSION } from "../common/version.ts";
-import type { ServerConfig } from "../server/config/config.ts";
+import type { ParsedConfig, ServerConfig } from "../server/config/config.ts";
 import { firstZxidAfter } from "../server/persistence/new-history.ts";
 import type { LostLog } from "../server/persistence/storage-facts.ts";
 import { Server } from "../server/server.ts";
 import type { Database } from "../server/tree/database.ts";
 import { watchKeytab } from "./config/keytab-watch.ts";
+import { prepareDirectories, recordServerId } from "./config/load-config.ts";
 import { MembershipFiles } from "./config/membership-files.ts";
 import { lockDirectories } from "./disk/directory-lock.ts";
 import { claimDirectories } from "./disk/directory-marks.ts";
@@ -33,15 +38,23 @@ import { transportsFor } from "./transports.ts";
 export interface RunningServer {
   /** Starts a clean shutdown; `ended` resolves when it is complete. */
   stop(): void;
-  /** Exit code: 0 after `stop`. */
+  /**
+   * Resolves with an exit code when the server has closed its ports and files: 0 after `stop`, 1 if
+   * a port or the disk failed, and 2 after an internal error. It never rejects.
+   */
   readonly ended: Promise<number>;
 }
 
 /**
- * Maximum number of inputs collected per turn. With many thousands of readable sockets, more would
- * fill V8's young generation and survive it.
+ * A turn ends early after this many inputs. With many thousands of readable sockets, the objects of
+ * a longer turn would fill V8's young generation and survive its collection.
  */
 const MAX_INPUTS_OF_TURN = 1024;
+
+const INTERNAL_ERROR_EXIT_CODE = 2;
+
+/** How many of the last steps of the statecharts are logged with an internal error. */
+const STEPS_IN_CRASH_LOG = 10;
 
 const environment: Environment = {
   monotonicMs: () => performance.now(),
@@ -50,10 +63,11 @@ const environment: Environment = {
 };
 
 /**
- * Loaded when the first client logs in, because loading it takes half as long as loading all
- * charts.
+ * Node's crypto module is loaded at its first use, because that takes half as long as loading all
+ * statecharts, and many servers never need it.
  */
 const crypto = () => process.getBuiltinModule("node:crypto");
+
 const cryptography: Cryptography = {
   hash: (algorithm, bytes) => crypto().createHash(algorithm).update(bytes).digest(),
   hmac: (algorithm, key, bytes) => crypto().createHmac(algorithm, key).update(bytes).digest(),
@@ -68,118 +82,188 @@ const cryptography: Cryptography = {
 };
 
 /**
- * Locks the data directories and starts a server with them.
- * @throws StartError if another server uses them, or they do not belong together
+ * Logs the warnings about the settings, prepares and locks the data directories, and starts a
+ * server with them.
+ * @throws StartError if a directory or file cannot be used, for example because another server has
+ * locked it
  */
-export async function runServer(config: ServerConfig, logger: Logger): Promise<RunningServer> {
-  const release = await lockDirectories([config.dataDir, config.dataLogDir], {
-    purpose: config.file,
+export async function runServer(
+  { config, warnings }: ParsedConfig,
+  logger: Logger,
+): Promise<RunningServer> {
+  for (const message of warnings) logger({ level: "warn", message });
+  prepareDirectories(config);
+
+  const unlock = await lockDirectories([config.dataDir, config.dataLogDir], {
+    purpose: config.source,
     warn: (message) => logger({ level: "warn", message }),
   });
-  const dirs = diskDirs(config.dataDir, config.dataLogDir);
-  const lostLog = await claimDirectories(dirs, logger, { isMember: !config.standalone }).catch(
-    (error: unknown) => {
-      release();
-      throw error;
-    },
-  );
+
+  let audit: AuditLog | null = null;
+  const release = (): void => {
+    audit?.close();
+    unlock();
+  };
+
+  try {
+    const dirs = diskDirs(config.dataDir, config.dataLogDir);
+    const lostLog = await claimDirectories(dirs, logger, { isMember: !config.standalone });
+    await recordServerId(config);
+    logStart(config, logger);
+
+    if (config.auditEnabled) audit = openAuditLog(config, logger);
+    const supervisor = new Supervisor({ config, logger, audit }, lostLog);
+    return { stop: () => supervisor.stop(), ended: supervisor.ended.finally(release) };
+  } catch (error) {
+    // The program may go on, and try again with the same directories.
+    release();
+    throw error;
+  }
+}
+
+function logStart(config: ServerConfig, logger: Logger): void {
   const voters = config.servers.filter(({ kind }) => kind === "participant").map(({ id }) => id);
-  const data = { server: config.serverId, voters, config: config.file, pid: process.pid };
+  const data = { server: config.serverId, voters, config: config.source, pid: process.pid };
   logger({ level: "info", message: `Zoetrope ${PRODUCT_VERSION} starts`, data });
+
   if (config.sessionSecret === null) {
     const message =
       "Without zoetrope.sessionSecretFile, any client can take over any session, " +
       "as in Apache ZooKeeper.";
     logger({ level: "info", message });
   }
-  let end: (code: number) => void = () => {};
-  const ended = new Promise<number>((resolve) => {
-    end = resolve;
-  }).finally(release);
-  // It outlasts a restore, which replaces the host.
-  const audit = config.auditEnabled ? openAuditLog(config, logger) : null;
-  let host = new ServerHost(config, logger, audit, lostLog);
-  let replacing = false;
-  /** The beginning of the last restored history, which the server may not have loaded yet. */
-  let restored = 0;
-  let stopping = false;
-  const run = (): void => {
-    host.replaceTree = async (database, epoch) => {
-      const zxid = firstZxidAfter(
-        Math.max(host.lastZxid, restored, database.lastProcessedZxid) as Zxid,
-        epoch,
-      );
-      replacing = true;
-      host.input({ type: "STOP" });
-      try {
-        const code = await host.ended;
-        if (code !== 0) throw new Error(`the server ended with ${code}`);
-        await replaceTree(config, database, zxid, environment);
-        restored = zxid;
-        return zxid;
-      } finally {
-        replacing = false;
-        host = new ServerHost(config, logger, audit);
-        run();
-      }
-    };
-    void host.ended.then((code) => {
-      if (replacing) return;
-      audit?.close();
-      end(code);
-    });
-    host.start();
-    if (stopping) host.input({ type: "STOP" });
-  };
-  run();
-  const stop = (): void => {
-    stopping = true;
-    host.input({ type: "STOP" });
-  };
-  return { stop, ended };
 }
 
-class ServerHost {
+/** What the successive hosts of one running server share. */
+interface HostOptions {
+  readonly config: ServerConfig;
+  readonly logger: Logger;
+  readonly audit: AuditLog | null;
+}
+
+/** Replaces the server's data by this tree, and returns the first zxid of the new history. */
+type ReplaceTree = (database: Database, epoch: string | null) => Promise<Zxid>;
+
+/**
+ * Keeps one host running. Only the command `restore` makes more than one necessary: it stops the
+ * server, replaces its files, and starts a new server on them.
+ */
+class Supervisor {
+  /** Resolves with the exit code of the last host. */
   readonly ended: Promise<number>;
+
+  readonly #options: HostOptions;
+  #resolveEnded: (code: number) => void = () => {};
+  #host: ServerHost;
+  #isRestoring = false;
+  #isStopping = false;
+
+  /** The first zxid of the last restored history, which the server may not have loaded yet. */
+  #restoredZxid = 0;
+
+  constructor(options: HostOptions, lostLog: LostLog | undefined) {
+    this.#options = options;
+    this.ended = new Promise((resolve) => {
+      this.#resolveEnded = resolve;
+    });
+    this.#host = new ServerHost(options, lostLog);
+    this.#startHost();
+  }
+
+  stop(): void {
+    this.#isStopping = true;
+    this.#host.input({ type: "STOP" });
+  }
+
+  #startHost(): void {
+    void this.#host.ended.then((code) => {
+      if (!this.#isRestoring) this.#resolveEnded(code);
+    });
+    this.#host.start(this.#restore);
+
+    // `stop` may have been called during a restore, when no server was running.
+    if (this.#isStopping) this.#host.input({ type: "STOP" });
+  }
+
+  readonly #restore: ReplaceTree = async (database, epoch) => {
+    // A client refuses a server whose zxid is lower than one that it has seen, so the new history
+    // begins above all earlier ones.
+    const highest = Math.max(this.#host.lastZxid, this.#restoredZxid, database.lastProcessedZxid);
+    const zxid = firstZxidAfter(highest as Zxid, epoch);
+
+    this.#isRestoring = true;
+    this.#host.input({ type: "STOP" });
+    try {
+      const code = await this.#host.ended;
+      if (code !== 0) throw new Error(`the server ended with ${code}`);
+
+      await replaceTree(this.#options.config, database, zxid, environment);
+      this.#restoredZxid = zxid;
+      return zxid;
+    } finally {
+      // A server runs again even if the restore has failed.
+      this.#isRestoring = false;
+      this.#host = new ServerHost(this.#options);
+      this.#startHost();
+    }
+  };
+}
+
+/** One `Server` with its sockets, files and timers, from its start to its exit. */
+class ServerHost {
+  /** Resolves with the exit code when the server has stopped, and all its writes have ended. */
+  readonly ended: Promise<number>;
+
   readonly #server: Server;
   readonly #sockets: Sockets;
   readonly #disk: NodeDisk;
+  readonly #membershipFiles: MembershipFiles;
   readonly #logger: Logger;
   readonly #trace: LineFile | null;
   readonly #audit: AuditLog | null;
-  /** Functions that clear the running timers. */
-  readonly #timers = new Map<string, () => void>();
-  readonly #end: (code: number) => void;
-  /** Ends this server and starts another on the same files, with this tree. */
-  replaceTree: (database: Database, epoch: string | null) => Promise<Zxid> = () =>
-    Promise.reject(new Error("not started"));
-  /** Functions that end what runs beside the server. */
-  #closers: (() => void)[] = [];
-  #effects: Effects = [];
-  /** Whether the server is in a step; inputs that effects cause directly must wait for its end. */
-  #stepping = false;
-  #waiting: Input[] = [];
-  #turnEndDue = false;
-  #inputsOfTurn = 0;
-  /**
-   * Whether effects are being performed. An input caused directly by an effect does not end the
-   * turn; its own effects are performed after the present ones.
-   */
-  #performing = false;
-  #exited = false;
+  #resolveEnded: (code: number) => void = () => {};
 
-  constructor(config: ServerConfig, logger: Logger, audit: AuditLog | null, lostLog?: LostLog) {
+  /** For each running timer, the function that clears it. */
+  readonly #timers = new Map<string, () => void>();
+
+  /** Functions that stop what runs beside the server, such as its HTTP ports. */
+  #closers: (() => void)[] = [];
+
+  /** The effects of this turn, which have not been performed yet. */
+  #effects: Effects = [];
+
+  /** Whether the server is processing an input. It is not reentrant. */
+  #isStepping = false;
+
+  /** Inputs that arrived while the server was processing another one. */
+  #waitingInputs: Input[] = [];
+
+  #isTurnEndDue = false;
+  #inputsOfTurn = 0;
+
+  /**
+   * Whether effects are being performed. An input that one of them causes must not end the turn
+   * early, or its own effects would overtake those that are still to be performed.
+   */
+  #isPerforming = false;
+
+  #hasExited = false;
+
+  /** @param lostLog set if the start has found that the directory of the log was lost */
+  constructor({ config, logger, audit }: HostOptions, lostLog?: LostLog) {
     this.#logger = logger;
-    let end: (code: number) => void = () => {};
+    this.#audit = audit;
     this.ended = new Promise((resolve) => {
-      end = resolve;
+      this.#resolveEnded = resolve;
     });
-    this.#end = end;
+
     const trace =
       config.traceFile === null ? null : new LineFile(config.traceFile, "trace", logger);
-    this.#audit = audit;
     this.#trace = trace;
+
     const files = new MembershipFiles(config, logger);
+    this.#membershipFiles = files;
+
     this.#server = new Server({
       config,
       environment,
@@ -191,6 +275,7 @@ class ServerHost {
       membershipChanged: (configuration) => files.keep(configuration),
       ...(trace === null ? {} : { traced: (line) => trace.add(line) }),
     });
+
     this.#sockets = new Sockets({
       deliver: this.input,
       logger,
@@ -205,6 +290,7 @@ class ServerHost {
       peerHosts: () => this.#server.view.members().map(({ host }) => host),
       bindRetries: config.electionPortBindRetry,
     });
+
     this.#disk = new NodeDisk(diskDirs(config.dataDir, config.dataLogDir), this.input);
   }
 
@@ -212,76 +298,90 @@ class ServerHost {
     return this.#server.database.lastProcessedZxid;
   }
 
-  start(): void {
+  /** Opens the HTTP ports, and lets the server begin to recover its data. */
+  start(restore: ReplaceTree): void {
     const { config } = this.#server;
     const closeHttpServices = openHttpServices(this.#server, config, this.#logger, {
       orderSnapshot: () => this.input({ type: "SNAPSHOT_ORDERED" }),
       transferLeadership: (successor) => this.input({ type: "TRANSFER_ORDERED", successor }),
-      replaceTree: (database, epoch) => this.replaceTree(database, epoch),
+      replaceTree: restore,
       join: (stream, carrier) => this.#sockets.join(stream, carrier),
       audit: (event) => {
         this.#audit?.add(event);
         this.#audit?.flush();
       },
     });
+
     this.#closers = [closeHttpServices, warnWhileNotServing(this.#server.view, this.#logger)];
     if (config.kerberos !== null) {
       this.#closers.push(watchKeytab(config.kerberos.keytab, this.#logger));
     }
+
     this.input({ type: "STARTED" });
   }
 
+  /** Passes an input to the server, and makes sure that the turn will end. */
   readonly input = (input: Input): void => {
-    if (this.#exited) return;
-    if (this.#stepping) {
-      this.#waiting.push(input);
+    if (this.#hasExited) return;
+    if (this.#isStepping) {
+      this.#waitingInputs.push(input);
       return;
     }
-    this.#stepping = true;
+
+    this.#isStepping = true;
     try {
       this.#server.step(input, this.#effects);
-      for (let i = 0; i < this.#waiting.length; i++) {
-        this.#server.step(this.#waiting[i] as Input, this.#effects);
+      for (let i = 0; i < this.#waitingInputs.length; i++) {
+        this.#server.step(this.#waitingInputs[i] as Input, this.#effects);
       }
-      this.#waiting.length = 0;
+      this.#waitingInputs.length = 0;
     } catch (error) {
       this.#crash(error);
       return;
     } finally {
-      this.#stepping = false;
+      this.#isStepping = false;
     }
-    if (++this.#inputsOfTurn >= MAX_INPUTS_OF_TURN && !this.#performing) {
-      this.#turnEndDue = true;
+
+    this.#inputsOfTurn++;
+    if (this.#inputsOfTurn >= MAX_INPUTS_OF_TURN && !this.#isPerforming) {
+      this.#isTurnEndDue = true;
       this.#endTurn();
-    } else if (!this.#turnEndDue) {
-      this.#turnEndDue = true;
+    } else if (!this.#isTurnEndDue) {
+      this.#isTurnEndDue = true;
       // Runs after the poll phase, when every socket that was readable in this turn has been read.
       setImmediate(this.#endTurn);
     }
   };
 
+  /** Lets the server flush its buffers, and performs all effects of the turn. */
   readonly #endTurn = (): void => {
-    if (!this.#turnEndDue || this.#exited) return;
-    this.#turnEndDue = false;
+    if (!this.#isTurnEndDue || this.#hasExited) return;
+    this.#isTurnEndDue = false;
     this.#inputsOfTurn = 0;
-    this.#stepping = true;
+
+    this.#isStepping = true;
     try {
       this.#server.step({ type: "TURN_ENDED" }, this.#effects);
     } catch (error) {
       this.#crash(error);
       return;
     } finally {
-      this.#stepping = false;
+      this.#isStepping = false;
     }
+
     this.#trace?.flush();
     this.#audit?.flush();
+
     const effects = this.#effects;
     this.#effects = [];
-    this.#performing = true;
-    // Inputs may follow the server's end in the same turn. A port that they opened would keep the
-    // process alive.
-    for (const effect of effects) if (!this.#exited) this.#perform(effect);
-    this.#performing = false;
+    this.#isPerforming = true;
+    for (const effect of effects) {
+      // Effects may follow the server's exit in the same turn. A port that they opened would keep
+      // the process alive.
+      if (this.#hasExited) break;
+      this.#perform(effect);
+    }
+    this.#isPerforming = false;
   };
 
   #perform(effect: Effect): void {
@@ -319,15 +419,19 @@ class ServerHost {
 
   #setTimer(id: string, delayMs: number): void {
     this.#clearTimer(id);
+
     const fire = (): void => {
       this.#timers.delete(id);
-      // The timer was cleared or set again in this turn, but this effect has not been performed
-      // yet.
+
+      // Do not fire if the server has cleared or reset this timer in the current turn: that effect
+      // has not been performed yet.
       if (this.#effects.some((effect) => "id" in effect && effect.id === id)) return;
       this.input({ type: "TIMER", id });
     };
+
     if (delayMs === 0) {
-      // Work divided into slices continues as soon as every socket has been read.
+      // The server divides long work into slices with such timers. The next slice runs as soon as
+      // every socket has been read.
       const immediate = setImmediate(fire);
       this.#timers.set(id, () => clearImmediate(immediate));
     } else {
@@ -342,36 +446,39 @@ class ServerHost {
   }
 
   /**
-   * A violated assertion: stops at once and recovers from the log, which is safer than serving from
-   * an unknown state.
+   * Handles an exception of the server, such as a violated assertion, by stopping at once. A
+   * restart recovers from the log, which is safer than serving from an unknown state.
    */
   #crash(error: unknown): void {
     this.#trace?.flush();
     const stack = error instanceof Error ? (error.stack ?? error.message) : String(error);
     const lastSteps = this.#server.trace
       .steps()
-      .slice(-10)
+      .slice(-STEPS_IN_CRASH_LOG)
       .map((line) => `${line.chart}: ${line.from} --${line.event}--> ${line.to}`);
+
     this.#logger({
       level: "error",
       message: "the server stops on an internal error",
       data: { error: stack, lastSteps },
     });
-    this.#exit(2);
+    this.#exit(INTERNAL_ERROR_EXIT_CODE);
   }
 
   #exit(code: number): void {
-    if (this.#exited) return;
-    this.#exited = true;
+    if (this.#hasExited) return;
+    this.#hasExited = true;
+
     for (const clear of this.#timers.values()) clear();
     this.#timers.clear();
     this.#sockets.closeAll();
     for (const close of this.#closers) close();
     this.#trace?.close();
     this.#audit?.flush();
+
     // A write that is still under way must not land in the files of the next server, or of a
-    // restore.
-    const end = (): void => this.#end(code);
-    this.#disk.close().then(end, end);
+    // restore. And the next server must find the last reconfig.
+    const writes = [this.#disk.close(), this.#membershipFiles.settled()];
+    void Promise.allSettled(writes).then(() => this.#resolveEnded(code));
   }
 }

@@ -1,9 +1,10 @@
-/**
- * A file, directory or port of the configuration cannot be used; the message is a sentence for the
- * operator.
- */
+/** The error with which a server refuses to start, and plain words for Node's file errors. */
+
+/** A file or directory cannot be used. The message is a sentence for the operator. */
 export class StartError extends Error {
   override readonly name = "StartError";
+
+  /** The kind of problem: a code of Node.js such as `EACCES`, or one like `BAD_CERTIFICATES`. */
   readonly code: string;
 
   constructor(code: string, message: string, options?: ErrorOptions) {
@@ -12,10 +13,12 @@ export class StartError extends Error {
   }
 }
 
+/** The code of a system error, such as `ENOENT`; "UNKNOWN" for other errors. */
 export function codeOf(error: unknown): string {
   return (error as NodeJS.ErrnoException).code ?? "UNKNOWN";
 }
 
+/** Why a file operation failed, as the end of a sentence that has already named the file. */
 export function reason(error: unknown): string {
   return REASONS[codeOf(error)] ?? (error as Error).message;
 }

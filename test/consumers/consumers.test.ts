@@ -134,15 +134,17 @@ test("Jest runs the guide's test, also with fake timers, and starts a server", {
   );
   const [port] = await freePorts(1);
   write("guide.test.ts", example("@jest/globals"));
-  write(
-    "zoo.cfg",
-    `dataDir=${join(place, "data")}\nclientPort=${port}\nclientPortAddress=127.0.0.1\n` +
-      "admin.enableServer=false\n",
-  );
+  const settings = {
+    dataDir: join(place, "data"),
+    clientPort: port,
+    clientPortAddress: "127.0.0.1",
+    "admin.enableServer": false,
+  };
   write(
     "server.test.js",
     `test("a server", async () => {
-       const server = await require("zoetrope/server").startServer("zoo.cfg");
+       const settings = ${JSON.stringify(settings)};
+       const server = await require("zoetrope/server").startServer({ settings });
        const zk = require("zoetrope").connect("127.0.0.1:${port}");
        await zk.connected();
        await zk.set("/a", new TextEncoder().encode("bytes"));

@@ -166,7 +166,7 @@ test("the types are valid in strict TypeScript", async () => {
     join(project, "user.mts"),
     `import { connect, NoNode, type Stat } from "zoetrope";
      import { acquireLock } from "zoetrope/recipes";
-     import { startServer } from "zoetrope/server";
+     import { type RunningServer, type ServerSettings, startServer } from "zoetrope/server";
      import { TestEnsemble } from "zoetrope/testing";
      const zk = connect("127.0.0.1:2181");
      const stat: Stat | null = await zk.exists("/a");
@@ -174,7 +174,11 @@ test("the types are valid in strict TypeScript", async () => {
      const fence: number = lease.fence;
      await using ensemble = await TestEnsemble.start({ servers: 3 });
      await ensemble.advance("30 s");
-     export const known = [stat?.version, fence, NoNode.name, (await startServer("zoo.cfg")).ended];
+     const settings: ServerSettings = { dataDir: "data", clientPort: 2181, snapCount: 1000 };
+     const server: RunningServer = await startServer({ settings });
+     export const known = [stat?.version, fence, NoNode.name, server.ended];
+     // @ts-expect-error: there is no such setting
+     await startServer({ settings: { dataDir: "data", snapCuont: 1000 } });
      // @ts-expect-error: there is no such operation
      zk.dance();`,
   );

@@ -2,7 +2,7 @@
  * Pages about an ensemble in a real browser: the messages between its servers, and its charts in
  * Stately's inspector.
  */
-import { mkdirSync, mkdtempSync, rmSync, writeFileSync } from "node:fs";
+import { mkdtempSync, rmSync } from "node:fs";
 import { tmpdir } from "node:os";
 import { join } from "node:path";
 import { execa } from "execa";
@@ -10,7 +10,7 @@ import { type Browser, chromium } from "playwright-core";
 import { afterAll, beforeAll, describe, expect, test } from "vitest";
 import { freePorts } from "../../linearizability/cluster/ports.ts";
 import { connect } from "../../src/client/index.ts";
-import { startServer } from "../../src/host/start-server.ts";
+import { type RunningServer, startServer } from "../../src/host/start-server.ts";
 
 const executablePath = (await execa("which", ["chromium"], { reject: false })).stdout;
 const IDS = [1, 2, 3];
@@ -32,7 +32,7 @@ parent.postMessage({ type: "@statelyai.connected" }, "*");
 
 describe.skipIf(executablePath === "")("an ensemble's pages (need chromium)", () => {
   const folder = mkdtempSync(join(tmpdir(), "zoetrope-live-"));
-  let servers: Awaited<ReturnType<typeof startServer>>[] = [];
+  let servers: RunningServer[] = [];
   let browser: Browser;
   let admin: readonly string[] = [];
   let clients = "";
@@ -43,27 +43,27 @@ describe.skipIf(executablePath === "")("an ensemble's pages (need chromium)", ()
       ports.slice((id - 1) * PORTS_EACH, id * PORTS_EACH);
     admin = IDS.map((id) => `127.0.0.1:${portsOf(id)[1]}`);
     clients = IDS.map((id) => `127.0.0.1:${portsOf(id)[0]}`).join(",");
+    const members = Object.fromEntries(
+      IDS.map((id) => [`server.${id}`, `127.0.0.1:${portsOf(id)[2]}:${portsOf(id)[3]}`]),
+    );
     servers = await Promise.all(
-      IDS.map((id) => {
-        const data = join(folder, `data${id}`);
-        mkdirSync(data);
-        writeFileSync(join(data, "myid"), `${id}\n`);
-        const [clientPort, adminPort] = portsOf(id);
-        const settings = [
-          `dataDir=${data}`,
-          `clientPort=${clientPort}`,
-          "clientPortAddress=127.0.0.1",
-          `admin.serverPort=${adminPort}`,
-          "admin.serverAddress=127.0.0.1",
-          "zoetrope.adminClients=local",
-          `zoetrope.adminOrigins=http://${admin[0]}`,
-          "initLimit=10",
-          "syncLimit=5",
-          ...IDS.map((each) => `server.${each}=127.0.0.1:${portsOf(each)[2]}:${portsOf(each)[3]}`),
-        ];
-        const file = join(folder, `${id}.cfg`);
-        writeFileSync(file, settings.join("\n"));
-        return startServer(file);
+      IDS.map((serverId) => {
+        const [clientPort, adminPort] = portsOf(serverId);
+        return startServer({
+          serverId,
+          settings: {
+            dataDir: join(folder, `data${serverId}`),
+            clientPort,
+            clientPortAddress: "127.0.0.1",
+            "admin.serverPort": adminPort,
+            "admin.serverAddress": "127.0.0.1",
+            "zoetrope.adminClients": "local",
+            "zoetrope.adminOrigins": `http://${admin[0]}`,
+            initLimit: 10,
+            syncLimit: 5,
+            ...members,
+          },
+        });
       }),
     );
     browser = await chromium.launch({

@@ -1,5 +1,5 @@
 /** The live page in a real browser, served by a running server's AdminServer. */
-import { mkdirSync, mkdtempSync, rmSync, writeFileSync } from "node:fs";
+import { mkdtempSync, rmSync } from "node:fs";
 import { createConnection } from "node:net";
 import { tmpdir } from "node:os";
 import { join } from "node:path";
@@ -16,18 +16,16 @@ describe.skipIf(executablePath === "")("the live page (needs chromium)", () => {
   test("shows who leads, the chart's state, clients and data, and can change data", async () => {
     const folder = mkdtempSync(join(tmpdir(), "zoetrope-live-"));
     const [clientPort, adminPort] = (await freePorts(2)) as [number, number];
-    const config = join(folder, "zoo.cfg");
-    mkdirSync(join(folder, "data"));
-    const settings = [
-      `dataDir=${join(folder, "data")}`,
-      `clientPort=${clientPort}`,
-      "clientPortAddress=127.0.0.1",
-      `admin.serverPort=${adminPort}`,
-      "admin.serverAddress=127.0.0.1",
-      "zoetrope.adminClients=local",
-    ];
-    writeFileSync(config, settings.join("\n"));
-    const server = await startServer(config);
+    const server = await startServer({
+      settings: {
+        dataDir: join(folder, "data"),
+        clientPort,
+        clientPortAddress: "127.0.0.1",
+        "admin.serverPort": adminPort,
+        "admin.serverAddress": "127.0.0.1",
+        "zoetrope.adminClients": "local",
+      },
+    });
     const zk = connect(`127.0.0.1:${clientPort}`);
     const browser = await chromium.launch({ executablePath });
     try {

@@ -1,7 +1,8 @@
 /**
- * TLS and login settings of command line clients: reads the file given by zkCli's
- * `-client-configuration`, whose keys are system properties in Java's client
- * (`zookeeper.client.secure`, `zookeeper.ssl.*`, `java.security.auth.login.config`).
+ * Reads the TLS and login settings of the command line clients, from `-D` flags and from the file
+ * that zkCli's option `-client-configuration` names. The keys are those of Apache's Java client:
+ * `zookeeper.client.secure`, `zookeeper.ssl.*` and `java.security.auth.login.config`. Most of them
+ * are keys of a server too, so the server's rules parse them.
  */
 import { readFileSync } from "node:fs";
 import type { ConnectionOptions } from "node:tls";
@@ -19,6 +20,7 @@ import { StartError } from "../start-error.ts";
 import { certificateFits } from "../tls/host-names.ts";
 import { LiveContext } from "../tls/live-context.ts";
 
+/** Options for `connect`; a missing one means a plain connection, or no login. */
 export interface ClientProtection {
   readonly tls?: ConnectionOptions;
   readonly sasl?: { readonly username: string; readonly password: string };
@@ -35,51 +37,68 @@ export function readClientConfiguration(
   properties: ReadonlyMap<string, string> = new Map(),
 ): ClientProtection {
   const settings: MutableSettings = { ...DEFAULTS };
-  let secure = false;
+  let usesTls = false;
   let section = "Client";
+
   /** Returns false for an unknown key. */
-  const take = (place: Place, key: string, value: string): boolean => {
+  const applySetting = (place: Place, key: string, value: string): boolean => {
     refuseUnsupportedProtection(place, key, value);
+
     if (key === "zookeeper.client.secure") {
       const parsed = trueFalse.parse(value);
       if (parsed === undefined) throw new ConfigError(place, key, value, trueFalse.expected);
-      secure = parsed;
-    } else if (key === "zookeeper.sasl.clientconfig") {
+      usesTls = parsed;
+      return true;
+    }
+
+    if (key === "zookeeper.sasl.clientconfig") {
       section = value;
-    } else if (key !== "zookeeper.clientCnxnSocket") {
-      const rule = ruleFor(key);
-      if (rule === undefined) return false;
-      if (rule.apply(settings, value, DEFAULTS) === "wrong") {
-        throw new ConfigError(place, key, rule.secret ? "…" : value, rule.expected);
-      }
+      return true;
+    }
+
+    // Java's client needs this class name for TLS. Here it is accepted, and means nothing.
+    if (key === "zookeeper.clientCnxnSocket") return true;
+
+    const rule = ruleFor(key);
+    if (rule === undefined) return false;
+    if (rule.apply(settings, value, DEFAULTS) === "wrong") {
+      throw new ConfigError(place, key, rule.isSecret ? "…" : value, rule.expected);
     }
     return true;
   };
-  for (const [key, value] of properties) take(COMMAND_LINE, key, value);
+
+  for (const [key, value] of properties) applySetting(COMMAND_LINE, key, value);
   if (file !== null) {
     for (const { key, value, line } of parseProperties(read(file))) {
-      if (!take({ file, line }, key, value)) {
+      const isKnown = applySetting({ file, line }, key, value);
+      if (!isKnown) {
         throw new ConfigError({ file, line }, key, "…", "a setting of a client");
       }
     }
   }
+
   const source = file === null ? COMMAND_LINE : { file, line: null };
   checkRevocation(settings, (key, expected) => new ConfigError(source, key, null, expected));
+
   const sasl =
     settings.jaasFile === null ? undefined : credentialsIn(settings.jaasFile, section, properties);
-  // JVMFLAGS often name a file that is only meant for the server.
+  // Without a file of the client's own, a missing section is no error: JVMFLAGS often name a JAAS
+  // file that is meant only for the server.
   if (sasl === null && file !== null) {
     throw new StartError(
       "NO_LOGIN",
       `${settings.jaasFile} has no section ${section} with username and password.`,
     );
   }
-  return { ...(secure ? { tls: tlsOptions(settings) } : {}), ...(sasl ? { sasl } : {}) };
+
+  return { ...(usesTls ? { tls: tlsOptions(settings) } : {}), ...(sasl ? { sasl } : {}) };
 }
 
 function tlsOptions({ clientTls }: MutableSettings): ConnectionOptions {
+  // The certificates are read once; closing the context only stops it from watching their files.
   const context = new LiveContext(clientTls, "ssl.", () => {});
   context.close();
+
   const { hostnameVerification } = clientTls;
   return {
     ...context.options,
@@ -96,6 +115,7 @@ function trustedByDefault(): string[] {
   return extra === "" ? [...rootCertificates] : [...rootCertificates, read(extra)];
 }
 
+/** The user and the password in a section of a JAAS file; null if it lacks one of them. */
 function credentialsIn(
   file: string,
   section: string,

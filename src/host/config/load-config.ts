@@ -1,26 +1,35 @@
 /**
- * Reads zoo.cfg and myid and checks that the data directories are usable, so that a failure to
- * start is reported in one sentence.
+ * Does the I/O that reading a server's settings needs: reads zoo.cfg, `myid` and the files that the
+ * settings name, and prepares the data directories. The parsing itself is in src/server/config.
+ * Each failure is a ConfigError or a StartError, whose message is one sentence for the operator.
  */
-import { accessSync, constants, mkdirSync, readFileSync, statSync } from "node:fs";
+import { accessSync, constants, existsSync, mkdirSync, readFileSync, statSync } from "node:fs";
 import { createRequire } from "node:module";
 import { totalmem } from "node:os";
 import { dirname, join, resolve } from "node:path";
 import { getHeapStatistics } from "node:v8";
+import { parseServerId } from "../../../spec/vocabulary.ts";
 import {
   ConfigError,
   type ParsedConfig,
   parseConfig,
+  parseSettings,
+  type ServerConfig,
   withMyId,
+  withServerId,
 } from "../../server/config/config.ts";
+import type { Memory } from "../../server/config/keys/limit-keys.ts";
+import type { TlsSettings } from "../../server/config/settings.ts";
 import { SERVER_MODES } from "../disk/disk.ts";
-import { readIfThere } from "../disk/files.ts";
+import { readIfThere, replaceFile } from "../disk/files.ts";
 import { codeOf, reason, StartError } from "../start-error.ts";
 
 export { StartError } from "../start-error.ts";
 
 /**
+ * Reads a zoo.cfg and, for a member of an ensemble, its `myid`.
  * @param properties Java system properties; the file has precedence
+ * @param text stands in for the content of the file
  * @throws ConfigError for wrong settings, StartError for files that cannot be read
  */
 export function loadConfig(
@@ -28,13 +37,104 @@ export function loadConfig(
   properties: ReadonlyMap<string, string> = new Map(),
   text = readText(file, "configuration"),
 ): ParsedConfig {
-  const parsed = parseConfig(text, file, readText, properties, loadModule, ownMemory());
-  if (parsed.config.standalone) return parsed;
-  return withMyId(parsed, readIfThere(join(parsed.config.dataDir, "myid")));
+  return identify(readConfigFile(file, properties, text));
 }
 
-/** The limit of the cgroup counts, if there is one. */
-function ownMemory() {
+/** Like `loadConfig`, but does not find out which member the server is; `identify` does. */
+export function readConfigFile(
+  file: string,
+  properties: ReadonlyMap<string, string> = new Map(),
+  text = readText(file, "configuration"),
+): ParsedConfig {
+  return parseConfig(text, file, readText, properties, loadModule, availableMemory());
+}
+
+/** Like `readConfigFile`, for an object with the keys of zoo.cfg. */
+export function readSettings(values: object): ParsedConfig {
+  return parseSettings(values, readText, loadModule, availableMemory());
+}
+
+/**
+ * Finds out which member of its ensemble the server is: `serverId`, or else the one in `myid`.
+ * @throws ConfigError if a member has neither, or if the two differ
+ */
+export function identify(parsed: ParsedConfig, serverId?: number): ParsedConfig {
+  const { standalone, dataDir, file, source } = parsed.config;
+  const myidFile = join(dataDir, "myid");
+  const myid = standalone ? null : readIfThere(myidFile);
+  const place = { file: source, line: null };
+
+  if (serverId === undefined) {
+    if (!standalone && myid === null && file === null) {
+      const expected = "that option of startServer, to tell which server.N this server is";
+      throw new ConfigError(place, "serverId", null, expected);
+    }
+    return withMyId(parsed, myid);
+  }
+
+  // The directory holds the promises and acknowledgements of the server that has used it. Under
+  // another number, the same data could be counted twice in a quorum.
+  const member = withServerId(parsed, serverId);
+  const owner = myid?.trim().split(/\s/)[0];
+  if (owner !== undefined && parseServerId(owner) !== serverId) {
+    const expected = `the number in ${myidFile}, which is ${owner || "missing"}`;
+    throw new ConfigError(place, "serverId", String(serverId), expected);
+  }
+
+  return member;
+}
+
+/**
+ * Writes `myid` for a member whose number was given as a value. `identify` checks it at the next
+ * start, and commands such as `zoetrope cut` know a member's directory by this file.
+ * @throws StartError
+ */
+export async function recordServerId({
+  standalone,
+  dataDir,
+  serverId,
+}: ServerConfig): Promise<void> {
+  const file = join(dataDir, "myid");
+  if (standalone || existsSync(file)) return;
+
+  try {
+    await replaceFile(file, `${serverId}\n`);
+  } catch (error) {
+    const message = `Cannot write ${file}: ${reason(error)}.`;
+    throw new StartError(codeOf(error), message, { cause: error });
+  }
+}
+
+/** Resolves the paths that a server opens after its start against the current directory. */
+export function withAbsolutePaths(config: ServerConfig): ServerConfig {
+  const absolute = (path: string | null) => (path === null ? null : resolve(path));
+  const withAbsoluteStores = (tls: TlsSettings): TlsSettings => ({
+    ...tls,
+    keyStoreLocation: absolute(tls.keyStoreLocation),
+    keyStorePasswordPath: absolute(tls.keyStorePasswordPath),
+    trustStoreLocation: absolute(tls.trustStoreLocation),
+    trustStorePasswordPath: absolute(tls.trustStorePasswordPath),
+    crlLocation: absolute(tls.crlLocation),
+  });
+
+  const { kerberos } = config;
+  return {
+    ...config,
+    dataDir: resolve(config.dataDir),
+    dataLogDir: resolve(config.dataLogDir),
+    traceFile: absolute(config.traceFile),
+    auditFile: absolute(config.auditFile),
+    clientTls: withAbsoluteStores(config.clientTls),
+    quorumTls: withAbsoluteStores(config.quorumTls),
+    kerberos: kerberos && {
+      ...kerberos,
+      keytab: { ...kerberos.keytab, file: resolve(kerberos.keytab.file) },
+    },
+  };
+}
+
+/** The memory of the machine, or the limit of the process's cgroup if that is lower. */
+function availableMemory(): Memory {
   const processBytes = Math.min(
     totalmem(),
     process.constrainedMemory() || Number.POSITIVE_INFINITY,
@@ -42,6 +142,10 @@ function ownMemory() {
   return { processBytes, heapBytes: getHeapStatistics().heap_size_limit };
 }
 
+/**
+ * @param what describes the file in the error, such as "configuration"
+ * @throws StartError
+ */
 export function readText(file: string, what: string, encoding: "utf8" | "latin1" = "utf8"): string {
   try {
     return readFileSync(file, encoding);
@@ -52,6 +156,7 @@ export function readText(file: string, what: string, encoding: "utf8" | "latin1"
   }
 }
 
+/** Loads an `authProvider` synchronously, and returns its default export. */
 function loadModule(file: string): unknown {
   try {
     const loaded = createRequire(import.meta.url)(resolve(file));
@@ -67,8 +172,7 @@ function loadModule(file: string): unknown {
 /**
  * Creates `version-2` below dataDir and dataLogDir if necessary, unless `datadir.autocreate=false`
  * is set.
- * @throws StartError if one of them cannot be read and
- * written
+ * @throws StartError if one of them cannot be read and written
  */
 export function prepareDirectories(config: {
   readonly dataDir: string;
@@ -97,17 +201,19 @@ export function prepareDirectories(config: {
  */
 export function makeDirectory(path: string, mode = 0o777): void {
   const parent = dirname(path);
-  if (parent !== path && !isMade(path, mode)) {
-    makeDirectory(parent);
-    if (!isMade(path, mode)) mkdirSync(path, mode);
-  }
+  if (parent === path || tryMakeDirectory(path, mode)) return;
+
+  makeDirectory(parent);
+
+  // If the directory still cannot be created, the second call throws the reason.
+  if (!tryMakeDirectory(path, mode)) mkdirSync(path, mode);
 }
 
 /**
- * Returns false if the parent is missing. Another server may create the same parents at the same
- * time.
+ * Returns whether the directory exists afterwards; false if its parent is missing. An existing
+ * directory is no error, because another server may create the same parents at the same time.
  */
-function isMade(path: string, mode: number): boolean {
+function tryMakeDirectory(path: string, mode: number): boolean {
   try {
     mkdirSync(path, mode);
   } catch (error) {

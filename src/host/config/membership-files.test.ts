@@ -61,6 +61,7 @@ test("the configuration is written to its own file, and the rest of zoo.cfg is u
       "version=100000007",
   );
   await files.settled();
+
   expect(reports).toEqual([]);
   expect(readdirSync(folder).sort()).toEqual([
     "zoo.cfg",
@@ -76,6 +77,7 @@ test("the configuration is written to its own file, and the rest of zoo.cfg is u
     "# Ours, do not touch\ndataDir=/data\ninitLimit=10\nsyncLimit=5\ntickTime=\\\n  2000\n" +
       `clientPortListenBacklog=7\ndynamicConfigFile=${file}.dynamic.100000007\n`,
   );
+
   const { config } = withMyId(
     parseConfig(read("zoo.cfg"), file, (name) => readFileSync(name, "utf8")),
     "1",

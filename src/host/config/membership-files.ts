@@ -1,19 +1,23 @@
 /**
- * Files that a server writes after a reconfig, as Apache ZooKeeper does
- * (QuorumPeerConfig.writeDynamicConfig, editStaticConfig): `zoo.cfg.dynamic.VERSION` contains the
- * configuration, and zoo.cfg refers to it.
+ * Stores the members of the ensemble (its "configuration") after a reconfig, so that a restart does
+ * not undo the change.
  *
- * These files may be read-only, or generated anew at each start, so a server also finds the
- * configuration of the last reconfig in its tree. A record in the data directory tells a file that
- * is only out of date from one that the operator has edited.
+ * A server with a zoo.cfg does what Apache ZooKeeper does (QuorumPeerConfig.writeDynamicConfig,
+ * editStaticConfig): it writes the members to `zoo.cfg.dynamic.VERSION`, and makes zoo.cfg refer to
+ * that file.
+ *
+ * But zoo.cfg may be read-only or generated anew at each start, and settings that were given as
+ * values have no file at all. So a server also finds the last reconfig in its tree, and must then
+ * decide: are the members in its settings merely out of date, or has the operator edited them to
+ * overrule the tree? A record in the data directory answers that.
  */
 import { existsSync, rmSync } from "node:fs";
 import { readFile, realpath, stat } from "node:fs/promises";
 import { join } from "node:path";
 import type { Logger } from "../../common/io/environment.ts";
-import type { ServerConfig } from "../../server/config/config.ts";
-import { membershipOf } from "../../server/config/config.ts";
+import { membershipOf, type ServerConfig } from "../../server/config/config.ts";
 import {
+  differences,
   membershipText,
   parseMembership,
   withOwnWildcard,
@@ -21,68 +25,101 @@ import {
 import type { ConfigurationHistory } from "../../server/replication/membership/ensemble-membership.ts";
 import { diskDirs } from "../disk/disk.ts";
 import { readIfThere, replaceFile } from "../disk/files.ts";
+import { StartError } from "../start-error.ts";
 
 /**
- * Its lines: the version of the configuration that was last in force, the configuration that the
- * operator gave, and the configurations that the configuration had before and after this server
- * last wrote it.
+ * The record has four lines. Settings that equal one of the last three were not edited.
+ * 1. The version of the configuration that was last in force.
+ * 2. The configuration that the operator last gave.
+ * 3. The configuration that the settings had before the last change.
+ * 4. The configuration that was last in force.
  */
 const RECORD = "zoetrope.lists";
 
 /** Writes configurations in the order in which they took effect, one file at a time. */
 export class MembershipFiles {
+  /** What the record said when the server started. */
   readonly history: ConfigurationHistory;
+
   readonly #config: ServerConfig;
   readonly #logger: Logger;
-  readonly #record: string;
+  readonly #recordFile: string;
+
   /** The last configuration that the operator gave, in one line. */
   readonly #given: string;
-  /** The configuration that the files have now, in one line. */
+
+  /** The configuration that the settings have now, in one line. */
   #configured: string;
+
+  /** The end of the queue of writes. It never rejects. */
   #written: Promise<void> = Promise.resolve();
 
-  /** To be called before recovery. @throws StartError if the record cannot be read */
+  /**
+   * Must be called before the server recovers its data.
+   * @throws StartError if the record cannot be read, or if starting would undo a reconfig
+   */
   constructor(config: ServerConfig, logger: Logger) {
     const { snap } = diskDirs(config.dataDir, config.dataLogDir);
     this.#config = config;
     this.#logger = logger;
-    this.#record = join(snap, RECORD);
+    this.#recordFile = join(snap, RECORD);
     this.#configured = oneLine(membershipText(membershipOf(config)));
+
     // By removing currentEpoch, the operator makes a server forget all earlier configurations.
-    if (!existsSync(join(snap, "currentEpoch"))) rmSync(this.#record, { force: true });
-    const [version = "", ...known] = readIfThere(this.#record)?.split("\n") ?? [];
+    if (!existsSync(join(snap, "currentEpoch"))) rmSync(this.#recordFile, { force: true });
+
+    const [version = "", ...known] = readIfThere(this.#recordFile)?.split("\n") ?? [];
     const edited = !known.includes(this.#configured);
     this.#given = edited ? this.#configured : known[0]!;
     this.history = { edited, lastVersion: Number.parseInt(version, 16) || 0 };
+
+    if (!edited) this.#refuseToUndoReconfig(known.at(-1)!);
   }
 
-  /** @param agreed as in /zookeeper/config, with its version */
+  /**
+   * Without `reconfigEnabled`, a server ignores the configuration in its tree. That is harmless if
+   * the reconfig has rewritten zoo.cfg. Settings that were given as values still list the old
+   * members, whose quorums need not overlap with those of the new ones.
+   */
+  #refuseToUndoReconfig(lastInForce: string): void {
+    if (this.#config.file !== null || this.#config.reconfigEnabled) return;
+
+    const last = parseMembership(lastInForce.replaceAll(" ", "\n"));
+    const changes = last === null ? [] : differences(last, membershipOf(this.#config));
+    if (changes.length === 0) return;
+
+    throw new StartError(
+      "RECONFIGURED",
+      `A reconfig has replaced the configuration in the settings: ${changes.join("; ")}. ` +
+        "Without reconfigEnabled, this server would undo that. " +
+        "Set reconfigEnabled, or give the current members as server.N. " +
+        `To return to the old members on all servers, remove ${this.#recordFile}.`,
+    );
+  }
+
+  /**
+   * Stores a configuration that has come into force, in the background. A failure is logged.
+   * @param agreed as in /zookeeper/config, with its version in the last line
+   */
   keep(agreed: string): void {
-    const parsed = parseMembership(agreed);
-    const servers = parsed?.servers.map((server) => withOwnWildcard(server, this.#config)) ?? [];
-    const configuration = parsed?.servers.some((it, at) => it !== servers[at])
-      ? membershipText({ ...parsed, servers })
-      : agreed;
+    const configuration = this.#withOwnWildcard(agreed);
     const lines = configuration.split("\n");
     const version = lines.pop()?.replace("version=", "") ?? "";
-    const failed = (where: string) => (error: Error) => {
-      const message =
-        `The ensemble's new configuration is in force, and could not be written ${where}: ` +
-        `${error.message}.`;
-      this.#logger({ level: "warn", message });
-    };
-    this.#written = this.#written
-      .then(() =>
-        replaceFile(
-          this.#record,
-          [version, this.#given, this.#configured, oneLine(configuration)].join("\n"),
-        ),
-      )
-      .catch(failed(`to ${this.#record}`))
-      .then(async () => {
-        if (await this.#write(lines, version)) this.#configured = oneLine(configuration);
-      })
-      .catch(failed(`beside ${this.#config.file}`));
+
+    // The record comes first. If zoo.cfg were changed before it, a crash in between would make the
+    // change look like an operator's edit.
+    this.#enqueue(`to ${this.#recordFile}`, () => {
+      const record = [version, this.#given, this.#configured, oneLine(configuration)];
+      return replaceFile(this.#recordFile, record.join("\n"));
+    });
+
+    const { file } = this.#config;
+    if (file === null) return;
+
+    this.#enqueue(`beside ${file}`, async () => {
+      const isWritten = await this.#writeConfigFiles(file, lines, version);
+      if (isWritten) this.#configured = oneLine(configuration);
+    });
   }
 
   /** Resolves when all files have been written or have failed. */
@@ -90,31 +127,53 @@ export class MembershipFiles {
     return this.#written;
   }
 
+  /** A server that lists itself as 0.0.0.0 must find that in its file at the next start. */
+  #withOwnWildcard(agreed: string): string {
+    const parsed = parseMembership(agreed);
+    if (parsed === null) return agreed;
+
+    const servers = parsed.servers.map((server) => withOwnWildcard(server, this.#config));
+    const isChanged = servers.some((server, index) => server !== parsed.servers[index]);
+    return isChanged ? membershipText({ ...parsed, servers }) : agreed;
+  }
+
+  #enqueue(where: string, write: () => Promise<void>): void {
+    this.#written = this.#written.then(write).catch((error: Error) => {
+      const message =
+        "The ensemble's new configuration is in force, " +
+        `and could not be written ${where}: ${error.message}.`;
+      this.#logger({ level: "warn", message });
+    });
+  }
+
   /** @returns whether the files have this configuration now */
-  async #write(lines: string[], version: string): Promise<boolean> {
-    const { serverId } = this.#config;
-    const file = await realpath(this.#config.file);
+  async #writeConfigFiles(path: string, lines: string[], version: string): Promise<boolean> {
+    const file = await realpath(path);
+
     // A server cannot start with a configuration that does not contain it, not even to be added
     // again later.
-    const own = lines.find((line) => line.startsWith(`server.${serverId}=`));
-    if (own === undefined) return false;
+    const ownLine = lines.find((line) => line.startsWith(`server.${this.#config.serverId}=`));
+    if (ownLine === undefined) return false;
+
     const dynamicFile = `${file}.dynamic.${version}`;
-    const [bytes, original] = await Promise.all([readFile(file), stat(file)]);
+    const [bytes, permissions] = await Promise.all([readFile(file), stat(file)]);
     const before = bytes.toString("utf8");
-    const hasClient = own.includes(";");
-    const after = withDynamicFile(
-      hasClient ? before : withClientPort(before, this.#config),
-      dynamicFile,
-      hasClient,
-    );
-    await replaceFile(dynamicFile, lines.sort().join("\n"), original);
-    if (SERVER_LINE.test(before)) await replaceFile(`${file}.bak`, bytes, original);
-    if (after !== before) await replaceFile(file, after, original);
+    const hasClientAddress = ownLine.includes(";");
+    const withPort = hasClientAddress ? before : withClientPort(before, this.#config);
+    const after = withDynamicFile(withPort, dynamicFile, { hasClientAddress });
+
+    // zoo.cfg is replaced last, so that it never refers to a file that does not exist.
+    await replaceFile(dynamicFile, lines.sort().join("\n"), permissions);
+    if (SERVER_LINE.test(before)) await replaceFile(`${file}.bak`, bytes, permissions);
+    if (after !== before) await replaceFile(file, after, permissions);
     return true;
   }
 }
 
-const oneLine = (configuration: string): string => configuration.split("\n").sort().join(" ");
+/** A form of a configuration that can be compared, whatever the order of its lines. */
+function oneLine(configuration: string): string {
+  return configuration.split("\n").sort().join(" ");
+}
 
 /**
  * If a reconfig takes the client address out of the configuration, zoo.cfg needs it, or the next
@@ -122,31 +181,42 @@ const oneLine = (configuration: string): string => configuration.split("\n").sor
  */
 function withClientPort(text: string, { clientPort, clientPortAddress }: ServerConfig): string {
   if (clientPort === null || /^\s*clientPort[=:\s]/m.test(text)) return text;
-  return (
-    `clientPort=${clientPort}\n` +
-    `${clientPortAddress === null ? "" : `clientPortAddress=${clientPortAddress}\n`}${text}`
-  );
+
+  const addressLine = clientPortAddress === null ? "" : `clientPortAddress=${clientPortAddress}\n`;
+  return `clientPort=${clientPort}\n${addressLine}${text}`;
 }
 
 const SERVER_LINE = /^\s*server\./m;
-const MOVED = /^(server\.|group|weight|dynamicConfigFile|peerType)/;
+const DYNAMIC_KEY = /^(server\.|group|weight|dynamicConfigFile|peerType)/;
+const CLIENT_ADDRESS_KEY = /^clientPort(Address)?\s*[=:\s]/;
+const COMMENT = /^\s*[#!]/;
+
+/** An odd number of backslashes at the end of a line continues it, except in a comment. */
+const CONTINUED = /(^|[^\\])(\\\\)*\\\r?$/;
 
 /**
- * Returns zoo.cfg without the lines that are in the dynamic file. `clientAddress`: whether the
- * dynamic file also contains the client address.
+ * Returns the text of zoo.cfg with a reference to the dynamic file, and without the settings that
+ * this file replaces. Comments and all other lines stay as they are.
  */
-function withDynamicFile(text: string, dynamicFile: string, clientAddress: boolean): string {
+function withDynamicFile(
+  text: string,
+  dynamicFile: string,
+  { hasClientAddress }: { readonly hasClientAddress: boolean },
+): string {
   const kept: string[] = [];
   const lines = text.replace(/\n$/, "").split("\n");
-  for (let at = 0; at < lines.length; at++) {
-    const from = at;
-    // A backslash at the end of a line continues it, except in a comment.
-    if (!/^\s*[#!]/.test(lines[at]!)) {
-      while (/(^|[^\\])(\\\\)*\\\r?$/.test(lines[at]!) && at + 1 < lines.length) at++;
+
+  for (let index = 0; index < lines.length; index++) {
+    const first = index;
+    if (!COMMENT.test(lines[index]!)) {
+      while (CONTINUED.test(lines[index]!) && index + 1 < lines.length) index++;
     }
-    const key = lines[from]!.trimStart();
-    if (MOVED.test(key) || (clientAddress && /^clientPort(Address)?\s*[=:\s]/.test(key))) continue;
-    kept.push(...lines.slice(from, at + 1));
+
+    const start = lines[first]!.trimStart();
+    const isReplaced =
+      DYNAMIC_KEY.test(start) || (hasClientAddress && CLIENT_ADDRESS_KEY.test(start));
+    if (!isReplaced) kept.push(...lines.slice(first, index + 1));
   }
+
   return `${kept.join("\n")}\ndynamicConfigFile=${dynamicFile.replace(/\\/g, "\\\\")}\n`;
 }

@@ -273,6 +273,7 @@ describe("myid", () => {
 describe("warnings are given for", () => {
   const warnings = (line: string, myid = "1") =>
     withMyId(parseConfig(`${ensemble}${line}`, "zoo.cfg"), myid).warnings;
+
   test("unknown keys, those of Apache that have no effect here, and repeated ones", () => {
     expect(warnings("tickTimes=3")).toEqual(["zoo.cfg line 10: unknown key tickTimes is ignored."]);
     expect(warnings("zookeeper.tickTime=3")).toEqual([
@@ -288,6 +289,7 @@ describe("warnings are given for", () => {
       "zoo.cfg line 10: server.1 was already set on line 7; this line is used.",
     ]);
   });
+
   test("several addresses of one server, which are ignored", () => {
     const text = `${ensemble}server.4=a:1:2|[::1]:3:4:observer;2181`;
     expect(() => parseConfig(text, "zoo.cfg")).toThrow(
@@ -304,12 +306,14 @@ describe("warnings are given for", () => {
     });
     expect(formatServerSpec(server)).toBe("a:1:2|[::1]:3:4:observer;0.0.0.0:2181");
   });
+
   test("two servers at one address", () => {
     expect(warnings("server.4=zoo1:3888:4888")[0]).toBe(
       "zoo.cfg line 10: zoo1:3888 is the quorum port of server.4, " +
         "but also the election port of server.1.",
     );
   });
+
   test("an observer with syncEnabled=false that may get a vote", () => {
     const observers = parseConfig(
       `${ensemble}syncEnabled=false\nserver.4=zoo4:2888:3888:observer`,
@@ -494,7 +498,8 @@ describe("incomplete protection prevents the start", () => {
 
   test("a login between servers needs a password", () => {
     const module = "org.apache.zookeeper.server.auth.DigestLoginModule required";
-    const jaas = `QuorumServer { ${module} user_zk="pw"; }; QuorumLearner { ${module} username="zk"; };`;
+    const jaas =
+      `QuorumServer { ${module} user_zk="pw"; }; ` + `QuorumLearner { ${module} username="zk"; };`;
     const lines =
       "quorum.auth.enableSasl=true\nquorum.auth.learnerRequireSasl=true\n" +
       "java.security.auth.login.config=jaas";
@@ -573,10 +578,12 @@ describe("a separate file with the dynamic configuration", () => {
       asked.push(file);
       return servers;
     };
+
     const { config } = withMyId(
       parseConfig(main("/conf/zoo.cfg.dynamic.100000003"), "zoo.cfg", read),
       "2",
     );
+
     expect(asked).toEqual(["/conf/zoo.cfg.dynamic.100000003"]);
     expect(config).toMatchObject({
       standalone: false,
@@ -588,6 +595,7 @@ describe("a separate file with the dynamic configuration", () => {
       [2, "participant"],
       [3, "observer"],
     ]);
+
     expect(
       parseConfig(main("/conf/dynamic"), "zoo.cfg", () => `${servers}version=1a`).config
         .membershipVersion,

@@ -1,33 +1,36 @@
 /**
- * Reads zoo.cfg as Apache ZooKeeper 3.8 does (QuorumPeerConfig): every configuration that starts
+ * Turns a zoo.cfg, or settings that a program gave as values, into the `ServerConfig` of one
+ * server. `ConfigDraft` reads the single keys; this file checks them against each other, and fills
+ * in the defaults that depend on other settings. It does no I/O: `src/host` passes in functions
+ * that read files.
+ *
+ * A file is read as Apache ZooKeeper 3.8 reads it (QuorumPeerConfig), so that a file that starts
  * Apache's server also starts this one. A wrong value that Apache silently replaces is replaced by
- * the same value, with a warning. The start stops where Apache's does, and where continuing could
- * split the ensemble, lose data or leave something unprotected. Pure: `src/host` reads the files.
+ * the same value, with a warning. The start stops where Apache's does, and also where continuing
+ * could split the ensemble, lose data or leave something unprotected.
+ *
+ * "Configuration" alone means the members of the ensemble: the `server.N`, `group.N` and `weight.N`
+ * lines.
  */
 
 import type { LearnerKind, ServerId } from "../../../spec/vocabulary.ts";
 import { parseServerId } from "../../../spec/vocabulary.ts";
-import { ConfigError, type Place, placeText } from "./config-error.ts";
+import { ConfigDraft } from "./config-draft.ts";
+import { ConfigError, placeText } from "./config-error.ts";
 import { MAX_CONFIGURATION_CHARACTERS, type Membership } from "./ensemble/membership.ts";
 import { endpointsOf, type ServerSpec } from "./ensemble/server-address.ts";
-import { DEFAULTS, isApacheOnly, ruleFor } from "./keys/config-keys.ts";
-import type { KeyRule } from "./keys/key-rule.ts";
+import { DEFAULTS } from "./keys/config-keys.ts";
 import { budgetsFor, type Memory } from "./keys/limit-keys.ts";
-import { type PropertyEntry, parseProperties, type ReadFile } from "./properties.ts";
+import { parseProperties, type ReadFile } from "./properties.ts";
 import {
   type AuthProvider,
   type LoadModule,
   loadAuthProviders,
 } from "./security/auth-providers.ts";
-import {
-  aclSchemes,
-  checkTransports,
-  enforcedAuthSchemes,
-  refuseUnsupportedProtection,
-} from "./security/protection.ts";
+import { aclSchemes, checkTransports, enforcedAuthSchemes } from "./security/protection.ts";
 import { readSaslLogins, type SaslLogins } from "./security/sasl-logins.ts";
-import { parseVersion, ServerLines, versionInName } from "./server-lines.ts";
-import type { MutableSettings, Settings } from "./settings.ts";
+import { entriesText, SETTINGS_PLACE, settingEntries } from "./setting-values.ts";
+import type { Settings } from "./settings.ts";
 
 export { ConfigError } from "./config-error.ts";
 
@@ -41,59 +44,67 @@ export interface ServerConfig
       | "initLimitTicks"
       | "syncLimitTicks"
       | "connectToLearnerMasterLimitTicks"
-      | "minSessionTimeoutSet"
-      | "maxSessionTimeoutSet"
-      | "snapRetainCountSet"
+      | "configuredMinSessionTimeoutMs"
+      | "configuredMaxSessionTimeoutMs"
+      | "configuredSnapRetainCount"
     > {
-  /** Path of the file, for messages. */
-  readonly file: string;
-  /** Content of the file. */
+  /** Path of zoo.cfg; null if the settings were given as values. */
+  readonly file: string | null;
+
+  /** Names the settings in messages: the path of zoo.cfg, or "settings". */
+  readonly source: string;
+
+  /** The settings as they were given, in the syntax of zoo.cfg. */
   readonly text: string;
-  /** `myid`; 0 for a standalone server, and before `withMyId` was called. */
+
+  /** This server's number (`myid`); 0 if it is standalone, and until `withServerId` has set it. */
   readonly serverId: ServerId;
-  /**
-   * True if there are no server lines, or only one voter with standaloneEnabled (Apache's rule).
-   */
+
+  /** True if there are no server lines, or only one voter and `standaloneEnabled`, as in Apache. */
   readonly standalone: boolean;
-  /** Sorted by id; empty if there are no server lines. */
+
+  /** The members of the ensemble, sorted by id; empty if there are no server lines. */
   readonly servers: readonly ServerSpec[];
-  /** Members by group number, for hierarchical quorums; empty: a simple majority decides. */
+
+  /** Members by group number, for hierarchical quorums. If empty, a simple majority decides. */
   readonly groups: ReadonlyMap<number, readonly ServerId[]>;
-  /** Default 1. Used only with groups. */
+
+  /** The weight of a member's vote in its group; 1 for a member that is not listed. */
   readonly weights: ReadonlyMap<ServerId, number>;
-  /**
-   * Version of the configuration: zxid of its last reconfig, 0 for a configuration written by hand.
-   */
+
+  /** Version of the configuration: the zxid of its last reconfig, or 0 if written by hand. */
   readonly membershipVersion: number;
+
   /** This server's role in the configuration. */
   readonly peerType: LearnerKind;
+
+  // These are described in `Settings`, where they may be unset. Here they have their final values.
   readonly dataDir: string;
-  /** Same as dataDir if not set. */
   readonly dataLogDir: string;
   readonly initLimitTicks: number;
   readonly syncLimitTicks: number;
   readonly connectToLearnerMasterLimitTicks: number;
   readonly minSessionTimeoutMs: number;
   readonly maxSessionTimeoutMs: number;
+  readonly snapRetainCount: number;
+
   /** Content of `sessionSecretFile`, one character for each byte. */
   readonly sessionSecret: string | null;
-  readonly snapRetainCount: number;
-  /**
-   * Clients are served only after they have proved an identity of one of these schemes; empty: no
-   * login is required.
-   */
+
+  /** A client is served only after a login with one of these schemes. If empty, all are served. */
   readonly enforcedAuthSchemes: readonly string[];
-  /**
-   * Schemes that ACLs may contain besides world and auth: those by which a client can be identified
-   * here.
-   */
+
+  /** The schemes by which this server can identify a client. ACLs may also have world and auth. */
   readonly aclSchemes: readonly string[];
-  /** By scheme. */
+
+  /** The login schemes that the operator has added, by name. */
   readonly authProviders: ReadonlyMap<string, AuthProvider>;
 }
 
+/** Settings with which a server can start. */
 export interface ParsedConfig {
   readonly config: ServerConfig;
+
   /** Messages for the operator's log. */
   readonly warnings: readonly string[];
 }
@@ -104,152 +115,28 @@ export interface ParsedConfig {
  */
 const MIN_SNAP_RETAIN_COUNT = 3;
 
-/** Settings read so far, with the location of each key. */
-class Draft {
-  readonly file: string;
-  readonly text: string;
-  readonly settings: MutableSettings;
-  readonly #defaults: Settings;
-  readonly serverLines = new ServerLines();
-  readonly warnings: string[] = [];
-  /**
-   * Those of the command line, and each key of the file with `zookeeper.` before it, as in Apache's
-   * process.
-   */
-  readonly properties = new Map<string, string>();
-  readonly #lines = new Map<string, number>();
+const MIN_SECRET_BYTES = 16;
 
-  constructor(file: string, text: string, defaults: Settings) {
-    this.#defaults = defaults;
-    this.settings = { ...defaults };
-    this.file = file;
-    this.text = text;
-  }
+const DEFAULT_MIN_SESSION_TICKS = 2;
+const DEFAULT_MAX_SESSION_TICKS = 20;
 
-  place(key: string): Place {
-    return this.serverLines.placeOf(key) ?? { file: this.file, line: this.#lines.get(key) ?? null };
-  }
+// Only a standalone server gets these two. An ensemble must set both, as in Apache.
+const DEFAULT_INIT_LIMIT_TICKS = 10;
+const DEFAULT_SYNC_LIMIT_TICKS = 5;
 
-  missing(key: string, expected: string): ConfigError {
-    return new ConfigError({ file: this.file, line: null }, key, null, expected);
-  }
-
-  take(entry: PropertyEntry): void {
-    const { key, value, line } = entry;
-    const place = { file: this.file, line };
-    this.#repeated(place, key);
-    if (this.serverLines.take(this.file, entry)) return;
-    this.properties.set(`zookeeper.${key}`, value);
-    refuseUnsupportedProtection(place, key, value);
-    const rule = ruleFor(key);
-    if (rule === undefined) {
-      this.warnings.push(unknownKey(place, key, value));
-    } else {
-      this.#apply(rule, place, key, value);
-    }
-  }
-
-  /**
-   * Java system properties from the command line. The file is read after them and has precedence.
-   */
-  takeProperties(properties: ReadonlyMap<string, string>): void {
-    const place = { file: "command line", line: null };
-    const others: string[] = [];
-    for (const [name, value] of properties) {
-      const rule = ruleFor(name);
-      this.properties.set(name, value);
-      refuseUnsupportedProtection(place, name, value);
-      if (rule !== undefined && (rule.property || name.startsWith("java."))) {
-        this.#apply(rule, place, name, value);
-      } else if (ruleFor(name.replace(/^zookeeper\./, "")) !== undefined) {
-        this.warnings.push(
-          `${placeText(place)}: ${name} is ignored; this setting is read only from ${this.file}.`,
-        );
-      } else if (/^(zookeeper|znode|jute)\./.test(name)) {
-        this.warnings.push(unknownKey(place, name, value));
-      } else if (!name.startsWith("user.")) {
-        others.push(name);
-      }
-    }
-    if (others.length > 0) {
-      this.warnings.push(
-        `${placeText(place)}: these properties have no effect, unless a JAAS file names them: ` +
-          `${others.join(", ")}.`,
-      );
-    }
-  }
-
-  #apply(rule: KeyRule, place: Place, key: string, value: string): void {
-    const outcome = rule.apply(this.settings, value, this.#defaults);
-    const shown = rule.secret ? "…" : value;
-    if (outcome === "wrong") throw new ConfigError(place, key, shown, rule.expected);
-    if (outcome !== "taken") {
-      this.warnings.push(
-        `${placeText(place)}: ${key}=${shown} is wrong; expected ${rule.expected}. ` +
-          `As with Apache ZooKeeper, ${outcome.replacedBy} is used.`,
-      );
-    }
-  }
-
-  /** Reads a file that contains only the dynamic configuration. */
-  takeConfiguration(file: string, text: string): void {
-    this.serverLines.version = versionInName(file);
-    for (const entry of parseProperties(text)) {
-      const { key, value, line } = entry;
-      const earlier = this.serverLines.placeOf(key);
-      if (earlier !== undefined) this.warnings.push(repeated({ file, line }, key, earlier.line));
-      if (this.serverLines.take(file, entry)) continue;
-      const version = key === "version" ? parseVersion(value) : null;
-      const shown = key === "version" || ruleFor(key)?.secret === false ? value : "…";
-      if (version === null) {
-        throw new ConfigError(
-          { file, line },
-          key,
-          shown,
-          "nothing but server.N, group.N, weight.N and version=<hex>",
-        );
-      }
-      this.serverLines.version = version;
-    }
-  }
-
-  #repeated(place: Place, key: string): void {
-    const earlier = this.#lines.get(key);
-    if (earlier !== undefined) this.warnings.push(repeated(place, key, earlier));
-    this.#lines.set(key, place.line!);
-  }
-}
-
-function repeated(place: Place, key: string, earlier: number | null): string {
-  return `${placeText(place)}: ${key} was already set on line ${earlier}; this line is used.`;
-}
-
-function unknownKey(place: Place, key: string, value: string): string {
-  // Many guides recommend it.
-  if (key.endsWith("requireClientAuthScheme")) {
-    return (
-      `${placeText(place)}: ${key} keeps nobody out, in Apache ZooKeeper either; ` +
-      "sessionRequireClientSASLAuth=true does."
-    );
-  }
-  // It may be a password that has slipped onto a line of its own.
-  if (value === "" && !isApacheOnly(key)) {
-    return `${placeText(place)}: an unknown key without a value is ignored.`;
-  }
-  return isApacheOnly(key)
-    ? `${placeText(place)}: ${key} is a setting of Apache ZooKeeper that has no effect here.`
-    : `${placeText(place)}: unknown key ${key} is ignored.`;
-}
-
+/** The default for callers whose settings name no other files. */
 const noFiles = (file: string): never => {
   throw new Error(`Nobody reads ${file}.`);
 };
 
 /**
+ * Parses the text of a zoo.cfg. For a member of an ensemble, pass the result to `withMyId`.
+ * @param file the path of zoo.cfg, for messages
+ * @param readFile reads the files that the settings name
  * @param properties Java system properties, as set by `-Dzookeeper.admin.serverPort=8081`
- * @param memory decides the defaults of the limits for clients and learners; without it they are
- * fixed
- * @throws ConfigError, and errors of `readFile`
+ * @param loadModule loads the modules that `authProvider.*` names
+ * @param memory scales the default memory limits; without it they are fixed
+ * @throws ConfigError, and errors of `readFile` and `loadModule`
  */
 export function parseConfig(
   text: string,
@@ -259,84 +146,93 @@ export function parseConfig(
   loadModule: LoadModule = noFiles,
   memory: Memory | null = null,
 ): ParsedConfig {
-  const draft = new Draft(file, text, { ...DEFAULTS, ...(memory && budgetsFor(memory)) });
-  draft.takeProperties(properties);
-  for (const entry of parseProperties(text)) draft.take(entry);
-  const { dynamicConfigFile } = draft.settings;
-  if (dynamicConfigFile !== null) {
-    const [server] = draft.serverLines.servers;
-    if (server !== undefined) {
-      throw new ConfigError(
-        draft.place(`server.${server.id}`),
-        `server.${server.id}`,
-        "…",
-        `it in ${dynamicConfigFile}`,
-      );
-    }
-    draft.takeConfiguration(
-      dynamicConfigFile,
-      readFile(dynamicConfigFile, "dynamic configuration"),
-    );
-    // Apache starts a standalone server in this case: three machines with an emptied configuration
-    // would be three servers that accept writes.
-    if (draft.serverLines.servers.length === 0) {
-      const expected = "a file with the server.N lines, and there are none in it";
-      throw new ConfigError(
-        draft.place("dynamicConfigFile"),
-        "dynamicConfigFile",
-        dynamicConfigFile,
-        expected,
-      );
-    }
-  }
+  const draft = new ConfigDraft({ name: file, text, isFile: true }, defaultsFor(memory));
+  draft.readSystemProperties(properties);
+  for (const entry of parseProperties(text)) draft.readSetting(entry);
+  readDynamicFile(draft, readFile);
+
   checkConfiguration(draft);
   return { config: complete(draft, readFile, loadModule), warnings: draft.warnings };
 }
 
-const MIN_SECRET_BYTES = 16;
+/**
+ * Like `parseConfig`, for an object with the keys of zoo.cfg. Unlike a file, the object must not
+ * have unknown keys, or wrong values that Apache ZooKeeper would replace.
+ * @throws ConfigError, and errors of `readFile` and `loadModule`
+ */
+export function parseSettings(
+  values: object,
+  readFile: ReadFile = noFiles,
+  loadModule: LoadModule = noFiles,
+  memory: Memory | null = null,
+): ParsedConfig {
+  const entries = settingEntries(values);
+  const source = { name: SETTINGS_PLACE.file, text: entriesText(entries), isFile: false };
+  const draft = new ConfigDraft(source, defaultsFor(memory));
+  for (const entry of entries) draft.readSetting(entry);
 
-function sessionSecret(draft: Draft, readFile: ReadFile): string | null {
-  const file = draft.settings.sessionSecretFile;
-  if (file === null) return null;
-  const secret = readFile(file, "session secret", "latin1").trim();
-  if (secret.length >= MIN_SECRET_BYTES) return secret;
-  const key = "zoetrope.sessionSecretFile";
-  throw new ConfigError(
-    draft.place(key),
-    key,
-    file,
-    `a file with at least ${MIN_SECRET_BYTES} random characters`,
-  );
+  checkConfiguration(draft);
+  return { config: complete(draft, readFile, loadModule), warnings: draft.warnings };
 }
 
-/** The settings on which it depends whether a configuration is valid. */
+function defaultsFor(memory: Memory | null): Settings {
+  return memory === null ? DEFAULTS : { ...DEFAULTS, ...budgetsFor(memory) };
+}
+
+/** Reads the members from the file that `dynamicConfigFile` names, if that key is set. */
+function readDynamicFile(draft: ConfigDraft, readFile: ReadFile): void {
+  const file = draft.settings.dynamicConfigFile;
+  if (file === null) return;
+
+  const [serverInZooCfg] = draft.serverLines.servers;
+  if (serverInZooCfg !== undefined) {
+    const key = `server.${serverInZooCfg.id}`;
+    throw new ConfigError(draft.placeOf(key), key, "…", `it in ${file}`);
+  }
+
+  draft.readDynamicConfiguration(file, readFile(file, "dynamic configuration"));
+
+  // Apache starts a standalone server in this case. Three machines whose files were emptied would
+  // then be three separate servers that all accept writes.
+  if (draft.serverLines.servers.length === 0) {
+    const key = "dynamicConfigFile";
+    const expected = "a file with the server.N lines, and there are none in it";
+    throw new ConfigError(draft.placeOf(key), key, file, expected);
+  }
+}
+
+/** The settings that decide whether a configuration is valid. */
 export type ConfigurationSettings = Pick<
   Settings,
   "standaloneEnabled" | "multiAddressEnabled" | "extendedTypesEnabled"
 >;
 
 /**
- * Reads the configuration of a reconfig as its servers will read it from their files at the next
- * start.
- * @returns why one of them would not start with these settings, or null
+ * Checks the configuration that a reconfig asks for, as its servers will check it when they read it
+ * from their files at the next start. Without this, a reconfig could succeed and leave an ensemble
+ * that cannot be restarted.
+ * @returns why one of the servers would not start with these settings, or null
  */
 export function problemOfConfiguration(
   text: string,
   settings: ConfigurationSettings,
 ): string | null {
+  const name = "the new configuration";
   if (text.length > MAX_CONFIGURATION_CHARACTERS) {
-    return `the new configuration has more than ${MAX_CONFIGURATION_CHARACTERS} characters`;
+    return `${name} has more than ${MAX_CONFIGURATION_CHARACTERS} characters`;
   }
   if (text.includes("\\")) {
-    return "the new configuration contains a backslash, which has another meaning in a file";
+    return `${name} contains a backslash, which has another meaning in a file`;
   }
-  const draft = new Draft("the new configuration", text, DEFAULTS);
+
+  const draft = new ConfigDraft({ name, text, isFile: true }, DEFAULTS);
   Object.assign(draft.settings, settings);
+
   try {
-    draft.takeConfiguration(draft.file, text);
+    draft.readDynamicConfiguration(name, text);
     checkConfiguration(draft);
     for (const server of draft.serverLines.servers) {
-      checkClientPort(draft.file, server, server.client?.port ?? null);
+      checkClientPort(name, server, server.client?.port ?? null);
     }
     return null;
   } catch (error) {
@@ -345,88 +241,86 @@ export function problemOfConfiguration(
   }
 }
 
-function checkConfiguration(draft: Draft): void {
+/** Checks the members against each other, and against the settings that concern them. */
+function checkConfiguration(draft: ConfigDraft): void {
   const { serverLines, settings, warnings } = draft;
-  warnings.push(...serverLines.check(settings.extendedTypesEnabled));
-  const several = serverLines.servers.find(({ others }) => others !== undefined);
-  if (several !== undefined && !settings.multiAddressEnabled && !isStandalone(draft)) {
-    throw draft.missing(
-      "multiAddress.enabled",
-      `true, because server.${several.id} has several addresses`,
-    );
+  warnings.push(...serverLines.check(settings));
+
+  const multiHomed = serverLines.servers.find(({ others }) => others !== undefined);
+  if (multiHomed !== undefined && !settings.multiAddressEnabled && !isStandalone(draft)) {
+    const expected = `true, because server.${multiHomed.id} has several addresses`;
+    throw draft.missing("multiAddress.enabled", expected);
   }
 }
 
-function checkClientPort(file: string, server: ServerSpec, clientPort: number | null): void {
+/** @throws ConfigError if the server uses its client port for the quorum or the election too */
+function checkClientPort(source: string, server: ServerSpec, clientPort: number | null): void {
   for (const { quorumPort, electionPort } of endpointsOf(server)) {
     if (clientPort !== quorumPort && clientPort !== electionPort) continue;
-    const expected =
-      `another port than server.${server.id} uses for the ` +
-      `${clientPort === quorumPort ? "quorum" : "election"}`;
-    throw new ConfigError({ file, line: null }, "clientPort", String(clientPort), expected);
+
+    const use = clientPort === quorumPort ? "quorum" : "election";
+    const expected = `another port than server.${server.id} uses for the ${use}`;
+    throw new ConfigError({ file: source, line: null }, "clientPort", String(clientPort), expected);
   }
 }
 
-function complete(draft: Draft, readFile: ReadFile, loadModule: LoadModule): ServerConfig {
-  const { file, settings, serverLines, warnings } = draft;
+/** Checks the settings against each other, and derives those that depend on others. */
+function complete(draft: ConfigDraft, readFile: ReadFile, loadModule: LoadModule): ServerConfig {
+  const { source, settings, serverLines, warnings } = draft;
   const { dataDir } = settings;
-  if (dataDir === null) {
-    throw draft.missing(
-      "dataDir",
-      "the directory for snapshots (and the log, unless dataLogDir is set)",
-    );
-  }
   const { servers } = serverLines;
+  const missing = (key: string, expected: string): ConfigError => draft.missing(key, expected);
+  const warn = (sentence: string): void => draft.warn(sentence);
+
+  if (dataDir === null) {
+    throw missing("dataDir", "the directory for snapshots (and the log, unless dataLogDir is set)");
+  }
+
   const standalone = isStandalone(draft);
   if (!standalone) {
     checkEnsemble(draft);
   } else if (servers.length === 1) {
-    warnings.push(`${file}: only one server line, so this server is standalone.`);
-  }
-  const missing = (key: string, expected: string): ConfigError => draft.missing(key, expected);
-  const warn = (warning: string): void => void warnings.push(`${file}: ${warning}`);
-  checkTransports(settings, missing, warn);
-  if (
-    standalone &&
-    settings.clientPort === null &&
-    settings.secureClientPort === null &&
-    (servers[0]?.client ?? null) === null
-  ) {
-    warnings.push(`${file}: there is no clientPort, so no client can connect.`);
-  }
-  if (settings.clientPortAddress !== null && settings.clientPort === null) {
-    throw draft.missing("clientPort", "a port, because clientPortAddress is set");
-  }
-  if (settings.snapRetainCountSet < MIN_SNAP_RETAIN_COUNT) {
-    const key = "autopurge.snapRetainCount";
-    warnings.push(`${placeText(draft.place(key))}: ${key} is raised to ${MIN_SNAP_RETAIN_COUNT}.`);
+    warn("only one server line, so this server is standalone.");
   }
 
-  // If there is only one server, sessions that end with its restart would be useless. Apache does
-  // the same.
+  checkTransports(settings, missing, warn);
+  checkClientAccess(draft, { standalone });
+  const snapRetainCount = snapRetainCountOf(draft);
+
+  // Local sessions end when their server restarts, which makes them useless if there is only one
+  // server. Apache turns them off too.
   const localSessionsEnabled = settings.localSessionsEnabled && !standalone;
   if (settings.localSessionsEnabled && standalone) {
-    warn("localSessionsEnabled has no effect, because this server is standalone.");
+    draft.warnOrRefuse(
+      "localSessionsEnabled",
+      "localSessionsEnabled has no effect, because this server is standalone.",
+    );
   }
+
+  // Only a server that never votes may do without a log.
   const syncEnabled = settings.syncEnabled || settings.reconfigEnabled || standalone;
   if (!settings.syncEnabled && settings.reconfigEnabled) {
-    warn(
+    draft.warnOrRefuse(
+      "syncEnabled",
       "syncEnabled=false has no effect with reconfigEnabled=true, " +
         "because an observer may get a vote at any time.",
     );
   }
-  const logins = readSaslLogins(settings, (key) => draft.place(key), readFile, draft.properties);
+
+  const logins = readSaslLogins(settings, (key) => draft.placeOf(key), readFile, draft.properties);
   const authProviders = loadAuthProviders(settings.authModules, loadModule);
   const addedSchemes = [...authProviders.keys()];
-  const initLimitTicks = settings.initLimitTicks ?? 10;
+
+  const initLimitTicks = settings.initLimitTicks ?? DEFAULT_INIT_LIMIT_TICKS;
   const config: ServerConfig = {
     ...settings,
     ...logins,
     ...sessionTimeouts(draft),
     localSessionsEnabled,
     syncEnabled,
-    file,
-    text: draft.text,
+    file: source.isFile ? source.name : null,
+    source: source.name,
+    text: source.text,
     serverId: 0 as ServerId,
     standalone,
     servers,
@@ -437,115 +331,199 @@ function complete(draft: Draft, readFile: ReadFile, loadModule: LoadModule): Ser
     dataDir,
     dataLogDir: settings.dataLogDir ?? dataDir,
     initLimitTicks,
-    syncLimitTicks: settings.syncLimitTicks ?? 5,
+    syncLimitTicks: settings.syncLimitTicks ?? DEFAULT_SYNC_LIMIT_TICKS,
     connectToLearnerMasterLimitTicks: settings.connectToLearnerMasterLimitTicks ?? initLimitTicks,
-    sessionSecret: sessionSecret(draft, readFile),
+    sessionSecret: readSessionSecret(draft, readFile),
     authProviders,
     aclSchemes: [...aclSchemes(settings, logins), ...addedSchemes],
     enforcedAuthSchemes: enforcedAuthSchemes(settings, logins, addedSchemes, missing, warn),
-    snapRetainCount: Math.max(settings.snapRetainCountSet, MIN_SNAP_RETAIN_COUNT),
+    snapRetainCount,
   };
+
+  // The only server line of a standalone server is its own, and may have the client port.
   return standalone && servers[0] !== undefined
     ? withClientAddress(config, servers[0], warnings)
     : config;
 }
 
-function sessionTimeouts(draft: Draft): {
+function checkClientAccess(draft: ConfigDraft, { standalone }: { standalone: boolean }): void {
+  const { clientPort, clientPortAddress, secureClientPort } = draft.settings;
+
+  // A member's port may be in its own server line, which is unknown until its id is.
+  const addressInServerLine = draft.serverLines.servers[0]?.client ?? null;
+  const hasPort = clientPort !== null || secureClientPort !== null || addressInServerLine !== null;
+  if (standalone && !hasPort) {
+    draft.warnOrRefuse("clientPort", "there is no clientPort, so no client can connect.");
+  }
+
+  if (clientPortAddress !== null && clientPort === null) {
+    throw draft.missing("clientPort", "a port, because clientPortAddress is set");
+  }
+}
+
+function snapRetainCountOf(draft: ConfigDraft): number {
+  const count = draft.settings.configuredSnapRetainCount;
+  if (count >= MIN_SNAP_RETAIN_COUNT) return count;
+
+  const key = "autopurge.snapRetainCount";
+  const place = draft.placeOf(key);
+  if (!draft.source.isFile) {
+    throw new ConfigError(place, key, String(count), `at least ${MIN_SNAP_RETAIN_COUNT}`);
+  }
+
+  draft.warnings.push(`${placeText(place)}: ${key} is raised to ${MIN_SNAP_RETAIN_COUNT}.`);
+  return MIN_SNAP_RETAIN_COUNT;
+}
+
+function readSessionSecret(draft: ConfigDraft, readFile: ReadFile): string | null {
+  const file = draft.settings.sessionSecretFile;
+  if (file === null) return null;
+
+  const secret = readFile(file, "session secret", "latin1").trim();
+  if (secret.length >= MIN_SECRET_BYTES) return secret;
+
+  const key = "zoetrope.sessionSecretFile";
+  const expected = `a file with at least ${MIN_SECRET_BYTES} random characters`;
+  throw new ConfigError(draft.placeOf(key), key, file, expected);
+}
+
+function sessionTimeouts(draft: ConfigDraft): {
   minSessionTimeoutMs: number;
   maxSessionTimeoutMs: number;
 } {
-  const { tickTimeMs, minSessionTimeoutSet, maxSessionTimeoutSet } = draft.settings;
-  const minSessionTimeoutMs = minSessionTimeoutSet ?? 2 * tickTimeMs;
-  const maxSessionTimeoutMs = maxSessionTimeoutSet ?? 20 * tickTimeMs;
+  const { tickTimeMs, configuredMinSessionTimeoutMs, configuredMaxSessionTimeoutMs } =
+    draft.settings;
+  const minSessionTimeoutMs =
+    configuredMinSessionTimeoutMs ?? DEFAULT_MIN_SESSION_TICKS * tickTimeMs;
+  const maxSessionTimeoutMs =
+    configuredMaxSessionTimeoutMs ?? DEFAULT_MAX_SESSION_TICKS * tickTimeMs;
   if (minSessionTimeoutMs <= maxSessionTimeoutMs) {
     return { minSessionTimeoutMs, maxSessionTimeoutMs };
   }
-  const key = minSessionTimeoutSet === null ? "maxSessionTimeout" : "minSessionTimeout";
-  const value = minSessionTimeoutSet === null ? maxSessionTimeoutMs : minSessionTimeoutMs;
+
+  // The error names a key that the operator has set.
+  const key = configuredMinSessionTimeoutMs === null ? "maxSessionTimeout" : "minSessionTimeout";
+  const value = configuredMinSessionTimeoutMs === null ? maxSessionTimeoutMs : minSessionTimeoutMs;
   const expected =
-    `minSessionTimeout (${minSessionTimeoutMs}) not to be larger than maxSessionTimeout ` +
-    `(${maxSessionTimeoutMs})`;
-  throw new ConfigError(draft.place(key), key, String(value), expected);
+    `minSessionTimeout (${minSessionTimeoutMs}) not to be larger than ` +
+    `maxSessionTimeout (${maxSessionTimeoutMs})`;
+  throw new ConfigError(draft.placeOf(key), key, String(value), expected);
 }
 
-function isStandalone(draft: Draft): boolean {
+/** @throws ConfigError if the members are neither a standalone server nor an ensemble */
+function isStandalone(draft: ConfigDraft): boolean {
   const { servers } = draft.serverLines;
-  const voters = servers.filter((server) => server.kind === "participant").length;
-  const observer = servers.find((server) => server.kind === "observer");
-  if (servers.length === 0 && !draft.settings.standaloneEnabled) {
+  const { standaloneEnabled } = draft.settings;
+  if (servers.length === 0 && !standaloneEnabled) {
+    const key = "standaloneEnabled";
     const expected = "at least one server.N line, because a server without one is a standalone one";
-    throw new ConfigError(draft.place("standaloneEnabled"), "standaloneEnabled", "false", expected);
+    throw new ConfigError(draft.placeOf(key), key, "false", expected);
   }
-  const standalone = servers.length === 0 || (voters === 1 && draft.settings.standaloneEnabled);
-  if (observer === undefined || (voters > 0 && !standalone)) return standalone;
-  const key = `server.${observer.id}`;
-  const expected =
-    voters === 0
-      ? "at least one participant"
-      : "standaloneEnabled=false, or at least two participants, when there are observers";
-  throw new ConfigError(draft.place(key), key, "observer", expected);
+
+  const voters = countVoters(servers);
+  const standalone = servers.length === 0 || (voters === 1 && standaloneEnabled);
+
+  // An observer needs a leader to learn from, and a standalone server is not a leader.
+  const observer = servers.find((server) => server.kind === "observer");
+  if (observer !== undefined && (voters === 0 || standalone)) {
+    const key = `server.${observer.id}`;
+    const expected =
+      voters === 0
+        ? "at least one participant"
+        : "standaloneEnabled=false, or at least two participants, when there are observers";
+    throw new ConfigError(draft.placeOf(key), key, "observer", expected);
+  }
+
+  return standalone;
 }
 
-function checkEnsemble(draft: Draft): void {
-  const { file, serverLines, warnings } = draft;
-  const isMissing = (key: string) => draft.place(key).line === null;
-  if (isMissing("initLimit")) {
+function countVoters(servers: readonly ServerSpec[]): number {
+  return servers.filter((server) => server.kind === "participant").length;
+}
+
+/** Requires the settings that only an ensemble needs, and warns of an even number of voters. */
+function checkEnsemble(draft: ConfigDraft): void {
+  if (!draft.has("initLimit")) {
     throw draft.missing("initLimit", "ticks a follower may take to connect and synchronize");
   }
-  if (isMissing("syncLimit")) {
+  if (!draft.has("syncLimit")) {
     throw draft.missing("syncLimit", "ticks a follower may lag behind its leader");
   }
-  const voters = serverLines.servers.filter((server) => server.kind === "participant").length;
-  if (serverLines.groups.size > 0) return;
+
+  // With groups, the number of voters does not tell how many may fail.
+  if (draft.serverLines.groups.size > 0) return;
+
+  const voters = countVoters(draft.serverLines.servers);
   if (voters === 2) {
-    warnings.push(`${file}: with two voters no server may fail; use three.`);
+    draft.warn("with two voters no server may fail; use three.");
   } else if (voters % 2 === 0) {
-    warnings.push(
-      `${file}: ${voters} voters tolerate no more failed servers than ${voters - 1} voters do.`,
-    );
+    draft.warn(`${voters} voters tolerate no more failed servers than ${voters - 1} voters do.`);
   }
 }
 
 /**
- * The configuration of one member. Its id comes from the text of the `myid` file (null if there is
- * none), its role and client address from its own server line. A standalone server needs no myid.
+ * Like `withServerId`, with the id from the file `myid`. A standalone server needs no such file.
+ * @param myid the content of the file; null if there is none
  * @throws ConfigError
  */
 export function withMyId(parsed: ParsedConfig, myid: string | null): ParsedConfig {
   const { config } = parsed;
   if (config.standalone) return parsed;
+
   const file = `${config.dataDir}/myid`;
   const ids = config.servers.map((server) => server.id).join(", ");
   if (myid === null) {
-    throw new ConfigError(
-      { file, line: null },
-      "myid",
-      null,
-      `a file with this server's number, one of ${ids}`,
-    );
+    const expected = `a file with this server's number, one of ${ids}`;
+    throw new ConfigError({ file, line: null }, "myid", null, expected);
   }
-  const [first = ""] = myid.trim().split(/\r?\n/);
-  const serverId = parseServerId(first.trim());
-  const own = config.servers.find((server) => server.id === serverId);
-  if (serverId === null || own === undefined) {
-    throw new ConfigError({ file, line: 1 }, "myid", first, `the id of a server.N line: ${ids}`);
+
+  const [firstLine = ""] = myid.trim().split(/\r?\n/);
+  const serverId = parseServerId(firstLine.trim());
+  if (serverId === null || !config.servers.some((server) => server.id === serverId)) {
+    const expected = `the id of a server.N line: ${ids}`;
+    throw new ConfigError({ file, line: 1 }, "myid", firstLine, expected);
   }
-  const warnings = [...parsed.warnings];
-  const withClient = withClientAddress(config, own, warnings);
-  checkClientPort(config.file, own, withClient.clientPort);
-  if (config.peerTypeSet !== null && config.peerTypeSet !== own.kind) {
-    warnings.push(
-      `${config.file}: peerType=${config.peerTypeSet} differs from server.${serverId}, ` +
-        `which is used: ${own.kind}.`,
-    );
-  }
-  const syncEnabled = config.syncEnabled || own.kind === "participant";
-  return { config: { ...withClient, serverId, peerType: own.kind, syncEnabled }, warnings };
+
+  return withServerId(parsed, serverId);
 }
 
 /**
- * The `;[host:]port` part of the own server line has precedence over clientPort and
- * clientPortAddress, which must not contradict it.
+ * Makes the settings those of one member of the ensemble. Its role and its client address come from
+ * its own server line.
+ * @throws ConfigError if the settings have no such member
+ */
+export function withServerId(parsed: ParsedConfig, serverId: number): ParsedConfig {
+  const { config } = parsed;
+  const own = config.servers.find((server) => server.id === serverId);
+  if (config.standalone || own === undefined) {
+    const expected = config.standalone
+      ? "none, because this server is standalone: an ensemble needs two or more server.N, " +
+        "or one and standaloneEnabled=false"
+      : `the N of a server.N: ${config.servers.map((server) => server.id).join(", ")}`;
+    const place = { file: config.source, line: null };
+    throw new ConfigError(place, "serverId", String(serverId), expected);
+  }
+
+  const warnings = [...parsed.warnings];
+  const withClient = withClientAddress(config, own, warnings);
+  checkClientPort(config.source, own, withClient.clientPort);
+
+  if (config.configuredPeerType !== null && config.configuredPeerType !== own.kind) {
+    warnings.push(
+      `${config.source}: peerType=${config.configuredPeerType} differs from server.${serverId}, ` +
+        `which is used: ${own.kind}.`,
+    );
+  }
+
+  // A voter's acknowledgement promises that the txn is on its disk, so a voter always logs.
+  const syncEnabled = config.syncEnabled || own.kind === "participant";
+
+  return { config: { ...withClient, serverId: own.id, peerType: own.kind, syncEnabled }, warnings };
+}
+
+/**
+ * Takes the client address from the `;[host:]port` part of this server's own line, if it has one.
+ * @throws ConfigError if clientPort or clientPortAddress contradict that part
  */
 function withClientAddress(
   config: ServerConfig,
@@ -553,29 +531,34 @@ function withClientAddress(
   warnings: string[],
 ): ServerConfig {
   if (own.client === null) return config;
-  const { clientPort, clientPortAddress, file } = config;
+
+  const { clientPort, clientPortAddress, source } = config;
   const { host, port } = own.client;
   const line = `server.${own.id}`;
-  const samePort = clientPort === null || clientPort === port;
-  if (samePort && clientPortAddress !== null && host !== null && clientPortAddress !== host) {
-    // Both may denote the same address, for example by a host name.
-    warnings.push(
-      `${file}: clientPortAddress=${clientPortAddress} is not written as in ${line}, ` +
-        `which is used: ${host}.`,
-    );
-  } else if (!samePort || (clientPortAddress !== null && host === null)) {
+  const portDiffers = clientPort !== null && clientPort !== port;
+  const hostDiffers = clientPortAddress !== null && clientPortAddress !== host;
+
+  // A file may name the same host in two ways, for example by its name and by its address.
+  const mayBeSameHost = host !== null && config.file !== null;
+
+  if (portDiffers || (hostDiffers && !mayBeSameHost)) {
     const expected = `the client address of ${line}: ${host ?? "0.0.0.0"}:${port}`;
     const found = `${clientPortAddress ?? "0.0.0.0"}:${clientPort ?? ""}`;
-    throw new ConfigError({ file, line: null }, "clientPort", found, expected);
+    throw new ConfigError({ file: source, line: null }, "clientPort", found, expected);
   }
+  if (hostDiffers) {
+    warnings.push(
+      `${source}: clientPortAddress=${clientPortAddress} is not written as in ${line}, ` +
+        `which is used: ${host}.`,
+    );
+  }
+
   return { ...config, clientPort: port, clientPortAddress: host };
 }
 
-// The server, group and weight lines as a Membership.
-
 /**
- * Without reconfigEnabled, every configuration is treated like one from a file, whatever its
- * version.
+ * The members of the ensemble as the settings list them. Without `reconfigEnabled` the version is
+ * 0, like that of a configuration written by hand, even if a reconfig once wrote the file.
  */
 export function membershipOf(config: ServerConfig): Membership {
   const { servers, groups, weights, reconfigEnabled, membershipVersion } = config;

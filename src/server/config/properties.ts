@@ -4,6 +4,7 @@
  * continuation lines and escapes with a backslash.
  */
 
+/** One key of a file with its value, both without escapes. */
 export interface PropertyEntry {
   readonly key: string;
   readonly value: string;
@@ -11,26 +12,33 @@ export interface PropertyEntry {
   readonly line: number;
 }
 
+/** An entry that need not come from a file; then its `line` is null. */
+export type SettingEntry = Omit<PropertyEntry, "line"> & { readonly line: number | null };
+
 /** All entries in file order; keys and values are trimmed, as in QuorumPeerConfig. */
 export function parseProperties(text: string): PropertyEntry[] {
   const entries: PropertyEntry[] = [];
   const lines = text.split(/\r\n|\r|\n/);
+
   for (let index = 0; index < lines.length; index++) {
     const line = index + 1;
     let logical = lines[index]!.trimStart();
     if (logical === "" || logical.startsWith("#") || logical.startsWith("!")) continue;
+
     while (endsWithContinuation(logical) && index + 1 < lines.length) {
       index++;
       logical = logical.slice(0, -1) + lines[index]!.trimStart();
     }
-    const cut = separator(logical);
-    const value = logical.slice(cut).replace(/^[ \t\f]*[=:]?[ \t\f]*/, "");
+
+    const keyEnd = endOfKey(logical);
+    const value = logical.slice(keyEnd).replace(/^[ \t\f]*[=:]?[ \t\f]*/, "");
     entries.push({
-      key: unescaped(logical.slice(0, cut)).trim(),
+      key: unescaped(logical.slice(0, keyEnd)).trim(),
       value: unescaped(value).trim(),
       line,
     });
   }
+
   return entries;
 }
 
@@ -44,8 +52,8 @@ function endsWithContinuation(line: string): boolean {
   return backslashes % 2 === 1;
 }
 
-/** End of the key: the first unescaped `=`, `:` or blank. */
-function separator(line: string): number {
+/** The index of the first unescaped `=`, `:` or blank; the line's length if there is none. */
+function endOfKey(line: string): number {
   for (let i = 0; i < line.length; i++) {
     const character = line[i]!;
     if (character === "\\") {
@@ -59,6 +67,7 @@ function separator(line: string): number {
 
 const ESCAPES: Readonly<Record<string, string>> = { t: "\t", n: "\n", r: "\r", f: "\f" };
 
+/** Resolves `\uXXXX` and `ESCAPES`. Any other character after a backslash stands for itself. */
 function unescaped(text: string): string {
   return text.replace(/\\(u[0-9a-fA-F]{4}|[\s\S]?)/g, (_, code: string) =>
     code.length === 5

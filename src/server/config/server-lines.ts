@@ -1,6 +1,10 @@
 /**
- * The lines of the configuration: `server.N`, `group.N`, `weight.N` and `version`, in zoo.cfg or in
- * its `dynamicConfigFile` (QuorumPeerConfig.parseDynamicConfig, QuorumHierarchical).
+ * Reads and checks the lines that describe the members of an ensemble, in zoo.cfg or in its
+ * `dynamicConfigFile` (QuorumPeerConfig.parseDynamicConfig, QuorumHierarchical):
+ *
+ *     server.1=host:2888:3888    a member and its ports
+ *     group.1=1:2:3              a group of members, for hierarchical quorums
+ *     weight.1=2                 the weight of a member's vote in its group
  */
 
 import { MAX_SERVER_ID, parseServerId, type ServerId } from "../../../spec/vocabulary.ts";
@@ -11,14 +15,16 @@ import {
   SERVER_SPEC_SHAPE,
   type ServerSpec,
 } from "./ensemble/server-address.ts";
-import type { PropertyEntry } from "./properties.ts";
+import type { SettingEntry } from "./properties.ts";
 
 /** Reads the lines of one configuration and remembers their locations for messages. */
 export class ServerLines {
   readonly groups = new Map<number, readonly ServerId[]>();
   readonly weights = new Map<ServerId, number>();
+
   /** Zxid of the last reconfig; 0: none, or unknown. */
   version = 0;
+
   readonly #specs = new Map<ServerId, ServerSpec>();
   readonly #places = new Map<string, Place>();
 
@@ -33,15 +39,18 @@ export class ServerLines {
   }
 
   /**
-   * Reads a line if it belongs to the configuration; returns whether it does.
+   * Reads a line if it describes members.
+   * @returns false if it is any other setting
    * @throws ConfigError
    */
-  take(file: string, { key, value, line }: PropertyEntry): boolean {
+  read(file: string, { key, value, line }: SettingEntry): boolean {
     const [, kind, number] = /^(server|group|weight)\.(.*)$/.exec(key) ?? [];
     if (kind === undefined) return false;
+
     const place = { file, line };
     const fail = (expected: string) => new ConfigError(place, key, value, expected);
     this.#places.set(key, place);
+
     if (kind === "group") {
       const members = value.split(":").map((part) => parseServerId(part.trim()));
       if (!/^\d+$/.test(number!) || members.includes(null)) {
@@ -50,6 +59,7 @@ export class ServerLines {
       this.groups.set(Number(number), members as ServerId[]);
       return true;
     }
+
     const id = parseServerId(number!);
     if (kind === "weight") {
       if (id === null || !/^\d{1,9}$/.test(value)) {
@@ -58,21 +68,28 @@ export class ServerLines {
       this.weights.set(id, Number(value));
       return true;
     }
+
     if (id === null) throw fail(`server.N with N a whole number from 0 to ${MAX_SERVER_ID}`);
     const spec = parseServerSpec(id, value);
     if (spec === null) throw fail(SERVER_SPEC_SHAPE);
+
     if (endpointsOf(spec).some(({ quorumPort, electionPort }) => quorumPort === electionPort)) {
       throw fail("two different ports for the quorum and the election");
     }
+
     this.#specs.set(id, spec);
     return true;
   }
 
-  /** @returns warnings @throws ConfigError if lines contradict each other */
-  check(extendedTypes: boolean): string[] {
-    this.#checkSessionBytes(extendedTypes);
+  /**
+   * Checks the lines against each other, after all of them were read.
+   * @returns warnings
+   * @throws ConfigError if lines contradict each other
+   */
+  check({ extendedTypesEnabled }: { readonly extendedTypesEnabled: boolean }): string[] {
+    this.#checkSessionBytes(extendedTypesEnabled);
     this.#checkGroups();
-    return this.#sharedPorts();
+    return this.#sharedPortWarnings();
   }
 
   /**
@@ -81,45 +98,54 @@ export class ServerLines {
    * znodes (EphemeralType).
    */
   #checkSessionBytes(extendedTypes: boolean): void {
-    const taken = new Map<number, ServerId>();
+    const serverWithByte = new Map<number, ServerId>();
     for (const { id } of this.servers) {
       const byte = id & 0xff;
+
       const fail = (expected: string) => this.#wrong(`server.${id}`, "…", expected);
       if (extendedTypes && byte === 0xff) {
         throw fail(
           "with extendedTypesEnabled no number whose lowest byte is 255, because TTL znodes use it",
         );
       }
-      const other = taken.get(byte);
+
+      const other = serverWithByte.get(byte);
       if (other !== undefined) {
         throw fail(
           "numbers that differ by no multiple of 256, " +
             `because ${other} and ${id} would give out the same session ids`,
         );
       }
-      taken.set(byte, id);
+
+      serverWithByte.set(byte, id);
     }
   }
 
+  /** Groups and weights must name members. If there are groups, each voter is in exactly one. */
   #checkGroups(): void {
     const groupOf = new Map<ServerId, number>();
     const known = new Set(this.servers.map((server) => server.id));
+
     for (const [group, members] of this.groups) {
       for (const id of members) {
         const fail = (expected: string) =>
           this.#wrong(`group.${group}`, members.join(":"), expected);
         if (!known.has(id)) throw fail(`ids of server.N lines; there is no server.${id}`);
+
         if (groupOf.has(id)) {
           throw fail(`each server in one group; server ${id} is in group.${groupOf.get(id)} too`);
         }
+
         groupOf.set(id, group);
       }
     }
+
     for (const [id, weight] of this.weights) {
       if (!known.has(id)) {
         throw this.#wrong(`weight.${id}`, String(weight), "the id of a server.N line");
       }
     }
+
     if (this.groups.size === 0) return;
     for (const server of this.servers) {
       if (server.kind === "participant" && !groupOf.has(server.id)) {
@@ -135,20 +161,21 @@ export class ServerLines {
   /**
    * Warns about ports that two servers on the same host share, since only one of them can listen.
    */
-  #sharedPorts(): string[] {
-    const taken = new Map<string, string>();
+  #sharedPortWarnings(): string[] {
+    const useOfAddress = new Map<string, string>();
     const warnings: string[] = [];
     const claim = (host: string, port: number, key: string, role: string) => {
       const use = `the ${role} port of ${key}`;
-      const other = taken.get(`${host} ${port}`);
+      const other = useOfAddress.get(`${host} ${port}`);
       if (other === undefined) {
-        taken.set(`${host} ${port}`, use);
+        useOfAddress.set(`${host} ${port}`, use);
       } else {
         warnings.push(
           `${placeText(this.#places.get(key)!)}: ${host}:${port} is ${use}, but also ${other}.`,
         );
       }
     };
+
     for (const server of this.servers) {
       const key = `server.${server.id}`;
       for (const { host, quorumPort, electionPort } of endpointsOf(server)) {
@@ -159,6 +186,7 @@ export class ServerLines {
         claim(server.client.host ?? server.host, server.client.port, key, "client");
       }
     }
+
     return warnings;
   }
 
@@ -175,9 +203,10 @@ export function versionInName(file: string): number {
   return parseVersion(file.slice(file.lastIndexOf(".") + 1)) ?? 0;
 }
 
-/** Hexadecimal, without 0x. */
+/** Parses a version in hexadecimal, without 0x; null if it is malformed or too large. */
 export function parseVersion(text: string): number | null {
-  return /^[0-9a-fA-F]{1,14}$/.test(text) && Number.parseInt(text, 16) <= Number.MAX_SAFE_INTEGER
-    ? Number.parseInt(text, 16)
-    : null;
+  if (!/^[0-9a-fA-F]{1,14}$/.test(text)) return null;
+
+  const version = Number.parseInt(text, 16);
+  return version <= Number.MAX_SAFE_INTEGER ? version : null;
 }

@@ -1,12 +1,14 @@
-/** The settings that zoo.cfg can give. The keys that set them, and their defaults, are in keys/. */
+/**
+ * The settings of a server as zoo.cfg gives them, with one field for each key. The tables in keys/
+ * say which key sets which field, and have the defaults. Most keys are those of ZooKeeper's
+ * administrator's guide. The server itself uses `ServerConfig` (config.ts), in which the settings
+ * that depend on each other are resolved.
+ */
 import type { LearnerKind } from "../../../spec/vocabulary.ts";
 import type { HashAlgorithm } from "../../common/io/cryptography.ts";
 import type { NameRules } from "./keys/auth-to-local.ts";
 
-/**
- * Settings with a single key each; config.ts adds the server.N, group.N and weight.N lines. Times
- * in ms, sizes in bytes.
- */
+/** All settings except the members of the ensemble. Times are in ms, and sizes in bytes. */
 export interface Settings
   extends AdminSettings,
     AuditSettings,
@@ -14,71 +16,83 @@ export interface Settings
     BudgetSettings,
     LimitSettings,
     TransportSettings {
+  /** The length of a tick, which is the unit of the three limits below. */
   readonly tickTimeMs: number;
+  /** How long a learner may take to connect to its leader and to synchronize. */
   readonly initLimitTicks: number | null;
+  /** How long a leader and a synchronized learner may hear nothing from each other. */
   readonly syncLimitTicks: number | null;
+  /** How long a learner may take to connect; null: the same as initLimit. */
   readonly connectToLearnerMasterLimitTicks: number | null;
+  /** The directory for snapshots and epoch files. It must be set. */
   readonly dataDir: string | null;
+  /** The directory for the txn log; null: dataDir. */
   readonly dataLogDir: string | null;
-  /** File with the dynamic configuration, if it is not in zoo.cfg. */
+  /** The file with the members of the ensemble, if they are not in zoo.cfg. */
   readonly dynamicConfigFile: string | null;
   /** null: no client port is opened, unless the server's own `server.N` line has one. */
   readonly clientPort: number | null;
   /** null: all addresses. */
   readonly clientPortAddress: string | null;
+  /** How many connections may wait to be accepted; -1: the default. */
   readonly clientPortListenBacklog: number;
-  /** null: the role comes from its server.N line. */
-  readonly peerTypeSet: LearnerKind | null;
-  /** null: 2 ticks, 20 ticks. */
-  readonly minSessionTimeoutSet: number | null;
-  readonly maxSessionTimeoutSet: number | null;
+  /** `peerType`. It is only compared with the server's own `server.N` line, which decides. */
+  readonly configuredPeerType: LearnerKind | null;
+  /** The shortest session timeout that a client gets; null: 2 ticks. */
+  readonly configuredMinSessionTimeoutMs: number | null;
+  /** The longest session timeout that a client gets; null: 20 ticks. */
+  readonly configuredMaxSessionTimeoutMs: number | null;
+  /** Always 3, which is Apache's number for fast leader election. */
   readonly electionAlg: number;
+  /** How often a port for other servers is tried again if it is in use; 0: without limit. */
   readonly electionPortBindRetry: number;
+  /** The time limit for connecting to another server's election port. */
   readonly cnxTimeoutMs: number;
-  /**
-   * The least time for which a leader is silent before it is suspected (decision 13). 0: only
-   * syncLimit counts.
-   */
+  /** The minimum silence after which a leader is suspected (decision 13); 0: only syncLimit. */
   readonly suspectAfterMs: number;
+  /** Whether the ports for other servers listen on all addresses, not only the listed one. */
   readonly quorumListenOnAllIps: boolean;
   /** Whether server lines may have several addresses. */
   readonly multiAddressEnabled: boolean;
-  /**
-   * Port on which followers serve observers, the same on all servers; null: observers learn from
-   * the leader.
-   */
+  /** The port on which every follower serves observers; null: observers learn from the leader. */
   readonly observerMasterPort: number | null;
-  /**
-   * An observer waits for random times up to these before it looks for a leader again, and before
-   * it connects.
-   */
+  /** An observer waits for a random time up to this before it looks for a leader again. */
   readonly observerElectionDelayMs: number;
+  /** An observer waits for a random time up to this before it connects. */
   readonly observerReconnectDelayMs: number;
-  /**
-   * Whether an address that does not answer within the time below is given up if the server has
-   * others.
-   */
+  /** Whether to try a server's next address if one does not answer in addressCheckTimeoutMs. */
   readonly addressCheckEnabled: boolean;
   readonly addressCheckTimeoutMs: number;
+  /** Whether a single voter runs as a standalone server; otherwise it is an ensemble of one. */
   readonly standaloneEnabled: boolean;
+  /** Whether clients can change the members while the ensemble runs. */
   readonly reconfigEnabled: boolean;
+  /** Whether a server without a leader serves reads to clients that accept this. */
   readonly readOnlyModeEnabled: boolean;
+  /** Whether a new session is local: known only to its own server, and created without a txn. */
   readonly localSessionsEnabled: boolean;
+  /** Whether a local session becomes a global one when it creates an ephemeral node. */
   readonly localSessionsUpgradingEnabled: boolean;
+  /** Whether the leader accepts clients. */
   readonly leaderServes: boolean;
   /** Whether this server logs its txns; only an observer may do without. */
   readonly syncEnabled: boolean;
-  /** null: the size of the tree decides too. */
+  /** About how many txns lie between two snapshots; null: the size of the tree decides too. */
   readonly snapCount: number | null;
   readonly snapshotCompression: "none" | "gzip" | "snappy";
+  /** The step by which a log file grows. */
   readonly preAllocSizeBytes: number;
+  /** How many of the last txns are kept in memory, to synchronize learners. */
   readonly commitLogCount: number;
+  /** Whether the log is synced to the disk before a txn is acknowledged. */
   readonly forceSync: boolean;
+  /** An fsync that takes longer causes a warning. */
   readonly fsyncWarningThresholdMs: number;
-  readonly snapRetainCountSet: number;
+  /** How many snapshots a purge keeps, before the minimum of 3 is applied. */
+  readonly configuredSnapRetainCount: number;
   /**
-   * Whether empty directories start with an empty tree at zxid 0; otherwise they do only beside a
-   * file `initialize`.
+   * Whether a server with empty directories starts with an empty tree at zxid 0. Otherwise it does
+   * so only if dataDir has a file `initialize`.
    */
   readonly autoCreate: boolean;
   /** Whether missing data directories are created. */
@@ -88,26 +102,36 @@ export interface Settings
    * ZooKeeper 3.4.
    */
   readonly trustEmptySnapshot: boolean;
-  /** 0 = no automatic purge. */
+  /** The time between two purges of old snapshots and logs; 0: no automatic purge. */
   readonly purgeIntervalHours: number;
+  /** The monitoring commands that the client port answers; `*` stands for all. */
   readonly fourLetterWordWhitelist: readonly string[];
+  /** The maximum size of a client's request, which also limits the data of a znode. */
   readonly juteMaxBuffer: number;
   /** Bytes by which a txn may exceed juteMaxBuffer; null: the same size again. */
   readonly juteMaxBufferExtra: number | null;
+  /** Whether writes that exceed a hard quota are refused. */
   readonly enforceQuota: boolean;
+  /** Whether clients can create nodes with a time to live (TTL). */
   readonly extendedTypesEnabled: boolean;
+  /** Whether servers keep a digest of the tree, by which they notice that replicas differ. */
   readonly digestEnabled: boolean;
+  /** Whether ACLs are ignored, so that every client may do everything. */
   readonly skipAcl: boolean;
+  /** How often empty container nodes and expired TTL nodes are looked for. */
   readonly containerCheckIntervalMs: number;
+  /** How many of these nodes are removed per minute, at most. */
   readonly containersPerMinute: number;
   /** Age at which a container that never had a child is removed; 0: never. */
   readonly unusedContainerMs: number;
-  /** File to which a trace for `npm run check:traces` is appended; null: no trace. */
+  /** The file to which the steps of the server's statecharts are appended; null: no trace. */
   readonly traceFile: string | null;
 }
 
+/** The settings while they are being read. */
 export type MutableSettings = { -readonly [K in keyof Settings]: Settings[K] };
 
+/** The HTTP ports: the AdminServer, and the exporter of metrics for Prometheus. */
 export interface AdminSettings {
   readonly adminEnabled: boolean;
   readonly adminPort: number;
@@ -116,12 +140,11 @@ export interface AdminSettings {
   /** Prefix of the commands' URLs, without a slash at the end. */
   readonly adminCommandUrl: string;
   readonly adminIdleTimeoutMs: number;
-  /**
-   * Whether the port accepts HTTPS in addition to HTTP, or alone, with the certificates of
-   * `ssl.quorum.*`.
-   */
+  /** Whether the port also accepts HTTPS, with the certificates of `ssl.quorum.*`. */
   readonly adminPortUnification: boolean;
+  /** Whether the port accepts only HTTPS. */
   readonly adminForceHttps: boolean;
+  /** Whether HTTPS clients must show a trusted certificate. */
   readonly adminNeedClientAuth: boolean;
   /** Whether `/commands/snapshot` is enabled. */
   readonly adminSnapshotEnabled: boolean;
@@ -150,6 +173,7 @@ export interface AdminSettings {
   readonly metricsExportProcess: boolean;
 }
 
+/** The audit log, which records who changed what. */
 export interface AuditSettings {
   readonly auditEnabled: boolean;
   /** File to append to; null: the operator's log. */
@@ -158,6 +182,7 @@ export interface AuditSettings {
   readonly auditFormat: "text" | "json";
 }
 
+/** How clients and other servers log in. */
 export interface AuthSettings {
   /**
    * Whether clients can log in with a user name and a password
@@ -174,18 +199,16 @@ export interface AuthSettings {
    * null: none.
    */
   readonly superDigest: string | null;
-  /** `ensembleAuthName`; null if neither it nor its provider is set. */
+  /** The names by which a client may ask for this ensemble (`ensembleAuthName`); null: not set. */
   readonly ensembleNames: readonly string[] | null;
   /** JavaScript modules that `authProvider.*` names. */
   readonly authModules: readonly string[];
   /** Certificate subject of the client that bypasses all ACLs; null: none. */
   readonly x509SuperUser: string | null;
-  /**
-   * `enforce.auth.enabled` and `enforce.auth.schemes`; ServerConfig has the resulting
-   * `enforcedAuthSchemes`.
-   */
+  /** Whether clients must log in with one of `enforceAuthSchemes`. */
   readonly enforceAuth: boolean;
   readonly enforceAuthSchemes: readonly string[];
+  /** Whether clients must log in with SASL. This overrides the two settings above. */
   readonly sessionRequireClientSaslAuth: boolean;
   /** Whether a client whose SASL login failed may continue without that identity. */
   readonly allowSaslFailedClients: boolean;
@@ -211,15 +234,19 @@ export interface AuthSettings {
   /** Whether the identity of `name/host@REALM` lacks `/host` or `@REALM`. */
   readonly kerberosRemovesHost: boolean;
   readonly kerberosRemovesRealm: boolean;
-  /** Whether servers log in to each other, and which side requires it. */
+  /** Whether this server accepts logins of other servers. */
   readonly quorumAuthEnabled: boolean;
+  /** Whether this server logs in when it connects to another server. */
   readonly quorumLearnerRequiresSasl: boolean;
+  /** Whether this server refuses other servers that do not log in. */
   readonly quorumServerRequiresSasl: boolean;
+  /** The section of the JAAS file with this server's own name and password. */
   readonly quorumLearnerSection: string;
+  /** The section of the JAAS file with the users as which other servers may log in. */
   readonly quorumServerSection: string;
 }
 
-/** Sizes in bytes. */
+/** Limits on the memory that clients and learners can make a server use. Sizes are in bytes. */
 export interface BudgetSettings {
   /**
    * Unread answers and events, unfinished requests, identities and watches of all clients together.
@@ -252,6 +279,7 @@ export interface BudgetSettings {
   readonly learnerMemoryBytes: number;
 }
 
+/** Limits on connections and requests. 0 means no limit, unless stated otherwise. */
 export interface LimitSettings extends ConnectionThrottleSettings {
   /** Maximum number of connections from one address. */
   readonly maxClientCnxns: number;
@@ -283,6 +311,7 @@ export interface ConnectionThrottleSettings {
   readonly throttleFillTimeMs: number;
   /** Interval at which the probability of a random refusal is adapted; -1: no random refusals. */
   readonly throttleFreezeTimeMs: number;
+  /** The steps by which that probability rises and falls. */
   readonly throttleDropIncrease: number;
   readonly throttleDropDecrease: number;
   /** The probability decreases while at most this fraction of the tokens is used. */
@@ -294,18 +323,22 @@ export interface ConnectionThrottleSettings {
   readonly localSessionWeight: number;
 }
 
+/** The format of a key store or a trust store. */
 export type StoreType = "PEM" | "PKCS12" | "JKS";
 
+/** Whether the accepting side asks for a certificate ("want"), or requires one ("need"). */
 export type ClientAuth = "none" | "want" | "need";
 
 /** Certificates and rules, either for clients or between servers. */
 export interface TlsSettings {
+  /** The file with this side's private key and certificate. */
   readonly keyStoreLocation: string | null;
   readonly keyStorePassword: string | null;
   /** File with the password; it has precedence over `keyStorePassword`. */
   readonly keyStorePasswordPath: string | null;
   /** null: detected from the file's name or content. */
   readonly keyStoreType: StoreType | null;
+  /** The file with the certificates that this side trusts. */
   readonly trustStoreLocation: string | null;
   readonly trustStorePassword: string | null;
   readonly trustStorePasswordPath: string | null;
@@ -337,6 +370,7 @@ export interface TlsSettings {
   readonly detectionTimeoutMs: number;
 }
 
+/** Which ports use TLS, and with which certificates. */
 export interface TransportSettings {
   /** null: there is no separate port for TLS. */
   readonly secureClientPort: number | null;
@@ -350,6 +384,8 @@ export interface TransportSettings {
   readonly sslQuorum: boolean;
   /** Whether the ports between servers accept both TLS and plain connections. */
   readonly portUnification: boolean;
+  /** `ssl.*` */
   readonly clientTls: TlsSettings;
+  /** `ssl.quorum.*` */
   readonly quorumTls: TlsSettings;
 }

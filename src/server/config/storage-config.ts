@@ -1,7 +1,8 @@
+/** Selects the settings that the storage layer needs, which does not know `ServerConfig`. */
 import { DEFAULT_STORAGE_CONFIG, type StorageConfig } from "../persistence/storage-facts.ts";
 import type { ServerConfig } from "./config.ts";
 
-/** The settings that concern storage. */
+/** The settings for the log, the snapshots and the epoch files of this server. */
 export function storageConfig(config: ServerConfig): StorageConfig {
   return {
     ...DEFAULT_STORAGE_CONFIG,
@@ -17,6 +18,7 @@ export function storageConfig(config: ServerConfig): StorageConfig {
     autoCreate: config.autoCreate,
     trustEmptySnapshot: config.trustEmptySnapshot,
     logsTxns: config.syncEnabled,
+    // A server without a leader may then serve reads, which must not show uncommitted txns.
     appliesOnlyCommitted: config.readOnlyModeEnabled && !config.standalone,
   };
 }

@@ -518,9 +518,9 @@ function lastConfigurationIn(txns: readonly LoggedTxn[]): string | null {
 }
 
 /** Full paths for the names that storage uses in its failures: `snap/…`, `log/…` and `data/…`. */
-function whereFilesAre({ file, dataDir, dataLogDir }: ServerConfig): Record<string, string> {
+function whereFilesAre({ source, dataDir, dataLogDir }: ServerConfig): Record<string, string> {
   return {
-    config: file,
+    config: source,
     data: dataDir,
     snap: `${dataDir}/version-2`,
     log: `${dataLogDir}/version-2`,

@@ -97,7 +97,7 @@ function withoutSecrets(text: string): string {
 
     // A backslash at the end of a line makes the next setting a part of this value, so even the
     // value of a public key may contain a secret.
-    const isPublicKey = rule?.secret === false || /^server\.\d+$/.test(key);
+    const isPublicKey = rule?.isSecret === false || /^server\.\d+$/.test(key);
     const mayContainSecret = /password|superdigest/i.test(value);
     return `${key}=${isPublicKey && !mayContainSecret ? value : "********"}\n`;
   });

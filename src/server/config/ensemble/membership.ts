@@ -1,7 +1,8 @@
 /**
- * The members of an ensemble as a value: servers with their roles and addresses, groups and
- * weights, and a version that tells which of two configurations is newer. Its text form is that of
- * /zookeeper/config, notifications and NEWLEADER (QuorumVerifier.toString).
+ * The members of an ensemble as a value, also called its configuration: servers with their roles
+ * and addresses, groups and weights, and a version that tells which of two configurations is newer.
+ * Its text form (QuorumVerifier.toString) is stored in /zookeeper/config, and is sent with votes
+ * and with the packet NEWLEADER.
  */
 
 import type { QuorumConfig } from "../../../../spec/quorum.ts";
@@ -21,10 +22,11 @@ export interface Membership {
   readonly servers: readonly ServerSpec[];
   /** Members by group number, for hierarchical quorums; empty: a simple majority decides. */
   readonly groups: ReadonlyMap<number, readonly ServerId[]>;
-  /** Default 1. Used only with groups. */
+  /** The weight of a member's vote in its group; 1 for a member that is not listed. */
   readonly weights: ReadonlyMap<ServerId, number>;
 }
 
+/** The configuration as it stands in /zookeeper/config. */
 export function membershipText({ servers, groups, weights, version }: Membership): string {
   return ensembleConfigText(servers, groups, weights, version);
 }
@@ -41,15 +43,19 @@ export function parseMembership(text: string): Membership | null {
   const groups = new Map<number, readonly ServerId[]>();
   const weights = new Map<ServerId, number>();
   let version = 0;
+
   for (const line of text.split("\n")) {
     if (line.trim() === "" || line.startsWith("#")) continue;
-    // Peers send this text. If two parts of the pattern could match the same blanks, a line could
-    // take minutes.
+
+    // Peers send this text, so the pattern must not backtrack: if two of its parts could match the
+    // same blanks, one line could take minutes.
     const match = /^(?:(server|group|weight)\.(\d{1,10})|version)\s*=\s*(\S.*)?$/.exec(line.trim());
     if (match === null) return null;
+
     const [, kind, number = "0", value = ""] = match;
     const id = parseServerId(number);
     if (id === null) return null;
+
     if (kind === "server") {
       const spec = parseServerSpec(id, value);
       if (spec === null) return null;
@@ -65,6 +71,7 @@ export function parseMembership(text: string): Membership | null {
       if (!/^[0-9a-f]{1,16}$/i.test(value) || !Number.isSafeInteger(version)) return null;
     }
   }
+
   const sorted = [...servers.values()].sort((a, b) => a.id - b.id);
   return sorted.some(({ kind }) => kind === "participant")
     ? { version, servers: sorted, groups, weights }
@@ -72,8 +79,8 @@ export function parseMembership(text: string): Membership | null {
 }
 
 /**
- * `next`, with the host from `known` wherever it has a wildcard. A server may list itself as
- * 0.0.0.0, where nobody reaches it.
+ * Returns `next`, with the host from `known` wherever `next` has a wildcard. A server may list
+ * itself as 0.0.0.0, but other servers cannot reach it at that address.
  */
 export function withUsableHosts(next: Membership, known: Membership): Membership {
   const servers = next.servers.map((server) => {
@@ -87,18 +94,19 @@ export function withUsableHosts(next: Membership, known: Membership): Membership
 }
 
 /**
- * The line as this server uses it for itself. The address by which the others know it may belong to
- * a proxy, so a wildcard in its own files stays.
+ * Returns a member's line as this server uses it. If its own settings list it with a wildcard such
+ * as 0.0.0.0, its line keeps that wildcard: the address by which the others know it may belong to a
+ * proxy, and then it cannot listen there.
  */
 export function withOwnWildcard(
   server: ServerSpec,
   own: Pick<Membership, "servers"> & { readonly serverId: ServerId },
 ): ServerSpec {
-  const listed =
-    server.id === own.serverId ? own.servers.find(({ id }) => id === server.id) : undefined;
-  return listed !== undefined && wildcardAsNull(listed.host) === null
-    ? { ...server, host: listed.host }
-    : server;
+  if (server.id !== own.serverId) return server;
+
+  const listed = own.servers.find(({ id }) => id === server.id);
+  const listsWildcard = listed !== undefined && wildcardAsNull(listed.host) === null;
+  return listsWildcard ? { ...server, host: listed.host } : server;
 }
 
 /** The quorum rule of a configuration. */
@@ -107,40 +115,52 @@ export function quorumOf({ servers, groups, weights }: Omit<Membership, "version
     .filter((server) => server.kind === "participant")
     .map((server) => server.id);
   if (groups.size === 0) return { voters };
+
   const byId: Record<number, number> = {};
   for (const [id, weight] of weights) byId[id] = weight;
   return { voters, groups: [...groups.values()], weights: byId };
 }
 
 /**
- * The differences between two configurations, one clause each: "it has server.4". Client addresses
- * are not compared, since a server may have its own in zoo.cfg; nor is a host that stands for all
- * addresses.
+ * How another server's configuration differs from this server's, as clauses for a log message: "it
+ * has server.4". Client addresses are not compared, since a server may have its own in zoo.cfg.
+ * Wildcard hosts are not compared either.
  */
 export function differences(theirs: Membership, ours: Membership): string[] {
   const found: string[] = [];
-  const known = new Map(ours.servers.map((server) => [server.id, server]));
-  for (const server of theirs.servers) {
-    const own = known.get(server.id);
-    known.delete(server.id);
-    if (own === undefined) {
-      found.push(`it has server.${server.id}`);
-    } else if (addressOf(own, server) !== addressOf(server, own)) {
-      found.push(
-        `its server.${server.id} is ${addressOf(server, own)}, not ${addressOf(own, server)}`,
-      );
+
+  const onlyOurs = new Map(ours.servers.map((server) => [server.id, server]));
+  for (const theirServer of theirs.servers) {
+    const ourServer = onlyOurs.get(theirServer.id);
+    onlyOurs.delete(theirServer.id);
+    if (ourServer === undefined) {
+      found.push(`it has server.${theirServer.id}`);
+      continue;
+    }
+
+    const theirLine = comparableLine(theirServer, ourServer);
+    const ourLine = comparableLine(ourServer, theirServer);
+    if (theirLine !== ourLine) {
+      found.push(`its server.${theirServer.id} is ${theirLine}, not ${ourLine}`);
     }
   }
-  for (const id of known.keys()) found.push(`it lacks server.${id}`);
-  const groups = ({ groups, servers, weights }: Membership): string =>
-    groups.size === 0
-      ? ""
-      : JSON.stringify([...groups.values(), servers.map(({ id }) => weights.get(id) ?? 1)]);
-  if (groups(theirs) !== groups(ours)) found.push("its groups or weights are different");
+  for (const id of onlyOurs.keys()) found.push(`it lacks server.${id}`);
+
+  if (comparableGroups(theirs) !== comparableGroups(ours)) {
+    found.push("its groups or weights are different");
+  }
+
   return found;
 }
 
-function addressOf(server: ServerSpec, other: ServerSpec): string {
-  const anywhere = wildcardAsNull(server.host) === null || wildcardAsNull(other.host) === null;
-  return `${formatEndpoints(anywhere ? { ...server, host: "*" } : server)}:${server.kind}`;
+/** The addresses and the role of `server`. The host is `*` if either line has a wildcard. */
+function comparableLine(server: ServerSpec, other: ServerSpec): string {
+  const hasWildcard = wildcardAsNull(server.host) === null || wildcardAsNull(other.host) === null;
+  return `${formatEndpoints(hasWildcard ? { ...server, host: "*" } : server)}:${server.kind}`;
+}
+
+/** Weights count only if there are groups. */
+function comparableGroups({ groups, servers, weights }: Membership): string {
+  if (groups.size === 0) return "";
+  return JSON.stringify([...groups.values(), servers.map(({ id }) => weights.get(id) ?? 1)]);
 }

@@ -1,8 +1,11 @@
 /**
- * Parses and formats
- * `server.N=host:quorumPort:electionPort[:participant|observer][;[clientHost:]clientPort]`
- * (QuorumPeer.QuorumServer), with IPv6 literals in brackets, as in zoo.cfg and /zookeeper/config.
- * The part before `;` may consist of several addresses separated by `|` (`multiAddress.enabled`).
+ * Parses and formats the line that describes one member of an ensemble, as it stands in zoo.cfg and
+ * in /zookeeper/config (QuorumPeer.QuorumServer):
+ *
+ *     server.N=host:quorumPort:electionPort[:participant|observer][;[clientHost:]clientPort]
+ *
+ * IPv6 addresses are in brackets. With `multiAddress.enabled`, the part before `;` may consist of
+ * several addresses, separated by `|`.
  */
 import type { LearnerKind, ServerId } from "../../../../spec/vocabulary.ts";
 
@@ -11,6 +14,7 @@ export interface Endpoint {
   readonly host: string;
   /** Port on which the leader listens for learners. */
   readonly quorumPort: number;
+  /** Port on which the server receives votes. */
   readonly electionPort: number;
 }
 
@@ -19,11 +23,13 @@ export interface ServerSpec extends Endpoint {
   readonly id: ServerId;
   /** Its further addresses, if it has several. */
   readonly others?: readonly Endpoint[];
+  /** A participant votes, and an observer does not. */
   readonly kind: LearnerKind;
   /** From the part after `;`; null if the line has none. `host` is null for "all addresses". */
   readonly client: { readonly host: string | null; readonly port: number } | null;
 }
 
+/** The format of a server line, for messages. */
 export const SERVER_SPEC_SHAPE =
   "host:quorumPort:electionPort[:participant|observer][;[clientHost:]clientPort], " +
   "IPv6 addresses in brackets";
@@ -42,11 +48,13 @@ export function endpointsOf({
 export function parseServerSpec(id: ServerId, text: string): ServerSpec | null {
   const [server = "", client, ...more] = text.split(";").map((part) => part.trim());
   if (more.length > 0) return null;
+
   const endpoints: Endpoint[] = [];
   const kinds = new Set<string>();
   for (const part of server.split("|")) {
     const parts = splitColons(part.trim());
     if (parts === null || parts.length < 3 || parts.length > 4) return null;
+
     const [host = "", quorum = "", election = "", role] = parts;
     const quorumPort = parsePort(quorum);
     const electionPort = parsePort(election);
@@ -54,11 +62,16 @@ export function parseServerSpec(id: ServerId, text: string): ServerSpec | null {
     endpoints.push({ host, quorumPort, electionPort });
     if (role !== undefined) kinds.add(role.toLowerCase());
   }
+
+  // Each address may name the role, but they must agree.
   const [kind = "participant", otherKind] = kinds;
   if ((kind !== "participant" && kind !== "observer") || otherKind !== undefined) return null;
+
   const [first, ...others] = endpoints as [Endpoint, ...Endpoint[]];
   const spec = { id, ...first, ...(others.length === 0 ? {} : { others }), kind } as const;
+
   if (client === undefined) return { ...spec, client: null };
+
   const clientParts = splitColons(client);
   if (clientParts === null || clientParts.length < 1 || clientParts.length > 2) return null;
   const port = parsePort(clientParts.at(-1)!);
@@ -67,7 +80,7 @@ export function parseServerSpec(id: ServerId, text: string): ServerSpec | null {
   return { ...spec, client: { host: wildcardAsNull(clientHost), port } };
 }
 
-/** Splits `host:port`; an IPv6 host is in brackets. */
+/** Splits `host:port`, where an IPv6 host is in brackets; null if the text has another form. */
 export function splitAddress(
   text: string,
 ): { readonly host: string; readonly port: number } | null {
@@ -95,12 +108,15 @@ export function wildcardAsNull(host: string | null): string | null {
 function splitColons(text: string): string[] | null {
   const parts: string[] = [];
   let rest = text;
+
   for (;;) {
     const match = /^(?:\[([0-9a-fA-F:.%\w]+)\]|([^[\]:\s]*))(:|$)/.exec(rest);
     if (match === null) return null;
-    parts.push(match[1] ?? match[2] ?? "");
-    if (match[3] === "") return parts;
-    rest = rest.slice(match[0].length);
+
+    const [consumed, inBrackets, plain, colon] = match;
+    parts.push(inBrackets ?? plain ?? "");
+    if (colon === "") return parts;
+    rest = rest.slice(consumed.length);
   }
 }
 
@@ -112,11 +128,12 @@ export function bracketed(host: string): string {
 /** `host:quorumPort:electionPort|…` */
 export function formatEndpoints(server: ServerSpec): string {
   const texts = endpointsOf(server).map(
-    (at) => `${bracketed(at.host)}:${at.quorumPort}:${at.electionPort}`,
+    ({ host, quorumPort, electionPort }) => `${bracketed(host)}:${quorumPort}:${electionPort}`,
   );
   return texts.join("|");
 }
 
+/** The value of a `server.N` line, with the role and the client's host spelt out. */
 export function formatServerSpec(server: ServerSpec): string {
   const client =
     server.client === null

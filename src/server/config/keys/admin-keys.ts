@@ -1,7 +1,10 @@
-/** Keys of the AdminServer and of the metrics exporter. */
+/**
+ * The keys of zoo.cfg for the AdminServer (the HTTP port for operators), for the exporter of
+ * metrics and for the audit log, with their defaults. key-rule.ts explains the rules.
+ */
 
 import type { AdminSettings, AuditSettings } from "../settings.ts";
-import { type KeyRule, key, strict } from "./key-rule.ts";
+import { fileKey, type KeyRule, strict, systemProperty } from "./key-rule.ts";
 import { address, flag, integer, MEANS_OFF, MEANS_ON, port, text, words } from "./value-kinds.ts";
 
 export const ADMIN_DEFAULTS: AdminSettings = {
@@ -41,33 +44,31 @@ const origins = {
   },
 };
 
-/** Apache opens the port for every value but false. */
+/** Apache opens the port for every value but false. Here the other usual words close it too. */
 const enabled = {
   ...words("true or false", { true: true, false: false, no: false, off: false, 0: false }),
-  instead: () => ({ value: true, called: "true" }),
+  substitute: () => ({ value: true, description: "true" }),
 };
 
-export const ADMIN_KEYS: readonly (readonly [string, KeyRule])[] = [
-  ["admin.enableServer", strict(key("adminEnabled", enabled, true), MEANS_ON)],
-  ["admin.serverPort", key("adminPort", port, true)],
-  ["admin.serverAddress", strict(key("adminAddress", address, true))],
-  ["admin.commandURL", key("adminCommandUrl", path, true)],
-  ["admin.idleTimeout", key("adminIdleTimeoutMs", integer(1, "ms"), true)],
-  ["admin.portUnification", key("adminPortUnification", flag, true)],
-  ["admin.forceHttps", strict(key("adminForceHttps", flag, true), MEANS_OFF)],
-  ["admin.needClientAuth", strict(key("adminNeedClientAuth", flag, true), MEANS_OFF)],
-  ["admin.snapshot.enabled", key("adminSnapshotEnabled", flag, true)],
-  ["admin.restore.enabled", key("adminRestoreEnabled", flag, true)],
-  ["admin.rateLimiterIntervalInMS", key("restoreIntervalMs", integer(0, "ms"), true)],
-  ["zoetrope.adminClients", key("adminClients", words("local, all or none", CLIENTS))],
-  ["zoetrope.adminOrigins", key("adminOrigins", origins)],
-  ["metricsProvider.className", key("metricsProviderClass", text("a class name"))],
-  ["metricsProvider.httpPort", key("metricsHttpPort", port)],
-  ["metricsProvider.httpHost", key("metricsHttpHost", address)],
-  ["metricsProvider.exportJvmInfo", key("metricsExportProcess", flag)],
-];
-
-// Keys of the audit log.
+export const ADMIN_KEYS = {
+  "admin.enableServer": strict(systemProperty("adminEnabled", enabled), MEANS_ON),
+  "admin.serverPort": systemProperty("adminPort", port),
+  "admin.serverAddress": strict(systemProperty("adminAddress", address)),
+  "admin.commandURL": systemProperty("adminCommandUrl", path),
+  "admin.idleTimeout": systemProperty("adminIdleTimeoutMs", integer(1, "ms")),
+  "admin.portUnification": systemProperty("adminPortUnification", flag),
+  "admin.forceHttps": strict(systemProperty("adminForceHttps", flag), MEANS_OFF),
+  "admin.needClientAuth": strict(systemProperty("adminNeedClientAuth", flag), MEANS_OFF),
+  "admin.snapshot.enabled": systemProperty("adminSnapshotEnabled", flag),
+  "admin.restore.enabled": systemProperty("adminRestoreEnabled", flag),
+  "admin.rateLimiterIntervalInMS": systemProperty("restoreIntervalMs", integer(0, "ms")),
+  "zoetrope.adminClients": fileKey("adminClients", words("local, all or none", CLIENTS)),
+  "zoetrope.adminOrigins": fileKey("adminOrigins", origins),
+  "metricsProvider.className": fileKey("metricsProviderClass", text("a class name")),
+  "metricsProvider.httpPort": fileKey("metricsHttpPort", port),
+  "metricsProvider.httpHost": fileKey("metricsHttpHost", address),
+  "metricsProvider.exportJvmInfo": fileKey("metricsExportProcess", flag),
+} satisfies Record<string, KeyRule>;
 
 export const AUDIT_DEFAULTS: AuditSettings = {
   auditEnabled: false,
@@ -75,12 +76,12 @@ export const AUDIT_DEFAULTS: AuditSettings = {
   auditFormat: "text",
 };
 
-export const AUDIT_KEYS: readonly (readonly [string, KeyRule])[] = [
-  ["audit.enable", strict(key("auditEnabled", flag, true), MEANS_OFF)],
-  // In Apache ZooKeeper, these are settings of the logging framework.
-  ["zoetrope.auditFile", key("auditFile", text("a file"))],
-  [
-    "zoetrope.auditFormat",
-    key("auditFormat", words("text or json", { text: "text", json: "json" } as const)),
-  ],
-];
+export const AUDIT_KEYS = {
+  "audit.enable": strict(systemProperty("auditEnabled", flag), MEANS_OFF),
+  // In Apache ZooKeeper, the file and the format are settings of the logging framework.
+  "zoetrope.auditFile": fileKey("auditFile", text("a file")),
+  "zoetrope.auditFormat": fileKey(
+    "auditFormat",
+    words("text or json", { text: "text", json: "json" } as const),
+  ),
+} satisfies Record<string, KeyRule>;

@@ -2,20 +2,26 @@ import { expect, test } from "vitest";
 import { parseConfig } from "../config.ts";
 
 /** The settings in the administrator's guide of ZooKeeper 3.9 that have no effect here. */
-const WITHOUT_EFFECT =
-  `IPAuthenticationProvider.usexforwardedfor bitHashCacheSize client.certReload clientCnxnSocket clientTcpKeepAlive
-  commitProcessor.maxCommitBatchSize commitProcessor.maxReadBatchSize commitProcessor.numWorkerThreads enableEagerACLCheck
-  fastleader.maxNotificationInterval fastleader.minNotificationInterval fips-mode flushDelay follower.skipLearnerRequestToNextProcessor
-  forward_learner_requests_to_commit_processor_disabled kerberos.canonicalizeHostNames leader.closeSocketAsync
-  leader.maxConcurrentDiffSyncs leader.maxConcurrentSnapSyncs leader.maxTimeToWaitForEpoch learner.asyncSending learner.closeSocketAsync
-  maxBatchSize maxGetChildrenResponseCacheSize maxInProcessingDeadWatchers maxResponseCacheSize maxWriteQueuePollTime
-  messageTracker.BufferSize messageTracker.Enabled metricsProvider.maxQueueSize metricsProvider.numWorkerThreads
-  metricsProvider.workerShutdownTimeoutMs netty.advancedFlowControl.enabled netty.server.earlyDropSecureConnectionHandshakes
-  netty.server.outstandingHandshake.limit nio.numSelectorThreads nio.numWorkerThreads quorumCnxnTimeoutMs
-  request_stale_connection_check request_stale_latency_check request_throttle_drop_stale request_throttle_stall_time
-  request_throttler.shutdownTimeout serializeLastProcessedZxid.enabled serverCnxnFactory snapSizeLimitInKb
-  ssl.sslProvider sslQuorumReloadCertFiles tcpKeepAlive txnLogSizeLimitInKb watchManagerName watcherCleanIntervalInSeconds
-  watcherCleanThreadsNum watcherCleanThreshold`.split(/\s+/);
+const WITHOUT_EFFECT = `
+  IPAuthenticationProvider.usexforwardedfor bitHashCacheSize client.certReload clientCnxnSocket
+  clientTcpKeepAlive commitProcessor.maxCommitBatchSize commitProcessor.maxReadBatchSize
+  commitProcessor.numWorkerThreads enableEagerACLCheck fastleader.maxNotificationInterval
+  fastleader.minNotificationInterval fips-mode flushDelay follower.skipLearnerRequestToNextProcessor
+  forward_learner_requests_to_commit_processor_disabled kerberos.canonicalizeHostNames
+  leader.closeSocketAsync leader.maxConcurrentDiffSyncs leader.maxConcurrentSnapSyncs
+  leader.maxTimeToWaitForEpoch learner.asyncSending learner.closeSocketAsync maxBatchSize
+  maxGetChildrenResponseCacheSize maxInProcessingDeadWatchers maxResponseCacheSize
+  maxWriteQueuePollTime messageTracker.BufferSize messageTracker.Enabled
+  metricsProvider.maxQueueSize metricsProvider.numWorkerThreads
+  metricsProvider.workerShutdownTimeoutMs netty.advancedFlowControl.enabled
+  netty.server.earlyDropSecureConnectionHandshakes netty.server.outstandingHandshake.limit
+  nio.numSelectorThreads nio.numWorkerThreads quorumCnxnTimeoutMs request_stale_connection_check
+  request_stale_latency_check request_throttle_drop_stale request_throttle_stall_time
+  request_throttler.shutdownTimeout serializeLastProcessedZxid.enabled serverCnxnFactory
+  snapSizeLimitInKb ssl.sslProvider sslQuorumReloadCertFiles tcpKeepAlive txnLogSizeLimitInKb
+  watchManagerName watcherCleanIntervalInSeconds watcherCleanThreadsNum watcherCleanThreshold`
+  .trim()
+  .split(/\s+/);
 
 const parsed = (line: string, properties: Record<string, string> = {}) =>
   parseConfig(

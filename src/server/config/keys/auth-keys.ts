@@ -1,8 +1,11 @@
-/** Settings for client authentication. */
+/**
+ * The keys of zoo.cfg for the logins of clients and of other servers, with their defaults.
+ * key-rule.ts explains the rules.
+ */
 import type { HashAlgorithm } from "../../../common/io/cryptography.ts";
 import type { AuthSettings } from "../settings.ts";
 import { type NameRules, parseNameRules } from "./auth-to-local.ts";
-import { type KeyRule, key, strict } from "./key-rule.ts";
+import { fileKey, type KeyRule, strict, systemProperty } from "./key-rule.ts";
 import { digest, flag, MEANS_OFF, text, trueFalse, type ValueKind, words } from "./value-kinds.ts";
 
 export const AUTH_DEFAULTS: AuthSettings = {
@@ -56,12 +59,14 @@ const names: ValueKind<readonly string[]> = {
   parse: (value) => value.split(",").map((name) => name.trim()),
 };
 
-/** A further `=` before it tells Java to read no other file. */
+/** A path or a `file:` URL. A leading `=`, which tells Java to read no other file, is dropped. */
 const fileOrUrl: ValueKind<string> = {
   expected: "a file, or a file: URL",
   parse: (value) => {
     const file = value.replace(/^=/, "");
-    if (!/^[a-z]{2,}:/.test(file)) return file === "" ? undefined : file;
+    const isUrl = /^[a-z]{2,}:/.test(file);
+    if (!isUrl) return file === "" ? undefined : file;
+
     const path = /^file:(?:\/\/(?:localhost)?(?=\/))?(.+)$/.exec(file)?.[1];
     return path?.replace(/(%[0-7][0-9a-f])+/gi, decodeURIComponent);
   },
@@ -72,50 +77,48 @@ const nameRules: ValueKind<NameRules | null> = {
   parse: (value) => parseNameRules(value) ?? undefined,
 };
 
-export const AUTH_KEYS: readonly (readonly [string, KeyRule])[] = [
-  ["DigestAuthenticationProvider.enabled", key("digestLogins", flag, true)],
-  ["DigestAuthenticationProvider.digestAlg", strict(key("digestAlgorithm", algorithm, true))],
-  ["DigestAuthenticationProvider.superDigest", key("superDigest", digest, true)],
-  ["ensembleAuthName", key("ensembleNames", names, true)],
-  [
-    "X509AuthenticationProvider.superUser",
-    key("x509SuperUser", text("the subject of a certificate"), true),
-  ],
-  ["enforce.auth.enabled", strict(key("enforceAuth", flag, true), MEANS_OFF)],
-  ["enforce.auth.schemes", strict(key("enforceAuthSchemes", names, true))],
-  [
-    "sessionRequireClientSASLAuth",
-    strict(key("sessionRequireClientSaslAuth", flag, true), MEANS_OFF),
-  ],
-  ["allowSaslFailedClients", key("allowSaslFailedClients", flag, true)],
-  ["java.security.auth.login.config", strict(key("jaasFile", fileOrUrl))],
-  ["sasl.serverconfig", key("saslServerSection", text("a section of the JAAS file"), true)],
-  [
-    "SASLAuthenticationProvider.superPassword",
-    key("saslSuperPassword", { ...text("a password"), secret: true }, true),
-  ],
-  // Not a key of Apache ZooKeeper, hence the prefix.
-  ["zoetrope.sasl.users", key("saslUsersFile", text("a file with lines user=password"))],
-  [
-    "zoetrope.sessionSecretFile",
-    strict(key("sessionSecretFile", text("a file with a secret"), true)),
-  ],
-  ["java.security.krb5.conf", key("krb5File", text("a file"))],
-  ["security.auth_to_local", strict(key("kerberosNameRules", nameRules, true))],
-  ["kerberos.removeHostFromPrincipal", key("kerberosRemovesHost", flag, true)],
-  ["kerberos.removeRealmFromPrincipal", key("kerberosRemovesRealm", flag, true)],
-  ["quorum.auth.enableSasl", key("quorumAuthEnabled", trueFalse)],
-  ["quorum.auth.learnerRequireSasl", key("quorumLearnerRequiresSasl", trueFalse)],
-  ["quorum.auth.serverRequireSasl", key("quorumServerRequiresSasl", trueFalse)],
-  [
-    "quorum.auth.learner.saslLoginContext",
-    key("quorumLearnerSection", text("a section of the JAAS file")),
-  ],
-  [
-    "quorum.auth.server.saslLoginContext",
-    key("quorumServerSection", text("a section of the JAAS file")),
-  ],
-];
+export const AUTH_KEYS = {
+  "DigestAuthenticationProvider.enabled": systemProperty("digestLogins", flag),
+  "DigestAuthenticationProvider.digestAlg": strict(systemProperty("digestAlgorithm", algorithm)),
+  "DigestAuthenticationProvider.superDigest": systemProperty("superDigest", digest),
+  ensembleAuthName: systemProperty("ensembleNames", names),
+  "X509AuthenticationProvider.superUser": systemProperty(
+    "x509SuperUser",
+    text("the subject of a certificate"),
+  ),
+  "enforce.auth.enabled": strict(systemProperty("enforceAuth", flag), MEANS_OFF),
+  "enforce.auth.schemes": strict(systemProperty("enforceAuthSchemes", names)),
+  sessionRequireClientSASLAuth: strict(
+    systemProperty("sessionRequireClientSaslAuth", flag),
+    MEANS_OFF,
+  ),
+  allowSaslFailedClients: systemProperty("allowSaslFailedClients", flag),
+  "java.security.auth.login.config": strict(fileKey("jaasFile", fileOrUrl)),
+  "sasl.serverconfig": systemProperty("saslServerSection", text("a section of the JAAS file")),
+  "SASLAuthenticationProvider.superPassword": systemProperty("saslSuperPassword", {
+    ...text("a password"),
+    isSecret: true,
+  }),
+  "zoetrope.sasl.users": fileKey("saslUsersFile", text("a file with lines user=password")),
+  "zoetrope.sessionSecretFile": strict(
+    systemProperty("sessionSecretFile", text("a file with a secret")),
+  ),
+  "java.security.krb5.conf": fileKey("krb5File", text("a file")),
+  "security.auth_to_local": strict(systemProperty("kerberosNameRules", nameRules)),
+  "kerberos.removeHostFromPrincipal": systemProperty("kerberosRemovesHost", flag),
+  "kerberos.removeRealmFromPrincipal": systemProperty("kerberosRemovesRealm", flag),
+  "quorum.auth.enableSasl": fileKey("quorumAuthEnabled", trueFalse),
+  "quorum.auth.learnerRequireSasl": fileKey("quorumLearnerRequiresSasl", trueFalse),
+  "quorum.auth.serverRequireSasl": fileKey("quorumServerRequiresSasl", trueFalse),
+  "quorum.auth.learner.saslLoginContext": fileKey(
+    "quorumLearnerSection",
+    text("a section of the JAAS file"),
+  ),
+  "quorum.auth.server.saslLoginContext": fileKey(
+    "quorumServerSection",
+    text("a section of the JAAS file"),
+  ),
+} satisfies Record<string, KeyRule>;
 
 const PROVIDERS = "org.apache.zookeeper.server.auth.";
 const ENSEMBLE_PROVIDER = `${PROVIDERS}EnsembleAuthenticationProvider`;
@@ -123,40 +126,42 @@ const KNOWN_PROVIDERS = ["SASL", "X509", "Digest", "IP", "Ensemble"].map(
   (name) => `${name}AuthenticationProvider`,
 );
 
-/** `authProvider.<anything>`: all schemes except "ensemble" are available without it. */
+/**
+ * `authProvider.<anything>` names a JavaScript module with a further login scheme, or one of
+ * Apache's built-in providers. Of those, only "ensemble" has to be switched on in this way.
+ */
 const authProvider: KeyRule = {
-  field: "saslSuperUsers",
   expected:
     `one of ${KNOWN_PROVIDERS.map((name) => PROVIDERS + name).join(", ")}, ` +
     `or a JavaScript module (.js, .mjs, .cjs; see the guide "Secure"): ` +
     "other classes cannot be loaded, because there is no Java here",
-  property: true,
-  secret: false,
+  isSystemProperty: true,
+  isSecret: false,
   apply(settings, value) {
     if (/\.[cm]?js$/.test(value)) {
       settings.authModules = [...new Set([...settings.authModules, value])];
-      return "taken";
+      return "accepted";
     }
+
     if (value === ENSEMBLE_PROVIDER) settings.ensembleNames ??= [];
-    return value.startsWith(PROVIDERS) && KNOWN_PROVIDERS.includes(value.slice(PROVIDERS.length))
-      ? "taken"
-      : "wrong";
+    const isBuiltIn =
+      value.startsWith(PROVIDERS) && KNOWN_PROVIDERS.includes(value.slice(PROVIDERS.length));
+    return isBuiltIn ? "accepted" : "wrong";
   },
 };
 
-/** `superUser` and `superUser.<anything>`. */
+/** `superUser` and `superUser.<anything>` each add a SASL user who bypasses all ACLs. */
 const superUser: KeyRule = {
-  field: "saslSuperUsers",
   expected: "a SASL user",
-  property: true,
-  secret: false,
+  isSystemProperty: true,
+  isSecret: false,
   apply(settings, value) {
     settings.saslSuperUsers = [...settings.saslSuperUsers, value];
-    return "taken";
+    return "accepted";
   },
 };
 
-/** Keys that can occur several times. */
+/** The rule for a key that may occur several times with different suffixes, if `name` is one. */
 export function repeatableAuthRule(name: string): KeyRule | undefined {
   const key = name.replace(/^zookeeper\./, "");
   if (key.startsWith("authProvider.")) return authProvider;

@@ -1,7 +1,12 @@
+/**
+ * The table of all keys of zoo.cfg, and their defaults. Each entry names the field of `Settings`
+ * that the key sets, and the kind of its value. A `fileKey` can only be set in the file, and a
+ * `systemProperty` also with `-D`. Keys that Apache ZooKeeper lacks begin with `zoetrope.`.
+ */
 import type { Settings } from "../settings.ts";
 import { ADMIN_DEFAULTS, ADMIN_KEYS, AUDIT_DEFAULTS, AUDIT_KEYS } from "./admin-keys.ts";
 import { AUTH_DEFAULTS, AUTH_KEYS, repeatableAuthRule } from "./auth-keys.ts";
-import { type KeyRule, key } from "./key-rule.ts";
+import { fileKey, type KeyRule, systemProperty } from "./key-rule.ts";
 import { BUDGET_DEFAULTS, BUDGET_KEYS, LIMIT_DEFAULTS, LIMIT_KEYS } from "./limit-keys.ts";
 import { TLS_DEFAULTS, TLS_KEYS } from "./tls-keys.ts";
 import {
@@ -21,6 +26,7 @@ import {
   yesNo,
 } from "./value-kinds.ts";
 
+/** The settings of an empty zoo.cfg. */
 export const DEFAULTS: Settings = {
   ...AUTH_DEFAULTS,
   ...TLS_DEFAULTS,
@@ -35,9 +41,9 @@ export const DEFAULTS: Settings = {
   clientPort: null,
   clientPortAddress: null,
   clientPortListenBacklog: -1,
-  peerTypeSet: null,
-  minSessionTimeoutSet: null,
-  maxSessionTimeoutSet: null,
+  configuredPeerType: null,
+  configuredMinSessionTimeoutMs: null,
+  configuredMaxSessionTimeoutMs: null,
   electionAlg: 3,
   electionPortBindRetry: 3,
   cnxTimeoutMs: 5000,
@@ -62,7 +68,7 @@ export const DEFAULTS: Settings = {
   commitLogCount: 500,
   forceSync: true,
   fsyncWarningThresholdMs: 1000,
-  snapRetainCountSet: 3,
+  configuredSnapRetainCount: 3,
   autoCreate: true,
   createsDirectories: true,
   trustEmptySnapshot: false,
@@ -83,108 +89,170 @@ export const DEFAULTS: Settings = {
   traceFile: null,
 };
 
-/** The keys as in ZooKeeper's administrator's guide. */
-const KEYS: ReadonlyMap<string, KeyRule> = new Map<string, KeyRule>([
+const KEYS = {
   ...AUTH_KEYS,
   ...TLS_KEYS,
   ...BUDGET_KEYS,
-  ["tickTime", key("tickTimeMs", integer(1, "ms"))],
-  ["initLimit", key("initLimitTicks", integer(1, "ticks"))],
-  ["syncLimit", key("syncLimitTicks", integer(1, "ticks"))],
-  ["connectToLearnerMasterLimit", key("connectToLearnerMasterLimitTicks", integer(1, "ticks"))],
-  ["dataDir", key("dataDir", text("a directory"))],
-  ["dataLogDir", key("dataLogDir", text("a directory"))],
-  ["dynamicConfigFile", key("dynamicConfigFile", text("a file with the server.N lines"))],
-  ["clientPort", key("clientPort", portOrNone)],
-  ["clientPortAddress", key("clientPortAddress", address)],
-  ["clientPortListenBacklog", key("clientPortListenBacklog", integerFrom(-1, ""))],
-  [
-    "peerType",
-    key(
-      "peerTypeSet",
-      words("participant or observer", { participant: "participant", observer: "observer" }),
-    ),
-  ],
+  tickTime: fileKey("tickTimeMs", integer(1, "ms")),
+  initLimit: fileKey("initLimitTicks", integer(1, "ticks")),
+  syncLimit: fileKey("syncLimitTicks", integer(1, "ticks")),
+  connectToLearnerMasterLimit: fileKey("connectToLearnerMasterLimitTicks", integer(1, "ticks")),
+  dataDir: fileKey("dataDir", text("a directory")),
+  dataLogDir: fileKey("dataLogDir", text("a directory")),
+  dynamicConfigFile: fileKey("dynamicConfigFile", text("a file with the server.N lines")),
+  clientPort: fileKey("clientPort", portOrNone),
+  clientPortAddress: fileKey("clientPortAddress", address),
+  clientPortListenBacklog: fileKey("clientPortListenBacklog", integerFrom(-1, "")),
+  peerType: fileKey(
+    "configuredPeerType",
+    words("participant or observer", { participant: "participant", observer: "observer" }),
+  ),
   ...LIMIT_KEYS,
-  ["minSessionTimeout", key("minSessionTimeoutSet", integerOrDefault(1, "ms"))],
-  ["maxSessionTimeout", key("maxSessionTimeoutSet", integerOrDefault(1, "ms"))],
-  [
+  minSessionTimeout: fileKey("configuredMinSessionTimeoutMs", integerOrDefault(1, "ms")),
+  maxSessionTimeout: fileKey("configuredMaxSessionTimeoutMs", integerOrDefault(1, "ms")),
+  electionAlg: fileKey(
     "electionAlg",
-    key("electionAlg", words("3, fast leader election, the only one there is", { "3": 3 })),
-  ],
-  ["electionPortBindRetry", key("electionPortBindRetry", integer(0, "0 = for ever"), true)],
-  ["zoetrope.suspectAfter", key("suspectAfterMs", integerOrZero(50, "ms"))],
-  ["cnxTimeout", key("cnxTimeoutMs", integer(1, "ms"), true)],
-  ["observerMasterPort", key("observerMasterPort", portOrNone)],
-  ["observer.election.DelayMs", key("observerElectionDelayMs", integerFrom(0, "ms"), true)],
-  ["observer.reconnectDelayMs", key("observerReconnectDelayMs", integerFrom(0, "ms"), true)],
-  ["multiAddress.enabled", key("multiAddressEnabled", trueFalse, true)],
-  ["multiAddress.reachabilityCheckEnabled", key("addressCheckEnabled", trueFalse, true)],
-  ["multiAddress.reachabilityCheckTimeoutMs", key("addressCheckTimeoutMs", integer(1, "ms"), true)],
-  ["quorumListenOnAllIPs", key("quorumListenOnAllIps", trueFalse)],
-  ["standaloneEnabled", key("standaloneEnabled", trueFalse)],
-  ["reconfigEnabled", key("reconfigEnabled", trueFalse)],
-  ["readonlymode.enabled", key("readOnlyModeEnabled", flag, true)],
-  ["localSessionsEnabled", key("localSessionsEnabled", trueFalse)],
-  ["localSessionsUpgradingEnabled", key("localSessionsUpgradingEnabled", trueFalse)],
-  ["leaderServes", key("leaderServes", yesNo, true)],
-  ["syncEnabled", key("syncEnabled", trueFalse)],
-  ["observer.syncEnabled", key("syncEnabled", flag, true)],
-  ["snapCount", key("snapCount", integerFrom(2, "txns"), true)],
-  [
-    "snapshot.compression.method",
-    key(
-      "snapshotCompression",
-      words("gz, snappy or nothing", { "": "none", gz: "gzip", snappy: "snappy" }),
-      true,
-    ),
-  ],
-  ["preAllocSize", key("preAllocSizeBytes", kibibytes, true)],
-  ["commitLogCount", key("commitLogCount", integer(1, "txns"), true)],
-  ["forceSync", key("forceSync", yesNo, true)],
-  ["fsync.warningthresholdms", key("fsyncWarningThresholdMs", integer(1, "ms"), true)],
-  ["autopurge.snapRetainCount", key("snapRetainCountSet", integerFrom(0, "snapshots"))],
-  ["db.autocreate", key("autoCreate", flag, true)],
-  ["datadir.autocreate", key("createsDirectories", flag, true)],
-  ["snapshot.trust.empty", key("trustEmptySnapshot", flag, true)],
-  ["autopurge.purgeInterval", key("purgeIntervalHours", integerFrom(0, "hours, 0 = never"))],
-  ["4lw.commands.whitelist", key("fourLetterWordWhitelist", wordList, true)],
-  ["jute.maxbuffer", key("juteMaxBuffer", bytes, true)],
-  ["jute.maxbuffer.extrasize", key("juteMaxBufferExtra", integerFrom(0, "bytes"), true)],
-  ["enforceQuota", key("enforceQuota", flag, true)],
-  ["extendedTypesEnabled", key("extendedTypesEnabled", flag, true)],
-  ["digest.enabled", key("digestEnabled", flag, true)],
-  ["skipACL", key("skipAcl", yesNo, true)],
-  ["znode.container.checkIntervalMs", key("containerCheckIntervalMs", integer(1, "ms"), true)],
-  ["znode.container.maxPerMinute", key("containersPerMinute", integer(1, "nodes"), true)],
-  [
-    "znode.container.maxNeverUsedIntervalMs",
-    key("unusedContainerMs", integer(0, "ms, 0 = never"), true),
-  ],
+    words("3, fast leader election, the only one there is", { "3": 3 }),
+  ),
+  electionPortBindRetry: systemProperty("electionPortBindRetry", integer(0, "0 = for ever")),
+  "zoetrope.suspectAfter": fileKey("suspectAfterMs", integerOrZero(50, "ms")),
+  cnxTimeout: systemProperty("cnxTimeoutMs", integer(1, "ms")),
+  observerMasterPort: fileKey("observerMasterPort", portOrNone),
+  "observer.election.DelayMs": systemProperty("observerElectionDelayMs", integerFrom(0, "ms")),
+  "observer.reconnectDelayMs": systemProperty("observerReconnectDelayMs", integerFrom(0, "ms")),
+  "multiAddress.enabled": systemProperty("multiAddressEnabled", trueFalse),
+  "multiAddress.reachabilityCheckEnabled": systemProperty("addressCheckEnabled", trueFalse),
+  "multiAddress.reachabilityCheckTimeoutMs": systemProperty(
+    "addressCheckTimeoutMs",
+    integer(1, "ms"),
+  ),
+  quorumListenOnAllIPs: fileKey("quorumListenOnAllIps", trueFalse),
+  standaloneEnabled: fileKey("standaloneEnabled", trueFalse),
+  reconfigEnabled: fileKey("reconfigEnabled", trueFalse),
+  "readonlymode.enabled": systemProperty("readOnlyModeEnabled", flag),
+  localSessionsEnabled: fileKey("localSessionsEnabled", trueFalse),
+  localSessionsUpgradingEnabled: fileKey("localSessionsUpgradingEnabled", trueFalse),
+  leaderServes: systemProperty("leaderServes", yesNo),
+  syncEnabled: fileKey("syncEnabled", trueFalse),
+  "observer.syncEnabled": systemProperty("syncEnabled", flag),
+  snapCount: systemProperty("snapCount", integerFrom(2, "txns")),
+  "snapshot.compression.method": systemProperty(
+    "snapshotCompression",
+    words("gz, snappy or nothing", { "": "none", gz: "gzip", snappy: "snappy" }),
+  ),
+  preAllocSize: systemProperty("preAllocSizeBytes", kibibytes),
+  commitLogCount: systemProperty("commitLogCount", integer(1, "txns")),
+  forceSync: systemProperty("forceSync", yesNo),
+  "fsync.warningthresholdms": systemProperty("fsyncWarningThresholdMs", integer(1, "ms")),
+  "autopurge.snapRetainCount": fileKey("configuredSnapRetainCount", integerFrom(0, "snapshots")),
+  "db.autocreate": systemProperty("autoCreate", flag),
+  "datadir.autocreate": systemProperty("createsDirectories", flag),
+  "snapshot.trust.empty": systemProperty("trustEmptySnapshot", flag),
+  "autopurge.purgeInterval": fileKey("purgeIntervalHours", integerFrom(0, "hours, 0 = never")),
+  "4lw.commands.whitelist": systemProperty("fourLetterWordWhitelist", wordList),
+  "jute.maxbuffer": systemProperty("juteMaxBuffer", bytes),
+  "jute.maxbuffer.extrasize": systemProperty("juteMaxBufferExtra", integerFrom(0, "bytes")),
+  enforceQuota: systemProperty("enforceQuota", flag),
+  extendedTypesEnabled: systemProperty("extendedTypesEnabled", flag),
+  "digest.enabled": systemProperty("digestEnabled", flag),
+  skipACL: systemProperty("skipAcl", yesNo),
+  "znode.container.checkIntervalMs": systemProperty("containerCheckIntervalMs", integer(1, "ms")),
+  "znode.container.maxPerMinute": systemProperty("containersPerMinute", integer(1, "nodes")),
+  "znode.container.maxNeverUsedIntervalMs": systemProperty(
+    "unusedContainerMs",
+    integer(0, "ms, 0 = never"),
+  ),
   ...ADMIN_KEYS,
   ...AUDIT_KEYS,
-  // Not a key of Apache ZooKeeper, hence the prefix.
-  ["zoetrope.traceFile", key("traceFile", text("a file"))],
-]);
+  "zoetrope.traceFile": fileKey("traceFile", text("a file")),
+} satisfies Record<string, KeyRule>;
 
-export const KEY_NAMES: readonly string[] = [...KEYS.keys()];
+/** A key with a fixed name, unlike `server.N` or `authProvider.*`. */
+export type KeyName = keyof typeof KEYS;
+
+/** All keys with a fixed name. */
+export const KEY_NAMES: readonly string[] = Object.keys(KEYS);
+
+const RULES: ReadonlyMap<string, KeyRule> = new Map(Object.entries(KEYS));
 
 const PREFIX = "zookeeper.";
 
+/** The rule for a key; undefined if it is unknown. A system property may have Java's prefix. */
 export function ruleFor(name: string): KeyRule | undefined {
-  const rule = KEYS.get(name) ?? repeatableAuthRule(name);
+  const rule = RULES.get(name) ?? repeatableAuthRule(name);
   if (rule !== undefined || !name.startsWith(PREFIX)) return rule;
-  const property = KEYS.get(name.slice(PREFIX.length));
-  return property?.property === true ? property : undefined;
+
+  const unprefixed = RULES.get(name.slice(PREFIX.length));
+  return unprefixed?.isSystemProperty === true ? unprefixed : undefined;
 }
 
-/**
- * Keys of Apache ZooKeeper that have no effect here; the warning distinguishes them from unknown
- * keys.
- */
-const APACHE_ONLY =
-  /^(zookeeper\.)?(ssl\.|sslQuorumReloadCertFiles$|client\.certReload$|fips-mode$|requestStale|quorum\.auth\.kerberos\.|quorum\.cnxn\.|oraclePath$|metricsProvider\.|snapshot\.|snapSizeLimitInKb$|txnLogSizeLimitInKb$|fastleader\.|nio\.|netty\.|maxResponseCacheSize$|maxGetChildrenResponseCacheSize$|serverCnxnFactory$|request_throttle|largeRequest|maxBatchSize$|flushDelay$|learner\.|leader\.|observer\.|observerMaster\.|jmx\.|tcpKeepAlive$|watchManagerName$|digest\.|minSessionTimeout$|kerberos\.|sasl|DigestAuthenticationProvider\.digestAlg$|preserveEphemerals|commitProcessor|closeSessionTxn\.enabled$|maxCommitsInBatch|maxWriteQueuePollTime$|maxInProcessingDeadWatchers$|watcherClean|bitHashCacheSize$|request_stale_|enableEagerACLCheck$|follower\.|forward_learner_|messageTracker\.|pathStats\.|snapshotSizeFactor$|forceSnapshotSync$|quorumCnxnTimeoutMs$|clientTcpKeepAlive$|clientCnxnSocket$|client\.secure$|IPAuthenticationProvider\.|admin\.httpVersion$|audit\.impl\.class$|emulate353TTLNodes$|serializeLastProcessedZxid)/;
+/** Keys of Apache ZooKeeper that have no effect here. A final `*` stands for any rest. */
+const APACHE_ONLY_KEYS = [
+  "ssl.*",
+  "sslQuorumReloadCertFiles",
+  "client.certReload",
+  "fips-mode",
+  "requestStale*",
+  "quorum.auth.kerberos.*",
+  "quorum.cnxn.*",
+  "oraclePath",
+  "metricsProvider.*",
+  "snapshot.*",
+  "snapSizeLimitInKb",
+  "txnLogSizeLimitInKb",
+  "fastleader.*",
+  "nio.*",
+  "netty.*",
+  "maxResponseCacheSize",
+  "maxGetChildrenResponseCacheSize",
+  "serverCnxnFactory",
+  "request_throttle*",
+  "largeRequest*",
+  "maxBatchSize",
+  "flushDelay",
+  "learner.*",
+  "leader.*",
+  "observer.*",
+  "observerMaster.*",
+  "jmx.*",
+  "tcpKeepAlive",
+  "watchManagerName",
+  "digest.*",
+  "minSessionTimeout",
+  "kerberos.*",
+  "sasl*",
+  "DigestAuthenticationProvider.digestAlg",
+  "preserveEphemerals*",
+  "commitProcessor*",
+  "closeSessionTxn.enabled",
+  "maxCommitsInBatch*",
+  "maxWriteQueuePollTime",
+  "maxInProcessingDeadWatchers",
+  "watcherClean*",
+  "bitHashCacheSize",
+  "request_stale_*",
+  "enableEagerACLCheck",
+  "follower.*",
+  "forward_learner_*",
+  "messageTracker.*",
+  "pathStats.*",
+  "snapshotSizeFactor",
+  "forceSnapshotSync",
+  "quorumCnxnTimeoutMs",
+  "clientTcpKeepAlive",
+  "clientCnxnSocket",
+  "client.secure",
+  "IPAuthenticationProvider.*",
+  "admin.httpVersion",
+  "audit.impl.class",
+  "emulate353TTLNodes",
+  "serializeLastProcessedZxid*",
+];
 
+/** For a key without a rule: whether Apache ZooKeeper knows it, so that it is not a misspelling. */
 export function isApacheOnly(name: string): boolean {
-  return APACHE_ONLY.test(name);
+  const key = name.startsWith(PREFIX) ? name.slice(PREFIX.length) : name;
+  return APACHE_ONLY_KEYS.some((pattern) =>
+    pattern.endsWith("*") ? key.startsWith(pattern.slice(0, -1)) : key === pattern,
+  );
 }

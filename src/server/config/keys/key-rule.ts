@@ -1,43 +1,67 @@
-/** Rules that turn keys of zoo.cfg into settings. */
+/**
+ * A key rule says how one key of zoo.cfg becomes a field of `Settings`: how its text is parsed, and
+ * what happens if the text is wrong. The tables in this folder have a rule for each key.
+ *
+ * Apache ZooKeeper has two sorts of keys. Its parser handles some itself (`fileKey`). It turns all
+ * others into Java system properties (`systemProperty`), which can also be given with `-D`.
+ */
 import type { MutableSettings, Settings } from "../settings.ts";
 import type { ValueKind } from "./value-kinds.ts";
 
 /**
- * Result for a value: accepted, wrong (the start stops), or replaced by the value that the text
- * describes.
+ * What became of a value. "wrong" stops the start. `replacedBy` describes the value that is used in
+ * place of a wrong one, for a warning.
  */
-type Outcome = "taken" | "wrong" | { readonly replacedBy: string };
+type Outcome = "accepted" | "wrong" | { readonly replacedBy: string };
 
 export interface KeyRule {
-  readonly field: keyof Settings;
+  /** Describes the valid values; it follows the word "expected" in messages. */
   readonly expected: string;
-  readonly property: boolean;
-  /** Whether to hide the value in messages. */
-  readonly secret: boolean;
+
+  /** Whether the key can also be given on the command line, and with the prefix `zookeeper.`. */
+  readonly isSystemProperty: boolean;
+
+  /** Whether messages must hide the value. */
+  readonly isSecret: boolean;
+
   /** Stores the value, or the one that Apache ZooKeeper uses instead if it is wrong. */
   readonly apply: (settings: MutableSettings, value: string, defaults: Settings) => Outcome;
 }
 
-export function key<K extends keyof Settings>(
+/** A key that only zoo.cfg can set. A wrong value stops the start, unless it has a substitute. */
+export function fileKey<K extends keyof Settings>(field: K, kind: ValueKind<Settings[K]>): KeyRule {
+  return keyRule(field, kind, { isSystemProperty: false });
+}
+
+/** A key that `-D` can set too. A wrong value is replaced by its substitute or by the default. */
+export function systemProperty<K extends keyof Settings>(
   field: K,
   kind: ValueKind<Settings[K]>,
-  property = false,
+): KeyRule {
+  return keyRule(field, kind, { isSystemProperty: true });
+}
+
+function keyRule<K extends keyof Settings>(
+  field: K,
+  kind: ValueKind<Settings[K]>,
+  { isSystemProperty }: { readonly isSystemProperty: boolean },
 ): KeyRule {
   return {
-    field,
     expected: kind.expected,
-    property,
-    secret: kind.secret === true,
+    isSystemProperty,
+    isSecret: kind.isSecret === true,
     apply: (settings, value, defaults) => {
       const parsed = kind.parse(value);
       if (parsed !== undefined) {
         settings[field] = parsed;
-        return "taken";
+        return "accepted";
       }
-      const substitute = kind.instead?.(value);
-      if (substitute === undefined && !property) return "wrong";
+
+      const substitute = kind.substitute?.(value);
+      if (substitute === undefined && !isSystemProperty) return "wrong";
+
       settings[field] = substitute?.value ?? defaults[field];
-      return { replacedBy: substitute?.called ?? "the default" };
+      return { replacedBy: substitute?.description ?? "the default" };
     },
   };
 }
@@ -51,7 +75,7 @@ export function strict(rule: KeyRule, harmless?: RegExp): KeyRule {
     ...rule,
     apply: (settings, value, defaults) => {
       const outcome = rule.apply(settings, value, defaults);
-      return outcome === "taken" || harmless?.test(value) === true ? outcome : "wrong";
+      return outcome === "accepted" || harmless?.test(value) === true ? outcome : "wrong";
     },
   };
 }

@@ -1,7 +1,11 @@
-/** Limits for clients, named as in Apache ZooKeeper. 0 = no limit, unless stated otherwise. */
+/**
+ * The keys of zoo.cfg that limit connections, requests and memory, with their defaults. A "budget"
+ * is a limit on the memory that clients or learners can make the server use; Apache ZooKeeper has
+ * no such keys. key-rule.ts explains the rules.
+ */
 
 import type { BudgetSettings, ConnectionThrottleSettings, LimitSettings } from "../settings.ts";
-import { type KeyRule, key } from "./key-rule.ts";
+import { fileKey, type KeyRule, systemProperty } from "./key-rule.ts";
 import { flag, integer, integerFrom, ratio } from "./value-kinds.ts";
 
 const THROTTLE_DEFAULTS: ConnectionThrottleSettings = {
@@ -30,65 +34,64 @@ export const LIMIT_DEFAULTS: LimitSettings = {
   ...THROTTLE_DEFAULTS,
 };
 
-export const LIMIT_KEYS: readonly (readonly [string, KeyRule])[] = [
-  ["maxClientCnxns", key("maxClientCnxns", integerFrom(0, "0 = no limit"))],
-  ["maxCnxns", key("maxCnxns", integerFrom(0, "0 = no limit"), true)],
-  ["nio.sessionlessCnxnTimeout", key("sessionlessTimeoutMs", integer(1, "ms"), true)],
-  ["globalOutstandingLimit", key("globalOutstandingLimit", integerFrom(1, "requests"), true)],
-  [
-    "request_throttle_max_requests",
-    key("requestThrottleMaxRequests", integerFrom(0, "0 = no limit"), true),
-  ],
-  [
-    "throttled_op_wait_time",
-    key("throttledOpWaitTimeMs", integerFrom(0, "ms, 0 = no limit"), true),
-  ],
-  [
-    "largeRequestThreshold",
-    key("largeRequestThresholdBytes", integerFrom(-1, "bytes, -1 = none is large"), true),
-  ],
-  ["largeRequestMaxBytes", key("largeRequestMaxBytes", integer(1, "bytes"), true)],
-  ["connection_throttle_tokens", key("throttleTokens", integerFrom(0, "0 = no limit"), true)],
-  ["connection_throttle_fill_time", key("throttleFillTimeMs", integer(1, "ms"), true)],
-  ["connection_throttle_fill_count", key("throttleFillCount", integer(1, "tokens"), true)],
-  [
-    "connection_throttle_freeze_time",
-    key("throttleFreezeTimeMs", integerFrom(-1, "ms, -1 = nothing is refused at random"), true),
-  ],
-  ["connection_throttle_drop_increase", key("throttleDropIncrease", ratio, true)],
-  ["connection_throttle_drop_decrease", key("throttleDropDecrease", ratio, true)],
-  ["connection_throttle_decrease_ratio", key("throttleDecreaseRatio", ratio, true)],
-  ["connection_throttle_weight_enabled", key("throttleWeighted", flag, true)],
-  [
-    "connection_throttle_global_session_weight",
-    key("globalSessionWeight", integer(1, "tokens"), true),
-  ],
-  [
-    "connection_throttle_renew_session_weight",
-    key("renewSessionWeight", integer(1, "tokens"), true),
-  ],
-  [
-    "connection_throttle_local_session_weight",
-    key("localSessionWeight", integer(1, "tokens"), true),
-  ],
-];
-
-// Memory limits for clients and learners. Not keys of Apache ZooKeeper, hence the prefix.
+export const LIMIT_KEYS = {
+  maxClientCnxns: fileKey("maxClientCnxns", integerFrom(0, "0 = no limit")),
+  maxCnxns: systemProperty("maxCnxns", integerFrom(0, "0 = no limit")),
+  "nio.sessionlessCnxnTimeout": systemProperty("sessionlessTimeoutMs", integer(1, "ms")),
+  globalOutstandingLimit: systemProperty("globalOutstandingLimit", integerFrom(1, "requests")),
+  request_throttle_max_requests: systemProperty(
+    "requestThrottleMaxRequests",
+    integerFrom(0, "0 = no limit"),
+  ),
+  throttled_op_wait_time: systemProperty(
+    "throttledOpWaitTimeMs",
+    integerFrom(0, "ms, 0 = no limit"),
+  ),
+  largeRequestThreshold: systemProperty(
+    "largeRequestThresholdBytes",
+    integerFrom(-1, "bytes, -1 = none is large"),
+  ),
+  largeRequestMaxBytes: systemProperty("largeRequestMaxBytes", integer(1, "bytes")),
+  connection_throttle_tokens: systemProperty("throttleTokens", integerFrom(0, "0 = no limit")),
+  connection_throttle_fill_time: systemProperty("throttleFillTimeMs", integer(1, "ms")),
+  connection_throttle_fill_count: systemProperty("throttleFillCount", integer(1, "tokens")),
+  connection_throttle_freeze_time: systemProperty(
+    "throttleFreezeTimeMs",
+    integerFrom(-1, "ms, -1 = nothing is refused at random"),
+  ),
+  connection_throttle_drop_increase: systemProperty("throttleDropIncrease", ratio),
+  connection_throttle_drop_decrease: systemProperty("throttleDropDecrease", ratio),
+  connection_throttle_decrease_ratio: systemProperty("throttleDecreaseRatio", ratio),
+  connection_throttle_weight_enabled: systemProperty("throttleWeighted", flag),
+  connection_throttle_global_session_weight: systemProperty(
+    "globalSessionWeight",
+    integer(1, "tokens"),
+  ),
+  connection_throttle_renew_session_weight: systemProperty(
+    "renewSessionWeight",
+    integer(1, "tokens"),
+  ),
+  connection_throttle_local_session_weight: systemProperty(
+    "localSessionWeight",
+    integer(1, "tokens"),
+  ),
+} satisfies Record<string, KeyRule>;
 
 const MIB = 2 ** 20;
+
 /**
- * A learner sends a client's identities with each write, and a leader accepts no packet with many
- * more.
+ * A learner forwards a client's identities with each write. With many more than these, the packet
+ * would be too large for the leader.
  */
 const MAX_IDENTITIES = 60_000;
 
-/** The key takes an int. */
+/** Keeps the default within what `zoetrope.clientMemory` can be set to, which is a Java int. */
 const MAX_CLIENT_BYTES = 2000 * MIB;
-/**
- * The heap's limit includes the young generation, and the server needs some of the rest for itself.
- */
+
+/** The part of the heap's limit that the young generation and the server itself need. */
 const OTHER_HEAP_BYTES = 80 * MIB;
 
+/** The budgets of a server whose memory is unknown, such as a simulated one. */
 export const BUDGET_DEFAULTS: BudgetSettings = {
   clientMemoryBytes: 512 * MIB,
   watchMemoryBytes: 256 * MIB,
@@ -98,38 +101,38 @@ export const BUDGET_DEFAULTS: BudgetSettings = {
   learnerMemoryBytes: 512 * MIB,
 };
 
-/**
- * In bytes: what the machine or the container gives to the process, and the limit of its JavaScript
- * heap.
- */
+/** The memory that a server can use. */
 export interface Memory {
+  /** What the machine or the container gives to the process. */
   readonly processBytes: number;
+  /** The limit of the JavaScript heap. */
   readonly heapBytes: number;
 }
 
-/**
- * The defaults of a real process. Watched paths are in the heap, and the other half of the memory
- * is for the tree.
- */
+/** The default budgets for a process with this memory. */
 export function budgetsFor({ processBytes, heapBytes }: Memory): Partial<BudgetSettings> {
-  const inMiB = (bytes: number): number => Math.floor(bytes / MIB) * MIB;
+  const wholeMiB = (bytes: number): number => Math.floor(bytes / MIB) * MIB;
+
+  // Half of the process's memory is left for the tree. The heap limits clients too, because the
+  // paths of their watches are stored there.
   const freeHeapBytes = Math.max(16 * MIB, heapBytes - OTHER_HEAP_BYTES);
-  const clientMemoryBytes = inMiB(
+  const clientMemoryBytes = wholeMiB(
     Math.min(processBytes / 2, freeHeapBytes * 0.75, MAX_CLIENT_BYTES),
   );
-  const learnerBytes = Math.max(64 * MIB, inMiB(processBytes / 4));
+
+  const learnerBytes = Math.max(64 * MIB, wholeMiB(processBytes / 4));
   return {
     clientMemoryBytes,
-    watchMemoryBytes: inMiB(clientMemoryBytes * 0.75),
+    watchMemoryBytes: wholeMiB(clientMemoryBytes * 0.75),
     learnerMemoryBytes: Math.min(learnerBytes, BUDGET_DEFAULTS.learnerMemoryBytes),
   };
 }
 
-export const BUDGET_KEYS: readonly (readonly [string, KeyRule])[] = [
-  ["zoetrope.clientMemory", key("clientMemoryBytes", integerFrom(MIB, "bytes"))],
-  ["zoetrope.watchMemory", key("watchMemoryBytes", integerFrom(MIB, "bytes"))],
-  ["zoetrope.maxIdentities", key("maxIdentities", integer(1, "identities", MAX_IDENTITIES))],
-  ["zoetrope.maxListBytes", key("maxListBytes", integerFrom(MIB, "bytes"))],
-  ["zoetrope.maxEphemeralBytes", key("maxEphemeralBytes", integerFrom(1024, "bytes"))],
-  ["zoetrope.learnerMemory", key("learnerMemoryBytes", integerFrom(16 * MIB, "bytes"))],
-];
+export const BUDGET_KEYS = {
+  "zoetrope.clientMemory": fileKey("clientMemoryBytes", integerFrom(MIB, "bytes")),
+  "zoetrope.watchMemory": fileKey("watchMemoryBytes", integerFrom(MIB, "bytes")),
+  "zoetrope.maxIdentities": fileKey("maxIdentities", integer(1, "identities", MAX_IDENTITIES)),
+  "zoetrope.maxListBytes": fileKey("maxListBytes", integerFrom(MIB, "bytes")),
+  "zoetrope.maxEphemeralBytes": fileKey("maxEphemeralBytes", integerFrom(1024, "bytes")),
+  "zoetrope.learnerMemory": fileKey("learnerMemoryBytes", integerFrom(16 * MIB, "bytes")),
+} satisfies Record<string, KeyRule>;

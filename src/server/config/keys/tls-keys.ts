@@ -1,10 +1,11 @@
 /**
- * Settings for encrypted connections: `ssl.*` for clients, `ssl.quorum.*` between servers, and
- * which ports use TLS.
+ * The keys of zoo.cfg for TLS, with their defaults: which ports use it, and two equal sets of keys
+ * for certificates, `ssl.*` for clients and `ssl.quorum.*` between servers. key-rule.ts explains
+ * the rules.
  */
 
 import type { ClientAuth, StoreType, TlsSettings, TransportSettings } from "../settings.ts";
-import { type KeyRule, key } from "./key-rule.ts";
+import { fileKey, type KeyRule, systemProperty } from "./key-rule.ts";
 import {
   address,
   flag,
@@ -49,10 +50,12 @@ export const TLS_DEFAULTS: TransportSettings = {
 
 /** The versions of TLS, oldest first. */
 export const PROTOCOLS = ["TLSv1", "TLSv1.1", "TLSv1.2", "TLSv1.3"];
+
 const protocol: ValueKind<string> = {
   expected: `TLS or one of ${PROTOCOLS.join(", ")}`,
   parse: (value) => (value === "TLS" || PROTOCOLS.includes(value) ? value : undefined),
 };
+
 const protocols: ValueKind<readonly string[]> = {
   expected: `a comma separated list of ${PROTOCOLS.join(", ")}`,
   parse: (value) => {
@@ -60,84 +63,100 @@ const protocols: ValueKind<readonly string[]> = {
     return list.every((name) => PROTOCOLS.includes(name)) ? list : undefined;
   },
 };
+
 const names: ValueKind<readonly string[]> = {
   expected: "a comma separated list of cipher suites",
   parse: (value) => value.split(",").map((name) => name.trim()),
 };
+
 const storeType = words<StoreType>("PEM, PKCS12 or JKS", {
   pem: "PEM",
   pkcs12: "PKCS12",
   jks: "JKS",
 });
+
 const clientAuth = words<ClientAuth>("none, want or need", {
   none: "none",
   want: "want",
   need: "need",
 });
+
 const file = text("a file");
+
 const password: ValueKind<string> = {
   ...text("a password"),
-  secret: true,
+  isSecret: true,
   parse: (value) => value,
 };
-const yes: ValueKind<boolean> = words("true or false", { true: true, false: false });
 
+/** Which of the two sets of TLS settings a key belongs to. */
 type Side = "clientTls" | "quorumTls";
 
-/** Makes wrong values stop the start, because their defaults would protect less than requested. */
-function member<F extends keyof TlsSettings>(
+/**
+ * The rule for one field of `TlsSettings`. A wrong value stops the start, because the default may
+ * protect less than the operator asked for.
+ */
+function tlsField<F extends keyof TlsSettings>(
   side: Side,
   field: F,
   kind: ValueKind<NonNullable<TlsSettings[F]>>,
 ): KeyRule {
   return {
-    field: side,
     expected: kind.expected,
-    property: true,
-    secret: kind.secret === true,
+    isSystemProperty: true,
+    isSecret: kind.isSecret === true,
     apply: (settings, value) => {
       // Templates write empty values for what is not set.
       const parsed = value === "" ? TLS_DEFAULTS[side][field] : kind.parse(value);
       if (parsed === undefined) return "wrong";
+
       settings[side] = { ...settings[side], [field]: parsed };
-      return "taken";
+      return "accepted";
     },
   };
 }
 
-function keysOf(side: Side, prefix: string): [string, KeyRule][] {
-  const keys: readonly (readonly [string, KeyRule])[] = [
-    ["keyStore.location", member(side, "keyStoreLocation", file)],
-    ["keyStore.password", member(side, "keyStorePassword", password)],
-    ["keyStore.passwordPath", member(side, "keyStorePasswordPath", file)],
-    ["keyStore.type", member(side, "keyStoreType", storeType)],
-    ["trustStore.location", member(side, "trustStoreLocation", file)],
-    ["trustStore.password", member(side, "trustStorePassword", password)],
-    ["trustStore.passwordPath", member(side, "trustStorePasswordPath", file)],
-    ["trustStore.type", member(side, "trustStoreType", storeType)],
-    ["protocol", member(side, "protocol", protocol)],
-    ["enabledProtocols", member(side, "enabledProtocols", protocols)],
-    ["ciphersuites", member(side, "cipherSuites", names)],
-    ["clientAuth", member(side, "clientAuth", clientAuth)],
-    ["hostnameVerification", member(side, "hostnameVerification", yes)],
-    ["clientHostnameVerification", member(side, "clientHostnameVerification", yes)],
-    ["allowReverseDnsLookup", member(side, "allowReverseDnsLookup", yes)],
-    ["crl", member(side, "crl", yes)],
-    ["handshakeDetectionTimeoutMillis", member(side, "detectionTimeoutMs", integer(1, "ms"))],
-  ];
-  return keys.map(([name, rule]) => [`${prefix}${name}`, rule]);
+/** The keys that exist with both prefixes. */
+function tlsKeys(side: Side) {
+  return {
+    "keyStore.location": tlsField(side, "keyStoreLocation", file),
+    "keyStore.password": tlsField(side, "keyStorePassword", password),
+    "keyStore.passwordPath": tlsField(side, "keyStorePasswordPath", file),
+    "keyStore.type": tlsField(side, "keyStoreType", storeType),
+    "trustStore.location": tlsField(side, "trustStoreLocation", file),
+    "trustStore.password": tlsField(side, "trustStorePassword", password),
+    "trustStore.passwordPath": tlsField(side, "trustStorePasswordPath", file),
+    "trustStore.type": tlsField(side, "trustStoreType", storeType),
+    protocol: tlsField(side, "protocol", protocol),
+    enabledProtocols: tlsField(side, "enabledProtocols", protocols),
+    ciphersuites: tlsField(side, "cipherSuites", names),
+    clientAuth: tlsField(side, "clientAuth", clientAuth),
+    hostnameVerification: tlsField(side, "hostnameVerification", trueFalse),
+    clientHostnameVerification: tlsField(side, "clientHostnameVerification", trueFalse),
+    allowReverseDnsLookup: tlsField(side, "allowReverseDnsLookup", trueFalse),
+    crl: tlsField(side, "crl", trueFalse),
+    handshakeDetectionTimeoutMillis: tlsField(side, "detectionTimeoutMs", integer(1, "ms")),
+  };
 }
 
-export const TLS_KEYS: readonly (readonly [string, KeyRule])[] = [
-  ["secureClientPort", key("secureClientPort", portOrNone)],
-  ["secureClientPortAddress", key("secureClientPortAddress", address)],
-  ["client.portUnification", key("clientPortUnification", flag, true)],
-  ["sslQuorum", key("sslQuorum", trueFalse)],
-  ["portUnification", key("portUnification", trueFalse)],
-  ...keysOf("clientTls", "ssl."),
-  ...keysOf("quorumTls", "ssl.quorum."),
+function withPrefix<Prefix extends string, Name extends string>(
+  prefix: Prefix,
+  rules: Record<Name, KeyRule>,
+): Record<`${Prefix}${Name}`, KeyRule> {
+  const entries = Object.entries(rules).map(([name, rule]) => [`${prefix}${name}`, rule]);
+  return Object.fromEntries(entries);
+}
+
+export const TLS_KEYS = {
+  secureClientPort: fileKey("secureClientPort", portOrNone),
+  secureClientPortAddress: fileKey("secureClientPortAddress", address),
+  "client.portUnification": systemProperty("clientPortUnification", flag),
+  sslQuorum: fileKey("sslQuorum", trueFalse),
+  portUnification: fileKey("portUnification", trueFalse),
+  ...withPrefix("ssl.", tlsKeys("clientTls")),
+  ...withPrefix("ssl.quorum.", tlsKeys("quorumTls")),
   // Apache ZooKeeper has no setting for a file with revocation lists: Java downloads them from the
   // addresses in the certificates.
-  ["zoetrope.ssl.crl.location", member("clientTls", "crlLocation", file)],
-  ["zoetrope.ssl.quorum.crl.location", member("quorumTls", "crlLocation", file)],
-];
+  "zoetrope.ssl.crl.location": tlsField("clientTls", "crlLocation", file),
+  "zoetrope.ssl.quorum.crl.location": tlsField("quorumTls", "crlLocation", file),
+} satisfies Record<string, KeyRule>;

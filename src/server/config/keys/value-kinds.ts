@@ -1,69 +1,72 @@
 /**
- * The kinds of values in zoo.cfg, and how Apache ZooKeeper treats wrong ones: keys handled by its
- * own parser stop the start, while Java system properties silently get another value, mostly their
- * default.
+ * Parsers for the kinds of values in zoo.cfg: numbers, ports, booleans and so on. The tables of
+ * keys in this folder give each key its kind.
+ *
+ * A kind also knows what Apache ZooKeeper does with a wrong value. Apache often continues with
+ * another value, mostly the default, and a file that relies on this must work here too.
  */
 import { parsePort, wildcardAsNull } from "../ensemble/server-address.ts";
 
 /** The value used instead of a wrong one, and its description for the warning. */
 interface Substitute<T> {
   readonly value: T;
-  readonly called: string;
+  readonly description: string;
 }
 
 export interface ValueKind<T> {
+  /** Describes the valid values; it follows the word "expected" in messages. */
   readonly expected: string;
   /** Returns undefined if the value is wrong. */
   readonly parse: (text: string) => T | undefined;
   /**
-   * The value that Apache ZooKeeper uses instead of a wrong one; null: its default; undefined: it
-   * does not start.
+   * Returns the value that Apache ZooKeeper uses instead of a wrong one: null for the key's
+   * default, and undefined if there is no substitute.
    */
-  readonly instead?: (text: string) => Substitute<T> | null | undefined;
-  /** Whether to hide the value in messages. */
-  readonly secret?: true;
+  readonly substitute?: (text: string) => Substitute<T> | null | undefined;
+  /** Whether messages must hide the value. */
+  readonly isSecret?: true;
 }
 
 const INT_MAX = 2 ** 31 - 1;
 
-/** Integer.parseInt. */
+/** Parses as Java's Integer.parseInt does; NaN where that would throw. */
 function javaInt(text: string): number {
   const value = /^[+-]?\d+$/.test(text) ? Number(text) : Number.NaN;
   return value >= -INT_MAX - 1 && value <= INT_MAX ? value : Number.NaN;
 }
 
-function inRange(min: number, what: string, max: number): string {
+function describeRange(min: number, unit: string, max: number): string {
   const range = max === INT_MAX ? `of at least ${min}` : `from ${min} to ${max}`;
-  return `a whole number ${range}${what === "" ? "" : ` (${what})`}`;
+  return `a whole number ${range}${unit === "" ? "" : ` (${unit})`}`;
 }
 
 /**
- * A number outside the range is replaced by the default; text that is not a number stops the start.
+ * A whole number. One outside the range is replaced by the default; other text has no substitute.
+ * @param unit for messages, such as "ms"; may be empty
  */
-export function integer(min: number, what: string, max = INT_MAX): ValueKind<number> {
+export function integer(min: number, unit: string, max = INT_MAX): ValueKind<number> {
   return {
-    expected: inRange(min, what, max),
+    expected: describeRange(min, unit, max),
     parse: (text) => {
       const value = javaInt(text);
       return value >= min && value <= max ? value : undefined;
     },
-    instead: (text) => (Number.isNaN(javaInt(text)) ? undefined : null),
+    substitute: (text) => (Number.isNaN(javaInt(text)) ? undefined : null),
   };
 }
 
-/**
- * Numbers below the range are replaced by its lowest value, as a negative number means "no limit".
- */
-export function integerFrom(min: number, what: string): ValueKind<number> {
+/** A whole number. A smaller one is replaced by `min`, since Apache takes -1 for "no limit". */
+export function integerFrom(min: number, unit: string): ValueKind<number> {
   return {
-    ...integer(min, what),
-    instead: (text) => (javaInt(text) < min ? { value: min, called: String(min) } : undefined),
+    ...integer(min, unit),
+    substitute: (text) =>
+      javaInt(text) < min ? { value: min, description: String(min) } : undefined,
   };
 }
 
-/** 0 switches something off. */
-export function integerOrZero(min: number, what: string): ValueKind<number> {
-  const kind = integer(min, what);
+/** A whole number, or 0 to switch a feature off. */
+export function integerOrZero(min: number, unit: string): ValueKind<number> {
+  const kind = integer(min, unit);
   return {
     expected: `${kind.expected}, or 0`,
     parse: (text) => (text === "0" ? 0 : kind.parse(text)),
@@ -76,17 +79,17 @@ export const ratio: ValueKind<number> = {
     /^(\d+\.?\d*|\.\d+)$/.test(value) && Number(value) <= 1 ? Number(value) : undefined,
 };
 
-/** -1 means "the default" in Apache's configuration. */
-export function integerOrDefault(min: number, what: string): ValueKind<number | null> {
-  const kind = integer(min, what);
+/** A whole number, or -1 for "the default", which is parsed as null. */
+export function integerOrDefault(min: number, unit: string): ValueKind<number | null> {
+  const kind = integer(min, unit);
   return {
     expected: `${kind.expected}, or -1 for the default`,
     parse: (text) => (text === "-1" ? null : kind.parse(text)),
-    instead: (text) => (Number.isNaN(javaInt(text)) ? undefined : null),
+    substitute: (text) => (Number.isNaN(javaInt(text)) ? undefined : null),
   };
 }
 
-/** One of a few words; case-sensitive only where Apache ZooKeeper is. */
+/** One of a few words, in any case. The keys of `values` must be in lower case. */
 export const words = <T>(expected: string, values: Readonly<Record<string, T>>): ValueKind<T> => ({
   expected,
   parse: (text) =>
@@ -99,7 +102,7 @@ export const trueFalse = words("true or false", { true: true, false: false });
 /** A boolean system property (Boolean.parseBoolean): everything except "true" means false. */
 export const flag: ValueKind<boolean> = {
   ...trueFalse,
-  instead: () => ({ value: false, called: "false" }),
+  substitute: () => ({ value: false, description: "false" }),
 };
 
 /**
@@ -112,14 +115,16 @@ export const MEANS_ON = /^(yes|on|1|)$/i;
 /** Apache ZooKeeper compares with one exact word, so `forceSync=false` does not disable syncing. */
 export const yesNo: ValueKind<boolean> = {
   expected: "yes or no",
-  parse: (text) => (text === "yes" ? true : text === "no" ? false : undefined),
+  parse: (text) => (text === "yes" || text === "no" ? text === "yes" : undefined),
 };
 
+/** Any text that is not empty. */
 export const text = (expected: string): ValueKind<string> => ({
   expected,
   parse: (value) => (value === "" ? undefined : value),
 });
 
+/** An address to listen on; null for all addresses. An IPv6 address may be in brackets. */
 export const address: ValueKind<string | null> = {
   expected: "a host name or IP address",
   parse: (value) =>
@@ -140,35 +145,41 @@ export const portOrNone: ValueKind<number | null> = {
 
 const parseBytes = (value: string): number =>
   /^(0[xX][0-9a-fA-F]{1,8}|\d{1,10})$/.test(value) ? Number(value) : Number.NaN;
+
 /**
  * 256 MiB. A frame may consist of one long path, and a JavaScript string cannot be twice as long.
  */
 const MAX_BYTES = 2 ** 28;
 
+/** The size limit of a message. A larger one that Apache would accept is lowered to MAX_BYTES. */
 export const bytes: ValueKind<number> = {
   expected: `a number of bytes, decimal or 0x…, from 1024 to ${MAX_BYTES}`,
   parse: (value) => {
     const size = parseBytes(value);
     return size >= 1024 && size <= MAX_BYTES ? size : undefined;
   },
-  instead: (value) => {
+  substitute: (value) => {
     const size = parseBytes(value);
     return size > MAX_BYTES && size <= INT_MAX
-      ? { value: MAX_BYTES, called: String(MAX_BYTES) }
+      ? { value: MAX_BYTES, description: String(MAX_BYTES) }
       : null;
   },
 };
 
 const MIN_KIB = 64;
 
+/** The largest size whose bytes fit into a Java int. */
+const MAX_KIB = 2_097_151;
+
+/** A size that is written in KiB, and parsed as bytes. */
 export const kibibytes: ValueKind<number> = {
-  expected: `a whole number of KiB from ${MIN_KIB} to 2097151`,
+  expected: `a whole number of KiB from ${MIN_KIB} to ${MAX_KIB}`,
   parse: (value) => {
-    const kib = integer(MIN_KIB, "", 2_097_151).parse(value);
+    const kib = integer(MIN_KIB, "", MAX_KIB).parse(value);
     return kib === undefined ? undefined : kib * 1024;
   },
-  instead: (value) =>
-    javaInt(value) < MIN_KIB ? { value: MIN_KIB * 1024, called: String(MIN_KIB) } : null,
+  substitute: (value) =>
+    javaInt(value) < MIN_KIB ? { value: MIN_KIB * 1024, description: String(MIN_KIB) } : null,
 };
 
 const isFourLetterWord = (word: string) => word === "*" || /^[a-z]{4}$/.test(word);
@@ -176,6 +187,7 @@ const isFourLetterWord = (word: string) => word === "*" || /^[a-z]{4}$/.test(wor
 /** `srvr` is always allowed, because scripts such as zkServer.sh status need it. */
 const withSrvr = (list: readonly string[]): readonly string[] => [...new Set([...list, "srvr"])];
 
+/** The four-letter words (monitoring commands) that a server answers. */
 export const wordList: ValueKind<readonly string[]> = {
   expected: "a comma separated list of four-letter words, or *",
   parse: (value) => {
@@ -184,15 +196,19 @@ export const wordList: ValueKind<readonly string[]> = {
       ? withSrvr(list.filter(Boolean))
       : undefined;
   },
-  instead: (value) => {
+  substitute: (value) => {
     const list = value.split(",").map((word) => word.trim());
-    return { value: withSrvr(list.filter(isFourLetterWord)), called: "what is understood of it" };
+    return {
+      value: withSrvr(list.filter(isFourLetterWord)),
+      description: "what is understood of it",
+    };
   },
 };
 
+/** One or more identities of the scheme `digest`, separated by commas. */
 export const digest: ValueKind<string | null> = {
   expected: "user:<base64 of the hash of user:password>",
-  secret: true,
+  isSecret: true,
   parse: (value) =>
     value.split(",").every((id) => /^[^:]+:[A-Za-z0-9+/]{22,}=*$/.test(id)) ? value : undefined,
 };

@@ -1,6 +1,6 @@
 /**
- * Schemes of logins that the operator adds with JavaScript modules, in place of Java's
- * AuthenticationProvider classes.
+ * Loads the login schemes that an operator adds. Where Apache ZooKeeper takes the name of a Java
+ * class (AuthenticationProvider), `authProvider.N` here takes the path of a JavaScript module.
  */
 import { ConfigError, type Place } from "../config-error.ts";
 
@@ -9,9 +9,9 @@ export interface AuthProvider {
   /** The scheme in `addAuthInfo` and in ACLs. */
   readonly scheme: string;
   /**
-   * The identities that these credentials prove, such as a user and its groups. An ACL entry
-   * matches one that equals its id. The login fails if there are none, or if this throws. All
-   * clients wait while it runs, and a promise is not awaited.
+   * Returns the identities that these credentials prove, such as a user and its groups. An ACL
+   * entry matches if its id equals one of them. The login fails if there are none, or if this
+   * function throws. All clients wait while it runs, and a promise is not awaited.
    */
   authenticate(credentials: Buffer, client: { readonly host: string }): readonly string[];
 }
@@ -21,16 +21,21 @@ export type LoadModule = (file: string) => unknown;
 
 const BUILT_IN = ["world", "auth", "super", "ip", "digest", "sasl", "x509", "ensemble"];
 
-/** By scheme. @throws ConfigError, and errors of `load` */
+/**
+ * @returns the providers by their schemes
+ * @throws ConfigError if a module is no provider, and errors of `load`
+ */
 export function loadAuthProviders(
   files: readonly string[],
   load: LoadModule,
 ): ReadonlyMap<string, AuthProvider> {
   const providers = new Map<string, AuthProvider>();
+
   for (const file of files) {
     const provider = load(file) as Partial<AuthProvider> | null | undefined;
     const place: Place = { file, line: null };
     const { scheme, authenticate } = provider ?? {};
+
     if (typeof authenticate !== "function" || authenticate.constructor.name === "AsyncFunction") {
       throw new ConfigError(
         place,
@@ -39,14 +44,16 @@ export function loadAuthProviders(
         "a default export with this function, which must not be async",
       );
     }
-    if (
-      typeof scheme !== "string" ||
-      !/^[\w-]+$/.test(scheme) ||
-      BUILT_IN.includes(scheme) ||
-      providers.has(scheme)
-    ) {
+
+    const isNewScheme =
+      typeof scheme === "string" &&
+      /^[\w-]+$/.test(scheme) &&
+      !BUILT_IN.includes(scheme) &&
+      !providers.has(scheme);
+    if (!isNewScheme) {
       throw new ConfigError(place, "scheme", String(scheme), "a word that names no other scheme");
     }
+
     providers.set(scheme, provider as AuthProvider);
   }
   return providers;

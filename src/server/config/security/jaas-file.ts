@@ -1,18 +1,26 @@
 /**
- * Parser for the file named by Java's `java.security.auth.login.config`
- * (sun.security.provider.ConfigFile): `Section { Class flag key="value" … ; };`
+ * Parser for a JAAS file, in which Java programs keep their users and passwords. The setting
+ * `java.security.auth.login.config` names it. The syntax is that of
+ * sun.security.provider.ConfigFile:
+ *
+ *     Server {
+ *       org.apache.zookeeper.server.auth.DigestLoginModule required user_alice="secret";
+ *     };
  */
 
+/** One entry of a section. */
 export interface LoginModule {
-  /** Java class. */
+  /** The name of its Java class. */
   readonly name: string;
   readonly options: ReadonlyMap<string, string>;
 }
 
+/** A JAAS file has a syntax error. The message names the line, and never quotes a value. */
 export class JaasError extends Error {
   override readonly name = "JaasError";
 }
 
+/** One of these follows the name of each module. */
 const FLAGS = new Set(["required", "requisite", "sufficient", "optional"]);
 
 type Token = {
@@ -22,7 +30,7 @@ type Token = {
 };
 
 /**
- * Login modules by section.
+ * Returns the login modules of each section.
  * @param properties the system properties that `${name}` in a value stands for
  * @throws JaasError with the line
  */
@@ -30,63 +38,116 @@ export function parseJaasFile(
   text: string,
   properties: ReadonlyMap<string, string> = new Map(),
 ): ReadonlyMap<string, readonly LoginModule[]> {
-  const tokens = tokensOf(text);
+  const tokens = new TokenReader(tokensOf(text));
   const sections = new Map<string, readonly LoginModule[]>();
-  let at = 0;
-  const lineAt = () => tokens[Math.min(at, tokens.length - 1)]?.line ?? 1;
-  const next = (expected: string, fits: (token: Token) => boolean): string => {
-    const token = tokens[at];
-    if (token === undefined || !fits(token)) {
-      throw new JaasError(`line ${lineAt()}: expected ${expected}, found ${described(token)}`);
-    }
-    at++;
-    return token.text;
-  };
-  const sign = (text: string) =>
-    next(text, (token) => token.kind === "sign" && token.text === text);
-  const isSign = (text: string) => tokens[at]?.kind === "sign" && tokens[at]?.text === text;
-  const word = (what: string) => next(what, ({ kind }) => kind !== "sign");
-  while (at < tokens.length) {
-    const section = word("the name of a section");
+
+  while (!tokens.isAtEnd) {
+    const section = tokens.readWord("the name of a section");
     if (sections.has(section)) {
-      throw new JaasError(`line ${lineAt()}: there are two sections ${section}`);
+      throw new JaasError(`line ${tokens.line}: there are two sections ${section}`);
     }
+
     const modules: LoginModule[] = [];
-    sign("{");
-    while (!isSign("}")) {
-      const name = word("a login module");
-      next("required, requisite, sufficient or optional", (token) =>
-        FLAGS.has(token.text.toLowerCase()),
-      );
-      const options = new Map<string, string>();
-      while (!isSign(";")) {
-        const key = word("an option, or ;");
-        sign("=");
-        const line = lineAt();
-        options.set(key, expanded(word("a value"), properties, line));
-      }
-      sign(";");
-      modules.push({ name, options });
-    }
-    sign("}");
-    sign(";");
+    tokens.readSign("{");
+    while (!tokens.isAtSign("}")) modules.push(readModule(tokens, properties));
+    tokens.readSign("}");
+    tokens.readSign(";");
     sections.set(section, modules);
   }
+
   return sections;
 }
 
-/** Never the text itself, which may be a part of a password. */
+/** Reads `Class flag key=value … ;`. */
+function readModule(tokens: TokenReader, properties: ReadonlyMap<string, string>): LoginModule {
+  const name = tokens.readWord("a login module");
+  tokens.read("required, requisite, sufficient or optional", ({ text }) =>
+    FLAGS.has(text.toLowerCase()),
+  );
+
+  const options = new Map<string, string>();
+  while (!tokens.isAtSign(";")) {
+    const key = tokens.readWord("an option, or ;");
+    tokens.readSign("=");
+    const { line } = tokens;
+    options.set(key, expanded(tokens.readWord("a value"), properties, line));
+  }
+  tokens.readSign(";");
+
+  return { name, options };
+}
+
+/** Hands out tokens in order. The `read` methods throw a JaasError at an unexpected token. */
+class TokenReader {
+  readonly #tokens: readonly Token[];
+  #index = 0;
+
+  constructor(tokens: readonly Token[]) {
+    this.#tokens = tokens;
+  }
+
+  get isAtEnd(): boolean {
+    return this.#index >= this.#tokens.length;
+  }
+
+  /** The line of the next token; at the end, that of the last one. */
+  get line(): number {
+    return (this.#tokens[this.#index] ?? this.#tokens.at(-1))?.line ?? 1;
+  }
+
+  isAtSign(sign: string): boolean {
+    const token = this.#tokens[this.#index];
+    return token?.kind === "sign" && token.text === sign;
+  }
+
+  readSign(sign: string): void {
+    this.read(sign, () => this.isAtSign(sign));
+  }
+
+  /** Reads a word, with or without quotes. */
+  readWord(expected: string): string {
+    return this.read(expected, ({ kind }) => kind !== "sign");
+  }
+
+  read(expected: string, isExpected: (token: Token) => boolean): string {
+    const token = this.#tokens[this.#index];
+    if (token === undefined || !isExpected(token)) {
+      throw new JaasError(`line ${this.line}: expected ${expected}, found ${described(token)}`);
+    }
+
+    this.#index++;
+    return token.text;
+  }
+}
+
+/** Describes a token without its text, which may be a part of a password. */
 function described(token: Token | undefined): string {
   if (token === undefined) return "the end of the file";
   return { sign: token.text, word: "a word", quoted: "a quoted text" }[token.kind];
 }
 
+/** Its groups are a quoted text, a word, a sign, and any other character, which is an error. */
+const LEXEME = new RegExp(
+  [
+    /\s+/,
+    /\/\/[^\n]*/,
+    /\/\*[\s\S]*?\*\//,
+    /("(?:[^"\\\n]|\\.)*"|'(?:[^'\\\n]|\\.)*')/,
+    /([\w.$*\u00a1-\uffff-]+)/,
+    /([{};=])/,
+    /([\s\S])/,
+  ]
+    .map((alternative) => alternative.source)
+    .join("|"),
+  "gy",
+);
+
+/** Splits the text into tokens, and drops white space and comments. */
 function tokensOf(text: string): Token[] {
   const tokens: Token[] = [];
-  const lexeme =
-    /\s+|\/\/[^\n]*|\/\*[\s\S]*?\*\/|("(?:[^"\\\n]|\\.)*"|'(?:[^'\\\n]|\\.)*')|([\w.$*\u00a1-\uffff-]+)|([{};=])|([\s\S])/gy;
   let line = 1;
-  for (const [all, quoted, word, sign, wrong] of text.matchAll(lexeme)) {
+
+  for (const [all, quoted, word, sign, wrong] of text.matchAll(LEXEME)) {
     if (quoted !== undefined) {
       tokens.push({ text: unescaped(quoted.slice(1, -1)), kind: "quoted", line });
     } else if (word !== undefined) {
@@ -100,16 +161,20 @@ function tokensOf(text: string): Token[] {
     }
     line += all.split("\n").length - 1;
   }
+
   return tokens;
 }
 
 /**
- * sun.security.util.PropertyExpander. The message does not show the name, which may be a part of a
- * password.
+ * Replaces `${name}` by a system property and `${/}` by a slash, and leaves `${{…}}` alone, as
+ * sun.security.util.PropertyExpander does. The error does not show the name, which may be a part of
+ * a password.
  */
 function expanded(text: string, properties: ReadonlyMap<string, string>, line: number): string {
   return text.replace(/\$\{\{.*?\}\}|\$\{([^}]*)\}/g, (all, name: string | undefined) => {
-    const value = name === undefined ? all : name === "/" ? "/" : properties.get(name);
+    if (name === undefined) return all;
+
+    const value = name === "/" ? "/" : properties.get(name);
     if (value !== undefined) return value;
     throw new JaasError(
       `line ${line}: \${…} names a system property that is not set; set it with -DNAME=VALUE`,
@@ -117,6 +182,7 @@ function expanded(text: string, properties: ReadonlyMap<string, string>, line: n
   });
 }
 
+/** Resolves the escapes of a quoted text: octal codes, `\n` and the like. */
 function unescaped(text: string): string {
   return text.replace(/\\([0-3]?[0-7]{1,2}|.)/g, (_, escaped: string) => {
     if (/^[0-7]+$/.test(escaped)) return String.fromCharCode(Number.parseInt(escaped, 8));

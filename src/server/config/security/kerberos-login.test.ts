@@ -18,12 +18,14 @@ test("Kerberos logins need a keytab with a key of the service", () => {
       String(files[file]),
     ).config.kerberos;
   };
+
   const principal = "zookeeper/zk.test@OLD.TEST";
   expect(loginOf('keyTab="keys" principal="zookeeper/zk.test"')).toMatchObject({
     principal,
     defaultRealm: "OLD.TEST",
   });
   expect(loginOf('keyTab="keys" principal="*"')).toMatchObject({ principal: null });
+
   expect(() => loginOf("useKeyTab=true")).toThrow("a file with the key of this service");
   expect(() => loginOf('keyTab="jaas"')).toThrow("it does not begin as a keytab does");
   expect(() => loginOf('keyTab="keys" principal="solr/host"')).toThrow(
@@ -48,10 +50,12 @@ test("the default realm is that of krb5.conf, or else that of the service", () =
     const text = `dataDir=/data\nclientPort=2181\njava.security.auth.login.config=jaas\n${line}`;
     return parseConfig(text, "zoo.cfg", read).config.kerberos?.defaultRealm;
   };
+
   const configurations = {
     "/etc/krb5.conf": "[libdefaults]\ndefault_realm = USERS.TEST\n",
     other: "[libdefaults]\ndefault_realm = OTHER.TEST\n",
   };
+
   expect(realmWith(configurations)).toBe("USERS.TEST");
   expect(realmWith(configurations, "java.security.krb5.conf=other")).toBe("OTHER.TEST");
   expect(realmWith({})).toBe("OLD.TEST");

@@ -1,4 +1,7 @@
-/** Reads a service's Kerberos keys, as named by the entry for Krb5LoginModule in a JAAS file. */
+/**
+ * Reads what a server needs to accept Kerberos logins of clients. The entry for Krb5LoginModule in
+ * the JAAS file names the keytab (the file with the server's keys) and the server's principal.
+ */
 
 import { ConfigError } from "../config-error.ts";
 import { type NameRules, parseNameRules } from "../keys/auth-to-local.ts";
@@ -7,7 +10,7 @@ import type { Settings } from "../settings.ts";
 import type { LoginModule } from "./jaas-file.ts";
 import { Keytab } from "./keytab.ts";
 
-/** With what this server checks the Kerberos logins of clients, and how it names them. */
+/** How this server checks the Kerberos logins of clients, and which identities it gives them. */
 export interface KerberosLogin {
   readonly keytab: Keytab;
   /**
@@ -15,8 +18,11 @@ export interface KerberosLogin {
    * with a key.
    */
   readonly principal: string | null;
+  /** The realm whose principals the name rule DEFAULT accepts. */
   readonly defaultRealm: string;
+  /** The rules that shorten a client's principal. */
   readonly nameRules: NameRules;
+  /** Whether the identity of `name/host@REALM` lacks `/host`, and whether it lacks `@REALM`. */
   readonly removesHost: boolean;
   readonly removesRealm: boolean;
 }
@@ -32,6 +38,7 @@ export function readKerberosLogin(
   const { krb5File, kerberosNameRules, kerberosRemovesHost, kerberosRemovesRealm } = settings;
   const wrong = (key: string, value: string, expected: string): ConfigError =>
     new ConfigError({ file: settings.jaasFile as string, line: null }, key, value, expected);
+
   const file = options.get("keyTab") ?? "";
   if (file === "") {
     throw wrong(
@@ -40,20 +47,25 @@ export function readKerberosLogin(
       "a file with the key of this service, because a server cannot enter a password",
     );
   }
+
   const keytab = keytabIn(file, readFile, (problem) =>
     wrong("keyTab", file, `a keytab, and ${problem}`),
   );
   const { keys } = keytab;
   const [first] = keys;
   if (first === undefined) throw wrong("keyTab", file, "a keytab with a key, and it is empty");
-  const realmOf = (name: string): string => name.slice(name.indexOf("@") + 1);
-  const conf =
+
+  // Without a default realm in krb5.conf, that of the first key is used.
+  const krb5Conf =
     krb5File === null
       ? systemConfiguration(readFile)
       : readFile(krb5File, "Kerberos configuration");
-  const defaultRealm = /^\s*default_realm\s*=\s*(\S+)/m.exec(conf)?.[1] ?? realmOf(first.principal);
+  const defaultRealm =
+    /^\s*default_realm\s*=\s*(\S+)/m.exec(krb5Conf)?.[1] ?? realmOf(first.principal);
+
   const name = options.get("principal") ?? "*";
-  const principal = name === "*" ? null : name.includes("@") ? name : `${name}@${defaultRealm}`;
+  const qualifiedName = name.includes("@") ? name : `${name}@${defaultRealm}`;
+  const principal = name === "*" ? null : qualifiedName;
   if (principal !== null && !keys.some((key) => key.principal === principal)) {
     const known = [...new Set(keys.map((key) => key.principal))].join(", ");
     throw wrong(
@@ -62,6 +74,7 @@ export function readKerberosLogin(
       `a principal with a key in ${file}, which has keys for ${known}`,
     );
   }
+
   return {
     keytab,
     principal,
@@ -72,7 +85,11 @@ export function readKerberosLogin(
   };
 }
 
-/** The file that Java reads if no other is named; empty if it cannot be read. */
+function realmOf(principal: string): string {
+  return principal.slice(principal.indexOf("@") + 1);
+}
+
+/** The content of the file that Java reads if no other is named; empty if it cannot be read. */
 function systemConfiguration(readFile: ReadFile): string {
   try {
     return readFile("/etc/krb5.conf", "Kerberos configuration");

@@ -1,9 +1,14 @@
-/** Checks combinations of security settings. */
+/**
+ * Checks the security settings against each other. The aim is that a server never runs with less
+ * protection than its operator asked for: such a server refuses to start, or warns if the settings
+ * may be one step of a rolling change.
+ */
 import { ConfigError, type Place } from "../config-error.ts";
 import { MEANS_OFF } from "../keys/value-kinds.ts";
 import type { Settings } from "../settings.ts";
 import type { SaslLogins } from "./sasl-logins.ts";
 
+/** Makes the error for a key that should be set. */
 type Missing = (key: string, expected: string) => ConfigError;
 
 /** @throws ConfigError if a port would refuse every client, or would not protect anything */
@@ -21,6 +26,7 @@ export function checkTransports(
     quorumTls,
   } = settings;
   const certificate = "a file with the server's certificate and private key (PEM, PKCS#12 or JKS)";
+
   if (secureClientPort !== null || clientPortUnification) {
     const why = secureClientPort === null ? "client.portUnification" : "secureClientPort";
     if (clientTls.keyStoreLocation === null) {
@@ -33,6 +39,7 @@ export function checkTransports(
       );
     }
   }
+
   if (sslQuorum || portUnification) {
     const why = sslQuorum ? "sslQuorum" : "portUnification";
     if (quorumTls.keyStoreLocation === null) {
@@ -45,6 +52,7 @@ export function checkTransports(
       );
     }
   }
+
   checkRevocation(settings, missing);
   if (settings.adminEnabled && settings.adminNeedClientAuth) {
     checkAdminCertificates(settings, missing, warn);
@@ -53,10 +61,8 @@ export function checkTransports(
 
 /** @throws ConfigError if revocation lists are named but would not be checked */
 export function checkRevocation({ clientTls, quorumTls }: Settings, missing: Missing): void {
-  for (const [key, { crl, crlLocation }] of Object.entries({
-    "ssl.crl": clientTls,
-    "ssl.quorum.crl": quorumTls,
-  })) {
+  const settingsByKey = { "ssl.crl": clientTls, "ssl.quorum.crl": quorumTls };
+  for (const [key, { crl, crlLocation }] of Object.entries(settingsByKey)) {
     if (crlLocation !== null && !crl) {
       throw missing(
         `${key}=true`,
@@ -66,6 +72,7 @@ export function checkRevocation({ clientTls, quorumTls }: Settings, missing: Mis
   }
 }
 
+/** With `admin.needClientAuth`, the AdminServer needs a trust store, and must use HTTPS. */
 function checkAdminCertificates(
   settings: Settings,
   missing: Missing,
@@ -78,10 +85,12 @@ function checkAdminCertificates(
       `the certificates that the AdminServer's clients are signed by, ${why}`,
     );
   }
+
   if (settings.adminForceHttps) return;
   if (!settings.adminPortUnification) {
     throw missing("admin.forceHttps=true", `it, ${why} and HTTP has no certificates`);
   }
+
   warn(
     "admin.needClientAuth keeps nobody out until admin.forceHttps=true is set: " +
       "admin.portUnification allows HTTP.",
@@ -89,9 +98,11 @@ function checkAdminCertificates(
 }
 
 /**
- * Schemes of which a client must have authenticated with at least one; empty: none.
- * `sessionRequireClientSASLAuth` overrides the others. As in Apache ZooKeeper, a server that
+ * The schemes of which a client must log in with at least one; empty if no login is required.
+ * `sessionRequireClientSASLAuth` overrides the other keys. As in Apache ZooKeeper, a server that
  * requires SASL without a file of users starts, but serves nobody.
+ * @param added the schemes of the operator's own providers
+ * @throws ConfigError if no client could use one of the required schemes
  */
 export function enforcedAuthSchemes(
   settings: Settings,
@@ -107,6 +118,7 @@ export function enforcedAuthSchemes(
     }
     return [];
   }
+
   const schemes = sessionRequireClientSaslAuth ? ["sasl"] : enforceAuthSchemes;
   if (schemes.length === 0) {
     throw missing(
@@ -114,6 +126,7 @@ export function enforcedAuthSchemes(
       "the schemes that clients may log in by, because enforce.auth.enabled is set",
     );
   }
+
   const unknown = schemes.find(
     (scheme) => !["digest", "sasl", "x509", "ip", ...added].includes(scheme),
   );
@@ -123,6 +136,7 @@ export function enforcedAuthSchemes(
       "one, or only digest, sasl, x509 and ip",
     );
   }
+
   if (schemes.includes("sasl") && saslUsers === null && kerberos === null) {
     const file = settings.jaasFile ?? settings.saslUsersFile;
     if (file !== null) {
@@ -136,6 +150,7 @@ export function enforcedAuthSchemes(
         "because no java.security.auth.login.config names a file with users.",
     );
   }
+
   if (
     schemes.includes("x509") &&
     settings.secureClientPort === null &&
@@ -143,9 +158,11 @@ export function enforcedAuthSchemes(
   ) {
     throw missing("secureClientPort", "a port for TLS, because clients have to show certificates");
   }
+
   return schemes;
 }
 
+/** The built-in schemes by which this server can identify a client. */
 export function aclSchemes(
   settings: Settings,
   { saslUsers, kerberos }: SaslLogins,
@@ -156,62 +173,61 @@ export function aclSchemes(
   return schemes;
 }
 
-// Security settings that are not supported yet. They stop the start, because a server must not run
-// without protection that was requested. Remove a line here when its setting is implemented.
+/** A security setting of Apache ZooKeeper that is not implemented. */
+interface UnsupportedKey {
+  /** Whether this value asks for the protection. */
+  readonly isRequested: (value: string) => boolean;
+  /** What would happen if the server ignored the key. */
+  readonly consequence: string;
+}
 
-const on = (value: string) => value.toLowerCase() !== "false" && !MEANS_OFF.test(value);
-const named = (value: string) => value !== "";
-const CONTEXT = "the class of Java that it names would not decide who is trusted";
-const METRICS =
+const isOn = (value: string) => value.toLowerCase() !== "false" && !MEANS_OFF.test(value);
+const isSet = (value: string) => value !== "";
+
+const CONTEXT_IGNORED = "the class of Java that it names would not decide who is trusted";
+const METRICS_EXPOSED =
   "anybody could read the metrics over HTTP (the AdminServer has /metrics with admin.forceHttps)";
+const revokedAccepted = (crlKey: string) =>
+  `revoked certificates would be accepted (${crlKey}=true checks revocation lists)`;
 
-/** By key: whether a value requests the protection, and the consequence of not having it. */
-const UNSUPPORTED: ReadonlyMap<
-  string,
-  readonly [asked: (value: string) => boolean, without: string]
-> = new Map([
-  [
-    "ssl.ocsp",
-    [on, "revoked certificates would be accepted (ssl.crl=true checks revocation lists)"],
-  ],
-  ["ssl.context.supplier.class", [named, CONTEXT]],
-  ["ssl.quorum.context.supplier.class", [named, CONTEXT]],
-  [
-    "ssl.authProvider",
-    [
-      (value) => named(value) && value !== "x509",
-      "certificates would be judged by their signatures alone",
-    ],
-  ],
-  [
-    "ssl.quorum.ocsp",
-    [on, "revoked certificates would be accepted (ssl.quorum.crl=true checks revocation lists)"],
-  ],
-  [
-    "com.sun.net.ssl.checkRevocation",
-    [on, "revoked certificates would be accepted (ssl.crl=true checks revocation lists)"],
-  ],
-  [
-    "audit.impl.class",
-    [
-      (value) => named(value) && !/\.(Slf4j|Log4j)AuditLogger$/.test(value),
-      "that class would get no audit events (see zoetrope.auditFile)",
-    ],
-  ],
-  [
-    "emulate353TTLNodes",
-    [on, "the TTL nodes of ZooKeeper 3.5.3 would be deleted as ephemeral ones"],
-  ],
-  ["metricsProvider.httpsPort", [(value) => named(value) && value !== "-1", METRICS]],
-  ["metricsProvider.ssl.need.client.auth", [on, METRICS]],
-]);
+/** These keys stop the start. Remove an entry when its setting is implemented. */
+const UNSUPPORTED: ReadonlyMap<string, UnsupportedKey> = new Map(
+  Object.entries<UnsupportedKey>({
+    "ssl.ocsp": { isRequested: isOn, consequence: revokedAccepted("ssl.crl") },
+    "ssl.quorum.ocsp": { isRequested: isOn, consequence: revokedAccepted("ssl.quorum.crl") },
+    "com.sun.net.ssl.checkRevocation": {
+      isRequested: isOn,
+      consequence: revokedAccepted("ssl.crl"),
+    },
+    "ssl.context.supplier.class": { isRequested: isSet, consequence: CONTEXT_IGNORED },
+    "ssl.quorum.context.supplier.class": { isRequested: isSet, consequence: CONTEXT_IGNORED },
+    "ssl.authProvider": {
+      isRequested: (value) => isSet(value) && value !== "x509",
+      consequence: "certificates would be judged by their signatures alone",
+    },
+    "audit.impl.class": {
+      isRequested: (value) => isSet(value) && !/\.(Slf4j|Log4j)AuditLogger$/.test(value),
+      consequence: "that class would get no audit events (see zoetrope.auditFile)",
+    },
+    emulate353TTLNodes: {
+      isRequested: isOn,
+      consequence: "the TTL nodes of ZooKeeper 3.5.3 would be deleted as ephemeral ones",
+    },
+    "metricsProvider.httpsPort": {
+      isRequested: (value) => isSet(value) && value !== "-1",
+      consequence: METRICS_EXPOSED,
+    },
+    "metricsProvider.ssl.need.client.auth": { isRequested: isOn, consequence: METRICS_EXPOSED },
+  }),
+);
 
 /** @throws ConfigError if the line requests protection that is not supported */
 export function refuseUnsupportedProtection(place: Place, key: string, value: string): void {
   const entry = UNSUPPORTED.get(key) ?? UNSUPPORTED.get(key.replace(/^zookeeper\./, ""));
-  if (entry === undefined || !entry[0](value)) return;
+  if (entry === undefined || !entry.isRequested(value)) return;
+
   const problem =
-    `${key}=${value} is not supported yet, and without it ${entry[1]}. ` +
+    `${key}=${value} is not supported yet, and without it ${entry.consequence}. ` +
     "Remove the line to start without it.";
   throw new ConfigError(place, key, value, "no such line", problem);
 }

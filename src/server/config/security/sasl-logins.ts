@@ -1,4 +1,8 @@
-/** Reads the SASL users from the files named by the settings. */
+/**
+ * Reads who may log in with SASL, as a client or as another server. As in Apache ZooKeeper, the
+ * users are in a JAAS file (Java's file of login modules), which has one section for clients and
+ * two for servers. The users for clients may also be in a plain list (`zoetrope.sasl.users`).
+ */
 
 import { ConfigError, type Place } from "../config-error.ts";
 import { parseProperties, type ReadFile } from "../properties.ts";
@@ -15,6 +19,7 @@ export interface SaslLogins {
   readonly quorumAuth: QuorumAuth | null;
 }
 
+/** The logins between the servers of an ensemble (`quorum.auth.*`). */
 export interface QuorumAuth {
   /**
    * Name and password with which this server logs in when it connects to another; null: it does not
@@ -27,9 +32,14 @@ export interface QuorumAuth {
   readonly required: boolean;
 }
 
+/** The login modules of a JAAS file, by the name of their section. */
 type Sections = ReadonlyMap<string, readonly LoginModule[]>;
 
-/** @throws ConfigError, and errors of `readFile` */
+/**
+ * @param place tells where a key is set, for messages
+ * @param properties the system properties that the JAAS file may refer to
+ * @throws ConfigError, and errors of `readFile`
+ */
 export function readSaslLogins(
   settings: Settings,
   place: (key: string) => Place,
@@ -39,6 +49,7 @@ export function readSaslLogins(
   const { jaasFile, saslUsersFile, saslServerSection, saslSuperPassword } = settings;
   const sections =
     jaasFile === null ? null : sectionsIn(jaasFile, readFile(jaasFile, "JAAS file"), properties);
+
   const users = new Map<string, string>();
   let kerberos: KerberosLogin | null = null;
   for (const module of sections?.get(saslServerSection) ?? []) {
@@ -48,12 +59,16 @@ export function readSaslLogins(
       addUsers(users, module, jaasFile as string);
     }
   }
+
   if (saslUsersFile !== null) {
     for (const { key, value } of parseProperties(readFile(saslUsersFile, "list of SASL users"))) {
       users.set(key, value);
     }
   }
+
+  // The super user alone does not switch SASL on.
   if (users.size > 0 && saslSuperPassword !== null) users.set("super", saslSuperPassword);
+
   return {
     saslUsers: users.size === 0 ? null : users,
     kerberos,
@@ -71,9 +86,10 @@ function sectionsIn(file: string, text: string, properties: ReadonlyMap<string, 
   }
 }
 
-/** Reads `user_<name>=<password>`. */
+/** Adds a user for each option of the form `user_<name>=<password>`. */
 function addUsers(users: Map<string, string>, { name, options }: LoginModule, file: string): void {
   refuseOtherModules(name, file);
+
   for (const [key, value] of options) {
     if (key.startsWith("user_")) users.set(key.slice("user_".length), value);
   }
@@ -84,13 +100,16 @@ function isKerberos({ name }: LoginModule): boolean {
 }
 
 function refuseOtherModules(name: string, file: string): void {
-  // ZooKeeper only reads the options. These modules, two of which are Kafka's, do nothing else.
+  // ZooKeeper only reads a module's options. These modules, two of which are Kafka's, are nothing
+  // but such options.
   if (/\.(Digest|Plain|Scram)LoginModule$/.test(name)) return;
+
   const problem = name.endsWith("Krb5LoginModule")
     ? "Kerberos is not supported between servers; " +
       "use org.apache.zookeeper.server.auth.DigestLoginModule or TLS (sslQuorum)."
     : `the login module ${name} is not supported; ` +
       "org.apache.zookeeper.server.auth.DigestLoginModule is.";
+
   throw new ConfigError(
     { file, line: null },
     "java.security.auth.login.config",
@@ -100,14 +119,19 @@ function refuseOtherModules(name: string, file: string): void {
   );
 }
 
+/** @throws ConfigError if the keys contradict each other, or the JAAS file lacks a section */
 function quorumAuthOf(
   settings: Settings,
   sections: Sections | null,
   place: (key: string) => Place,
 ): QuorumAuth | null {
   const { quorumAuthEnabled, quorumLearnerRequiresSasl, quorumServerRequiresSasl } = settings;
+
+  // Logins are introduced in three rolling restarts: servers accept them, then send them, then
+  // require them. A step without the one before would cut servers off from each other.
   const demand = (key: string, needed: string) =>
     new ConfigError(place(key), key, "true", `${needed}=true as well, set on all servers before`);
+
   if (quorumServerRequiresSasl && !quorumLearnerRequiresSasl) {
     throw demand("quorum.auth.serverRequireSasl", "quorum.auth.learnerRequireSasl");
   }
@@ -115,10 +139,12 @@ function quorumAuthOf(
     throw demand("quorum.auth.learnerRequireSasl", "quorum.auth.enableSasl");
   }
   if (!quorumAuthEnabled) return null;
+
   const section = (name: string): readonly LoginModule[] => {
     const modules = sections?.get(name) ?? [];
     for (const module of modules) refuseOtherModules(module.name, settings.jaasFile as string);
     if (modules.length > 0) return modules;
+
     const key = "quorum.auth.enableSasl";
     throw new ConfigError(
       place(key),
@@ -127,10 +153,12 @@ function quorumAuthOf(
       `a section ${name} in the file of java.security.auth.login.config`,
     );
   };
+
   const users = new Map<string, string>();
   for (const module of section(settings.quorumServerSection)) {
     addUsers(users, module, settings.jaasFile as string);
   }
+
   const [learner] = section(settings.quorumLearnerSection) as [LoginModule];
   const username = learner.options.get("username") ?? "";
   const password = learner.options.get("password") ?? "";
@@ -143,6 +171,7 @@ function quorumAuthOf(
       `one in section ${settings.quorumLearnerSection}`,
     );
   }
+
   return {
     login: quorumLearnerRequiresSasl ? { username, password } : null,
     users,
