@@ -1,7 +1,7 @@
 /** `zoetrope server [-Dzookeeper.KEY=VALUE …] CONFIG`: runs one server in this process. */
 import { jvmFlagsFor } from "../host/config/jvm-flags.ts";
 import { loadConfig, startFailure } from "../host/config/load-config.ts";
-import { processReportLog } from "../host/logging/logger.ts";
+import { createProcessLogger } from "../host/logging/logger.ts";
 import { runServer } from "../host/server-host.ts";
 import { commandLine, runnable } from "./command-line.ts";
 
@@ -25,7 +25,7 @@ export const serverCommand = runnable(command, (file, { D = [] }) => serve(file,
  * could not start or its disk failed, 2 for a violated assertion
  */
 async function serve(file: string, flags: readonly string[]): Promise<number> {
-  const logger = processReportLog();
+  const logger = createProcessLogger();
   try {
     const { properties, warnings } = jvmFlagsFor(file, flags);
     for (const message of warnings) logger({ level: "warn", message });

@@ -9,7 +9,7 @@ import { createServer, type IncomingMessage } from "node:http";
 import type { AddressInfo } from "node:net";
 import { Option } from "@commander-js/extra-typings";
 import type { SessionId } from "../../spec/vocabulary.ts";
-import { foreignPage } from "../host/http/callers.ts";
+import { foreignPageRefusal } from "../host/http/callers.ts";
 import { type Duration, type EnsembleSnapshot, TestEnsemble, type Tree } from "../testing/index.ts";
 import { commandLine, integer, type OptionsOf, runnable, UsageError } from "./command-line.ts";
 
@@ -177,7 +177,7 @@ function sessionId(text: string | undefined): SessionId {
 async function answer(commands: Readonly<Record<string, Command>>, request: IncomingMessage) {
   // A web page in the user's browser can send requests to localhost too.
   const allowedCallers = { names: ["localhost"], origins: [], aliases: false };
-  if (foreignPage(request.headers, allowedCallers) !== null) {
+  if (foreignPageRefusal(request.headers, allowedCallers) !== null) {
     return {
       status: 403,
       body: {

@@ -272,7 +272,7 @@ class ServerHost {
       lostLog,
       ...(audit === null ? {} : { audited: (event) => audit.add(event) }),
       configurationHistory: files.history,
-      membershipChanged: (configuration) => files.keep(configuration),
+      membershipChanged: (configuration) => files.store(configuration),
       ...(trace === null ? {} : { traced: (line) => trace.add(line) }),
     });
 

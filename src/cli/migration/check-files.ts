@@ -13,7 +13,7 @@ import { loadConfig, readText, startFailure } from "../../host/config/load-confi
 import { checkLogDirectory } from "../../host/disk/directory-marks.ts";
 import { diskDirs } from "../../host/disk/disk.ts";
 import { reason } from "../../host/start-error.ts";
-import { certificateFits } from "../../host/tls/host-names.ts";
+import { hostMismatch } from "../../host/tls/host-names.ts";
 import { LiveContext } from "../../host/tls/live-context.ts";
 import { ConfigError, type ServerConfig } from "../../server/config/config.ts";
 import { storageConfig } from "../../server/config/storage-config.ts";
@@ -169,7 +169,7 @@ function checkHostName(
   const isWildcardAddress = /^[0.:]+$/.test(host);
   if (isWildcardAddress) return;
 
-  const mismatch = certificateFits(certificate.toLegacyObject(), [host]);
+  const mismatch = hostMismatch(certificate.toLegacyObject(), [host]);
   if (mismatch === undefined) return;
 
   const unless =

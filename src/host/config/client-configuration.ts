@@ -17,7 +17,7 @@ import {
 } from "../../server/config/security/protection.ts";
 import type { MutableSettings } from "../../server/config/settings.ts";
 import { StartError } from "../start-error.ts";
-import { certificateFits } from "../tls/host-names.ts";
+import { hostMismatch } from "../tls/host-names.ts";
 import { LiveContext } from "../tls/live-context.ts";
 
 /** Options for `connect`; a missing one means a plain connection, or no login. */
@@ -104,7 +104,7 @@ function tlsOptions({ clientTls }: MutableSettings): ConnectionOptions {
     ...context.options,
     ...(clientTls.trustStoreLocation === null ? { ca: trustedByDefault() } : {}),
     checkServerIdentity: (host, certificate) =>
-      hostnameVerification ? certificateFits(certificate, [host]) : undefined,
+      hostnameVerification ? hostMismatch(certificate, [host]) : undefined,
   };
 }
 

@@ -55,8 +55,10 @@ function started(text: string) {
 
 test("the configuration is written to its own file, and the rest of zoo.cfg is unchanged", async () => {
   const { folder, file, files, reports, read } = started(STATIC);
-  files.keep("server.1=a:2888:3888:participant\nserver.10=d:2888:3888:observer\nversion=100000000");
-  files.keep(
+  files.store(
+    "server.1=a:2888:3888:participant\nserver.10=d:2888:3888:observer\nversion=100000000",
+  );
+  files.store(
     "server.1=a:2888:3888:participant;0.0.0.0:2181\nserver.2=b:2888:3888:participant\n" +
       "version=100000007",
   );
@@ -91,7 +93,7 @@ test("the configuration is written to its own file, and the rest of zoo.cfg is u
 
 test("a removed server keeps the last configuration that contains it", async () => {
   const { files, read, folder } = started(STATIC);
-  files.keep("server.2=b:2888:3888:participant\nversion=100000000");
+  files.store("server.2=b:2888:3888:participant\nversion=100000000");
   await files.settled();
   expect([read("zoo.cfg"), readdirSync(folder)]).toEqual([STATIC, ["zoo.cfg"]]);
 });
@@ -99,7 +101,7 @@ test("a removed server keeps the last configuration that contains it", async () 
 test("a file that cannot be written is a warning", async () => {
   const { folder, files, reports } = started(STATIC);
   rmSync(folder, { recursive: true });
-  files.keep("server.1=b:2888:3888:participant\nversion=100000000");
+  files.store("server.1=b:2888:3888:participant\nversion=100000000");
   await files.settled();
   expect(reports).toEqual([
     expect.stringMatching(/is in force, and could not be written beside .*ENOENT/),
@@ -112,7 +114,7 @@ const TWO =
 
 test("a configuration counts as edited unless the server has written it or has served with it", async () => {
   const { file, files, start, read } = started(STATIC);
-  files.keep(TWO);
+  files.store(TWO);
   await files.settled();
   expect(start().history).toEqual({ edited: false, lastVersion: 0x100000007 });
   writeFileSync(
@@ -128,7 +130,7 @@ test("zoo.cfg and its copies keep its permissions, whatever files were there", a
   const { folder, file, files } = started(STATIC);
   chmodSync(file, 0o640);
   for (const end of ["tmp", "bak"]) writeFileSync(`${file}.${end}`, "", { mode: 0o644 });
-  files.keep(TWO);
+  files.store(TWO);
   await files.settled();
   expect(readdirSync(folder).map((name) => statSync(join(folder, name)).mode & 0o777)).toEqual([
     0o640, 0o640, 0o640,
@@ -137,8 +139,8 @@ test("zoo.cfg and its copies keep its permissions, whatever files were there", a
 
 test("the client port returns to zoo.cfg when the configuration loses it", async () => {
   const { files, read } = started(STATIC);
-  files.keep(TWO);
-  files.keep(TWO.replace(";0.0.0.0:2181", ""));
+  files.store(TWO);
+  files.store(TWO.replace(";0.0.0.0:2181", ""));
   await files.settled();
   expect(read("zoo.cfg")).toMatch(/^clientPort=2181$/m);
 });

@@ -101,7 +101,7 @@ export class MembershipFiles {
    * Stores a configuration that has come into force, in the background. A failure is logged.
    * @param agreed as in /zookeeper/config, with its version in the last line
    */
-  keep(agreed: string): void {
+  store(agreed: string): void {
     const configuration = this.#withOwnWildcard(agreed);
     const lines = configuration.split("\n");
     const version = lines.pop()?.replace("version=", "") ?? "";

@@ -1,7 +1,7 @@
 import type { Socket } from "node:net";
 import { expect, test } from "vitest";
 import { DEFAULTS } from "../../server/config/keys/config-keys.ts";
-import { foreignPage, missingTls, siteOf } from "./callers.ts";
+import { foreignPageRefusal, missingTlsRefusal, siteOf } from "./callers.ts";
 
 const BROWSER = { host: "10.0.0.1:8080", "user-agent": "Mozilla/5.0" };
 
@@ -29,12 +29,12 @@ test.each([
   ["a sandboxed frame", null, { ...BROWSER, origin: "null" }, false],
 ])("%s", (_, address, headers, served) => {
   const site = siteOf({ adminOrigins: ["http://zk2:8080"], servers: [] }, address);
-  expect(foreignPage(headers, site) === null).toBe(served);
+  expect(foreignPageRefusal(headers, site) === null).toBe(served);
 });
 
 test("where all clients need a certificate, TLS alone is not enough", () => {
   const config = { ...DEFAULTS, clientPort: null };
   const tls = (authorized: boolean) => ({ encrypted: true, authorized }) as unknown as Socket;
-  expect(missingTls(tls(false), config)).toMatch(/need a certificate/);
-  expect(missingTls(tls(true), config)).toBeNull();
+  expect(missingTlsRefusal(tls(false), config)).toMatch(/need a certificate/);
+  expect(missingTlsRefusal(tls(true), config)).toBeNull();
 });

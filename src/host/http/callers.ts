@@ -52,7 +52,7 @@ export function siteOf(
 }
 
 /** Why the request is refused as one that a page of another site may have caused; null if not. */
-export function foreignPage(
+export function foreignPageRefusal(
   headers: IncomingHttpHeaders,
   { names, origins, aliases }: Site,
 ): string | null {
@@ -87,7 +87,7 @@ export function foreignPage(
  * a way around that.
  * @returns why this connection is less protected than a client's must be; null if it is not
  */
-export function missingTls(
+export function missingTlsRefusal(
   socket: Socket,
   config: Pick<ServerConfig, "clientPort" | "clientTls">,
 ): string | null {

@@ -14,8 +14,8 @@ import { performance } from "node:perf_hooks";
 import { type Duplex, pipeline, Readable } from "node:stream";
 import type { Server as TlsServer } from "node:tls";
 import type { LiveContext } from "../tls/live-context.ts";
-import { refusalOf } from "../tls/peer-certificate.ts";
-import { foreignPage, type Site } from "./callers.ts";
+import { certificateRefusal } from "../tls/peer-certificate.ts";
+import { foreignPageRefusal, type Site } from "./callers.ts";
 import { HttpConnection, readHead } from "./http-connection.ts";
 import { Pacer } from "./pacer.ts";
 
@@ -265,13 +265,14 @@ export class HttpService {
   }
 
   #createTlsServer({ context, needsCertificate }: HttpsOptions): TlsServer {
-    // `refusalOf` judges certificates in place of Node, because it follows Java's rules.
+    // `certificateRefusal` judges certificates in place of Node, because it follows Java's rules.
     const auth = { requestCert: needsCertificate, rejectUnauthorized: false };
     const tls = process.getBuiltinModule("node:tls").createServer({ ...context.options, ...auth });
 
     tls.on("secureConnection", (secure) => {
       secure.on("error", () => secure.destroy());
-      secure.authorized = needsCertificate && refusalOf(secure, context.options, "client") === null;
+      secure.authorized =
+        needsCertificate && certificateRefusal(secure, context.options, "client") === null;
       if (needsCertificate && !secure.authorized) {
         secure.destroy();
       } else {
@@ -353,7 +354,7 @@ export class HttpService {
       let startMs = performance.now();
 
       // A page that is allowed to ask may also read the answer.
-      const refusal = foreignPage(request.headers, this.#options.site);
+      const refusal = foreignPageRefusal(request.headers, this.#options.site);
       const { origin } = request.headers;
       if (refusal === null && origin !== undefined) {
         response.setHeader("access-control-allow-origin", origin).setHeader("vary", "origin");

@@ -10,7 +10,7 @@ import { shorten } from "../../common/untrusted-text.ts";
 import type { ServerView } from "../../server/admin/view.ts";
 import { type AuditEvent, usersOf } from "../../server/requests/audit.ts";
 import { plainAddress } from "../net/sockets.ts";
-import { foreignPage, missingTls, type Site } from "./callers.ts";
+import { foreignPageRefusal, missingTlsRefusal, type Site } from "./callers.ts";
 import { commandFailure } from "./command-answers.ts";
 import type { HttpRoute } from "./http-service.ts";
 
@@ -50,7 +50,8 @@ export function forSuperUser(
 
       // A password does not help on a connection that is not allowed at all.
       const connectionProblem =
-        foreignPage(headers, { ...site, aliases: false }) ?? missingTls(caller.socket, view.config);
+        foreignPageRefusal(headers, { ...site, aliases: false }) ??
+        missingTlsRefusal(caller.socket, view.config);
       const refusal =
         connectionProblem === null ? login.refusal : { status: 403, reason: connectionProblem };
 

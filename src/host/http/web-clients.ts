@@ -9,7 +9,7 @@ import type { Socket } from "node:net";
 import type { Duplex } from "node:stream";
 import type { WebSocket } from "ws";
 import type { ServerConfig } from "../../server/config/config.ts";
-import { foreignPage, isLoopback, missingTls, nameIn, type Site } from "./callers.ts";
+import { foreignPageRefusal, isLoopback, missingTlsRefusal, nameIn, type Site } from "./callers.ts";
 import type { Upgrade } from "./http-service.ts";
 
 const CLIENT_PATH = "/client";
@@ -72,7 +72,7 @@ export function refusalOf(
   if (config.adminClients === "none") return "zoetrope.adminClients=none: no clients here";
   if (headers.origin === undefined) return "Only for pages, and the Origin header is missing";
 
-  const refusal = foreignPage(headers, site) ?? missingTls(carrier, config);
+  const refusal = foreignPageRefusal(headers, site) ?? missingTlsRefusal(carrier, config);
   if (refusal !== null || config.adminClients === "all") return refusal;
 
   const isProxied = Object.keys(headers).some((name) => PROXY_HEADER.test(name));

@@ -127,7 +127,7 @@ function oneLine(text: string): string {
 }
 
 /** The log of this process. ZOETROPE_LOG_LEVEL can be debug, info (default), warn or error. */
-export function processReportLog(): Logger {
+export function createProcessLogger(): Logger {
   // A closed pipe (`zoetrope server … | head`) ends the log, not the server.
   process.stdout.on("error", () => {});
 

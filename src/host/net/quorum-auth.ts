@@ -12,7 +12,7 @@ import {
   QuorumLogin,
   type QuorumLoginOptions,
 } from "../../server/auth/quorum-login.ts";
-import type { Take } from "./shared-receive-buffer.ts";
+import type { OnData } from "./shared-receive-buffer.ts";
 import { closeOnError, type Transport } from "./transport.ts";
 
 export interface QuorumAuthOptions extends QuorumLoginOptions {
@@ -32,29 +32,29 @@ export function withLogins(inner: Transport, options: QuorumAuthOptions): Transp
   /** Numbers the logins, for the trace. */
   let loginCount = 0;
 
-  const throughLogin = (take: Take) => (socket: LoginSocket, bytes: Buffer) => {
+  const throughLogin = (onData: OnData) => (socket: LoginSocket, bytes: Buffer) => {
     // TLS may still deliver records that arrived together with a refused login.
     if (socket.destroyed) return;
 
     if (socket.login === undefined) {
-      take(socket, bytes);
+      onData(socket, bytes);
     } else {
       socket.login({ type: "RECEIVED", bytes });
     }
   };
 
   return {
-    server: (accepted, take) =>
+    server: (accepted, onData) =>
       inner.server(
-        (socket, tls) => beginLogin(socket, "ACCEPTED", () => accepted(socket, tls), take),
-        throughLogin(take),
+        (socket, tls) => beginLogin(socket, "ACCEPTED", () => accepted(socket, tls), onData),
+        throughLogin(onData),
       ),
-    connect(host, portNumber, ready, take) {
+    connect(host, portNumber, ready, onData) {
       const socket = inner.connect(
         host,
         portNumber,
-        () => beginLogin(socket, "CONNECTED", ready, take),
-        throughLogin(take),
+        () => beginLogin(socket, "CONNECTED", ready, onData),
+        throughLogin(onData),
       );
       return socket;
     },
@@ -65,7 +65,7 @@ export function withLogins(inner: Transport, options: QuorumAuthOptions): Transp
     socket: LoginSocket,
     type: "ACCEPTED" | "CONNECTED",
     announce: () => void,
-    take: Take,
+    onData: OnData,
   ): void {
     const { write, end, remoteAddress, remotePort } = socket;
     const login = new QuorumLogin(options);
@@ -103,7 +103,7 @@ export function withLogins(inner: Transport, options: QuorumAuthOptions): Transp
 
         case "input.release":
           socket.login = undefined;
-          if (effect.bytes.length > 0) take(socket, effect.bytes);
+          if (effect.bytes.length > 0) onData(socket, effect.bytes);
           break;
 
         case "connection.refuse":

@@ -27,12 +27,12 @@ type SocketOptions = ConstructorParameters<typeof Socket>[0];
 let sharedBuffer: Buffer | null = null;
 
 /** Receives data as a view of the shared buffer, which is valid until the function returns. */
-export type Take = (socket: Socket, chunk: Buffer) => void;
+export type OnData = (socket: Socket, chunk: Buffer) => void;
 
 /** A socket for an outgoing connection. */
-export function sharedBufferSocket(take: Take): Socket {
+export function sharedBufferSocket(onData: OnData): Socket {
   // The socket must be flowing; otherwise its end would not be reported.
-  return new Socket({ onread: onread(take) } as SocketOptions).resume();
+  return new Socket({ onread: onread(onData) } as SocketOptions).resume();
 }
 
 /**
@@ -40,13 +40,13 @@ export function sharedBufferSocket(take: Take): Socket {
  * connections, so accepted handles are intercepted before Node creates its own socket for them. If
  * Node's internals are not as expected, its normal sockets are used.
  */
-export function sharedBufferServer(accepted: (socket: Socket) => void, take: Take): Server {
+export function sharedBufferServer(accepted: (socket: Socket) => void, onData: OnData): Server {
   const server = createServer({ noDelay: true, pauseOnConnect: true }, (socket) =>
-    accepted(socket.on("data", (chunk: Buffer) => take(socket, chunk)).resume()),
+    accepted(socket.on("data", (chunk: Buffer) => onData(socket, chunk)).resume()),
   );
 
   // All connections share these options, since there may be many thousands.
-  const reading = onread(take);
+  const reading = onread(onData);
 
   server.on("listening", () => {
     const listener = (server as unknown as { _handle: Listener | null })._handle;
@@ -72,7 +72,7 @@ export function sharedBufferServer(accepted: (socket: Socket) => void, take: Tak
 }
 
 /** The option `onread` of a socket, which makes it receive into the shared buffer. */
-function onread(take: Take): {
+function onread(onData: OnData): {
   readonly buffer: Buffer;
   callback(this: Socket, bytes: number, memory: Uint8Array): boolean;
 } {
@@ -81,7 +81,7 @@ function onread(take: Take): {
     buffer: sharedBuffer,
     // Node calls it as a method of the socket.
     callback(bytes, memory) {
-      take(this, (memory as Buffer).subarray(0, bytes));
+      onData(this, (memory as Buffer).subarray(0, bytes));
       return true;
     },
   };

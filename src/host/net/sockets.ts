@@ -17,7 +17,7 @@ import type {
 } from "../../common/io/inputs-and-effects.ts";
 import type { Slab } from "../../common/io/slab.ts";
 import { lookUpServer } from "./name-cache.ts";
-import type { Take } from "./shared-receive-buffer.ts";
+import type { OnData } from "./shared-receive-buffer.ts";
 import type { Transports } from "./transport.ts";
 
 type ListenEffect = Extract<Effect, { type: "listen" }>;
@@ -81,8 +81,8 @@ export class Sockets {
   >();
 
   // The listeners that all sockets share.
-  readonly #take: Take;
-  readonly #closed: (this: HostSocket) => void;
+  readonly #onData: OnData;
+  readonly #onClose: (this: HostSocket) => void;
 
   #nextAcceptedId = 1;
 
@@ -92,10 +92,10 @@ export class Sockets {
     this.#options = options;
     this.#deliver = deliver;
 
-    this.#take = (socket, chunk) =>
+    this.#onData = (socket, chunk) =>
       deliver({ type: "SOCKET_DATA", socket: (socket as Duplex as HostSocket).hostId, chunk });
 
-    this.#closed = function () {
+    this.#onClose = function () {
       const { hostId: socket, failure: error } = this;
       sockets.delete(socket);
       deliver(
@@ -118,7 +118,7 @@ export class Sockets {
     this.#listeners.get(key)?.server.close();
     const server = transports[port].server(
       (socket, tls) => this.#accept(port, socket, tls),
-      this.#take,
+      this.#onData,
     );
     this.#listeners.set(key, { port, server });
 
@@ -201,7 +201,7 @@ export class Sockets {
       clearTimeout(timer);
       this.#deliver({ type: "SOCKET_CONNECTED", socket: id });
     };
-    const socket = this.#options.transports[to].connect(host, port, ready, this.#take);
+    const socket = this.#options.transports[to].connect(host, port, ready, this.#onData);
 
     const timer = setTimeout(
       () => socket.destroy(new Error(`no answer within ${timeoutMs} ms`)),
@@ -359,7 +359,7 @@ export class Sockets {
     hostSocket.copiesOnWrite = "encrypted" in socket;
 
     this.#sockets.set(id, socket);
-    socket.on("error", recordFailure).on("close", this.#closed);
+    socket.on("error", recordFailure).on("close", this.#onClose);
   }
 }
 

@@ -6,20 +6,20 @@
 import type { Server, Socket } from "node:net";
 import type { ListenPort, TlsPeer } from "../../common/io/inputs-and-effects.ts";
 import { lookUpServer } from "./name-cache.ts";
-import { sharedBufferServer, sharedBufferSocket, type Take } from "./shared-receive-buffer.ts";
+import { type OnData, sharedBufferServer, sharedBufferSocket } from "./shared-receive-buffer.ts";
 
 /**
  * Called for an incoming connection that is ready for use.
  * @param tls what the handshake has verified; null for a plain connection
  */
-export type Accepted = (socket: Socket, tls: TlsPeer | null) => void;
+export type OnAccepted = (socket: Socket, tls: TlsPeer | null) => void;
 
 export interface Transport {
-  /** Creates a server that is not listening yet. `take` gets the data of all its connections. */
-  server(accepted: Accepted, take: Take): Server;
+  /** Creates a server that is not listening yet. `onData` gets the data of all its connections. */
+  server(accepted: OnAccepted, onData: OnData): Server;
 
   /** Calls `ready` when data can be sent. A failed connection emits "error", then "close". */
-  connect(host: string, port: number, ready: () => void, take: Take): Socket;
+  connect(host: string, port: number, ready: () => void, onData: OnData): Socket;
 }
 
 /**
@@ -32,9 +32,9 @@ export function closeOnError(this: Socket): void {
 
 /** TCP without encryption. */
 export const plain: Transport = {
-  server: (accepted, take) => sharedBufferServer((socket) => accepted(socket, null), take),
-  connect(host, port, ready, take) {
-    const socket = sharedBufferSocket(take);
+  server: (accepted, onData) => sharedBufferServer((socket) => accepted(socket, null), onData),
+  connect(host, port, ready, onData) {
+    const socket = sharedBufferSocket(onData);
     socket.setNoDelay(true);
     socket.once("connect", ready);
     return socket.connect({ host, port, lookup: lookUpServer });

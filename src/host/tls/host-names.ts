@@ -9,7 +9,7 @@ import { addressesOfServer } from "../net/name-cache.ts";
  * Checks that a certificate is valid for one of these host names or addresses.
  * @returns an error with the reason if it is not, like Node's `checkServerIdentity`
  */
-export function certificateFits(
+export function hostMismatch(
   certificate: PeerCertificate,
   hosts: readonly string[],
 ): Error | undefined {
@@ -43,7 +43,7 @@ export function fitsNameOf(
     knownHosts.includes(name) ? addressesOfServer(name) : lookup(name, { all: true });
 
   const confirm = async (name: string): Promise<true> => {
-    const addresses = certificateFits(certificate, [name]) === undefined ? await resolve(name) : [];
+    const addresses = hostMismatch(certificate, [name]) === undefined ? await resolve(name) : [];
     if (addresses.some((found) => withoutMapping(found.address) === plain)) return true;
     throw new Error(`${name} is not a name of both the certificate and ${plain}.`);
   };

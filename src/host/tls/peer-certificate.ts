@@ -2,7 +2,7 @@
  * Decides whether the other side's certificate is trusted, for connections in both directions. The
  * same trust store must admit the same peers as in Apache ZooKeeper, but OpenSSL and Java
  * (PKIXValidator) differ in details. So this file corrects OpenSSL at two points: `trustAnchorsOf`
- * adapts the trusted certificates before OpenSSL gets them, and `refusalOf` accepts some
+ * adapts the trusted certificates before OpenSSL gets them, and `certificateRefusal` accepts some
  * certificates that OpenSSL has refused.
  */
 import type { X509Certificate } from "node:crypto";
@@ -52,7 +52,7 @@ export function trustAnchorsOf(pem: string): string[] {
  * @param peer whether the other side is the server or the client of the handshake
  * @returns OpenSSL's code for why the certificate is refused; null if it is trusted
  */
-export function refusalOf(
+export function certificateRefusal(
   socket: TLSSocket,
   { ca, crl }: SecureContextOptions,
   peer: keyof typeof USAGES,

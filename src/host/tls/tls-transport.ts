@@ -10,11 +10,11 @@ import type { Logger } from "../../common/io/environment.ts";
 import type { TlsPeer } from "../../common/io/inputs-and-effects.ts";
 import type { TlsSettings } from "../../server/config/settings.ts";
 import { lookUpServer } from "../net/name-cache.ts";
-import { sharedBufferServer, type Take } from "../net/shared-receive-buffer.ts";
-import { type Accepted, closeOnError, plain, type Transport } from "../net/transport.ts";
-import { certificateFits, fitsNameOf } from "./host-names.ts";
+import { type OnData, sharedBufferServer } from "../net/shared-receive-buffer.ts";
+import { closeOnError, type OnAccepted, plain, type Transport } from "../net/transport.ts";
+import { fitsNameOf, hostMismatch } from "./host-names.ts";
 import type { LiveContext } from "./live-context.ts";
-import { refusalOf } from "./peer-certificate.ts";
+import { certificateRefusal } from "./peer-certificate.ts";
 
 /**
  * Maximum number of handshakes in progress per port. At this limit, the oldest is cancelled, so
@@ -86,10 +86,10 @@ export class TlsTransport implements Transport {
     });
   }
 
-  server(accepted: Accepted, take: Take): Server {
+  server(accepted: OnAccepted, onData: OnData): Server {
     const { accepts, context, settings } = this.#options;
     const { createServer } = process.getBuiltinModule("node:tls");
-    const handshakes = new Handshakes(this.#options, accepted, take);
+    const handshakes = new Handshakes(this.#options, accepted, onData);
 
     // This TLS server does not listen. The TCP server below hands it each connection.
     const tls = createServer({
@@ -105,13 +105,13 @@ export class TlsTransport implements Transport {
     context.supply(tls);
 
     return accepts === "both"
-      ? unifiedServer(accepted, take, handshakes, tls, settings.detectionTimeoutMs)
+      ? unifiedServer(accepted, onData, handshakes, tls, settings.detectionTimeoutMs)
       : tlsOnlyServer(handshakes, tls);
   }
 
-  connect(host: string, port: number, ready: () => void, take: Take): Socket {
+  connect(host: string, port: number, ready: () => void, onData: OnData): Socket {
     const { connects, context, settings } = this.#options;
-    if (connects === "plain") return plain.connect(host, port, ready, take);
+    if (connects === "plain") return plain.connect(host, port, ready, onData);
 
     const { connect } = process.getBuiltinModule("node:tls");
     const { isIP } = process.getBuiltinModule("node:net");
@@ -131,7 +131,7 @@ export class TlsTransport implements Transport {
     // Nothing is sent before the other side's certificate is checked.
     socket.cork();
     socket.once("secureConnect", async () => {
-      const refusal = refusalOf(socket, context.options, "server");
+      const refusal = certificateRefusal(socket, context.options, "server");
       if (refusal !== null) {
         socket.destroy(new Error(`its certificate is refused: ${refusal}`));
         return;
@@ -141,7 +141,7 @@ export class TlsTransport implements Transport {
       const certificate = socket.getPeerCertificate();
       const address = socket.remoteAddress ?? "";
       const mismatch = settings.hostnameVerification
-        ? certificateFits(certificate, [address, host])
+        ? hostMismatch(certificate, [address, host])
         : undefined;
       const mayAskDns = settings.allowReverseDnsLookup && isIP(host) !== 0;
       if (mismatch !== undefined && !(mayAskDns && (await fitsNameOf(address, certificate, [])))) {
@@ -156,7 +156,7 @@ export class TlsTransport implements Transport {
 
       socket.uncork();
       ready();
-      socket.on("data", (chunk: Buffer) => take(socket, chunk));
+      socket.on("data", (chunk: Buffer) => onData(socket, chunk));
     });
 
     return socket;
@@ -190,15 +190,15 @@ interface UnifiedSocket extends Socket {
 
 /** A server for both TLS and plain connections. Plain ones are read as on any other port. */
 function unifiedServer(
-  accepted: Accepted,
-  take: Take,
+  accepted: OnAccepted,
+  onData: OnData,
   handshakes: Handshakes,
   tls: TlsServer,
   detectionTimeoutMs: number,
 ): Server {
   const receive = (socket: UnifiedSocket, chunk: Buffer): void => {
     if (socket.isUndecided !== true) {
-      take(socket, chunk);
+      onData(socket, chunk);
       return;
     }
     socket.isUndecided = false;
@@ -206,7 +206,7 @@ function unifiedServer(
     if (!beginsTls(chunk)) {
       handshakes.end(socket);
       accepted(socket, null);
-      take(socket, chunk);
+      onData(socket, chunk);
       return;
     }
 
@@ -235,16 +235,16 @@ type Verdict = TlsPeer | string;
 /** Limits the number and duration of handshakes, and decides which clients are accepted. */
 class Handshakes {
   readonly #options: TlsTransportOptions;
-  readonly #accepted: Accepted;
-  readonly #take: Take;
+  readonly #accepted: OnAccepted;
+  readonly #onData: OnData;
 
   /** The TCP sockets in a handshake, oldest first, each with the timer that cancels it. */
   readonly #pending = new Map<Socket, NodeJS.Timeout>();
 
-  constructor(options: TlsTransportOptions, accepted: Accepted, take: Take) {
+  constructor(options: TlsTransportOptions, accepted: OnAccepted, onData: OnData) {
     this.#options = options;
     this.#accepted = accepted;
-    this.#take = take;
+    this.#onData = onData;
   }
 
   /**
@@ -312,7 +312,7 @@ class Handshakes {
 
     const address = socket.remoteAddress ?? "";
     const certificate = socket.getPeerCertificate();
-    const mismatch = certificateFits(certificate, [address]);
+    const mismatch = hostMismatch(certificate, [address]);
     if (mismatch === undefined) {
       this.#finish(socket, verdict);
       return;
@@ -342,7 +342,7 @@ class Handshakes {
     }
 
     this.#accepted(socket, verdict);
-    socket.on("data", (chunk: Buffer) => this.#take(socket, chunk));
+    socket.on("data", (chunk: Buffer) => this.#onData(socket, chunk));
   }
 
   #judgeCertificate(socket: TLSSocket): Verdict {
@@ -356,7 +356,7 @@ class Handshakes {
         : "it showed no certificate (clientAuth=need)";
     }
 
-    const refusal = refusalOf(socket, this.#options.context.options, "client");
+    const refusal = certificateRefusal(socket, this.#options.context.options, "client");
     return refusal === null
       ? { certificate: certificate.raw }
       : `${subjectOf(certificate)} is refused: ${refusal}`;

@@ -9,7 +9,7 @@ import type { Logger } from "../../../common/io/environment.ts";
 import { lockDirectories } from "../../../host/disk/directory-lock.ts";
 import { markAsBackup } from "../../../host/disk/directory-marks.ts";
 import type { DiskDirs } from "../../../host/disk/disk.ts";
-import { processReportLog } from "../../../host/logging/logger.ts";
+import { createProcessLogger } from "../../../host/logging/logger.ts";
 import { purge } from "../../../server/persistence/purge.ts";
 import { commandLine, type OptionsOf } from "../../command-line.ts";
 import { Backup, type PassResult } from "../backup.ts";
@@ -44,7 +44,7 @@ export async function backup(
   if (keep !== null && !(Number.isInteger(keep) && keep > 0)) {
     throw new Refusal(`--keep is a number of snapshots, not ${options.keep}.`);
   }
-  const logger = processReportLog();
+  const logger = createProcessLogger();
   const stopped = new AbortController();
   const stop = (): void => stopped.abort();
   process.on("SIGTERM", stop).on("SIGINT", stop);

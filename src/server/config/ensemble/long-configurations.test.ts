@@ -2,7 +2,7 @@ import { expect, test } from "vitest";
 import type { ServerId } from "../../../../spec/vocabulary.ts";
 import { AddressBook } from "../../replication/membership/address-book.ts";
 import { parseMembership } from "./membership.ts";
-import { reconfigured } from "./reconfiguration.ts";
+import { applyReconfig } from "./reconfiguration.ts";
 
 test("a line with very many blanks is parsed without backtracking", () => {
   const blanks = " ".repeat(200_000);
@@ -23,7 +23,7 @@ test("the number of addresses learned from peers is limited", () => {
 
 test("a reconfig may use addresses that it has freed, but no text that peers would refuse", () => {
   const join = (joiningServers: string) =>
-    reconfigured(
+    applyReconfig(
       parseMembership("server.1=a:1:2")!,
       { joiningServers, leavingServers: null, newMembers: null, curConfigId: -1 },
       { standaloneEnabled: false },

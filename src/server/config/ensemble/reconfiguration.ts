@@ -13,7 +13,7 @@ import { MAX_CONFIGURATION_CHARACTERS, type Membership, parseMembership } from "
 import { endpointsOf, parseServerSpec, type ServerSpec, wildcardAsNull } from "./server-address.ts";
 
 /** The fields of a reconfig request. Lists have commas. A null list differs from an empty one. */
-export interface ReconfigAsk {
+export interface RequestedChange {
   readonly joiningServers: string | null;
   readonly leavingServers: string | null;
   readonly newMembers: string | null;
@@ -32,9 +32,9 @@ const badArguments = (reason: string): Refusal => ({ err: ErrorCode.BADARGUMENTS
 const ANY_VERSION = -1;
 
 /** @returns the resulting configuration, which still has the version of the current one */
-export function reconfigured(
+export function applyReconfig(
   current: Membership,
-  request: ReconfigAsk,
+  request: RequestedChange,
   rules: { readonly standaloneEnabled: boolean },
 ): Membership | Refusal {
   const { newMembers, joiningServers, leavingServers, curConfigId } = request;
@@ -81,7 +81,7 @@ function parseMembers(text: string): Members | Refusal {
 /** Removes the leaving servers, then adds the joining ones. A member that joins is replaced. */
 function applyIncrement(
   current: Membership,
-  { joiningServers, leavingServers }: ReconfigAsk,
+  { joiningServers, leavingServers }: RequestedChange,
 ): Members | Refusal {
   // A request cannot specify the group of a joining server.
   if (current.groups.size > 0) {

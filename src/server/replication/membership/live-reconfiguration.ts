@@ -38,9 +38,9 @@ import {
   quorumOf,
 } from "../../config/ensemble/membership.ts";
 import {
-  type ReconfigAsk,
+  applyReconfig,
   type Refusal,
-  reconfigured,
+  type RequestedChange,
 } from "../../config/ensemble/reconfiguration.ts";
 import type { EpochStore } from "../../persistence/epoch-store.ts";
 import type { Reconfigure } from "../../requests/write/prepare.ts";
@@ -298,13 +298,13 @@ export class LiveReconfiguration {
     }
   }
 
-  #newConfigurationText(ask: ReconfigAsk, zxid: Zxid, mayChange: boolean): string | ErrorCode {
+  #newConfigurationText(ask: RequestedChange, zxid: Zxid, mayChange: boolean): string | ErrorCode {
     const { config, membership, peer, logger } = this.#options;
     const refuse = ({ err, reason }: Refusal): ErrorCode => {
       if (mayChange) logger({ level: "warn", message: "a reconfig is refused", data: { reason } });
       return err;
     };
-    const next = reconfigured(membership.current, ask, config);
+    const next = applyReconfig(membership.current, ask, config);
     if ("err" in next) return refuse(next);
     const text = membershipText({ ...next, version: zxid });
     const problem = problemOfConfiguration(text, config);

@@ -23,7 +23,7 @@ import {
   type TxnBody,
   takeDataFrom,
 } from "../../../common/protocol/txn.ts";
-import type { ReconfigAsk } from "../../config/ensemble/reconfiguration.ts";
+import type { RequestedChange } from "../../config/ensemble/reconfiguration.ts";
 import type { SessionTracker } from "../../sessions/session-tracker.ts";
 import type { DataTree } from "../../tree/data-tree.ts";
 import { CONFIG_PATH, type Database } from "../../tree/database.ts";
@@ -39,7 +39,11 @@ import { maxTxnBytes } from "./txn-size.ts";
  * The reason for a refusal is logged only if the client may change the configuration: others could
  * fill the log.
  */
-export type Reconfigure = (ask: ReconfigAsk, zxid: Zxid, mayChange: boolean) => string | ErrorCode;
+export type Reconfigure = (
+  ask: RequestedChange,
+  zxid: Zxid,
+  mayChange: boolean,
+) => string | ErrorCode;
 
 export interface Prepared {
   readonly txn: Txn;
