@@ -87,7 +87,7 @@ const CODE_NAMES = new Map<number, string>([
  * The client reconnects soon after a fault, but not too often if servers are overloaded: each
  * abandoned attempt leaves a session, which costs two txns.
  */
-const BACKOFF = { firstMs: 20, longestMs: 2000 };
+const BACKOFF = { firstMs: 20, maxMs: 2000 };
 
 export class RecordedClient {
   readonly zk: ZooKeeper;

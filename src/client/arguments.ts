@@ -1,79 +1,123 @@
 /**
- * Checks of the types of arguments, which JavaScript does not make. Each throws a TypeError that
- * names the argument.
+ * Run-time checks of the arguments of the public API, for callers without a type checker. Each
+ * check throws a TypeError that names the argument. Without them, a wrong type or a misspelt option
+ * would be ignored, or would fail much later and far from its cause.
  */
 
-/** What an argument is, in words, and the test for it. */
-export type ArgumentType = readonly [what: string, accepts: (value: unknown) => boolean];
+/** The type that an argument must have. */
+export interface ArgumentType {
+  /** Completes the sentence "… must be". */
+  readonly description: string;
+  readonly accepts: (value: unknown) => boolean;
+}
+
+/** The type of each option that a function knows. */
 export type OptionTypes = Readonly<Record<string, ArgumentType>>;
 
-const isText = (value: unknown): boolean => typeof value === "string";
-const isObject = (value: unknown): value is Record<string, unknown> =>
-  typeof value === "object" && value !== null;
-const isAcl = (it: unknown) =>
-  isObject(it) && Number.isInteger(it["perms"]) && isText(it["scheme"]) && isText(it["id"]);
-const listOf = (accepts: ArgumentType[1]) => (value: unknown) =>
-  Array.isArray(value) && value.every(accepts);
+function isText(value: unknown): boolean {
+  return typeof value === "string";
+}
 
-export const TEXT: ArgumentType = ["a string", isText];
-export const TEXTS: ArgumentType = ["an array of strings", listOf(isText)];
-export const FLAG: ArgumentType = ["true or false", (it) => typeof it === "boolean"];
-export const WHOLE: ArgumentType = ["a whole number", Number.isInteger];
-export const VERSION: ArgumentType = [
-  "a whole number of 32 bits",
-  (it) => typeof it === "number" && (it | 0) === it,
-];
-export const MILLISECONDS: ArgumentType = [
-  "a number of milliseconds",
-  (it) => typeof it === "number" && !Number.isNaN(it),
-];
-export const FUNCTION: ArgumentType = ["a function", (it) => typeof it === "function"];
-export const OBJECT: ArgumentType = ["an object", isObject];
-export const OBJECTS: ArgumentType = ["an array of objects", listOf(isObject)];
-export const ACL: ArgumentType = ["an array of { perms, scheme, id }", listOf(isAcl)];
-export const SIGNAL: ArgumentType = [
-  "an AbortSignal, such as the `signal` of an AbortController",
-  (it) => it === null || (isObject(it) && typeof it["addEventListener"] === "function"),
-];
+function isObject(value: unknown): value is Record<string, unknown> {
+  return typeof value === "object" && value !== null;
+}
 
-export const oneOf = (...values: readonly unknown[]): ArgumentType => [
-  `one of ${values.join(", ")}`,
-  (it) => values.includes(it),
-];
+function isAclEntry(value: unknown): boolean {
+  if (!isObject(value)) return false;
+  return Number.isInteger(value["perms"]) && isText(value["scheme"]) && isText(value["id"]);
+}
 
+function arrayOf(accepts: ArgumentType["accepts"]): ArgumentType["accepts"] {
+  return (value) => Array.isArray(value) && value.every(accepts);
+}
+
+export const TEXT: ArgumentType = { description: "a string", accepts: isText };
+export const TEXTS: ArgumentType = { description: "an array of strings", accepts: arrayOf(isText) };
+export const WHOLE: ArgumentType = { description: "a whole number", accepts: Number.isInteger };
+export const OBJECT: ArgumentType = { description: "an object", accepts: isObject };
+
+export const OBJECTS: ArgumentType = {
+  description: "an array of objects",
+  accepts: arrayOf(isObject),
+};
+
+export const FLAG: ArgumentType = {
+  description: "true or false",
+  accepts: (value) => typeof value === "boolean",
+};
+
+export const VERSION: ArgumentType = {
+  description: "a whole number of 32 bits",
+  accepts: (value) => typeof value === "number" && (value | 0) === value,
+};
+
+export const MILLISECONDS: ArgumentType = {
+  description: "a number of milliseconds",
+  accepts: (value) => typeof value === "number" && !Number.isNaN(value),
+};
+
+export const FUNCTION: ArgumentType = {
+  description: "a function",
+  accepts: (value) => typeof value === "function",
+};
+
+export const ACL: ArgumentType = {
+  description: "an array of { perms, scheme, id }",
+  accepts: arrayOf(isAclEntry),
+};
+
+export const SIGNAL: ArgumentType = {
+  description: "an AbortSignal, such as the `signal` of an AbortController",
+  accepts: (value) =>
+    value === null || (isObject(value) && typeof value["addEventListener"] === "function"),
+};
+
+/** The type of an argument that must be one of these values. */
+export function oneOf(...values: readonly unknown[]): ArgumentType {
+  return {
+    description: `one of ${values.join(", ")}`,
+    accepts: (value) => values.includes(value),
+  };
+}
+
+/** The options of the interface `WaitOptions`. */
 export const WAIT_OPTIONS: OptionTypes = {
   signal: SIGNAL,
   timeoutMs: MILLISECONDS,
 };
+
+/** The options of the interface `Limits`. */
 export const LIMITS: OptionTypes = { ...WAIT_OPTIONS, retry: FLAG, linearizable: FLAG };
 
+/** @throws TypeError if the argument `name` does not have this type */
 export function requireType(name: string, value: unknown, type: ArgumentType): void {
-  if (type[1](value)) return;
-  throw new TypeError(`${name} must be ${type[0]}, not ${described(value)}`);
+  if (type.accepts(value)) return;
+  throw new TypeError(`${name} must be ${type.description}, not ${describe(value)}`);
 }
 
-/** Text and objects are not shown, because they may hold a password. */
-function described(value: unknown): string {
+/** Names a value in an error. Text and objects are not shown, because they may hold a password. */
+function describe(value: unknown): string {
   if (isObject(value)) return Array.isArray(value) ? "this array" : "this object";
-  return ["string", "function", "bigint"].includes(typeof value)
-    ? `this ${typeof value}`
-    : String(value);
+  if (["string", "function", "bigint"].includes(typeof value)) return `this ${typeof value}`;
+  return String(value);
 }
 
-const OPTIONS: ArgumentType = [
-  "an object with named options",
-  (it) => Object.prototype.toString.call(it) === "[object Object]",
-];
+const OPTIONS: ArgumentType = {
+  description: "an object with named options",
+  accepts: (value) => Object.prototype.toString.call(value) === "[object Object]",
+};
 
 /**
- * An option that is undefined counts as missing. An unknown one is refused, because it would be
- * ignored.
+ * Checks an object of options. An option that is undefined counts as missing.
+ * @throws TypeError if an option has the wrong type, or is unknown and would be ignored
  */
 export function requireOptions(options: object, types: OptionTypes): void {
   requireType("options", options, OPTIONS);
+
   for (const name in options) {
     const value: unknown = options[name as never];
     if (value === undefined) continue;
+
     if (Object.hasOwn(types, name)) {
       requireType(name, value, types[name]!);
     } else if (Object.hasOwn(LIMITS, name)) {

@@ -1,20 +1,34 @@
+/** Turns callbacks into `for await` loops, for watch events, states and the changes of a cache. */
+
 /**
- * A `for await` loop over values that keep coming. Leaving it, `return` and `await using` end it.
+ * Values that keep coming, for a `for await` loop. The source is stopped when the loop is left,
+ * when `return` is called, or at the end of an `await using` block.
  */
 export interface Loop<T> extends AsyncIterableIterator<T>, AsyncDisposable {
+  /** Ends the loop, also from outside while it waits for a value. */
   return(): Promise<IteratorResult<T>>;
+
+  /** Returns this object, so a second loop continues the first instead of starting again. */
   [Symbol.asyncIterator](): Loop<T>;
 }
 
 /**
- * A queue of values for a `for await` loop: values that arrive between two iterations are kept.
+ * A loop whose values are pushed by a producer. Values that arrive between two iterations are kept,
+ * however many there are.
  * @internal
  */
 export class AsyncQueue<T> implements Loop<T> {
   readonly #items: T[] = [];
   readonly #stop: () => void;
   readonly #wait: (arrival: Promise<void>) => Promise<void>;
+
+  /** Wakes the calls of `next` that wait for a value. */
   readonly #waiting: (() => void)[] = [];
+
+  /**
+   * Null while the queue is open. Afterwards `error` is what `next` has still to throw, if
+   * anything.
+   */
   #end: { readonly error: unknown } | null = null;
 
   /**
@@ -26,6 +40,7 @@ export class AsyncQueue<T> implements Loop<T> {
     this.#wait = wait;
   }
 
+  /** Adds a value, unless the queue has ended. */
   push(item: T): void {
     if (this.#end !== null) return;
     this.#items.push(item);
@@ -38,7 +53,7 @@ export class AsyncQueue<T> implements Loop<T> {
     for (const wake of this.#waiting.splice(0)) wake();
   }
 
-  /** Ends the loop at once. */
+  /** Like `end`, but drops the values that have not been consumed. */
   abort(error?: unknown): void {
     this.#items.length = 0;
     this.end(error);
@@ -49,8 +64,9 @@ export class AsyncQueue<T> implements Loop<T> {
       await this.#wait(new Promise((resolve) => this.#waiting.push(resolve)));
     }
     if (this.#items.length > 0) return { done: false, value: this.#items.shift() as T };
+
+    // The queue has ended. Its error is thrown only once, as a generator's is.
     const error = this.#end?.error;
-    // An error is thrown once.
     this.#end = { error: undefined };
     if (error !== undefined) throw error;
     return { done: true, value: undefined };

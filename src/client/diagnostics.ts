@@ -9,9 +9,11 @@ import { channel } from "node:diagnostics_channel";
 import { opName } from "../common/protocol/opcodes.ts";
 import type { ClientObserver, ConnectionInfo } from "./observer.ts";
 
+/** A message on the diagnostics channel `zoetrope:request`: a request has ended. */
 export interface RequestDiagnostics extends ConnectionInfo {
   /** Name of the operation, such as "getData". */
   readonly operation: string;
+  /** The path as passed by the application; null for operations without one. */
   readonly path: string | null;
   /** ErrorCode; 0 for success. */
   readonly err: number;
@@ -19,7 +21,9 @@ export interface RequestDiagnostics extends ConnectionInfo {
   readonly durationMs: number;
 }
 
+/** A message on the diagnostics channel `zoetrope:state`: a client has entered another phase. */
 export interface StateDiagnostics extends ConnectionInfo {
+  /** The new `ClientPhase`, such as "connected". */
   readonly state: string;
 }
 
@@ -32,36 +36,44 @@ const states = channel("zoetrope:state");
  */
 export function diagnosticsObserver(
   nowMs: () => number,
-  own: ClientObserver | undefined,
+  observer: ClientObserver | undefined,
 ): ClientObserver {
-  const startedMs = new Map<number, number>();
+  const startMsByXid = new Map<number, number>();
+
   const requested: ClientObserver["requested"] = (request) => {
-    own?.requested?.(request);
-    if (requests.hasSubscribers) startedMs.set(request.xid, nowMs());
+    observer?.requested?.(request);
+    if (requests.hasSubscribers) startMsByXid.set(request.xid, nowMs());
   };
+
   const replied: ClientObserver["replied"] = (reply) => {
-    own?.replied?.(reply);
-    const started = startedMs.get(reply.xid);
-    startedMs.delete(reply.xid);
-    if (started === undefined) return;
-    const { xid: _, zxid: __, op, ...rest } = reply;
+    observer?.replied?.(reply);
+
+    const startMs = startMsByXid.get(reply.xid);
+    startMsByXid.delete(reply.xid);
+    if (startMs === undefined) return;
+
+    const { xid: _xid, zxid: _zxid, op, ...published } = reply;
     requests.publish({
-      ...rest,
+      ...published,
       operation: opName(op),
-      durationMs: nowMs() - started,
+      durationMs: nowMs() - startMs,
     } satisfies RequestDiagnostics);
   };
+
   return {
+    // These two are undefined while nobody listens, so that the client does not create their
+    // arguments for each request.
     get requested() {
-      return own?.requested !== undefined || requests.hasSubscribers ? requested : undefined;
+      return observer?.requested !== undefined || requests.hasSubscribers ? requested : undefined;
     },
     get replied() {
-      return own?.replied !== undefined || startedMs.size > 0 ? replied : undefined;
+      return observer?.replied !== undefined || startMsByXid.size > 0 ? replied : undefined;
     },
-    ignored: (outcome) => own?.ignored?.(outcome),
-    notified: (...told) => own?.notified?.(...told),
+
+    ignored: (outcome) => observer?.ignored?.(outcome),
+    notified: (event, zxid, connection) => observer?.notified?.(event, zxid, connection),
     stateChanged: (state, connection) => {
-      own?.stateChanged?.(state, connection);
+      observer?.stateChanged?.(state, connection);
       if (states.hasSubscribers) {
         states.publish({ ...connection, state } satisfies StateDiagnostics);
       }

@@ -1,31 +1,35 @@
 /**
- * Errors that operations reject with (KeeperException): one class per code that applications need
- * to distinguish.
+ * The errors with which operations reject (KeeperException in Apache ZooKeeper). Each error code
+ * that applications need to tell apart has a class, so they can write `error instanceof NoNode`.
  */
 import { ErrorCode } from "../common/protocol/error-codes.ts";
 
-/** The application closed the client; never sent by a server (ZCLOSING of the C client). */
+/** The error code of `ClientClosed`. No server sends it; it is ZCLOSING of the C client. */
 export const CLOSING = -116;
 
-/** Registered, so that it is the same in every copy of the client. */
+/** Marks our errors. `Symbol.for` makes it the same symbol in every copy of the client. */
 const BRAND = Symbol.for("zoetrope.error");
 
 /**
- * `code` is the ErrorCode of the reply, `name` its readable form ("NoNode"), `path` the operation's
- * path as passed by the application, if it has one. The message begins like Java's:
- * `KeeperErrorCode = NoNode for /a`.
+ * The base class of the client's errors. `name` is the readable form of the code, such as "NoNode".
+ * The message begins like that of the Java client: `KeeperErrorCode = NoNode for /a`.
  */
 export class ZooKeeperError extends Error {
+  /** The `ErrorCode`. */
   readonly code: number;
+
+  /** The operation's path as passed by the application; null if it has none. */
   readonly path: string | null;
+
   /**
    * For a failed multi: the code of each op, which is 0 before the one that failed and
-   * RUNTIMEINCONSISTENCY after it.
+   * RUNTIMEINCONSISTENCY after it. Otherwise null.
    */
   readonly results: readonly number[] | null;
+
   /**
-   * True: a write was sent and not answered, so it may have taken effect, or still may. False: it
-   * has not.
+   * True if a write was sent and not answered, so that it may have taken effect, or still may.
+   * False if the write has certainly not taken effect.
    */
   outcomeUnknown = false;
 
@@ -35,11 +39,9 @@ export class ZooKeeperError extends Error {
     message?: string,
     results: readonly number[] | null = null,
   ) {
-    const text = codeText(code);
-    super(
-      message ??
-        (path === null ? `KeeperErrorCode = ${text}` : `KeeperErrorCode = ${text} for ${path}`),
-    );
+    const place = path === null ? "" : ` for ${path}`;
+    super(message ?? `KeeperErrorCode = ${codeText(code)}${place}`);
+
     this.name = codeName(code);
     this.code = code;
     this.path = path;
@@ -47,11 +49,15 @@ export class ZooKeeperError extends Error {
     Object.defineProperty(this, BRAND, { value: true });
   }
 
-  /** A test may have two copies of the client: the application's, and that of its test ensemble. */
+  /**
+   * Makes `instanceof` compare the names of classes. A test may have two copies of the client, the
+   * application's and that of its test ensemble, and their classes are not identical.
+   */
   static override [Symbol.hasInstance](value: unknown): boolean {
     if (typeof value !== "object" || value === null || !(BRAND in value)) return false;
+
     for (let type = value.constructor; type !== null; type = Object.getPrototypeOf(type)) {
-      // biome-ignore lint/complexity/noThisInStatic: it is the subclass on the right of `instanceof`
+      // biome-ignore lint/complexity/noThisInStatic: the subclass on the right of `instanceof`
       if (type.name === this.name) return true;
     }
     return false;
@@ -74,18 +80,22 @@ export class ConnectionLoss extends ZooKeeperError {
     if (cause !== undefined) this.cause = cause;
   }
 }
+
 /** `timeoutMs` has passed. If there was no connection, `cause` has the reason. */
 export class OperationTimeout extends ZooKeeperError {
   constructor(path: string | null, timeoutMs?: number, cause?: Error) {
-    const what = `Timed out after ${timeoutMs} ms${path === null ? "" : ` for ${path}`}`;
-    const why = cause === undefined ? "" : ` without a connection (${cause.message})`;
-    super(ErrorCode.OPERATIONTIMEOUT, path, timeoutMs === undefined ? undefined : what + why);
+    const place = path === null ? "" : ` for ${path}`;
+    const reason = cause === undefined ? "" : ` without a connection (${cause.message})`;
+    const message =
+      timeoutMs === undefined ? undefined : `Timed out after ${timeoutMs} ms${place}${reason}`;
+    super(ErrorCode.OPERATIONTIMEOUT, path, message);
     if (cause !== undefined) this.cause = cause;
   }
 }
+
 /**
- * The signal was aborted after a write had been sent. `cause` is the signal's reason, with which
- * other calls reject.
+ * The signal was aborted after a write had been sent. `cause` is the signal's reason. A call that
+ * has sent no write rejects with that reason itself.
  */
 export class WriteAborted extends ZooKeeperError {
   constructor(path: string | null, reason: unknown) {
@@ -94,13 +104,15 @@ export class WriteAborted extends ZooKeeperError {
     this.cause = reason;
   }
 }
+
 /** A lock, a permit or a leadership was lost; the message says why. */
 export class LeaseLost extends ZooKeeperError {
-  constructor(path: string, why: string) {
-    super(ErrorCode.APIERROR, path, `Lost ${path}: ${why}`);
+  constructor(path: string, reason: string) {
+    super(ErrorCode.APIERROR, path, `Lost ${path}: ${reason}`);
     this.name = "LeaseLost";
   }
 }
+
 /**
  * A value is not JSON or does not fit its schema. `cause` has the parser's error or the schema's
  * issues.
@@ -112,40 +124,77 @@ export class InvalidValue extends ZooKeeperError {
     this.cause = cause;
   }
 }
+
 /** Another client has taken over the session. */
 export class SessionMoved extends ZooKeeperError {}
+
+/** A local session, which only one server knows, cannot own an ephemeral node. */
 export class EphemeralOnLocalSession extends ZooKeeperError {}
+
 /** Too few servers of the new list are up to date for a reconfig. */
 export class NewConfigNoQuorum extends ZooKeeperError {}
+
+/** Another reconfig has not finished yet. */
 export class ReconfigInProgress extends ZooKeeperError {}
+
+/** The servers run without `reconfigEnabled`. */
 export class ReconfigDisabled extends ZooKeeperError {}
+
 /** The server requires a SASL login. */
 export class SessionClosedRequireSaslAuth extends ZooKeeperError {}
+
 /** The server is overloaded; try again later. */
 export class ThrottledOp extends ZooKeeperError {}
+
 /** The server could not decode the request. */
 export class MarshallingError extends ZooKeeperError {}
+
 /**
  * The session has expired, with its ephemeral nodes. Later calls use a new one, unless
  * `renewSession` is false.
  */
 export class SessionExpired extends ZooKeeperError {}
+
 /** A server rejected the credentials of `addAuth`. Create a new client. */
 export class AuthFailed extends ZooKeeperError {}
+
 /** The client has been closed by `close`. */
 export class ClientClosed extends ZooKeeperError {}
+
+/** The node does not exist; for a create, its parent does not. */
 export class NoNode extends ZooKeeperError {}
+
+/** The node to be created exists already. */
 export class NodeExists extends ZooKeeperError {}
+
+/** The node to be deleted has children. */
 export class NotEmpty extends ZooKeeperError {}
+
+/** The node's version is not the one that the operation requires. */
 export class BadVersion extends ZooKeeperError {}
+
+/** The access control list does not give this client the permission. */
 export class NoAuth extends ZooKeeperError {}
+
+/** The server does not accept the access control list, for example because it is empty. */
 export class InvalidAcl extends ZooKeeperError {}
+
+/** An ephemeral node cannot have children. */
 export class NoChildrenForEphemerals extends ZooKeeperError {}
+
 /** A write was sent to a server without a quorum. */
 export class NotReadOnly extends ZooKeeperError {}
+
+/** There is no such watch to remove. */
 export class NoWatcher extends ZooKeeperError {}
+
+/** The server does not support the operation, or has it turned off. */
 export class Unimplemented extends ZooKeeperError {}
+
+/** The write would exceed a hard quota. */
 export class QuotaExceeded extends ZooKeeperError {}
+
+/** The client or the server has found an argument invalid, such as a path or a connect string. */
 export class BadArguments extends ZooKeeperError {
   constructor(path: string | null, message?: string, results: readonly number[] | null = null) {
     super(ErrorCode.BADARGUMENTS, path, message, results);
@@ -159,9 +208,13 @@ type ErrorClass = new (
   results?: readonly number[] | null,
 ) => ZooKeeperError;
 
-/** Class, name, and Java's text if it differs from the name (KeeperException.getCodeMessage). */
+/**
+ * The class and name of an error, and the text of Java's message if it differs from the name
+ * (KeeperException.getCodeMessage).
+ */
 type Kind = readonly [type: ErrorClass, name: string, text?: string];
 
+/** By error code. Classes with a constructor of their own are handled in `errorFor`. */
 const kinds = new Map<number, Kind>([
   [ErrorCode.SYSTEMERROR, [ZooKeeperError, "SystemError"]],
   [ErrorCode.RUNTIMEINCONSISTENCY, [ZooKeeperError, "RuntimeInconsistency"]],
@@ -206,20 +259,28 @@ const kinds = new Map<number, Kind>([
 
 function codeName(code: number): string {
   if (code === ErrorCode.BADARGUMENTS) return "BadArguments";
-  return kinds.get(code)?.[1] ?? `Unknown(${code})`;
+
+  const kind = kinds.get(code);
+  if (kind === undefined) return `Unknown(${code})`;
+
+  const [, name] = kind;
+  return name;
 }
 
 function codeText(code: number): string {
+  if (code === ErrorCode.BADARGUMENTS) return "BadArguments";
+
   const kind = kinds.get(code);
-  return (
-    kind?.[2] ??
-    (kind === undefined && code !== ErrorCode.BADARGUMENTS
-      ? `Unknown error ${code}`
-      : codeName(code))
-  );
+  if (kind === undefined) return `Unknown error ${code}`;
+
+  const [, name, text = name] = kind;
+  return text;
 }
 
-/** The error for a reply's code. */
+/**
+ * Creates the error of the right class for an `ErrorCode`.
+ * @param results for a failed multi, the code of each op
+ */
 export function errorFor(
   code: number,
   path: string | null,
@@ -228,6 +289,7 @@ export function errorFor(
   if (code === ErrorCode.BADARGUMENTS) return new BadArguments(path, undefined, results);
   if (code === ErrorCode.CONNECTIONLOSS) return new ConnectionLoss(path);
   if (code === ErrorCode.OPERATIONTIMEOUT) return new OperationTimeout(path);
+
   const type = kinds.get(code)?.[0] ?? ZooKeeperError;
   return new type(code, path, undefined, results);
 }

@@ -1,15 +1,23 @@
-/** Watches that last as long as the client, across connections and sessions. */
+/**
+ * Subscriptions: watches that last as long as the client, across connections and sessions. The
+ * loops of `zk.watch` and the recipes are built on them.
+ *
+ * All subscribers of one path share one persistent watch on the server (`SharedWatch` in
+ * watches.ts). A persistent watch does not report what happened while the client was disconnected.
+ * So after each reconnect a subscriber gets an event of type None, which tells it to read again.
+ */
 import { ErrorCode } from "../common/protocol/error-codes.ts";
 import { AddWatchMode, OpCode, WatcherType } from "../common/protocol/opcodes.ts";
 import { AsyncQueue, type Loop } from "./async-queue.ts";
 import { Request } from "./connection/request.ts";
 import { BadArguments, ClientClosed, errorFor, type ZooKeeperError } from "./errors.ts";
-import { awaitedBy, onAbort } from "./limit.ts";
+import { onAbort, trackWaits } from "./limit.ts";
 import { pathProblem } from "./operations.ts";
 import { withChroot } from "./replies.ts";
-import type { Session } from "./session.ts";
+import type { ClientSession } from "./session.ts";
 import { type SharedWatch, WATCH_KINDS, type WatchedEvent, type Watcher } from "./watches.ts";
 
+/** The options of `ZooKeeper.watch`. */
 export interface WatchOptions {
   /**
    * Whether to receive events for the node and everything below it, instead of the node and its
@@ -20,8 +28,9 @@ export interface WatchOptions {
   readonly signal?: AbortSignal | undefined;
 }
 
-/** @internal */
+/** A receiver of the events of one path. @internal */
 export interface Subscriber {
+  /** Whether it wants the events of all nodes below the path, too. */
   readonly recursive: boolean;
   /** Gets an event of type None when the watch is set, and whenever events may have been missed. */
   readonly watcher: Watcher;
@@ -29,11 +38,15 @@ export interface Subscriber {
   failed(error: ZooKeeperError): void;
 }
 
+/** The shared watch of a path, with those who get its events. */
 interface Subscription extends SharedWatch {
   readonly subscribers: Set<Subscriber>;
 }
 
-const LOOK_AGAIN: WatchedEvent = { type: "None", state: "SyncConnected", path: null };
+/** Tells a subscriber that it may have missed events. */
+const READ_AGAIN: WatchedEvent = { type: "None", state: "SyncConnected", path: null };
+
+/** After these errors, addWatch is sent again on the next connection. */
 const CONNECTION_ERRORS: readonly number[] = [
   ErrorCode.CONNECTIONLOSS,
   ErrorCode.SESSIONEXPIRED,
@@ -42,33 +55,41 @@ const CONNECTION_ERRORS: readonly number[] = [
 
 /** The events of a persistent watch. See `ZooKeeper.watch`. @internal */
 export function watchEvents(
-  zk: Session,
+  zk: ClientSession,
   path: string,
   { recursive = false, signal }: WatchOptions,
 ): Loop<WatchedEvent> {
-  const stops: (() => void)[] = [];
-  const stop = (): void => stops.splice(0).forEach((one) => void one());
-  const inbox = new AsyncQueue<WatchedEvent>(stop, awaitedBy(zk));
-  const end = (error: unknown): void => {
-    stop();
-    inbox.abort(error instanceof ClientClosed ? undefined : error);
+  const cleanups: (() => void)[] = [];
+  const cleanUp = (): void => {
+    for (const cleanup of cleanups.splice(0)) cleanup();
   };
+
+  const events = new AsyncQueue<WatchedEvent>(cleanUp, trackWaits(zk));
+  const end = (error: unknown): void => {
+    cleanUp();
+    // Closing the client is the normal end of a loop.
+    events.abort(error instanceof ClientClosed ? undefined : error);
+  };
+
   if (signal?.aborted) {
     end(signal.reason);
-  } else {
-    if (signal !== undefined) stops.push(onAbort(signal, () => end(signal.reason)));
-    stops.push(
-      subscribe(zk, path, { recursive, watcher: (event) => inbox.push(event), failed: end }),
-    );
+    return events;
   }
-  return inbox;
+
+  if (signal !== undefined) cleanups.push(onAbort(signal, () => end(signal.reason)));
+  cleanups.push(
+    subscribe(zk, path, { recursive, watcher: (event) => events.push(event), failed: end }),
+  );
+  return events;
 }
 
 /**
- * Never calls the subscriber before it returns.
- * @returns a function that ends the subscription @internal
+ * Passes the events of a path to the subscriber, which is never called before this function
+ * returns.
+ * @returns a function that ends the subscription
+ * @internal
  */
-export function subscribe(zk: Session, path: string, subscriber: Subscriber): () => void {
+export function subscribe(zk: ClientSession, path: string, subscriber: Subscriber): () => void {
   const problem = pathProblem(path);
   if (problem !== null || zk.ended.aborted) {
     const error =
@@ -76,86 +97,118 @@ export function subscribe(zk: Session, path: string, subscriber: Subscriber): ()
     zk.completions.call(() => subscriber.failed(error));
     return () => {};
   }
+
   const shared = subscriptionOf(zk, path, subscriber.recursive);
   const { subscribers } = shared;
   subscribers.add(subscriber);
   shared.recursive ||= subscriber.recursive;
-  let isSet = false;
+
   const fail = (error: ZooKeeperError): void => {
     if (!subscribers.has(subscriber)) return;
-    stop();
+    unsubscribe();
     subscriber.failed(error);
   };
-  // A new connection restores the shared watch, but reports neither a refusal nor the events that
-  // were missed.
-  const connected = (): void => {
-    if (!zk.core.serves) return;
-    if (isSet) return subscriber.watcher(LOOK_AGAIN);
+
+  // A new connection restores the shared watch by itself, but reports neither a refusal nor the
+  // events that were missed. So each subscriber sends addWatch until a server has accepted it, and
+  // is told to read again on every later connection.
+  let isAccepted = false;
+  const onConnected = (): void => {
+    if (!zk.core.isServing) return;
+    if (isAccepted) {
+      subscriber.watcher(READ_AGAIN);
+      return;
+    }
+
     const mode = shared.recursive ? AddWatchMode.persistentRecursive : AddWatchMode.persistent;
     send(zk, OpCode.addWatch, path, mode).then(
       () => {
-        if (!isSet && subscribers.has(subscriber)) subscriber.watcher(LOOK_AGAIN);
-        isSet = true;
+        if (!isAccepted && subscribers.has(subscriber)) subscriber.watcher(READ_AGAIN);
+        isAccepted = true;
       },
-      (error: ZooKeeperError) => CONNECTION_ERRORS.includes(error.code) || fail(error),
+      (error: ZooKeeperError) => {
+        if (!CONNECTION_ERRORS.includes(error.code)) fail(error);
+      },
     );
   };
-  const stops = [
-    zk.onState(
-      (state) => (state === "SyncConnected" || state === "ConnectedReadOnly") && connected(),
-    ),
-    onAbort(zk.ended, () => fail(errorFor(zk.ended.reason.code, path))),
-  ];
-  const stop = (): void => {
+
+  const removeStateListener = zk.onState((state) => {
+    if (state === "SyncConnected" || state === "ConnectedReadOnly") onConnected();
+  });
+  const removeEndListener = onAbort(zk.ended, () => fail(errorFor(zk.ended.reason.code, path)));
+
+  const unsubscribe = (): void => {
     if (!subscribers.delete(subscriber)) return;
-    for (const one of stops) one();
+    removeStateListener();
+    removeEndListener();
     removeIfUnused(zk, path, shared);
   };
-  connected();
-  return stop;
+
+  onConnected();
+  return unsubscribe;
 }
 
-function subscriptionOf(zk: Session, path: string, recursive: boolean): Subscription {
+/** Returns the shared watch of a path, and creates it if there is none. */
+function subscriptionOf(zk: ClientSession, path: string, recursive: boolean): Subscription {
   const { stream } = zk.core;
   const serverPath = withChroot(path, zk.chroot);
   const known = stream.watches.shared.get(serverPath);
   if (known !== undefined) return known as Subscription;
+
+  // The shared watch may replace the application's own watch on the server, so it must be recursive
+  // if that one is.
   const shared: Subscription = {
     subscribers: new Set(),
     recursive:
       stream.watches.has(serverPath, ["recursive"]) ||
-      stream.watching(path).some(({ watchKind }) => watchKind === "recursive"),
+      stream.pendingWatches(path).some(({ watchKind }) => watchKind === "recursive"),
     watcher: (event) => {
       for (const { recursive, watcher } of shared.subscribers) {
-        if (recursive ? event.type !== "NodeChildrenChanged" : event.path === path) watcher(event);
+        // A subscriber gets only the events that a watch of its own kind would get.
+        const isWanted = recursive ? event.type !== "NodeChildrenChanged" : event.path === path;
+        if (isWanted) watcher(event);
       }
       removeIfUnused(zk, path, shared);
     },
   };
   stream.watches.shared.set(serverPath, shared);
-  if ((recursive || shared.recursive) && zk.core.serves) {
+
+  // A recursive watch is preceded by a persistent one. Newer servers keep both, and only the
+  // persistent one reports changes of children that the client may not read.
+  if ((recursive || shared.recursive) && zk.core.isServing) {
     send(zk, OpCode.addWatch, path, AddWatchMode.persistent).catch(() => {});
   }
   return shared;
 }
 
 /**
- * Other watchers of the path get their events through the shared watch, so it stays until they have
- * had them.
+ * Removes a shared watch that nobody needs. Ordinary watchers of the path get their events through
+ * it too, so it stays until they have had their events.
  */
-function removeIfUnused(zk: Session, path: string, shared: Subscription): void {
-  const { stream, serves } = zk.core;
+function removeIfUnused(zk: ClientSession, path: string, shared: Subscription): void {
+  const { stream, isServing } = zk.core;
   const serverPath = withChroot(path, zk.chroot);
   if (shared.subscribers.size > 0 || stream.watches.shared.get(serverPath) !== shared) return;
-  if (stream.watches.has(serverPath, WATCH_KINDS) || stream.watching(path).length > 0) return;
+
+  const hasOrdinaryWatchers =
+    stream.watches.has(serverPath, WATCH_KINDS) || stream.pendingWatches(path).length > 0;
+  if (hasOrdinaryWatchers) return;
+
   stream.watches.shared.delete(serverPath);
-  // A lost connection has the same effect.
-  if (serves && !zk.ended.aborted) {
+
+  // Without a connection, the server has dropped the watch already.
+  if (isServing && !zk.ended.aborted) {
     send(zk, OpCode.removeWatches, path, WatcherType.any).catch(() => {});
   }
 }
 
-function send({ core, chroot }: Session, op: number, path: string, mode: number): Promise<void> {
+/** Sends addWatch or removeWatches, without registering a watcher in the client. */
+function send(
+  { core, chroot }: ClientSession,
+  op: number,
+  path: string,
+  mode: number,
+): Promise<void> {
   const request = new Request(op, path);
   const promise = request.promise<void>();
   const writer = core.open(request);

@@ -1,7 +1,11 @@
 /**
- * Writes that servers refuse once a lock is lost, as with Chubby's sequencers (Burrows, OSDI 2006,
- * section 2.4). Each is a multi that also checks the holder's nodes. No other client holds while
- * they exist, and their names never return.
+ * The writes of `lease.zk`, which servers refuse once the lock is lost. This is the idea of
+ * Chubby's sequencers (Burrows, OSDI 2006, section 2.4).
+ *
+ * The holder of a lock may be frozen for longer than its session lasts, and then go on writing
+ * while another client holds the lock. So each write is sent as a multi that also checks that the
+ * holder's own nodes exist. No other client holds the lock while they exist, and their names are
+ * never used again.
  */
 import { OBJECTS, requireType, VERSION } from "./arguments.ts";
 import { LeaseLost, ZooKeeperError } from "./errors.ts";
@@ -15,52 +19,69 @@ import { parentOf } from "./paths.ts";
 import type { MultiResult } from "./replies.ts";
 import type { BasicOperations } from "./trees.ts";
 
+/** Ties writes to a lock, a permit or a leadership. */
 export interface Guard {
   /** The paths of the holder's nodes. */
   readonly nodes: readonly string[];
-  /** Null as long as the client believes that it holds. */
+  /** Returns why the lease has ended; null as long as the client believes that it holds. */
   loss(): LeaseLost | null;
 }
 
 type Write = (zk: BasicOperations, guard: Guard, ...args: never[]) => Promise<unknown>;
 
-const refused = (name: string, why: string) => (): never => {
-  throw new TypeError(`A lease cannot guard ${name}, because ${why}`);
-};
+/** Returns a replacement for a write that cannot be guarded, which always throws. */
+function refused(name: string, reason: string): () => never {
+  return () => {
+    throw new TypeError(`A lease cannot guard ${name}, because ${reason}`);
+  };
+}
 
 /**
- * In place of the client's writes. `set`, `update`, `deleteAll` and `parents` are made of these.
+ * The replacements for the client's writes under a guard. `set`, `update`, `deleteAll` and `create`
+ * with `parents` are made of these writes, so they are guarded too.
  * @internal
  */
 export const GUARDED_WRITES = {
   create(zk, guard, path: string, data: Data = null, options: CreateWithParents = {}) {
+    // This comes back here for each of the requests that it takes.
     if (options?.parents === true) return zk.create(path, data, options);
-    const own = options?.parents === false ? { ...options, parents: undefined } : options;
-    return single(zk, guard, { type: "create", path, data, options: own }).then(
+
+    // The ops of a multi do not know the option `parents`.
+    const nodeOptions = options?.parents === false ? { ...options, parents: undefined } : options;
+    return single(zk, guard, { type: "create", path, data, options: nodeOptions }).then(
       (created) => created.path,
     );
   },
+
   delete: (zk, guard, path: string, version: number = ANY_VERSION) =>
     single(zk, guard, { type: "delete", path, version }).then(() => {}),
+
   setData: (zk, guard, path: string, data: Data, version: number = ANY_VERSION) =>
     single(zk, guard, { type: "setData", path, data, version }).then(({ stat }) => stat),
+
   check(zk, guard, path: string, version: number) {
     requireType("version", version, VERSION);
     return single(zk, guard, { type: "check", path, version }).then(() => {});
   },
+
   multi,
+
   create2: refused("create2", "a transaction returns no stat for it; use create"),
   setAcl: refused("setAcl", "a transaction cannot contain it"),
   reconfig: refused("reconfig", "a transaction cannot contain it"),
 } satisfies Record<string, Write>;
 
+/** Executes one op under the guard, and returns its result. */
 function single<O extends TransactionOp>(zk: BasicOperations, guard: Guard, op: O) {
   return multi(zk, guard, [op]).then(
     ([result]) => result as Extract<MultiResult, { type: O["type"] }>,
   );
 }
 
-/** The checks come last, so that an error has the caller's path. */
+/**
+ * Executes the ops together with a check of each of the holder's nodes. The caller sees neither the
+ * checks nor their results.
+ */
 function multi(
   zk: BasicOperations,
   guard: Guard,
@@ -68,13 +89,23 @@ function multi(
 ): Promise<readonly MultiResult[]> {
   requireType("ops", ops, OBJECTS);
   const count = ops.length;
-  return zk.multi([...ops, ...guard.nodes.map((path) => ({ type: "check", path }) as const)]).then(
+
+  // The checks come last, because an error without a reply names the path of the first op.
+  const checks = guard.nodes.map((path) => ({ type: "check", path }) as const);
+
+  return zk.multi([...ops, ...checks]).then(
     (results) => results.slice(0, count),
     (error: unknown) => {
       if (!(error instanceof ZooKeeperError) || error.outcomeUnknown) throw error;
+
+      // Without results, the multi has failed as a whole, for example with its session.
       const results = error.results?.slice(0, count);
       if (results === undefined) throw guard.loss() ?? error;
-      if (results.some((code) => code !== 0)) throw Object.assign(error, { results });
+
+      const hasOwnOpFailed = results.some((code) => code !== 0);
+      if (hasOwnOpFailed) throw Object.assign(error, { results });
+
+      // One of the checks has failed, possibly before the client has noticed the loss.
       throw (
         guard.loss() ??
         new LeaseLost(parentOf(error.path!), `a server has answered ${error.name} for its node`)

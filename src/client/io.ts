@@ -1,18 +1,26 @@
 /**
- * The boundary between a client and its environment: `ConnectionCore` returns these effects as
- * data. Production (socket.ts, clock.ts), tests and the simulator perform them in order, and report
- * results through the core's methods.
+ * The boundary between a client and the outside world. The client's connection (`ConnectionCore`)
+ * does no I/O. It describes what it wants done with sockets and timers as data, called effects. A
+ * runtime performs the effects in order, and reports what happens through `ClientInputs`.
+ *
+ * There is one runtime for real sockets and clocks (system/system-runtime.ts), and one for the
+ * in-memory ensemble of tests and simulations (src/testing).
  */
 
-/** Chosen by the core, never reused. Events of a socket that the core has dropped are ignored. */
+/**
+ * Names a socket. The client chooses ids, never reuses them, and ignores events of sockets that it
+ * has dropped.
+ */
 export type ClientSocketId = number;
 
+/** Where a server listens for clients. */
 export interface ServerAddress {
   /** Name or address, an IPv6 address without brackets. */
   readonly host: string;
   readonly port: number;
 }
 
+/** An action that a client asks its runtime to perform. */
 export type ClientIoEffect =
   | {
       readonly type: "socket.connect";
@@ -27,40 +35,53 @@ export type ClientIoEffect =
   /** Asks for a call of `turnEnded` after all other events of this turn of the event loop. */
   | { readonly type: "turn.end" };
 
-/** Methods that the environment calls on a client. */
+/** What a runtime calls on a client, and reads from it. */
 export interface ClientInputs {
   /**
-   * The host of a socket that is being opened stands for so many servers, which the environment
-   * tries in turn.
+   * The host name of a socket that is being opened stands for this number of servers. The runtime
+   * tries them in turn.
    */
   nameResolved?(socket: ClientSocketId, servers: number): void;
+
   socketConnected(socket: ClientSocketId): void;
+
   /** The client may keep a reference to the chunk. */
   socketData(socket: ClientSocketId, chunk: Buffer): void;
-  /** The last event of a socket; not reported for sockets that the client destroyed. */
+
+  /** The last event of a socket. It is not reported for sockets that the client has destroyed. */
   socketClosed(socket: ClientSocketId, error?: string): void;
+
   timerFired(id: string): void;
+
+  /** The answer to the effect `turn.end`. */
   turnEnded(): void;
-  /** Whether a call waits for a server. A simulated clock then advances. */
+
+  /** Whether a call waits for a server. A simulated clock advances by itself while one does. */
   readonly pending: boolean;
+
+  /**
+   * The calls that wait for more than a reply. A simulated clock may advance to their deadlines.
+   */
   readonly waits: ReadonlySet<Wait>;
 }
 
 /** A call that waits for more than an answer, for example for a lock. */
 export interface Wait {
-  /** Its deadline on the monotonic clock. */
+  /** The deadline of the call on the monotonic clock; infinite if it has none. */
   readonly untilMs: number;
-  /** Whether it waits for nothing but that moment. */
+  /** Whether the call waits for nothing but its deadline. */
   readonly isSleep?: boolean;
 }
 
 /**
- * Network and clock for clients: the real ones (system-runtime.ts), or an in-memory ensemble
- * (src/testing).
+ * The network and the clock of clients: either the real ones, or those of an in-memory ensemble.
  */
 export interface ClientRuntime {
   readonly environment: ClientEnvironment;
-  /** @returns the function that performs the effects of this client */
+  /**
+   * Attaches a new client.
+   * @returns the function that performs the effects of this client
+   */
   open(client: ClientInputs): (effect: ClientIoEffect) => void;
 }
 
@@ -74,7 +95,7 @@ export interface ClientEnvironment {
   random(): number;
 }
 
-/** `127.0.0.1:2181`, `[::1]:2181`. */
+/** Formats an address as `127.0.0.1:2181` or `[::1]:2181`. */
 export function formatAddress(address: ServerAddress): string {
   return address.host.includes(":")
     ? `[${address.host}]:${address.port}`

@@ -1,13 +1,21 @@
-/** A client's operations with limits: `zk.with({ … })`. */
+/**
+ * The object that `zk.with({ … })` returns: the client's operations, each running under a limit (a
+ * time limit, an abort signal, retries; see limit.ts).
+ *
+ * The operations are not implemented a second time. Each wrapper stores the limit in
+ * `zk.core.limit`, calls the client's own method, and restores the field. The requests that the
+ * method makes in between pick the limit up. So plain calls pay nothing for this feature.
+ */
 import { ErrorCode } from "../common/protocol/error-codes.ts";
 import { errorFor, NoAuth, NoNode } from "./errors.ts";
 import { GUARDED_WRITES } from "./guard.ts";
 import type { Limit } from "./limit.ts";
 import { ANY_VERSION } from "./operations.ts";
-import type { Session } from "./session.ts";
+import type { ClientSession } from "./session.ts";
 import { Transaction } from "./transaction.ts";
-import { unless } from "./trees.ts";
+import { fallbackOn } from "./trees.ts";
 
+/** The reads that `linearizable` applies to. */
 const READS = [
   "exists",
   "getData",
@@ -20,6 +28,10 @@ const READS = [
   "multiRead",
 ] as const;
 
+/**
+ * The writes that consist of one request. They are bound to their session, and a lock can guard
+ * them.
+ */
 const WRITES = [
   "create",
   "create2",
@@ -30,6 +42,8 @@ const WRITES = [
   "check",
   "reconfig",
 ] as const;
+
+/** Operations that are made of the reads and writes above, or that neither read nor write nodes. */
 const OTHERS = [
   "get",
   "set",
@@ -40,28 +54,40 @@ const OTHERS = [
   "addWatch",
   "removeWatches",
 ] as const;
+
 const ALL = [...READS, ...WRITES, ...OTHERS] as const;
 
+/** The names of the methods that can run under a limit. */
 export type OperationName = (typeof ALL)[number] | "transaction";
+
 type Call = (...args: unknown[]) => Promise<unknown>;
-type Client = Session & Record<OperationName, unknown>;
+type Client = ClientSession & Record<OperationName, unknown>;
+
+const isRead = (name: OperationName): boolean => READS.some((read) => read === name);
 
 const isWrite = (name: OperationName): name is (typeof WRITES)[number] =>
   WRITES.some((write) => write === name);
 
 /**
- * Later reads see every write that was acknowledged to any client before this call. It takes a txn
- * that changes nothing, because Apache's leaders answer `sync` without a quorum, and at times
- * before their own last writes. A refusal is a txn too.
+ * Makes the client's server catch up with the leader: later reads see every write that was
+ * acknowledged to any client before this call.
+ *
+ * `sync` is not enough, because leaders of Apache ZooKeeper answer it without a quorum, and at
+ * times before their own last writes. So this sends a txn that changes nothing. If the check in it
+ * fails, that failure is a txn too, and does just as well.
  * @internal
  */
 export function catchUp(zk: {
   check(path: string, version: number): Promise<void>;
 }): Promise<void> {
-  return zk.check("/", ANY_VERSION).catch(unless([NoAuth, NoNode], undefined));
+  return zk.check("/", ANY_VERSION).catch(fallbackOn([NoAuth, NoNode], undefined));
 }
 
-/** @param limitOf returns the limit of each call @internal */
+/**
+ * The client's operations, each call with a limit of its own.
+ * @param limitOf returns the limit for the next call
+ * @internal
+ */
 export function limitedOperations<C extends Client>(
   zk: C,
   limitOf: () => Limit,
@@ -69,8 +95,8 @@ export function limitedOperations<C extends Client>(
   return new LimitedOperations(zk, limitOf) as unknown as Pick<C, OperationName>;
 }
 
-/** Operations that are parts of one call, and share its limit. @internal */
-export function under<C extends Client>(zk: C, limit: Limit): Pick<C, OperationName> {
+/** The client's operations as the parts of one call, which all share its limit. @internal */
+export function underLimit<C extends Client>(zk: C, limit: Limit): Pick<C, OperationName> {
   return limitedOperations(zk, () => limit);
 }
 
@@ -87,30 +113,38 @@ class LimitedOperations {
     return new Transaction((ops) => this.#call("multi", [ops]) as never);
   }
 
-  /** The core gives its limit to the requests that are made during the call. */
+  /** Calls the client's method `name` under a limit. */
   #call(name: OperationName, args: unknown[]): Promise<unknown> {
     const zk = this.#zk;
     const limit = this.#limitOf();
     const path = typeof args[0] === "string" ? args[0] : null;
-    if (limit.isOver) return Promise.reject(limit.error(path));
+    if (limit.hasEnded) return Promise.reject(limit.error(path));
+
+    // After its lock is lost, a holder may only remove its watches.
     const { guard } = limit;
     const loss = guard?.loss();
     if (loss && name !== "removeWatches") return Promise.reject(loss);
+
     if (!limit.mayWrite && isWrite(name)) {
       return Promise.reject(errorFor(ErrorCode.SESSIONEXPIRED, path));
     }
+
     const outer = zk.core.limit;
     zk.core.limit = limit;
     try {
       if (guard !== undefined && isWrite(name)) {
         return (GUARDED_WRITES[name] as Call)(zk, guard, ...args);
       }
-      const synced =
-        limit.linearizable && READS.some((read) => read === name) ? catchUp(zk as never) : null;
-      // The read may throw.
-      synced?.catch(() => {});
-      const answer = (zk[name] as Call)(...args);
-      return synced === null ? answer : Promise.all([synced, answer]).then(([, value]) => value);
+
+      // A session's requests are executed in order, so the read need not wait for `catchUp`.
+      const caughtUp = limit.linearizable && isRead(name) ? catchUp(zk as never) : null;
+      // If the read throws because of its arguments, nothing else handles a rejection of this
+      // promise.
+      caughtUp?.catch(() => {});
+
+      const result = (zk[name] as Call)(...args);
+      if (caughtUp === null) return result;
+      return Promise.all([caughtUp, result]).then(([, value]) => value);
     } finally {
       zk.core.limit = outer;
     }
@@ -118,7 +152,7 @@ class LimitedOperations {
 
   static {
     for (const name of ALL) {
-      // Getters, so that the functions can be taken from the object.
+      // A getter returns a bound function, so that `const { getData } = zk.with(…)` works.
       Object.defineProperty(LimitedOperations.prototype, name, {
         get(this: LimitedOperations) {
           return (...args: unknown[]) => this.#call(name, args);

@@ -1,6 +1,6 @@
 /**
- * Converts replies to the values that operations resolve with. Paths are relative to the client's
- * chroot.
+ * The results of the client's operations, and how they are decoded from replies. The application
+ * sees all paths relative to its chroot, the optional prefix from the connect string.
  */
 import type { Acl, SessionId, Zxid } from "../../spec/vocabulary.ts";
 import { SYNC_CONFIRMED, SYNC_QUESTION } from "../common/protocol/confirmed-sync.ts";
@@ -27,8 +27,9 @@ export interface Stat {
   readonly czxid: Zxid;
   /** Zxid of the txn that last changed its data. */
   readonly mzxid: Zxid;
-  /** Ms since 1970, by the leader's clock. */
+  /** When the node was created, in ms since 1970 by the leader's clock. */
   readonly ctime: number;
+  /** When its data was last changed, in ms since 1970 by the leader's clock. */
   readonly mtime: number;
   /** Number of changes of the data. */
   readonly version: number;
@@ -38,14 +39,18 @@ export interface Stat {
   readonly aversion: number;
   /** The session that owns the node; 0n if it is not ephemeral. */
   readonly ephemeralOwner: SessionId;
-  /** In bytes. */
+  /** The size of the data in bytes. */
   readonly dataLength: number;
+  /** Number of children. */
   readonly numChildren: number;
   /** Zxid of the txn that last changed the list of children. */
   readonly pzxid: Zxid;
 }
 
-/** `JSON.stringify` refuses a bigint, so it gets the owner in hex, as logs show it. */
+/**
+ * A Stat that `JSON.stringify` accepts. That function refuses a bigint, so `toJSON` gives it the
+ * owner in hex, as logs show it.
+ */
 class NodeStat implements Stat {
   readonly czxid: Zxid;
   readonly mzxid: Zxid;
@@ -78,36 +83,45 @@ class NodeStat implements Stat {
   }
 }
 
+/** Replaces the plain stat of a decoded record by a `NodeStat`. */
 function withStat<T extends { readonly stat: Stat }>(record: T): T {
   return { ...record, stat: new NodeStat(record.stat) };
 }
 
+/** The result of `getData`. */
 export interface DataResult {
-  /** A copy; null if the node's data is null. */
+  /** The node's data, in a buffer of its own; null if the data is null. */
   readonly data: Buffer | null;
+  /** The node's metadata. */
   readonly stat: Stat;
 }
 
+/** The result of `getChildren2`. */
 export interface ChildrenResult {
-  /** In no particular order. */
+  /** The names of the children, in no particular order. */
   readonly children: readonly string[];
+  /** The metadata of their parent. */
   readonly stat: Stat;
 }
 
+/** The result of `getAcl`. */
 export interface AclResult {
+  /** The node's access control list. */
   readonly acl: readonly Acl[];
+  /** The node's metadata. */
   readonly stat: Stat;
 }
 
+/** The result of `create2`. */
 export interface CreateResult {
-  /** Includes the sequence number, if any. */
+  /** The path of the new node, including its sequence number, if any. */
   readonly path: string;
+  /** The metadata of the new node. */
   readonly stat: Stat;
 }
 
-/** Result of one op of a multi. */
+/** Result of one op of a multi. A create has a `stat` only for a container or a TTL node. */
 export type MultiResult =
-  /** Null unless the node is a container or TTL node. */
   | { readonly type: "create"; readonly path: string; readonly stat: Stat | null }
   | { readonly type: "delete" }
   | { readonly type: "setData"; readonly stat: Stat }
@@ -119,6 +133,7 @@ export type ReadResult =
   | { readonly type: "getChildren"; readonly children: readonly string[] }
   | { readonly type: "error"; readonly error: ZooKeeperError };
 
+/** Converts the results of a multiRead. `paths` has the path of each read, for the errors. */
 function readResults(
   results: readonly WireResult[],
   paths: readonly string[] | null,
@@ -131,25 +146,23 @@ function readResults(
         stat: new NodeStat(result.stat),
       };
     }
+
     if (result.type === OpCode.getChildren) {
       return { type: "getChildren", children: result.children };
     }
-    return {
-      type: "error",
-      error: errorFor(
-        result.type === OpCode.error ? result.err : ErrorCode.APIERROR,
-        paths?.[index] ?? null,
-      ),
-    };
+
+    const code = result.type === OpCode.error ? result.err : ErrorCode.APIERROR;
+    return { type: "error", error: errorFor(code, paths?.[index] ?? null) };
   });
 }
 
 /** Codes of the ops of a failed multi; null if it succeeded. */
-export function failedResults(results: readonly WireResult[]): readonly number[] | null {
+export function errorCodesOf(results: readonly WireResult[]): readonly number[] | null {
   if (!results.some((result) => result.type === OpCode.error)) return null;
   return results.map((result) => (result.type === OpCode.error ? result.err : 0));
 }
 
+/** Converts the results of a multi that has succeeded. */
 export function multiResults(results: readonly WireResult[], chroot: string): MultiResult[] {
   return results.map((result) => {
     switch (result.type) {
@@ -216,6 +229,8 @@ export function readReply(
     case OpCode.whoAmI:
       return WhoAmIResponse.read(reader).clientInfo;
     case OpCode.sync:
+      // A sync has no result, except the special one by which the holder of a lock asks whether a
+      // quorum confirms its session (recipes/confirmation.ts).
       return request.path === SYNC_QUESTION
         ? reader.ustring()?.endsWith(SYNC_CONFIRMED)
         : undefined;
@@ -233,12 +248,16 @@ function readData(reader: JuteReader): DataResult {
   return { data, stat: new NodeStat(StatRecord.read(reader)) };
 }
 
+/** Converts a path of the application to the server's path. */
 export function withChroot(path: string, chroot: string): string {
   if (chroot === "") return path;
   return path === "/" ? chroot : chroot + path;
 }
 
-/** A path outside the chroot, which no server should send, is returned unchanged. */
+/**
+ * Converts a server's path to the application's. A path outside the chroot, which no server should
+ * send, is returned unchanged.
+ */
 export function withoutChroot(path: string, chroot: string): string {
   if (chroot === "") return path;
   if (path === chroot) return "/";

@@ -1,43 +1,54 @@
-/** The session of a client: its state, how it begins and how it ends. */
+/**
+ * The half of a client that concerns its session: its state and identity, waiting for a connection,
+ * closing, and the clock. `ZooKeeper` (zookeeper.ts) extends it with the operations on nodes. The
+ * protocol itself is run by a `ConnectionCore`.
+ */
 import type { SessionId, Zxid } from "../../spec/vocabulary.ts";
 import { ErrorCode } from "../common/protocol/error-codes.ts";
 import { FUNCTION, requireOptions, requireType, WAIT_OPTIONS } from "./arguments.ts";
 import type { Loop } from "./async-queue.ts";
 import { AsyncQueue } from "./async-queue.ts";
 import { type ClientPhase, SESSION_STATES } from "./connection/client-phase.ts";
-import { type Completions, InOrder } from "./connection/completions.ts";
+import { type Completions, OrderedCompletions } from "./connection/completions.ts";
 import { parseConnectString } from "./connection/connect-string.ts";
 import type { ConnectionCore } from "./connection/connection-core.ts";
 import { BadArguments, CLOSING, errorFor } from "./errors.ts";
-import { awaitedBy, Limit, type WaitOptions } from "./limit.ts";
+import { Limit, trackWaits, type WaitOptions } from "./limit.ts";
 import type { SessionState, WatchedEvent, Watcher } from "./watches.ts";
 
+/** Is called with each new state of a client's session. See `ZooKeeper.onState`. */
 export type StateListener = (state: SessionState) => void;
 
-/** Callbacks from a core to its session. @internal */
+/** The functions by which the connection reaches the application. @internal */
 export interface CoreHooks {
   readonly deliver: (watchers: ReadonlySet<Watcher>, event: WatchedEvent) => void;
   readonly stateChanged: (state: SessionState) => void;
   readonly completions: Completions;
 }
 
+/** The states that can end a client, with the error code that `ended` then has. */
 const END_CODES: Partial<Record<SessionState, number>> = {
   Expired: ErrorCode.SESSIONEXPIRED,
   AuthFailed: ErrorCode.AUTHFAILED,
   Closed: CLOSING,
 };
 
-export abstract class Session implements AsyncDisposable {
+/** The session of a client: the base class of `ZooKeeper`, with all but the operations on nodes. */
+export abstract class ClientSession implements AsyncDisposable {
   /** @internal */
   readonly core: ConnectionCore;
+
   /** @internal */
-  readonly completions = new InOrder();
+  readonly completions = new OrderedCompletions();
+
   readonly #listeners = new Set<StateListener>();
   readonly #ended = new AbortController();
-  readonly #unfinished = new Set<Promise<unknown>>();
+
+  // Background work for which `close` waits.
+  readonly #backgroundWork = new Set<Promise<unknown>>();
 
   /**
-   * Applications call `connect` (index.ts); tests and simulators pass a core with their own I/O.
+   * Applications call `connect` instead. Tests and simulators pass a core with their own I/O.
    * @internal
    */
   constructor(createCore: (hooks: CoreHooks) => ConnectionCore) {
@@ -48,17 +59,22 @@ export abstract class Session implements AsyncDisposable {
         for (const watcher of watchers) completions.call(() => watcher(event));
       },
       stateChanged: (state) => {
-        if (this.#isLast(state)) completions.call(() => this.#end(state));
+        if (this.#isFinal(state)) completions.call(() => this.#end(state));
         for (const listener of this.#listeners) {
-          completions.call(() => this.#listeners.has(listener) && listener(state));
+          // The listener may be removed before its turn comes.
+          completions.call(() => {
+            if (this.#listeners.has(listener)) listener(state);
+          });
         }
       },
     });
+
     this.core.start();
   }
 
-  #isLast(state: SessionState): boolean {
-    return state === "Expired" ? !this.core.renews : state in END_CODES;
+  /** Whether the client ends with this state. */
+  #isFinal(state: SessionState): boolean {
+    return state === "Expired" ? !this.core.renewsSession : state in END_CODES;
   }
 
   #end(state: SessionState): void {
@@ -73,11 +89,12 @@ export abstract class Session implements AsyncDisposable {
     return this.#ended.signal;
   }
 
+  /** What the client is doing now, for example "connecting" or "connected". */
   get state(): ClientPhase {
     return this.core.phase;
   }
 
-  /** 0n while there is no session. */
+  /** The id of the current session; 0n while there is none. */
   get sessionId(): SessionId {
     return this.core.connection.sessionId;
   }
@@ -95,7 +112,7 @@ export abstract class Session implements AsyncDisposable {
     return this.core.sessionTimeoutMs;
   }
 
-  /** "host:port"; "" while there is no connection. */
+  /** The current server as "host:port"; "" while there is no connection. */
   get server(): string {
     return this.core.connection.server;
   }
@@ -105,6 +122,9 @@ export abstract class Session implements AsyncDisposable {
     return this.core.connection.generation;
   }
 
+  /**
+   * The path from the connect string that is put before all paths, such as "/app"; otherwise "".
+   */
   get chroot(): string {
     return this.core.stream.chroot;
   }
@@ -115,14 +135,15 @@ export abstract class Session implements AsyncDisposable {
   }
 
   /**
-   * Xid of the latest operation, by which a recorder relates a call to the events of its observer.
+   * The xid (request number) of the latest request. Read it right after a call, to relate that call
+   * to what `ClientOptions.observer` gets.
    */
   get lastXid(): number {
     return this.core.stream.lastXid;
   }
 
   /**
-   * Replaces the list of servers, for example after a reconfig. If the present server is not in the
+   * Replaces the list of servers, for example after a reconfig. If the current server is not in the
    * new list, the session continues on another one, and operations without an answer reject with
    * ConnectionLoss.
    * @param connectString as for `connect`; the chroot cannot change
@@ -139,7 +160,10 @@ export abstract class Session implements AsyncDisposable {
     this.core.updateServers(servers);
   }
 
-  /** @returns a function that removes the listener */
+  /**
+   * Calls the listener at each later change of the session's state.
+   * @returns a function that removes the listener
+   */
   onState(listener: StateListener): () => void {
     requireType("listener", listener, FUNCTION);
     this.#listeners.add(listener);
@@ -155,44 +179,52 @@ export abstract class Session implements AsyncDisposable {
    * ```
    */
   states(): Loop<SessionState> {
-    const stop = this.onState((state) => tell(state));
-    const inbox = new AsyncQueue<SessionState>(() => void stop(), awaitedBy(this));
-    const tell = (state: SessionState): void => {
-      inbox.push(state);
-      if (!this.#isLast(state)) return;
-      stop();
-      inbox.end();
+    const removeListener = this.onState((state) => enqueue(state));
+    const queue = new AsyncQueue<SessionState>(removeListener, trackWaits(this));
+
+    const enqueue = (state: SessionState): void => {
+      queue.push(state);
+      if (this.#isFinal(state)) {
+        removeListener();
+        queue.end();
+      }
     };
-    tell(SESSION_STATES[this.state]);
-    return inbox;
+
+    enqueue(SESSION_STATES[this.state]);
+    return queue;
   }
 
   /**
    * Resolves when a server serves the client, at once if one does. The client goes on trying after
    * a rejection.
    * @param options `timeoutMs` is by default the session timeout
-   * @throws OperationTimeout that says for each server why it does not serve; the reason of `ended`
+   * @throws OperationTimeout, which says for each server why it does not serve; or the error with
+   * which the client has ended
    */
   async connected(options: WaitOptions = {}): Promise<void> {
     requireOptions(options, WAIT_OPTIONS);
     const { signal, timeoutMs = this.sessionTimeoutMs } = options;
-    if (this.core.serves && !this.ended.aborted) return;
-    const arrived = this.core.awaitState();
+    if (this.core.isServing && !this.ended.aborted) return;
+
+    const endWait = this.core.awaitState();
     try {
       await this.served(new Limit(this, { signal, timeoutMs }));
     } finally {
-      arrived();
+      endWait();
     }
   }
 
-  /** Like `connected`, without a time limit of its own. @internal */
+  /** Like `connected`, but within the limit of another call. @internal */
   async served(limit: Limit): Promise<void> {
     let stop = (): void => {};
     const served = new Promise<void>((resolve) => {
-      const look = (): void => void (this.core.serves && resolve());
-      stop = this.onState(look);
-      look();
+      const resolveIfServing = (): void => {
+        if (this.core.isServing) resolve();
+      };
+      stop = this.onState(resolveIfServing);
+      resolveIfServing();
     });
+
     try {
       await limit.race(served, null);
     } finally {
@@ -212,33 +244,41 @@ export abstract class Session implements AsyncDisposable {
         resolve();
         return;
       }
-      const arrived = this.core.awaitState();
+
+      const endWait = this.core.awaitState();
       const stop = this.onState((state) => {
         if (state !== "Closed") return;
         stop();
-        arrived();
+        endWait();
         resolve();
       });
-      // Holders of locks learn of the end before any server does.
+
+      // This client's holders of locks must stop before a server can give the locks to others.
       this.#end("Closed");
-      if (this.#unfinished.size === 0) return this.core.close();
-      this.core.refusesCalls = true;
+
+      if (this.#backgroundWork.size === 0) {
+        this.core.close();
+        return;
+      }
+
+      // Background work gets some time to finish, while the application's calls are refused.
+      this.core.isDraining = true;
       const cancel = this.after(this.sessionTimeoutMs / 3, () => this.core.close());
-      void Promise.all(this.#unfinished).then(() => {
+      void Promise.all(this.#backgroundWork).then(() => {
         cancel();
         this.core.close();
       });
     });
   }
 
-  /** For work in the background that would lose data if the session ended before it. @internal */
+  /** Makes `close` wait for work that would lose data if the session ended first. @internal */
   finishBeforeClose(work: Promise<unknown>): void {
-    const forget = () => this.#unfinished.delete(finished);
+    const forget = () => this.#backgroundWork.delete(finished);
     const finished: Promise<unknown> = work.then(forget, forget);
-    this.#unfinished.add(finished);
+    this.#backgroundWork.add(finished);
   }
 
-  /** `await using zk = connect(…)` closes it. */
+  /** Closes the client at the end of the block of `await using zk = connect(…)`. */
   [Symbol.asyncDispose](): Promise<void> {
     return this.close();
   }
@@ -248,21 +288,24 @@ export abstract class Session implements AsyncDisposable {
     return this.core.environment.wallMs();
   }
 
-  /** Waits by the client's clock, which in a test is the ensemble's. */
+  /** Resolves after `ms` on the client's clock, which in a test is the ensemble's. */
   wait(ms: number): Promise<void> {
     return new Promise((resolve) => {
-      const arrived = this.core.addWait({
+      const endWait = this.core.addWait({
         untilMs: this.core.environment.monotonicMs() + ms,
         isSleep: true,
       });
       this.core.timers.after(ms, () => {
-        arrived();
+        endWait();
         resolve();
       });
     });
   }
 
-  /** Calls back after a time by the client's clock. @returns a function that cancels it */
+  /**
+   * Calls back after `ms` on the client's clock.
+   * @returns a function that cancels the timer
+   */
   after(ms: number, callback: () => void): () => void {
     return this.core.timers.after(ms, callback);
   }

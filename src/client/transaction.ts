@@ -1,26 +1,37 @@
-/** Builds a multi step by step. Either all of its ops take effect, or none. */
+/** A builder for a multi, ZooKeeper's request for several writes at once. */
 import { assert } from "../common/assert.ts";
-import type { CreateOptions, Data, TransactionOp } from "./operations.ts";
+import { ANY_VERSION, type CreateOptions, type Data, type TransactionOp } from "./operations.ts";
 import type { MultiResult } from "./replies.ts";
 
+/**
+ * Collects writes, and sends them as one request. Either all of them take effect, or none.
+ *
+ * ```ts
+ * await zk.transaction().check("/config", 7).create("/a").delete("/b").commit();
+ * ```
+ */
 export class Transaction {
   readonly #ops: TransactionOp[] = [];
   readonly #commit: (ops: readonly TransactionOp[]) => Promise<readonly MultiResult[]>;
   #committed = false;
 
+  /** Applications call `ZooKeeper.transaction` instead. @internal */
   constructor(commit: (ops: readonly TransactionOp[]) => Promise<readonly MultiResult[]>) {
     this.#commit = commit;
   }
 
+  /** Adds the creation of a node. */
   create(path: string, data: Data = null, options: CreateOptions = {}): this {
     return this.#add({ type: "create", path, data, options });
   }
 
-  delete(path: string, version = -1): this {
+  /** Adds the deletion of a node, which must have this version; -1 matches any. */
+  delete(path: string, version = ANY_VERSION): this {
     return this.#add({ type: "delete", path, version });
   }
 
-  setData(path: string, data: Data, version = -1): this {
+  /** Adds a change of a node's data. The node must have this version; -1 matches any. */
+  setData(path: string, data: Data, version = ANY_VERSION): this {
     return this.#add({ type: "setData", path, data, version });
   }
 
@@ -29,7 +40,10 @@ export class Transaction {
     return this.#add({ type: "check", path, version });
   }
 
-  /** Results in the order of the ops. See `ZooKeeper.multi` for what it rejects with. */
+  /**
+   * Sends the transaction, which can be done only once. It rejects as `ZooKeeper.multi` does.
+   * @returns the result of each op, in order
+   */
   commit(): Promise<readonly MultiResult[]> {
     assert(!this.#committed, "A transaction is committed once.");
     this.#committed = true;

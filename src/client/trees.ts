@@ -1,6 +1,7 @@
 /**
- * Creates and deletes nodes together with their ancestors or descendants, while other clients
- * change them too.
+ * Operations that take several requests: creating a node with its ancestors, and deleting one with
+ * its descendants. Other clients may change the same nodes in between, so both repeat their steps
+ * until they succeed.
  */
 import type { Acl } from "../../spec/vocabulary.ts";
 import { ErrorCode } from "../common/protocol/error-codes.ts";
@@ -10,11 +11,15 @@ import { childPath, parentOf } from "./paths.ts";
 import type { DataResult, MultiResult, Stat } from "./replies.ts";
 
 /** Number of children that are deleted at a time. */
-const DELETES_AT_ONCE = 256;
-/** A node that has children again so often is kept alive by somebody. */
+const CONCURRENT_DELETES = 256;
+
+/**
+ * `deleteAll` gives up on a node that still has children after this many attempts, because another
+ * client keeps creating them.
+ */
 const MAX_ROUNDS = 10;
 
-/** What the operations of several requests are made of. */
+/** The operations of a client from which those with several requests are built. */
 export interface BasicOperations {
   exists(path: string): Promise<Stat | null>;
   getData(path: string): Promise<DataResult>;
@@ -25,6 +30,7 @@ export interface BasicOperations {
   multi(ops: readonly TransactionOp[]): Promise<readonly MultiResult[]>;
 }
 
+/** The arguments of one create. */
 export interface NewNode {
   readonly path: string;
   readonly data: Data;
@@ -32,10 +38,12 @@ export interface NewNode {
 }
 
 /**
- * Creates siblings and their missing ancestors in one transaction. It needs no permission above the
- * nearest ancestor that exists, and leaves no empty container behind, which servers would never
- * delete. `containers`: so many of the nearest ancestors are containers. The others are persistent,
- * because the application may keep data in them.
+ * Creates sibling nodes and their missing ancestors in one transaction. So it needs no permission
+ * above the nearest ancestor that exists. And a crash cannot leave behind a container that never
+ * had a child, which servers would never delete.
+ * @param acl the access control list of the ancestors
+ * @param containers how many of the nearest ancestors are created as containers. The others are
+ * persistent, because the application may keep data in them.
  * @returns the paths of the siblings
  */
 export async function createWithParents(
@@ -44,22 +52,30 @@ export async function createWithParents(
   { acl, containers = 0 }: { readonly acl: readonly Acl[]; readonly containers?: number },
 ): Promise<string[]> {
   const [first] = nodes;
-  for (let missing: string[] = []; ; ) {
+
+  // The missing ancestors, from the top down. The first attempt assumes that there are none.
+  let missing: string[] = [];
+  for (;;) {
     const optionsAt = (index: number) => ({ acl, container: index >= missing.length - containers });
     const all = [
       ...missing.map((path, index) => ({ path, data: null, options: optionsAt(index) })),
       ...nodes,
     ];
+
     try {
       if (all.length === 1) return [await zk.create(first.path, first.data, first.options)];
       const results = await zk.multi(all.map((node) => ({ type: "create", ...node })));
       return results.slice(missing.length).map((result) => (result as { path: string }).path);
     } catch (error) {
-      const wasFaster = error instanceof NodeExists && missing.includes(error.path as string);
-      if (!(error instanceof NoNode) && !wasFaster) throw error;
+      const wasAncestorCreated =
+        error instanceof NodeExists && missing.includes(error.path as string);
+      if (!(error instanceof NoNode) && !wasAncestorCreated) throw error;
     }
+
+    // An ancestor is missing, or another client has just created one. Find out which are missing
+    // now.
     missing = [];
-    for (let path = parentOf(first.path); !(await isThere(zk, path)); path = parentOf(path)) {
+    for (let path = parentOf(first.path); !(await nodeExists(zk, path)); path = parentOf(path)) {
       if (path === "/") {
         throw new NoNode(
           ErrorCode.NONODE,
@@ -72,35 +88,56 @@ export async function createWithParents(
   }
 }
 
-/** Servers may refuse `exists` of a node that the client may not read. */
-export function isThere(zk: BasicOperations, path: string): Promise<boolean> {
-  return zk.exists(path).then((stat) => stat !== null, unless([NoAuth], true));
+/**
+ * Whether a node exists. A server may answer NoAuth for a node that the client may not read, which
+ * shows that the node exists.
+ */
+export function nodeExists(zk: BasicOperations, path: string): Promise<boolean> {
+  return zk.exists(path).then((stat) => stat !== null, fallbackOn([NoAuth], true));
 }
 
+/** Deletes a node and its descendants, leaves first. A node that is already gone is no error. */
 export async function deleteAll(zk: BasicOperations, path: string): Promise<void> {
-  // Most nodes are leaves, and a leaf can be deleted without permission to read it.
   for (let round = 1; ; round++) {
-    const isDeleted = zk.delete(path).then(() => true, unless([NoNode], true));
-    if (await isDeleted.catch(unless(round < MAX_ROUNDS ? [NotEmpty] : [], false))) return;
-    const names = await zk.getChildren(path).catch(unless([NoNode], []));
-    for (let at = 0; at < names.length; at += DELETES_AT_ONCE) {
+    // The deletion is tried before the children are listed, because most nodes are leaves, and a
+    // leaf can be deleted without the permission to read it.
+    const tolerated = round < MAX_ROUNDS ? [NotEmpty] : [];
+    const isGone = await zk
+      .delete(path)
+      .then(() => true, fallbackOn([NoNode], true))
+      .catch(fallbackOn(tolerated, false));
+    if (isGone) return;
+
+    const names = await zk.getChildren(path).catch(fallbackOn([NoNode], []));
+    for (let start = 0; start < names.length; start += CONCURRENT_DELETES) {
       const deletions = names
-        .slice(at, at + DELETES_AT_ONCE)
+        .slice(start, start + CONCURRENT_DELETES)
         .map((name) => deleteAll(zk, childPath(path, name)));
-      const failures = (await Promise.allSettled(deletions)).flatMap((it) =>
-        it.status === "rejected" ? it.reason : [],
-      );
-      if (failures.length > 0) {
-        throw (
-          failures.find((it) => it instanceof ZooKeeperError && it.outcomeUnknown) ?? failures[0]
-        );
-      }
+      throwIfAnyFailed(await Promise.allSettled(deletions));
     }
   }
 }
 
-/** For `catch`: returns the value for errors of these classes, and throws the others. */
-export function unless<const T>(
+/**
+ * Of several errors it prefers one with `outcomeUnknown`, so that the caller learns that a deletion
+ * may still take effect.
+ */
+function throwIfAnyFailed(outcomes: readonly PromiseSettledResult<void>[]): void {
+  const errors = outcomes.flatMap((outcome) =>
+    outcome.status === "rejected" ? outcome.reason : [],
+  );
+  if (errors.length === 0) return;
+
+  throw (
+    errors.find((error) => error instanceof ZooKeeperError && error.outcomeUnknown) ?? errors[0]
+  );
+}
+
+/**
+ * Returns a handler for `catch` that turns errors of these classes into the value, and throws all
+ * others again.
+ */
+export function fallbackOn<const T>(
   types: readonly (new (...args: never[]) => Error)[],
   value: T,
 ): (error: unknown) => T {

@@ -1,89 +1,116 @@
-/** The data of nodes as text, JSON and typed values. */
+/**
+ * `zk.get`, `zk.set` and `zk.update`: the data of nodes as text, as JSON, or as JSON that fits a
+ * schema. A schema can be from any library that implements Standard Schema (standardschema.dev).
+ * The functions here get operations that run under the limit of the call (limit.ts), and that limit
+ * itself for waits that are not requests.
+ */
 import type { Acl } from "../../spec/vocabulary.ts";
 import type { ArgumentType } from "./arguments.ts";
 import { BadVersion, InvalidValue, NodeExists, NoNode } from "./errors.ts";
 import type { Limit } from "./limit.ts";
 import { type Data, OPEN_ACL, toBytes } from "./operations.ts";
 import type { Stat } from "./replies.ts";
-import { type BasicOperations, unless } from "./trees.ts";
+import { type BasicOperations, fallbackOn } from "./trees.ts";
 
-interface Issue {
+/** One reason why a value does not fit a schema. */
+export interface SchemaIssue {
+  /** The reason in words. */
   readonly message: string;
+  /** The keys that lead to the wrong part of the value. */
   readonly path?: readonly (PropertyKey | { readonly key: PropertyKey })[] | undefined;
 }
 
-type Validation<T> =
+/** What a schema says about a value: either the parsed value, or the issues. */
+export type SchemaResult<T> =
   | { readonly value: T; readonly issues?: undefined }
-  | { readonly issues: readonly Issue[] };
+  | { readonly issues: readonly SchemaIssue[] };
 
 /**
  * A schema of zod, valibot or arktype, or `Schema.standardSchemaV1(…)` of effect
  * (standardschema.dev).
  */
 export interface StandardSchema<Input = unknown, Output = Input> {
+  /** The part of the Standard Schema interface that the client uses. */
   readonly "~standard": {
-    readonly validate: (value: unknown) => Validation<Output> | Promise<Validation<Output>>;
+    readonly validate: (value: unknown) => SchemaResult<Output> | Promise<SchemaResult<Output>>;
     readonly types?: { readonly input: Input; readonly output: Output } | undefined;
   };
 }
 
 /**
- * Text is UTF-8. With a schema the data is JSON that must fit it. Empty data is `undefined` as
- * JSON.
+ * How the data of a node is read and written. Text is UTF-8. With a schema, the data is JSON that
+ * must fit the schema. Empty data is `undefined` as JSON.
  */
 export type Format = "bytes" | "text" | "json" | StandardSchema;
 
-type TypesOf<F> = F extends StandardSchema
-  ? NonNullable<F["~standard"]["types"]>
-  : { input: unknown; output: unknown };
-
-/** What is read in a format. */
+/** The type of the values that are read in a format. */
 export type ValueOf<F extends Format> = F extends "bytes"
   ? Buffer
   : F extends "text"
     ? string
-    : TypesOf<F>["output"];
+    : F extends StandardSchema
+      ? NonNullable<F["~standard"]["types"]>["output"]
+      : unknown;
 
-/** What is written in a format. */
-export type InputOf<F extends Format> = F extends "bytes" | "text" ? Data : TypesOf<F>["input"];
+/** The type of the values that can be written in a format. */
+export type InputOf<F extends Format> = F extends "bytes" | "text"
+  ? Data
+  : F extends StandardSchema
+    ? NonNullable<F["~standard"]["types"]>["input"]
+    : unknown;
 
+/** Computes a node's new value from its current one, which is undefined if the node is missing. */
 export type Update<F extends Format> = (
   value: ValueOf<F> | undefined,
 ) => InputOf<F> | Promise<InputOf<F>>;
 
+/** The option that chooses a format. */
 export interface FormatOption<F extends Format> {
-  /** Default "text". */
+  /** The format of the data. Default "text". */
   readonly as?: F;
 }
 
+/** The options of `set` and `update`. */
 export interface WriteOptions<F extends Format> extends FormatOption<F> {
   /**
-   * For the node and its ancestors, if they are created. By default everybody has all permissions.
+   * The access control list for the node and its ancestors, if they are created. By default
+   * everybody has all permissions.
    */
   readonly acl?: readonly Acl[];
 }
 
+/** The result of `get`. */
 export interface NodeValue<T> {
+  /** The node's data in the format that was asked for. */
   readonly value: T;
+  /** The node's metadata. */
   readonly stat: Stat;
 }
 
-/** @internal */
-export const FORMAT: ArgumentType = [
-  `"bytes", "text", "json" or a Standard Schema, ` +
+/** The type of the option `as`, for the check at run time. @internal */
+export const FORMAT: ArgumentType = {
+  description:
+    `"bytes", "text", "json" or a Standard Schema, ` +
     "such as zod's or Schema.standardSchemaV1(…) of effect",
-  (it) => it === "bytes" || it === "text" || it === "json" || "~standard" in Object(it),
-];
+  accepts: (value) =>
+    value === "bytes" || value === "text" || value === "json" || "~standard" in Object(value),
+};
 
-/** @throws InvalidValue @internal */
+/**
+ * Converts a node's data to a value. `path` is only for errors.
+ * @throws InvalidValue
+ * @internal
+ */
 export async function decode<F extends Format>(
   path: string,
   data: Buffer | null,
   format?: F,
 ): Promise<ValueOf<F>> {
   if (format === "bytes") return (data ?? Buffer.alloc(0)) as ValueOf<F>;
+
   const text = data?.toString() ?? "";
   if (format === "text" || format === undefined) return text as ValueOf<F>;
+
   let json: unknown;
   try {
     json = text === "" ? undefined : JSON.parse(text);
@@ -91,26 +118,32 @@ export async function decode<F extends Format>(
     throw new InvalidValue(path, (error as Error).message, error);
   }
   if (format === "json") return json as ValueOf<F>;
+
   const result = await format["~standard"].validate(json);
   if (result.issues === undefined) return result.value as ValueOf<F>;
-  throw new InvalidValue(path, result.issues.map(describe).join("; "), result.issues);
+  throw new InvalidValue(path, result.issues.map(describeIssue).join("; "), result.issues);
 }
 
-function describe({ message, path = [] }: Issue): string {
+function describeIssue({ message, path = [] }: SchemaIssue): string {
   const keys = path.map((part) => String(typeof part === "object" ? part.key : part));
   return keys.length === 0 ? message : `${keys.join(".")}: ${message}`;
 }
 
-/** @returns the bytes, and what a reader will get from them */
+/**
+ * Converts a value to a node's data. It also decodes that data again, so that nothing is written
+ * that a reader would refuse.
+ * @returns the data, and the value that a reader will get from it
+ */
 async function encode<F extends Format>(path: string, input: unknown, format?: F) {
   const isPlain = format === undefined || format === "text" || format === "bytes";
   const json = isPlain ? "" : JSON.stringify(input);
   if (json === undefined) throw new InvalidValue(path, `${typeof input} is not JSON`, undefined);
+
   const data = toBytes(isPlain ? (input as Data) : json);
   return { data, value: await decode(path, data, format) };
 }
 
-/** @internal */
+/** Implements `ZooKeeper.get`. @internal */
 export async function getValue<F extends Format>(
   operations: BasicOperations,
   limit: Limit,
@@ -120,14 +153,14 @@ export async function getValue<F extends Format>(
   const { as } = options;
   const { data, stat } = await operations.getData(path);
   const decoded = decode(path, data, as);
-  // Only a schema can take its time.
-  return {
-    value: await (as === undefined || typeof as === "string" ? decoded : limit.race(decoded, path)),
-    stat,
-  };
+
+  // A schema may be asynchronous, so the wait for it must end with the limit.
+  const hasSchema = as !== undefined && typeof as !== "string";
+  const value = await (hasSchema ? limit.race(decoded, path) : decoded);
+  return { value, stat };
 }
 
-/** @internal */
+/** Implements `ZooKeeper.set`. @internal */
 export async function setValue<F extends Format>(
   operations: BasicOperations,
   limit: Limit,
@@ -137,66 +170,83 @@ export async function setValue<F extends Format>(
 ): Promise<void> {
   const { as, version, acl = OPEN_ACL } = options;
   const { data } = await limit.race(encode(path, input, as), path);
-  if (version !== undefined) return void (await operations.setData(path, data, version));
-  while ((await operations.setData(path, data).catch(unless([NoNode], null))) === null) {
-    if (
-      (await operations
-        .create(path, data, { acl, parents: true })
-        .catch(unless([NodeExists], null))) !== null
-    ) {
-      return;
-    }
+
+  if (version !== undefined) {
+    await operations.setData(path, data, version);
+    return;
+  }
+
+  // Other clients may create or delete the node between the two attempts.
+  for (;;) {
+    const stat = await operations.setData(path, data).catch(fallbackOn([NoNode], null));
+    if (stat !== null) return;
+
+    const created = await operations
+      .create(path, data, { acl, parents: true })
+      .catch(fallbackOn([NodeExists], null));
+    if (created !== null) return;
   }
 }
 
-/** @internal */
+/**
+ * Implements `ZooKeeper.update`.
+ * @param retryQueues by path: resolves when all of this client's updates that have met a conflict
+ * there have finished
+ * @internal
+ */
 export async function updateValue<F extends Format>(
   operations: BasicOperations,
   limit: Limit,
   path: string,
   change: Update<F>,
   options: WriteOptions<F>,
-  losers: Map<string, Promise<unknown>>,
+  retryQueues: Map<string, Promise<unknown>>,
 ): Promise<ValueOf<F>> {
   const { as, acl = OPEN_ACL } = options;
   const isJson = as !== undefined && as !== "text" && as !== "bytes";
+
+  /** Reads, changes and writes once. Returns null if another write came in between. */
   const attempt = async () => {
-    const node = await operations.getData(path).catch(unless([NoNode], null));
+    const node = await operations.getData(path).catch(fallbackOn([NoNode], null));
     const isMissing = node === null || (isJson && !node.data?.length);
     const before = isMissing ? undefined : await limit.race(decode(path, node.data, as), path);
-    const encoded = await limit.race(
-      encode(path, await limit.race(change(before), path), as),
-      path,
-    );
-    const written = await (node === null
-      ? operations
-          .create(path, encoded.data, { acl, parents: true })
-          .catch(unless([NodeExists], null))
-      : operations
-          .setData(path, encoded.data, node.stat.version)
-          .catch(unless([BadVersion, NoNode], null)));
-    return written === null ? null : encoded;
+
+    const after = await limit.race(change(before), path);
+    const encoded = await limit.race(encode(path, after, as), path);
+
+    const write =
+      node === null
+        ? operations
+            .create(path, encoded.data, { acl, parents: true })
+            .catch(fallbackOn([NodeExists], null))
+        : operations
+            .setData(path, encoded.data, node.stat.version)
+            .catch(fallbackOn([BadVersion, NoNode], null));
+    return (await write) === null ? null : encoded;
   };
+
   const first = await attempt();
   if (first !== null) return first.value;
-  // The calls of this client that have lost go on one by one. Together, n of them would need n * n
-  // attempts.
-  const earlier = losers.get(path);
-  let leave = (): void => {};
-  const left = new Promise<void>((resolve) => {
-    leave = resolve;
+
+  // After a conflict, the updates of this client go on one at a time. If they all tried again at
+  // once, n of them would need about n * n attempts.
+  const predecessors = retryQueues.get(path);
+  let finish = (): void => {};
+  const finished = new Promise<void>((resolve) => {
+    finish = resolve;
   });
-  const own: Promise<unknown> = Promise.all([earlier, left]).then(
-    () => losers.get(path) === own && losers.delete(path),
-  );
-  losers.set(path, own);
+  const tail: Promise<unknown> = Promise.all([predecessors, finished]).then(() => {
+    if (retryQueues.get(path) === tail) retryQueues.delete(path);
+  });
+  retryQueues.set(path, tail);
+
   try {
-    await limit.race(earlier, path);
+    await limit.race(predecessors, path);
     for (;;) {
-      const done = await attempt();
-      if (done !== null) return done.value;
+      const written = await attempt();
+      if (written !== null) return written.value;
     }
   } finally {
-    leave();
+    finish();
   }
 }

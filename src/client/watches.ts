@@ -1,6 +1,8 @@
 /**
- * The client's watches by absolute path, kept so that they can be set again on a new connection
- * (ZKWatchManager).
+ * Watch events, and the client's registry of its watches (ZKWatchManager in Apache ZooKeeper). A
+ * server only says what has happened to which path. The registry knows which of the application's
+ * functions want that event, and which watches must be set again on a new connection. Its paths are
+ * the server's, with the chroot.
  */
 import { EventType } from "../common/protocol/watch-events.ts";
 import { parentOf } from "./paths.ts";
@@ -14,6 +16,10 @@ export type SessionState =
   | "Expired"
   | "Closed";
 
+/**
+ * What a watch event reports. "None" concerns no node: the session has ended, or a loop of `watch`
+ * may have missed events. The types that end in "WatchRemoved" follow `removeWatches`.
+ */
 export type WatchedEventType =
   | "None"
   | "NodeCreated"
@@ -24,8 +30,11 @@ export type WatchedEventType =
   | "ChildWatchRemoved"
   | "PersistentWatchRemoved";
 
+/** What a watcher is called with. It has no data; read the node to get that. */
 export interface WatchedEvent {
+  /** What has happened. */
   readonly type: WatchedEventType;
+  /** "SyncConnected", except in the last event of a session, where it says how that has ended. */
   readonly state: SessionState;
   /** The path as passed by the application; null for events of type None. */
   readonly path: string | null;
@@ -39,7 +48,10 @@ export interface WatchedEvent {
  */
 export type Watcher = (event: WatchedEvent) => void;
 
-/** The tables of a server's watches. `exist` is a data watch on a node that did not exist. */
+/**
+ * The kinds of watches, as the protocol lists them when they are restored. The first three fire
+ * once. `exist` is a data watch on a node that did not exist.
+ */
 export type WatchKind = "data" | "exist" | "child" | "persistent" | "recursive";
 
 export const WATCH_KINDS: readonly WatchKind[] = [
@@ -50,6 +62,7 @@ export const WATCH_KINDS: readonly WatchKind[] = [
   "recursive",
 ];
 
+/** The watchers of one kind, by path. */
 type Table = Map<string, Set<Watcher>>;
 
 const NAMES: Readonly<Record<number, WatchedEventType>> = {
@@ -62,25 +75,30 @@ const NAMES: Readonly<Record<number, WatchedEventType>> = {
   [EventType.persistentWatchRemoved]: "PersistentWatchRemoved",
 };
 
+/** The name of an event type of the protocol; undefined if there is no such type. */
 export function watchedEventType(type: number): WatchedEventType | undefined {
   return NAMES[type];
 }
 
 /**
- * The one watch on a path from which all loops on that path get their events. Up to 3.8, Apache
- * ZooKeeper keeps one kind of watch per path and connection, and any other replaces it. So while
- * this watch exists, no other is sent for its path, and the others get their events from it too.
- * Before a recursive watch, a persistent one is sent as well: newer servers keep both, and only the
- * latter tells of children that the client may not read.
+ * The one persistent watch on a path from which all subscriptions to that path get their events
+ * (events.ts).
+ *
+ * Up to 3.8, Apache ZooKeeper keeps one kind of watch per path and connection, and a watch of
+ * another kind replaces it. So while a shared watch exists, no other watch is sent for its path,
+ * and ordinary watchers get their events from it too.
  */
 export interface SharedWatch {
   readonly watcher: Watcher;
+  /** Becomes true as soon as any watcher of the path is recursive, and then stays true. */
   recursive: boolean;
 }
 
+/** All watches of one client. */
 export class WatchRegistry {
-  /** These outlive a session. */
+  /** The shared watches by path. Unlike the others, they outlive a session. */
   readonly shared = new Map<string, SharedWatch>();
+
   readonly #tables: Readonly<Record<WatchKind, Table>> = {
     data: new Map(),
     exist: new Map(),
@@ -89,6 +107,7 @@ export class WatchRegistry {
     recursive: new Map(),
   };
 
+  /** Registers a watcher. One that is added twice is still called once. */
   add(kind: WatchKind, path: string, watcher: Watcher): void {
     const table = this.#tables[kind];
     const watchers = table.get(path);
@@ -100,40 +119,47 @@ export class WatchRegistry {
   }
 
   /** The watchers for an event, each once. Removes the one-shot watches that it triggers. */
-  triggered(type: number, path: string): ReadonlySet<Watcher> {
+  trigger(type: number, path: string): ReadonlySet<Watcher> {
     const { data, exist, child, persistent, recursive } = this.#tables;
     const watchers = new Set<Watcher>();
+
+    // The one-shot watches.
     if (type !== EventType.childrenChanged) {
-      useUp(data, path, watchers);
-      useUp(exist, path, watchers);
+      consume(data, path, watchers);
+      consume(exist, path, watchers);
     }
     if (type === EventType.childrenChanged || type === EventType.deleted) {
-      useUp(child, path, watchers);
+      consume(child, path, watchers);
     }
+
+    // The persistent watches on the node itself.
     collect(persistent, path, watchers);
-    const own = this.shared.get(path);
-    if (own !== undefined) watchers.add(own.watcher);
-    // Recursive watches receive events for the children themselves; NodeChildrenChanged is only for
-    // the other kinds.
+    const shared = this.shared.get(path);
+    if (shared !== undefined) watchers.add(shared.watcher);
+
+    // The recursive watches on the node and its ancestors. They get no NodeChildrenChanged, because
+    // they get the events of the children themselves.
     if (type !== EventType.childrenChanged && recursive.size + this.shared.size > 0) {
-      for (let at = path; ; at = parentOf(at)) {
-        const above = this.shared.get(at);
-        if (above?.recursive) watchers.add(above.watcher);
-        collect(recursive, at, watchers);
-        if (at === "/") break;
+      for (let ancestor = path; ; ancestor = parentOf(ancestor)) {
+        const sharedAbove = this.shared.get(ancestor);
+        if (sharedAbove?.recursive) watchers.add(sharedAbove.watcher);
+        collect(recursive, ancestor, watchers);
+        if (ancestor === "/") break;
       }
     }
+
     return watchers;
   }
 
   /**
-   * The node whose children this event has changed, if a server will not say so because its watch
-   * is recursive.
+   * If the event creates or deletes a node whose parent has a recursive shared watch, returns that
+   * parent; otherwise null. A server may send no NodeChildrenChanged for such a parent, although
+   * its other watchers expect one.
    */
-  implied(type: number, path: string): string | null {
-    if (this.shared.size === 0 || (type !== EventType.created && type !== EventType.deleted)) {
-      return null;
-    }
+  parentWithImpliedEvent(type: number, path: string): string | null {
+    const changesChildren = type === EventType.created || type === EventType.deleted;
+    if (this.shared.size === 0 || !changesChildren) return null;
+
     const parent = parentOf(path);
     return this.shared.get(parent)?.recursive ? parent : null;
   }
@@ -152,16 +178,18 @@ export class WatchRegistry {
       const table = this.#tables[kind];
       const watchers = table.get(path);
       if (watchers === undefined) continue;
-      for (const one of watchers) {
-        if (watcher !== undefined && one !== watcher) continue;
-        watchers.delete(one);
-        removed.set(one, kind);
+
+      for (const candidate of watchers) {
+        if (watcher !== undefined && candidate !== watcher) continue;
+        watchers.delete(candidate);
+        removed.set(candidate, kind);
       }
       if (watchers.size === 0) table.delete(path);
     }
     return removed;
   }
 
+  /** Whether the path has a watch of one of these kinds: any, or one of this watcher. */
   has(path: string, kinds: readonly WatchKind[], watcher?: Watcher): boolean {
     return kinds.some((kind) => {
       const watchers = this.#tables[kind].get(path);
@@ -170,23 +198,33 @@ export class WatchRegistry {
   }
 
   /** Whether other watchers still need the server's watch if this watcher is removed. */
-  othersThan(path: string, kinds: readonly WatchKind[], watcher: Watcher | undefined): boolean {
+  isNeededWithout(
+    path: string,
+    kinds: readonly WatchKind[],
+    watcher: Watcher | undefined,
+  ): boolean {
     if (this.shared.has(path)) return true;
     if (watcher === undefined) return false;
+
     return kinds.some((kind) => {
       const watchers = this.#tables[kind].get(path);
       return watchers !== undefined && watchers.size > (watchers.has(watcher) ? 1 : 0);
     });
   }
 
+  /** The paths on which a new connection must set a watch of this kind. */
   paths(kind: WatchKind): readonly string[] {
     const paths = new Set(this.#tables[kind].keys());
+
+    // A recursive shared watch is set as a persistent watch too. Newer servers keep both, and only
+    // the persistent one reports changes of children that the client may not read.
     for (const [path, { recursive }] of this.shared) {
       if (kind === "persistent" || (kind === "recursive" && recursive)) paths.add(path);
     }
     return [...paths];
   }
 
+  /** Number of watched paths, counted once for each kind, without the shared watches. */
   get size(): number {
     return Object.values(this.#tables).reduce((sum, table) => sum + table.size, 0);
   }
@@ -195,18 +233,21 @@ export class WatchRegistry {
   drain(): ReadonlySet<Watcher> {
     const all = new Set<Watcher>();
     for (const table of Object.values(this.#tables)) {
-      for (const path of [...table.keys()]) useUp(table, path, all);
+      for (const path of [...table.keys()]) consume(table, path, all);
     }
     return all;
   }
 }
 
+/** Adds the watchers of a path to a set. */
 function collect(table: Table, path: string, into: Set<Watcher>): void {
   const watchers = table.get(path);
-  if (watchers !== undefined) for (const watcher of watchers) into.add(watcher);
+  if (watchers === undefined) return;
+  for (const watcher of watchers) into.add(watcher);
 }
 
-function useUp(table: Table, path: string, into: Set<Watcher>): void {
+/** Like `collect`, for watches that fire only once. */
+function consume(table: Table, path: string, into: Set<Watcher>): void {
   collect(table, path, into);
   table.delete(path);
 }

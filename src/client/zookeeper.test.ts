@@ -217,8 +217,10 @@ describe("watches", () => {
     void runtime.zk.addWatch("/r", (event) => seen.push(`r ${event.type} ${event.path}`), {
       recursive: true,
     });
-    for (const request of runtime.sent())
+    for (const request of runtime.sent()) {
       runtime.reply(request, { body: (writer) => writer.int(0) });
+    }
+
     for (let i = 0; i < 2; i++) runtime.event(EventType.childrenChanged, "/p");
     runtime.event(EventType.created, "/r/a/b");
     runtime.event(EventType.created, "/rr");
@@ -228,6 +230,7 @@ describe("watches", () => {
       "p NodeChildrenChanged /p",
       "r NodeCreated /r/a/b",
     ]);
+
     runtime.moveOn();
     runtime.serve();
     const [again] = runtime.sent();
@@ -299,8 +302,10 @@ describe("a chroot", () => {
     const created = runtime.zk.create("/n-", null, { sequential: true });
     const root = runtime.zk.getChildren("/", (event) => seen.push(event));
     const multi = runtime.zk.multi([{ type: "create", path: "/m" }]);
+
     const requests = runtime.sent();
     expect(requests.slice(0, 2).map(({ record }) => record.ustring())).toEqual(["/app/n-", "/app"]);
+
     runtime.reply(requests[0], { body: (writer) => writer.ustring("/app/n-0000000000") });
     runtime.reply(requests[1], { body: (writer) => writer.vectorCount(0) });
     runtime.reply(requests[2], {
@@ -318,6 +323,7 @@ describe("a chroot", () => {
     expect(await created).toBe("/n-0000000000");
     expect(await root).toEqual([]);
     expect(await multi).toEqual([{ type: "create", path: "/m", stat: STAT }]);
+
     runtime.moveOn();
     runtime.serve();
     expect(SetWatches.read(runtime.sent()[0]!.record).childWatches).toEqual(["/app"]);
@@ -337,6 +343,7 @@ describe("the observer", () => {
         stateChanged: (state: string) => states.push(state),
       },
     });
+
     const read = runtime.zk.getData("/x");
     const xid = runtime.zk.lastXid;
     const lost = runtime.zk.create("/y").catch(() => {});
@@ -344,6 +351,7 @@ describe("the observer", () => {
     await read.catch(() => {});
     runtime.moveOn();
     await lost;
+
     const connection = { sessionId: SESSION, generation: 1, server: "a:1" };
     expect(replies).toEqual([
       { ...connection, xid, op: OpCode.getData, path: "/x", err: ErrorCode.NONODE, zxid: 0x55 },

@@ -1,7 +1,11 @@
 /**
- * A ZooKeeper session for applications. Every operation returns a promise. Operations are sent,
- * executed and answered in the order of the calls, so there is no need to await one before calling
- * the next.
+ * The client that applications use, with all operations on nodes. Every operation returns a
+ * promise. Operations are sent, executed and answered in the order of the calls, so there is no
+ * need to await one before calling the next.
+ *
+ * A method checks its arguments, puts the chroot before its path, and encodes a request into the
+ * buffer of the connection (`this.core`), which does the rest. The state of the session is in the
+ * base class (session.ts).
  */
 import type { Acl } from "../../spec/vocabulary.ts";
 import { ErrorCode } from "../common/protocol/error-codes.ts";
@@ -34,7 +38,7 @@ import { Request } from "./connection/request.ts";
 import { BadArguments, ConnectionLoss, errorFor, NoWatcher } from "./errors.ts";
 import { type WatchOptions, watchEvents } from "./events.ts";
 import { Limit, type Limits } from "./limit.ts";
-import { limitedOperations, type OperationName, under } from "./limited-operations.ts";
+import { limitedOperations, underLimit } from "./limited-operations.ts";
 import {
   ANY_VERSION,
   CREATE_OPTIONS,
@@ -63,7 +67,7 @@ import type {
   Stat,
 } from "./replies.ts";
 import { withChroot } from "./replies.ts";
-import { Session } from "./session.ts";
+import { ClientSession } from "./session.ts";
 import { Transaction } from "./transaction.ts";
 import { createWithParents, deleteAll } from "./trees.ts";
 import {
@@ -89,24 +93,33 @@ import {
 
 /** An authenticated identity of this connection, as returned by the server. */
 export interface ClientInfo {
+  /** The scheme that has authenticated it, such as "digest" or "ip". */
   readonly authScheme: string;
+  /** The name of the user, or the address. */
   readonly user: string;
 }
 
+/**
+ * Which watches `removeWatches` removes: those of `getChildren`, those of `getData` and `exists`,
+ * or all including the persistent ones.
+ */
+export type WatchType = "children" | "data" | "any";
+
+/** For each type: its number in the protocol, and the client's own tables that it covers. */
 const WATCHES_OF_TYPE = {
   children: { code: WatcherType.children, kinds: ["child"] },
   data: { code: WatcherType.data, kinds: ["data", "exist"] },
   any: { code: WatcherType.any, kinds: WATCH_KINDS },
-} as const satisfies Record<string, { code: number; kinds: readonly WatchKind[] }>;
+} as const satisfies Record<WatchType, { code: number; kinds: readonly WatchKind[] }>;
 
 const WATCH_TYPE = oneOf(...Object.keys(WATCHES_OF_TYPE));
 const WITH_PARENTS = { ...CREATE_OPTIONS, parents: FLAG };
 
-/** Never prefixed with the chroot. */
+/** The node with the ensemble's configuration. The chroot is never put before this path. */
 const CONFIG_PATH = "/zookeeper/config";
 
-/** The last event of a removed watch. */
-const REMOVED: Readonly<Record<WatchKind, WatchedEventType>> = {
+/** The type of the last event that a watcher gets when its watch is removed. */
+const REMOVAL_EVENTS: Readonly<Record<WatchKind, WatchedEventType>> = {
   data: "DataWatchRemoved",
   exist: "DataWatchRemoved",
   child: "ChildWatchRemoved",
@@ -115,16 +128,16 @@ const REMOVED: Readonly<Record<WatchKind, WatchedEventType>> = {
 };
 
 /**
- * Operations reject with a ZooKeeperError (errors.ts). The client reconnects by itself and keeps
- * its session and watches; if the session has expired, it begins a new one. AuthFailed and
- * ClientClosed are final.
+ * A client of a ZooKeeper ensemble, as `connect` returns it. It reconnects by itself and keeps its
+ * session and watches. If the session has expired, it begins a new one. AuthFailed and ClientClosed
+ * are final. Operations reject with a `ZooKeeperError`.
  *
  * Beside the errors that it names, every operation can reject with ConnectionLoss, SessionExpired,
  * ClientClosed, or BadArguments for an invalid path. An argument of another type or an unknown
  * option throws a TypeError at the call.
  */
-export class ZooKeeper extends Session {
-  /** By path: the last `update` that waits for another attempt. */
+export class ZooKeeper extends ClientSession {
+  /** By path: the end of the line of `update` calls that have met a conflict and try again. */
   readonly #updates = new Map<string, Promise<unknown>>();
 
   /**
@@ -168,7 +181,9 @@ export class ZooKeeper extends Session {
   ): Promise<NodeValue<ValueOf<F>>> {
     requireType("path", path, TEXT);
     requireOptions(options, { as: FORMAT });
-    return getValue(...this.#limited(), path, options);
+
+    const { operations, limit } = this.#currentCall();
+    return getValue(operations, limit, path, options);
   }
 
   /**
@@ -182,7 +197,9 @@ export class ZooKeeper extends Session {
   ): Promise<void> {
     requireType("path", path, TEXT);
     requireOptions(options, { as: FORMAT, acl: ACL, version: VERSION });
-    return setValue(...this.#limited(), path, value, options);
+
+    const { operations, limit } = this.#currentCall();
+    return setValue(operations, limit, path, value, options);
   }
 
   /**
@@ -200,7 +217,9 @@ export class ZooKeeper extends Session {
     requireType("path", path, TEXT);
     requireType("change", change, FUNCTION);
     requireOptions(options, { as: FORMAT, acl: ACL });
-    return updateValue(...this.#limited(), path, change, options, this.#updates);
+
+    const { operations, limit } = this.#currentCall();
+    return updateValue(operations, limit, path, change, options, this.#updates);
   }
 
   // ---- reads
@@ -247,7 +266,7 @@ export class ZooKeeper extends Session {
    * @throws NoNode, NoAuth
    */
   getAcl(path: string): Promise<AclResult> {
-    return this.#onPath(new Request(OpCode.getACL, path), path);
+    return this.#sendPath(new Request(OpCode.getACL, path), path);
   }
 
   /**
@@ -255,12 +274,12 @@ export class ZooKeeper extends Session {
    * @throws NoNode, NoAuth
    */
   getAllChildrenNumber(path: string): Promise<number> {
-    return this.#onPath(new Request(OpCode.getAllChildrenNumber, path), path);
+    return this.#sendPath(new Request(OpCode.getAllChildrenNumber, path), path);
   }
 
   /** This session's ephemeral nodes whose path starts with the prefix. */
   getEphemerals(prefix = "/"): Promise<readonly string[]> {
-    return this.#onPath(new Request(OpCode.getEphemerals, prefix), prefix);
+    return this.#sendPath(new Request(OpCode.getEphemerals, prefix), prefix);
   }
 
   /**
@@ -268,11 +287,11 @@ export class ZooKeeper extends Session {
    */
   whoAmI(): Promise<readonly ClientInfo[]> {
     const request = new Request(OpCode.whoAmI, null);
-    return this.#request<readonly ClientInfo[]>(request, () => {});
+    return this.#send<readonly ClientInfo[]>(request, () => {});
   }
 
   /**
-   * The ensemble's present configuration, independent of the chroot. Its `data` contains the
+   * The ensemble's current configuration, independent of the chroot. Its `data` contains the
    * `server.N` lines as in `zoo.cfg`, and `version=`.
    */
   getConfig(watcher?: Watcher): Promise<DataResult> {
@@ -285,23 +304,25 @@ export class ZooKeeper extends Session {
    */
   multiRead(ops: readonly ReadOp[]): Promise<readonly ReadResult[]> {
     requireType("ops", ops, OBJECTS);
-    const wire: MultiOp[] = [];
+
+    const wireOps: MultiOp[] = [];
     for (const { type, path } of ops) {
       requireType("type", type, oneOf("getData", "getChildren"));
       const problem = pathProblem(path);
       if (problem !== null) return Promise.reject(new BadArguments(path, problem));
-      wire.push({ type: OpCode[type], path: withChroot(path, this.chroot), watch: false });
+      wireOps.push({ type: OpCode[type], path: withChroot(path, this.chroot), watch: false });
     }
-    return this.#multi(OpCode.multiRead, ops, wire);
+
+    return this.#multi(OpCode.multiRead, ops, wireOps);
   }
 
   /**
    * After this, reads of this session see every write that was acknowledged to any client before
-   * the call. Apache's servers do not always keep to that; `with({ linearizable: true })` holds
-   * there too.
+   * the call. Servers of Apache ZooKeeper do not always keep this promise; `with({ linearizable:
+   * true })` works with them too.
    */
   sync(path: string): Promise<void> {
-    return this.#onPath(new Request(OpCode.sync, path), path);
+    return this.#sendPath(new Request(OpCode.sync, path), path);
   }
 
   // ---- writes
@@ -314,20 +335,23 @@ export class ZooKeeper extends Session {
    */
   create(path: string, data: Data = null, options: CreateWithParents = {}): Promise<string> {
     requireOptions(options, WITH_PARENTS);
+
     if (options.parents === true) {
-      const { parents: _, ...own } = options;
-      const operations = this.#limited()[0];
-      return createWithParents(operations, [{ path, data, options: own }], {
-        acl: own.acl ?? OPEN_ACL,
-      }).then(([created]) => created as string);
+      const { parents: _, ...nodeOptions } = options;
+      const { operations } = this.#currentCall();
+      const node = { path, data, options: nodeOptions };
+      const creation = createWithParents(operations, [node], { acl: nodeOptions.acl ?? OPEN_ACL });
+      return creation.then(([created]) => created as string);
     }
+
+    // The server always returns a Stat for containers and TTL nodes, so these go through `create2`.
     const flags = createFlags(options);
-    // The server always returns a Stat for containers and TTL nodes.
-    if (typeof flags !== "string" && createOpCode(flags, false) !== OpCode.create) {
-      const { parents: _, ...own } = options;
-      return this.create2(path, data, own).then((created) => created.path);
+    if (typeof flags !== "string" && createOpCode(flags, OpCode.create) !== OpCode.create) {
+      const { parents: _, ...nodeOptions } = options;
+      return this.create2(path, data, nodeOptions).then((created) => created.path);
     }
-    return this.#create(path, data, options, flags, false);
+
+    return this.#create(path, data, options, flags, OpCode.create);
   }
 
   /**
@@ -337,7 +361,7 @@ export class ZooKeeper extends Session {
    */
   create2(path: string, data: Data = null, options: CreateOptions = {}): Promise<CreateResult> {
     requireOptions(options, CREATE_OPTIONS);
-    return this.#create(path, data, options, createFlags(options), true);
+    return this.#create(path, data, options, createFlags(options), OpCode.create2);
   }
 
   /**
@@ -346,7 +370,7 @@ export class ZooKeeper extends Session {
    */
   delete(path: string, version = ANY_VERSION): Promise<void> {
     requireType("version", version, VERSION);
-    return this.#versioned(new Request(OpCode.delete, path), path, version);
+    return this.#sendPathAndInt(new Request(OpCode.delete, path), path, version);
   }
 
   /**
@@ -359,7 +383,7 @@ export class ZooKeeper extends Session {
     if (path === "/" && this.chroot === "") {
       return Promise.reject(new BadArguments(path, "The root cannot be deleted"));
     }
-    return deleteAll(this.#limited()[0], path);
+    return deleteAll(this.#currentCall().operations, path);
   }
 
   /**
@@ -372,6 +396,8 @@ export class ZooKeeper extends Session {
     if (problem !== null) return Promise.reject(new BadArguments(path, problem));
     requireType("version", version, VERSION);
     const bytes = toBytes(data);
+
+    // This repeats `#send`, to spare the most frequent write a closure.
     const request = new Request(OpCode.setData, path);
     const promise = request.promise<Stat>();
     const writer = this.core.open(request);
@@ -395,15 +421,17 @@ export class ZooKeeper extends Session {
     requireType("version", version, VERSION);
     const problem = pathProblem(path);
     if (problem !== null) return Promise.reject(new BadArguments(path, problem));
+
     const serverPath = withChroot(path, this.chroot);
-    return this.#request<Stat>(new Request(OpCode.setACL, path), (writer) =>
+    return this.#send<Stat>(new Request(OpCode.setACL, path), (writer) =>
       SetACLRequest.write(writer, { path: serverPath, acl, version }),
     );
   }
 
   /**
-   * Rejects with BadVersion or NoNode. This takes a txn, because the check is ordered among the
-   * writes.
+   * Checks that a node exists and has this version. This costs a txn, because the check is ordered
+   * among the writes.
+   * @throws NoNode, BadVersion
    */
   check(path: string, version: number): Promise<void> {
     requireType("version", version, VERSION);
@@ -417,15 +445,17 @@ export class ZooKeeper extends Session {
    */
   multi(ops: readonly TransactionOp[]): Promise<readonly MultiResult[]> {
     requireType("ops", ops, OBJECTS);
-    const wire: MultiOp[] = [];
+
+    const wireOps: MultiOp[] = [];
     for (const op of ops) {
       const converted = toMultiOp(op, this.chroot);
       if (typeof converted === "string") {
         return Promise.reject(new BadArguments(op.path, converted));
       }
-      wire.push(converted);
+      wireOps.push(converted);
     }
-    return this.#multi(OpCode.multi, ops, wire);
+
+    return this.#multi(OpCode.multi, ops, wireOps);
   }
 
   /**
@@ -437,9 +467,10 @@ export class ZooKeeper extends Session {
   reconfig(options: ReconfigOptions): Promise<DataResult> {
     requireOptions(options, { joining: TEXTS, leaving: TEXTS, members: TEXTS, fromVersion: WHOLE });
     const { joining, leaving, members, fromVersion = -1 } = options;
+
     const list = (servers: readonly string[] | undefined): string | null =>
       servers?.join(",") ?? null;
-    return this.#request(new Request(OpCode.reconfig, null), (writer) =>
+    return this.#send(new Request(OpCode.reconfig, null), (writer) =>
       ReconfigRequest.write(writer, {
         joiningServers: list(joining),
         leavingServers: list(leaving),
@@ -463,7 +494,9 @@ export class ZooKeeper extends Session {
    * application that reads the nodes after each event therefore misses nothing.
    *
    * ```ts
-   * for await (const _ of zk.watch("/config")) apply(await zk.with({ retry: true }).getData("/config"));
+   * for await (const _ of zk.watch("/config")) {
+   *   apply(await zk.with({ retry: true }).getData("/config"));
+   * }
    * ```
    */
   watch(path: string, options: WatchOptions = {}): Loop<WatchedEvent> {
@@ -484,17 +517,21 @@ export class ZooKeeper extends Session {
     requireType("watcher", watcher, FUNCTION);
     requireOptions(options, { recursive: FLAG });
     const { recursive = false } = options;
+
+    // If loops of `watch` use this path, the server has one shared watch for all watchers of the
+    // path. A recursive shared watch must stay recursive, whatever this watcher asks for.
     const shared = this.core.stream.watches.shared.get(withChroot(path, this.chroot));
     if (shared !== undefined) shared.recursive ||= recursive;
-    const mode =
-      (shared?.recursive ?? recursive) ? AddWatchMode.persistentRecursive : AddWatchMode.persistent;
+    const isRecursiveOnServer = shared?.recursive ?? recursive;
+    const mode = isRecursiveOnServer ? AddWatchMode.persistentRecursive : AddWatchMode.persistent;
+
     const request = new Request(
       OpCode.addWatch,
       path,
       watcher,
       recursive ? "recursive" : "persistent",
     );
-    return this.#versioned(request, path, mode);
+    return this.#sendPathAndInt(request, path, mode);
   }
 
   /**
@@ -504,7 +541,7 @@ export class ZooKeeper extends Session {
    */
   removeWatches(
     path: string,
-    type: keyof typeof WATCHES_OF_TYPE = "any",
+    type: WatchType = "any",
     watcher?: Watcher,
     options: { readonly local?: boolean } = {},
   ): Promise<void> {
@@ -512,61 +549,85 @@ export class ZooKeeper extends Session {
     requireType("type", type, WATCH_TYPE);
     if (watcher !== undefined) requireType("watcher", watcher, FUNCTION);
     requireOptions(options, { local: FLAG });
+
     const { local = false } = options;
     const { code, kinds } = WATCHES_OF_TYPE[type];
     const { stream } = this.core;
     const { watches } = stream;
     const serverPath = withChroot(path, this.chroot);
-    const coming = stream
-      .watching(path)
+
+    // Requests that are under way will register their watchers when their replies arrive.
+    const pending = stream
+      .pendingWatches(path)
       .filter(({ watchKind }) => kinds.some((kind) => kind === watchKind));
-    const own = coming.filter((request) => watcher === undefined || request.watcher === watcher);
-    if (own.length === 0 && !watches.has(serverPath, kinds, watcher)) {
+    const pendingToRemove = pending.filter(
+      (request) => watcher === undefined || request.watcher === watcher,
+    );
+    if (pendingToRemove.length === 0 && !watches.has(serverPath, kinds, watcher)) {
       return Promise.reject(errorFor(ErrorCode.NOWATCHER, path));
     }
-    const forget = (): void => {
-      for (const request of own) request.watcher = null;
+
+    const removeLocally = (): void => {
+      for (const request of pendingToRemove) request.watcher = null;
       for (const [removed, kind] of watches.remove(serverPath, kinds, watcher)) {
-        this.completions.call(() => removed({ type: REMOVED[kind], state: "SyncConnected", path }));
+        this.completions.call(() =>
+          removed({ type: REMOVAL_EVENTS[kind], state: "SyncConnected", path }),
+        );
       }
     };
+
     // The server keeps one watch per path for this client, and another watcher may still need it.
-    const isNeeded = own.length < coming.length || watches.othersThan(serverPath, kinds, watcher);
-    const request = new Request(OpCode.removeWatches, path);
-    if (isNeeded || local) {
-      forget();
-    } else {
-      request.succeeded = forget;
+    const isStillNeeded =
+      pendingToRemove.length < pending.length ||
+      watches.isNeededWithout(serverPath, kinds, watcher);
+    if (isStillNeeded) {
+      removeLocally();
+      return Promise.resolve();
     }
-    if (isNeeded || (local && !this.core.serves)) return Promise.resolve();
-    return this.#versioned<void>(request, path, code).catch((error: unknown) => {
-      if (!local || !(error instanceof ConnectionLoss || error instanceof NoWatcher)) throw error;
+
+    const request = new Request(OpCode.removeWatches, path);
+    if (local) {
+      removeLocally();
+      // The server's watch has ended with the connection, and the next one will not restore it.
+      if (!this.core.isServing) return Promise.resolve();
+    } else {
+      request.onSuccess = removeLocally;
+    }
+
+    return this.#sendPathAndInt<void>(request, path, code).catch((error: unknown) => {
+      const isGoneAnyway = error instanceof ConnectionLoss || error instanceof NoWatcher;
+      if (!(local && isGoneAnyway)) throw error;
     });
   }
 
-  // ---- frames
+  // ---- encoding of requests
 
-  /** For an operation that takes several requests: they share the limit of the call. */
-  #limited(): [Operations, Limit] {
+  /**
+   * For an operation that takes several requests: the limit of the current call, and the operations
+   * that run under it.
+   */
+  #currentCall(): { operations: Operations; limit: Limit } {
     const limit = this.core.limit ?? new Limit(this, {});
-    return [under(this, limit), limit];
+    return { operations: underLimit(this, limit), limit };
   }
 
   #multi<T>(
     op: number,
     ops: readonly { readonly path: string }[],
-    wire: readonly MultiOp[],
+    wireOps: readonly MultiOp[],
   ): Promise<T> {
     const request = new Request(op, null);
     request.paths = ops.map(({ path }) => path);
-    request.onlyChecks = wire.every(({ type }) => type === OpCode.check);
-    return this.#request(request, (writer) => writeMultiRequest(writer, wire));
+    request.hasOnlyChecks = wireOps.every(({ type }) => type === OpCode.check);
+    return this.#send(request, (writer) => writeMultiRequest(writer, wireOps));
   }
 
+  /** Sends a read that can set a watch. It does not use `#send`, to spare reads a closure. */
   #read<T>(op: number, path: string, watcher: Watcher | undefined, kind: WatchKind): Promise<T> {
     const problem = pathProblem(path);
     if (problem !== null) return Promise.reject(new BadArguments(path, problem));
     if (watcher !== undefined) requireType("watcher", watcher, FUNCTION);
+
     const request =
       watcher === undefined ? new Request(op, path) : new Request(op, path, watcher, kind);
     const promise = request.promise<T>();
@@ -574,40 +635,47 @@ export class ZooKeeper extends Session {
     if (writer !== null) {
       const serverPath = path === CONFIG_PATH ? path : withChroot(path, this.chroot);
       writer.ustring(serverPath);
+      // The server is not asked for a watch if the path has a shared one, which it would replace.
       writer.bool(watcher !== undefined && !this.core.stream.watches.shared.has(serverPath));
       this.core.seal(request);
     }
     return promise;
   }
 
-  #onPath<T>(request: Request, path: string): Promise<T> {
+  /** Sends a request whose record is only a path. */
+  #sendPath<T>(request: Request, path: string): Promise<T> {
     const problem = pathProblem(path);
     if (problem !== null) return Promise.reject(new BadArguments(path, problem));
-    return this.#request(request, (writer) => writer.ustring(withChroot(path, this.chroot)));
+    return this.#send(request, (writer) => writer.ustring(withChroot(path, this.chroot)));
   }
 
-  /** For records that consist of a path and an int. */
-  #versioned<T>(request: Request, path: string, version: number): Promise<T> {
+  /** Sends a request whose record is a path and an int: a version, or the mode of a watch. */
+  #sendPathAndInt<T>(request: Request, path: string, value: number): Promise<T> {
     const problem = pathProblem(path);
     if (problem !== null) return Promise.reject(new BadArguments(path, problem));
-    return this.#request(request, (writer) => {
+    return this.#send(request, (writer) => {
       writer.ustring(withChroot(path, this.chroot));
-      writer.int(version);
+      writer.int(value);
     });
   }
 
+  /**
+   * @param flags the result of `createFlags`: the flags, or why the options are invalid
+   * @param plainOp the opcode to use unless the node is a container or has a TTL
+   */
   #create<T>(
     path: string,
     data: Data,
     { acl = OPEN_ACL, ttlMs = 0 }: CreateOptions,
     flags: CreateFlags | string,
-    withStat: boolean,
+    plainOp: number,
   ): Promise<T> {
     if (typeof flags === "string") return Promise.reject(new BadArguments(path, flags));
     const problem = pathProblem(path, isSequential(flags));
     if (problem !== null) return Promise.reject(new BadArguments(path, problem));
+
     const record = { path: withChroot(path, this.chroot), data: toBytes(data), acl, flags };
-    return this.#request(new Request(createOpCode(flags, withStat), path), (writer) => {
+    return this.#send(new Request(createOpCode(flags, plainOp), path), (writer) => {
       if (isTtl(flags)) {
         CreateTTLRequest.write(writer, { ...record, ttl: ttlMs });
       } else {
@@ -616,7 +684,8 @@ export class ZooKeeper extends Session {
     });
   }
 
-  #request<T>(request: Request, write: (writer: JuteWriter) => void): Promise<T> {
+  /** Queues a request whose record `write` encodes, and returns the promise of its result. */
+  #send<T>(request: Request, write: (writer: JuteWriter) => void): Promise<T> {
     const promise = request.promise<T>();
     const writer = this.core.open(request);
     if (writer !== null) {
@@ -627,5 +696,33 @@ export class ZooKeeper extends Session {
   }
 }
 
-/** Every operation of a client. */
-export type Operations = Pick<ZooKeeper, OperationName>;
+/** The operations of a client on nodes and watches, as `ZooKeeper.with` returns them. */
+export type Operations = Pick<
+  ZooKeeper,
+  | "get"
+  | "set"
+  | "update"
+  | "exists"
+  | "getData"
+  | "getChildren"
+  | "getChildren2"
+  | "getAcl"
+  | "getAllChildrenNumber"
+  | "getEphemerals"
+  | "getConfig"
+  | "whoAmI"
+  | "multiRead"
+  | "sync"
+  | "create"
+  | "create2"
+  | "delete"
+  | "deleteAll"
+  | "setData"
+  | "setAcl"
+  | "check"
+  | "multi"
+  | "transaction"
+  | "reconfig"
+  | "addWatch"
+  | "removeWatches"
+>;

@@ -16,7 +16,7 @@ import { type ClientOptions, connect } from "../client/connect.ts";
 import { SessionExpired } from "../client/errors.ts";
 import type { ClientInputs, ClientRuntime } from "../client/io.ts";
 import { registerRuntime } from "../client/runtime-registry.ts";
-import { unless } from "../client/trees.ts";
+import { fallbackOn } from "../client/trees.ts";
 import type { ZooKeeper } from "../client/zookeeper.ts";
 import { sessionPassword } from "../common/protocol/session-password.ts";
 import { CLIENT_PORT, memberConfig } from "./ensemble-config.ts";
@@ -220,7 +220,7 @@ export class TestEnsemble implements AsyncDisposable {
     // A session can be closed by any client with its password, which is derived from its id.
     const heir = this.connect({ session: { id, password: sessionPassword(id) } });
     // It may have ended already.
-    await heir.connected().catch(unless([SessionExpired], null));
+    await heir.connected().catch(fallbackOn([SessionExpired], null));
     await heir.close();
     if (typeof session === "bigint") return;
     // The client is notified when it reconnects, unless it is isolated.
@@ -229,7 +229,7 @@ export class TestEnsemble implements AsyncDisposable {
       RECONNECTED_WITHIN_MS,
     );
     if (session.sessionId !== id) {
-      await this.#clock.until(() => session.core.serves, RECONNECTED_WITHIN_MS);
+      await this.#clock.until(() => session.core.isServing, RECONNECTED_WITHIN_MS);
     }
   }
 

@@ -15,7 +15,7 @@ import {
 import { InteractiveProgram } from "../../linearizability/cluster/interactive-program.ts";
 import { connect, type ZooKeeper } from "../../src/client/index.ts";
 import * as recipes from "../../src/client/recipes/index.ts";
-import { inOrder } from "../../src/client/recipes/nodes.ts";
+import { sortBySequence } from "../../src/client/recipes/nodes.ts";
 import { openProxy } from "./proxy.ts";
 
 const ROUNDS = 15;
@@ -143,7 +143,7 @@ for (const { name, command, casts } of LIBRARIES) {
       };
       await Promise.all([member(fast, first), member(slow, second), produce()]);
       await rivals.hears(/finished.*finished/s);
-      judge(inOrder(await fast.getChildren(`${path}-log`)));
+      judge(sortBySequence(await fast.getChildren(`${path}-log`)));
     });
   });
 }

@@ -197,7 +197,7 @@ for (const { kind, installed, what } of KINDS) {
       const first = connect(ensemble.addresses, {
         renewSession: false,
         sessionTimeoutMs: 6000,
-        backoff: { firstMs: 1000, longestMs: 1000 },
+        backoff: { firstMs: 1000, maxMs: 1000 },
       });
       await first.create("/moved", null, { ephemeral: true });
       const second = connect(ensemble.addresses, {

@@ -18,7 +18,7 @@ import {
   openBarrier,
   passBarrier,
 } from "../../../src/client/recipes/index.ts";
-import { unless } from "../../../src/client/trees.ts";
+import { fallbackOn } from "../../../src/client/trees.ts";
 import { ACL, type CallOptions, HOME, type RecipeModel, type Stage, UNREADABLE } from "./stage.ts";
 
 const PATH = `${HOME}/a/b`;
@@ -97,7 +97,7 @@ class Ledger {
 async function intrude(zk: Operations, choice: number): Promise<void> {
   await zk
     .create(`${PATH}/foreign0000000000`, null, { parents: true, acl: ACL })
-    .catch(unless([NodeExists], null));
+    .catch(fallbackOn([NodeExists], null));
   await zk.create(`${PATH}/foreign${choice}`, null, { acl: UNREADABLE });
 }
 
@@ -127,7 +127,7 @@ export function queueModel(stage: Stage): RecipeModel {
       const { zk } = stage.actors[0]!;
       for (;;) {
         const item = await dequeue(zk, PATH, { timeoutMs: 3000 }).catch(
-          unless([OperationTimeout], null),
+          fallbackOn([OperationTimeout], null),
         );
         if (item === null) return ledger.compare(taken, mayLack);
         taken.push(Number(item));

@@ -13,7 +13,7 @@ import {
   registerService,
   TreeCache,
 } from "../../../src/client/recipes/index.ts";
-import { unless } from "../../../src/client/trees.ts";
+import { fallbackOn } from "../../../src/client/trees.ts";
 import { ACL, type CallOptions, HOME, type RecipeModel, type Stage, UNREADABLE } from "./stage.ts";
 
 const ROOT = `${HOME}/services/web`;
@@ -26,7 +26,7 @@ type Comparison = (
 /** The data of the nodes that can be read, by path. */
 async function treeOf(zk: Operations, path = ROOT): Promise<[string, string][]> {
   const node = await Promise.all([zk.getData(path), zk.getChildren(path)]).catch(
-    unless([NoNode, NoAuth], null),
+    fallbackOn([NoNode, NoAuth], null),
   );
   if (node === null) return [];
   const below = await Promise.all(node[1].map((name) => treeOf(zk, childPath(path, name))));
@@ -129,7 +129,7 @@ export function groupModel(stage: Stage): RecipeModel {
       if (choice % 3 === 0 && victim !== undefined) return zk.delete(victim.path);
       await zk
         .create(`${ROOT}/foreign`, "not JSON", { parents: true, acl: ACL })
-        .catch(unless([NodeExists], null));
+        .catch(fallbackOn([NodeExists], null));
       return zk.create(`${ROOT}/foreign-hidden`, null, { acl: UNREADABLE });
     },
     async finish() {
@@ -171,7 +171,7 @@ export function cacheModel(stage: Stage): RecipeModel {
           const children = zk
             .with({ retry: true })
             .getChildren(path)
-            .catch(unless([NoNode], null));
+            .catch(fallbackOn([NoNode], null));
           names = (await children)?.filter((name) => name !== "foreign").sort() ?? null;
         };
         const loop = stage.follow(zk, (signal) => zk.watch(path, { signal }), look);

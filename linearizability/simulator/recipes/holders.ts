@@ -24,7 +24,7 @@ import {
   withLock,
 } from "../../../src/client/recipes/index.ts";
 import { type GuardedClient, guardedClient } from "../../../src/client/recipes/lease.ts";
-import { unless } from "../../../src/client/trees.ts";
+import { fallbackOn } from "../../../src/client/trees.ts";
 import { ACL, type CallOptions, HOME, type RecipeModel, type Stage, UNREADABLE } from "./stage.ts";
 
 const A = `${HOME}/a/lock`;
@@ -102,7 +102,7 @@ class Holders {
       }
       this.#writes.push({ path, fence, zxid: mzxid });
     };
-    const write = () => zk.setData(HOME, null).then(written, unless([ZooKeeperError], null));
+    const write = () => zk.setData(HOME, null).then(written, fallbackOn([ZooKeeperError], null));
     void write();
     stage.later(write);
   }
@@ -182,7 +182,7 @@ async function intrudeOn(
   const options = { parents: true, acl: ACL };
   await zk
     .create(`${path}/foreign${choice % 2 === 0 ? "" : "0000000000"}`, null, options)
-    .catch(unless([NodeExists], null));
+    .catch(fallbackOn([NodeExists], null));
   if (choice % 3 === 0 || hidden === "") return [];
   const prefix = `foreign${choice}-${hidden}`;
   const remove = async (zk: Operations) => {
@@ -240,7 +240,7 @@ export function lockModel(stage: Stage): RecipeModel {
             await stage.sleep(choice).then(holders.add(zk, path, lease));
           };
           withLock(zk, path, work, options)
-            .catch(unless([LeaseLost], null))
+            .catch(fallbackOn([LeaseLost], null))
             .catch(reject);
         });
       holders.acquire(zk, timeoutMs, begun, () => []);

@@ -16,8 +16,8 @@ import {
   ZooKeeperError,
 } from "../../../src/client/index.ts";
 import { childPath } from "../../../src/client/paths.ts";
-import { callLimit, persistently } from "../../../src/client/recipes/waiting.ts";
-import { unless } from "../../../src/client/trees.ts";
+import { callLimit, retrying } from "../../../src/client/recipes/waiting.ts";
+import { fallbackOn } from "../../../src/client/trees.ts";
 import { Random } from "../../../src/testing/random.ts";
 import type { ClientRoutes } from "../../cluster/testbed.ts";
 import type { SimulatedCluster } from "../simulated-cluster.ts";
@@ -143,7 +143,7 @@ export class Stage {
    */
   witness<T>(work: (zk: Operations) => Promise<T>): Promise<T> {
     const { zk } = this.#witness;
-    return persistently(zk, HOME, callLimit(zk, { linearizable: true }), work);
+    return retrying(zk, HOME, callLimit(zk, { linearizable: true }), work);
   }
 
   /** Sends its writes once, if at all. */
@@ -299,7 +299,7 @@ export class Stage {
   async #leftovers(zk: Operations, path: string): Promise<string[]> {
     if (path.includes("foreign")) return [];
     const node = await Promise.all([zk.getAcl(path), zk.getChildren(path)]).catch(
-      unless([NoNode], null),
+      fallbackOn([NoNode], null),
     );
     if (node === null) return [];
     const [{ acl, stat }, names] = node;

@@ -131,7 +131,7 @@ export class ScriptedClient {
       timeoutMs: SESSION_TIMEOUT_MS,
       readOnly: true,
       maxFrameBytes: 1_000_000,
-      backoff: { firstMs: 25, longestMs: 200 },
+      backoff: { firstMs: 25, maxMs: 200 },
       session: undefined,
       environment: runtime.environment,
       perform: (effect) => this.wire.perform(effect),

@@ -17,9 +17,11 @@ test("a program on node-zookeeper-client", async (t) => {
   const said: string[] = [];
   client.on("state", (state) => said.push(String(state)));
   client.on("connected", () => said.push("connected"));
+
   client.connect();
   await once(client, "connected");
   expect(said).toEqual(["connected", "SYNC_CONNECTED[3]"]);
+
   type Method =
     | "create"
     | "getData"
@@ -36,12 +38,14 @@ test("a program on node-zookeeper-client", async (t) => {
         resolve(error ? [String(error)] : results);
       (client[method] as (...given: unknown[]) => void)(...args, callback);
     });
+
   expect(await call("create", "/x", Buffer.from("hi"))).toEqual(["/x"]);
   expect(await call("create", "/x")).toEqual(["Exception: NODE_EXISTS[-110]"]);
   expect(await call("create", "/x/s-", zookeeper.CreateMode.EPHEMERAL_SEQUENTIAL)).toEqual([
     "/x/s-0000000000",
   ]);
   expect(await call("mkdirp", "/x/a/b", Buffer.from("m"))).toEqual(["/x/a/b"]);
+
   const events: string[] = [];
   const [data, stat] = (await call("getData", "/x", (event: unknown) =>
     events.push(String(event)),
@@ -52,10 +56,12 @@ test("a program on node-zookeeper-client", async (t) => {
   expect(await call("setData", "/x", Buffer.from("yo"), 7)).toEqual([
     "Exception: BAD_VERSION[-103]",
   ]);
+
   expect(await call("exists", "/nope")).toEqual([null]);
   expect((await call("getChildren", "/x/a"))[0]).toEqual(["b"]);
   expect(await call("remove", "/x/a")).toEqual(["Exception: NOT_EMPTY[-111]"]);
   expect((await call("getACL", "/x"))[0]).toEqual(zookeeper.ACL.OPEN_ACL_UNSAFE);
+
   const failed = await new Promise((resolve) => {
     client
       .transaction()
@@ -70,9 +76,11 @@ test("a program on node-zookeeper-client", async (t) => {
       { type: -1, err: -101 },
     ],
   ]);
+
   expect(await call("removeRecursive", "/x")).toEqual([]);
   expect(() => client.getData("x", () => {})).toThrow("Node path must start with / character.");
   expect(client.connectionManager.state).toBe(2);
+
   client.close();
   await once(client, "disconnected");
 });
@@ -88,24 +96,30 @@ test("a program on zookeeper", async (t) => {
   client.init();
   await client.on_connected();
   expect(await client.create("/a", "1", 0)).toBe("/a");
+
   const changed = once(client, "changed");
   const [stat, data] = await client.get("/a", true);
   expect([String(data), (stat as { version: number }).version]).toEqual(["1", 0]);
   await client.set("/a", "2", 0);
   expect((await changed)[1]).toBe("/a");
+
   const watched = new Promise(
     (resolve) => void client.w_get_children("/a", (...event) => resolve(event)),
   );
   await client.create("/a/b", "", ZooKeeper.constants.ZOO_EPHEMERAL);
   expect(await watched).toEqual([ZooKeeper.constants.ZOO_CHILD_EVENT, 3, "/a"]);
+
   await expect(client.get("/missing")).rejects.toThrow("-101 no node");
   expect(await client.pathExists("/missing")).toBe(false);
+
   await new Promise((resolve) => client.mkdirp("/p/q/r", resolve));
   client.a_get_children("/p/q", false, ((rc: number, error: string, children: string[]) => {
     expect([rc, error, children]).toEqual([0, "ok", ["r"]]);
   }) as never);
+
   client.setEncoding("utf8");
   expect((await client.get("/a"))[1]).toBe("2");
+
   const closed = once(client, "close");
   client.close();
   await closed;

@@ -1,16 +1,23 @@
 /**
- * The API of the npm package node-zookeeper-client 1.1, implemented with this client: the same
- * calls, arguments, events and error codes, in the same order.
- * test/differential/node-zookeeper-client.test.ts compares the two under faults.
+ * A drop-in replacement for the npm package node-zookeeper-client 1.1 ("the old client"),
+ * implemented with this client. It has the same calls, arguments, events, error codes and messages,
+ * in the same order. test/differential/node-zookeeper-client.test.ts compares the two under faults.
+ *
+ * Each method checks its arguments as the old client does, calls the promise API, and passes the
+ * converted result to the callback. The old client's constants and value classes are in
+ * legacy-values.ts.
  */
 import { EventEmitter } from "node:events";
 import type { SessionId } from "../../../spec/vocabulary.ts";
-import { soon } from "../connection/completions.ts";
+import { defer } from "../connection/completions.ts";
 import {
+  ANY_VERSION,
   ConnectionLoss,
   connect,
   type MultiResult,
+  OpCode,
   type SessionState,
+  type TransactionOp,
   type WatchedEvent,
   type Watcher,
   type ZooKeeper,
@@ -33,36 +40,54 @@ import {
   toException,
 } from "./legacy-values.ts";
 
+export type { ExceptionError } from "./legacy-values.ts";
 export type { LegacyStat as Stat, LegacyTransaction as Transaction };
 export { ACL, CreateMode, Event, Exception, Id, Permission, State };
 
 /** For `import zookeeper from …`, which modules use because the old package is CommonJS. */
 export default { createClient, ACL, CreateMode, Event, Exception, Id, Permission, State };
 
+/** The options of `createClient`. */
 export interface Option {
-  /** In ms. Default 30000. */
+  /** The session timeout in ms. Default 30000. */
   sessionTimeout: number;
   /** Upper bound of the delay between connection attempts in ms. Default 1000. */
   spinDelay: number;
   /** Number of retries of an operation whose answer was lost. Default 0. */
   retries: number;
-  /** With the password: continues that session. */
+  /** Together with `sessionPassword`: a session to continue instead of opening a new one. */
   sessionId?: Buffer;
+  /** The password of that session. */
   sessionPassword?: Buffer;
 }
 
-/** After an error there are no results. As in the old package's types, that is not declared. */
-type Callback<Results extends unknown[] = []> = (
+/**
+ * Gets the outcome of an operation. After an error there are no results; as in the old client's
+ * types, that is not declared.
+ */
+export type Callback<Results extends unknown[] = []> = (
   error: Error | Exception | null,
   ...results: Results
 ) => void;
-type AnyCallback = (error: Error | null, ...results: never[]) => void;
-type OldWatcher = (event: Event) => void;
-/** Data, ACL or mode, recognised by its type. */
-type Part = Buffer | readonly ACL[] | number | null | undefined;
 
+/** Gets the one event of a watch. */
+export type LegacyWatcher = (event: Event) => void;
+
+/**
+ * An optional argument of `create`: the data, the ACL or the `CreateMode`. Each is recognised by
+ * its type.
+ */
+export type CreateArgument = Buffer | readonly ACL[] | number | null | undefined;
+
+type AnyCallback = (error: Error | null, ...results: never[]) => void;
+
+/** The old client refuses more data than this. */
 const MAX_BYTES = 1024 * 1024;
 
+/** The delay before the first retry of an operation. It doubles with each further retry. */
+const FIRST_RETRY_MS = 1000;
+
+/** The states through which the old client goes for each state of this client. */
 const STATES: Readonly<Record<SessionState, readonly State[]>> = {
   Disconnected: [State.DISCONNECTED],
   SyncConnected: [State.SYNC_CONNECTED],
@@ -73,6 +98,7 @@ const STATES: Readonly<Record<SessionState, readonly State[]>> = {
   Closed: [State.DISCONNECTED],
 };
 
+/** The event that a client emits when it enters each state. */
 const STATE_EVENTS = new Map<State, string>([
   [State.DISCONNECTED, "disconnected"],
   [State.SYNC_CONNECTED, "connected"],
@@ -81,6 +107,7 @@ const STATE_EVENTS = new Map<State, string>([
   [State.AUTH_FAILED, "authenticationFailed"],
 ]);
 
+/** The numbers by which the old client's ConnectionManager knows these states. */
 const CONNECTION_STATES = new Map<State, number>([
   [State.DISCONNECTED, 0],
   [State.SYNC_CONNECTED, 2],
@@ -89,6 +116,7 @@ const CONNECTION_STATES = new Map<State, number>([
   [State.AUTH_FAILED, -4],
 ]);
 
+/** The old client's type and name of each watch event that it has. */
 const EVENTS: Partial<Record<WatchedEvent["type"], readonly [type: number, name: string]>> = {
   NodeCreated: [Event.NODE_CREATED, "NODE_CREATED"],
   NodeDeleted: [Event.NODE_DELETED, "NODE_DELETED"],
@@ -96,21 +124,30 @@ const EVENTS: Partial<Record<WatchedEvent["type"], readonly [type: number, name:
   NodeChildrenChanged: [Event.NODE_CHILDREN_CHANGED, "NODE_CHILDREN_CHANGED"],
 };
 
+/** Creates a client. It connects when `connect` or the first operation is called. */
 export function createClient(connectionString: string, options: Partial<Option> = {}): Client {
   return new Client(connectionString, options);
 }
 
+/**
+ * A client with one session. It emits "state" with each new `State`, and also one of "connected",
+ * "connectedReadOnly", "disconnected", "expired" and "authenticationFailed".
+ */
 export class Client extends EventEmitter {
+  /** The options, with the defaults filled in. */
   readonly options: Option;
+
   readonly #connectionString: string;
+
   /**
-   * By the program's function. One that is set twice for the data or for the children of a node is
-   * called once.
+   * The wrapper of each of the program's watchers. Wrappers are reused, so that a watcher that is
+   * set twice for the data or for the children of a node is called once.
    */
   readonly #watchers = {
-    data: new WeakMap<OldWatcher, Watcher>(),
-    children: new WeakMap<OldWatcher, Watcher>(),
+    data: new WeakMap<LegacyWatcher, Watcher>(),
+    children: new WeakMap<LegacyWatcher, Watcher>(),
   };
+
   #zk: ZooKeeper | null = null;
   #state: State = State.DISCONNECTED;
 
@@ -119,9 +156,11 @@ export class Client extends EventEmitter {
     if (typeof connectionString !== "string" || connectionString === "") {
       throw new Error("connectionString must be an non-empty string.");
     }
+
     const { sessionTimeout = 30_000, spinDelay = 1000, retries = 0 } = options ?? {};
     this.#connectionString = connectionString;
     this.options = { ...options, sessionTimeout, spinDelay, retries };
+
     // Registered first, so that "connected" is emitted before the program's own listeners for
     // "state" are called.
     this.on("state", (state: State) => {
@@ -130,10 +169,12 @@ export class Client extends EventEmitter {
     });
   }
 
+  /** Begins to connect. */
   connect(): void {
     this.#client();
   }
 
+  /** Closes the session. */
   close(): void {
     void this.#zk?.close();
   }
@@ -143,26 +184,32 @@ export class Client extends EventEmitter {
     return { state: CONNECTION_STATES.get(this.#state) ?? 0 };
   }
 
+  /** The current state. */
   get state(): State {
     return this.#state;
   }
 
+  /** Returns the current state. */
   getState(): State {
     return this.#state;
   }
 
+  /** Returns the id of the session as 8 bytes, which are 0 before there is one. */
   getSessionId(): Buffer {
     return long(this.#zk?.sessionId ?? 0);
   }
 
+  /** Returns a copy of the session's password. */
   getSessionPassword(): Buffer {
     return Buffer.from(this.#zk?.sessionPassword ?? Buffer.alloc(16));
   }
 
+  /** Returns the session timeout in ms: the requested one, until a server has granted one. */
   getSessionTimeout(): number {
     return this.#zk?.sessionTimeoutMs ?? this.options.sessionTimeout;
   }
 
+  /** Adds credentials to this and every later connection. */
   addAuthInfo(scheme: string, auth: Buffer): void {
     // If the credentials are refused, the state is AUTH_FAILED.
     this.#client()
@@ -170,10 +217,17 @@ export class Client extends EventEmitter {
       .catch(() => {});
   }
 
+  /** Creates a node. The callback gets its path. */
   create(path: string, callback: Callback<[string]>): void;
-  create(path: string, a: Part, callback: Callback<[string]>): void;
-  create(path: string, a: Part, b: Part, callback: Callback<[string]>): void;
-  create(path: string, a: Part, b: Part, c: Part, callback: Callback<[string]>): void;
+  create(path: string, a: CreateArgument, callback: Callback<[string]>): void;
+  create(path: string, a: CreateArgument, b: CreateArgument, callback: Callback<[string]>): void;
+  create(
+    path: string,
+    a: CreateArgument,
+    b: CreateArgument,
+    c: CreateArgument,
+    callback: Callback<[string]>,
+  ): void;
   create(path: string, ...rest: readonly unknown[]): void {
     validatePath(path);
     const { data, options, callback } = createArguments(rest);
@@ -185,17 +239,28 @@ export class Client extends EventEmitter {
     );
   }
 
-  /** Also creates missing ancestors, with the same data. */
+  /** Like `create`, but also creates missing ancestors, with the same data, ACL and mode. */
   mkdirp(path: string, callback: Callback<[string]>): void;
-  mkdirp(path: string, a: Part, callback: Callback<[string]>): void;
-  mkdirp(path: string, a: Part, b: Part, callback: Callback<[string]>): void;
-  mkdirp(path: string, a: Part, b: Part, c: Part, callback: Callback<[string]>): void;
+  mkdirp(path: string, a: CreateArgument, callback: Callback<[string]>): void;
+  mkdirp(path: string, a: CreateArgument, b: CreateArgument, callback: Callback<[string]>): void;
+  mkdirp(
+    path: string,
+    a: CreateArgument,
+    b: CreateArgument,
+    c: CreateArgument,
+    callback: Callback<[string]>,
+  ): void;
   mkdirp(path: string, ...rest: readonly unknown[]): void {
     const { data, acls, mode, callback } = createArguments(rest);
     validate(path, callback);
+
     let current = "";
     const next = ([name, ...others]: readonly string[]): void => {
-      if (name === undefined) return void callback(null, current);
+      if (name === undefined) {
+        callback(null, current);
+        return;
+      }
+
       current += `/${name}`;
       this.create(current, data, acls, mode, (error) => {
         if (error && codeOf(error) !== Exception.NODE_EXISTS) {
@@ -208,10 +273,11 @@ export class Client extends EventEmitter {
     next(path.split("/").slice(1));
   }
 
+  /** Deletes a node, if it has the given version. */
   remove(path: string, callback: Callback): void;
   remove(path: string, version: number, callback: Callback): void;
   remove(path: string, ...rest: readonly unknown[]): void {
-    const [version, callback] = versioned<Callback>(rest);
+    const [version, callback] = parseVersionAndCallback<Callback>(rest);
     this.#run(
       path,
       callback,
@@ -220,37 +286,64 @@ export class Client extends EventEmitter {
     );
   }
 
+  /** Deletes a node and everything below it, leaves first. Each must have the given version. */
   removeRecursive(path: string, callback: Callback): void;
   removeRecursive(path: string, version: number, callback: Callback): void;
   removeRecursive(path: string, ...rest: readonly unknown[]): void {
-    const [version, callback] = versioned<Callback>(rest);
+    const [version, callback] = parseVersionAndCallback<Callback>(rest);
     validate(path, callback);
-    const next = (paths: string[]): void => {
-      const last = paths.pop();
-      if (last === undefined) return callback(null);
-      this.remove(last, version, (error) =>
-        error && codeOf(error) !== Exception.NO_NODE ? callback(error) : next(paths),
-      );
-    };
-    this.listSubTreeBFS(path, (error, paths) => (error ? callback(error) : next(paths)));
-  }
 
-  /** Paths from the top down (breadth first). */
-  listSubTreeBFS(path: string, callback: Callback<[string[]]>): void {
-    validate(path, callback);
-    const found = [path];
-    const next = (at: number): void => {
-      const parent = found[at];
-      if (parent === undefined) return callback(null, found);
-      this.getChildren(parent, (error, names) => {
-        if (error) return callback(error, undefined as never);
-        for (const name of names) found.push(childPath(parent, name));
-        next(at + 1);
+    const removeLast = (paths: string[]): void => {
+      const last = paths.pop();
+      if (last === undefined) {
+        callback(null);
+        return;
+      }
+
+      this.remove(last, version, (error) => {
+        if (error && codeOf(error) !== Exception.NO_NODE) {
+          callback(error);
+        } else {
+          removeLast(paths);
+        }
       });
     };
-    next(0);
+
+    this.listSubTreeBFS(path, (error, paths) => {
+      if (error) {
+        callback(error);
+      } else {
+        removeLast(paths);
+      }
+    });
   }
 
+  /** Lists the paths of a node and of everything below it, breadth first. */
+  listSubTreeBFS(path: string, callback: Callback<[string[]]>): void {
+    validate(path, callback);
+
+    const found = [path];
+    const listChildren = (index: number): void => {
+      const parent = found[index];
+      if (parent === undefined) {
+        callback(null, found);
+        return;
+      }
+
+      this.getChildren(parent, (error, names) => {
+        if (error) {
+          callback(error, undefined as never);
+          return;
+        }
+
+        for (const name of names) found.push(childPath(parent, name));
+        listChildren(index + 1);
+      });
+    };
+    listChildren(0);
+  }
+
+  /** Replaces a node's data, if the node has the given version. */
   setData(path: string, data: Buffer | null, callback: Callback<[LegacyStat]>): void;
   setData(
     path: string,
@@ -259,7 +352,7 @@ export class Client extends EventEmitter {
     callback: Callback<[LegacyStat]>,
   ): void;
   setData(path: string, data: Buffer | null, ...rest: readonly unknown[]): void {
-    const [version, callback] = versioned<AnyCallback>(rest);
+    const [version, callback] = parseVersionAndCallback<AnyCallback>(rest);
     const bytes = copyOf(data);
     this.#run(
       path,
@@ -269,14 +362,18 @@ export class Client extends EventEmitter {
     );
   }
 
+  /**
+   * Reads a node's data and metadata. The watcher gets the next change of the data, or the
+   * deletion.
+   */
   getData(path: string, callback: Callback<[Buffer, LegacyStat]>): void;
   getData(
     path: string,
-    watcher: OldWatcher | null | undefined,
+    watcher: LegacyWatcher | null | undefined,
     callback: Callback<[Buffer, LegacyStat]>,
   ): void;
   getData(path: string, ...rest: readonly unknown[]): void {
-    const [watcher, callback] = this.#watched("data", rest);
+    const [watcher, callback] = this.#parseWatcherAndCallback("data", rest);
     this.#run(
       path,
       callback,
@@ -285,15 +382,18 @@ export class Client extends EventEmitter {
     );
   }
 
-  /** The Stat is null if there is no such node. */
+  /**
+   * Reads a node's metadata, which is null if there is no such node. The watcher gets the next
+   * creation, change or deletion.
+   */
   exists(path: string, callback: Callback<[LegacyStat]>): void;
   exists(
     path: string,
-    watcher: OldWatcher | null | undefined,
+    watcher: LegacyWatcher | null | undefined,
     callback: Callback<[LegacyStat]>,
   ): void;
   exists(path: string, ...rest: readonly unknown[]): void {
-    const [watcher, callback] = this.#watched("data", rest);
+    const [watcher, callback] = this.#parseWatcherAndCallback("data", rest);
     this.#run(
       path,
       callback,
@@ -302,14 +402,18 @@ export class Client extends EventEmitter {
     );
   }
 
+  /**
+   * Lists the names of a node's children. The watcher gets the next change of that list, or the
+   * deletion.
+   */
   getChildren(path: string, callback: Callback<[string[], LegacyStat]>): void;
   getChildren(
     path: string,
-    watcher: OldWatcher | null | undefined,
+    watcher: LegacyWatcher | null | undefined,
     callback: Callback<[string[], LegacyStat]>,
   ): void;
   getChildren(path: string, ...rest: readonly unknown[]): void {
-    const [watcher, callback] = this.#watched("children", rest);
+    const [watcher, callback] = this.#parseWatcherAndCallback("children", rest);
     this.#run(
       path,
       callback,
@@ -318,6 +422,7 @@ export class Client extends EventEmitter {
     );
   }
 
+  /** Reads a node's access control list and metadata. */
   getACL(path: string, callback: Callback<[ACL[], LegacyStat]>): void {
     this.#run(
       path,
@@ -327,6 +432,7 @@ export class Client extends EventEmitter {
     );
   }
 
+  /** Replaces a node's access control list, if that list has the given version. */
   setACL(path: string, acls: readonly ACL[], callback: Callback<[LegacyStat]>): void;
   setACL(
     path: string,
@@ -335,10 +441,11 @@ export class Client extends EventEmitter {
     callback: Callback<[LegacyStat]>,
   ): void;
   setACL(path: string, acls: readonly ACL[], ...rest: readonly unknown[]): void {
-    const [version, callback] = versioned<AnyCallback>(rest);
+    const [version, callback] = parseVersionAndCallback<AnyCallback>(rest);
     if (!Array.isArray(acls) || acls.length === 0) {
       throw new Error("acls must be a non-empty array.");
     }
+
     this.#run(
       path,
       callback,
@@ -347,25 +454,33 @@ export class Client extends EventEmitter {
     );
   }
 
+  /** Begins a transaction. */
   transaction(): LegacyTransaction {
     return new LegacyTransaction(() => this.#client());
   }
 
-  // ---- frames
+  // ---- the bridge to this package's client
 
+  /** Returns the client that does the work, and creates it on first use. */
   #client(): ZooKeeper {
     if (this.#zk !== null) return this.#zk;
+
     const { sessionTimeout, spinDelay, sessionId: id, sessionPassword: password } = this.options;
     this.#zk = connect(this.#connectionString, {
       sessionTimeoutMs: Math.trunc(Number(sessionTimeout)),
-      backoff: { firstMs: Math.min(25, spinDelay), longestMs: spinDelay },
+      backoff: { firstMs: Math.min(25, spinDelay), maxMs: spinDelay },
+      // The old client has one session, which only a server can expire, and its calls wait for a
+      // connection however long that takes.
       renewSession: false,
       localExpiry: false,
       holdsRequests: true,
       ...(id && password && { session: { id: id.readBigInt64BE() as SessionId, password } }),
     });
+
     this.#zk.onState((state) =>
-      soon(() => STATES[state].forEach((value) => void this.#enter(value))),
+      defer(() => {
+        for (const oldState of STATES[state]) this.#enter(oldState);
+      }),
     );
     return this.#zk;
   }
@@ -376,29 +491,28 @@ export class Client extends EventEmitter {
     this.emit("state", state);
   }
 
-  /** `(watcher, callback)` or `(callback)`. */
-  #watched(
+  /** Parses the arguments `(watcher, callback)` or `(callback)`, and wraps the watcher. */
+  #parseWatcherAndCallback(
     kind: "data" | "children",
     [first, second]: readonly unknown[],
   ): [Watcher | undefined, AnyCallback] {
     if (!second || typeof first !== "function") {
       return [undefined, (second || first) as AnyCallback];
     }
-    const old = first as OldWatcher;
-    const watcher: Watcher =
-      this.#watchers[kind].get(old) ??
-      (({ type, path }) => {
-        const event = EVENTS[type];
-        // The end of the session is reported as a state, not to watchers.
-        if (event !== undefined) soon(() => old(new Event(event[0], event[1], path as string)));
-      });
-    this.#watchers[kind].set(old, watcher);
+
+    const oldWatcher = first as LegacyWatcher;
+    const watcher = this.#watchers[kind].get(oldWatcher) ?? wrapWatcher(oldWatcher);
+    this.#watchers[kind].set(oldWatcher, watcher);
     return [watcher, second as AnyCallback];
   }
 
   /**
-   * Callbacks, watchers and states all reach the program one microtask after the client has told
-   * this layer, so they keep their order, and what a callback throws does not become a rejection.
+   * Runs an operation, repeats it after a lost connection as often as `retries` allows, and calls
+   * back.
+   *
+   * Callbacks, watchers and states all reach the program one microtask after they have reached this
+   * layer. So they keep their order, and what a callback throws does not become a rejection.
+   * @param results converts the operation's value to the arguments of the callback
    */
   #run<T>(
     path: string,
@@ -409,99 +523,127 @@ export class Client extends EventEmitter {
   ): void {
     validate(path, callback);
     const zk = this.#client();
+
     // Once the old client has reported the end of its connection, it no longer says why.
     if (zk.ended.aborted && this.#state === State.DISCONNECTED) {
-      return soon(() =>
-        callback(
-          Object.assign(Exception.create(Exception.CONNECTION_LOSS), { cause: zk.ended.reason }),
-        ),
-      );
+      defer(() => {
+        const error = Exception.create(Exception.CONNECTION_LOSS);
+        callback(Object.assign(error, { cause: zk.ended.reason }));
+      });
+      return;
     }
+
     operation(zk).then(
-      (value) => soon(() => callback(null, ...(results(value) as never[]))),
+      (value) => defer(() => callback(null, ...(results(value) as never[]))),
       (error: unknown) => {
-        if (!(error instanceof ConnectionLoss) || attempt >= this.options.retries) {
-          return soon(() => callback(toException(error)));
+        const isFinal = !(error instanceof ConnectionLoss) || attempt >= this.options.retries;
+        if (isFinal) {
+          defer(() => callback(toException(error)));
+          return;
         }
-        const again = () => this.#run(path, callback, operation, results, attempt + 1);
-        zk.after(Math.min(1000 * 2 ** attempt, this.getSessionTimeout()), again);
+
+        const delayMs = Math.min(FIRST_RETRY_MS * 2 ** attempt, this.getSessionTimeout());
+        zk.after(delayMs, () => this.#run(path, callback, operation, results, attempt + 1));
       },
     );
   }
 }
 
-/**
- * All operations take effect, or none. `commit` returns results in the old client's form: `type` is
- * the opcode.
- */
+/** Collects writes, of which either all take effect or none. */
 class LegacyTransaction {
   readonly #client: () => ZooKeeper;
-  readonly #ops: Parameters<ZooKeeper["multi"]>[0][number][] = [];
+  readonly #ops: TransactionOp[] = [];
 
+  /** Programs call `Client.transaction` instead. @internal */
   constructor(client: () => ZooKeeper) {
     this.#client = client;
   }
 
-  create(path: string, a?: Part, b?: Part, c?: Part): this {
+  /** Adds the creation of a node. */
+  create(path: string, a?: CreateArgument, b?: CreateArgument, c?: CreateArgument): this {
     validatePath(path);
     const { data, options } = createArguments([a, b, c]);
     this.#ops.push({ type: "create", path, data, options });
     return this;
   }
 
-  check(path: string, version = -1): this {
+  /** Makes the transaction fail unless the node exists and has this version. */
+  check(path: string, version = ANY_VERSION): this {
     validatePath(path);
     this.#ops.push({ type: "check", path, version });
     return this;
   }
 
-  setData(path: string, data: Buffer | null | undefined, version = -1): this {
+  /** Adds a change of a node's data. */
+  setData(path: string, data: Buffer | null | undefined, version = ANY_VERSION): this {
     validatePath(path);
     this.#ops.push({ type: "setData", path, data: copyOf(data), version });
     return this;
   }
 
-  remove(path: string, version = -1): this {
+  /** Adds the deletion of a node. */
+  remove(path: string, version = ANY_VERSION): this {
     validatePath(path);
     this.#ops.push({ type: "delete", path, version });
     return this;
   }
 
+  /** Sends the transaction. If one of its operations fails, the callback gets the results too. */
   commit(callback: Callback<[OpResult[]]>): void {
     validate("/", callback);
-    const told = (error: Error | null, ...results: OpResult[][]) =>
-      soon(() => callback(error, ...(results as [OpResult[]])));
-    const resultOf = (result: MultiResult): OpResult => {
-      const type = OPCODES[result.type];
-      if (result.type === "create") return { type, path: result.path };
-      return result.type === "setData" ? { type, stat: legacyStat(result.stat) } : { type };
+
+    const onSuccess = (results: readonly MultiResult[]): void => {
+      const opResults = results.map(toOpResult);
+      defer(() => callback(null, opResults));
     };
-    this.#client()
-      .multi(this.#ops)
-      .then(
-        (results) => told(null, results.map(resultOf)),
-        (error: ZooKeeperError) =>
-          told(
-            toException(error),
-            ...(error.results ? [error.results.map((err) => ({ type: ERROR_OPCODE, err }))] : []),
-          ),
-      );
+
+    const onFailure = (error: ZooKeeperError): void => {
+      const exception = toException(error);
+      const opResults = error.results?.map((err) => ({ type: OpCode.error, err }));
+      if (opResults === undefined) {
+        defer(() => (callback as AnyCallback)(exception));
+      } else {
+        defer(() => callback(exception, opResults));
+      }
+    };
+
+    this.#client().multi(this.#ops).then(onSuccess, onFailure);
   }
 }
 
-interface OpResult {
+/** The result of one operation of a transaction. */
+export interface OpResult {
+  /** The opcode of the operation; -1 if the transaction has failed. */
   readonly type: number;
+  /** For a create: the path of the new node. */
   readonly path?: string;
+  /** For a setData: the node's new metadata. */
   readonly stat?: LegacyStat;
+  /** In a failed transaction: the error code of this operation. */
   readonly err?: number;
 }
 
-const OPCODES = { create: 1, delete: 2, setData: 5, check: 13 } as const;
-const ERROR_OPCODE = -1;
+function toOpResult(result: MultiResult): OpResult {
+  const type = OpCode[result.type];
+  if (result.type === "create") return { type, path: result.path };
+  if (result.type === "setData") return { type, stat: legacyStat(result.stat) };
+  return { type };
+}
+
+function wrapWatcher(oldWatcher: LegacyWatcher): Watcher {
+  return ({ type, path }) => {
+    // The end of the session is reported as a state, not to watchers.
+    const event = EVENTS[type];
+    if (event === undefined) return;
+
+    const [code, name] = event;
+    defer(() => oldWatcher(new Event(code, name, path as string)));
+  };
+}
 
 /**
- * Arguments of create are in this order, and any of them can be omitted; they are recognised by
- * their types.
+ * Parses the arguments of `create` after the path: data, ACL, mode and callback. Any of them can be
+ * omitted, so they are recognised by their types.
  */
 function createArguments(given: readonly unknown[]) {
   const data = given.find((value) => Buffer.isBuffer(value)) as Buffer | undefined;
@@ -512,11 +654,16 @@ function createArguments(given: readonly unknown[]) {
     CreateMode.PERSISTENT;
   const callback = given.find((value) => typeof value === "function") as Callback<[string]>;
   if (acls.length === 0) throw new Error("acls must be a non-empty array.");
-  const options = { acl: toAcl(acls), ephemeral: (mode & 1) !== 0, sequential: (mode & 2) !== 0 };
+
+  const options = {
+    acl: toAcl(acls),
+    ephemeral: (mode & CreateMode.EPHEMERAL) !== 0,
+    sequential: (mode & CreateMode.PERSISTENT_SEQUENTIAL) !== 0,
+  };
   return { data: copyOf(data), acls, mode, options, callback };
 }
 
-/** The program may change its buffer before a retry. */
+/** Checks and copies data, because the program may change its buffer before a retry. */
 function copyOf(data: Buffer | null | undefined): Buffer | null {
   if (data === null || data === undefined) return null;
   if (!Buffer.isBuffer(data)) throw new Error("data must be a valid buffer, null or undefined.");
@@ -526,9 +673,9 @@ function copyOf(data: Buffer | null | undefined): Buffer | null {
   return Buffer.from(data);
 }
 
-/** `(version, callback)` or `(callback)`. */
-function versioned<C>([first, second]: readonly unknown[]): [number, C] {
-  if (!second) return [-1, first as C];
+/** Parses the arguments `(version, callback)` or `(callback)`. */
+function parseVersionAndCallback<C>([first, second]: readonly unknown[]): [number, C] {
+  if (!second) return [ANY_VERSION, first as C];
   if (typeof first !== "number") throw new Error("version must be a number.");
   return [first, second as C];
 }
@@ -542,6 +689,7 @@ function validate(path: unknown, callback: unknown): void {
   if (typeof callback !== "function") throw new Error("callback must be a function.");
 }
 
+/** Throws at the call, with the old client's messages. */
 function validatePath(path: unknown): void {
   if (typeof path !== "string" || path === "") {
     throw new Error("Node path must be a non-empty string.");

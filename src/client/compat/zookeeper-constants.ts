@@ -1,5 +1,9 @@
-/** Constants of the C client and of the npm package zookeeper. */
+/**
+ * The constants and error texts of the npm package zookeeper, most of which come from ZooKeeper's C
+ * client. zookeeper.ts, which replaces that package, exports them under the same names.
+ */
 
+/** Permissions, states, create flags, error codes, ACLs, and the types and names of events. */
 export const CONSTANTS = {
   ZOO_PERM_READ: 1,
   ZOO_PERM_WRITE: 2,
@@ -70,7 +74,7 @@ export const CONSTANTS = {
   on_event_notwatching: "notwatching",
 } as const;
 
-/** zerror() of the C client. */
+/** The text of each error code, as zerror() of the C client returns it. */
 const TEXTS: Readonly<Record<number, string>> = {
   0: "ok",
   [-1]: "system error",
@@ -98,6 +102,7 @@ const TEXTS: Readonly<Record<number, string>> = {
   [-118]: "session moved to another server, so operation is ignored",
 };
 
+/** The text for an error code, such as "no node". */
 export function errorText(code: number): string {
   return TEXTS[code] ?? "unknown error";
 }

@@ -1,9 +1,20 @@
 /**
- * The phases of a client, named like the states of its chart, and the session state that
- * applications see in each.
+ * The phases of a client, which are the top-level states of the statechart of its connection
+ * (spec/connection/client-connection.machine.ts), and the session state that listeners get in each.
  */
 import type { SessionState } from "../watches.ts";
 
+/**
+ * What a client is doing, as `zk.state` shows it.
+ *
+ * - `connecting`: it opens a socket, shakes hands or logs in.
+ * - `connected`: a server serves its session.
+ * - `readOnly`: a server without a quorum serves its reads.
+ * - `disconnected`: it pauses before it tries the next server.
+ * - `closing`, `closed`: the application has called `close`.
+ * - `expired`: the session has expired.
+ * - `authFailed`: a server has refused the credentials.
+ */
 export type ClientPhase =
   | "connecting"
   | "connected"
@@ -14,6 +25,7 @@ export type ClientPhase =
   | "expired"
   | "authFailed";
 
+/** The state of the session in each phase, under the names of ZooKeeper's Java client. */
 export const SESSION_STATES: Readonly<Record<ClientPhase, SessionState>> = {
   connecting: "Disconnected",
   connected: "SyncConnected",
@@ -25,4 +37,5 @@ export const SESSION_STATES: Readonly<Record<ClientPhase, SessionState>> = {
   authFailed: "AuthFailed",
 };
 
+/** All phases. */
 export const CLIENT_PHASES = Object.keys(SESSION_STATES) as readonly ClientPhase[];

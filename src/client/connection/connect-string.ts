@@ -1,12 +1,16 @@
 /**
- * Parses `host:port,host:port/chroot`, the format of all ZooKeeper clients (ConnectStringParser).
+ * Parses a connect string, `host:port,host:port/chroot`, as all ZooKeeper clients do
+ * (ConnectStringParser in Apache ZooKeeper). The optional chroot is a node that the client treats
+ * as the root of the tree.
  */
 import { validatePath } from "../../common/protocol/path.ts";
 import { BadArguments } from "../errors.ts";
 import type { ServerAddress } from "../io.ts";
 
 const DEFAULT_PORT = 2181;
+const MAX_PORT = 65535;
 
+/** The parts of a connect string. */
 export interface ConnectString {
   readonly servers: readonly ServerAddress[];
   /** Prefix of every path, such as "/app"; "" if there is none. */
@@ -19,13 +23,15 @@ export interface ConnectString {
  * @throws BadArguments with the invalid part
  */
 export function parseConnectString(text: string): ConnectString {
-  // From JavaScript, or from an environment variable that is not set.
+  // JavaScript callers can pass anything, for example an environment variable that is not set.
   if (typeof text !== "string") {
     throw new BadArguments(null, `A connect string is text such as "127.0.0.1:2181", not ${text}`);
   }
+
   const slash = text.indexOf("/");
   const list = slash < 0 ? text : text.slice(0, slash);
   const path = slash < 0 ? "" : text.slice(slash);
+
   const servers = list
     .split(",")
     .map((part) => part.trim())
@@ -34,19 +40,24 @@ export function parseConnectString(text: string): ConnectString {
   if (servers.length === 0) {
     throw new BadArguments(null, `A connect string names at least one server: "${text}"`);
   }
+
   const chroot = path === "/" ? "" : path;
   const reason = chroot === "" ? null : validatePath(chroot);
   if (reason !== null) throw new BadArguments(null, `Invalid chroot "${chroot}": ${reason}`);
   return { servers, chroot };
 }
 
+/** Parses `host`, `host:port`, `[ipv6]`, `[ipv6]:port` or `ipv6`. */
 function parseServer(part: string): ServerAddress {
   const bracketed = /^\[([^\]]+)\](?::(.*))?$/.exec(part);
   if (bracketed !== null) return { host: bracketed[1]!, port: parsePort(bracketed[2], part) };
+
   const colon = part.indexOf(":");
   if (colon < 0) return { host: part, port: DEFAULT_PORT };
+
   // More than one colon: an IPv6 address without a port.
   if (part.indexOf(":", colon + 1) >= 0) return { host: part, port: DEFAULT_PORT };
+
   const host = part.slice(0, colon);
   if (host === "") throw new BadArguments(null, `A server without a host: "${part}"`);
   return { host, port: parsePort(part.slice(colon + 1), part) };
@@ -54,8 +65,9 @@ function parseServer(part: string): ServerAddress {
 
 function parsePort(text: string | undefined, part: string): number {
   if (text === undefined) return DEFAULT_PORT;
+
   const port = Number(text);
-  if (!/^\d{1,5}$/.test(text) || port < 1 || port > 65535) {
+  if (!/^\d{1,5}$/.test(text) || port < 1 || port > MAX_PORT) {
     throw new BadArguments(null, `A port is a number from 1 to 65535: "${part}"`);
   }
   return port;

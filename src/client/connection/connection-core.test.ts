@@ -130,7 +130,7 @@ describe("opening a session", () => {
   });
 
   test("the delay between attempts is random and grows up to a limit", () => {
-    const runtime = new ScriptedClientRuntime("a:1", { backoff: { firstMs: 100, longestMs: 400 } });
+    const runtime = new ScriptedClientRuntime("a:1", { backoff: { firstMs: 100, maxMs: 400 } });
     const delays: number[] = [];
     for (let i = 0; i < 5; i++) {
       runtime.refuse();
@@ -420,6 +420,7 @@ describe("read-only", () => {
     });
     runtime.serve({ readOnly: true });
     const main = runtime.socket;
+
     const ask = (answer: string): void => {
       runtime.advance(10_000);
       for (const xid of frames(main)) {
@@ -428,13 +429,16 @@ describe("read-only", () => {
       runtime.accept();
       runtime.receive(Buffer.from(answer));
     };
+
     ask("ro");
     expect(runtime.zk.state).toBe("readOnly");
     expect(runtime.socket.server).toBe("b:2");
+
     const list = outcomes(runtime.zk.exists("/x"));
     ask("rw");
     expect(runtime.zk.state).toBe("connecting");
     expect(runtime.socket.server).toBe("c:3");
+
     runtime.serve();
     await turn();
     expect(list).toEqual(["0 ConnectionLoss"]);

@@ -1,7 +1,19 @@
 /**
- * A client's connection without its I/O: bytes, timers and requests go in, effects come out as
- * data. The chart (spec/connection/client-connection.machine.ts) has the phase; `RequestStream`
- * encodes requests and decodes replies.
+ * The connection of a client to its ensemble, without any I/O (ClientCnxn in Apache ZooKeeper). It
+ * lasts as long as the client, through many sockets and possibly several sessions.
+ *
+ * Calls of the application, received bytes and fired timers come in through methods. What has to be
+ * done with sockets and timers goes out as data, called effects (io.ts), so the same code runs on a
+ * real network and in the simulator.
+ *
+ * A statechart (spec/connection/client-connection.machine.ts) holds the phase: connecting,
+ * connected, expired and so on. This class sends events to the chart, and carries out what the
+ * chart asks for. Frequent events that do not change the phase (requests, replies, watch events)
+ * are "hot": they skip the chart's interpreter, and call the handler that the chart names for the
+ * current state. `RequestStream` does the encoding and decoding.
+ *
+ * Requests are not written one by one. They are collected during a turn of the event loop, and are
+ * sent together at its end.
  */
 import {
   type ClientConnectionEffect,
@@ -29,28 +41,38 @@ import {
 } from "../io.ts";
 import type { Limit } from "../limit.ts";
 import type { ClientLogin } from "../system/digest-login.ts";
+import { ApplicationTimers } from "./application-timers.ts";
 import { CLIENT_PHASES, type ClientPhase, SESSION_STATES } from "./client-phase.ts";
 import type { ConnectionCoreOptions } from "./connection-options.ts";
 import { LoginFrames } from "./login-frames.ts";
-import { frame, Request } from "./request.ts";
+import { frame, LENGTH_BYTES, Request } from "./request.ts";
 import { type CurrentConnection, RequestStream, StreamError } from "./request-stream.ts";
 import { backoffMs, ServerList } from "./server-list.ts";
 
-/** Functions for the chart's hot events. */
-export interface ClientFunctions {
-  /** Returns false if the request was refused and its promise rejected. */
+/** The signatures of the handlers for the chart's hot events. */
+export interface HotHandlers {
+  /** Returns false if the request was refused. Its promise has then been rejected. */
   SEND(request: Request): boolean;
   REPLY(xid: number, reader: JuteReader): void;
   WATCH_EVENT(xid: number, reader: JuteReader): void;
   CONNECT_RESPONSE(reader: JuteReader): void;
 }
 
+const NO_SESSION = 0n as SessionId;
 const NO_PASSWORD = Buffer.alloc(16);
 const NO_SOCKET: ClientSocketId = 0;
+
+/** The size of the reply to a ping: length, xid, zxid and error code. */
 const PING_REPLY_BYTES = 20;
+
+/** The four-letter word that asks a server whether it is read-only ("ro") or not ("rw"). */
 const ISRO = Buffer.from("isro");
 
-const FAILURES: Readonly<Record<RequestFailure, number>> = {
+const BACKOFF_TIMER = "client:backoff";
+const EXPIRY_TIMER = "client:expiry";
+
+/** The error code for each reason for which the chart fails the pending requests. */
+const FAILURE_CODES: Readonly<Record<RequestFailure, number>> = {
   CONNECTIONLOSS: ErrorCode.CONNECTIONLOSS,
   SESSIONEXPIRED: ErrorCode.SESSIONEXPIRED,
   AUTHFAILED: ErrorCode.AUTHFAILED,
@@ -60,61 +82,93 @@ const FAILURES: Readonly<Record<RequestFailure, number>> = {
 type ClientRunner = ChartRunner<
   typeof clientConnectionMachine,
   EffectOf<typeof clientConnectionMachine>,
-  ClientFunctions
+  HotHandlers
 >;
 
+/** Keeps a session alive on one server after another, and carries its requests and replies. */
 export class ConnectionCore {
   readonly stream: RequestStream;
   readonly timers: ApplicationTimers;
-  /** The limits of the operation that is being called. See `under` in limited-operations.ts. */
-  limit: Limit | null = null;
-  /** Set when `close` waits for work in the background, whose requests alone are then accepted. */
-  refusesCalls = false;
-  readonly waits = new Set<Wait>();
-  /** Number of sessions that have expired and were followed by another. */
-  renewals = 0;
+
   /**
-   * Grows with each new socket, and with everything that a server sends except the answer to a
-   * ping.
+   * The limit (time limit, abort signal, retries) of the call that is on the stack; null if it has
+   * none. `zk.with(…)` sets it for the synchronous part of a call, and `seal` attaches it to the
+   * requests of that call.
+   */
+  limit: Limit | null = null;
+
+  /**
+   * Whether `close` was called and waits for background work, such as putting an item back into a
+   * queue. Only the requests of such work are accepted then. This is not a state of the chart,
+   * because the connection meanwhile goes through its usual states, and may even reconnect.
+   */
+  isDraining = false;
+
+  /**
+   * The calls that wait for more than a reply. A simulated clock uses them to decide how far to
+   * advance.
+   */
+  readonly waits = new Set<Wait>();
+
+  /** Number of sessions that have expired and were replaced by a new one. */
+  sessionRenewals = 0;
+
+  /**
+   * A counter that grows with each new socket, and whenever a server sends anything but the reply
+   * to a ping. The holder of a lock samples it to tell a slow server from a silent one.
    */
   progress = 0;
-  /** Number of pending promises for a change of state. */
-  #awaited = 0;
+
   readonly #options: ConnectionCoreOptions;
   readonly #runner: ClientRunner;
+  readonly #servers: ServerList;
   readonly #connection: CurrentConnection;
   readonly #reader = new JuteReader(Buffer.alloc(0));
-  #password: Buffer;
-  /**
-   * Whether a server with a quorum issued the session. A read-only server only issues a temporary
-   * id.
-   */
-  #sessionIsReal: boolean;
-  /** What the server has granted; reported when the login is complete. */
-  #granted: { readonly timeoutMs: number; readonly readOnly: boolean } = {
-    timeoutMs: 0,
-    readOnly: false,
-  };
-  #login: LoginFrames | undefined;
-  #decoder: FrameDecoder;
-  #socket: ClientSocketId = NO_SOCKET;
-  /** A connection that checks whether another server accepts writes. */
-  #probe: { readonly socket: ClientSocketId; readonly server: string } | null = null;
-  #nextSocket: ClientSocketId = 1;
-  readonly #servers: ServerList;
   readonly #timers = new Timers((id, delayMs) =>
     this.#options.perform(
       delayMs === null ? { type: "timer.clear", id } : { type: "timer.set", id, delayMs },
     ),
   );
-  /** The chart's timer for the present attempt to connect. */
-  #attempt = { id: "", limitMs: 0 };
-  #lastHeardMs = 0;
-  #turnAsked = false;
+
+  #password: Buffer;
+
+  /**
+   * Whether a server with a quorum issued the session. A read-only server issues only a temporary
+   * id, which no other server would accept.
+   */
+  #hasQuorumSession: boolean;
+
+  /** What the server granted in the handshake. The chart gets it once the login is complete. */
+  #granted: { readonly timeoutMs: number; readonly readOnly: boolean } = {
+    timeoutMs: 0,
+    readOnly: false,
+  };
+
+  #login: LoginFrames | undefined;
+  #decoder: FrameDecoder;
+  #socket: ClientSocketId = NO_SOCKET;
+  #nextSocket: ClientSocketId = 1;
+
+  /** While read-only: a second socket, which asks another server whether it accepts writes. */
+  #probe: { readonly socket: ClientSocketId; readonly server: string } | null = null;
+
+  /** The chart's timer that limits the current attempt to connect. */
+  #connectTimer = { id: "", limitMs: 0 };
+
+  /** When a server last sent anything, on the monotonic clock. */
+  #lastReceivedMs = 0;
+
+  /** Whether a call of `turnEnded` has been requested and is still to come. */
+  #isTurnEndRequested = false;
+
+  /** Number of calls that wait for a change of state, such as `connected` and `close`. */
+  #stateWaiters = 0;
+
   /** Why the latest connection failed. */
-  #failure: Error | undefined;
-  /** The same by server, since the last connection that served. */
-  readonly #failures = new Map<string, string>();
+  #lastFailure: Error | undefined;
+
+  /** Why each server has failed since the client was last served, by "host:port". */
+  readonly #failuresByServer = new Map<string, string>();
 
   constructor(options: ConnectionCoreOptions) {
     this.#options = options;
@@ -123,39 +177,46 @@ export class ConnectionCore {
       options.shuffle === true ? options.environment.random : null,
     );
     this.timers = new ApplicationTimers(this.#timers);
+
     this.#connection = {
-      sessionId: options.session?.id ?? (0n as SessionId),
+      sessionId: options.session?.id ?? NO_SESSION,
       generation: 0,
       server: "",
     };
     this.#password = options.session?.password ?? NO_PASSWORD;
-    this.#sessionIsReal = options.session !== undefined;
+    this.#hasQuorumSession = options.session !== undefined;
+
     this.#decoder = new FrameDecoder(options.maxFrameBytes);
     this.stream = new RequestStream({ ...options, connection: this.#connection });
+
     this.#runner = new ChartRunner(clientConnectionMachine, {
       name: "client",
       input: { timeoutMs: options.timeoutMs, servers: this.#servers.size },
       perform: (effect) => this.#perform(effect),
       handlers: this.#handlers(),
-      timer: (id, delayMs) => this.#timer(id, delayMs),
+      timer: (id, delayMs) => this.#setChartTimer(id, delayMs),
       unexpected: (state, event) =>
         options.logger({
           level: "error",
           message: `Event ${event} is not expected in state ${state}`,
         }),
     });
-    let known: ClientPhase | "" = "";
+
+    // The observer is not notified of transitions inside a phase.
+    let reportedPhase: ClientPhase | "" = "";
     this.#runner.onTransition = () => {
       const { phase } = this;
-      if (phase !== known) options.observer?.stateChanged?.(phase, { ...this.#connection });
-      known = phase;
+      if (phase !== reportedPhase) options.observer?.stateChanged?.(phase, { ...this.#connection });
+      reportedPhase = phase;
     };
   }
 
+  /** Begins to connect. */
   start(): void {
     this.#runner.start();
   }
 
+  /** The top-level state of the chart. */
   get phase(): ClientPhase {
     return CLIENT_PHASES.find((phase) => this.#runner.matches(phase)) ?? "connecting";
   }
@@ -164,26 +225,29 @@ export class ConnectionCore {
     return this.#options.environment;
   }
 
+  /** Whether a call waits for a server. A simulated clock advances by itself while one does. */
   get pending(): boolean {
-    return this.#awaited > 0 || this.stream.pending;
+    return this.#stateWaiters > 0 || this.stream.pending;
   }
 
   /** Whether a new session follows an expired one. */
-  get renews(): boolean {
-    return this.#options.renews === true;
+  get renewsSession(): boolean {
+    return this.#options.renewsSession === true;
   }
 
-  /** Why there is no connection; undefined if there is one. */
+  /** An error that says for each server why it does not serve; undefined while one does. */
   get outage(): Error | undefined {
-    if (this.serves) return undefined;
+    if (this.isServing) return undefined;
+
     const { server } = this.#connection;
-    const reasons = [...this.#failures.values()];
-    if (server !== "" && !this.#failures.has(server)) reasons.push(`${server}: no answer yet`);
+    const reasons = [...this.#failuresByServer.values()];
+    if (server !== "" && !this.#failuresByServer.has(server))
+      reasons.push(`${server}: no answer yet`);
     return new Error(reasons.join("; ") || "no server has answered yet");
   }
 
-  /** Whether requests are sent at the end of this turn. */
-  get serves(): boolean {
+  /** Whether a server serves the session, so that requests are sent at the end of this turn. */
+  get isServing(): boolean {
     return this.#runner.hot.REPLY !== undefined;
   }
 
@@ -191,6 +255,7 @@ export class ConnectionCore {
     return this.#connection;
   }
 
+  /** The password of the session. */
   get password(): Buffer {
     return this.#password;
   }
@@ -203,51 +268,62 @@ export class ConnectionCore {
   // ---- calls by the application
 
   /**
-   * Accepts a request and returns the writer for its record (then call `seal`); null if the request
-   * is rejected.
+   * Begins a request. The caller writes the request's record, and then calls `seal`.
+   * @returns the writer for the record; null if the request was refused and its promise rejected
    */
   open(request: Request): ReturnType<RequestStream["open"]> | null {
-    if (this.refusesCalls && !this.limit?.isBackground) {
+    if (this.isDraining && !this.limit?.isBackground) {
       request.reject(errorFor(CLOSING, request.path));
       return null;
     }
-    return this.#runner.hot.SEND?.(request) === false ? null : this.stream.open(request);
+
+    const isRefused = this.#runner.hot.SEND?.(request) === false;
+    return isRefused ? null : this.stream.open(request);
   }
 
+  /** Completes the request that `open` has begun, and queues it for sending. */
   seal(request: Request): void {
     this.stream.seal(request, this.limit);
     this.#flushLater();
   }
 
+  /** Sends credentials on this and every later connection. `request` gets the first reply. */
   addAuth(scheme: string, auth: Buffer | null, request: Request): void {
-    if (this.#runner.hot.SEND?.(request) === false) return;
-    this.stream.addAuth(scheme, auth, request, this.serves);
+    const isRefused = this.#runner.hot.SEND?.(request) === false;
+    if (isRefused) return;
+
+    this.stream.addAuth(scheme, auth, request, { isConnected: this.isServing });
     this.#flushLater();
   }
 
   /**
-   * Call it when the application waits for a change of state.
-   * @returns a function to call afterwards
+   * Records that the application waits for a change of state, which makes `pending` true.
+   * @returns a function to call when the wait is over
    */
   awaitState(): () => void {
-    this.#awaited++;
-    // A simulated environment reads `pending` when it is notified by this client.
+    this.#stateWaiters++;
+    // Nothing needs to be sent, but any effect makes a simulated runtime read `pending` again.
     this.#flushLater();
     return () => {
-      this.#awaited--;
+      this.#stateWaiters--;
     };
   }
 
-  /** @returns a function to call when the wait is over */
+  /**
+   * Adds a call to `waits`.
+   * @returns a function to call when the wait is over
+   */
   addWait(wait: Wait): () => void {
     this.waits.add(wait);
     this.#flushLater();
-    return () => void this.waits.delete(wait);
+    return () => {
+      this.waits.delete(wait);
+    };
   }
 
   /**
-   * Replaces the list of servers. If the present server is not in the new list, another one is
-   * connected to at once.
+   * Replaces the list of servers. If the current server is not in the new list, the client connects
+   * to another one at once.
    */
   updateServers(servers: readonly ServerAddress[]): void {
     this.#servers.replace(servers);
@@ -260,37 +336,46 @@ export class ConnectionCore {
   leaveServer(reason: string): void {
     const socket = this.#socket;
     if (socket === NO_SOCKET) return;
+
     this.#options.perform({ type: "socket.destroy", socket });
     this.socketClosed(socket, reason);
   }
 
   /**
-   * Holds requests back so that an urgent one waits for about `promptMs`.
-   * @returns a function that ends this
+   * Holds ordinary requests back, so that an urgent request waits behind them for no more than
+   * about `maxQueueingMs` (send-window.ts).
+   * @returns a function that stops holding requests back
    */
-  pace(promptMs: number): () => void {
-    const end = this.stream.window.limit(promptMs);
+  throttle(maxQueueingMs: number): () => void {
+    const end = this.stream.window.throttle(maxQueueingMs);
     return () => {
       end();
       this.#flushLater();
     };
   }
 
+  /** Closes the session if a server can be reached, and ends the client in any case. */
   close(): void {
     this.#runner.send({ type: "CLOSE_REQUESTED" });
   }
 
   // ---- events from the network and the clock
 
+  /** The socket's host name stands for `count` servers, each of which counts as one of the list. */
   nameResolved(socket: ClientSocketId, count: number): void {
     if (socket !== this.#socket) return;
-    const before = this.#servers.size;
+
+    const serversBefore = this.#servers.size;
     this.#servers.resolved(this.#connection.server, count);
     const servers = this.#servers.size;
-    if (servers === before) return;
+    if (servers === serversBefore) return;
+
     this.#runner.send({ type: "SERVERS_CHANGED", servers, serverRemains: true });
-    // This attempt too gets only its share of the session timeout.
-    this.#timer(this.#attempt.id, Math.ceil((this.#attempt.limitMs * before) / servers));
+
+    // Each attempt gets an equal share of the session timeout, so that all servers can be tried
+    // before the session expires. The running attempt got its share from the old count.
+    const shareMs = Math.ceil((this.#connectTimer.limitMs * serversBefore) / servers);
+    this.#setChartTimer(this.#connectTimer.id, shareMs);
   }
 
   socketConnected(socket: ClientSocketId): void {
@@ -301,10 +386,10 @@ export class ConnectionCore {
     }
   }
 
-  /** The core may keep the chunk. */
+  /** The core may keep a reference to the chunk, so the caller must not reuse it. */
   socketData(socket: ClientSocketId, chunk: Buffer): void {
     if (socket === this.#socket) {
-      this.#received(socket, chunk);
+      this.#receive(socket, chunk);
     } else if (socket === this.#probe?.socket) {
       this.#probeAnswered(chunk);
     }
@@ -313,14 +398,16 @@ export class ConnectionCore {
   socketClosed(socket: ClientSocketId, error?: string): void {
     if (socket === this.#probe?.socket) this.#probe = null;
     if (socket !== this.#socket) return;
+
     const { server } = this.#connection;
     this.#options.logger({
       level: "info",
       message: `Connection to ${server} closed`,
       data: { error: error ?? null },
     });
+
     this.#socket = NO_SOCKET;
-    this.#failed(error ?? "the connection was closed");
+    this.#recordFailure(error ?? "the connection was closed");
     this.#runner.send({ type: "SOCKET_CLOSED" });
   }
 
@@ -329,16 +416,21 @@ export class ConnectionCore {
   }
 
   turnEnded(): void {
-    this.#turnAsked = false;
-    if (this.serves) this.#flush();
+    this.#isTurnEndRequested = false;
+    if (this.isServing) this.#flush();
   }
 
   // ---- incoming
 
-  #received(socket: ClientSocketId, chunk: Buffer): void {
-    this.#lastHeardMs = this.#options.environment.monotonicMs();
-    if (chunk.length !== PING_REPLY_BYTES || chunk.readInt32BE(4) !== Xid.ping) this.progress++;
+  #receive(socket: ClientSocketId, chunk: Buffer): void {
+    this.#lastReceivedMs = this.#options.environment.monotonicMs();
+    const isPingReply =
+      chunk.length === PING_REPLY_BYTES && chunk.readInt32BE(LENGTH_BYTES) === Xid.ping;
+    if (!isPingReply) this.progress++;
+
+    // Replies make room in the send window for the requests that it holds back.
     if (this.stream.window.holdsBack) this.#flushLater();
+
     const decoder = this.#decoder;
     const reader = this.#reader;
     try {
@@ -346,44 +438,51 @@ export class ConnectionCore {
       // A frame may end the connection; the rest of the chunk is then ignored.
       while (socket === this.#socket && decoder.next()) {
         reader.reset(decoder.bytes, decoder.start, decoder.end);
-        const { hot } = this.#runner;
-        if (hot.CONNECT_RESPONSE !== undefined) {
-          hot.CONNECT_RESPONSE(reader);
-        } else if (hot.REPLY !== undefined) {
-          const xid = reader.int();
-          if (xid === Xid.notification) {
-            hot.WATCH_EVENT?.(xid, reader);
-          } else {
-            hot.REPLY(xid, reader);
-          }
-        }
+        this.#handleFrame(reader);
       }
     } catch (error) {
       if (!(error instanceof JuteError || error instanceof StreamError)) throw error;
+
       const data = { server: this.#connection.server, reason: error.message };
       this.#options.logger({ level: "error", message: "The server broke the protocol", data });
-      this.#failed(error.message);
-      this.#failure = error;
+      this.#recordFailure(error.message);
+      this.#lastFailure = error;
       this.#runner.send({ type: "PROTOCOL_VIOLATED" });
     }
   }
 
-  /** Functions for requests, replies and events in the phases of the chart. */
-  #handlers(): HandlersOf<ClientConnectionHot, ClientFunctions> {
-    const take = () => true;
+  /** The chart's state says how to read a frame: as part of the handshake, or as a reply. */
+  #handleFrame(reader: JuteReader): void {
+    const { hot } = this.#runner;
+    if (hot.CONNECT_RESPONSE !== undefined) {
+      hot.CONNECT_RESPONSE(reader);
+    } else if (hot.REPLY !== undefined) {
+      const xid = reader.int();
+      if (xid === Xid.notification) {
+        hot.WATCH_EVENT?.(xid, reader);
+      } else {
+        hot.REPLY(xid, reader);
+      }
+    }
+  }
+
+  /** The handlers for hot events, under the names by which the chart's states choose them. */
+  #handlers(): HandlersOf<ClientConnectionHot, HotHandlers> {
+    const accept = () => true;
     const refuse = (code: number) => (request: Request) => {
       request.reject(errorFor(code, request.path));
       return false;
     };
+
     return {
-      // Whether held or sent, the request is written to the stream. A serving connection sends the
-      // stream's content at the end of the turn.
-      "client.hold": take,
-      "client.send": take,
+      // An accepted request is written to the stream, with or without a connection. The stream's
+      // content is sent only while a server serves the session.
+      "client.hold": accept,
+      "client.send": accept,
       "client.refuseClosed": refuse(CLOSING),
       "client.refuseExpired": refuse(ErrorCode.SESSIONEXPIRED),
       "client.refuseAuthFailed": refuse(ErrorCode.AUTHFAILED),
-      "client.handshake": (reader) => this.#handshake(reader),
+      "client.handshake": (reader) => this.#completeHandshake(reader),
       "client.login": (reader) => this.#continueLogin(reader),
       "client.watchEvent": (_, reader) => this.stream.watchEvent(reader),
       "client.reply": (xid, reader) => {
@@ -393,18 +492,23 @@ export class ConnectionCore {
     };
   }
 
-  #handshake(reader: JuteReader): void {
+  #completeHandshake(reader: JuteReader): void {
     const { timeOut: timeoutMs, sessionId, passwd, readOnly } = ConnectResponse.read(reader);
+
+    // A timeout of 0 is the server's way to say that it does not continue the session.
     if (timeoutMs <= 0) {
       this.#runner.send({ type: "SESSION_REFUSED" });
       return;
     }
+
     this.#connection.sessionId = sessionId;
     this.#connection.generation++;
     this.#password = passwd === null ? NO_PASSWORD : Buffer.from(passwd);
+
     const isReadOnly = readOnly === true;
-    if (!isReadOnly) this.#sessionIsReal = true;
+    if (!isReadOnly) this.#hasQuorumSession = true;
     this.#granted = { timeoutMs, readOnly: isReadOnly };
+
     if (this.#options.login === undefined) {
       this.#runner.send({ type: "SESSION_ESTABLISHED", ...this.#granted });
     } else {
@@ -414,6 +518,7 @@ export class ConnectionCore {
 
   #continueLogin(reader: JuteReader): void {
     const next = this.#login?.next(reader);
+
     if (next === "complete") {
       this.#runner.send({ type: "SESSION_ESTABLISHED", ...this.#granted });
     } else if (next === "refused") {
@@ -425,15 +530,16 @@ export class ConnectionCore {
 
   // ---- outgoing
 
-  #failed(reason: string): void {
+  /** Remembers why the connection failed, as the `cause` of the errors that calls reject with. */
+  #recordFailure(reason: string): void {
     const { server } = this.#connection;
-    this.#failure = new Error(`${server}: ${reason}`);
-    this.#failures.set(server, this.#failure.message);
+    this.#lastFailure = new Error(`${server}: ${reason}`);
+    this.#failuresByServer.set(server, this.#lastFailure.message);
   }
 
   #flushLater(): void {
-    if (this.#turnAsked) return;
-    this.#turnAsked = true;
+    if (this.#isTurnEndRequested) return;
+    this.#isTurnEndRequested = true;
     this.#options.perform({ type: "turn.end" });
   }
 
@@ -451,10 +557,10 @@ export class ConnectionCore {
   #perform(effect: ClientConnectionEffect): void {
     switch (effect.type) {
       case "socket.open":
-        this.#open();
+        this.#openSocket();
         break;
       case "socket.drop":
-        this.#drop();
+        this.#dropSocket();
         break;
       case "handshake.send":
         this.#sendConnectRequest();
@@ -464,7 +570,7 @@ export class ConnectionCore {
         this.#write(this.#login.first());
         break;
       case "session.resume":
-        this.#failures.clear();
+        this.#failuresByServer.clear();
         for (const bytes of this.stream.resume()) this.#write(bytes);
         break;
       case "ping.send":
@@ -478,7 +584,7 @@ export class ConnectionCore {
         this.#sendCloseSession();
         break;
       case "requests.fail":
-        this.stream.fail(FAILURES[effect.failure], this.#failure);
+        this.stream.fail(FAILURE_CODES[effect.failure], this.#lastFailure);
         break;
       case "backoff.start":
         this.#timers.set(BACKOFF_TIMER, backoffMs(this.#options, effect.attempts), () =>
@@ -495,23 +601,29 @@ export class ConnectionCore {
         this.#timers.clear(EXPIRY_TIMER);
         break;
       case "session.forget":
-        this.renewals++;
-        this.#sessionIsReal = false;
-        this.#connection.sessionId = 0n as SessionId;
-        this.#password = NO_PASSWORD;
-        // The ensemble may have been set up anew, and would refuse a client that has seen more than
-        // it has.
-        this.stream.lastZxid = 0 as Zxid;
+        this.#forgetSession();
         break;
       case "state.announce":
-        this.#announce();
+        this.#announceState();
         break;
       default:
         unreachable(effect, "The chart asks for something unknown");
     }
   }
 
-  #open(): void {
+  /** Makes the next ConnectRequest ask for a new session. */
+  #forgetSession(): void {
+    this.sessionRenewals++;
+    this.#hasQuorumSession = false;
+    this.#connection.sessionId = NO_SESSION;
+    this.#password = NO_PASSWORD;
+
+    // A server refuses a client that has seen a later zxid than its own. If the ensemble was set up
+    // anew, every server would refuse the old zxid.
+    this.stream.lastZxid = 0 as Zxid;
+  }
+
+  #openSocket(): void {
     const address = this.#servers.next();
     this.#socket = this.#nextSocket++;
     this.progress++;
@@ -520,10 +632,11 @@ export class ConnectionCore {
     this.#options.perform({ type: "socket.connect", socket: this.#socket, address });
   }
 
-  #drop(): void {
+  #dropSocket(): void {
     this.#dropProbe();
     this.#connection.server = "";
     if (this.#socket === NO_SOCKET) return;
+
     const socket = this.#socket;
     this.#socket = NO_SOCKET;
     this.#options.perform({ type: "socket.destroy", socket });
@@ -534,8 +647,8 @@ export class ConnectionCore {
       protocolVersion: 0,
       lastZxidSeen: this.stream.lastZxid,
       timeOut: this.#options.timeoutMs,
-      sessionId: this.#sessionIsReal ? this.#connection.sessionId : (0n as SessionId),
-      passwd: this.#sessionIsReal ? this.#password : NO_PASSWORD,
+      sessionId: this.#hasQuorumSession ? this.#connection.sessionId : NO_SESSION,
+      passwd: this.#hasQuorumSession ? this.#password : NO_PASSWORD,
       readOnly: this.#options.readOnly,
     };
     this.#write(frame((writer) => ConnectRequest.write(writer, request)));
@@ -548,48 +661,69 @@ export class ConnectionCore {
     this.#flush();
   }
 
-  #announce(): void {
+  /** Tells the application the state of its session. */
+  #announceState(): void {
     const state = SESSION_STATES[this.phase];
     this.#options.stateChanged(state);
-    if (state !== "Closed" && state !== "Expired" && state !== "AuthFailed") return;
+
+    const hasSessionEnded = state === "Closed" || state === "Expired" || state === "AuthFailed";
+    if (!hasSessionEnded) return;
+
+    // Watches end with their session. Each watcher gets a last event, so that none waits for ever.
     const watchers = this.stream.watches.drain();
     if (watchers.size > 0) this.#options.deliver(watchers, { type: "None", state, path: null });
-    if (state === "Expired" && this.renews) this.#runner.send({ type: "RENEWAL_REQUESTED" });
+
+    if (state === "Expired" && this.renewsSession) this.#runner.send({ type: "RENEWAL_REQUESTED" });
   }
 
+  /**
+   * Gives the session up `afterMs` after a server last sent anything. A client that is cut off from
+   * all servers would otherwise never learn that its session has expired.
+   */
   #startExpiry(afterMs: number): void {
     if (this.#options.expiresLocally !== true) return;
-    const delayMs = Math.max(
-      0,
-      Math.ceil(this.#lastHeardMs + afterMs - this.environment.monotonicMs()),
-    );
+
+    const leftMs = this.#lastReceivedMs + afterMs - this.environment.monotonicMs();
+    const delayMs = Math.max(0, Math.ceil(leftMs));
     this.#timers.set(EXPIRY_TIMER, delayMs, () => this.#runner.send({ type: "EXPIRY_PASSED" }));
   }
 
-  #timer(id: string, delayMs: number | null): void {
-    if (delayMs === null) return this.#timers.clear(id);
-    if (this.#runner.isTimerOf(id, "connectTimeout")) this.#attempt = { id, limitMs: delayMs };
+  /** Sets one of the chart's timers, or clears it if `delayMs` is null. */
+  #setChartTimer(id: string, delayMs: number | null): void {
+    if (delayMs === null) {
+      this.#timers.clear(id);
+      return;
+    }
+
+    if (this.#runner.isTimerOf(id, "connectTimeout")) this.#connectTimer = { id, limitMs: delayMs };
+
     this.#timers.set(id, delayMs, () => {
-      if (this.#runner.isTimerOf(id, "silence")) return this.#checkSilence(id, delayMs);
-      if (this.#runner.isTimerOf(id, "connectTimeout")) this.#failed("no answer in time");
+      if (this.#runner.isTimerOf(id, "silence")) {
+        this.#checkSilence(id, delayMs);
+        return;
+      }
+
+      if (this.#runner.isTimerOf(id, "connectTimeout")) this.#recordFailure("no answer in time");
       this.#runner.fire(id);
     });
   }
 
   /**
-   * Replies do not restart this timer, which would cost too much. It waits for the rest of its time
-   * instead.
+   * Leaves a server that has sent nothing for `limitMs`. To restart the timer at each reply would
+   * cost too much. So the timer runs out, and is set again for the time that is left.
    */
   #checkSilence(id: string, limitMs: number): void {
-    const leftMs = this.#lastHeardMs + limitMs - this.#options.environment.monotonicMs();
+    const leftMs = this.#lastReceivedMs + limitMs - this.#options.environment.monotonicMs();
     if (leftMs > 0) {
-      return this.#timers.set(id, Math.ceil(leftMs), () => this.#checkSilence(id, limitMs));
+      this.#timers.set(id, Math.ceil(leftMs), () => this.#checkSilence(id, limitMs));
+      return;
     }
+
     this.#options.logger({
       level: "warn",
       message: `${this.#connection.server} is silent, trying another server`,
     });
-    this.#failed(`no answer for ${limitMs} ms`);
+    this.#recordFailure(`no answer for ${limitMs} ms`);
     this.#runner.fire(id);
   }
 
@@ -597,6 +731,7 @@ export class ConnectionCore {
 
   #searchWritable(): void {
     this.#dropProbe();
+
     const address = this.#servers.next();
     const socket = this.#nextSocket++;
     this.#probe = { socket, server: formatAddress(address) };
@@ -607,81 +742,15 @@ export class ConnectionCore {
     const server = this.#probe?.server;
     this.#dropProbe();
     if (server === undefined || answer.toString("latin1") !== "rw") return;
+
     this.#servers.prefer(server);
     this.#runner.send({ type: "WRITABLE_SERVER_FOUND" });
   }
 
   #dropProbe(): void {
     if (this.#probe === null) return;
+
     this.#options.perform({ type: "socket.destroy", socket: this.#probe.socket });
     this.#probe = null;
-  }
-}
-
-const BACKOFF_TIMER = "client:backoff";
-const EXPIRY_TIMER = "client:expiry";
-
-// The application's timers. They use the client's clock, which tests can control.
-
-/** A longer timer of Node fires at once. */
-const LONGEST_TIMER_MS = 2 ** 31 - 1;
-
-export class ApplicationTimers {
-  readonly #timers: Timers;
-  readonly #running = new Set<string>();
-  #latest = 0;
-  #deadline: {
-    readonly atMs: number;
-    readonly waiting: Set<() => void>;
-    readonly cancel: () => void;
-  } | null = null;
-
-  constructor(timers: Timers) {
-    this.#timers = timers;
-  }
-
-  get size(): number {
-    return this.#running.size;
-  }
-
-  /**
-   * Like `after`, by the monotonic clock. Consecutive deadlines in one millisecond share a timer,
-   * which is costly.
-   */
-  at(untilMs: number, nowMs: number, fire: () => void): () => void {
-    const atMs = Math.floor(untilMs);
-    if (this.#deadline?.atMs !== atMs || this.#deadline.waiting.size === 0) {
-      const waiting = new Set<() => void>();
-      const cancel = this.after(Math.max(0, untilMs - nowMs), () => {
-        for (const one of waiting) one();
-        waiting.clear();
-      });
-      this.#deadline = { atMs, waiting, cancel };
-    }
-    const { waiting, cancel } = this.#deadline;
-    waiting.add(fire);
-    return () => {
-      if (waiting.delete(fire) && waiting.size === 0) cancel();
-    };
-  }
-
-  /** @returns a function that cancels the timer */
-  after(delayMs: number, fire: () => void): () => void {
-    if (delayMs > LONGEST_TIMER_MS) {
-      let cancel = this.after(LONGEST_TIMER_MS, () => {
-        cancel = this.after(delayMs - LONGEST_TIMER_MS, fire);
-      });
-      return () => cancel();
-    }
-    const id = `application:${++this.#latest}`;
-    this.#running.add(id);
-    this.#timers.set(id, delayMs, () => {
-      this.#running.delete(id);
-      fire();
-    });
-    return () => {
-      this.#running.delete(id);
-      this.#timers.clear(id);
-    };
   }
 }

@@ -1,7 +1,15 @@
 /**
- * Encodes requests and decodes replies and watch events. This is the performance-critical part of a
- * client and has no phase. Replies arrive in the order of the requests; the chart decides when
- * something is sent (connection-core.ts).
+ * The requests of a client, from their encoding to their replies. This is the client's hot path.
+ *
+ * Each request is encoded into a shared buffer as a frame (length, xid, opcode, record), and joins
+ * a queue. The xid is the request's number. A server replies in the order of the requests, so each
+ * reply belongs to the first request of the queue.
+ *
+ * The stream does not know whether there is a connection. Its owner, `ConnectionCore`, calls `take`
+ * to get the bytes to send, `fail` when a connection has ended, and `resume` on a new one.
+ *
+ * A request can have a limit (limit.ts): the time limit, abort signal and retry policy of its call.
+ * Such a request is not sent once its limit has ended, and may be sent again on a new connection.
  */
 import type { SessionId, Zxid } from "../../../spec/vocabulary.ts";
 import { assert } from "../../common/assert.ts";
@@ -10,35 +18,39 @@ import type { JuteReader } from "../../common/protocol/jute/jute-reader.ts";
 import { JuteWriter } from "../../common/protocol/jute/jute-writer.ts";
 import type { MultiResult as WireMultiResult } from "../../common/protocol/multi.ts";
 import { OpCode, opName, Xid } from "../../common/protocol/opcodes.ts";
-import { AuthPacket, SetWatches, SetWatches2 } from "../../common/protocol/records.ts";
+import { AuthPacket } from "../../common/protocol/records.ts";
 import { EventType } from "../../common/protocol/watch-events.ts";
 import { ConnectionLoss, errorFor, withUnknownOutcome } from "../errors.ts";
 import type { ClientEnvironment } from "../io.ts";
 import type { Limit } from "../limit.ts";
 import type { ClientObserver, ConnectionInfo } from "../observer.ts";
-import { failedResults, multiResults, readReply, withChroot, withoutChroot } from "../replies.ts";
+import { errorCodesOf, multiResults, readReply, withChroot, withoutChroot } from "../replies.ts";
 import {
-  WATCH_KINDS,
   type WatchedEvent,
   type Watcher,
   type WatchKind,
   WatchRegistry,
   watchedEventType,
 } from "../watches.ts";
-import { AT_ONCE, type Completions } from "./completions.ts";
-import { framesByXid, Request, RequestQueue } from "./request.ts";
+import { type Completions, SYNCHRONOUS_COMPLETIONS } from "./completions.ts";
+import { framesByXid, LENGTH_BYTES, Request, RequestQueue } from "./request.ts";
 import { SendWindow } from "./send-window.ts";
+import { writeSetWatches } from "./set-watches.ts";
+
+/** Requests are encoded into buffers of this size, so that many can be sent with one write. */
+const SLAB_BYTES = 64 * 1024;
+
+/** The start of every frame: length, xid and opcode. */
+const HEADER_BYTES = 12;
+
+const MAX_XID = 2 ** 31 - 1;
+
+/** What the observer gets as the zxid of a request that has ended without a reply. */
+const NO_REPLY_ZXID = -1;
 
 /**
- * Requests are collected in slabs of this size, so that those of one turn are sent with one write.
- */
-const SLAB_BYTES = 64 * 1024;
-/** Length, xid and opcode. */
-const HEADER_BYTES = 12;
-const MAX_XID = 2 ** 31 - 1;
-/**
- * A read that has lost so many connections may be the reason for that, for example by the size of
- * its reply.
+ * How often a read is sent at most. A read that has lost this many connections may itself be the
+ * cause, for example because its reply is too large.
  */
 const MAX_ATTEMPTS = 20;
 
@@ -56,11 +68,14 @@ const READS: ReadonlySet<number> = new Set([
   OpCode.sync,
   OpCode.addWatch,
 ]);
-const isRead = ({ op, onlyChecks }: Request): boolean => onlyChecks || READS.has(op);
+
+const isRead = ({ op, hasOnlyChecks }: Request): boolean => hasOnlyChecks || READS.has(op);
+
+/** Whether the request may change the tree. */
 const isWrite = (request: Request): boolean =>
   !isRead(request) && request.op !== OpCode.removeWatches;
 
-/** Replies that change the client's phase. */
+/** The event that a reply means for the connection's statechart; null for ordinary replies. */
 export type ReplyFact = "AUTH_REFUSED" | "SESSION_CLOSED" | null;
 
 /** The server violated the protocol: a reply out of order or without a request. */
@@ -68,13 +83,14 @@ export class StreamError extends Error {
   override readonly name = "StreamError";
 }
 
-/** The present connection, updated by `ConnectionCore`. */
+/** The current connection. `ConnectionCore` updates it, and the stream shows it to the observer. */
 export interface CurrentConnection {
   sessionId: SessionId;
   generation: number;
   server: string;
 }
 
+/** The arguments of one call of `addAuth`. */
 interface Credentials {
   readonly scheme: string;
   readonly auth: Buffer | null;
@@ -82,12 +98,13 @@ interface Credentials {
   request: Request | null;
 }
 
+/** The part of `ConnectionCoreOptions` that the stream needs, and the connection. */
 export interface RequestStreamOptions {
   readonly chroot: string;
   readonly connection: CurrentConnection;
   readonly environment: Pick<ClientEnvironment, "monotonicMs">;
   readonly observer: ClientObserver | undefined;
-  readonly renews?: boolean;
+  readonly renewsSession?: boolean;
   readonly holdsRequests?: boolean;
   readonly completions?: Completions;
   /**
@@ -97,12 +114,15 @@ export interface RequestStreamOptions {
   readonly deliver: (watchers: ReadonlySet<Watcher>, event: WatchedEvent) => void;
 }
 
+/** Encodes requests, matches replies to them, and passes watch events to their watchers. */
 export class RequestStream {
   readonly watches = new WatchRegistry();
   readonly window: SendWindow;
   readonly chroot: string;
+
   /** Largest zxid in a reply. A server that is behind it must not serve this client. */
   lastZxid = 0 as Zxid;
+
   /** Xid of the latest request; right after an operation was called, this is its xid. */
   lastXid = 0;
 
@@ -112,19 +132,28 @@ export class RequestStream {
   readonly #writer = new JuteWriter(SLAB_BYTES);
   readonly #queue = new RequestQueue();
   readonly #credentials: Credentials[] = [];
+
   /** Credentials sent to the current server and not answered yet. */
-  #unanswered: Credentials[] = [];
+  #unansweredCredentials: Credentials[] = [];
+
+  /** Where the frame between `open` and `seal` starts in the writer; -1 if there is none. */
   #frameStart = -1;
-  /** Number of the next write to the socket. */
+
+  /** The number of the next batch. A batch is what one call of `take` returns. */
   #batch = 0;
-  /** The requests with limits in that write. */
-  #limited: Request[] = [];
+
+  /** The requests of the next batch that have a limit. */
+  #limitedInBatch: Request[] = [];
+
   readonly #completions: Completions;
-  readonly #ignoring: Completions = {
+
+  /** Gets the replies to abandoned requests, whose promises have been rejected already. */
+  readonly #abandonedCompletions: Completions = {
     resolve: (_, value) => this.#observer?.ignored?.({ value }),
     reject: (_, error) => this.#observer?.ignored?.({ error: error() }),
   };
-  readonly #renews: boolean;
+
+  readonly #renewsSession: boolean;
   readonly #holdsRequests: boolean;
 
   constructor(options: RequestStreamOptions) {
@@ -133,23 +162,23 @@ export class RequestStream {
     this.#connection = options.connection;
     this.#observer = options.observer;
     this.#deliver = options.deliver;
-    this.#completions = options.completions ?? AT_ONCE;
-    this.#renews = options.renews ?? false;
+    this.#completions = options.completions ?? SYNCHRONOUS_COMPLETIONS;
+    this.#renewsSession = options.renewsSession ?? false;
     this.#holdsRequests = options.holdsRequests ?? false;
   }
 
   /**
-   * Whether a request or credentials wait for a reply, apart from requests whose limits tell how
-   * long they wait.
+   * Whether a request or credentials wait for a reply. Requests with `retry` or an ended limit do
+   * not count, because their limits say how long their callers wait.
    */
   get pending(): boolean {
-    const waits = ({ limited }: Request) =>
-      limited === null || !(limited.limit.retry || limited.limit.isOver);
-    return this.#queue.some(waits) || this.#credentials.some(({ request }) => request !== null);
+    const isAwaited = ({ limited }: Request) =>
+      limited === null || !(limited.limit.retry || limited.limit.hasEnded);
+    return this.#queue.some(isAwaited) || this.#credentials.some(({ request }) => request !== null);
   }
 
   /** The requests without a reply that will set a watch on this path. */
-  watching(path: string): Request[] {
+  pendingWatches(path: string): Request[] {
     const found: Request[] = [];
     this.#queue.some((request) => {
       if (request.watcher !== null && request.path === path) found.push(request);
@@ -163,35 +192,41 @@ export class RequestStream {
   /** Starts the frame of a request. Write its record, then call `seal`. */
   open(request: Request): JuteWriter {
     const writer = this.#writer;
-    // Removes an unfinished frame whose record could not be written because of an argument of the
-    // wrong type.
+
+    // If the previous frame was never sealed, an argument of the wrong type made its encoding
+    // throw. That partial frame must not be sent.
     if (this.#frameStart >= 0) writer.truncate(this.#frameStart);
     this.#frameStart = writer.offset;
+
     this.lastXid = this.lastXid === MAX_XID ? 1 : this.lastXid + 1;
     request.xid = this.lastXid;
-    writer.int(0);
+
+    writer.int(0); // the length, which `seal` fills in
     writer.int(request.xid);
     writer.int(request.op);
     return writer;
   }
 
+  /** Completes the frame that `open` has started, and queues the request for its reply. */
   seal(request: Request, limit: Limit | null = null): void {
     const start = this.#frameStart;
     assert(start >= 0, "A frame is sealed once, after it was opened.");
     this.#frameStart = -1;
-    this.#writer.patchInt(start, this.#writer.offset - start - 4);
+    this.#writer.patchInt(start, this.#writer.offset - start - LENGTH_BYTES);
+
     if (limit !== null) {
       request.limited = {
         limit,
-        detach: limit.onOver(() => this.#abandon(request, limit)),
+        detach: limit.onEnd(() => this.#abandon(request, limit)),
         frame: undefined,
         attempts: 0,
         isAbandoned: false,
       };
     }
+
     request.batch = this.#batch;
     this.#queue.push(request);
-    if (request.limited !== null) this.#limited.push(request);
+    if (request.limited !== null) this.#limitedInBatch.push(request);
     this.#observeRequest(request);
   }
 
@@ -200,42 +235,46 @@ export class RequestStream {
   }
 
   /**
-   * Rejects a request whose limit is reached. If it was not sent, `take` leaves it out; otherwise
-   * its reply is ignored.
+   * Rejects a request whose limit has ended. If the request has not been sent, `take` leaves it
+   * out. Otherwise it stays in the queue, and its reply is ignored.
    */
   #abandon(request: Request, limit: Limit): void {
     const outcomeUnknown = this.#wasSent(request) && isWrite(request);
     request.watcher = null;
     request.limited!.isAbandoned = true;
-    this.#completions.reject(request, () => limit.error(pathOf(request), outcomeUnknown));
+    this.#completions.reject(request, () => limit.error(pathOf(request), { outcomeUnknown }));
   }
 
+  /** Writes a ping. Its xid is reserved, so it needs no place in the queue. */
   ping(): void {
     const writer = this.#writer;
-    writer.int(8);
+    writer.int(HEADER_BYTES - LENGTH_BYTES);
     writer.int(Xid.ping);
     writer.int(OpCode.ping);
   }
 
-  /**
-   * Keeps credentials for this and every later connection. `now`: whether to send them on the
-   * present connection.
-   */
-  addAuth(scheme: string, auth: Buffer | null, request: Request, now: boolean): void {
+  /** Keeps credentials for every later connection, and sends them now if there is a connection. */
+  addAuth(
+    scheme: string,
+    auth: Buffer | null,
+    request: Request,
+    { isConnected }: { readonly isConnected: boolean },
+  ): void {
     const credentials: Credentials = { scheme, auth, request };
     this.#credentials.push(credentials);
-    if (now) this.#writeAuth(credentials);
+    if (isConnected) this.#writeAuth(credentials);
   }
 
   #writeAuth(credentials: Credentials): void {
     const writer = this.#writer;
     const start = writer.offset;
-    writer.int(0);
+    writer.int(0); // the length, which is filled in below
     writer.int(Xid.auth);
     writer.int(OpCode.auth);
     AuthPacket.write(writer, { type: 0, scheme: credentials.scheme, auth: credentials.auth });
-    writer.patchInt(start, writer.offset - start - 4);
-    this.#unanswered.push(credentials);
+    writer.patchInt(start, writer.offset - start - LENGTH_BYTES);
+
+    this.#unansweredCredentials.push(credentials);
   }
 
   /**
@@ -245,13 +284,15 @@ export class RequestStream {
    */
   resume(): readonly Buffer[] {
     const waiting = this.take();
+
     for (const credentials of this.#credentials) this.#writeAuth(credentials);
     const ops = writeSetWatches(this.#writer, this.watches, this.lastZxid);
-    this.#queue.prepend(ops.map((op) => this.#setWatches(op)));
-    return [this.#written(), waiting].filter((bytes) => bytes.length > 0);
+    this.#queue.prepend(ops.map((op) => this.#newSetWatchesRequest(op)));
+
+    return [this.#takeFrames(), waiting].filter((bytes) => bytes.length > 0);
   }
 
-  #setWatches(op: number): Request {
+  #newSetWatchesRequest(op: number): Request {
     const request = new Request(op, null);
     request.xid = Xid.setWatches;
     this.#observeRequest(request);
@@ -259,22 +300,27 @@ export class RequestStream {
   }
 
   /**
-   * Returns what is to be sent now. What the window holds back counts as sent, like bytes in the
-   * socket's buffer.
+   * Returns the bytes to send now. Requests that the send window holds back count as sent, just
+   * like bytes in a socket's buffer.
    */
   take(): Buffer {
-    const urgent = this.#limited.find(({ limited }) => limited!.limit.isUrgent);
-    const bytes = this.window.pass(
-      this.#limited.length === 0 ? this.#written() : this.#withinLimits(),
-      urgent?.xid,
-    );
-    const overtaken = this.window.firstHeld;
-    if (urgent !== undefined && overtaken !== undefined) this.#queue.advance(urgent, overtaken);
+    const urgent = this.#limitedInBatch.find(({ limited }) => limited!.limit.isUrgent);
+    const written =
+      this.#limitedInBatch.length === 0 ? this.#takeFrames() : this.#takeFramesWithinLimits();
+    const bytes = this.window.pass(written, urgent?.xid);
+
+    // An urgent request overtakes those that are held back, and so will its reply.
+    const overtakenXid = this.window.firstHeldXid;
+    if (urgent !== undefined && overtakenXid !== undefined) {
+      this.#queue.moveBefore(urgent, overtakenXid);
+    }
+
     this.#batch++;
     return bytes;
   }
 
-  #written(): Buffer {
+  /** Takes all complete frames out of the writer. */
+  #takeFrames(): Buffer {
     if (this.#frameStart >= 0) {
       this.#writer.truncate(this.#frameStart);
       this.#frameStart = -1;
@@ -282,24 +328,32 @@ export class RequestStream {
     return this.#writer.take();
   }
 
-  /** Asks the clock, because the timer of a limit may be late. */
-  #withinLimits(): Buffer {
-    const bytes = this.#written();
+  /**
+   * Like `#takeFrames`, but leaves out and rejects the requests whose limits have ended. Each limit
+   * is asked here, because its timer may fire late, and a write must not be sent after its
+   * deadline.
+   */
+  #takeFramesWithinLimits(): Buffer {
+    const bytes = this.#takeFrames();
     const frames = framesByXid(bytes);
+
+    // Each request keeps its frame, in case it has to be sent again.
     const late = new Set<Request>();
-    for (const request of this.#limited.splice(0)) {
+    for (const request of this.#limitedInBatch.splice(0)) {
       const limited = request.limited!;
       limited.frame = frames.get(request.xid);
       limited.attempts++;
-      if (limited.limit.isOver) late.add(request);
+      if (limited.limit.hasEnded) late.add(request);
     }
     if (late.size === 0) return bytes;
+
+    // The server will never reply to these requests, so they leave the queue.
     this.#queue.prepend(this.#queue.takeAll().filter((request) => !late.has(request)));
     for (const request of late) {
       const { limit, detach } = request.limited!;
       frames.delete(request.xid);
       detach();
-      this.#observe(request, ErrorCode.OPERATIONTIMEOUT, -1);
+      this.#observeReply(request, ErrorCode.OPERATIONTIMEOUT, NO_REPLY_ZXID);
       this.#abandon(request, limit);
     }
     return Buffer.concat([...frames.values()]);
@@ -308,13 +362,15 @@ export class RequestStream {
   // ---- incoming replies
 
   /**
-   * Handles one reply whose xid has been read. Throws JuteError or StreamError if it is invalid.
+   * Handles one reply, of which the caller has read the xid.
+   * @throws JuteError or StreamError if the reply is invalid
    */
   reply(xid: number, reader: JuteReader): ReplyFact {
     const zxid = reader.long() as Zxid;
     const err = reader.int();
     if (xid === Xid.ping) return null;
     if (xid === Xid.auth) return this.#authReply(err);
+
     const request = this.#queue.first();
     if (request === undefined) throw new StreamError(`A reply with xid ${xid} to no request`);
     if (request.xid !== xid) {
@@ -322,21 +378,27 @@ export class RequestStream {
         `A reply with xid ${xid}, expected ${request.xid} (${opName(request.op)})`,
       );
     }
-    // Decoded before the request leaves the queue: if decoding fails, the request is rejected
-    // together with all others, in order.
+
+    // The reply is decoded before the request leaves the queue. If decoding throws, the request is
+    // then rejected together with all others, in order.
     const value = err === ErrorCode.OK ? readReply(request, reader, this.chroot) : undefined;
     this.#queue.shift();
     this.window.answered(xid);
+
     if (zxid > 0) this.lastZxid = zxid;
-    if (request.watcher !== null) this.#watch(request, err);
-    this.#observe(request, err, zxid);
+    if (request.watcher !== null) this.#registerWatch(request, err);
+    this.#observeReply(request, err, zxid);
     this.#settle(request, err, value);
     return request.op === OpCode.closeSession ? "SESSION_CLOSED" : null;
   }
 
+  /** Resolves or rejects the promise of a request. */
   #settle(request: Request, err: number, value: unknown): void {
-    const completions = request.limited?.isAbandoned ? this.#ignoring : this.#completions;
+    const completions = request.limited?.isAbandoned
+      ? this.#abandonedCompletions
+      : this.#completions;
     request.limited?.detach();
+
     if (err !== ErrorCode.OK) {
       if (err === ErrorCode.NONODE && request.op === OpCode.exists) {
         completions.resolve(request, null);
@@ -345,57 +407,86 @@ export class RequestStream {
       }
       return;
     }
-    request.succeeded?.();
-    if (request.op !== OpCode.multi) return completions.resolve(request, value);
-    const results = value as readonly WireMultiResult[];
-    const codes = failedResults(results);
-    if (codes === null) return completions.resolve(request, multiResults(results, this.chroot));
-    const culprit = codes.findIndex(
+
+    request.onSuccess?.();
+    if (request.op === OpCode.multi) {
+      this.#settleMulti(request, value as readonly WireMultiResult[], completions);
+    } else {
+      completions.resolve(request, value);
+    }
+  }
+
+  /**
+   * The header of a multi's reply says OK even if the multi has failed. Its results have the
+   * errors.
+   */
+  #settleMulti(
+    request: Request,
+    results: readonly WireMultiResult[],
+    completions: Completions,
+  ): void {
+    const codes = errorCodesOf(results);
+    if (codes === null) {
+      completions.resolve(request, multiResults(results, this.chroot));
+      return;
+    }
+
+    // The ops before the one that failed have the code OK, those after it RUNTIMEINCONSISTENCY.
+    const failedIndex = codes.findIndex(
       (code) => code !== ErrorCode.OK && code !== ErrorCode.RUNTIMEINCONSISTENCY,
     );
-    const code = codes[culprit] ?? ErrorCode.RUNTIMEINCONSISTENCY;
-    completions.reject(request, () => errorFor(code, request.paths?.[culprit] ?? null, codes));
+    const code = codes[failedIndex] ?? ErrorCode.RUNTIMEINCONSISTENCY;
+    completions.reject(request, () => errorFor(code, request.paths?.[failedIndex] ?? null, codes));
   }
 
   /** Registers the watch when its reply arrives; the server sends no event for it earlier. */
-  #watch(request: Request, err: number): void {
+  #registerWatch(request: Request, err: number): void {
+    // A failed request sets no watch, except `exists`, which then watches for the node's creation.
     let kind: WatchKind | null = err === ErrorCode.OK ? request.watchKind : null;
     if (err === ErrorCode.NONODE && request.op === OpCode.exists) kind = "exist";
     if (kind === null || request.watcher === null || request.path === null) return;
+
     this.watches.add(kind, withChroot(request.path, this.chroot), request.watcher);
   }
 
   #authReply(err: number): ReplyFact {
-    const credentials = this.#unanswered.shift();
+    const credentials = this.#unansweredCredentials.shift();
     if (credentials === undefined) {
       throw new StreamError("An answer to credentials that were not sent");
     }
+
     const { request } = credentials;
     credentials.request = null;
     if (request !== null) this.#settle(request, err, undefined);
     return err === ErrorCode.OK ? null : "AUTH_REFUSED";
   }
 
-  /** Handles one watch event, after its xid. */
+  /** Handles one watch event, of which the caller has read the xid. */
   watchEvent(reader: JuteReader): void {
-    // The zxid in the header does not raise lastZxid: a txn can cause several events. If the
-    // connection breaks between two of them, setting the watch again with this zxid would never
-    // report the second.
+    // The zxid in the header must not raise `lastZxid`, because a txn can cause several events. If
+    // the connection broke between two of them, the watches would be restored relative to this
+    // zxid, and the second event would never be reported.
     const zxid = reader.long();
-    reader.int();
+    reader.int(); // the error code
     const type = reader.int();
-    reader.int();
+    reader.int(); // the state of the session
     const serverPath = reader.ustring() ?? "";
+
     const name = watchedEventType(type);
     if (name === undefined) throw new StreamError(`A watch event of type ${type}`);
     const path = withoutChroot(serverPath, this.chroot);
     const event: WatchedEvent = { type: name, state: "SyncConnected", path };
-    this.#observer?.notified?.(event, zxid, this.#info());
-    const watchers = this.watches.triggered(type, serverPath);
+    this.#observer?.notified?.(event, zxid, this.#connectionInfo());
+
+    const watchers = this.watches.trigger(type, serverPath);
     if (watchers.size > 0) this.#deliver(watchers, event);
-    const parent = this.watches.implied(type, serverPath);
+
+    // A recursive watch gets no NodeChildrenChanged from the server. If such a watch stands in for
+    // the other watches of the parent, the client makes that event up for them.
+    const parent = this.watches.parentWithImpliedEvent(type, serverPath);
     if (parent === null) return;
-    const implied = this.watches.triggered(EventType.childrenChanged, parent);
+
+    const implied = this.watches.trigger(EventType.childrenChanged, parent);
     this.#deliver(implied, {
       ...event,
       type: "NodeChildrenChanged",
@@ -406,25 +497,30 @@ export class RequestStream {
   // ---- the end of a connection
 
   /**
-   * Rejects the pending requests with this code, in order. Those that are tried again wait for the
-   * next connection.
+   * Rejects the pending requests with this error code, in order. Requests that may be sent on the
+   * next connection are queued again instead.
    */
   fail(code: number, cause?: Error): void {
     const isLoss = code === ErrorCode.CONNECTIONLOSS;
     const errorAt = (path: string | null) =>
       isLoss ? new ConnectionLoss(path, cause) : errorFor(code, path);
-    const unsent = framesByXid(this.#written());
-    this.#limited = [];
+
+    const unsent = framesByXid(this.#takeFrames());
+    this.#limitedInBatch = [];
     this.window.clear();
+
     for (const request of this.#queue.takeAll()) {
       const frame = unsent.get(request.xid) ?? request.limited?.frame;
-      this.#observe(request, code, -1);
-      if (frame !== undefined && this.#isKept(request, code)) {
+      this.#observeReply(request, code, NO_REPLY_ZXID);
+
+      if (frame !== undefined && this.#survivesFailure(request, code)) {
         // Each attempt is a request of its own, with a new xid.
         this.open(request).raw(frame.subarray(HEADER_BYTES));
         this.seal(request);
         continue;
       }
+
+      // A write that was sent may have taken effect although its reply is lost.
       const outcomeUnknown = this.#wasSent(request) && isWrite(request);
       const path = pathOf(request);
       request.limited?.detach();
@@ -432,7 +528,9 @@ export class RequestStream {
         outcomeUnknown ? withUnknownOutcome(errorAt(path)) : errorAt(path),
       );
     }
-    this.#unanswered = [];
+
+    // Calls of `addAuth` fail too, but their credentials are kept for the next connection.
+    this.#unansweredCredentials = [];
     for (const credentials of this.#credentials) {
       if (credentials.request !== null) {
         this.#completions.reject(credentials.request, () => errorAt(null));
@@ -442,105 +540,42 @@ export class RequestStream {
   }
 
   /**
-   * A write is sent at most once, and only in the session in which it was called: it may rely on
-   * that session's locks.
+   * Whether a request survives a failure with this code, and is sent on the next connection. A
+   * write is sent at most once, and only in the session in which it was called, because it may rely
+   * on the locks of that session.
    */
-  #isKept(request: Request, code: number): boolean {
+  #survivesFailure(request: Request, code: number): boolean {
     const { limited } = request;
-    if (limited?.limit.isOver) return false;
-    const repeats =
+    if (limited?.limit.hasEnded) return false;
+
+    const mayRepeat =
       limited?.limit.retry === true && isRead(request) && limited.attempts < MAX_ATTEMPTS;
-    if (code === ErrorCode.SESSIONEXPIRED) return this.#renews && repeats;
-    const waits = !this.#wasSent(request) && (this.#holdsRequests || limited?.limit.retry === true);
-    return code === ErrorCode.CONNECTIONLOSS && (repeats || waits);
+    if (code === ErrorCode.SESSIONEXPIRED) return this.#renewsSession && mayRepeat;
+
+    const waitsForConnection =
+      !this.#wasSent(request) && (this.#holdsRequests || limited?.limit.retry === true);
+    return code === ErrorCode.CONNECTIONLOSS && (mayRepeat || waitsForConnection);
   }
 
   #observeRequest({ xid, op, path }: Request): void {
     if (this.#observer?.requested !== undefined) {
-      this.#observer.requested({ ...this.#info(), xid, op, path });
+      this.#observer.requested({ ...this.#connectionInfo(), xid, op, path });
     }
   }
 
-  #observe({ xid, op, path }: Request, err: number, zxid: number): void {
+  #observeReply({ xid, op, path }: Request, err: number, zxid: number): void {
     if (this.#observer?.replied !== undefined) {
-      this.#observer.replied({ ...this.#info(), xid, op, path, err, zxid });
+      this.#observer.replied({ ...this.#connectionInfo(), xid, op, path, err, zxid });
     }
   }
 
-  #info(): ConnectionInfo {
+  #connectionInfo(): ConnectionInfo {
     const { sessionId, generation, server } = this.#connection;
     return { sessionId, generation, server };
   }
 }
 
+/** The path to name in an error: the request's own, or the first one of a multi. */
 function pathOf({ path, paths }: Request): string | null {
   return path ?? paths?.[0] ?? null;
-}
-
-// Restores the client's watches on a new connection (SetWatches; ClientCnxn.primeConnection).
-
-/**
- * Total length of the paths per request, in characters: servers refuse frames above jute.maxbuffer
- * (1 MiB).
- */
-const BATCH = 128 * 1024;
-
-/**
- * Writes as many setWatches frames as needed. Each gets one reply, all with the same xid.
- * @param relativeZxid zxid of the last reply that this client has received; the server reports
- * later changes at once
- * @returns the opcode of each frame
- */
-function writeSetWatches(
-  writer: JuteWriter,
-  watches: WatchRegistry,
-  relativeZxid: Zxid,
-): readonly number[] {
-  const ops: number[] = [];
-  for (const batch of batches(watches)) {
-    // Servers before 3.6 support only the three one-shot kinds.
-    const persistent = batch.persistent.length > 0 || batch.recursive.length > 0;
-    const op = persistent ? OpCode.setWatches2 : OpCode.setWatches;
-    const start = writer.offset;
-    writer.int(0);
-    writer.int(Xid.setWatches);
-    writer.int(op);
-    const oneShot = {
-      relativeZxid,
-      dataWatches: batch.data,
-      existWatches: batch.exist,
-      childWatches: batch.child,
-    };
-    if (persistent) {
-      const { persistent: persistentWatches, recursive: persistentRecursiveWatches } = batch;
-      SetWatches2.write(writer, { ...oneShot, persistentWatches, persistentRecursiveWatches });
-    } else {
-      SetWatches.write(writer, oneShot);
-    }
-    writer.patchInt(start, writer.offset - start - 4);
-    ops.push(op);
-  }
-  return ops;
-}
-
-type Batch = Record<WatchKind, string[]>;
-
-function* batches(watches: WatchRegistry): Generator<Batch> {
-  let batch = emptyBatch();
-  let length = 0;
-  for (const kind of WATCH_KINDS) {
-    for (const path of watches.paths(kind)) {
-      batch[kind].push(path);
-      length += path.length;
-      if (length < BATCH) continue;
-      yield batch;
-      batch = emptyBatch();
-      length = 0;
-    }
-  }
-  if (length > 0) yield batch;
-}
-
-function emptyBatch(): Batch {
-  return { data: [], exist: [], child: [], persistent: [], recursive: [] };
 }

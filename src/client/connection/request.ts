@@ -1,55 +1,78 @@
-/** Pending operations: the request and its promise. */
+/**
+ * A client's requests while they wait for their replies: the `Request` with its promise, the queue
+ * that keeps requests in order, and helpers for frames. A frame is one message on the wire: four
+ * bytes of length, and then that many bytes.
+ */
 
 import { JuteWriter } from "../../common/protocol/jute/jute-writer.ts";
 import type { Limit } from "../limit.ts";
 import type { Watcher, WatchKind } from "../watches.ts";
 
+/** The size of the length with which every frame begins. */
+export const LENGTH_BYTES = 4;
+
+/** The queue drops its answered entries only when there are at least this many. */
+const MIN_COMPACTED_ENTRIES = 1024;
+
 type Resolve = (value: unknown) => void;
 type Reject = (error: unknown) => void;
 
-function nobody(): void {}
+function ignore(): void {}
 
 // Hundreds of thousands of promises are created per second, so they share one executor instead of
 // having a closure each.
-let latestResolve: Resolve = nobody;
-let latestReject: Reject = nobody;
+let latestResolve: Resolve = ignore;
+let latestReject: Reject = ignore;
 function capture(resolve: Resolve, reject: Reject): void {
   latestResolve = resolve;
   latestReject = reject;
 }
 
-/** What only a request with limits needs. */
+/** The state of a request whose call has a limit: a time limit, an abort signal, or retries. */
 export interface Limited {
   readonly limit: Limit;
-  /** Stops listening to the limit. */
+  /** Stops listening for the end of the limit. */
   readonly detach: () => void;
-  /** Kept after it was sent, for another attempt. */
+  /** The encoded request, which is kept after it was sent for another attempt. */
   frame: Buffer | undefined;
+  /** How often the request has been sent. */
   attempts: number;
-  /** Whether its promise was rejected because of the limit. */
+  /** Whether the request's promise was rejected because the limit has ended. */
   isAbandoned: boolean;
 }
 
+/** One request to a server, with all that is needed to handle its reply. */
 export class Request {
+  /** The OpCode. */
   readonly op: number;
+
   /** The path as passed by the application; null for operations without one. */
   readonly path: string | null;
+
   /** Registered when the reply arrives. For `exists`, the reply decides the kind of watch. */
   watcher: Watcher | null;
   readonly watchKind: WatchKind | null;
-  /** 0 until the core has accepted the request. */
+
+  /** The number by which the reply refers to this request; 0 until the request is accepted. */
   xid = 0;
-  /** Number of the write to the socket that contains it, or will. */
+
+  /** The number of the batch (one write to the socket) that contains this request, or will. */
   batch = -1;
+
   /** For a multi: the path of each op. */
   paths: readonly string[] | null = null;
+
   /** For a multi: whether it changes nothing, so that it can be repeated like a read. */
-  onlyChecks = false;
+  hasOnlyChecks = false;
+
+  /** Null if the call has no limit, which keeps plain calls cheap. */
   limited: Limited | null = null;
+
   /** Called when a reply without an error arrives, before the next frame is read. */
-  succeeded: (() => void) | null = null;
-  resolve: Resolve = nobody;
-  reject: Reject = nobody;
+  onSuccess: (() => void) | null = null;
+
+  resolve: Resolve = ignore;
+  reject: Reject = ignore;
 
   constructor(
     op: number,
@@ -94,23 +117,29 @@ export class RequestQueue {
     if (requests.length > 0) this.#items = [...requests, ...this.takeAll()];
   }
 
-  /** Puts the request before the one with this xid, unless it is before it already. */
-  advance(request: Request, xid: number): void {
+  /** Moves the request in front of the one with this xid, unless it is in front of it already. */
+  moveBefore(request: Request, xid: number): void {
     const from = this.#items.lastIndexOf(request);
     const to = this.#items.findIndex((other) => other?.xid === xid);
-    if (to < from) this.#items.splice(to, 0, ...this.#items.splice(from, 1));
+    if (to >= from) return;
+
+    this.#items.splice(from, 1);
+    this.#items.splice(to, 0, request);
   }
 
   first(): Request | undefined {
     return this.#items[this.#head] ?? undefined;
   }
 
+  /** Removes the first request. */
   shift(): void {
-    this.#items[this.#head++] = null;
+    this.#items[this.#head] = null;
+    this.#head++;
+
     if (this.#head === this.#items.length) {
       this.#items.length = 0;
       this.#head = 0;
-    } else if (this.#head >= 1024 && this.#head * 2 > this.#items.length) {
+    } else if (this.#head >= MIN_COMPACTED_ENTRIES && this.#head * 2 > this.#items.length) {
       // Removing from the front of an array takes time proportional to its length, so it is done
       // for many at once.
       this.#items = this.#items.slice(this.#head);
@@ -119,12 +148,13 @@ export class RequestQueue {
   }
 
   some(test: (request: Request) => boolean): boolean {
-    for (let at = this.#head; at < this.#items.length; at++) {
-      if (test(this.#items[at] as Request)) return true;
+    for (let index = this.#head; index < this.#items.length; index++) {
+      if (test(this.#items[index] as Request)) return true;
     }
     return false;
   }
 
+  /** Empties the queue, and returns its requests in order. */
   takeAll(): Request[] {
     const all = this.#head === 0 ? this.#items : this.#items.slice(this.#head);
     this.#items = [];
@@ -134,27 +164,29 @@ export class RequestQueue {
 }
 
 /**
- * A single frame with its length. Requests of a session share one writer instead
- * (request-stream.ts).
+ * Encodes a single frame in a buffer of its own, for handshakes and logins. Ordinary requests share
+ * one buffer instead (request-stream.ts).
  */
 export function frame(write: (writer: JuteWriter) => void): Buffer {
   const writer = new JuteWriter(64);
-  writer.int(0);
+  writer.int(0); // the length, which is filled in below
   write(writer);
-  writer.patchInt(0, writer.offset - 4);
+  writer.patchInt(0, writer.offset - LENGTH_BYTES);
   return writer.take();
 }
 
 /**
- * The frames of requests by their xids, in order. Pings and credentials, whose xids repeat, get
- * other keys below 0.
+ * Splits encoded requests into their frames, keyed by xid and in order. Pings and credentials have
+ * reserved xids that repeat, so they get unique negative keys instead.
  */
 export function framesByXid(bytes: Buffer): Map<number, Buffer> {
   const frames = new Map<number, Buffer>();
-  for (let at = 0, end = 0; at < bytes.length; at = end) {
-    const xid = bytes.readInt32BE(at + 4);
-    end = at + 4 + bytes.readInt32BE(at);
-    frames.set(xid > 0 ? xid : -1 - at, bytes.subarray(at, end));
+  let start = 0;
+  while (start < bytes.length) {
+    const xid = bytes.readInt32BE(start + LENGTH_BYTES);
+    const end = start + LENGTH_BYTES + bytes.readInt32BE(start);
+    frames.set(xid > 0 ? xid : -1 - start, bytes.subarray(start, end));
+    start = end;
   }
   return frames;
 }

@@ -23,9 +23,11 @@ test("a watch loop yields every change, and an event that signals possible gaps 
       if (values.at(-1) === "end") break;
     }
   })();
+
   await ensemble.advance(0);
   await other.setData("/a", "1");
   await ensemble.advance(0);
+
   await ensemble.drop(zk);
   await other.setData("/a", "while away");
   await zk.connected();
@@ -36,6 +38,7 @@ test("a watch loop yields every change, and an event that signals possible gaps 
     "1",
     "while away",
   ]);
+
   await other.setData("/a", "end");
   await loop;
   // The watch has been removed on the server too.
@@ -48,11 +51,11 @@ test("events between two iterations are kept; the loop ends with its signal or i
   const events = zk.watch("/a", { recursive: true });
   await ensemble.advance(0);
   await Promise.all([zk.create("/a/x"), zk.create("/a/y"), zk.delete("/a/x")]);
-  const heard: (string | null)[] = [];
+  const received: (string | null)[] = [];
   for (let i = 0; i < 4; i++) {
-    heard.push(((await events.next()) as IteratorYieldResult<WatchedEvent>).value.path);
+    received.push(((await events.next()) as IteratorYieldResult<WatchedEvent>).value.path);
   }
-  expect(heard).toEqual([null, "/a/x", "/a/y", "/a/x"]);
+  expect(received).toEqual([null, "/a/x", "/a/y", "/a/x"]);
   const stopped = new AbortController();
   const aborted = zk.watch("/a", { signal: stopped.signal });
   await aborted.next();
@@ -141,10 +144,10 @@ test("subscribers receive every operation; without subscribers nothing is comput
   const ensemble = await TestEnsemble.for(t);
   const zk = ensemble.connect();
   await zk.connected();
-  const heard: unknown[] = [];
+  const received: unknown[] = [];
   const listener = (message: unknown): void => {
     const { operation, path, err, durationMs } = message as RequestDiagnostics;
-    heard.push([operation, path, err, durationMs]);
+    received.push([operation, path, err, durationMs]);
   };
   subscribe("zoetrope:request", listener);
   try {
@@ -154,7 +157,7 @@ test("subscribers receive every operation; without subscribers nothing is comput
     unsubscribe("zoetrope:request", listener);
   }
   await zk.getData("/a");
-  expect(heard).toEqual([
+  expect(received).toEqual([
     ["create", "/a", 0, 0],
     ["getData", "/b", -101, 0],
   ]);
@@ -187,10 +190,10 @@ test("a client that is cut off gives its session up after 4/3 of the timeout, an
   ensemble.isolate(zk);
   await ensemble.advance(7999);
   expect(states).toEqual(["SyncConnected", "Disconnected"]);
-  const patient = zk.with({ retry: true });
-  const read = patient.get("/own");
-  const write = patient.setData("/own", "2").catch((error) => error);
-  const update = patient.update("/own", () => "3").catch((error) => error);
+  const retrying = zk.with({ retry: true });
+  const read = retrying.get("/own");
+  const write = retrying.setData("/own", "2").catch((error) => error);
+  const update = retrying.update("/own", () => "3").catch((error) => error);
   await ensemble.advance(1);
   expect(states.at(-1)).toBe("Expired");
   expect(await write).toMatchObject({ name: "SessionExpired", outcomeUnknown: false });
@@ -204,10 +207,12 @@ test("a write that has reached its limit is never sent, and those that wait keep
   const ensemble = await TestEnsemble.for(t, { tree: { "/a": "" } });
   const zk = ensemble.connect();
   await zk.connected();
+
   const stop = new AbortController();
   const aborted = zk.with({ signal: stop.signal }).setData("/a", "aborted in the same turn");
   stop.abort(new Error("enough"));
   await expect(aborted).rejects.toThrow("enough");
+
   ensemble.kill(1);
   await ensemble.advance(0);
   const first = zk.with({ retry: true }).setData("/a", "first");
@@ -218,6 +223,7 @@ test("a write that has reached its limit is never sent, and those that wait keep
     path: "/a",
     outcomeUnknown: false,
   });
+
   ensemble.restart(1);
   expect([(await first).version, (await last).version, (await zk.get("/a")).value]).toEqual([
     1,
@@ -231,6 +237,7 @@ test("a write that was sent says that its outcome is unknown", async (t) => {
   const zk = ensemble.connect();
   await zk.connected();
   ensemble.slowDisk(1, "1 s");
+
   const stop = new AbortController();
   const aborted = zk
     .with({ signal: stop.signal })
@@ -243,6 +250,7 @@ test("a write that was sent says that its outcome is unknown", async (t) => {
     .commit()
     .catch((error) => error);
   stop.abort("enough");
+
   expect(late).toMatchObject({
     message: "Timed out after 10 ms for /a; the write may have taken effect",
   });
@@ -299,15 +307,18 @@ test("errors have the caller in their stack, and keep their place among replies 
     () => zk.transaction().check("/a", 0).delete("/missing").commit(),
     () => zk.get("/missing", { as: "json" }),
   ];
+
   async function theCaller(call: () => Promise<unknown>): Promise<void> {
     await call();
   }
+
   for (const call of calls) {
     await expect(theCaller(call)).rejects.toMatchObject({
       path: "/missing",
       stack: expect.stringContaining("theCaller"),
     });
   }
+
   const order: string[] = [];
   await Promise.all([
     zk.getData("/missing").catch(() => order.push("error")),
@@ -323,13 +334,13 @@ test("errors have the caller in their stack, and keep their place among replies 
 test("a watch that is being set survives the removal of another on its path", async (t) => {
   const ensemble = await TestEnsemble.for(t, { tree: { "/a": "" } });
   const zk = ensemble.connect();
-  const heard: string[] = [];
+  const received: string[] = [];
   const old = () => {};
   await zk.getData("/a", old);
   await Promise.all([
-    zk.getData("/a", ({ type }) => heard.push(type)),
+    zk.getData("/a", ({ type }) => received.push(type)),
     zk.removeWatches("/a", "any", old),
   ]);
   await zk.setData("/a", "1");
-  expect(heard).toEqual(["NodeDataChanged"]);
+  expect(received).toEqual(["NodeDataChanged"]);
 });

@@ -1,15 +1,17 @@
 /**
  * Nodes cached in memory and kept up to date across connections and sessions, like Curator's
- * CuratorCache. Requires servers of ZooKeeper 3.6 or later.
+ * CuratorCache: `followNode` for one node, and `TreeCache` for a subtree. Both set a persistent
+ * watch and read what its events name. After a reconnect they read everything, because events may
+ * have been missed. They require servers of ZooKeeper 3.6 or later.
  */
 
 import { FUNCTION, requireOptions, SIGNAL } from "../arguments.ts";
 import { AsyncQueue, type Loop } from "../async-queue.ts";
 import { ClientClosed, InvalidValue, NoAuth, NoNode } from "../errors.ts";
-import { awaitedBy, type Limit, type WaitOptions } from "../limit.ts";
+import { type Limit, trackWaits, type WaitOptions } from "../limit.ts";
 import { childPath, parentOf } from "../paths.ts";
 import type { DataResult } from "../replies.ts";
-import { unless } from "../trees.ts";
+import { fallbackOn } from "../trees.ts";
 import {
   decode,
   FORMAT,
@@ -20,12 +22,13 @@ import {
 } from "../values.ts";
 import type { Operations, ZooKeeper } from "../zookeeper.ts";
 import type { FollowOptions } from "./options.ts";
-import { Changes, callLimit, follow, persistently, workLimit } from "./waiting.ts";
+import { Changes, callLimit, follow, retrying, workLimit } from "./waiting.ts";
 
+/** The options of `followNode`. */
 export interface FollowNodeOptions<F extends Format> extends FollowOptions, FormatOption<F> {
   /**
-   * Gets the error for data that does not fit the format, and the loop skips that data. Default:
-   * the loop throws.
+   * Is called with the error for data that does not fit the format, and the loop then skips that
+   * data. Without this option the loop throws the error.
    */
   readonly onInvalid?: (error: InvalidValue) => void;
 }
@@ -46,29 +49,43 @@ export function followNode<const F extends Format = "text">(
 ): Loop<(DataResult & NodeValue<ValueOf<F>>) | null> {
   requireOptions(options, { signal: SIGNAL, as: FORMAT, onInvalid: FUNCTION });
   const { signal, as, onInvalid } = options;
-  let seen: DataResult | null | undefined;
-  return follow(zk, path, { signal }, async (operations, _, limit) => {
-    const node = await operations.getData(path).catch(unless([NoNode], null));
-    if (seen !== undefined && isSame(seen, node)) return undefined;
-    seen = node;
+
+  // What was read last: undefined before the first read, null for a missing node.
+  let previous: DataResult | null | undefined;
+
+  // The loop yields nothing for a result of undefined.
+  return follow(zk, path, { signal }, async (operations, _changed, limit) => {
+    const node = await operations.getData(path).catch(fallbackOn([NoNode], null));
+    if (previous !== undefined && isSame(previous, node)) return undefined;
+
+    previous = node;
+    if (node === null) return null;
+
     try {
-      return node && { ...node, value: await limit.race(decode(path, node.data, as), path) };
+      return { ...node, value: await limit.race(decode(path, node.data, as), path) };
     } catch (error) {
       if (onInvalid === undefined || !(error instanceof InvalidValue)) throw error;
-      return void onInvalid(error);
+      onInvalid(error);
+      return undefined;
     }
   });
 }
 
-/** An ensemble that was set up anew uses the same zxids again. */
+/**
+ * Whether two reads show the same write. The time is compared too, because an ensemble that was set
+ * up anew uses the same zxids again.
+ */
 function isSame(a: DataResult | null, b: DataResult | null): boolean {
   return a?.stat.mzxid === b?.stat.mzxid && a?.stat.mtime === b?.stat.mtime;
 }
 
+/** A change of one node in a `TreeCache`. */
 export interface TreeChange {
+  /** What has happened to the node. "changed" means that its data was written. */
   readonly type: "added" | "changed" | "removed";
+  /** The path of the node. */
   readonly path: string;
-  /** The node's present data and stat; if it was removed, the last ones. */
+  /** The node's current data and stat; if it was removed, the last ones. */
   readonly node: DataResult;
 }
 
@@ -83,24 +100,31 @@ export class TreeCache implements AsyncDisposable {
    * cannot be read.
    */
   readonly lost: AbortSignal;
+
   readonly #zk: ZooKeeper;
   readonly #root: string;
   readonly #limit: Limit;
   readonly #nodes = new Map<string, DataResult>();
   readonly #listeners = new Set<AsyncQueue<TreeChange>>();
   readonly #lost = new AbortController();
+
+  /** What the loops of `changes` throw after the end; undefined if the end was a `close`. */
   #failure: unknown;
 
-  /** Resolves when the whole tree has been loaded. The options limit only this wait. */
+  /**
+   * Creates a cache, and resolves when it has loaded the whole tree. The options limit only this
+   * wait.
+   */
   static async of(zk: ZooKeeper, path: string, options: WaitOptions = {}): Promise<TreeCache> {
     const call = callLimit(zk, options);
-    call.check(path);
+    call.throwIfEnded(path);
+
     const cache = new TreeCache(zk, path);
     try {
-      await call.race(
-        new Promise<void>((resolve, reject) => void cache.#follow(resolve).catch(reject)),
-        path,
-      );
+      const loaded = new Promise<void>((resolve, reject) => {
+        cache.#follow(resolve).catch(reject);
+      });
+      await call.race(loaded, path);
       return cache;
     } catch (error) {
       cache.close();
@@ -115,15 +139,17 @@ export class TreeCache implements AsyncDisposable {
     this.lost = this.#lost.signal;
   }
 
+  /** The cached data and stat of a node, by its full path; undefined if it is not in the cache. */
   get(path: string): DataResult | undefined {
     return this.#nodes.get(path);
   }
 
+  /** Number of nodes in the cache. */
   get size(): number {
     return this.#nodes.size;
   }
 
-  /** All nodes, in no particular order. */
+  /** All nodes with their paths, in no particular order. */
   entries(): IterableIterator<[string, DataResult]> {
     return this.#nodes.entries();
   }
@@ -133,28 +159,32 @@ export class TreeCache implements AsyncDisposable {
    * of `lost`.
    */
   changes(): Loop<TreeChange> {
-    const inbox: AsyncQueue<TreeChange> = new AsyncQueue(
-      () => void this.#listeners.delete(inbox),
-      awaitedBy(this.#zk),
+    const listener: AsyncQueue<TreeChange> = new AsyncQueue(
+      () => this.#listeners.delete(listener),
+      trackWaits(this.#zk),
     );
+
     if (this.lost.aborted) {
-      inbox.end(this.#failure);
+      listener.end(this.#failure);
     } else {
-      this.#listeners.add(inbox);
+      this.#listeners.add(listener);
     }
-    return inbox;
+    return listener;
   }
 
+  /** Stops updating the cache. Its content can still be read. */
   close(): void {
     this.#end(undefined);
   }
 
+  /** Closes the cache at the end of an `await using` block. */
   async [Symbol.asyncDispose](): Promise<void> {
     this.close();
   }
 
   #end(error: unknown): void {
     if (this.lost.aborted) return;
+
     this.#failure = error instanceof ClientClosed ? undefined : error;
     this.#limit.cancel();
     for (const listener of this.#listeners) listener.end(this.#failure);
@@ -162,15 +192,17 @@ export class TreeCache implements AsyncDisposable {
     this.#lost.abort(error);
   }
 
-  async #follow(complete: () => void): Promise<void> {
-    const changes = new Changes(this.#zk, this.#root, this.#limit, true);
+  /** Keeps the cache up to date until it ends. `onUpdated` is called after each update. */
+  async #follow(onUpdated: () => void): Promise<void> {
+    const changes = new Changes(this.#zk, this.#root, this.#limit, { recursive: true });
     try {
       for (;;) {
+        // Null means that any node may have changed: at the beginning, and after a reconnect.
         const changed = await changes.next();
         const read = (zk: Operations) =>
           changed === null ? this.#readAll(zk) : this.#readSome(zk, [...changed]);
-        this.#apply(await persistently(this.#zk, this.#root, this.#limit, read));
-        complete();
+        this.#apply(await retrying(this.#zk, this.#root, this.#limit, read));
+        onUpdated();
       }
     } catch (error) {
       this.#end(error);
@@ -180,61 +212,71 @@ export class TreeCache implements AsyncDisposable {
     }
   }
 
-  #unlessHidden(path: string): (error: unknown) => null {
-    return unless(path === this.#root ? [NoNode] : [NoNode, NoAuth], null);
+  /**
+   * A handler for `catch` by which a node that the client may not read counts as missing. For the
+   * root, that remains an error.
+   */
+  #nullIfUnreadable(path: string): (error: unknown) => null {
+    return fallbackOn(path === this.#root ? [NoNode] : [NoNode, NoAuth], null);
   }
 
+  /** Reads these nodes. A missing one is null in the result. */
   async #readSome(
     zk: Operations,
     paths: readonly string[],
   ): Promise<Map<string, DataResult | null>> {
     const nodes = await Promise.all(
-      paths.map((path) => zk.getData(path).catch(this.#unlessHidden(path))),
+      paths.map((path) => zk.getData(path).catch(this.#nullIfUnreadable(path))),
     );
     return new Map(paths.map((path, index) => [path, nodes[index] ?? null]));
   }
 
+  /** Reads the whole tree. A cached node that no longer exists is null in the result. */
   async #readAll(zk: Operations): Promise<Map<string, DataResult | null>> {
     const found = new Map<string, DataResult | null>(
       [...this.#nodes.keys()].map((path) => [path, null]),
     );
+
     const visit = async (path: string): Promise<void> => {
       const [node, names] = await Promise.all([
-        zk.getData(path).catch(this.#unlessHidden(path)),
-        zk.getChildren(path).catch(this.#unlessHidden(path)),
+        zk.getData(path).catch(this.#nullIfUnreadable(path)),
+        zk.getChildren(path).catch(this.#nullIfUnreadable(path)),
       ]);
       found.set(path, node);
       await Promise.all((names ?? []).map((name) => visit(childPath(path, name))));
     };
+
     await visit(this.#root);
     return found;
   }
 
-  /** Children are removed before their parents, and added after them. */
+  /** Brings the cache in line with what was read, and reports each change. */
   #apply(read: ReadonlyMap<string, DataResult | null>): void {
+    // A parent sorts before its children.
     const paths = [...read.keys()].sort();
+
+    // Children are removed before their parents.
     for (const path of [...paths].reverse()) {
       const node = this.#nodes.get(path);
       if (node === undefined || read.get(path) !== null) continue;
+
       this.#nodes.delete(path);
-      this.#tell({ type: "removed", path, node });
+      this.#publish({ type: "removed", path, node });
     }
+
+    // Parents are added before their children, and no node is added without its parent.
     for (const path of paths) {
       const before = this.#nodes.get(path) ?? null;
       const node = read.get(path) ?? null;
-      if (
-        node === null ||
-        isSame(before, node) ||
-        (path !== this.#root && !this.#nodes.has(parentOf(path)))
-      ) {
-        continue;
-      }
+      const isOrphan = path !== this.#root && !this.#nodes.has(parentOf(path));
+      if (node === null || isSame(before, node) || isOrphan) continue;
+
       this.#nodes.set(path, node);
-      this.#tell({ type: before === null ? "added" : "changed", path, node });
+      this.#publish({ type: before === null ? "added" : "changed", path, node });
     }
   }
 
-  #tell(change: TreeChange): void {
+  #publish(change: TreeChange): void {
     for (const listener of this.#listeners) listener.push(change);
   }
 }

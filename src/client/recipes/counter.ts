@@ -1,5 +1,6 @@
 /**
- * Counters shared by many clients. Compatible with Curator's DistributedAtomicLong,
+ * Counters shared by many clients. A counter is a big-endian integer in the data of one node, which
+ * is changed by compare-and-set. Compatible with Curator's DistributedAtomicLong,
  * DistributedAtomicInteger and SharedCount.
  */
 import type { Acl } from "../../../spec/vocabulary.ts";
@@ -7,24 +8,25 @@ import { ACL, oneOf, requireOptions, requireType, WHOLE } from "../arguments.ts"
 import { NoNode } from "../errors.ts";
 import type { WaitOptions } from "../limit.ts";
 import { OPEN_ACL } from "../operations.ts";
-import { unless } from "../trees.ts";
+import { fallbackOn } from "../trees.ts";
 import type { GuardedClient } from "./lease.ts";
 import type { ReadOptions } from "./options.ts";
 import { limitsOf } from "./waiting.ts";
 
+/** The options of a `Counter`. */
 export interface CounterOptions {
   /**
-   * Size of the stored number. 8 (default): DistributedAtomicLong. 4: DistributedAtomicInteger and
-   * SharedCount.
+   * The size of the stored number: 8 (the default) as in DistributedAtomicLong, or 4 as in
+   * DistributedAtomicInteger and SharedCount.
    */
   readonly bytes?: 4 | 8;
-  /** For the node and its ancestors, if they are created. */
+  /** The access control list for the node and its ancestors, if they are created. */
   readonly acl?: readonly Acl[];
 }
 
 /**
- * Every change is applied exactly once, or not at all if it rejects; after an error with
- * `outcomeUnknown`, either.
+ * A whole number that many clients can change safely. A change that resolves was applied exactly
+ * once. A change that rejects was not applied, unless its error has `outcomeUnknown`.
  */
 export class Counter {
   readonly #zk: GuardedClient;
@@ -35,58 +37,68 @@ export class Counter {
   constructor(zk: GuardedClient, path: string, options: CounterOptions = {}) {
     requireOptions(options, { bytes: oneOf(4, 8), acl: ACL });
     const { bytes = 8, acl = OPEN_ACL } = options;
+
     this.#zk = zk;
     this.#path = path;
     this.#bytes = bytes;
     this.#acl = acl;
   }
 
-  /** 0 before the first change. */
+  /** Reads the value, which is 0 before the first change. */
   async get(options: ReadOptions = {}): Promise<number> {
     const node = await this.#zk
       .with(limitsOf(options))
       .getData(this.#path)
-      .catch(unless([NoNode], null));
+      .catch(fallbackOn([NoNode], null));
     return this.#decode(node?.data);
   }
 
-  /** @returns the new value */
+  /**
+   * Adds an amount, which may be negative.
+   * @returns the new value
+   */
   add(amount: number, options: WaitOptions = {}): Promise<number> {
     requireType("amount", amount, WHOLE);
     return this.update((value) => value + amount, options);
   }
 
   /**
+   * Replaces the value by what `change` returns for it.
    * @param change may be called several times if other clients change the counter at the same time
    * @returns the new value
    */
   async update(change: (value: number) => number, options: WaitOptions = {}): Promise<number> {
     const next = (data: Buffer | undefined) => this.#encode(change(this.#decode(data)));
     const operations = this.#zk.with(limitsOf(options));
-    return this.#decode(await operations.update(this.#path, next, { as: "bytes", acl: this.#acl }));
+    const written = await operations.update(this.#path, next, { as: "bytes", acl: this.#acl });
+    return this.#decode(written);
   }
 
   #decode(data: Buffer | null | undefined): number {
     if (!data?.length) return 0;
+
     if (data.length !== this.#bytes) {
       throw new RangeError(
         `${this.#path} holds ${data.length} bytes, not a counter of ${this.#bytes}.`,
       );
     }
-    return this.#exact(this.#bytes === 4 ? data.readInt32BE(0) : Number(data.readBigInt64BE(0)));
+
+    const value = this.#bytes === 4 ? data.readInt32BE(0) : Number(data.readBigInt64BE(0));
+    return this.#requireExact(value);
   }
 
   #encode(value: number): Buffer {
     const data = Buffer.alloc(this.#bytes);
     if (this.#bytes === 4) {
-      data.writeInt32BE(this.#exact(value));
+      data.writeInt32BE(this.#requireExact(value));
     } else {
-      data.writeBigInt64BE(BigInt(this.#exact(value)));
+      data.writeBigInt64BE(BigInt(this.#requireExact(value)));
     }
     return data;
   }
 
-  #exact(value: number): number {
+  /** Returns the value, or throws if a JavaScript number cannot hold it exactly. */
+  #requireExact(value: number): number {
     if (Number.isSafeInteger(value)) return value;
     throw new RangeError(`The counter ${this.#path} takes whole numbers below 2^53, not ${value}.`);
   }

@@ -1,4 +1,8 @@
-/** Service discovery, compatible with Curator's x-discovery for Java: the same nodes and JSON. */
+/**
+ * Service discovery, compatible with Curator's x-discovery for Java. Each running instance of a
+ * service keeps an ephemeral node `basePath/name/id`, whose data describes it in JSON. So a service
+ * is a group (group.ts) whose members are its instances.
+ */
 import type { Loop } from "../async-queue.ts";
 import { BadArguments } from "../errors.ts";
 import { childPath } from "../paths.ts";
@@ -10,20 +14,27 @@ import type { FollowOptions, ReadOptions, RecipeOptions } from "./options.ts";
 
 /** One running instance of a service. */
 export interface ServiceInstance {
+  /** The name of the service. */
   readonly name: string;
-  /** Unique among all instances. */
+  /** Unique among all instances. The default is a random UUID. */
   readonly id: string;
+  /** The host name or address at which the instance can be reached. */
   readonly address: string;
+  /** Its port for plain connections, if it has one. */
   readonly port: number | null;
+  /** Its port for TLS, if it has one. */
   readonly sslPort: number | null;
   /** Any JSON. Java expects an object with its class name in "@class". */
   readonly payload: unknown;
-  /** Ms since 1970. */
+  /** When it was registered, in ms since 1970. */
   readonly registrationTimeUTC: number;
+  /** Curator's kind of registration. `registerService` always creates an ephemeral node. */
   readonly serviceType: "DYNAMIC" | "STATIC" | "PERMANENT" | "DYNAMIC_SEQUENTIAL";
+  /** Curator's template for the instance's URI, which this client only passes on. */
   readonly uriSpec: unknown;
 }
 
+/** What `registerService` needs: a name and an address. The other fields have defaults. */
 export type ServiceDescription = Pick<ServiceInstance, "name" | "address"> &
   Partial<ServiceInstance>;
 
@@ -38,6 +49,7 @@ export async function registerService(
   options: RecipeOptions = {},
 ): Promise<KeptNode & { readonly instance: ServiceInstance }> {
   if (typeof service.name !== "string") throw new BadArguments(basePath, "A service needs a name");
+
   const instance: ServiceInstance = {
     port: null,
     sslPort: null,
@@ -48,10 +60,10 @@ export async function registerService(
     ...service,
     id: service.id ?? uniqueId(zk),
   };
+
   const group = childPath(basePath, instance.name);
-  return Object.assign(await joinGroup(zk, group, instance.id, JSON.stringify(instance), options), {
-    instance,
-  });
+  const node = await joinGroup(zk, group, instance.id, JSON.stringify(instance), options);
+  return Object.assign(node, { instance });
 }
 
 /**
@@ -76,7 +88,10 @@ export function followServices(
   return followMembers(zk, childPath(basePath, name), options, instancesOf);
 }
 
-/** Leaves out the nodes that are not instances, so that one of them does not hide all others. */
+/**
+ * Parses the members' data. Nodes that are not instances are left out, so that one bad node does
+ * not hide all others.
+ */
 function instancesOf(members: Members): ServiceInstance[] {
   return [...members.values()].flatMap((data) => {
     try {

@@ -1,38 +1,45 @@
-/** Leader election among clients: the candidate that has waited longest leads. */
+/**
+ * Leader election among clients. It is a lock whose nodes carry the candidates' identities: each
+ * candidate creates an ephemeral sequential node, and the one with the lowest number leads.
+ * contender.ts does the queueing and keeps the leader's lease.
+ */
 
 import { oneOf } from "../arguments.ts";
 import type { Loop } from "../async-queue.ts";
 import { NoNode } from "../errors.ts";
 import type { Data } from "../operations.ts";
 import { childPath } from "../paths.ts";
-import { unless } from "../trees.ts";
+import { fallbackOn } from "../trees.ts";
 import type { Operations, ZooKeeper } from "../zookeeper.ts";
 import { contend } from "./contender.ts";
 import type { Lease } from "./lease.ts";
-import { inOrder } from "./nodes.ts";
+import { sortBySequence } from "./nodes.ts";
 import {
+  copyRecipeData,
   type FollowOptions,
-  limitedData,
   type ReadOptions,
   type RecipeOptions,
 } from "./options.ts";
 import { isContender } from "./turn.ts";
-import { callLimit, follow, persistently } from "./waiting.ts";
+import { callLimit, follow, retrying } from "./waiting.ts";
 
+/** What the leader of an election holds. It leads until `lost` is aborted or it resigns. */
 export interface Leadership extends Lease {
   /** The same as `release`. */
   resign(): Promise<void>;
 }
 
-const NAMES = { LeaderLatch: "latch-", LeaderSelector: "lock-", kazoo: "__lock__" } as const;
+/** How each library names the node of a candidate, before the sequence number. */
+const NODE_NAMES = { LeaderLatch: "latch-", LeaderSelector: "lock-", kazoo: "__lock__" } as const;
 
+/** The options of `lead`. */
 export interface CandidateOptions extends RecipeOptions {
   /**
-   * The other library that takes part: Curator's LeaderLatch (default) or LeaderSelector, or
-   * kazoo's Election. Each of the three overlooks the candidates of the others, and would lead
-   * beside them.
+   * The other library that takes part in the election: Curator's LeaderLatch (default) or
+   * LeaderSelector, or kazoo's Election. Each of the three overlooks the candidates of the other
+   * two, and would lead at the same time as they do.
    */
-  readonly peers?: keyof typeof NAMES;
+  readonly peers?: "LeaderLatch" | "LeaderSelector" | "kazoo";
 }
 
 /**
@@ -47,23 +54,29 @@ export async function lead(
   identity: Data,
   options: CandidateOptions = {},
 ): Promise<Leadership> {
-  const call = callLimit(zk, options, {}, { peers: oneOf(...Object.keys(NAMES)) });
+  const call = callLimit(zk, options, {}, { peers: oneOf(...Object.keys(NODE_NAMES)) });
   const { peers = "LeaderLatch", acl } = options;
-  const contest = { path, names: [NAMES[peers]], data: limitedData(path, identity), acl } as const;
+
+  const contest = {
+    path,
+    names: [NODE_NAMES[peers]],
+    data: copyRecipeData(path, identity),
+    acl,
+  } as const;
   const lease = await contend(zk, contest, call);
   return Object.assign(lease, { resign: lease.release });
 }
 
 /**
- * The identity of the first candidate, or null if there is none. One that is cut off is named until
- * its session has expired, although it has stepped down before.
+ * The identity of the first candidate, or null if there is none. A leader that is cut off from the
+ * servers is still named until its session has expired, although it has stepped down before that.
  */
 export async function currentLeader(
   zk: ZooKeeper,
   path: string,
   options: ReadOptions = {},
 ): Promise<Buffer | null> {
-  const first = await persistently(zk, path, callLimit(zk, options), (operations) =>
+  const first = await retrying(zk, path, callLimit(zk, options), (operations) =>
     firstCandidate(operations, path),
   );
   return first?.identity ?? null;
@@ -75,21 +88,30 @@ export function followLeader(
   path: string,
   { signal }: FollowOptions = {},
 ): Loop<Buffer | null> {
-  let seen: string | null | undefined;
+  // The name of the leader's node: undefined before the first read, null without a leader.
+  let previousName: string | null | undefined;
+
   return follow(zk, path, { signal }, async (operations) => {
     const first = await firstCandidate(operations, path);
-    if ((first?.name ?? null) === seen) return undefined;
-    seen = first?.name ?? null;
+    const name = first?.name ?? null;
+    // The loop yields nothing for undefined.
+    if (name === previousName) return undefined;
+
+    previousName = name;
     return first?.identity ?? null;
   });
 }
 
+/** Finds the candidate with the lowest sequence number, and skips nodes that are no candidates. */
 async function firstCandidate(
   zk: Operations,
   path: string,
 ): Promise<{ name: string; identity: Buffer } | null> {
-  for (const name of inOrder(await zk.getChildren(path).catch(unless([NoNode], [])))) {
-    const node = await zk.getData(childPath(path, name)).catch(unless([NoNode], null));
+  const names = await zk.getChildren(path).catch(fallbackOn([NoNode], []));
+
+  for (const name of sortBySequence(names)) {
+    const node = await zk.getData(childPath(path, name)).catch(fallbackOn([NoNode], null));
+    // The candidate has just left, so the list is outdated.
     if (node === null) return firstCandidate(zk, path);
     if (isContender(name, node.stat)) return { name, identity: node.data ?? Buffer.alloc(0) };
   }

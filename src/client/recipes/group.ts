@@ -1,19 +1,19 @@
 /**
- * Groups of clients that are alive, like Curator's GroupMember. Members that this client may not
- * read are left out.
+ * Groups of clients that are alive, like Curator's GroupMember. Each member keeps an ephemeral
+ * child of the group's node, named by its id. Members that this client may not read are left out.
  */
 import type { Loop } from "../async-queue.ts";
 import { BadArguments, NoAuth, NoNode } from "../errors.ts";
 import { catchUp } from "../limited-operations.ts";
 import type { Data } from "../operations.ts";
 import { childPath, nameOf, parentOf } from "../paths.ts";
-import { unless } from "../trees.ts";
+import { fallbackOn } from "../trees.ts";
 import type { Operations, ZooKeeper } from "../zookeeper.ts";
-import { type KeptNode, keepBelow } from "./kept-node.ts";
+import { type KeptNode, keepNodeInContainers } from "./kept-node.ts";
 import type { FollowOptions, ReadOptions, RecipeOptions } from "./options.ts";
-import { callLimit, follow, persistently } from "./waiting.ts";
+import { callLimit, follow, retrying } from "./waiting.ts";
 
-/** Data by member. */
+/** The members of a group: the data of each, by its id. */
 export type Members = ReadonlyMap<string, Buffer | null>;
 
 /**
@@ -29,19 +29,22 @@ export async function joinGroup(
   if (typeof id !== "string" || !/^[^/]+$/.test(id)) {
     throw new BadArguments(path, `The id of a member is text without a slash, not "${id}"`);
   }
-  return keepBelow(zk, childPath(path, id), data, options, 1);
+
+  // The group's node is a container, so that servers delete it after the last member has left.
+  return keepNodeInContainers(zk, childPath(path, id), data, options, { containers: 1 });
 }
 
-/** A member that has crashed is listed until its session has expired. */
+/** Reads the members. One that has crashed is listed until its session has expired. */
 export async function groupMembers(
   zk: ZooKeeper,
   path: string,
   options: ReadOptions = {},
 ): Promise<Members> {
+  // With `linearizable` in the limit, each read would cost a txn. One before all reads is enough.
   const limit = callLimit(zk, options, { linearizable: false });
-  return persistently(zk, path, limit, async (operations) => {
+  return retrying(zk, path, limit, async (operations) => {
     if (options.linearizable) await catchUp(operations);
-    return read(operations, path, await namesIn(operations, path));
+    return readMembers(operations, path, await namesIn(operations, path));
   });
 }
 
@@ -56,7 +59,7 @@ export function followGroup(
   return followMembers(zk, path, options, (members) => members);
 }
 
-/** @internal */
+/** Like `followGroup`, but yields what `view` makes of the members. @internal */
 export function followMembers<T>(
   zk: ZooKeeper,
   path: string,
@@ -64,11 +67,13 @@ export function followMembers<T>(
   view: (members: Members) => T,
 ): Loop<T> {
   let known: Members | undefined;
+
+  // `changed` has the paths that events have named. It is null if any member may have changed.
   return follow(zk, path, { signal, recursive: true }, async (operations, changed) => {
-    const paths = [...(changed ?? [])].filter((one) => one !== path && parentOf(one) === path);
-    const names = changed === null ? await namesIn(operations, path) : paths.map(nameOf);
+    const names = changed === null ? await namesIn(operations, path) : childrenAmong(changed, path);
+    const fresh = await readMembers(operations, path, names);
+
     const members = new Map(changed === null ? [] : known);
-    const fresh = await read(operations, path, names);
     for (const name of names) {
       const data = fresh.get(name);
       if (data === undefined) {
@@ -77,34 +82,53 @@ export function followMembers<T>(
         members.set(name, data);
       }
     }
-    if (
-      known?.size === members.size &&
-      names.every((name) => isSame(known?.get(name), members.get(name)))
-    ) {
-      if (changed !== null || [...known.keys()].every((name) => members.has(name))) {
-        return undefined;
-      }
-    }
+
+    // The loop yields nothing for undefined.
+    if (known !== undefined && areSameMembers(known, members, names)) return undefined;
+
     known = members;
     return view(new Map(members));
   });
 }
 
-function isSame(a: Buffer | null | undefined, b: Buffer | null | undefined): boolean {
+/** The names of those paths that are direct children of `parent`. */
+function childrenAmong(paths: ReadonlySet<string>, parent: string): string[] {
+  return [...paths].filter((path) => path !== parent && parentOf(path) === parent).map(nameOf);
+}
+
+/**
+ * Whether nothing has changed. `names` are the members that were just read, so only they can be new
+ * or have other data. Any other change is a removal, which shows in the size.
+ */
+function areSameMembers(before: Members, after: Members, names: readonly string[]): boolean {
+  return (
+    before.size === after.size &&
+    names.every((name) => isSameData(before.get(name), after.get(name)))
+  );
+}
+
+function isSameData(a: Buffer | null | undefined, b: Buffer | null | undefined): boolean {
   return a && b ? a.equals(b) : a === b;
 }
 
 function namesIn(zk: Operations, path: string): Promise<readonly string[]> {
-  return zk.getChildren(path).catch(unless([NoNode], []));
+  return zk.getChildren(path).catch(fallbackOn([NoNode], []));
 }
 
-async function read(zk: Operations, path: string, names: readonly string[]): Promise<Members> {
+/** Reads the members with these names, except those that are gone or may not be read. */
+async function readMembers(
+  zk: Operations,
+  path: string,
+  names: readonly string[],
+): Promise<Members> {
   const reads = names.map((name) =>
-    zk.getData(childPath(path, name)).catch(unless([NoNode, NoAuth], null)),
+    zk.getData(childPath(path, name)).catch(fallbackOn([NoNode, NoAuth], null)),
   );
-  return new Map(
-    (await Promise.all(reads)).flatMap((node, index) =>
-      node === null ? [] : [[names[index]!, node.data]],
-    ),
-  );
+  const nodes = await Promise.all(reads);
+
+  const members = new Map<string, Buffer | null>();
+  for (const [index, node] of nodes.entries()) {
+    if (node !== null) members.set(names[index]!, node.data);
+  }
+  return members;
 }

@@ -1,4 +1,8 @@
-/** `zoetrope/recipes`: coordination among clients, compatible with Apache Curator's recipes. */
+/**
+ * `zoetrope/recipes`: locks, elections, semaphores, barriers, counters, queues, groups, caches and
+ * service discovery. They use the same nodes as Apache Curator's recipes, so that clients of both
+ * libraries can work together.
+ */
 export type { WaitOptions } from "../limit.ts";
 export {
   type BarrierMembership,

@@ -1,34 +1,41 @@
-/** A node that shows that a client is alive, like Curator's PersistentNode. */
+/**
+ * An ephemeral node that shows that a client is alive, like Curator's PersistentNode. A plain
+ * ephemeral node is gone for good when its session expires. A kept node is watched, and is created
+ * again whenever it is missing. Groups and service discovery are built on it.
+ */
 import type { Acl } from "../../../spec/vocabulary.ts";
 import { ErrorCode } from "../../common/protocol/error-codes.ts";
 import { BadVersion, NodeExists, NoNode, OperationTimeout } from "../errors.ts";
 import { Limit } from "../limit.ts";
 import { catchUp } from "../limited-operations.ts";
 import { type Data, OPEN_ACL } from "../operations.ts";
-import { createWithParents, unless } from "../trees.ts";
+import { createWithParents, fallbackOn } from "../trees.ts";
 import type { Operations, ZooKeeper } from "../zookeeper.ts";
-import { limitedData, type RecipeOptions } from "./options.ts";
-import { briefly, Changes, callLimit, persistently, until, workLimit } from "./waiting.ts";
+import { copyRecipeData, type RecipeOptions } from "./options.ts";
+import { Changes, callLimit, retrying, waitBriefly, waitUntil, workLimit } from "./waiting.ts";
 
 /**
- * Both methods resolve when the change is made; without a connection at once, and after a second at
- * the latest.
+ * The handle of a node that `keepNode` keeps. Both methods resolve when the change is made, but
+ * wait no longer than a second, and not at all without a connection. The change then goes on in the
+ * background.
  */
 export interface KeptNode extends AsyncDisposable {
   /**
    * Aborted when the node is no longer kept, because the client has ended or a server refuses it.
    */
   readonly lost: AbortSignal;
+
   /** The node gets this data as soon as possible, and whenever it is created again. */
   setData(data: Data): Promise<void>;
+
   /** Removes the node as soon as possible. */
   release(): Promise<void>;
 }
 
 /**
  * Creates an ephemeral node, and creates it again after a deletion and in each new session. It
- * never removes the node of another client: it waits until that is gone, as the node of a crashed
- * predecessor soon is.
+ * never removes the node of another client, but waits until that node is gone. The node of a
+ * crashed predecessor goes when its session expires.
  * @throws NodeExists if another node is still there after two session timeouts, or is persistent
  */
 export function keepNode(
@@ -37,36 +44,54 @@ export function keepNode(
   data: Data,
   options: RecipeOptions = {},
 ): Promise<KeptNode> {
-  return keepBelow(zk, path, data, options, 0);
+  return keepNodeInContainers(zk, path, data, options, { containers: 0 });
 }
 
-/** @param containers number of missing ancestors that are created as containers @internal */
-export async function keepBelow(
+/**
+ * Like `keepNode`, with a choice of how missing ancestors are created.
+ * @param containers how many of the nearest ancestors are created as containers
+ * @internal
+ */
+export async function keepNodeInContainers(
   zk: ZooKeeper,
   path: string,
   data: Data,
   options: RecipeOptions,
-  containers: number,
+  { containers }: { readonly containers: number },
 ): Promise<KeptNode> {
   const call = callLimit(zk, options);
-  const keeper = new Keeper(zk, path, limitedData(path, data), options.acl ?? OPEN_ACL, containers);
+  const keeper = new Keeper(
+    zk,
+    path,
+    copyRecipeData(path, data),
+    options.acl ?? OPEN_ACL,
+    containers,
+  );
+
   try {
     await keeper.begin(call);
   } catch (error) {
-    await briefly(zk, keeper.remove(), call).catch(() => {});
+    await waitBriefly(zk, keeper.remove(), call).catch(() => {});
     throw error;
   }
+
   return keeper.keep();
 }
 
+/** Creates, watches and finally removes one node. */
 class Keeper {
   readonly #zk: ZooKeeper;
   readonly #path: string;
   readonly #containers: number;
   readonly #acl: readonly Acl[];
-  /** The sessions in which the node may have been created. */
+
+  /** The sessions of this client in which the node may have been created. */
   readonly #sessions = new Set<bigint>();
+
+  /** The data that the node should have. */
   #data: Buffer | null;
+
+  /** The data that was last written; undefined if that is not known. */
   #written: Buffer | null | undefined;
 
   constructor(
@@ -83,103 +108,139 @@ class Keeper {
     this.#containers = containers;
   }
 
+  /** Creates the node for the first time. @throws NodeExists if another node stays in its place */
   async begin(call: Limit): Promise<void> {
     const zk = this.#zk;
     const path = this.#path;
     let owner = await this.#claim(call);
     if (owner === null) return;
-    const patience = new Limit(zk, { timeoutMs: 2 * zk.sessionTimeoutMs, retry: true }, call);
-    const look = async () => {
-      owner = await this.#claim(patience);
-      return owner === null || owner === 0n || undefined;
+
+    // Another node is in the way. If its owner has crashed, it goes when that session expires. A
+    // persistent node, whose owner is 0n, is not waited for.
+    const expiryLimit = new Limit(zk, { timeoutMs: 2 * zk.sessionTimeoutMs, retry: true }, call);
+    const claimAgain = async () => {
+      owner = await this.#claim(expiryLimit);
+      return owner === null || owner === 0n ? true : undefined;
     };
-    await until(zk, path, patience, look).catch((error: unknown) => {
-      if (call.isOver || !(error instanceof OperationTimeout)) throw error;
+    await waitUntil(zk, path, expiryLimit, claimAgain).catch((error: unknown) => {
+      if (call.hasEnded || !(error instanceof OperationTimeout)) throw error;
     });
     if (owner === null) return;
-    const whose =
+
+    const ownership =
       owner === 0n
         ? "is persistent"
         : `belongs to the session 0x${BigInt.asUintN(64, owner).toString(16)}`;
-    throw new NodeExists(ErrorCode.NODEEXISTS, path, `${path} exists and ${whose}`);
+    throw new NodeExists(ErrorCode.NODEEXISTS, path, `${path} exists and ${ownership}`);
   }
 
+  /** Keeps the node in the background, and returns the application's handle. */
   keep(): KeptNode {
     const zk = this.#zk;
     const path = this.#path;
     const limit = workLimit(zk);
     const lost = new AbortController();
     const changes = new Changes(zk, path, limit);
+
+    // Resolves the calls of `setData` that wait for their data to be written.
     const writers: (() => void)[] = [];
-    const loop = async (): Promise<never> => {
+
+    const claimAfterEachChange = async (): Promise<never> => {
       for (;;) {
         await changes.next();
+
+        // Calls that come during the claim may have newer data than it writes, so they wait on.
         const count = writers.length;
         await this.#claim(limit);
-        for (const written of writers.splice(0, count)) written();
+        for (const resolve of writers.splice(0, count)) resolve();
       }
     };
-    const removed = loop().catch((error: unknown) => {
+
+    // The loop ends only by an error. After `release`, that is the cancellation of its limit.
+    const removed = claimAfterEachChange().catch((error: unknown) => {
       changes.close();
-      if (!limit.isOver) lost.abort(error);
-      for (const written of writers.splice(0)) written();
+      if (!limit.hasEnded) lost.abort(error);
+      for (const resolve of writers.splice(0)) resolve();
       return this.remove();
     });
     removed.catch(() => {});
+
     const release = (): Promise<void> => {
       limit.cancel();
-      return briefly(zk, removed);
+      return waitBriefly(zk, removed);
     };
+
     const setData = async (data: Data): Promise<void> => {
-      if (limit.isOver) throw new NoNode(ErrorCode.NONODE, path, `${path} was released`);
+      if (limit.hasEnded) throw new NoNode(ErrorCode.NONODE, path, `${path} was released`);
       lost.signal.throwIfAborted();
-      this.#data = limitedData(path, data);
+
+      // The loop above does the writing, so that it never races with another write of this client.
+      this.#data = copyRecipeData(path, data);
       changes.add(path);
-      if (zk.core.serves) await briefly(zk, new Promise<void>((resolve) => writers.push(resolve)));
+      if (zk.core.isServing)
+        await waitBriefly(zk, new Promise<void>((resolve) => writers.push(resolve)));
       lost.signal.throwIfAborted();
     };
+
     return { lost: lost.signal, setData, release, [Symbol.asyncDispose]: release };
   }
 
+  /** Deletes the node if it belongs to a session of this client, however long that takes. */
   async remove(): Promise<void> {
     if (this.#sessions.size === 0) return;
-    await persistently(this.#zk, this.#path, workLimit(this.#zk), async (operations) => {
-      // A create without an answer may have gone to another server.
+
+    await retrying(this.#zk, this.#path, workLimit(this.#zk), async (operations) => {
+      // A create without a reply may have gone to another server, and the current one may not have
+      // applied it yet.
       await catchUp(operations);
+
       const stat = await operations.exists(this.#path);
       if (stat !== null && this.#sessions.has(stat.ephemeralOwner)) await this.#delete(operations);
     });
   }
 
   /**
-   * Makes the node this session's, with the present data.
-   * @returns the owner of another node in its place, or null
+   * Makes sure that the node exists, belongs to the current session, and has the current data.
+   * @returns null if it does; otherwise the owner of the foreign node that is in its place
    */
   #claim(limit: Limit): Promise<bigint | null> {
     const zk = this.#zk;
     const path = this.#path;
     const acl = this.#acl;
-    return persistently(zk, path, limit, async (operations) => {
+
+    return retrying(zk, path, limit, async (operations) => {
       for (;;) {
         const stat = await operations.exists(path);
         const data = this.#data;
         const session = zk.sessionId;
+        // The session has just expired. The next read waits for a new one.
         if (session === 0n) continue;
+
+        // A node from an earlier session of this client would soon vanish, so it is replaced.
         if (stat !== null && stat.ephemeralOwner !== session) {
           if (!this.#sessions.has(stat.ephemeralOwner)) return stat.ephemeralOwner;
           await this.#delete(operations);
           continue;
         }
+
         this.#sessions.add(session);
         if (stat !== null && this.#written === data) return null;
+
+        // If the reply to the write is lost, nobody knows which data the node has.
         this.#written = undefined;
         const node = { path, data, options: { acl, ephemeral: true } };
-        const done = await (stat === null
-          ? createWithParents(operations, [node], { acl, containers: this.#containers }).catch(
-              unless([NodeExists], null),
-            )
-          : operations.setData(path, data, stat.version).catch(unless([NoNode, BadVersion], null)));
-        if (done === null) continue;
+        const write =
+          stat === null
+            ? createWithParents(operations, [node], { acl, containers: this.#containers }).catch(
+                fallbackOn([NodeExists], null),
+              )
+            : operations
+                .setData(path, data, stat.version)
+                .catch(fallbackOn([NoNode, BadVersion], null));
+
+        // Null means that the node has changed since it was read.
+        if ((await write) === null) continue;
+
         this.#written = data;
         return null;
       }
@@ -187,6 +248,6 @@ class Keeper {
   }
 
   #delete(operations: Operations): Promise<void> {
-    return operations.delete(this.#path).catch(unless([NoNode], undefined));
+    return operations.delete(this.#path).catch(fallbackOn([NoNode], undefined));
   }
 }

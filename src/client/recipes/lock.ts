@@ -1,26 +1,31 @@
 /**
- * Fair distributed locks: waiting clients get them in the order of their requests. They exclude,
- * and are excluded by, Curator's InterProcessMutex and InterProcessReadWriteLock and kazoo's Lock,
- * ReadLock and WriteLock. Each of those libraries orders only names of its own, so a contender has
- * two nodes, one named for each.
+ * Fair distributed locks: waiting clients get them in the order of their requests. contender.ts
+ * does the queueing and keeps the holder's lease; this file says how the nodes are named, and which
+ * of them block each other.
+ *
+ * These locks exclude, and are excluded by, Curator's InterProcessMutex and
+ * InterProcessReadWriteLock and kazoo's Lock, ReadLock and WriteLock. Each of those libraries
+ * orders only names of its own, so a contender has two nodes, one named for each.
  */
 
 import { FUNCTION, requireType, TEXTS } from "../arguments.ts";
 import { LeaseLost } from "../errors.ts";
 import { Limit } from "../limit.ts";
-import { unless } from "../trees.ts";
+import { fallbackOn } from "../trees.ts";
 import type { ZooKeeper } from "../zookeeper.ts";
 import { type Contest, contend, Taken } from "./contender.ts";
-import { type GuardedClient, guardedClient, keptCurrent, type Lease } from "./lease.ts";
+import { type GuardedClient, guardedClient, type Lease, updatedOnRead } from "./lease.ts";
 import type { RecipeOptions } from "./options.ts";
-import { briefly, callLimit } from "./waiting.ts";
+import { callLimit, waitBriefly } from "./waiting.ts";
 
+/** A kind of lock. Its first name is Curator's, and its second is kazoo's. */
 type Kind = Pick<Contest, "names" | "blocks" | "triesOnce">;
 
 const MUTEX: Kind = { names: ["lock-", "__lock__"] };
 const WRITE: Kind = { names: ["__WRIT__", "__lock__"] };
 const READ: Kind = {
   names: ["__READ__", "__rlock__"],
+  // Only other readers do not block a reader.
   blocks: (name) => !/(__READ__|__rlock__)\d{10}$/.test(name),
 };
 
@@ -51,7 +56,7 @@ export function acquireLock(
 }
 
 /**
- * Does not wait for other clients, only for a connection.
+ * Acquires the lock if it is free. It does not wait for other clients, only for a connection.
  * @returns null if another holds the lock or waits for it
  */
 export function tryLock(
@@ -59,12 +64,12 @@ export function tryLock(
   path: string,
   options: RecipeOptions = {},
 ): Promise<Lease | null> {
-  return acquire(zk, path, { ...MUTEX, triesOnce: true }, options).catch(unless([Taken], null));
+  return acquire(zk, path, { ...MUTEX, triesOnce: true }, options).catch(fallbackOn([Taken], null));
 }
 
 /**
- * Holds the lock while `work` runs, which writes through the lease's `zk`, and should stop when
- * `lost` is aborted.
+ * Holds the lock while `work` runs. `work` should write through the lease's `zk`, and should stop
+ * when `lost` is aborted.
  *
  * ```ts
  * await withLock(zk, "/locks/stock", ({ zk }) => zk.set("/stock", "7"));
@@ -80,20 +85,24 @@ export async function withLock<T>(
 ): Promise<T> {
   requireType("work", work, FUNCTION);
   const lease = await acquireLock(zk, path, options);
+
   try {
     const result = await work(lease);
     lease.lost.throwIfAborted();
     return result;
   } catch (error) {
     const { aborted, reason } = lease.lost;
-    if (aborted && error !== reason) reason.cause ??= error;
-    throw aborted ? reason : error;
+    if (!aborted) throw error;
+
+    // The loss matters most to the caller. The error of `work` may be only a consequence of it.
+    if (error !== reason) reason.cause ??= error;
+    throw reason;
   } finally {
     await lease.release();
   }
 }
 
-/** Shared with other readers: waits only for earlier writers. */
+/** Acquires a lock that is shared with other readers. It waits only for earlier writers. */
 export function acquireReadLock(
   zk: ZooKeeper,
   path: string,
@@ -102,7 +111,7 @@ export function acquireReadLock(
   return acquire(zk, path, READ, options);
 }
 
-/** Excludes readers and other writers of the same path. */
+/** Acquires a lock that excludes the readers and the other writers of the same path. */
 export function acquireWriteLock(
   zk: ZooKeeper,
   path: string,
@@ -111,13 +120,15 @@ export function acquireWriteLock(
   return acquire(zk, path, WRITE, options);
 }
 
+/** Several locks that `acquireLocks` has acquired together. */
 export interface Leases extends AsyncDisposable {
   /** As `Lease.zk`, under all of the locks. */
   readonly zk: GuardedClient;
-  /** By path. */
+  /** The lease of each lock, by its path. */
   readonly leases: ReadonlyMap<string, Lease>;
   /** Aborted when one of them is lost. The others are held until `release`. */
   readonly lost: AbortSignal;
+  /** Releases all of the locks, each as `Lease.release` does. */
   release(): Promise<void>;
 }
 
@@ -133,16 +144,23 @@ export async function acquireLocks(
 ): Promise<Leases> {
   requireType("paths", paths, TEXTS);
   const call = callLimit(zk, options);
+
   for (;;) {
     const leases = new Map<string, Lease>();
+
+    // The loss of a lock that is already held ends the wait for the next one.
     const anyLost = new AbortController();
     const limit = new Limit(zk, { signal: anyLost.signal }, call);
+
     const release = async (): Promise<void> => {
       await Promise.all([...leases.values()].map((lease) => lease.release()));
     };
-    const lost = keptCurrent(anyLost.signal, () => {
-      for (const lease of leases.values()) if (lease.lost.aborted) anyLost.abort(lease.lost.reason);
+    const lost = updatedOnRead(anyLost.signal, () => {
+      for (const lease of leases.values()) {
+        if (lease.lost.aborted) anyLost.abort(lease.lost.reason);
+      }
     });
+
     try {
       for (const path of [...new Set(paths)].sort()) {
         const lease = await contend(zk, { ...MUTEX, path, acl: options.acl }, limit);
@@ -150,13 +168,16 @@ export async function acquireLocks(
         lease.lost.addEventListener("abort", () => anyLost.abort(lease.lost.reason));
         lost.throwIfAborted();
       }
+
       const guards = [...leases.values()].map(({ guard }) => guard);
       const loss = () => guards.map((guard) => guard.loss()).find(Boolean) ?? null;
       const guarded = guardedClient(zk, { nodes: guards.flatMap(({ nodes }) => nodes), loss });
       return { zk: guarded, leases, lost, release, [Symbol.asyncDispose]: release };
     } catch (error) {
-      await briefly(zk, release(), call).catch(() => {});
-      if (!(error instanceof LeaseLost) || error !== anyLost.signal.reason) throw error;
+      await waitBriefly(zk, release(), call).catch(() => {});
+
+      const wasLockLost = error instanceof LeaseLost && error === anyLost.signal.reason;
+      if (!wasLockLost) throw error;
     }
   }
 }

@@ -1,10 +1,16 @@
-/** Names and parents of the nodes that recipes create. */
+/**
+ * Helpers for the nodes that recipes create: their parents, unique names, and the order of
+ * sequential nodes.
+ */
 import { NodeExists } from "../errors.ts";
 import { OPEN_ACL } from "../operations.ts";
-import { isThere, unless } from "../trees.ts";
+import { fallbackOn, nodeExists } from "../trees.ts";
 import type { ZooKeeper } from "../zookeeper.ts";
 import type { RecipeOptions } from "./options.ts";
-import { callLimit, persistently } from "./waiting.ts";
+import { callLimit, retrying } from "./waiting.ts";
+
+/** The ten digits that a server appends to the name of a sequential node. */
+const SEQUENCE_NUMBER = /\d{10}$/;
 
 /** Creates a persistent node and its ancestors, as far as they are missing. */
 export async function ensurePath(
@@ -14,25 +20,32 @@ export async function ensurePath(
 ): Promise<void> {
   const { acl = OPEN_ACL } = options;
   const limit = callLimit(zk, options, { linearizable: true });
-  await persistently(zk, path, limit, async (operations) => {
-    if (await isThere(operations, path)) return;
-    await operations.create(path, null, { acl, parents: true }).catch(unless([NodeExists], null));
+
+  // The check comes first, because the client may lack the permission to create a node that exists.
+  await retrying(zk, path, limit, async (operations) => {
+    if (await nodeExists(operations, path)) return;
+    await operations
+      .create(path, null, { acl, parents: true })
+      .catch(fallbackOn([NodeExists], null));
   });
 }
 
 /** A random UUID, from the client's source of randomness, which in a test is the ensemble's. */
 export function uniqueId(zk: ZooKeeper): string {
-  const word = () =>
+  const eightHexDigits = () =>
     Math.floor(zk.core.environment.random() * 2 ** 32)
       .toString(16)
       .padStart(8, "0");
-  return (word() + word() + word() + word()).replace(/^(.{8})(.{4})(.{4})(.{4})/, "$1-$2-$3-$4-");
+
+  const digits = eightHexDigits() + eightHexDigits() + eightHexDigits() + eightHexDigits();
+  return digits.replace(/^(.{8})(.{4})(.{4})(.{4})/, "$1-$2-$3-$4-");
 }
 
-/** The names of sequential nodes, sorted by their numbers alone. */
-export function inOrder(names: readonly string[]): string[] {
-  const numbered = names.flatMap((name) =>
-    /^\d{10}$/.test(name.slice(-10)) ? { name, number: Number(name.slice(-10)) } : [],
-  );
+/** Sorts the names of sequential nodes by their numbers alone, and leaves out all other names. */
+export function sortBySequence(names: readonly string[]): string[] {
+  const numbered = names.flatMap((name) => {
+    const digits = SEQUENCE_NUMBER.exec(name)?.[0];
+    return digits === undefined ? [] : { name, number: Number(digits) };
+  });
   return numbered.sort((a, b) => a.number - b.number).map(({ name }) => name);
 }

@@ -1,17 +1,19 @@
-/** Options that most recipes have. */
+/** The options that most recipes have, and checks of the arguments that several recipes share. */
 import type { Acl } from "../../../spec/vocabulary.ts";
 import { BadArguments } from "../errors.ts";
 import type { WaitOptions } from "../limit.ts";
 import { type Data, toBytes } from "../operations.ts";
 
+/** The options of recipes that create nodes. */
 export interface RecipeOptions extends WaitOptions {
   /**
-   * For the nodes that the recipe creates, including missing ancestors. By default everybody has
-   * all permissions.
+   * The access control list for the nodes that the recipe creates, including missing ancestors. By
+   * default everybody has all permissions.
    */
   readonly acl?: readonly Acl[];
 }
 
+/** The options of recipes that read once. */
 export interface ReadOptions extends WaitOptions {
   /**
    * Whether the result includes every write that was acknowledged to any client before the call.
@@ -19,6 +21,7 @@ export interface ReadOptions extends WaitOptions {
   readonly linearizable?: boolean;
 }
 
+/** The options of recipes that return a loop. */
 export interface FollowOptions {
   /** Ends the loop, which then throws the signal's reason. */
   readonly signal?: AbortSignal | undefined;
@@ -28,20 +31,22 @@ export interface FollowOptions {
 const MAX_BYTES = 1_000_000;
 
 /**
- * A copy of data that a recipe writes until it succeeds. Servers answer too much data by closing
- * the connection.
- * @throws BadArguments
+ * Copies data that a recipe will write, possibly many times, and checks its size. A server answers
+ * too much data by closing the connection, so the recipe would try again for ever.
+ * @throws BadArguments if the data is too large
  */
-export function limitedData(path: string, data: Data): Buffer | null {
+export function copyRecipeData(path: string, data: Data): Buffer | null {
   const bytes = toBytes(data);
-  if (bytes === null || bytes.length <= MAX_BYTES) return bytes && Buffer.from(bytes);
+  if (bytes === null) return null;
+  if (bytes.length <= MAX_BYTES) return Buffer.from(bytes);
+
   throw new BadArguments(
     path,
     `The data for ${path} has ${bytes.length} bytes; a recipe takes at most ${MAX_BYTES}`,
   );
 }
 
-/** @throws BadArguments */
+/** @throws BadArguments unless the argument `name` is a whole number of at least 1 */
 export function requireCount(path: string, name: string, count: number): void {
   if (!Number.isInteger(count) || count < 1) {
     throw new BadArguments(path, `${name} is at least 1, not ${count}`);

@@ -1,18 +1,20 @@
 /**
  * A queue for many producers and consumers, compatible with ZooKeeper's DistributedQueue and
- * Curator's SimpleDistributedQueue.
+ * Curator's SimpleDistributedQueue. Each item is a sequential child of the queue's node. A consumer
+ * reads the first item and deletes it, and the item belongs to the consumer whose deletion
+ * succeeds.
  */
 import { NoAuth, NoNode, NotEmpty } from "../errors.ts";
 import type { Limit } from "../limit.ts";
-import { under } from "../limited-operations.ts";
+import { underLimit } from "../limited-operations.ts";
 import { type Data, OPEN_ACL } from "../operations.ts";
 import { childPath } from "../paths.ts";
-import { unless } from "../trees.ts";
+import { fallbackOn } from "../trees.ts";
 import type { ZooKeeper } from "../zookeeper.ts";
 import type { GuardedClient } from "./lease.ts";
-import { inOrder } from "./nodes.ts";
+import { sortBySequence } from "./nodes.ts";
 import type { RecipeOptions } from "./options.ts";
-import { callLimit, limitsOf, persistently, until, workLimit } from "./waiting.ts";
+import { callLimit, limitsOf, retrying, waitUntil, workLimit } from "./waiting.ts";
 
 const PREFIX = "qn-";
 const ITEM = /^qn-\d{10}$/;
@@ -32,9 +34,9 @@ export async function enqueue(
  * Waits for the first item that this client may read and removes it, so that no other client gets
  * it. If the caller gives up while the removal is under way, the item is put back, for which
  * `close` waits. If the client dies or loses its connection then, the item may be lost, and the
- * error has `outcomeUnknown`. Assign work that must not be lost instead (see the guide's master and
- * workers).
- * @param options `acl` is for an item that is put back; by default it gets its own again
+ * error has `outcomeUnknown`. For work that must not be lost, assign tasks to workers instead
+ * (docs/guide/master-and-workers.md).
+ * @param options `acl` is for an item that is put back; by default the item keeps the ACL it had
  */
 export async function dequeue(
   zk: ZooKeeper,
@@ -42,11 +44,14 @@ export async function dequeue(
   options: RecipeOptions = {},
 ): Promise<Buffer | null> {
   const call = callLimit(zk, options);
-  return until(zk, path, call, async () => {
-    const names = await persistently(zk, path, call, (zk) =>
-      zk.getChildren(path).catch(unless([NoNode], [])),
+
+  // After a result of undefined, the function runs again when the queue has changed.
+  return waitUntil(zk, path, call, async () => {
+    const names = await retrying(zk, path, call, (operations) =>
+      operations.getChildren(path).catch(fallbackOn([NoNode], [])),
     );
-    for (const name of inOrder(names.filter((one) => ITEM.test(one)))) {
+
+    for (const name of sortBySequence(names.filter((child) => ITEM.test(child)))) {
       const data = await take(zk, childPath(path, name), call, options);
       if (data !== undefined) return data;
     }
@@ -54,27 +59,38 @@ export async function dequeue(
   });
 }
 
-/** @returns undefined if another client was faster, or the item cannot be read */
+/**
+ * Tries to read and delete one item.
+ * @returns its data; undefined if another client was faster, or the item cannot be read
+ */
 async function take(zk: ZooKeeper, item: string, call: Limit, options: RecipeOptions) {
-  const read = await persistently(zk, item, call, (operations) =>
+  const read = await retrying(zk, item, call, (operations) =>
     Promise.all([operations.getData(item), operations.getAcl(item)]).catch(
-      unless([NoNode, NoAuth], null),
+      fallbackOn([NoNode, NoAuth], null),
     ),
   );
   if (read === null) return undefined;
   const [{ data }, { acl }] = read;
-  call.check(item);
-  // Without the caller's limit, so that its answer is known. The connection has just answered, so
-  // it is sent at once.
-  const deleted = zk.delete(item).then(() => true, unless([NoNode, NotEmpty], false));
-  const taken = call.race(deleted, item, { answers: true });
-  // Not repeated if its answer is lost: another client may have taken the item again.
-  const putBack = async () =>
-    (await deleted) && under(zk, workLimit(zk)).create(item, data, { acl: options.acl ?? acl });
+  call.throwIfEnded(item);
+
+  // The deletion runs without the caller's limit, so that its result is known even if the caller
+  // gives up. The connection has just answered, so the request is sent at once.
+  const deleted = zk.delete(item).then(() => true, fallbackOn([NoNode, NotEmpty], false));
+  const taken = call.race(deleted, item, { survivesClose: true });
+
+  // If the caller has given up and the deletion succeeds, nobody gets the item, so it is put back.
+  // That create is not repeated if its reply is lost, because another client may have taken the
+  // item.
+  const putBack = async () => {
+    const wasDeleted = await deleted;
+    if (!wasDeleted) return undefined;
+    return underLimit(zk, workLimit(zk)).create(item, data, { acl: options.acl ?? acl });
+  };
   zk.finishBeforeClose(taken.catch(putBack));
+
   try {
     return (await taken) ? data : undefined;
   } catch (error) {
-    throw call.isOver ? call.error(item, true) : error;
+    throw call.hasEnded ? call.error(item, { outcomeUnknown: true }) : error;
   }
 }

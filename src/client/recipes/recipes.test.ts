@@ -314,19 +314,23 @@ test("services can be found, are registered again after a deletion and in a new 
     address: "10.0.0.1",
     port: 80,
   });
+
   const found = followServices(client, "/services", "web");
   expect((await found.next()).value).toMatchObject([
     { id: web.instance.id, port: 80, serviceType: "DYNAMIC" },
   ]);
+
   await client.delete(`/services/web/${web.instance.id}`);
   await ensemble.advance(0);
   expect(await findServices(client, "/services", "web")).toHaveLength(1);
+
   await ensemble.expire(server);
   await ensemble.advance(0);
   expect((await client.exists(`/services/web/${web.instance.id}`))?.ephemeralOwner).toBe(
     server.sessionId,
   );
   expect(web.lost.aborted).toBe(false);
+
   await server.close();
   expect(await findServices(client, "/services", "web")).toEqual([]);
   expect(web.lost.aborted).toBe(true);
@@ -404,6 +408,7 @@ test("without a connection, every call ends on time, and none has an effect late
   const member = await joinGroup(zk, "/joined", "a");
   ensemble.isolate(zk);
   await ensemble.drop(zk);
+
   const before = ensemble.nowMs;
   const limits = { timeoutMs: 2500 };
   await Promise.all([lease.release(), member.release()]);
@@ -420,10 +425,12 @@ test("without a connection, every call ends on time, and none has an effect late
     registerService(zk, "/f", { name: "web", address: "a" }, limits),
     new Counter(zk, "/g").add(1, limits),
   ]);
+
   expect(ensemble.nowMs - before).toBe(2500);
   for (const outcome of outcomes) {
     expect(outcome).toMatchObject({ reason: { name: "OperationTimeout", outcomeUnknown: false } });
   }
+
   ensemble.heal();
   await ensemble.advance("20 s");
   expect(await ensemble.tree()).toEqual({ "/held": null, "/joined": null });

@@ -1,6 +1,10 @@
 /**
  * A fixed number of permits shared by many clients, compatible with Curator's
  * InterProcessSemaphoreV2.
+ *
+ * The semaphore's node has two children. Clients first queue for a mutex under `locks`. The one
+ * that holds the mutex creates a node under `leases`, waits until fewer than `permits` nodes are
+ * before it there, and then releases the mutex. contender.ts runs both steps.
  */
 import { Limit } from "../limit.ts";
 import { childPath } from "../paths.ts";
@@ -8,7 +12,7 @@ import type { ZooKeeper } from "../zookeeper.ts";
 import { contend } from "./contender.ts";
 import type { Lease } from "./lease.ts";
 import { type RecipeOptions, requireCount } from "./options.ts";
-import { briefly, callLimit } from "./waiting.ts";
+import { callLimit, waitBriefly } from "./waiting.ts";
 
 const isLease = (name: string): boolean => /lease-\d{10}$/.test(name);
 
@@ -25,15 +29,17 @@ export async function acquirePermit(
   requireCount(path, "permits", permits);
   const { acl } = options;
   const call = callLimit(zk, options);
+
   for (;;) {
-    // One client at a time waits among the leases. Curator counts all nodes there, so a second
-    // would block it for ever.
-    const first = await contend(
+    // Only one client at a time may wait among the leases. Curator counts all nodes there as
+    // holders, so a second waiter would block a Curator client for ever.
+    const mutex = await contend(
       zk,
       { path: childPath(path, "locks"), names: ["lock-"], acl, containers: 2 },
       call,
     );
-    const { lost } = first;
+    const { lost } = mutex;
+
     try {
       const contest = {
         path: childPath(path, "leases"),
@@ -43,11 +49,14 @@ export async function acquirePermit(
         acl,
       } as const;
       const permit = await contend(zk, contest, new Limit(zk, { signal: lost }, call));
-      first.release().catch(() => {});
+      mutex.release().catch(() => {});
       return permit;
     } catch (error) {
-      await briefly(zk, first.release(), call).catch(() => {});
-      if (!lost.aborted || error !== lost.reason) throw error;
+      await waitBriefly(zk, mutex.release(), call).catch(() => {});
+
+      // If the mutex was lost during the wait, the client queues for it again.
+      const wasMutexLost = lost.aborted && error === lost.reason;
+      if (!wasMutexLost) throw error;
     }
   }
 }

@@ -1,4 +1,10 @@
-/** How recipes wait: for a connection, for a change, and for their own cleaning up. */
+/**
+ * The building blocks with which recipes survive lost connections and expired sessions: retrying
+ * work, waiting for a node to change, and waiting a short time for their own cleanup.
+ *
+ * Every wait has a `Limit` (limit.ts), which ends it when the caller's time is up, the caller's
+ * signal is aborted, or the work is cancelled.
+ */
 import { ErrorCode } from "../../common/protocol/error-codes.ts";
 import { JuteError } from "../../common/protocol/jute/jute-reader.ts";
 import {
@@ -14,14 +20,21 @@ import type { Loop } from "../async-queue.ts";
 import { ClientClosed, OperationTimeout, ZooKeeperError } from "../errors.ts";
 import { subscribe, type WatchOptions } from "../events.ts";
 import { Limit, type Limits, onAbort } from "../limit.ts";
-import { under } from "../limited-operations.ts";
+import { underLimit } from "../limited-operations.ts";
 import type { Operations, ZooKeeper } from "../zookeeper.ts";
 
-const LONGEST_PAUSE_MS = 1000;
-/** How long a caller waits for what goes on in the background anyway. */
-const PATIENCE_MS = 1000;
+/**
+ * The pause between attempts begins at 0, and then is twice the last one plus this, up to a
+ * maximum.
+ */
+const PAUSE_INCREMENT_MS = 25;
+const MAX_PAUSE_MS = 1000;
 
-const TRANSIENT: readonly number[] = [
+/** How long a caller waits for work that goes on in the background anyway. */
+const BRIEF_WAIT_MS = 1000;
+
+/** The errors that another connection, another session or a later moment may not have. */
+const TRANSIENT_CODES: readonly number[] = [
   ErrorCode.CONNECTIONLOSS,
   ErrorCode.SESSIONEXPIRED,
   ErrorCode.SESSIONMOVED,
@@ -31,14 +44,17 @@ const TRANSIENT: readonly number[] = [
 
 /** All recipes accept all of these, so that an application can pass the same options to each. */
 const OPTIONS: OptionTypes = { ...WAIT_OPTIONS, linearizable: FLAG, acl: ACL };
-const CLIENT: ArgumentType = [
-  "a client from connect (the zk of a lease is none)",
-  (it) => "core" in Object(it),
-];
+
+const CLIENT: ArgumentType = {
+  description: "a client from connect (the zk of a lease is none)",
+  accepts: (value) => "core" in Object(value),
+};
 
 /**
- * The limits among the options of a recipe. Its requests wait for a connection.
- * @throws TypeError
+ * Checks the options of a recipe, and returns the limits among them. `retry` is always set, so that
+ * the recipe's requests wait for a connection.
+ * @param others the types of the options that only this recipe has
+ * @throws TypeError if an option is unknown or has the wrong type
  */
 export function limitsOf(options: Limits, others: OptionTypes = {}): Limits {
   requireOptions(options, { ...OPTIONS, ...others });
@@ -46,7 +62,12 @@ export function limitsOf(options: Limits, others: OptionTypes = {}): Limits {
   return { signal, timeoutMs, linearizable, retry: true };
 }
 
-/** The limit of a call by the application, which goes on in a new session. @throws TypeError */
+/**
+ * Creates the limit for an application's call of a recipe. Such a call goes on in a new session.
+ * @param fixed limits that apply whatever the options say
+ * @param others the types of the options that only this recipe has
+ * @throws TypeError if `zk` is no client, or an option is unknown or has the wrong type
+ */
 export function callLimit(
   zk: ZooKeeper,
   options: Limits,
@@ -54,56 +75,74 @@ export function callLimit(
   others: OptionTypes = {},
 ): Limit {
   requireType("zk", zk, CLIENT);
-  return new Limit(zk, { ...limitsOf(options, others), ...fixed, anySession: true });
+  return new Limit(zk, { ...limitsOf(options, others), ...fixed, spansSessions: true });
 }
 
-/** The limit of work that ends only if it is cancelled, or with the call that it is part of. */
+/**
+ * Creates the limit for work that ends only if it is cancelled, or with the call that it is part
+ * of, if any.
+ */
 export function workLimit(zk: ZooKeeper, call: Limit | null = null): Limit {
   return new Limit(zk, { retry: true }, call);
 }
 
-/**
- * Whether another attempt may succeed. A read whose reply could not be decoded has had many
- * attempts already.
- */
+/** Whether another attempt may succeed after this error. */
 export function isTransient(error: unknown): boolean {
-  if (!(error instanceof ZooKeeperError) || !TRANSIENT.includes(error.code)) return false;
+  if (!(error instanceof ZooKeeperError) || !TRANSIENT_CODES.includes(error.code)) return false;
+
+  // A read that has lost its connection because its reply could not be decoded has had many
+  // attempts already, and would fail in the same way again.
   return error.outcomeUnknown || !(error.cause instanceof JuteError);
 }
 
 /**
- * Repeats work that is safe to repeat until it succeeds, a server refuses it, or the limit or the
- * client ends.
+ * Runs work that is safe to repeat until it succeeds, fails with an error that is not transient, or
+ * the limit or the client ends.
+ * @param path only for the error at the end of the limit
+ * @param work gets the client's operations under the limit
  */
-export async function persistently<T>(
+export async function retrying<T>(
   zk: ZooKeeper,
   path: string,
   limit: Limit,
   work: (operations: Operations) => Promise<T>,
 ): Promise<T> {
-  for (let pauseMs = 0; ; pauseMs = Math.min(LONGEST_PAUSE_MS, 2 * pauseMs + 25)) {
+  let pauseMs = 0;
+  for (;;) {
     try {
-      return await work(under(zk, limit));
+      return await work(underLimit(zk, limit));
     } catch (error) {
       if (!isTransient(error)) throw error;
     }
-    await limit.pause(pauseMs, path);
+
+    await limit.sleep(pauseMs, path);
+    pauseMs = Math.min(MAX_PAUSE_MS, 2 * pauseMs + PAUSE_INCREMENT_MS);
   }
 }
 
 /**
- * Waits for work in the background, but not without a connection, for more than a second, or beyond
- * the call's limit.
+ * Waits for work that goes on in the background anyway, such as the removal of a lock's node. It
+ * resolves early after a second or at the end of the call's limit, and at once if there is no
+ * connection. It rejects only if the work fails before that.
  */
-export async function briefly(zk: ZooKeeper, work: Promise<unknown>, call?: Limit): Promise<void> {
+export async function waitBriefly(
+  zk: ZooKeeper,
+  work: Promise<unknown>,
+  call?: Limit,
+): Promise<void> {
+  // Nobody may be waiting any more when the work fails.
   work.catch(() => {});
-  if (!zk.core.serves) return;
-  await new Limit(zk, { timeoutMs: PATIENCE_MS }, call).race(work, null).catch((error: unknown) => {
-    if (!(error instanceof OperationTimeout || zk.ended.aborted || call?.isOver)) throw error;
+  if (!zk.core.isServing) return;
+
+  const limit = new Limit(zk, { timeoutMs: BRIEF_WAIT_MS }, call);
+  await limit.race(work, null).catch((error: unknown) => {
+    const hasStoppedWaiting =
+      error instanceof OperationTimeout || zk.ended.aborted || call?.hasEnded;
+    if (!hasStoppedWaiting) throw error;
   });
 }
 
-/** The paths that have changed since the last look; null: any may have. */
+/** The paths that have changed since the last read; null if any path may have changed. */
 export type Changed = ReadonlySet<string> | null;
 
 /**
@@ -111,18 +150,20 @@ export type Changed = ReadonlySet<string> | null;
  * changed.
  */
 export class Changes {
+  /** Removes the watch. */
   readonly close: () => void;
+
   readonly #path: string;
   readonly #limit: Limit;
   #paths: Set<string> | null = new Set();
   #error: ZooKeeperError | null = null;
   #wake: () => void = () => {};
 
-  constructor(zk: ZooKeeper, path: string, limit: Limit, recursive = false) {
+  constructor(zk: ZooKeeper, path: string, limit: Limit, { recursive }: WatchOptions = {}) {
     this.#path = path;
     this.#limit = limit;
     this.close = subscribe(zk, path, {
-      recursive,
+      recursive: recursive ?? false,
       watcher: (event) => this.add(event.path),
       failed: (error) => {
         this.#error = error;
@@ -131,6 +172,7 @@ export class Changes {
     });
   }
 
+  /** Marks a path as changed, or all paths if it is null. */
   add(path: string | null): void {
     if (path === null) {
       this.#paths = null;
@@ -140,7 +182,10 @@ export class Changes {
     this.#wake();
   }
 
-  /** The first result is null, when the watch is set. */
+  /**
+   * Waits until something has changed, and returns all changes since the last call. The first
+   * result is null, and comes when the watch is set.
+   */
   async next(): Promise<Changed> {
     if (this.#paths?.size === 0 && this.#error === null) {
       const woken = new Promise<void>((resolve) => {
@@ -148,8 +193,10 @@ export class Changes {
       });
       await this.#limit.race(woken, this.#path);
     }
-    this.#limit.check(this.#path);
+
+    this.#limit.throwIfEnded(this.#path);
     if (this.#error !== null) throw this.#error;
+
     const paths = this.#paths;
     this.#paths = new Set();
     return paths;
@@ -157,19 +204,23 @@ export class Changes {
 }
 
 /**
- * Looks now, and after each change of the node or its list of children, until there is a result.
+ * Calls `check` now, and again after each change of the node or its list of children, until it
+ * returns something other than undefined.
  */
-export async function until<T>(
+export async function waitUntil<T>(
   zk: ZooKeeper,
   path: string,
   limit: Limit,
-  look: () => Promise<T | undefined>,
+  check: () => Promise<T | undefined>,
 ): Promise<T> {
   let changes: Changes | undefined;
   try {
     for (;;) {
-      const result = await look();
+      const result = await check();
       if (result !== undefined) return result;
+
+      // The watch is set only if it is needed. No change is missed before that, because `next`
+      // first returns as soon as the watch is set.
       changes ??= new Changes(zk, path, limit);
       await changes.next();
     }
@@ -179,9 +230,10 @@ export async function until<T>(
 }
 
 /**
- * A loop that reads when the application asks for its next value, so the value is current then. It
- * ends with `close` of the client, and throws every other reason for which it cannot go on.
- * @param read returns undefined if the value is the same as before
+ * Returns a loop that yields what `read` finds, at first and after each change of the node. It
+ * reads only when the application asks for the next value, so that value is current. The loop ends
+ * when the client is closed, and throws every other reason for which it cannot go on.
+ * @param read returns undefined if the value is the same as before, and nothing is yielded then
  */
 export function follow<T>(
   zk: ZooKeeper,
@@ -190,39 +242,46 @@ export function follow<T>(
   read: (operations: Operations, changed: Changed, limit: Limit) => Promise<T | undefined>,
 ): Loop<T> {
   const limit = callLimit(zk, { signal });
-  let isLeft = false;
+  let wasLeft = false;
+
   async function* values(): AsyncGenerator<T, undefined> {
-    limit.check(path);
-    const changes = new Changes(zk, path, limit, recursive);
-    const stop = signal && onAbort(signal, changes.close);
+    limit.throwIfEnded(path);
+    const changes = new Changes(zk, path, limit, { recursive });
+    // The generator may be suspended at `yield` when the signal is aborted, and never go on.
+    const removeAbortListener = signal && onAbort(signal, changes.close);
+
     try {
       for (;;) {
         const changed = await changes.next();
-        const value = await persistently(zk, path, limit, (operations) =>
+        const value = await retrying(zk, path, limit, (operations) =>
           read(operations, changed, limit),
         );
         if (value !== undefined) yield value;
       }
     } finally {
-      stop?.();
+      removeAbortListener?.();
       changes.close();
     }
   }
+
   const generator = values();
-  const ended = (error: unknown): IteratorResult<T> => {
-    if (isLeft || error instanceof ClientClosed) return { done: true, value: undefined };
+  const endOrThrow = (error: unknown): IteratorResult<T> => {
+    if (wasLeft || error instanceof ClientClosed) return { done: true, value: undefined };
     throw error;
   };
+
   const loop: Loop<T> = {
-    next: () => generator.next().catch(ended),
+    next: () => generator.next().catch(endOrThrow),
     return: () => {
-      // A generator's own `return` would wait for the next change.
-      isLeft = true;
+      // A generator's own `return` would wait for the next change, so its wait is cancelled first.
+      wasLeft = true;
       limit.cancel();
       return generator.return(undefined);
     },
     [Symbol.asyncIterator]: () => loop,
-    [Symbol.asyncDispose]: async () => void (await loop.return()),
+    [Symbol.asyncDispose]: async () => {
+      await loop.return();
+    },
   };
   return loop;
 }

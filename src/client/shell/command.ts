@@ -1,28 +1,47 @@
+/**
+ * What a command of the shell is. The shell (shell.ts) is Zoetrope's counterpart of zkCli. It
+ * parses a line, looks the command up in commands.ts, and runs it with a `CommandScope`.
+ */
 import type { Watcher, ZooKeeper } from "../index.ts";
 import type { Arguments } from "./line-syntax.ts";
 
 /** What a command can use. */
 export interface CommandScope {
   readonly zk: ZooKeeper;
-  /** Prints events of watches. */
+
+  /** The watcher for every watch that a command sets. It prints the events. */
   readonly watcher: Watcher;
-  print(text: string): void;
-  /** Prints a result: with `--json` the value itself, otherwise its text. */
-  show(value: unknown, text: () => string): void;
+
   /** Whether `--json` was given, so that the output is read by a program. */
   readonly json: boolean;
+
   /** Whether commands are typed interactively. */
   readonly interactive: boolean;
+
+  /** Prints text to the standard output, without adding a newline. */
+  print(text: string): void;
+
+  /** Prints a result: with `--json` the value itself, otherwise its text. */
+  show(value: unknown, text: () => string): void;
+
   /** Prints a line to the error output, where zkCli also confirms creates. */
-  complain(line: string): void;
+  printErrorLine(line: string): void;
 }
 
+/** One command, such as `ls` or `create`. */
 export interface Command {
-  /** Arguments as shown by `help`. */
+  /** Its arguments, as `help` shows them. */
   readonly usage: string;
-  /** Options for `parseArguments`. */
+
+  /**
+   * The letters of its options. A colon follows each that takes a value, as in "sv:". Long options
+   * follow after a vertical bar. See `parseArguments`.
+   */
   readonly options: string;
-  /** With fewer words than this, the usage is printed. */
-  readonly words: number;
+
+  /** With fewer positional arguments than this, the usage is printed instead. */
+  readonly minWords: number;
+
+  /** Runs the command. The shell prints what it throws. */
   run(scope: CommandScope, args: Arguments): Promise<void>;
 }

@@ -1,7 +1,20 @@
-/** The shell's commands: the common ones of zkCli, with its options, output and error messages. */
+/**
+ * The commands of the shell that use the connection: the common ones of zkCli, with its options,
+ * output and error messages, because scripts depend on them.
+ *
+ * In each command, `options` has the letters of its options, with a colon after each that takes a
+ * value. `minWords` is the number of positional arguments that it needs.
+ */
 
 import { FULL_VERSION } from "../../common/version.ts";
-import { type Acl, type CreateOptions, ErrorCode, errorFor, type Watcher } from "../index.ts";
+import {
+  type Acl,
+  type CreateOptions,
+  ErrorCode,
+  errorFor,
+  type Watcher,
+  type WatchType,
+} from "../index.ts";
 import type { Command, CommandScope } from "./command.ts";
 import { type Arguments, CliError, parseInteger } from "./line-syntax.ts";
 import { aclText, listText, parseAcl, statText } from "./output-format.ts";
@@ -10,17 +23,21 @@ import { config, reconfig } from "./reconfig-commands.ts";
 import { deleteSubtree, visitSubtree } from "./subtree.ts";
 import { tree, watch } from "./view-commands.ts";
 
+/** How many nodes `deleteall` deletes with one request, unless `-b` says otherwise. */
 const DEFAULT_BATCH = 1000;
 
-/** `get path watch` is the deprecated form of `get -w path`. */
-function wantsWatch(
+/**
+ * Returns the watcher if the command asks for a watch: by `-w`, or by a second argument, as in the
+ * deprecated form `get path watch`.
+ */
+function watcherIfWanted(
   scope: CommandScope,
   args: Arguments,
   name: string,
   usage: string,
 ): Watcher | undefined {
   if (args.words.length > 1) {
-    scope.complain(
+    scope.printErrorLine(
       `'${name} path [watch]' has been deprecated. Please use '${name} ${usage}' instead.`,
     );
     return scope.watcher;
@@ -28,19 +45,22 @@ function wantsWatch(
   return args.has("w") ? scope.watcher : undefined;
 }
 
+/** The value of `-v`; -1, which matches any version, without that option. */
 const versionOf = (args: Arguments): number => parseInteger(args.value("v") ?? "-1");
 
 const ls: Command = {
   usage: "[-s] [-w] [-R] path",
   options: "swR",
-  words: 1,
+  minWords: 1,
   async run(scope, args) {
     const [path] = args.words as [string];
-    const watcher = wantsWatch(scope, args, "ls", "[-w] path");
+    const watcher = watcherIfWanted(scope, args, "ls", "[-w] path");
+
     if (args.has("R")) {
-      await visitSubtree(scope.zk, path, watcher, (one) => scope.print(`${one}\n`));
+      await visitSubtree(scope.zk, path, watcher, (visited) => scope.print(`${visited}\n`));
       return;
     }
+
     const { children, stat } = await scope.zk.getChildren2(path, watcher);
     scope.show(
       { children: [...children].sort(), stat },
@@ -52,13 +72,12 @@ const ls: Command = {
 const get: Command = {
   usage: "[-s] [-w] path",
   options: "sw",
-  words: 1,
+  minWords: 1,
   async run(scope, args) {
     const [path] = args.words as [string];
-    const { data, stat } = await scope.zk.getData(
-      path,
-      wantsWatch(scope, args, "get", "[-s] [-w] path"),
-    );
+    const watcher = watcherIfWanted(scope, args, "get", "[-s] [-w] path");
+    const { data, stat } = await scope.zk.getData(path, watcher);
+
     const text = data === null ? null : data.toString();
     scope.show({ data: text, stat }, () => `${text}\n${args.has("s") ? statText(stat) : ""}`);
   },
@@ -67,10 +86,10 @@ const get: Command = {
 const stat: Command = {
   usage: "[-w] path",
   options: "w",
-  words: 1,
+  minWords: 1,
   async run(scope, args) {
     const [path] = args.words as [string];
-    const found = await scope.zk.exists(path, wantsWatch(scope, args, "stat", "[-w] path"));
+    const found = await scope.zk.exists(path, watcherIfWanted(scope, args, "stat", "[-w] path"));
     if (found === null) throw errorFor(ErrorCode.NONODE, path);
     scope.show(found, () => statText(found));
   },
@@ -79,7 +98,7 @@ const stat: Command = {
 const set: Command = {
   usage: "[-s] [-v version] path data",
   options: "sv:",
-  words: 2,
+  minWords: 2,
   async run(scope, args) {
     const [path, data] = args.words as [string, string];
     const changed = await scope.zk.setData(path, data, versionOf(args));
@@ -90,25 +109,28 @@ const set: Command = {
 const create: Command = {
   usage: "[-s] [-e] [-c] [-t ttl] path [data] [acl]",
   options: "sect:",
-  words: 1,
+  minWords: 1,
   async run(scope, args) {
     const [path, data, aclWord] = args.words as [string, string?, string?];
     const options = createOptions(args);
     const acl: readonly Acl[] | undefined =
-      aclWord === undefined ? undefined : parseAcl(aclWord, scope.complain);
+      aclWord === undefined ? undefined : parseAcl(aclWord, scope.printErrorLine);
+
     const created = await scope.zk.create(
       path,
       data ?? null,
       acl === undefined ? options : { ...options, acl },
     );
+
     if (scope.json) {
       scope.show(created, () => "");
     } else {
-      scope.complain(`Created ${created}`);
+      scope.printErrorLine(`Created ${created}`);
     }
   },
 };
 
+/** Converts the flags of `create`, and refuses those that contradict each other. */
 function createOptions(args: Arguments): CreateOptions {
   const ephemeral = args.has("e");
   const sequential = args.has("s");
@@ -118,7 +140,9 @@ function createOptions(args: Arguments): CreateOptions {
       "-c cannot be combined with -s or -e. Containers cannot be ephemeral or sequential.",
     );
   }
+
   if (!args.has("t")) return { ephemeral, sequential, container };
+
   const ttlMs = Number(args.value("t"));
   if (!Number.isSafeInteger(ttlMs)) throw new CliError("-t argument must be a long value");
   if (ephemeral) throw new CliError("TTLs cannot be used with Ephemeral znodes");
@@ -129,29 +153,33 @@ function createOptions(args: Arguments): CreateOptions {
 const del: Command = {
   usage: "[-v version] path",
   options: "v:",
-  words: 1,
+  minWords: 1,
   async run(scope, args) {
     const [path, oldVersion] = args.words as [string, string?];
     if (oldVersion !== undefined) {
-      scope.complain(
+      scope.printErrorLine(
         "'delete path [version]' has been deprecated. " +
           "Please use 'delete [-v version] path' instead.",
       );
     }
-    await scope.zk.delete(path, args.has("v") ? versionOf(args) : parseInteger(oldVersion ?? "-1"));
+
+    const version = args.has("v") ? versionOf(args) : parseInteger(oldVersion ?? "-1");
+    await scope.zk.delete(path, version);
   },
 };
 
 const deleteall: Command = {
   usage: "path [-b batch size]",
   options: "b:",
-  words: 1,
+  minWords: 1,
   async run(scope, args) {
     const [path] = args.words as [string];
+
     const batch = args.value("b") ?? String(DEFAULT_BATCH);
     if (!/^\d+$/.test(batch) || Number(batch) === 0) {
       throw new CliError("-b argument must be an int value");
     }
+
     const success = await deleteSubtree(scope.zk, path, Number(batch));
     if (!success) throw new CliError("Failed to delete some node(s) in the subtree!");
   },
@@ -160,7 +188,7 @@ const deleteall: Command = {
 const sync: Command = {
   usage: "path",
   options: "",
-  words: 1,
+  minWords: 1,
   async run(scope, args) {
     await scope.zk.sync(args.words[0]!);
     scope.print("Sync is OK\n");
@@ -170,7 +198,7 @@ const sync: Command = {
 const getAcl: Command = {
   usage: "[-s] path",
   options: "s",
-  words: 1,
+  minWords: 1,
   async run(scope, args) {
     const { acl, stat } = await scope.zk.getAcl(args.words[0]!);
     scope.show({ acl, stat }, () => aclText(acl) + (args.has("s") ? statText(stat) : ""));
@@ -180,20 +208,23 @@ const getAcl: Command = {
 const setAcl: Command = {
   usage: "[-s] [-v version] [-R] path acl",
   options: "sv:R",
-  words: 2,
+  minWords: 2,
   async run(scope, args) {
     const [path, aclWord] = args.words as [string, string];
-    const acl = parseAcl(aclWord, scope.complain);
+    const acl = parseAcl(aclWord, scope.printErrorLine);
     const version = versionOf(args);
+
     if (!args.has("R")) {
       const changed = await scope.zk.setAcl(path, acl, version);
       if (args.has("s")) scope.print(statText(changed));
       return;
     }
-    await visitSubtree(scope.zk, path, undefined, async (one) => {
+
+    // A node that refuses the change does not stop the walk.
+    await visitSubtree(scope.zk, path, undefined, async (visited) => {
       await scope.zk
-        .setAcl(one, acl, version)
-        .catch((error: Error) => scope.complain(error.message));
+        .setAcl(visited, acl, version)
+        .catch((error: Error) => scope.printErrorLine(error.message));
     });
   },
 };
@@ -201,7 +232,7 @@ const setAcl: Command = {
 const addauth: Command = {
   usage: "scheme auth",
   options: "",
-  words: 1,
+  minWords: 1,
   async run(scope, args) {
     const [scheme, auth] = args.words as [string, string?];
     await scope.zk.addAuth(scheme, auth ?? null);
@@ -210,15 +241,16 @@ const addauth: Command = {
 
 const addWatch: Command = {
   usage:
-    "[-m mode] path # optional mode is one of [PERSISTENT, " +
-    "PERSISTENT_RECURSIVE] - default is PERSISTENT_RECURSIVE",
+    "[-m mode] path # optional mode is one of [PERSISTENT, PERSISTENT_RECURSIVE] " +
+    "- default is PERSISTENT_RECURSIVE",
   options: "m:",
-  words: 1,
+  minWords: 1,
   async run(scope, args) {
     const mode = (args.value("m") ?? "PERSISTENT_RECURSIVE").toUpperCase();
     if (mode !== "PERSISTENT" && mode !== "PERSISTENT_RECURSIVE") {
       throw new CliError(`addWatch ${this.usage}`);
     }
+
     await scope.zk.addWatch(args.words[0]!, scope.watcher, {
       recursive: mode === "PERSISTENT_RECURSIVE",
     });
@@ -228,17 +260,23 @@ const addWatch: Command = {
 const removewatches: Command = {
   usage: "path [-c|-d|-a] [-l]",
   options: "cdal",
-  words: 1,
+  minWords: 1,
   async run(scope, args) {
-    const type = args.has("c") ? "children" : args.has("d") ? "data" : "any";
+    const type = watchTypeOf(args);
     await scope.zk.removeWatches(args.words[0]!, type, undefined, { local: args.has("l") });
   },
 };
 
+function watchTypeOf(args: Arguments): WatchType {
+  if (args.has("c")) return "children";
+  if (args.has("d")) return "data";
+  return "any";
+}
+
 const getEphemerals: Command = {
   usage: "path",
   options: "",
-  words: 0,
+  minWords: 0,
   async run(scope, args) {
     const paths = await scope.zk.getEphemerals(args.words[0]);
     scope.show(paths, () => `${listText(paths)}\n`);
@@ -248,7 +286,7 @@ const getEphemerals: Command = {
 const getAllChildrenNumber: Command = {
   usage: "path",
   options: "",
-  words: 1,
+  minWords: 1,
   async run(scope, args) {
     const count = await scope.zk.getAllChildrenNumber(args.words[0]!);
     scope.show(count, () => `${count}\n`);
@@ -258,7 +296,7 @@ const getAllChildrenNumber: Command = {
 const whoami: Command = {
   usage: "",
   options: "",
-  words: 0,
+  minWords: 0,
   async run(scope) {
     const identities = await scope.zk.whoAmI();
     const lines = identities.map(({ authScheme, user }) => `${authScheme}: ${user}\n`);
@@ -269,7 +307,7 @@ const whoami: Command = {
 const version: Command = {
   usage: "",
   options: "",
-  words: 0,
+  minWords: 0,
   async run(scope) {
     scope.print(`ZooKeeper CLI version: ${FULL_VERSION}\n`);
   },
@@ -278,7 +316,7 @@ const version: Command = {
 const close: Command = {
   usage: "",
   options: "",
-  words: 0,
+  minWords: 0,
   async run(scope) {
     await scope.zk.close();
   },

@@ -1,3 +1,11 @@
+/**
+ * The syntax of the shell's command lines, which is that of zkCli: how a line is split into words,
+ * and the words into options and positional arguments.
+ */
+
+/** Exit code for an unknown command, as in a Unix shell. */
+export const COMMAND_NOT_FOUND = 127;
+
 /** Ends a command with a message and an exit code. */
 export class CliError extends Error {
   override readonly name = "CliError";
@@ -9,7 +17,10 @@ export class CliError extends Error {
   }
 }
 
-/** Quoted words keep their spaces (ZooKeeperMain.MyCommandOptions.parseCommand). */
+/**
+ * Splits a line into words. Quoted words keep their spaces and lose their quotes
+ * (ZooKeeperMain.MyCommandOptions.parseCommand).
+ */
 export function splitLine(line: string): string[] {
   const words: string[] = [];
   for (const [, word = ""] of line.trim().matchAll(/\s*([^"']\S*|"[^"]*"|'[^']*')\s*/g)) {
@@ -19,55 +30,71 @@ export function splitLine(line: string): string[] {
   return words;
 }
 
+/** The parsed arguments of a command. Options are named without their dash. */
 export interface Arguments {
-  /** Arguments other than options, without the command, in order. */
+  /** The positional arguments, in order. */
   readonly words: readonly string[];
+  /** Whether the option was given. */
   has(option: string): boolean;
+  /** The option's value: "" if it takes none, undefined if it was not given. */
   value(option: string): string | undefined;
 }
 
 /**
- * Options can be at any position and can be combined (`-se`), as in zkCli, which uses Commons CLI.
- * @param spec options of the command; a colon after an option means that it takes a value: "sev:".
- * Long options follow after a vertical bar: "sv:|file:"
+ * Separates options from positional arguments. Options can be at any position and can be combined
+ * (`-se`), as in zkCli, which uses Commons CLI.
+ * @param spec the letters of the command's options, with a colon after each that takes a value:
+ * "sev:". Long options follow after vertical bars, and all take a value: "sv:|file:"
+ * @throws CliError if an option is unknown or lacks its value
  */
 export function parseArguments(args: readonly string[], spec: string): Arguments {
+  const [letters = "", ...longOptions] = spec.split("|");
   const words: string[] = [];
   const options = new Map<string, string>();
-  const [letters = "", ...long] = spec.split("|");
-  const takesValue = (option: string): boolean => letters[letters.indexOf(option) + 1] === ":";
-  for (let i = 0; i < args.length; i++) {
-    const arg = args[i]!;
-    if (arg === "--") {
-      words.push(...args.slice(i + 1));
-      break;
-    }
-    // A negative number is data or a version, not an option.
-    if (!/^-\D/.test(arg)) {
-      words.push(arg);
-      continue;
-    }
-    if (long.includes(`${arg.slice(1)}:`)) {
-      const value = args[++i];
-      if (value === undefined) throw new CliError(`Missing argument for option: ${arg.slice(1)}`);
-      options.set(arg.slice(1), value);
-      continue;
-    }
-    for (let at = 1; at < arg.length; at++) {
-      const option = arg[at]!;
+  const remaining = [...args];
+
+  const takeValue = (option: string): string => {
+    const value = remaining.shift();
+    if (value === undefined) throw new CliError(`Missing argument for option: ${option}`);
+    return value;
+  };
+
+  const parseLetters = (arg: string): void => {
+    for (let index = 1; index < arg.length; index++) {
+      const option = arg[index]!;
       if (option === ":" || !letters.includes(option)) {
         throw new CliError(`Unrecognized option: ${arg}`);
       }
-      if (!takesValue(option)) {
-        options.set(option, "");
-        continue;
+
+      const takesValue = letters[letters.indexOf(option) + 1] === ":";
+      if (takesValue) {
+        // The value is the rest of this argument, as in `-v3`, or else the next argument.
+        const rest = arg.slice(index + 1);
+        options.set(option, rest === "" ? takeValue(option) : rest);
+        return;
       }
-      const value = at + 1 < arg.length ? arg.slice(at + 1) : args[++i];
-      if (value === undefined) throw new CliError(`Missing argument for option: ${option}`);
-      options.set(option, value);
-      break;
+
+      options.set(option, "");
+    }
+  };
+
+  while (remaining.length > 0) {
+    const arg = remaining.shift()!;
+    const name = arg.slice(1);
+    // A negative number is data or a version, not an option.
+    const isOption = /^-\D/.test(arg);
+
+    if (arg === "--") {
+      words.push(...remaining.splice(0));
+    } else if (!isOption) {
+      words.push(arg);
+    } else if (longOptions.includes(`${name}:`)) {
+      options.set(name, takeValue(name));
+    } else {
+      parseLetters(arg);
     }
   }
+
   return { words, has: (option) => options.has(option), value: (option) => options.get(option) };
 }
 
@@ -79,6 +106,3 @@ export function parseInteger(text: string): number {
   }
   return number;
 }
-
-/** Exit code for an unknown command, as in a shell. */
-export const COMMAND_NOT_FOUND = 127;

@@ -1,4 +1,7 @@
-/** Formats the shell's output like zkCli (org.apache.zookeeper.cli). */
+/**
+ * The shell's texts for stats, lists, ACLs, events and errors, and its parser of ACLs. They are
+ * those of zkCli (org.apache.zookeeper.cli), odd spelling included, because scripts parse them.
+ */
 
 import { formatSessionId, formatZxid } from "../../../spec/vocabulary.ts";
 import { escapeControls } from "../../common/untrusted-text.ts";
@@ -12,7 +15,7 @@ import {
   ZooKeeperError,
 } from "../index.ts";
 
-/** The output of StatPrinter. */
+/** Formats a node's metadata, as zkCli's StatPrinter does. */
 export function statText(stat: Stat): string {
   return [
     `cZxid = ${formatZxid(stat.czxid)}`,
@@ -50,7 +53,7 @@ const dateFormat = new Intl.DateTimeFormat("en-US", {
   year: "numeric",
 });
 
-/** Names sorted by UTF-16 units, as Java sorts strings. */
+/** Formats names as `[a, b]`. They are sorted by UTF-16 units, as Java sorts strings. */
 export function listText(names: readonly string[]): string {
   return `[${[...names].sort().join(", ")}]`;
 }
@@ -62,6 +65,7 @@ export function aclText(acl: readonly Acl[]): string {
     .join("");
 }
 
+/** The letter of each permission, in the order in which zkCli prints them. */
 const PERMS = [
   ["c", Perms.CREATE],
   ["d", Perms.DELETE],
@@ -77,49 +81,65 @@ function permsText(perms: number): string {
 /**
  * Parses `scheme:id:perms,…`. Invalid entries are reported and skipped, as in zkCli (AclParser).
  */
-export function parseAcl(text: string, complain: (line: string) => void): Acl[] {
+export function parseAcl(text: string, printErrorLine: (line: string) => void): Acl[] {
   const acl: Acl[] = [];
   for (const entry of text.split(",")) {
-    const first = entry.indexOf(":");
-    const last = entry.lastIndexOf(":");
-    if (first === last) {
-      complain(`${entry} does not have the form scheme:id:perm`);
+    // The id may contain colons itself, as in `digest:user:hash:rw`.
+    const firstColon = entry.indexOf(":");
+    const lastColon = entry.lastIndexOf(":");
+    if (firstColon === lastColon) {
+      printErrorLine(`${entry} does not have the form scheme:id:perm`);
       continue;
     }
-    let perms = 0;
-    for (const letter of entry.slice(last + 1)) {
-      const known = PERMS.find(([name]) => name === letter);
-      if (known === undefined) {
-        complain(`Unknown perm type: ${letter}`);
-      } else {
-        perms |= known[1];
-      }
-    }
-    acl.push({ scheme: entry.slice(0, first), id: entry.slice(first + 1, last), perms });
+
+    acl.push({
+      scheme: entry.slice(0, firstColon),
+      id: entry.slice(firstColon + 1, lastColon),
+      perms: parsePerms(entry.slice(lastColon + 1), printErrorLine),
+    });
   }
   return acl;
 }
 
+/** Converts letters such as "crw" to permission bits. */
+function parsePerms(letters: string, printErrorLine: (line: string) => void): number {
+  let perms = 0;
+  for (const letter of letters) {
+    const bit = PERMS.find(([name]) => name === letter)?.[1];
+    if (bit === undefined) {
+      printErrorLine(`Unknown perm type: ${letter}`);
+    } else {
+      perms |= bit;
+    }
+  }
+  return perms;
+}
+
+/** Formats a watch event, or a change of the session's state. */
 export function eventText({ state, type, path }: WatchedEvent): string {
   return `\nWATCHER::\n\nWatchedEvent state:${state} type:${type} path:${path}\n`;
 }
 
-/** The error messages of CliWrapperException. */
+/** The message for an error of a command, as zkCli's CliWrapperException words it. */
 export function errorText(error: unknown): string {
   if (!(error instanceof ZooKeeperError)) {
     return error instanceof Error ? error.message : String(error);
   }
+
   // If this client refused the arguments, its message says why; a server's refusal has no details.
   if (error instanceof BadArguments && !error.message.startsWith("KeeperErrorCode")) {
     return error.message;
   }
-  const words = WORDS.get(error.code);
-  const text = words === undefined ? error.message : words.replace("%", String(error.path));
-  // zkCli writes this to its log: which server refused the connection, or closed it.
+
+  const template = ERROR_TEMPLATES.get(error.code);
+  const text = template === undefined ? error.message : template.replace("%", String(error.path));
+
+  // The cause says which server has refused or closed the connection. zkCli writes that to its log.
   return error.cause instanceof Error ? `${text}\n${error.cause.message}` : text;
 }
 
-const WORDS = new Map<number, string>([
+/** zkCli's messages by error code. "%" stands for the path. */
+const ERROR_TEMPLATES = new Map<number, string>([
   [ErrorCode.NONODE, "Node does not exist: %"],
   [ErrorCode.NOCHILDRENFOREPHEMERALS, "Ephemerals cannot have children: %"],
   [ErrorCode.NODEEXISTS, "Node already exists: %"],

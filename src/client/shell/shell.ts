@@ -1,4 +1,8 @@
-/** A shell with its connection and history, which executes command lines (ZooKeeperMain). */
+/**
+ * Zoetrope's counterpart of zkCli (ZooKeeperMain): a shell with a client and a history, which
+ * executes command lines. It does no terminal I/O itself, so that both `zoetrope cli` and the web
+ * pages can use it. The commands that work on nodes are in commands.ts.
+ */
 import { formatSessionId } from "../../../spec/vocabulary.ts";
 import {
   type ClientOptions,
@@ -13,23 +17,29 @@ import { COMMANDS } from "./commands.ts";
 import { CliError, COMMAND_NOT_FOUND, parseArguments, splitLine } from "./line-syntax.ts";
 import { errorText, eventText } from "./output-format.ts";
 
+/** Where a shell connects to, and how it prints. */
 export interface ShellOptions {
+  /** The connect string. */
+  readonly server: string;
+  /** The session timeout to ask for. */
+  readonly timeoutMs: number;
+  /** Whether to accept a server without a quorum. */
+  readonly readOnly: boolean;
   /** TLS options and credentials. */
   readonly protection?: Pick<ClientOptions, "tls" | "sasl">;
-  readonly server: string;
-  readonly timeoutMs: number;
-  readonly readOnly: boolean;
   /** Whether to print only results, as one line of JSON each. */
   readonly json?: boolean;
   /** Whether the shell is interactive, rather than running a single command. */
   readonly interactive?: boolean;
+  /** Writes to the standard output. The text has its own newlines. */
   readonly print: (text: string) => void;
+  /** Writes to the error output. */
   readonly printError: (text: string) => void;
   /** Wraps the printing of asynchronous output, such as a watch event while a prompt is shown. */
   readonly interrupting?: (print: () => void) => void;
 }
 
-/** Commands implemented by the shell itself. */
+/** The commands that the shell implements itself, with their usage. */
 const OWN_COMMANDS: Readonly<Record<string, string>> = {
   connect: "host:port",
   help: "[command]",
@@ -39,7 +49,7 @@ const OWN_COMMANDS: Readonly<Record<string, string>> = {
   redo: "cmdno",
 };
 
-/** ZooKeeper.States. */
+/** How the prompt shows each phase: by the names of the Java client (ZooKeeper.States). */
 const STATE_NAMES: Readonly<Record<ClientPhase, string>> = {
   connecting: "CONNECTING",
   disconnected: "CONNECTING",
@@ -51,16 +61,20 @@ const STATE_NAMES: Readonly<Record<ClientPhase, string>> = {
   authFailed: "AUTH_FAILED",
 };
 
+/** `history` shows this many commands before itself. */
 const HISTORY_SHOWN = 10;
 
+/** Executes commands with one client at a time. It begins to connect when it is created. */
 export class Shell {
   readonly #options: ShellOptions;
   readonly #history: string[] = [];
   #zk: ZooKeeper;
   #server: string;
   #printWatches = true;
+
   /** Set to true by `quit`. */
   ended = false;
+
   /** Exit code of the last command. */
   exitCode = 0;
 
@@ -70,17 +84,19 @@ export class Shell {
     this.#zk = this.#connect(options.server);
   }
 
+  /** The names of all commands, sorted. */
   static get commandNames(): readonly string[] {
     return [...Object.keys(COMMANDS), ...Object.keys(OWN_COMMANDS)].sort();
   }
 
-  /** One command per line. */
+  /** The usage of all commands, one per line. */
   static get commandUsages(): string {
     return Shell.commandNames
       .map((name) => `\t${name} ${COMMANDS[name]?.usage ?? OWN_COMMANDS[name]}\n`)
       .join("");
   }
 
+  /** What `help` prints. */
   static get usage(): string {
     return (
       "ZooKeeper -server host:port [-timeout ms] [-r] [-waitforconnection] " +
@@ -88,11 +104,12 @@ export class Shell {
     );
   }
 
+  /** The current client. The command `connect` replaces it. */
   get zk(): ZooKeeper {
     return this.#zk;
   }
 
-  /** `[zk: 127.0.0.1:2181(CONNECTED) 0] ` */
+  /** The prompt, such as `[zk: 127.0.0.1:2181(CONNECTED) 0] `. */
   get prompt(): string {
     return `[zk: ${this.#server}(${STATE_NAMES[this.#zk.state]}) ${this.#history.length}] `;
   }
@@ -101,8 +118,8 @@ export class Shell {
   async line(line: string): Promise<void> {
     const words = splitLine(line);
     if (words.length === 0) return;
-    // The command is added to the history only now, so that `history` lists itself last and `redo`
-    // cannot refer to itself.
+
+    // As in zkCli, `history` lists itself last, so the line is added before it runs.
     this.#history.push(line);
     await this.run(words);
   }
@@ -125,35 +142,42 @@ export class Shell {
   }
 
   async #dispatch([name = "", ...args]: readonly string[]): Promise<void> {
-    if (Object.hasOwn(OWN_COMMANDS, name)) return this.#own(name, args);
+    if (Object.hasOwn(OWN_COMMANDS, name)) return this.#runOwnCommand(name, args);
+
     const command = Object.hasOwn(COMMANDS, name) ? COMMANDS[name] : undefined;
     if (command === undefined) {
       this.#options.printError(Shell.usage);
       throw new CliError(`Command not found: Command not found ${name}`, COMMAND_NOT_FOUND);
     }
+
     if (!this.#isAlive()) {
       this.#options.print("Not connected\n");
       return;
     }
+
     const parsed = parseArguments(args, command.options);
-    if (parsed.words.length < command.words) throw new CliError(`${name} ${command.usage}`);
+    if (parsed.words.length < command.minWords) throw new CliError(`${name} ${command.usage}`);
     await command.run(this.#scope(), parsed);
   }
 
-  async #own(name: string, args: readonly string[]): Promise<void> {
+  /** Runs one of `OWN_COMMANDS`. */
+  async #runOwnCommand(name: string, args: readonly string[]): Promise<void> {
     const { print } = this.#options;
     switch (name) {
       case "quit":
         await this.#zk.close();
         this.ended = true;
         break;
+
       case "connect":
         if (this.#isAlive()) await this.#zk.close();
         this.#zk = this.#connect(args[0] ?? this.#server);
         break;
+
       case "help":
         print(args[0] === undefined ? Shell.usage : this.#help(args[0]));
         break;
+
       case "history": {
         const last = this.#history.length - 1;
         for (let i = Math.max(0, last - HISTORY_SHOWN); i <= last; i++) {
@@ -161,6 +185,7 @@ export class Shell {
         }
         break;
       }
+
       case "printwatches":
         if (args[0] === undefined) {
           print(`printwatches is ${this.#printWatches ? "on" : "off"}\n`);
@@ -168,22 +193,27 @@ export class Shell {
           this.#printWatches = args[0] === "on";
         }
         break;
+
       case "redo":
         await this.#redo(args[0]);
     }
   }
 
+  /** Runs the command with this number again. It takes the place of `redo` in the history. */
   async #redo(number: string | undefined): Promise<void> {
     if (number === undefined) return;
-    const own = this.#history.length - 1;
+
+    const redoIndex = this.#history.length - 1;
     const index = Number(number);
     const line = this.#history[index];
-    if (!Number.isInteger(index) || index >= own || line === undefined) {
+    if (!Number.isInteger(index) || index >= redoIndex || line === undefined) {
       throw new CliError("Command index out of range");
     }
+
     const words = splitLine(line);
     if (words[0] === "redo") throw new CliError("No redoing redos");
-    this.#history[own] = line;
+
+    this.#history[redoIndex] = line;
     await this.#dispatch(words);
   }
 
@@ -197,6 +227,8 @@ export class Shell {
 
   #connect(server: string): ZooKeeper {
     const { timeoutMs, readOnly, protection } = this.#options;
+
+    // As in zkCli, only a server can expire the session, and no new session follows by itself.
     const zk = connect(server, {
       sessionTimeoutMs: timeoutMs,
       renewSession: false,
@@ -204,13 +236,15 @@ export class Shell {
       readOnly,
       ...protection,
     });
+
     this.#server = server;
-    zk.onState((state) => this.#event({ type: "None", state, path: null }));
+    zk.onState((state) => this.#printEvent({ type: "None", state, path: null }));
     return zk;
   }
 
-  #event(event: WatchedEvent): void {
+  #printEvent(event: WatchedEvent): void {
     if (!this.#printWatches || this.#options.json === true) return;
+
     const print = (): void => this.#options.print(eventText(event));
     if (this.#options.interrupting === undefined) {
       print();
@@ -219,6 +253,7 @@ export class Shell {
     }
   }
 
+  /** Whether the client is connected, or still tries to connect. */
   #isAlive(): boolean {
     return STATE_NAMES[this.#zk.state].startsWith("CONNECT");
   }
@@ -229,18 +264,21 @@ export class Shell {
       zk: this.#zk,
       json,
       interactive,
-      show: (value, text) => print(json ? `${JSON.stringify(value, plain)}\n` : text()),
+      show: (value, text) => print(json ? `${JSON.stringify(value, sessionIdsAsText)}\n` : text()),
       watcher: (event) => {
         // The session itself reports its end once, so the watcher ignores that event.
-        if (event.type !== "None") this.#event(event);
+        if (event.type !== "None") this.#printEvent(event);
       },
       print,
-      complain: (line) => printError(`${line}\n`),
+      printErrorLine: (line) => printError(`${line}\n`),
     };
   }
 }
 
-/** Session ids exceed the precision of JSON numbers, so they become strings. */
-function plain(_: string, value: unknown): unknown {
+/**
+ * A replacer for `JSON.stringify`. Session ids are too large for JSON numbers, so they become
+ * strings.
+ */
+function sessionIdsAsText(_key: string, value: unknown): unknown {
   return typeof value === "bigint" ? formatSessionId(value as SessionId) : value;
 }

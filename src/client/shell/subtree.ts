@@ -1,11 +1,16 @@
 /**
- * Walks over subtrees (org.apache.zookeeper.ZKUtil). The tree may change during a walk, so the
- * result is not a consistent snapshot.
+ * Walks over subtrees for the shell's recursive commands, in the same order as zkCli
+ * (org.apache.zookeeper.ZKUtil). The tree may change during a walk, so the result is not a
+ * consistent snapshot.
  */
 import { NoNode, type Watcher, type ZooKeeper } from "../index.ts";
 import { childPath } from "../paths.ts";
 
-/** Calls `visit` for each node, breadth first, with names sorted. */
+/**
+ * Calls `visit` for the root and each node below it. All children of a node are visited, sorted by
+ * name, before any of their own children.
+ * @param watcher is set on the root's data and on every list of children
+ */
 export async function visitSubtree(
   zk: ZooKeeper,
   root: string,
@@ -43,8 +48,8 @@ async function childrenUnlessGone(
   }
 }
 
-/** Number of batches in progress at once. */
-const LANES = 10;
+/** Number of batches that are sent before their replies are awaited. */
+const CONCURRENT_BATCHES = 10;
 
 /**
  * Deletes a node and everything below it, leaves first, in multis of `batchSize`. If one node
@@ -56,22 +61,35 @@ export async function deleteSubtree(
   root: string,
   batchSize: number,
 ): Promise<boolean> {
+  const paths = await listLevelByLevel(zk, root);
+  paths.reverse();
+
+  const batches: string[][] = [];
+  for (let start = 0; start < paths.length; start += batchSize) {
+    batches.push(paths.slice(start, start + batchSize));
+  }
+
+  // A session's requests are executed in order, so children go before their parents.
+  while (batches.length > 0) {
+    const deletions = batches
+      .splice(0, CONCURRENT_BATCHES)
+      .map((batch) => zk.multi(batch.map((path) => ({ type: "delete", path }))));
+    const results = await Promise.allSettled(deletions);
+    if (results.some(({ status }) => status === "rejected")) return false;
+  }
+  return true;
+}
+
+/** The paths of a subtree in breadth-first order. */
+async function listLevelByLevel(zk: ZooKeeper, root: string): Promise<string[]> {
   const paths = [root];
-  for (let level = [root]; level.length > 0; ) {
-    const lists = await Promise.all(level.map((path) => zk.getChildren(path)));
-    level = lists.flatMap((names, i) => names.map((name) => childPath(level[i]!, name)));
+  let level = [root];
+
+  while (level.length > 0) {
+    const parents = level;
+    const lists = await Promise.all(parents.map((path) => zk.getChildren(path)));
+    level = lists.flatMap((names, index) => names.map((name) => childPath(parents[index]!, name)));
     for (const path of level) paths.push(path);
   }
-  paths.reverse();
-  const batches: string[][] = [];
-  for (let i = 0; i < paths.length; i += batchSize) batches.push(paths.slice(i, i + batchSize));
-  let success = true;
-  while (batches.length > 0 && success) {
-    const lane = batches.splice(0, LANES);
-    const results = await Promise.allSettled(
-      lane.map((batch) => zk.multi(batch.map((path) => ({ type: "delete", path })))),
-    );
-    success = results.every(({ status }) => status === "fulfilled");
-  }
-  return success;
+  return paths;
 }

@@ -1,11 +1,15 @@
-/** Commands that zkCli does not have: `tree` and `watch`. */
+/**
+ * The shell's commands that zkCli does not have: `tree` draws a subtree, and `watch` prints its
+ * events as they happen.
+ */
 
 import { escapeControls } from "../../common/untrusted-text.ts";
 import type { ZooKeeper } from "../index.ts";
 import { childPath } from "../paths.ts";
 import type { Command } from "./command.ts";
 
-const SHOWN = 60;
+/** `tree` shows at most this many characters of a node's data. */
+const MAX_DATA_SHOWN = 60;
 
 interface TreeNode {
   readonly name: string;
@@ -14,10 +18,11 @@ interface TreeNode {
   readonly children: readonly TreeNode[];
 }
 
+/** Draws a node and everything below it, each with the beginning of its data. */
 export const tree: Command = {
   usage: "[path]",
   options: "",
-  words: 0,
+  minWords: 0,
   async run(scope, args) {
     const path = args.words[0] ?? "/";
     const root = await read(scope.zk, path, path);
@@ -25,10 +30,11 @@ export const tree: Command = {
   },
 };
 
+/** Reads a subtree. `name` is how its root is shown. */
 async function read(zk: ZooKeeper, path: string, name: string): Promise<TreeNode> {
   const [{ data, stat }, names] = await Promise.all([zk.getData(path), zk.getChildren(path)]);
   const children = await Promise.all(
-    [...names].sort().map((one) => read(zk, childPath(path, one), one)),
+    [...names].sort().map((child) => read(zk, childPath(path, child), child)),
   );
   return {
     name,
@@ -38,6 +44,7 @@ async function read(zk: ZooKeeper, path: string, name: string): Promise<TreeNode
   };
 }
 
+/** Draws the descendants of a node, one per line, each line beginning with `indent`. */
 function branches({ children }: TreeNode, indent: string): string {
   return children
     .map((child, index) => {
@@ -50,30 +57,35 @@ function branches({ children }: TreeNode, indent: string): string {
 
 /** Name and data in one line. */
 function label({ name, data, ephemeral }: TreeNode): string {
+  // Control characters and invalid UTF-8 would disturb the terminal.
   const line = (data ?? "").replace(/[\p{Cc}\ufffd]+/gu, " ").trim();
-  const shown = line.length > SHOWN ? `${line.slice(0, SHOWN)}…` : line;
-  return escapeControls(
-    `${name}${ephemeral ? " (ephemeral)" : ""}${shown === "" ? "" : `  ${shown}`}`,
-  );
+  const shown = line.length > MAX_DATA_SHOWN ? `${line.slice(0, MAX_DATA_SHOWN)}…` : line;
+
+  const kind = ephemeral ? " (ephemeral)" : "";
+  const preview = shown === "" ? "" : `  ${shown}`;
+  return escapeControls(name + kind + preview);
 }
 
+/** Prints each event of a subtree. In an interactive shell it goes on in the background. */
 export const watch: Command = {
   usage:
     "path # events from the path down, one a line; " +
     "by itself until Ctrl-C, in the shell between other commands",
   options: "",
-  words: 1,
+  minWords: 1,
   async run(scope, args) {
     const [path] = args.words as [string];
     const follow = async (): Promise<void> => {
       for await (const event of scope.zk.watch(path, { recursive: true })) {
+        // An event without a path only says that the watch has been set, or set again.
         if (event.path !== null) {
           scope.show({ type: event.type, path: event.path }, () => `${event.type} ${event.path}\n`);
         }
       }
     };
+
     if (scope.interactive) {
-      follow().catch((error: Error) => scope.complain(error.message));
+      follow().catch((error: Error) => scope.printErrorLine(error.message));
     } else {
       await follow();
     }

@@ -2,6 +2,8 @@
 import { resolveSrv } from "node:dns/promises";
 
 /**
+ * Builds a connect string from the SRV records of a name.
+ *
  * ```ts
  * const zk = connect(await serversFromDns("_zookeeper._tcp.example.com"));
  * ```

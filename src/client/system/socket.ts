@@ -1,4 +1,7 @@
-/** The client's TCP and TLS sockets. */
+/**
+ * The real TCP and TLS sockets of a client. The client's connection does no I/O and knows its
+ * sockets only by ids. This file performs its effects on Node's sockets, and reports their events.
+ */
 import { connect, isIP, type LookupFunction, type Socket } from "node:net";
 import type { ConnectionOptions } from "node:tls";
 import { type ClientSocketId, formatAddress, type ServerAddress } from "../io.ts";
@@ -9,6 +12,7 @@ import { Addresses } from "./addresses.ts";
  */
 export type TlsOptions = Omit<ConnectionOptions, "pfx">;
 
+/** Gets the events of the sockets. It is the part of `ClientInputs` (io.ts) that concerns them. */
 export interface SocketListener {
   nameResolved?(socket: ClientSocketId, servers: number): void;
   socketConnected(socket: ClientSocketId): void;
@@ -17,14 +21,15 @@ export interface SocketListener {
   socketClosed(socket: ClientSocketId, error?: string): void;
 }
 
+/** The open sockets of one client, by id. */
 export class Sockets {
   readonly #open = new Map<ClientSocketId, Socket>();
   readonly #listener: SocketListener;
-  /** By "host:port". */
+  /** Which addresses of each "host:port" have been tried. */
   readonly #addresses = new Map<string, Addresses>();
   readonly #tls: TlsOptions | undefined;
 
-  /** `tls`: undefined for plain connections. */
+  /** @param tls undefined for plain connections */
   constructor(listener: SocketListener, tls?: TlsOptions) {
     this.#listener = listener;
     this.#tls = tls;
@@ -34,20 +39,25 @@ export class Sockets {
     const listener = this.#listener;
     const addresses = this.#addresses.get(formatAddress(address)) ?? new Addresses();
     this.#addresses.set(formatAddress(address), addresses);
+
     const lookup = addresses.lookup((servers) => listener.nameResolved?.(id, servers));
     const socket = this.#socketTo(address, lookup);
-    // Node goes on to the next address if one refuses.
-    socket.on("connect", () => addresses.tried(socket.remoteAddress ?? ""));
-    let error: string | undefined;
     this.#open.set(id, socket);
-    socket.on(this.#tls === undefined ? "connect" : "secureConnect", () =>
-      listener.socketConnected(id),
-    );
+
+    // Node goes on to the next address if one refuses, so this may not be the first of the lookup.
+    socket.on("connect", () => addresses.tried(socket.remoteAddress ?? ""));
+
+    const readyEvent = this.#tls === undefined ? "connect" : "secureConnect";
+    socket.on(readyEvent, () => listener.socketConnected(id));
     socket.on("data", (chunk) => listener.socketData(id, chunk));
+
+    // An error is reported with the close event that follows it.
+    let error: string | undefined;
     socket.on("error", (cause) => {
-      error = ((cause as AggregateError).errors ?? [cause])
-        .map(({ message }) => message)
-        .join(", ");
+      // If several addresses were tried, there is an error for each.
+      const causes = (cause as AggregateError).errors ?? [cause];
+      error = causes.map(({ message }) => message).join(", ");
+
       // Node leaves a TLS socket open after an invalid record.
       socket.destroy();
     });
@@ -59,8 +69,12 @@ export class Sockets {
 
   #socketTo({ host, port }: ServerAddress, lookup: LookupFunction): Socket {
     if (this.#tls === undefined) return connect({ host, port, lookup, noDelay: true });
+
+    // Server Name Indication takes only names, not addresses.
     const servername = isIP(host) === 0 ? { servername: host } : {};
-    // The default of `rejectUnauthorized` depends on NODE_TLS_REJECT_UNAUTHORIZED.
+
+    // `rejectUnauthorized` is explicit, because NODE_TLS_REJECT_UNAUTHORIZED could change its
+    // default.
     return process
       .getBuiltinModule("node:tls")
       .connect({ rejectUnauthorized: true, lookup, ...servername, ...this.#tls, host, port })
@@ -71,6 +85,7 @@ export class Sockets {
     this.#open.get(id)?.write(bytes);
   }
 
+  /** Closes a socket without reporting that to the listener. */
   destroy(id: ClientSocketId): void {
     const socket = this.#open.get(id);
     this.#open.delete(id);

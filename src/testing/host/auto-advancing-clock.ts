@@ -4,7 +4,7 @@
  * waits for a client.
  */
 
-import { soon } from "../../client/connection/completions.ts";
+import { defer } from "../../client/connection/completions.ts";
 import type { ClientInputs } from "../../client/io.ts";
 import { afterRealTime, turnOfEventLoop } from "../system/real-time.ts";
 import { VirtualClock } from "./clock.ts";
@@ -94,7 +94,7 @@ export class AutoAdvancingClock extends VirtualClock {
   #wake(): void {
     if (this.#passing) return;
     this.#passing = true;
-    soon(() => void this.#pass());
+    defer(() => void this.#pass());
   }
 
   async #pass(): Promise<void> {

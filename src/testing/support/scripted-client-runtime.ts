@@ -89,10 +89,10 @@ export class ScriptedClientRuntime {
         chroot,
         timeoutMs: options.sessionTimeoutMs ?? 30_000,
         expiresLocally: options.localExpiry ?? false,
-        renews: options.renewSession ?? false,
+        renewsSession: options.renewSession ?? false,
         readOnly: options.readOnly ?? false,
         maxFrameBytes: options.maxFrameBytes ?? 1_000_000,
-        backoff: options.backoff ?? { firstMs: 100, longestMs: 1000 },
+        backoff: options.backoff ?? { firstMs: 100, maxMs: 1000 },
         session: options.session,
         environment: {
           monotonicMs: () => this.nowMs,

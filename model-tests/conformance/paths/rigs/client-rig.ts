@@ -119,10 +119,10 @@ export class ClientRig extends RecordingRig {
       timeoutMs: CLIENT_TIMEOUT_MS,
       readOnly: true,
       maxFrameBytes: 1_000_000,
-      backoff: { firstMs: 100, longestMs: 1000 },
+      backoff: { firstMs: 100, maxMs: 1000 },
       session: undefined,
       expiresLocally: variant.outlivesSessions ?? false,
-      renews: variant.outlivesSessions ?? false,
+      renewsSession: variant.outlivesSessions ?? false,
       // Accepts any number of tokens; an empty one is the last.
       login:
         variant.login === true
