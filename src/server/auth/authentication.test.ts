@@ -84,7 +84,7 @@ describe("authentication", () => {
     const asks = (name: string, ensembleNames: readonly string[] | null) =>
       authentication({ ensembleNames }).prove("ensemble", Buffer.from(name), remote);
     expect(asks("east", ["east", "west"])).toEqual([]);
-    expect(asks("north", ["east", "west"])).toBe("elsewhere");
+    expect(asks("north", ["east", "west"])).toBe("wrongEnsemble");
     expect(asks("", ["east"])).toEqual([]);
     expect(asks("north", [])).toEqual([]);
     expect(asks("east", null)).toBeNull();

@@ -1,3 +1,15 @@
+/**
+ * Finds out who a client is (ZooKeeper's authentication providers). An *identity* is a scheme and
+ * an id, such as `ip:10.0.0.1` or `sasl:alice`, and ACLs grant permissions to identities. A client
+ * gets them in three ways:
+ *
+ * - from its connection: its address (`ip`) and its TLS certificate (`x509`);
+ * - by an auth request with a scheme and credentials (`digest`, or a scheme of a plug-in);
+ * - by a SASL exchange, with a password or with Kerberos (`sasl`).
+ *
+ * An identity of the scheme `super` bypasses all ACLs. This file only judges credentials; `Logins`
+ * reads the requests and writes the replies.
+ */
 import type { Id } from "../../../spec/vocabulary.ts";
 import type { Cryptography, HashAlgorithm } from "../../common/io/cryptography.ts";
 import type { Environment } from "../../common/io/environment.ts";
@@ -12,40 +24,52 @@ import { GssapiLogin, userName } from "./kerberos/gssapi-login.ts";
 import { KerberosService } from "./kerberos/service.ts";
 import { subjectOf } from "./x509-subject.ts";
 
+/** The settings of authentication. Their names in zoo.cfg are given in parentheses. */
 export interface AuthConfig extends DigestConfig {
   /**
    * Subject of the certificate whose owner bypasses all ACLs
    * (`X509AuthenticationProvider.superUser`); null if there is none.
    */
   readonly x509SuperUser: string | null;
+
   /** Passwords by name of the SASL users; null: SASL logins are disabled. */
   readonly saslUsers: ReadonlyMap<string, string> | null;
+
   /** null: Kerberos logins are disabled. */
   readonly kerberos: KerberosLogin | null;
+
   /** SASL users that bypass all ACLs (`superUser`). */
   readonly saslSuperUsers: readonly string[];
+
   /**
    * Clients are served only after they have proved an identity of one of these schemes; empty: no
    * login is required (`enforce.auth.schemes`).
    */
   readonly enforcedAuthSchemes: readonly string[];
+
   /**
    * Whether a client whose SASL login failed may continue without that identity
    * (`allowSaslFailedClients`).
    */
   readonly allowSaslFailedClients: boolean;
+
   /**
    * Accepted names of this ensemble, for clients that state which ensemble they expect
    * (`ensembleAuthName`). Empty: any name is accepted; null: the scheme "ensemble" is disabled.
    */
   readonly ensembleNames: readonly string[] | null;
+
+  /** The operator's plug-ins, by the scheme that each one handles. */
   readonly authProviders: ReadonlyMap<string, AuthProvider>;
 }
 
 /**
- * Determines the identities of a connection: those known from its address and certificate, and
- * those that its client proves.
+ * The outcome of an auth request: the identities that it adds, or null if it fails (AUTHFAILED).
+ * "wrongEnsemble": the client has named the ensemble that it expects, and this is another one.
  */
+export type AuthResult = readonly Id[] | null | "wrongEnsemble";
+
+/** One object authenticates all clients of a server. */
 export class Authentication {
   readonly #config: AuthConfig;
   readonly #cryptography: Cryptography;
@@ -66,6 +90,7 @@ export class Authentication {
       config.kerberos === null ? null : new KerberosService(config.kerberos, cryptography);
   }
 
+  /** The schemes of which a client must have an identity to be served; empty if there are none. */
   get enforcedSchemes(): readonly string[] {
     return this.#config.enforcedAuthSchemes;
   }
@@ -74,6 +99,7 @@ export class Authentication {
     return this.enforcedSchemes.includes("sasl");
   }
 
+  /** Whether a client whose SASL login has failed stays connected, without that identity. */
   get toleratesFailedSasl(): boolean {
     return this.#config.allowSaslFailedClients && !this.enforcesSasl;
   }
@@ -90,21 +116,15 @@ export class Authentication {
   identitiesOf(remote: RemoteAddress, tls: TlsPeer | null): readonly Id[] {
     if (this.#lastIds[0]?.id !== remote.host) this.#lastIds = [{ scheme: "ip", id: remote.host }];
     if (tls === null || tls.certificate === null) return this.#lastIds;
+
     const id = subjectOf(tls.certificate);
     const ids = [...this.#lastIds, { scheme: "x509", id }];
+
     return id === this.#config.x509SuperUser ? [...ids, { scheme: "super", id }] : ids;
   }
 
-  /**
-   * The identities that an auth request (opcode 100) adds. null: AUTHFAILED. "elsewhere": the
-   * client expects another ensemble; it is disconnected without an answer, so that it tries its
-   * next server instead of giving up.
-   */
-  prove(
-    scheme: string,
-    credentials: Buffer,
-    remote: RemoteAddress,
-  ): readonly Id[] | null | "elsewhere" {
+  /** Judges the credentials of an auth request (opcode 100). */
+  prove(scheme: string, credentials: Buffer, remote: RemoteAddress): AuthResult {
     switch (scheme) {
       case "ip":
         return [{ scheme, id: remote.host }];
@@ -117,14 +137,17 @@ export class Authentication {
     }
   }
 
+  /** A plug-in is foreign code: if it throws, or returns anything but ids, the login fails. */
   #askProvider(scheme: string, credentials: Buffer, { host }: RemoteAddress): readonly Id[] | null {
     try {
-      // The bytes belong to a buffer that is reused.
-      const ids: unknown = this.#config.authProviders
-        .get(scheme)
-        ?.authenticate(Buffer.from(credentials), { host });
-      // A rejection that nobody handles would end the process.
+      // The plug-in gets a copy, because the bytes belong to a buffer that is reused.
+      const provider = this.#config.authProviders.get(scheme);
+      const ids: unknown = provider?.authenticate(Buffer.from(credentials), { host });
+
+      // A promise is not a valid result. If it were rejected without a handler, the process would
+      // end.
       if (ids instanceof Promise) ids.catch(() => {});
+
       const areValid =
         Array.isArray(ids) &&
         ids.length > 0 &&
@@ -135,20 +158,23 @@ export class Authentication {
     }
   }
 
-  #isMeant(name: string): readonly Id[] | null | "elsewhere" {
+  /** The scheme `ensemble` adds no identity. It protects a client from using the wrong ensemble. */
+  #isMeant(name: string): AuthResult {
     const { ensembleNames } = this.#config;
     if (ensembleNames === null) return null;
-    return name === "" || ensembleNames.length === 0 || ensembleNames.includes(name)
-      ? []
-      : "elsewhere";
+
+    const isAccepted = name === "" || ensembleNames.length === 0 || ensembleNames.includes(name);
+    return isAccepted ? [] : "wrongEnsemble";
   }
 
   /**
-   * Starts a login by SASL tokens (opcode 102), of which this is the first. Clients do not name a
-   * mechanism, but the tokens differ. Returns the reason if this server has no such login.
+   * Starts a SASL login (opcode 102) for the client's first token, which the caller must then pass
+   * to the exchange. Clients do not name their mechanism, but their first tokens differ. If this
+   * server does not offer the mechanism, returns the reason for the log instead.
    */
   startSasl(token: Buffer): AuthExchange | string {
     const { saslUsers, kerberos } = this.#config;
+
     if (GssapiLogin.isMeant(token)) {
       if (this.#kerberos === null || kerberos === null) {
         return (
@@ -156,13 +182,16 @@ export class Authentication {
           "and this server has no key for that (Krb5LoginModule in a JAAS file)"
         );
       }
+
       const identitiesOf = (principal: string): readonly Id[] =>
         this.#saslIdentities(userName(principal, kerberos));
       return new GssapiLogin(this.#kerberos, this.#cryptography, this.#clock, identitiesOf);
     }
+
     if (saslUsers === null) {
       return "it logs in with a SASL password, and this server has no users with passwords";
     }
+
     return new DigestMd5Login(
       CLIENT_LOGIN,
       saslUsers,
@@ -179,21 +208,25 @@ export class Authentication {
   }
 }
 
-// Scheme "digest": a user name and the hash of name and password (DigestAuthenticationProvider).
-
 type DigestConfig = Pick<AuthSettings, "digestLogins" | "digestAlgorithm" | "superDigest">;
 
-/** null: digest logins are disabled. */
+/**
+ * The identities for the credentials `user:password` of the scheme `digest`
+ * (DigestAuthenticationProvider); null if the scheme is disabled. No password is wrong here:
+ * another password only results in another identity, which no ACL names.
+ */
 function digestIdentities(
   credentials: Buffer,
   { digestLogins, digestAlgorithm, superDigest }: DigestConfig,
   cryptography: Cryptography,
 ): readonly Id[] | null {
   if (!digestLogins) return null;
+
   const identity: Id = {
     scheme: "digest",
     id: digestId(credentials, digestAlgorithm, cryptography),
   };
+
   const isSuper = superDigest?.split(",").includes(identity.id) === true;
   return isSuper ? [{ scheme: "super", id: "" }, identity] : [identity];
 }

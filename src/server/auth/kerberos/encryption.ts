@@ -1,6 +1,10 @@
 /**
  * Kerberos' encryption and checksums with AES: types 17 and 18 (RFC 3962) and 19 and 20 (RFC 8009).
- * Older types are not supported.
+ * Older types are not supported. AES and HMAC themselves come from the host's `Cryptography`.
+ *
+ * A key is never used as it is. For each kind of message (its *key usage*) and each purpose
+ * (encryption, integrity, checksum), another key is derived from it. An encrypted message is the
+ * ciphertext of a random block and the plaintext, followed by a truncated HMAC.
  */
 import {
   type Cryptography,
@@ -8,12 +12,14 @@ import {
   isSameSecret,
 } from "../../../common/io/cryptography.ts";
 
+/** A key from a keytab, a ticket or an authenticator. */
 export interface EncryptionKey {
-  /** Encryption type. */
+  /** The number of its encryption type. */
   readonly type: number;
   readonly value: Buffer;
 }
 
+/** The parameters of one encryption type. */
 interface Profile {
   readonly name: string;
   readonly keyBytes: number;
@@ -24,6 +30,7 @@ interface Profile {
   readonly isNew: boolean;
 }
 
+/** By the number of the encryption type. */
 const PROFILES: ReadonlyMap<number, Profile> = new Map([
   [
     17,
@@ -67,18 +74,22 @@ const PROFILES: ReadonlyMap<number, Profile> = new Map([
   ],
 ]);
 
+/** Size of an AES block. */
 const BLOCK = 16;
+
+/** The initialization vector, which is always zero. */
 const ZEROS = Buffer.alloc(BLOCK);
 
 /** The last byte of the constant from which a key for one purpose is derived. */
 const Purpose = { encryption: 0xaa, integrity: 0x55, checksum: 0x99 } as const;
 
 /**
- * Stretched constants of `UsageKey.#derive`, by usage and purpose. Stretching one takes as long as
- * encrypting it.
+ * Caches the results of `nFold` for the derivation constants, by usage and purpose. Folding a
+ * constant takes as long as encrypting it.
  */
 const stretched = new Map<number, Buffer>();
 
+/** Whether the key has one of the four types, and the length that belongs to its type. */
 export function isSupported({ type, value }: EncryptionKey): boolean {
   return PROFILES.get(type)?.keyBytes === value.length;
 }
@@ -104,6 +115,7 @@ export class UsageKey {
     if (profile === undefined || profile.keyBytes !== key.value.length) {
       throw new RangeError("A key of another type.");
     }
+
     this.#cryptography = cryptography;
     this.#key = key;
     this.#profile = profile;
@@ -115,31 +127,43 @@ export class UsageKey {
     const { checksumBytes, isNew } = this.#profile;
     const end = message.length - checksumBytes;
     if (end < BLOCK) return null;
+
     const cipher = message.subarray(0, end);
     const checksum = message.subarray(end);
+
+    // RFC 8009 protects the ciphertext, so it is checked before decrypting. RFC 3962 protects the
+    // plaintext.
     if (isNew && !isSameSecret(checksum, this.#integrity(Buffer.concat([ZEROS, cipher])))) {
       return null;
     }
+
     const plain = this.#decryptStealing(this.#derive(Purpose.encryption), cipher);
     if (!isNew && !isSameSecret(checksum, this.#integrity(plain))) return null;
+
+    // The first block is the sender's random one.
     return plain.subarray(BLOCK);
   }
 
+  /** The random first block makes equal messages differ, in place of an initialization vector. */
   encrypt(message: Buffer): Buffer {
     const plain = Buffer.concat([this.#cryptography.randomBytes(BLOCK), message]);
     const cipher = this.#encryptStealing(this.#derive(Purpose.encryption), plain);
+
     const checked = this.#profile.isNew ? Buffer.concat([ZEROS, cipher]) : plain;
     return Buffer.concat([cipher, this.#integrity(checked)]);
   }
 
+  /** The keyed checksum of a message that is not encrypted. */
   checksum(message: Buffer): Buffer {
     return this.#hmac(this.#derive(Purpose.checksum), message);
   }
 
+  /** Compares in constant time. */
   isChecksumOf(checksum: Buffer, message: Buffer): boolean {
     return isSameSecret(checksum, this.checksum(message));
   }
 
+  /** The HMAC at the end of an encrypted message. */
   #integrity(message: Buffer): Buffer {
     return this.#hmac(this.#derive(Purpose.integrity), message);
   }
@@ -149,57 +173,80 @@ export class UsageKey {
     return this.#cryptography.hmac(hash, key, message).subarray(0, checksumBytes);
   }
 
+  /** The key for one Purpose. It is derived from a constant: the usage, followed by the purpose. */
   #derive(purpose: number): Buffer {
-    const { isNew, keyBytes, checksumBytes, hash } = this.#profile;
     const constant = Buffer.alloc(5);
     constant.writeUInt32BE(this.#usage);
     constant[4] = purpose;
-    if (isNew) {
-      // KDF-HMAC-SHA2 of RFC 8009 section 3.
-      const length = purpose === Purpose.encryption ? keyBytes : checksumBytes;
-      const input = Buffer.concat([
-        Buffer.from([0, 0, 0, 1]),
-        constant,
-        Buffer.from([0, 0, 0, 0, 8 * length]),
-      ]);
-      input.writeUInt16BE(8 * length, input.length - 2);
-      return this.#cryptography.hmac(hash, this.#key.value, input).subarray(0, length);
-    }
-    // DK of RFC 3961 section 5.1: each block is the encrypted one before it, as in CBC with zeros.
-    const name = this.#usage * 256 + purpose;
-    const first = stretched.get(name) ?? nFold(constant, BLOCK);
-    stretched.set(name, first);
-    return this.#cryptography.aesCbc("encrypt", this.#key.value, Buffer.concat([first], keyBytes));
+
+    return this.#profile.isNew
+      ? this.#deriveWithHmac(constant, purpose)
+      : this.#deriveWithAes(constant, purpose);
+  }
+
+  /** KDF-HMAC-SHA2 of RFC 8009 section 3. */
+  #deriveWithHmac(constant: Buffer, purpose: number): Buffer {
+    const { keyBytes, checksumBytes, hash } = this.#profile;
+    const length = purpose === Purpose.encryption ? keyBytes : checksumBytes;
+
+    // The input is a counter of 1, the constant, a zero byte, and the key's length in bits.
+    const lengthInBits = Buffer.alloc(4);
+    lengthInBits.writeUInt32BE(8 * length);
+    const input = Buffer.concat([
+      Buffer.from([0, 0, 0, 1]),
+      constant,
+      Buffer.from([0]),
+      lengthInBits,
+    ]);
+
+    return this.#cryptography.hmac(hash, this.#key.value, input).subarray(0, length);
+  }
+
+  /** DK of RFC 3961 section 5.1. */
+  #deriveWithAes(constant: Buffer, purpose: number): Buffer {
+    const cacheKey = this.#usage * 256 + purpose;
+    const firstBlock = stretched.get(cacheKey) ?? nFold(constant, BLOCK);
+    stretched.set(cacheKey, firstBlock);
+
+    // Each block of the key is the encryption of the one before it. CBC does that for blocks of
+    // zeros.
+    const padded = Buffer.concat([firstBlock], this.#profile.keyBytes);
+    return this.#cryptography.aesCbc("encrypt", this.#key.value, padded);
   }
 
   /**
    * CBC with ciphertext stealing (RFC 3962 section 5): the last two blocks are swapped, and the
-   * last one is cut.
+   * last one is cut, so that the ciphertext is as long as the plaintext.
    */
   #encryptStealing(key: Buffer, plain: Buffer): Buffer {
     const last = lastBlockAt(plain);
     const padded = Buffer.concat([plain], last + BLOCK);
     const cipher = this.#cryptography.aesCbc("encrypt", key, padded);
     if (last === 0) return cipher;
-    const before = cipher.subarray(last - BLOCK, last);
-    return Buffer.concat(
-      [cipher.subarray(0, last - BLOCK), cipher.subarray(last), before],
-      plain.length,
-    );
+
+    const head = cipher.subarray(0, last - BLOCK);
+    const secondLastBlock = cipher.subarray(last - BLOCK, last);
+    const lastBlock = cipher.subarray(last);
+    return Buffer.concat([head, lastBlock, secondLastBlock], plain.length);
   }
 
   #decryptStealing(key: Buffer, cipher: Buffer): Buffer {
     const last = lastBlockAt(cipher);
     if (last === 0) return this.#cryptography.aesCbc("decrypt", key, cipher);
-    const cut = cipher.subarray(last);
-    const end = this.#cryptography.aesCbc("decrypt", key, cipher.subarray(last - BLOCK, last));
-    const whole = Buffer.concat([cut, end.subarray(cut.length)]);
-    const start = this.#cryptography.aesCbc(
-      "decrypt",
-      key,
-      Buffer.concat([cipher.subarray(0, last - BLOCK), whole]),
-    );
-    return Buffer.concat([start, Buffer.from(cut.map((byte, at) => byte ^ (end[at] as number)))]);
+
+    // Undo the swap: the message ends with CBC's last block, and then its cut second last one.
+    const head = cipher.subarray(0, last - BLOCK);
+    const lastBlock = cipher.subarray(last - BLOCK, last);
+    const cutBlock = cipher.subarray(last);
+
+    // The last block decrypts to the padded end of the plaintext, XOR the second last block. The
+    // padding is zeros, so the bytes that were cut off appear there unchanged.
+    const mixed = this.#cryptography.aesCbc("decrypt", key, lastBlock);
+    const secondLastBlock = Buffer.concat([cutBlock, mixed.subarray(cutBlock.length)]);
+    const plainEnd = Buffer.from(cutBlock.map((byte, at) => byte ^ (mixed[at] as number)));
+
+    const ordinaryCbc = Buffer.concat([head, secondLastBlock]);
+    return Buffer.concat([this.#cryptography.aesCbc("decrypt", key, ordinaryCbc), plainEnd]);
   }
 }
 
@@ -208,22 +255,29 @@ function lastBlockAt({ length }: Buffer): number {
   return Math.max(0, Math.ceil(length / BLOCK) - 1) * BLOCK;
 }
 
-/** Stretches bytes to `size` bytes (RFC 3961 section 5.1). */
+/** Stretches or shrinks bytes to `size` bytes: the n-fold of RFC 3961 section 5.1. */
 export function nFold(bytes: Uint8Array, size: number): Buffer {
   const bits = BigInt(8 * bytes.length);
   const value = BigInt(`0x${Buffer.from(bytes).toString("hex")}`);
+
+  // The input is repeated until its length is a multiple of the size.
   let copies = 1;
   while ((copies * bytes.length) % size !== 0) copies++;
-  let all = 0n;
+
+  // Each copy is rotated 13 bits further to the right than the one before it.
+  let repeated = 0n;
   for (let copy = 0; copy < copies; copy++) {
-    const by = BigInt(13 * copy) % bits;
-    all = (all << bits) | (((value >> by) | (value << (bits - by))) & ((1n << bits) - 1n));
+    const shift = BigInt(13 * copy) % bits;
+    const rotated = ((value >> shift) | (value << (bits - shift))) & ((1n << bits) - 1n);
+    repeated = (repeated << bits) | rotated;
   }
+
+  // The pieces of `size` bytes are added in ones' complement: a carry is added at the other end.
   const width = BigInt(8 * size);
   const mask = (1n << width) - 1n;
-  // The sum of all parts; what overflows is added at the other end.
   let sum = 0n;
-  for (let rest = all; rest > 0n; rest >>= width) sum += rest & mask;
+  for (let rest = repeated; rest > 0n; rest >>= width) sum += rest & mask;
   while (sum > mask) sum = (sum & mask) + (sum >> width);
+
   return Buffer.from(sum.toString(16).padStart(2 * size, "0"), "hex");
 }

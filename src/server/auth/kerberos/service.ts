@@ -1,3 +1,11 @@
+/**
+ * Checks the Kerberos request (AP-REQ) with which a client logs in (RFC 4120 section 3.2.3).
+ *
+ * The request has two parts. The *ticket* comes from the key distribution center (KDC) and is
+ * encrypted with this service's key, which is in the *keytab* file. It names the client and
+ * contains a session key. The *authenticator* comes from the client, and is the client's name and
+ * the current time, encrypted with that session key. Only the ticket's owner can make it.
+ */
 import type { Cryptography } from "../../../common/io/cryptography.ts";
 import type { KerberosLogin } from "../../config/security/kerberos-login.ts";
 import { type EncryptionKey, encryptionName, isSupported, UsageKey } from "./encryption.ts";
@@ -7,6 +15,7 @@ import {
   readAuthenticator,
   readServiceRequest,
   readTicket,
+  type Ticket,
 } from "./messages.ts";
 
 /** Key usages of RFC 4120 section 7.5.1. */
@@ -14,10 +23,15 @@ const Usage = { ticket: 2, authenticator: 11 } as const;
 
 /** Name of clients that did not tell their KDC who they are (RFC 8062). */
 const ANONYMOUS = "WELLKNOWN/ANONYMOUS@";
+
 /** Maximum difference between the clocks of client and server. */
 const MAX_SKEW_MS = 5 * 60_000;
+
 /** Maximum number of remembered authenticators, some 100 bytes each. */
 const MAX_USED = 500_000;
+
+/** The last bytes of an encrypted authenticator, by which it is recognized. */
+const FINGERPRINT_BYTES = 12;
 
 /** A client that has proved its identity. */
 export interface AcceptedClient {
@@ -27,15 +41,14 @@ export interface AcceptedClient {
   readonly authenticator: Authenticator;
 }
 
-/**
- * Checks the requests of clients with the service's keys. There is one object for all connections.
- */
+/** One object checks the logins of all connections, so that it can notice a repeated one. */
 export class KerberosService {
   readonly #login: KerberosLogin;
   readonly #cryptography: Cryptography;
+
   /**
-   * Authenticators that were accepted, with the time until which they are valid, oldest first:
-   * whoever records one must not be able to use it again.
+   * The fingerprints of accepted authenticators, oldest first, each with the time until which it
+   * could still be valid. An eavesdropper must not be able to use one again.
    */
   readonly #used = new Map<string, number>();
 
@@ -44,92 +57,128 @@ export class KerberosService {
     this.#cryptography = cryptography;
   }
 
-  /** `bytes`: AP-REQ; `nowMs`: wall clock. Returns why it is refused. @throws DerError */
+  /**
+   * Returns the client that has sent this AP-REQ, or for the log, why it is refused. `nowMs` is the
+   * time of the wall clock.
+   * @throws DerError if a part of the request is malformed
+   */
   accept(bytes: Buffer, nowMs: number): AcceptedClient | string {
     const request = readServiceRequest(bytes);
-    const openTicket = this.#open(request.service, request.ticket);
-    if (typeof openTicket === "string") {
-      const { problem } = this.#login.keytab;
-      return problem === null
-        ? openTicket
-        : `${openTicket}; the changed keytab cannot be used: ${problem}`;
-    }
-    const ticket = readTicket(openTicket);
+
+    // A ticket that this service's key decrypts was made by the KDC.
+    const ticketBytes = this.#open(request.service, request.ticket);
+    if (typeof ticketBytes === "string") return this.#withKeytabProblem(ticketBytes);
+
+    const ticket = readTicket(ticketBytes);
     const { client, sessionKey } = ticket;
     if (!isSupported(sessionKey)) {
       return `${client} uses ${encryptionName(sessionKey.type)}, which is not supported`;
     }
-    const plain = new UsageKey(this.#cryptography, sessionKey, Usage.authenticator).decrypt(
-      request.authenticator.bytes,
-    );
+
+    // Anybody can copy a ticket from the network, but only its owner knows the session key.
+    const key = new UsageKey(this.#cryptography, sessionKey, Usage.authenticator);
+    const plain = key.decrypt(request.authenticator.bytes);
     if (plain === null) return `a client that is not ${client} sent its ticket`;
+
     const authenticator = readAuthenticator(plain);
     if (authenticator.client !== client) {
       return `${authenticator.client} sent a ticket of ${client}`;
     }
-    if (client.startsWith(ANONYMOUS)) {
-      return "a client has an anonymous ticket, which proves no identity";
+
+    const problem = ticketProblem(ticket, nowMs);
+    if (problem !== null) return problem;
+
+    // An authenticator can be copied too. So it is valid only for a few minutes, and only once.
+    const skewMs = Math.abs(nowMs - authenticator.timeMs);
+    if (skewMs > MAX_SKEW_MS) {
+      return `the clock of ${client} differs by ${Math.round(skewMs / 1000)} s from this server's`;
     }
-    if (ticket.isInvalid) {
-      return `the ticket of ${client} was postdated, and its KDC has not validated it yet`;
-    }
-    if (nowMs < ticket.startMs - MAX_SKEW_MS || nowMs > ticket.endMs + MAX_SKEW_MS) {
-      return (
-        `the ticket of ${client} is valid from ${timeText(ticket.startMs)} to ` +
-        `${timeText(ticket.endMs)}; it is ${timeText(nowMs)}`
-      );
-    }
-    const lateMs = nowMs - authenticator.timeMs;
-    if (Math.abs(lateMs) > MAX_SKEW_MS) {
-      return (
-        `the clock of ${client} differs by ` +
-        `${Math.round(Math.abs(lateMs) / 1000)} s from this server's`
-      );
-    }
-    if (this.#wasUsed(request.authenticator.bytes, nowMs)) {
-      return `a login of ${client} was repeated`;
-    }
+
+    const isFirstUse = this.#recordUse(request.authenticator.bytes, nowMs);
+    if (!isFirstUse) return `a login of ${client} was repeated`;
+
     return { principal: client, sessionKey, authenticator };
+  }
+
+  /** If the keytab was changed and cannot be read, that may be why a ticket does not fit. */
+  #withKeytabProblem(reason: string): string {
+    const { problem } = this.#login.keytab;
+    return problem === null ? reason : `${reason}; the changed keytab cannot be used: ${problem}`;
   }
 
   /** Decrypts a ticket, or returns why that is impossible. */
   #open(service: string, { type, version, bytes }: EncryptedData): Buffer | string {
+    // Without a configured principal, this server is every service that the keytab has a key for.
     const { principal, keytab } = this.#login;
-    const own = keytab.keys.filter(
+    const serviceKeys = keytab.keys.filter(
       (key) => key.principal === service && (principal === null || principal === service),
     );
-    if (own.length === 0) return `a client has a ticket for ${service}, which is not this service`;
-    const fitting = own.filter((key) => key.type === type && isSupported(key));
-    if (fitting.length === 0) {
+    if (serviceKeys.length === 0) {
+      return `a client has a ticket for ${service}, which is not this service`;
+    }
+
+    const candidates = serviceKeys.filter((key) => key.type === type && isSupported(key));
+    if (candidates.length === 0) {
       return (
         `a client has a ticket with ${encryptionName(type)}, ` +
         "and the keytab has no supported key of this type"
       );
     }
-    // All are tried, newest first, because the versions in a keytab may be wrong: ktutil asks its
-    // user for them.
-    for (const key of fitting.toReversed()) {
+
+    // All keys are tried, newest first, because the versions in a keytab may be wrong: ktutil asks
+    // its user for them.
+    for (const key of candidates.toReversed()) {
       const ticket = new UsageKey(this.#cryptography, key, Usage.ticket).decrypt(bytes);
       if (ticket !== null) return ticket;
     }
-    // Some keytabs contain only the last 8 bits.
-    const isKnown = version === null || fitting.some((key) => key.version % 256 === version % 256);
+
+    // The version only selects the message. Some keytabs contain only its lowest 8 bits.
+    const isKnown =
+      version === null || candidates.some((key) => key.version % 256 === version % 256);
     return isKnown
       ? `the ticket for ${service} was made with another key than the one in the keytab`
       : `the keytab has no key of version ${version} for ${service}`;
   }
 
-  #wasUsed(authenticator: Buffer, nowMs: number): boolean {
-    for (const [used, untilMs] of this.#used) {
+  /** Remembers an encrypted authenticator. Returns false if it has been used before. */
+  #recordUse(authenticator: Buffer, nowMs: number): boolean {
+    // Entries are forgotten when they are too old to be accepted anyway, or when there are too
+    // many.
+    for (const [fingerprint, untilMs] of this.#used) {
       if (untilMs > nowMs && this.#used.size < MAX_USED) break;
-      this.#used.delete(used);
+      this.#used.delete(fingerprint);
     }
-    // Ends with a checksum that covers 16 random bytes.
-    const identity = authenticator.subarray(-12).toString("latin1");
-    if (this.#used.has(identity)) return true;
-    this.#used.set(identity, nowMs + 2 * MAX_SKEW_MS);
-    return false;
+
+    // An encrypted message ends with a checksum that covers 16 random bytes, so its end is unique.
+    const fingerprint = authenticator.subarray(-FINGERPRINT_BYTES).toString("latin1");
+    if (this.#used.has(fingerprint)) return false;
+
+    // The client's clock may be ahead by the maximum skew, and the authenticator lasts as long
+    // again.
+    this.#used.set(fingerprint, nowMs + 2 * MAX_SKEW_MS);
+    return true;
   }
+}
+
+/** Why a genuine ticket cannot be used now; null if it can. */
+function ticketProblem(
+  { client, isInvalid, startMs, endMs }: Ticket,
+  nowMs: number,
+): string | null {
+  if (client.startsWith(ANONYMOUS)) {
+    return "a client has an anonymous ticket, which proves no identity";
+  }
+
+  if (isInvalid) {
+    return `the ticket of ${client} was postdated, and its KDC has not validated it yet`;
+  }
+
+  if (nowMs < startMs - MAX_SKEW_MS || nowMs > endMs + MAX_SKEW_MS) {
+    const period = `from ${timeText(startMs)} to ${timeText(endMs)}`;
+    return `the ticket of ${client} is valid ${period}; it is ${timeText(nowMs)}`;
+  }
+
+  return null;
 }
 
 function timeText(ms: number): string {
