@@ -1,24 +1,32 @@
 import { assert } from "../../common/assert.ts";
 
-/** Fields that the queue keeps in each member. */
+/** The `bucketMs` of a member that is not in the queue. */
+export const NO_BUCKET = -1;
+
+/** The fields that an `ExpiryQueue` keeps in each of its members. Only the queue writes them. */
 export interface Expiring {
   /** When the member expires if it is not touched again: a multiple of the tick. */
   deadlineMs: number;
-  /**
-   * The bucket that contains the member, and its index there; -1 if it is in none. Written only by
-   * the queue.
-   */
+
+  /** The time of the bucket that contains the member, or NO_BUCKET. */
   bucketMs: number;
+
+  /** The member's index in that bucket. */
   slot: number;
 }
 
 /**
- * Deadlines in buckets of one tick (ZooKeeper's ExpiryQueue). A touch only changes a number; the
- * member is moved when its old bucket is due, so once per timeout instead of once per touch.
+ * Finds the sessions whose timeouts have passed, for `SessionTracker` (ZooKeeper's ExpiryQueue).
+ * Deadlines are rounded up to whole ticks, and the members with the same deadline share a bucket.
+ *
+ * Sessions are touched far more often than they expire. So a touch only changes the member's
+ * deadline, and the member is moved when its old bucket is due: once per timeout instead of once
+ * per touch. All times are monotonic.
  */
 export class ExpiryQueue<T extends Expiring> {
   readonly #tickMs: number;
   readonly #buckets = new Map<number, T[]>();
+
   /** Time of the first bucket that is not due yet. */
   #nextMs = 0;
 
@@ -28,30 +36,35 @@ export class ExpiryQueue<T extends Expiring> {
   }
 
   /**
-   * Sets the deadline to the first tick after `nowMs + timeoutMs`, never earlier than the timeout.
-   * O(1).
+   * Sets the deadline to the first tick after `nowMs + timeoutMs`, and adds the member if it is not
+   * in the queue. O(1).
    */
   touch(member: T, timeoutMs: number, nowMs: number): void {
     const deadline = this.#after(nowMs + timeoutMs);
     member.deadlineMs = deadline;
-    // A later deadline is handled when the bucket is due. An earlier one, after a shorter timeout
-    // was negotiated, requires a move.
+
+    // A later deadline is noticed when the member's bucket is due. An earlier one, after a shorter
+    // timeout was negotiated, requires a move now.
     if (member.bucketMs >= 0 && member.bucketMs <= deadline) return;
+
     this.remove(member);
+
+    // `expire` does not advance the time of an empty queue.
     if (this.#buckets.size === 0) this.#nextMs = this.#after(nowMs);
     this.#insert(member);
   }
 
   /** Moves the deadline by whole ticks, but not beyond the one that `touch` would set now. */
   postpone(member: T, byMs: number, timeoutMs: number, nowMs: number): void {
-    member.deadlineMs = Math.max(
-      member.deadlineMs,
-      Math.min(member.deadlineMs + byMs, this.#after(nowMs + timeoutMs)),
-    );
+    const postponedMs = Math.min(member.deadlineMs + byMs, this.#after(nowMs + timeoutMs));
+    member.deadlineMs = Math.max(member.deadlineMs, postponedMs);
   }
 
+  /** Takes the member out of the queue, if it is in it. O(1). */
   remove(member: T): void {
     if (member.bucketMs < 0) return;
+
+    // The bucket's last member takes the place of the removed one.
     const bucket = this.#buckets.get(member.bucketMs);
     const last = bucket?.pop();
     assert(bucket !== undefined && last !== undefined, "A member lies in the bucket it names.");
@@ -59,7 +72,8 @@ export class ExpiryQueue<T extends Expiring> {
       bucket[member.slot] = last;
       last.slot = member.slot;
     }
-    member.bucketMs = -1;
+
+    member.bucketMs = NO_BUCKET;
   }
 
   /** Removes every member whose deadline has passed and calls `expired` for it. */
@@ -68,9 +82,12 @@ export class ExpiryQueue<T extends Expiring> {
       const bucket = this.#buckets.get(this.#nextMs);
       if (bucket === undefined) continue;
       this.#buckets.delete(this.#nextMs);
+
       for (const member of bucket) {
-        member.bucketMs = -1;
-        // After a long pause of the process, the new bucket may be due in this same loop.
+        member.bucketMs = NO_BUCKET;
+
+        // A member that was touched since it came here moves to a later bucket. After a long pause
+        // of the process, that bucket may be due in this same loop.
         if (member.deadlineMs > this.#nextMs) {
           this.#insert(member);
         } else {
@@ -80,18 +97,20 @@ export class ExpiryQueue<T extends Expiring> {
     }
   }
 
+  /** Empties the queue. Its former members must not be used with it again. */
   clear(): void {
     this.#buckets.clear();
   }
 
   #insert(member: T): void {
-    const at = member.deadlineMs;
-    let bucket = this.#buckets.get(at);
+    const { deadlineMs } = member;
+    let bucket = this.#buckets.get(deadlineMs);
     if (bucket === undefined) {
       bucket = [];
-      this.#buckets.set(at, bucket);
+      this.#buckets.set(deadlineMs, bucket);
     }
-    member.bucketMs = at;
+
+    member.bucketMs = deadlineMs;
     member.slot = bucket.length;
     bucket.push(member);
   }

@@ -1,9 +1,24 @@
+/**
+ * The ids and passwords of client sessions. Whoever has a session's id and password can take the
+ * session over or close it.
+ *
+ * In Apache ZooKeeper the password is a function of the id, which is public. With
+ * `zoetrope.sessionSecretFile`, the password of a new session is an HMAC of its id instead. A mark
+ * in the id says which of the two it has, so that older sessions stay valid, and no server needs to
+ * store anything.
+ */
 import type { ServerId, SessionId } from "../../../spec/vocabulary.ts";
 import type { Cryptography } from "../../common/io/cryptography.ts";
 import type { Environment } from "../../common/io/environment.ts";
 import { PASSWORD_LENGTH, sessionPassword } from "../../common/protocol/session-password.ts";
 
+/** The owner that marks a container node (EphemeralType), so no session may have it as its id. */
 const MIN_INT64 = -0x8000000000000000n;
+
+/** The layout of an id: the server's id in the top byte, 40 bits of clock, 16 bits of counter. */
+const SERVER_ID_SHIFT = 56n;
+const CLOCK_SHIFT = 16n;
+const CLOCK_MASK = 0xff_ffff_ffffn;
 
 /**
  * The highest four bits of the clock in an id have this value if the session's password depends on
@@ -18,22 +33,21 @@ function hasSecretPassword(id: bigint): boolean {
 }
 
 /**
- * Session ids of one server: its id in the top byte, then 40 bits of clock, then a counter
- * (SessionTrackerImpl.initializeNextSessionId). They use the wall clock, because a monotonic clock
- * may restart at the same value.
+ * Issues the session ids of one server (SessionTrackerImpl.initializeNextSessionId). They count up
+ * from the time at which this object was created. That time is taken from the wall clock, because a
+ * monotonic clock may show the same value after a restart.
  */
 export class SessionIds {
-  readonly #secret: boolean;
+  readonly #hasSecret: boolean;
   #next: bigint;
 
-  /** `secret`: whether the passwords of these sessions depend on a secret. */
-  constructor(serverId: ServerId, environment: Environment, secret = false) {
-    this.#secret = secret;
-    const start = BigInt.asIntN(
-      64,
-      ((BigInt(environment.wallMs()) & 0xff_ffff_ffffn) << 16n) | (BigInt(serverId) << 56n),
-    );
-    // 0x8000000000000000 marks containers (EphemeralType).
+  /** `hasSecret`: whether the passwords of these sessions depend on a secret. */
+  constructor(serverId: ServerId, environment: Environment, { hasSecret = false } = {}) {
+    this.#hasSecret = hasSecret;
+
+    const clockBits = (BigInt(environment.wallMs()) & CLOCK_MASK) << CLOCK_SHIFT;
+    const serverBits = BigInt(serverId) << SERVER_ID_SHIFT;
+    const start = BigInt.asIntN(64, clockBits | serverBits);
     this.#next = start === MIN_INT64 ? start + 1n : start;
   }
 
@@ -43,11 +57,13 @@ export class SessionIds {
    */
   next(taken: { has(id: SessionId): boolean }): SessionId {
     for (;;) {
-      if (this.#secret) {
+      // The id must carry the mark exactly if there is a secret, whatever the clock says.
+      if (this.#hasSecret) {
         this.#next = (this.#next & ~MARK_BITS) | MARK;
       } else if (hasSecretPassword(this.#next)) {
         this.#next |= MARK_BITS;
       }
+
       const id = this.#next as SessionId;
       this.#next = BigInt.asIntN(64, this.#next + 1n);
       if (id !== 0n && !taken.has(id)) return id;
@@ -55,11 +71,7 @@ export class SessionIds {
   }
 }
 
-// Whoever has a session's id and password can take it over or close it. Apache ZooKeeper's password
-// is a function of the id, which is public. With `zoetrope.sessionSecretFile`, the password of a
-// new session is an HMAC of its id instead. The id says which of the two it has, so that older
-// sessions stay valid and no server needs to store anything.
-
+/** Computes the password of a session from its id. All servers with the same secret agree on it. */
 export class SessionPasswords {
   readonly #secret: Buffer | null;
   readonly #cryptography: Cryptography;
@@ -69,10 +81,11 @@ export class SessionPasswords {
     this.#cryptography = cryptography;
   }
 
-  /** 16 bytes; null if they depend on a secret and this server has none. */
+  /** The 16 bytes of the password; null if they depend on a secret and this server has none. */
   of(id: SessionId): Buffer | null {
     if (!hasSecretPassword(id)) return sessionPassword(id);
     if (this.#secret === null) return null;
+
     const bytes = Buffer.alloc(8);
     bytes.writeBigInt64BE(id);
     return this.#cryptography.hmac("sha256", this.#secret, bytes).subarray(0, PASSWORD_LENGTH);

@@ -142,10 +142,12 @@ test("100 000 sessions expire once each, at most one tick after their timeout", 
   const count = 100_000;
   const ids = Array.from({ length: count }, (_, n) => id(n));
   const timeoutOf = (n: number): number => 4000 + (n % 5) * 4000;
+
   const sessions = tracker();
   const lastTouch = new Float64Array(count);
   const expiredAt = new Float64Array(count);
   for (let n = 0; n < count; n++) sessions.create(ids[n]!, timeoutOf(n), A, 0);
+
   const twice: SessionId[] = [];
   const expire = (now: number): void => {
     for (const session of sessions.expire(now)) {
@@ -154,6 +156,7 @@ test("100 000 sessions expire once each, at most one tick after their timeout", 
       expiredAt[n] = now;
     }
   };
+
   for (let now = 1000; now <= 30_000; now += 1000) {
     // A seventh of the sessions stop sending half-way.
     for (let n = 0; n < count; n++) {
@@ -164,6 +167,7 @@ test("100 000 sessions expire once each, at most one tick after their timeout", 
     if (now % TICK === 0) expire(now);
   }
   for (let now = 30_000 + TICK; now <= 60_000; now += TICK) expire(now);
+
   const early = ids.filter((_, n) => expiredAt[n]! - lastTouch[n]! <= timeoutOf(n));
   const late = ids.filter((_, n) => expiredAt[n]! - lastTouch[n]! > timeoutOf(n) + TICK);
   expect({ twice, early, late }).toEqual({ twice: [], early: [], late: [] });

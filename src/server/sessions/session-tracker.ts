@@ -1,3 +1,13 @@
+/**
+ * Decides when sessions expire, and through which server each may write (ZooKeeper's
+ * SessionTrackerImpl). A leader or a standalone server tracks all sessions of the ensemble. Any
+ * server uses a tracker of its own for *local* sessions, which no other server knows.
+ *
+ * The *owner* of a session is the server to which its client is connected. A session *moves* when
+ * its client reconnects; the leader records that in a txn, and refuses writes that were sent before
+ * it. Each session has a state in the session chart (spec/session/session.machine.ts), which is
+ * compiled so that a state is an integer.
+ */
 import { CONFIRM_WITHIN, EXPIRY_MARGIN } from "../../../spec/serving/lease-renewal.machine.ts";
 import {
   type SessionEffect,
@@ -12,7 +22,7 @@ import type { HandlersOf } from "../../common/charts/hot-handlers.ts";
 import { ErrorCode } from "../../common/protocol/error-codes.ts";
 import { OpCode } from "../../common/protocol/opcodes.ts";
 import type { Txn } from "../../common/protocol/txn.ts";
-import { type Expiring, ExpiryQueue } from "./expiry-queue.ts";
+import { type Expiring, ExpiryQueue, NO_BUCKET } from "./expiry-queue.ts";
 
 const table = compileTable(sessionMachine);
 const { events } = table;
@@ -24,14 +34,19 @@ const NOBODY = -1;
 
 class TrackedSession implements Expiring {
   readonly id: SessionId;
-  /** State of the session chart. */
+
+  /** State in the session chart. */
   state: number;
   timeoutMs: number;
+
+  /** A ServerId, or NO_OWNER. */
   owner: number;
-  /** Zxid of its last move in this epoch; 0 if there was none. */
+
+  /** Zxid of the session's last move in this epoch; 0 if there was none. */
   movedAt = 0;
+
   deadlineMs = 0;
-  bucketMs = -1;
+  bucketMs = NO_BUCKET;
   slot = -1;
 
   constructor(id: SessionId, state: number, timeoutMs: number, owner: number) {
@@ -42,7 +57,9 @@ class TrackedSession implements Expiring {
   }
 }
 
-/** The chart's hot events. */
+/**
+ * The chart's hot events: they are frequent and change no state, so handlers are called directly.
+ */
 interface SessionFunctions {
   TOUCHED(
     session: TrackedSession,
@@ -50,28 +67,35 @@ interface SessionFunctions {
     timeoutMs: number,
     nowMs: number,
   ): void;
+
   /** Returns OK or SESSIONMOVED. */
   WRITE(session: TrackedSession, owner: ServerId): ErrorCode;
 }
 
-const withMargin = (timeoutMs: number): number => timeoutMs * (1 + EXPIRY_MARGIN);
+/** A session lives a little longer than its timeout, for clock drift and for answers under way. */
+function withMargin(timeoutMs: number): number {
+  return timeoutMs * (1 + EXPIRY_MARGIN);
+}
 
 const handlers: HandlersOf<SessionHot, SessionFunctions> = {
   "session.touch": (session, queue, timeoutMs, nowMs) => {
     session.timeoutMs = timeoutMs;
-    // A late report about an earlier connection may name a shorter timeout than the one that the
-    // client relies on.
+
+    // A touch never shortens the deadline. A late report about an earlier connection may name a
+    // shorter timeout than the one that the client relies on.
     if (nowMs + withMargin(timeoutMs) >= session.deadlineMs) {
       queue.touch(session, withMargin(timeoutMs), nowMs);
     }
   },
+
   "session.write": (session, owner) => {
+    // After a change of leader, the first server that sends a write becomes the owner.
     if (session.owner === NOBODY) session.owner = owner;
     return session.owner === owner ? ErrorCode.OK : ErrorCode.SESSIONMOVED;
   },
 };
 
-/** Handlers by state of the session. */
+/** The handler for each state of a session; undefined if the state does not take the event. */
 const onTouched = table.functions<SessionFunctions, "TOUCHED">("TOUCHED", handlers);
 const onWrite = table.functions<SessionFunctions, "WRITE">("WRITE", handlers);
 
@@ -83,6 +107,7 @@ export interface SessionView {
   readonly timeoutMs: number;
   /** Monotonic time in ms; a multiple of the tick. */
   readonly deadlineMs: number;
+  /** null if no server has claimed the session under this leader. */
   readonly owner: ServerId | null;
 }
 
@@ -92,17 +117,17 @@ export interface SessionTrackerOptions {
   readonly unexpected?: (state: string, event: string) => void;
 }
 
-/**
- * The sessions of the whole ensemble, as kept by the leader or a standalone server: which are
- * alive, and which server owns each (SessionTrackerImpl). Callers pass times in monotonic ms.
- */
+/** The sessions that one server tracks. Callers pass times in monotonic ms. */
 export class SessionTracker {
   readonly #sessions = new Map<SessionId, TrackedSession>();
   readonly #queue: ExpiryQueue<TrackedSession>;
   readonly #unexpected: (state: string, event: string) => void;
   readonly #tickTimeMs: number;
+
+  /** Sessions that have expired, and that `expire` has not returned yet. */
   #due: SessionId[] = [];
-  /** What `postpone` has not added to the deadlines yet. */
+
+  /** The part of a tick that `postpone` has not added to the deadlines yet. */
   #unheardMs = 0;
 
   constructor(options: SessionTrackerOptions) {
@@ -117,13 +142,15 @@ export class SessionTracker {
   }
 
   /**
-   * Called when a leader starts: every committed session gets its full timeout again and has no
-   * owner yet (S7).
+   * Called when a leader starts, with the ids and timeouts of the committed sessions. Each gets its
+   * full timeout again, because nobody knows when the last leader heard from its client. None has
+   * an owner yet.
    */
   restart(sessions: Iterable<readonly [bigint, number]>, nowMs: number): void {
     this.#sessions.clear();
     this.#queue.clear();
     this.#due = [];
+
     for (const [id, timeoutMs] of sessions) {
       this.#track(id as SessionId, OPEN, timeoutMs, NOBODY, nowMs);
     }
@@ -152,6 +179,7 @@ export class SessionTracker {
   upgrade(id: SessionId): number {
     const session = this.#sessions.get(id);
     assert(session?.state === LOCAL, "Only a local session becomes one of the ensemble.");
+
     this.#step(session, "UPGRADED");
     return session.timeoutMs;
   }
@@ -172,9 +200,13 @@ export class SessionTracker {
    */
   applied(txn: Txn): void {
     if (txn.type !== OpCode.createSession && txn.type !== OpCode.closeSession) return;
+
     const session = this.#sessions.get(txn.sessionId);
-    // The session was closed twice: by its client and at the same time by expiry.
+
+    // The session may be gone if it was closed twice: by its client, and at the same time by
+    // expiry.
     if (session === undefined) return;
+
     this.#step(session, txn.type === OpCode.createSession ? "SESSION_OPENED" : "SESSION_CLOSED");
   }
 
@@ -185,8 +217,10 @@ export class SessionTracker {
   touch(id: SessionId, timeoutMs: number, nowMs: number): boolean {
     const session = this.#sessions.get(id);
     const touch = session && onTouched[session.state];
-    if (touch === undefined) return false;
-    touch(session as TrackedSession, this.#queue, timeoutMs, nowMs);
+    if (session === undefined || touch === undefined) return false;
+
+    touch(session, this.#queue, timeoutMs, nowMs);
+
     return true;
   }
 
@@ -194,7 +228,9 @@ export class SessionTracker {
   check(id: SessionId, owner: ServerId): ErrorCode {
     const session = this.#sessions.get(id);
     const write = session && onWrite[session.state];
-    return write === undefined ? ErrorCode.SESSIONEXPIRED : write(session as TrackedSession, owner);
+    if (session === undefined || write === undefined) return ErrorCode.SESSIONEXPIRED;
+
+    return write(session, owner);
   }
 
   /**
@@ -203,32 +239,40 @@ export class SessionTracker {
    */
   revalidate(id: SessionId, timeoutMs: number, owner: ServerId, nowMs: number): boolean {
     if (!this.touch(id, timeoutMs, nowMs)) return false;
+
+    // Unlike a touch, this may shorten the deadline: the client has negotiated a new timeout.
     const session = this.#sessions.get(id);
     assert(session !== undefined, "What was touched is there.");
     this.#queue.touch(session, withMargin(timeoutMs), nowMs);
-    this.#step(
-      session,
-      session.owner === owner || session.owner === NOBODY ? "REATTACHED" : "MOVED",
-    );
+
+    const keepsOwner = session.owner === owner || session.owner === NOBODY;
+    this.#step(session, keepsOwner ? "REATTACHED" : "MOVED");
     session.owner = owner;
     return true;
   }
 
-  /** The txn with this zxid records the last `revalidate`. */
+  /** The txn with this zxid records the move that the last `revalidate` has made. */
   moved(id: SessionId, zxid: Zxid): void {
     const session = this.#sessions.get(id);
     if (session !== undefined) session.movedAt = zxid;
   }
 
   /**
-   * The owner with which to check a request that came through `sender`. The sender alone says too
-   * little: an observer can change its master, and shares it with others. But if the request's
-   * server had `applied` the session's last move, it had closed all older connections.
+   * Returns the owner with which to `check` a write that came from the learner `sender`, and whose
+   * server had applied the txns up to `applied`.
+   *
+   * The sender alone says too little: observers may send their writes through a follower, share
+   * that follower, and change it. But a server that had applied the session's last move had also
+   * stopped all older connections from writing. Its write is valid, so the sender becomes the
+   * owner.
    */
   ownerAt(id: SessionId, sender: ServerId, applied: Zxid): ServerId {
     const session = this.#sessions.get(id);
     if (session === undefined) return sender;
+
+    // The write was sent before the move. No server has this id, so the check will fail.
     if (applied < session.movedAt) return NOBODY as ServerId;
+
     session.owner = sender;
     return sender;
   }
@@ -240,23 +284,23 @@ export class SessionTracker {
   }
 
   /**
-   * No lease was renewed for so long. The sessions whose clients may have been sent away get this
-   * time back.
+   * The leader has been unable to renew leases for `delayMs`, because it was paused or had no
+   * quorum. A server disconnects its clients when it gets no renewal in time. Their sessions must
+   * not expire because of that, so they get the time back.
    */
-  postpone(unheardMs: number, nowMs: number): void {
-    if (unheardMs <= 0) return;
-    // Deadlines are whole ticks. If each delay were rounded up, a slow network would keep all
-    // sessions for ever.
-    const owedMs = this.#unheardMs + unheardMs;
-    this.#unheardMs = owedMs % this.#tickTimeMs;
+  postpone(delayMs: number, nowMs: number): void {
+    if (delayMs <= 0) return;
+
+    // Deadlines are whole ticks, and the remainder is carried over to the next call. If each delay
+    // were rounded up, a slow network would keep all sessions for ever.
+    const totalMs = this.#unheardMs + delayMs;
+    this.#unheardMs = totalMs % this.#tickTimeMs;
+    const wholeTicksMs = totalMs - this.#unheardMs;
+
     for (const session of this.#sessions.values()) {
-      if (session.timeoutMs * CONFIRM_WITHIN < unheardMs + this.#tickTimeMs) {
-        this.#queue.postpone(
-          session,
-          owedMs - this.#unheardMs,
-          withMargin(session.timeoutMs),
-          nowMs,
-        );
+      const mayBeDisconnected = session.timeoutMs * CONFIRM_WITHIN < delayMs + this.#tickTimeMs;
+      if (mayBeDisconnected) {
+        this.#queue.postpone(session, wholeTicksMs, withMargin(session.timeoutMs), nowMs);
       }
     }
   }
@@ -267,15 +311,17 @@ export class SessionTracker {
    */
   expire(nowMs: number): readonly SessionId[] {
     this.#queue.expire(nowMs, this.#deadlinePassed);
+
     const due = this.#due;
     this.#due = [];
     return due;
   }
 
+  /** All tracked sessions, for display. */
   *views(): Generator<SessionView> {
     for (const { id, state, timeoutMs, deadlineMs, owner } of this.#sessions.values()) {
-      const known = owner === NOBODY ? null : (owner as ServerId);
-      yield { id, state: table.states[state] as string, timeoutMs, deadlineMs, owner: known };
+      const knownOwner = owner === NOBODY ? null : (owner as ServerId);
+      yield { id, state: table.states[state] as string, timeoutMs, deadlineMs, owner: knownOwner };
     }
   }
 
@@ -291,7 +337,11 @@ export class SessionTracker {
   #step(session: TrackedSession, type: SessionEvent["type"]): void {
     const from = session.state;
     const next = table.next(from, events[type]);
-    if (next === UNEXPECTED) return this.#unexpected(table.states[from] as string, type);
+    if (next === UNEXPECTED) {
+      this.#unexpected(table.states[from] as string, type);
+      return;
+    }
+
     session.state = next;
     for (const effect of table.effects(from, events[type])) this.#perform(session, effect);
   }
@@ -301,10 +351,12 @@ export class SessionTracker {
       case "session.requestClose":
         this.#due.push(session.id);
         return;
+
       case "session.forget":
         this.#queue.remove(session);
         this.#sessions.delete(session.id);
         return;
+
       default:
         effect satisfies never;
     }
