@@ -146,7 +146,7 @@ export class LeaseMapping {
       // A client that has fallen silent still gets its watch events, unless it has ephemeral nodes
       // to lose.
       if (
-        connection.heardMs <= this.#leases.get(connection)! &&
+        connection.lastActiveMs <= this.#leases.get(connection)! &&
         !database.ownsEphemerals(connection.sessionId)
       ) {
         continue;

@@ -148,9 +148,9 @@ function viewOf(
     connectionCount: () => service.connectionCount,
     clientMemory: {
       limitBytes: config.clientMemoryBytes,
-      now: () => service.memory.now(),
+      now: () => service.memory.usage(),
       // The views of connections are the connections themselves.
-      of: (connection) => service.memory.of(connection as ClientConnection),
+      of: (connection) => service.memory.usedBy(connection as ClientConnection),
     },
     sessions: sessionsView(server),
     watches: watchesView(server),

@@ -323,7 +323,7 @@ export class Server implements OperatedServer {
     this.service.chart.start();
     this.transfer.chart.start();
     this.member.start();
-    this.#audit?.server("serverStart", "success");
+    this.#audit?.logServerEvent("serverStart", "success");
   }
 
   #endTurn(effects: Effects): void {
@@ -417,7 +417,7 @@ export class Server implements OperatedServer {
    * connection close.
    */
   #stop(effects: Effects): void {
-    this.#audit?.server("serverStop", "invoked");
+    this.#audit?.logServerEvent("serverStop", "invoked");
     this.storage.listener = { appended: () => {}, fact: () => {} };
     this.#tracer?.ended();
     this.#isBeatDue = false;

@@ -87,7 +87,7 @@ class FuzzRun {
     for (let turn = 0; turn < LAST_TURNS && server.counters.outstanding > 0; turn++) this.#turn();
     this.#turn();
     this.#witnesses();
-    const { totalBytes } = server.service.memory.now();
+    const { totalBytes } = server.service.memory.usage();
     this.#must(server.service.connectionCount === 1, "only the witness is left");
     this.#must(
       server.service.watches.watchCount === 0,
@@ -147,7 +147,7 @@ class FuzzRun {
       written?.err === ErrorCode.OK,
       "the witness's write is answered when it is committed",
     );
-    const { totalBytes } = service.memory.now();
+    const { totalBytes } = service.memory.usage();
     this.#must(totalBytes <= MEMORY_BYTES + TURN_BYTES, `${totalBytes} bytes are kept for clients`);
   }
 

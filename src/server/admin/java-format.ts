@@ -77,8 +77,8 @@ const OP_READ = 1;
 const OP_WRITE = 4;
 
 /** The interest set of Java NIO: whether the connection is being read, and whether output waits. */
-export function interestOps({ reading, writing }: ConnectionView): number {
-  return (reading ? OP_READ : 0) | (writing ? OP_WRITE : 0);
+export function interestOps({ isReading, hasBacklog }: ConnectionView): number {
+  return (isReading ? OP_READ : 0) | (hasBacklog ? OP_WRITE : 0);
 }
 
 /** The average as Java's integer division computes it: rounded towards zero. */

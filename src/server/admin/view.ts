@@ -234,9 +234,9 @@ export interface ConnectionView {
   readonly timeoutMs: number;
   readonly counters: ReadonlyCounters<ConnectionCounters>;
   /** False while reading is paused. */
-  readonly reading: boolean;
+  readonly isReading: boolean;
   /** Whether output waits for the socket to drain. */
-  readonly writing: boolean;
+  readonly hasBacklog: boolean;
 }
 
 /** The memory that the server holds on behalf of its clients, in bytes. */

@@ -131,7 +131,7 @@ export class Authentication {
       case "digest":
         return digestIdentities(credentials, this.#config, this.#cryptography);
       case "ensemble":
-        return this.#isMeant(credentials.toString("utf8"));
+        return this.#checkEnsembleName(credentials.toString("utf8"));
       default:
         return this.#askProvider(scheme, credentials, remote);
     }
@@ -159,7 +159,7 @@ export class Authentication {
   }
 
   /** The scheme `ensemble` adds no identity. It protects a client from using the wrong ensemble. */
-  #isMeant(name: string): AuthResult {
+  #checkEnsembleName(name: string): AuthResult {
     const { ensembleNames } = this.#config;
     if (ensembleNames === null) return null;
 
@@ -175,7 +175,7 @@ export class Authentication {
   startSasl(token: Buffer): AuthExchange | string {
     const { saslUsers, kerberos } = this.#config;
 
-    if (GssapiLogin.isMeant(token)) {
+    if (GssapiLogin.isFirstToken(token)) {
       if (this.#kerberos === null || kerberos === null) {
         return (
           "it logs in with Kerberos, " +

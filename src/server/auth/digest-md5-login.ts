@@ -18,7 +18,7 @@ const NONCE_BYTES = 30;
 const FIRST_NONCE_COUNT = "00000001";
 
 /** Result of every token that arrives after the login was decided. */
-const OVER: AuthStep = { state: "refused", reason: "a SASL token after the login" };
+const ALREADY_DECIDED: AuthStep = { state: "refused", reason: "a SASL token after the login" };
 
 /**
  * The server's side of one SASL login with DIGEST-MD5 (RFC 2831; in Apache ZooKeeper,
@@ -40,7 +40,7 @@ export class DigestMd5Login implements AuthExchange {
   #nonce: string | null = null;
 
   /** Whether the login has been decided. */
-  #over = false;
+  #isDecided = false;
 
   /**
    * @param target the realm and the service that a response must name
@@ -60,21 +60,21 @@ export class DigestMd5Login implements AuthExchange {
   }
 
   step(token: Buffer): AuthStep {
-    if (this.#over) return OVER;
+    if (this.#isDecided) return ALREADY_DECIDED;
 
     if (this.#nonce === null) {
       this.#nonce = this.#cryptography.randomBytes(NONCE_BYTES).toString("base64");
       return { state: "more", reply: writeChallenge(this.#target, this.#nonce) };
     }
 
-    this.#over = true;
-    return this.#judge(parseDirectives(token), this.#nonce);
+    this.#isDecided = true;
+    return this.#verifyResponse(parseDirectives(token), this.#nonce);
   }
 
   /**
    * Checks the client's response. `directives`: its `name=value` pairs; null if it is malformed.
    */
-  #judge(directives: ReadonlyMap<string, string> | null, nonce: string): AuthStep {
+  #verifyResponse(directives: ReadonlyMap<string, string> | null, nonce: string): AuthStep {
     const fields = fieldsOf(directives);
     const { username } = fields;
     if (username === "") return refused("a SASL token that is not a DIGEST-MD5 response");

@@ -52,7 +52,7 @@ function attribute(pair: DerValue): string {
 
   return keyword === undefined
     ? `${type}=#${value.encoded.toString("hex")}`
-    : `${keyword}=${escaped(textOf(value))}`;
+    : `${keyword}=${escapeValue(textOf(value))}`;
 }
 
 function textOf({ tag, content }: DerValue): string {
@@ -62,7 +62,7 @@ function textOf({ tag, content }: DerValue): string {
 }
 
 /** Escapes the characters that structure a name, NUL, and the blanks at both ends. */
-function escaped(text: string): string {
+function escapeValue(text: string): string {
   return text
     .replace(/[,=+<>#;"\\]/g, "\\$&")
     .replaceAll("\0", "\\00")

@@ -29,7 +29,8 @@ test("each write has a line, including refused ones; reads have none", () => {
   const who = "user=127.0.0.1\tip=127.0.0.1\t";
   expect(lines).toEqual([
     `${who}operation=create\tznode=/c\tznode_type=persistent\tresult=success`,
-    `${who}operation=create\tznode=/c/d0000000000\tznode_type=persistent_sequential\tresult=success`,
+    `${who}operation=create\tznode=/c/d0000000000\t` +
+      "znode_type=persistent_sequential\tresult=success",
     `${who}operation=create\tznode=/c\tznode_type=persistent\tresult=failure`,
     `${who}operation=setData\tznode=/c\tresult=success`,
     `${who}operation=delete\tznode=/nope\tresult=failure`,

@@ -1,3 +1,21 @@
+/**
+ * The side of a server that faces its clients (ZooKeeper's NIOServerCnxn and ZooKeeperServer). It
+ * does no I/O: the server passes it the events of client sockets and the txns that it applies, and
+ * gets effects for the sockets back.
+ *
+ * Words that are used throughout this folder:
+ *
+ * - The *upstream* is this server's current role (leader, follower, observer, standalone or
+ *   read-only), to which writes, syncs and requests for sessions go.
+ * - A *turn* is one turn of the event loop. Output is collected, and sent at the end of the turn.
+ * - A *lease* is the time for which this server knows that a session cannot expire. A client is
+ *   answered only while its lease is fresh.
+ * - A *move* is the txn that records that a session continues on a new connection.
+ * - An *orphan* is a submitted write whose connection has ended.
+ *
+ * Unlike in Apache ZooKeeper, clients stay connected while a new leader is elected. The serving
+ * chart (spec/serving/serving.machine.ts) decides what happens to them between two roles.
+ */
 import {
   type ServingEffect,
   type ServingHot,
@@ -16,8 +34,7 @@ import type {
 } from "../../common/io/inputs-and-effects.ts";
 import { ErrorCode } from "../../common/protocol/error-codes.ts";
 import { OpCode } from "../../common/protocol/opcodes.ts";
-import type { Txn } from "../../common/protocol/txn.ts";
-import { isSessionMove } from "../../common/protocol/txn.ts";
+import { isSessionMove, type Txn } from "../../common/protocol/txn.ts";
 import { Authentication } from "../auth/authentication.ts";
 import type { ApplyResult } from "../tree/database.ts";
 import { WatchTable } from "../tree/watches/watch-table.ts";
@@ -45,31 +62,32 @@ import { ReadOnlyUpstream } from "./write/read-only-upstream.ts";
 export interface ClientServiceOptions extends ServingOptions {
   readonly charts: Charts;
   readonly cryptography: Cryptography;
+
   /** Answers a four-letter word; null if there is no such word. `rest`: the bytes after it. */
   readonly fourLetterWord: (word: string, rest: Buffer) => Iterable<string> | null;
 }
 
-/** A timer whose only purpose is to cause another turn. */
+/** Id of a timer whose only purpose is to cause another turn. */
 const NEXT_TURN = "next turn";
 
-/** The chart's hot event. */
+/** The serving chart's hot event, which is so frequent that its handler is called directly. */
 interface ServingFunctions {
   TXN_APPLIED(txn: Txn, result: ApplyResult): void;
 }
 
 /**
- * All client connections of one server: reads requests, writes replies and watch events
- * (NIOServerCnxn, ZooKeeperServer). It consists of `Connections` (all connections and their chart
- * steps), `SessionOpening` (until a session is established), and `Requests` (afterwards). The
- * serving chart decides what they do between two roles.
+ * Joins the parts that serve clients: `Connections` keeps all connections, `SessionOpening` handles
+ * one until its session is established, and `Requests` from then on.
  */
 export class ClientService {
   /** The watches of this server's clients, which the database triggers. */
   readonly watches: WatchTable<ClientConnection>;
   readonly memory: ClientMemory;
   readonly leases: Leases;
+
   /** Must be started before anything else is called. */
   readonly chart: RunningChart<typeof servingMachine, ServingFunctions>;
+
   readonly #options: ClientServiceOptions;
   readonly #notifications: Notifications;
   readonly #authentication: Authentication;
@@ -77,22 +95,30 @@ export class ClientService {
   readonly #openings: SessionOpening;
   readonly #requests: Requests;
   readonly #logins: Logins;
+
   /** Sessions that only this server knows (`localSessionsEnabled`); null if the setting is off. */
-  readonly #keptLocals: LocalSessions | null;
+  readonly #configuredLocalSessions: LocalSessions | null;
+
   /**
-   * Local sessions of the present role: the same as above, or those of read-only mode, which last
-   * until this server has a leader.
+   * The local sessions of the current role: those above, or else those of read-only mode, which
+   * last until this server has a leader.
    */
-  #locals: LocalSessions | null;
-  /** The last role that has started, and what the requests are passed to while it lasts. */
+  #localSessions: LocalSessions | null;
+
+  /** The role that has started last; null once it has ended. */
   #role: Upstream | null = null;
+
+  /** Where requests go: the role itself, or `LocalSessions` in front of it. */
   #upstream: Upstream | null = null;
-  /** The last txn that was proposed before the role started to serve. */
+
+  /** The last txn that had been proposed when the role started to serve. */
   #proposedUpTo: Zxid = ZERO_ZXID;
 
   constructor(options: ClientServiceOptions) {
     const { config, counters, database, logger } = options;
     this.#options = options;
+
+    // Watches: the database triggers them, and `Notifications` writes their events.
     const notifications = new Notifications(database, counters, config, (watcher) =>
       this.watches.removeWatcher(watcher),
     );
@@ -101,22 +127,8 @@ export class ClientService {
       notifications.changed(watchers, ...event),
     );
     database.watches = this.watches;
-    const reads = new Reads(database, this.watches, config, counters, {
-      event: (watcher, type, path) => notifications.missed(watcher, type, path),
-      watchesTooMuch: (watcher) =>
-        void notifications.overflowed.set(
-          watcher,
-          "its watches take too much memory (zoetrope.watchMemory)",
-        ),
-      watchesMuch: (watcher, bytes) =>
-        this.#connections.warn(
-          watcher,
-          "A client's watches take most of zoetrope.watchMemory",
-          bytes,
-        ),
-      refused: (connection, reason, bytes) =>
-        this.#connections.warn(connection, `A request is refused: ${reason}`, bytes),
-    });
+
+    // Connections, and what limits and authenticates them.
     this.#authentication = new Authentication(config, options.cryptography, options.environment);
     this.#connections = new Connections(
       counters,
@@ -127,6 +139,7 @@ export class ClientService {
         this.#requests.forget(connection);
       },
     );
+
     this.memory = new ClientMemory({
       limitBytes: config.clientMemoryBytes,
       logger,
@@ -135,6 +148,7 @@ export class ClientService {
       disconnect: (connection, reason, bytes) =>
         this.#connections.disconnect(connection, reason, bytes),
     });
+
     this.#logins = new Logins({
       authentication: this.#authentication,
       maxIdentities: config.maxIdentities,
@@ -145,21 +159,28 @@ export class ClientService {
         this.#requests.replied(connection, op, xid, 0, size, this.#requests.nowMs);
       },
     });
-    this.#requests = new Requests(options, this.#connections, reads, this.#logins);
+
+    // Requests and sessions.
+    this.#requests = new Requests(options, this.#connections, this.#createReads(), this.#logins);
     this.leases = new Leases(options, this.#connections);
-    const alive = (connection: ClientConnection): void => {
+
+    const confirmBeforeMove = (connection: ClientConnection): void => {
       this.#requests.awaitMove(connection);
-      this.#confirmed(connection);
+      this.#establishSession(connection);
     };
     this.#openings = new SessionOpening(
-      { ...options, alive },
+      { ...options, confirmBeforeMove },
       this.#connections,
       this.leases,
       this.#requests.orphans,
       () => this.chart.hasTag("newcomersWait"),
     );
-    this.#keptLocals = config.localSessionsEnabled ? this.#localSessions() : null;
-    this.#locals = this.#keptLocals;
+
+    this.#configuredLocalSessions = config.localSessionsEnabled
+      ? this.#createLocalSessions()
+      : null;
+    this.#localSessions = this.#configuredLocalSessions;
+
     this.chart = options.charts.run<typeof servingMachine, ServingEffect, ServingFunctions>(
       servingMachine,
       {
@@ -175,54 +196,63 @@ export class ClientService {
 
   // ---- sockets
 
-  /** `tls`: what the handshake has verified; null for a plain connection. */
+  /** A client has connected. `tls`: what the TLS handshake has verified; null without TLS. */
   accepted(socket: SocketId, remote: RemoteAddress, tls: TlsPeer | null, effects: Effects): void {
     const { config, counters, environment } = this.#options;
     const connections = this.#connections;
     const others = connections.countFrom(remote.host);
-    const { outbox } = connections;
-    const ids = this.#authentication.identitiesOf(remote, tls);
+
     const connection = new ClientConnection(
       socket,
       remote,
-      ids,
+      this.#authentication.identitiesOf(remote, tls),
       MAX_FIRST_FRAME_BYTES,
-      outbox,
+      connections.outbox,
       environment,
     );
     connections.add(connection);
     counters.connectionsAccepted++;
+
+    // A limit of 0 means that there is none.
     const { maxClientCnxns, maxCnxns } = config;
     if (maxCnxns > 0 && connections.all.size > maxCnxns) {
       this.#reject(connection, `more than ${maxCnxns} (maxCnxns)`);
     } else if (maxClientCnxns > 0 && others >= maxClientCnxns) {
       this.#reject(connection, `more than ${maxClientCnxns} from ${remote.host} (maxClientCnxns)`);
     }
+
     connections.takeEffects(effects);
   }
 
-  /** `chunk` is valid only during this call. */
+  /** Bytes have arrived from a client. `chunk` is valid only during this call. */
   data(socket: SocketId, chunk: Buffer, effects: Effects): void {
     const connection = this.#connections.all.get(socket);
     if (connection === undefined || isDraining[connection.state] || isClosed[connection.state]) {
       return;
     }
+
     const nowMs = this.#options.environment.monotonicMs();
     this.#requests.nowMs = nowMs;
-    // For a connection without a session, the time limit applies however often it sends data.
-    if (!awaitsFirstFrame[connection.state]) connection.heardMs = nowMs;
-    this.memory.traffic += chunk.length;
+    this.memory.trafficBytes += chunk.length;
     this.#options.counters.bytesReceived += chunk.length;
-    if (connection.handshake.greeted) {
+
+    // A client must not extend the time limit for its first frame by sending it byte by byte.
+    if (!awaitsFirstFrame[connection.state]) connection.lastActiveMs = nowMs;
+
+    if (connection.handshake.sendsFrames) {
       connection.decoder.push(chunk);
     } else {
-      this.#openings.greet(connection, chunk);
+      this.#openings.readFirstBytes(connection, chunk);
     }
+
+    // One chunk can hold both the ConnectRequest and the first requests.
     if (awaitsFirstFrame[connection.state]) this.#openings.takeFirstFrame(connection);
     if (isServed[connection.state]) {
       this.#touch(connection);
       this.#requests.scheduler.read(connection);
     }
+
+    // The chunk's memory is reused after this call, so the unread rest is copied.
     connection.decoder.copyUnread();
     this.#connections.takeEffects(effects);
   }
@@ -231,16 +261,19 @@ export class ClientService {
   drained(socket: SocketId, effects: Effects): void {
     const connection = this.#connections.all.get(socket);
     if (connection === undefined) return;
+
     connection.drained(effects);
-    connection.heardMs = this.#options.environment.monotonicMs();
+    connection.lastActiveMs = this.#options.environment.monotonicMs();
+
     // Nothing is read from a paused client, but it accepts output, so it is alive.
     if (isServed[connection.state]) this.#touch(connection);
   }
 
-  /** The last input of a socket. */
+  /** The socket is gone. This is its last input. */
   closed(socket: SocketId, effects: Effects): void {
     const connection = this.#connections.all.get(socket);
     if (connection === undefined) return;
+
     if (!isClosed[connection.state]) this.#connections.step(connection, "LOST");
     connection.discard();
     this.#connections.remove(connection);
@@ -248,39 +281,47 @@ export class ClientService {
   }
 
   /**
-   * Called at TURN_ENDED, before the upstream sends what it collected, because paused connections
-   * may now submit requests. Writes the turn's output (one socket.write per connection up to 60
-   * KB), then closes connections that were waiting for that.
+   * Ends a turn: resumes paused connections, and passes the turn's output to the sockets. To be
+   * called before the upstream sends what it has collected, because resumed connections may submit
+   * requests.
    */
   flush(effects: Effects): void {
     const nowMs = this.#options.environment.monotonicMs();
-    const hasSlices = this.#openings.words.endTurn(nowMs, effects);
+    const hasWordsLeft = this.#openings.words.endTurn(nowMs, effects);
+
     this.#requests.nowMs = this.#options.environment.monotonicMs();
-    // Nothing else may cause another turn: a client with many requests is not read, and waits for
-    // its answers.
-    const again = this.#requests.scheduler.endTurn(this.#heard) || hasSlices;
-    // No output may be sent to a client after an event for it was left out.
-    this.#notifications.endTurn(this.#overflowed);
-    if (this.watches.sweep() || again) {
+    const hasRequestsLeft = this.#requests.scheduler.endTurn(this.#markActive);
+
+    // A client for which a watch event was left out must be disconnected before any output is sent.
+    this.#notifications.endTurn(this.#disconnectOverflowed);
+
+    // Work that is left needs another turn, which nothing else may cause: a paused client is not
+    // read, and only waits for its answers.
+    const hasWatchesLeft = this.watches.sweep();
+    if (hasWordsLeft || hasRequestsLeft || hasWatchesLeft) {
       effects.push({ type: "timer.set", id: NEXT_TURN, delayMs: 0 });
     }
+
     this.leases.send({
       type: "TURN_ENDED",
       minTimeoutMs: this.#options.config.minSessionTimeoutMs,
     });
-    this.memory.traffic +=
-      this.#connections.flush(effects, this.#holds) + this.watches.takeGrowth();
+
+    this.memory.trafficBytes +=
+      this.#connections.flush(effects, this.#mustHoldOutput) + this.watches.takeGrowth();
     this.memory.check(nowMs);
+
     if (nowMs >= this.#connections.nextSweepMs) this.#connections.sweep(nowMs);
-    this.#locals?.expire(nowMs);
+    this.#localSessions?.expire(nowMs);
+
     this.#connections.takeEffects(effects);
   }
 
   // ---- the ensemble
 
   /**
-   * Serving starts: the peer chart calls this on entering broadcast or standalone. Everything
-   * applied so far is committed.
+   * A role starts to serve clients. Everything that has been applied so far is committed.
+   * `proposedUpTo`: for a learner, the last txn that it has received and not yet applied.
    */
   open(role: Upstream, epoch = 0, proposedUpTo: Zxid = ZERO_ZXID): void {
     this.#role = role;
@@ -289,16 +330,16 @@ export class ClientService {
   }
 
   /**
-   * The role has ended, and another may soon start: established sessions remain connected for so
-   * many ms.
+   * The role has ended, and another may soon start. Established sessions stay connected for
+   * `keepMs`.
    */
   suspend(keepMs: number): void {
     this.chart.send({ type: "LEADER_LOST", keepMs });
   }
 
   /**
-   * The role will end as soon as all requests are `answered`: until the next one, new writes and
-   * new clients wait.
+   * The role will end as soon as `isEverythingAnswered`. New writes and new clients wait for the
+   * next role.
    */
   pauseRequests(): void {
     this.chart.send({ type: "ROLE_ENDING" });
@@ -308,16 +349,18 @@ export class ClientService {
    * Whether the ensemble has answered every write and every request for a session that was sent to
    * it.
    */
-  get answered(): boolean {
+  get isEverythingAnswered(): boolean {
     for (const connection of this.#connections.all.values()) {
       if (connection.isOpening || connection.queue.hasForwardedWrite) return false;
     }
+
     return this.#requests.orphans.size === 0;
   }
 
   /** There is no leader: clients that allow read-only servers may read this server's data. */
   openReadOnly(serverId: ServerId): void {
     const { bySession } = this.#connections;
+
     this.open(
       new ReadOnlyUpstream(serverId, {
         refused: ({ sessionId, op }) => {
@@ -326,8 +369,10 @@ export class ClientService {
             this.#requests.answerHere(connection, op, ErrorCode.NOTREADONLY);
           }
         },
-        unknown: (sessionId) => {
-          if (!this.#openings.isLastAnswer(sessionId)) return;
+        cannotRevalidate: (sessionId) => {
+          const isLatest = this.#openings.countRevalidation(sessionId);
+          if (!isLatest) return;
+
           const connection = bySession.get(sessionId);
           if (connection !== undefined) this.#connections.end(connection);
         },
@@ -347,61 +392,83 @@ export class ClientService {
 
   /** The role ends: every client connection is dropped, pending requests are forgotten. */
   close(effects: Effects): void {
-    this.#notifications.endTurn(this.#overflowed);
-    this.#connections.flush(effects, this.#holds);
+    // Output that is ready, and need not be held back, is still sent.
+    this.#notifications.endTurn(this.#disconnectOverflowed);
+    this.#connections.flush(effects, this.#mustHoldOutput);
+
     this.chart.send({ type: "ROLE_ENDED" });
     this.#connections.takeEffects(effects);
   }
 
   /** Called after `Database.apply`, in zxid order. `result` is used only during the call. */
   committed(txn: Txn, result: ApplyResult): void {
+    // In a state without a handler, the txn is an event for the chart: the first txn that is
+    // applied without a leader makes the chart hold all output back.
     if (this.chart.hot.TXN_APPLIED === undefined) this.chart.send({ type: "TXN_APPLIED" });
     this.chart.hot.TXN_APPLIED?.(txn, result);
   }
 
   #committed(txn: Txn, result: ApplyResult): void {
     if (isSessionMove(txn)) {
-      // A later connection is answered only after its own move, which follows every write that this
-      // server has passed on.
+      // The session's orphans need not be remembered any more. A later connection is served only
+      // after its own move, which follows every write that this server has passed on.
       this.#requests.orphans.delete(txn.sessionId);
-      return this.#openings.moved(txn.sessionId, txn.zxid);
+      this.#openings.moved(txn.sessionId, txn.zxid);
+      return;
     }
+
     const connection = this.#connections.bySession.get(txn.sessionId);
     this.#requests.scheduler.applied(connection);
+
     if (txn.type === OpCode.createSession || txn.type === OpCode.closeSession) {
-      this.#locals?.applied(txn.sessionId);
+      this.#localSessions?.applied(txn.sessionId);
     }
-    if (txn.type === OpCode.createSession) return this.#sessionCreated(connection);
-    // A request of an ended connection, which this leader had already received, may have the xid of
-    // a new one.
+
+    if (txn.type === OpCode.createSession) {
+      this.#sessionCreated(connection);
+      return;
+    }
+
+    // A txn that was proposed before this role started answers nothing that was submitted to the
+    // role. It may be the write of an ended connection, with the same xid as a new request.
     if (this.#upstream === null || txn.zxid > this.#proposedUpTo) {
       this.#requests.committed(connection, txn, result);
     }
+
     const { audit } = this.#options;
     if (audit !== null && txn.body.type === OpCode.closeSession) {
       audit.sessionClosed(txn.sessionId, txn.body.paths ?? []);
     }
-    if (txn.type === OpCode.closeSession) this.#openings.sessionClosed(txn.sessionId);
-    if (connection === undefined) return;
+
     if (txn.type === OpCode.closeSession) {
-      this.#sessionClosed(connection);
-    } else if (connection.isOpening) {
-      this.#openings.written(connection);
+      this.#openings.sessionClosed(txn.sessionId);
+      if (connection !== undefined) this.#sessionClosed(connection);
+    } else if (connection?.isOpening) {
+      this.#openings.writeApplied(connection);
     }
   }
 
   /** The answer to `Upstream.revalidate`. */
   revalidated(sessionId: SessionId, valid: boolean): void {
-    if (!this.#openings.isLastAnswer(sessionId)) return;
+    const isLatest = this.#openings.countRevalidation(sessionId);
+    if (!isLatest) return;
+
+    // The client may have disconnected, or the session may have been closed, in the meantime.
     const connection = this.#connections.bySession.get(sessionId);
-    // The client has disconnected, or the session was closed, in the meantime.
     if (connection === undefined || !connection.isOpening) return;
-    if (!valid && !this.#locals?.has(sessionId)) return this.#sessionClosed(connection);
+
+    // The leader does not know a local session, so for such a session its "no" does not count.
+    if (!valid && !this.#localSessions?.has(sessionId)) {
+      this.#sessionClosed(connection);
+      return;
+    }
+
+    // If the move was slow, the client has its ConnectResponse already, and its requests wait.
     this.#options.counters.sessionsRevalidated++;
     if (connection.queue.awaitsMove) {
       this.#requests.moved(connection);
     } else {
-      this.#confirmed(connection);
+      this.#establishSession(connection);
     }
   }
 
@@ -424,27 +491,50 @@ export class ClientService {
 
   /** Number of local sessions. */
   get localSessionCount(): number {
-    return this.#locals?.size ?? 0;
+    return this.#localSessions?.size ?? 0;
   }
 
   get connectionCount(): number {
     return this.#connections.all.size;
   }
 
-  #localSessions(): LocalSessions {
+  // ---- internals
+
+  #createReads(): Reads {
+    const { config, counters, database } = this.#options;
+    const notifications = this.#notifications;
+    const connections = this.#connections;
+
+    return new Reads(database, this.watches, config, counters, {
+      missedEvent: (watcher, type, path) => notifications.missed(watcher, type, path),
+      watchLimitExceeded: (watcher) => {
+        const reason = "its watches take too much memory (zoetrope.watchMemory)";
+        notifications.overflowed.set(watcher, reason);
+      },
+      watchLimitNear: (watcher, bytes) =>
+        connections.warn(watcher, "A client's watches take most of zoetrope.watchMemory", bytes),
+      refused: (connection, reason, bytes) =>
+        connections.warn(connection, `A request is refused: ${reason}`, bytes),
+    });
+  }
+
+  #createLocalSessions(): LocalSessions {
     const { config, environment, database } = this.#options;
     const { bySession } = this.#connections;
+
     return new LocalSessions({
       environment,
       tickTimeMs: config.tickTimeMs,
-      upgrades: config.localSessionsUpgradingEnabled,
+      isUpgradingEnabled: config.localSessionsUpgradingEnabled,
       isGlobal: (id) => database.sessions.has(id),
       confirmed: (id) => this.revalidated(id, true),
-      closed: ({ sessionId, op }) => {
+      tryClose: ({ sessionId, op }) => {
         const connection = bySession.get(sessionId);
-        if (connection === undefined || !this.#requests.answerHere(connection, op, ErrorCode.OK)) {
-          return false;
-        }
+        if (connection === undefined) return false;
+
+        const isAnswered = this.#requests.answerHere(connection, op, ErrorCode.OK);
+        if (!isAnswered) return false;
+
         this.#connections.end(connection);
         return true;
       },
@@ -455,42 +545,61 @@ export class ClientService {
     });
   }
 
+  /** Performs an effect of the serving chart. */
   #perform(effect: ServingEffect): void {
     switch (effect.type) {
-      case "requests.open":
-        return this.#serve(
-          required(this.#role, "Requests go to a role that has started."),
-          effect.newEpoch,
-        );
+      case "requests.open": {
+        const role = required(this.#role, "Requests go to a role that has started.");
+        this.#serve(role, effect.newEpoch);
+        return;
+      }
+
       case "requests.pause":
         this.#openings.suspend();
-        return this.#requests.suspend();
+        this.#requests.suspend();
+        return;
+
       case "role.forget":
         this.#role = null;
         this.#upstream = null;
-        return this.leases.serve(null);
+        this.leases.serve(null);
+        return;
+
       case "newcomers.drop":
-        return this.#connections.dropNewcomers();
+        this.#connections.dropNewcomers();
+        return;
+
       case "clients.drop":
-        return this.#dropAll();
+        this.#dropAll();
+        return;
+
       case "sessions.drop":
         if (this.#connections.bySession.size > 0) this.#dropAll();
         return;
+
       default:
         effect satisfies never;
     }
   }
 
+  /** Directs everything to a new role, including what has waited for one. */
   #serve(role: Upstream, newEpoch: boolean): void {
-    this.#locals = this.#keptLocals ?? (role.mode === "read-only" ? this.#localSessions() : null);
-    const upstream = this.#locals?.serve(role) ?? role;
+    // A server without a leader can have only local sessions, whatever its settings say.
+    this.#localSessions =
+      this.#configuredLocalSessions ??
+      (role.mode === "read-only" ? this.#createLocalSessions() : null);
+    const upstream = this.#localSessions?.serve(role) ?? role;
     this.#upstream = upstream;
+
     this.leases.serve(upstream);
     this.#requests.open(upstream, newEpoch);
+
+    // In a new epoch, an orphan that is not committed by now never will be. In the same epoch it
+    // may still arrive, and its local session has no move that would make the leader refuse it.
     const { orphans } = this.#requests;
-    // In a new epoch, writes to the last leader that are not committed by now never will be.
-    if (!newEpoch) this.#locals?.lostWritesOf(orphans.keys());
+    if (!newEpoch) this.#localSessions?.lostWritesOf(orphans.keys());
     orphans.clear();
+
     this.#openings.open(upstream, newEpoch);
   }
 
@@ -498,7 +607,9 @@ export class ClientService {
     this.#connections.dropAll();
     this.leases.serve(null);
     this.#openings.suspend();
-    this.#locals?.lostWritesOf(this.#requests.orphans.keys());
+
+    // Dropping the connections has made orphans of their submitted writes.
+    this.#localSessions?.lostWritesOf(this.#requests.orphans.keys());
     this.#requests.close();
   }
 
@@ -507,26 +618,30 @@ export class ClientService {
     this.#connections.drop(connection, reason);
   }
 
+  /**
+   * A createSession was applied. It may also be the upgrade of a local session, which nobody
+   * awaits.
+   */
   #sessionCreated(connection: ClientConnection | undefined): void {
-    if (
-      connection === undefined ||
-      !awaitsSession[connection.state] ||
-      !connection.handshake.createsSession
-    ) {
-      return;
-    }
+    if (connection === undefined) return;
+    if (!awaitsSession[connection.state] || !connection.handshake.createsSession) return;
+
     this.#options.counters.sessionsCreated++;
-    this.#confirmed(connection);
+    this.#establishSession(connection);
   }
 
-  #confirmed(connection: ClientConnection): void {
+  /** Gives the client its session, and starts to serve it. */
+  #establishSession(connection: ClientConnection): void {
     this.#openings.confirm(connection);
     this.#logins.established(connection);
-    // The client could not ping while it waited, so its first lease may have run out.
+
+    // The client could not ping while it waited, so its first lease may have run out. Counting the
+    // client as active has the lease renewed.
     const mustWait =
-      this.#holds(connection) ||
+      this.#mustHoldOutput(connection) ||
       !this.leases.isFresh(connection, this.#options.environment.monotonicMs());
-    if (connection.heardMs > connection.lease.fromMs || mustWait) this.#heard(connection);
+    if (connection.lastActiveMs > connection.lease.fromMs || mustWait) this.#markActive(connection);
+
     // A client may have sent requests before its session was established.
     this.#requests.nowMs = this.#options.environment.monotonicMs();
     this.#requests.scheduler.read(connection);
@@ -541,22 +656,27 @@ export class ClientService {
     }
   }
 
-  readonly #heard = (connection: ClientConnection): void => {
-    connection.heardMs = this.#options.environment.monotonicMs();
+  /** Counts the client as active now, although nothing may have been read from it. */
+  readonly #markActive = (connection: ClientConnection): void => {
+    connection.lastActiveMs = this.#options.environment.monotonicMs();
     this.#touch(connection);
   };
 
+  /** Passes a sign of life on to whoever expires the session, and has its lease renewed. */
   #touch(connection: ClientConnection): void {
     // Local sessions are kept alive even if there is no leader.
-    (this.#upstream ?? this.#locals)?.touch(connection.sessionId, connection.timeoutMs);
-    this.leases.heard(connection);
+    const tracker = this.#upstream ?? this.#localSessions;
+    tracker?.touch(connection.sessionId, connection.timeoutMs);
+
+    this.leases.markActive(connection);
   }
 
-  readonly #holds = (connection: ClientConnection): boolean =>
+  /** Output waits while the tree may show uncommitted txns, or while the client's lease is old. */
+  readonly #mustHoldOutput = (connection: ClientConnection): boolean =>
     this.chart.hasTag("holdsOutput") ||
     this.leases.holdsOutput(connection, this.#options.environment.monotonicMs());
 
-  readonly #overflowed = (connection: ClientConnection, reason: string): void => {
-    this.#connections.disconnect(connection, reason, this.memory.of(connection));
+  readonly #disconnectOverflowed = (connection: ClientConnection, reason: string): void => {
+    this.#connections.disconnect(connection, reason, this.memory.usedBy(connection));
   };
 }

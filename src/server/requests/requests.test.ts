@@ -249,9 +249,11 @@ test("latencies are measured from arrival to reply in whole milliseconds", () =>
   const { server, client } = pair();
   server.time.ms += 0.7;
   server.counters.reset();
+
   pipeline(client, [op.setData("/n", "1"), op.getData("/n")]);
   server.time.ms += 7.255486000000019;
   commitOne(server, client);
+
   const { latency, packetsReceived, packetsSent, outstanding } = server.counters;
   expect({ ...latency, packetsReceived, packetsSent, outstanding }).toMatchObject({
     count: 2,
@@ -262,6 +264,7 @@ test("latencies are measured from arrival to reply in whole milliseconds", () =>
     packetsSent: 2,
     outstanding: 0,
   });
+
   const [connection] = server.service.connections();
   expect(connection?.counters).toMatchObject({
     lastOp: OpCode.getData,

@@ -1,3 +1,16 @@
+/**
+ * Executes the requests of established sessions, and keeps the order within each session
+ * (ZooKeeper's CommitProcessor and FinalRequestProcessor).
+ *
+ * A write or a sync goes to the *upstream*, which is this server's current role, and waits in its
+ * connection's queue until the ensemble has answered. A read is answered at once if that queue is
+ * empty, and otherwise waits in it. So replies are sent in the order of the requests, and a read
+ * never waits for the writes of other sessions.
+ *
+ * The `Scheduler` decides whose requests are read next. The forwarded-write chart
+ * (spec/serving/forwarded-write.machine.ts) decides what becomes of a write or a sync, also when
+ * the leader changes.
+ */
 import type { ServerConnectionHot } from "../../../spec/connection/server-connection.machine.ts";
 import type { ForwardedWriteEffect } from "../../../spec/serving/forwarded-write.machine.ts";
 import { assert, required } from "../../common/assert.ts";
@@ -14,9 +27,14 @@ import type { Connections } from "./connection/connections.ts";
 import type { Logins } from "./connection/logins.ts";
 import { OrphanedWrites } from "./connection/orphaned-writes.ts";
 import { beginReply, endReply } from "./connection/reply.ts";
-import { isRunnable, KeptBytes, PendingRequest, writeTable } from "./connection/request-queue.ts";
+import {
+  isRunnable,
+  PendingRequest,
+  RecordCopies,
+  writeTable,
+} from "./connection/request-queue.ts";
 import type { Reads } from "./read/reads.ts";
-import { kindOf, RequestKind } from "./request-kinds.ts";
+import { kindOf, OP_OFFSET, REQUEST_HEADER_BYTES, RequestKind } from "./request-kinds.ts";
 import { type Executor, Scheduler } from "./scheduler/scheduler.ts";
 import type { ServingOptions } from "./serving-options.ts";
 import type { Upstream } from "./upstream.ts";
@@ -24,39 +42,45 @@ import { saysSessionMoved, writeTxnReply } from "./write/txn-reply.ts";
 
 const { events } = writeTable;
 
-/** The chart's hot event: one request as bytes. The state determines how it is handled. */
+/** The zxid in the reply to a request with an unknown opcode. */
+const NO_ZXID = -1;
+
+/** The hot event of a connection's chart: one request as bytes. The state selects the handler. */
 interface ConnectionFunctions {
   REQUEST(connection: ClientConnection, bytes: Buffer, start: number, end: number): void;
 }
 
-/**
- * Keeps the order of each session's requests (CommitProcessor, FinalRequestProcessor). A read is
- * executed at once unless a write or sync of its own session precedes it; replies are sent in the
- * order of the requests. The scheduler decides whose turn it is, and the forwarded-write chart what
- * becomes of a write or a sync.
- */
+/** One object executes the requests of all connections of a server. */
 export class Requests implements Executor {
   /**
    * Monotonic time, read once per chunk or txn, because reading the clock for each request would be
    * noticeable.
    */
   nowMs = 0;
+
+  /** Submitted writes whose connections have ended. */
   readonly orphans = new OrphanedWrites();
   readonly scheduler: Scheduler;
+
   readonly #options: ServingOptions;
   readonly #connections: Connections;
   readonly #reads: Reads;
   readonly #logins: Logins;
-  readonly #kept = new KeptBytes();
-  /** By state of a connection; undefined if it accepts no requests. */
+  readonly #copies = new RecordCopies();
+
+  /** The handler of a request for each state of a connection; undefined if it accepts none. */
   readonly #onRequest: readonly (ConnectionFunctions["REQUEST"] | undefined)[];
+
+  /** null between two roles. */
   #upstream: Upstream | null = null;
+
   /**
-   * Whether writes are kept until they are answered, because a leader may die before it has
-   * executed them.
+   * Whether the record of a write is kept until the write is answered. It must be submitted again
+   * if the leader dies before executing it.
    */
   #keepsWrites = false;
-  /** Syncs that wait for the ensemble; their connections may have ended. */
+
+  /** Syncs that wait for the ensemble, oldest first. Their connections may have ended. */
   #syncs: { readonly connection: ClientConnection; readonly request: PendingRequest }[] = [];
 
   constructor(options: ServingOptions, connections: Connections, reads: Reads, logins: Logins) {
@@ -65,8 +89,9 @@ export class Requests implements Executor {
     this.#reads = reads;
     this.#logins = logins;
     this.scheduler = new Scheduler(options, connections, reads, this);
+
     const handlers: HandlersOf<ServerConnectionHot, ConnectionFunctions> = {
-      "connection.request": this.#request,
+      "connection.request": this.#handleRequest,
       "connection.credentials": this.#login,
     };
     this.#onRequest = connectionTable.functions<ConnectionFunctions, "REQUEST">(
@@ -76,18 +101,26 @@ export class Requests implements Executor {
   }
 
   /**
-   * A role starts, which ends the last one. `newEpoch`: whether the last one had another leader.
+   * A role starts, and the waiting writes and syncs continue. `newEpoch`: whether its epoch differs
+   * from that of the last role.
    */
   open(upstream: Upstream, newEpoch: boolean): void {
+    // The last role may not have been suspended, if the new one replaces it directly.
     this.#options.audit?.abandon();
     this.suspend();
+
     this.#upstream = upstream;
     this.#keepsWrites = upstream.mode !== "standalone";
     this.nowMs = this.#options.environment.monotonicMs();
+
+    // In a new epoch, an unanswered write is not in the leader's history, and is submitted again.
+    // In the same epoch the leader may still have it, so its connection is ended.
     this.#stepAll(newEpoch ? events.EPOCH_CHANGED : events.EPOCH_CONTINUED);
   }
 
-  /** Writes and syncs wait for the next role. */
+  /**
+   * Writes and syncs wait for the next role. Syncs that were under way are submitted again then.
+   */
   suspend(): void {
     this.#upstream = null;
     this.#syncs = [];
@@ -95,6 +128,7 @@ export class Requests implements Executor {
     this.#stepAll(events.LEADER_LOST);
   }
 
+  /** All connections have been dropped, so nobody waits for an answer any more. */
   close(): void {
     this.#upstream = null;
     this.orphans.clear();
@@ -102,7 +136,7 @@ export class Requests implements Executor {
     this.scheduler.clear();
   }
 
-  // ---- called by the scheduler
+  // ---- called by the scheduler (see `Executor`)
 
   accepts(connection: ClientConnection): boolean {
     return this.#onRequest[connection.state] !== undefined;
@@ -126,6 +160,7 @@ export class Requests implements Executor {
 
   execute(connection: ClientConnection, request: PendingRequest): void {
     const { xid, op, bytes, start, end, receivedMs } = request;
+
     if (kindOf(op) === RequestKind.write) {
       this.#submit(connection, request);
     } else {
@@ -143,56 +178,69 @@ export class Requests implements Executor {
    */
   advance(connection: ClientConnection): void {
     const { queue } = connection;
+
     for (let head = queue.head; head !== null; head = queue.head) {
       if (!isRunnable(head) || !this.scheduler.admitsQueued(connection, head)) return;
       this.#shift(connection);
+
       if (head.refusal !== ErrorCode.OK) {
-        this.#answerCode(connection, head, head.refusal, this.#options.database.lastProcessedZxid);
-        if (head.refusal === ErrorCode.CONNECTIONLOSS) return this.#connections.end(connection);
-        continue;
+        this.#answerWithCode(
+          connection,
+          head,
+          head.refusal,
+          this.#options.database.lastProcessedZxid,
+        );
+        if (head.refusal !== ErrorCode.CONNECTIONLOSS) continue;
+
+        this.#connections.end(connection);
+        return;
       }
+
       if (kindOf(head.op) === RequestKind.unknown) {
-        this.#answerCode(connection, head, ErrorCode.UNIMPLEMENTED, -1);
-        return this.#connections.end(connection);
+        this.#answerWithCode(connection, head, ErrorCode.UNIMPLEMENTED, NO_ZXID);
+        this.#connections.end(connection);
+        return;
       }
-      this.#answer(
-        connection,
-        head.xid,
-        head.op,
-        head.bytes,
-        head.start,
-        head.end,
-        head.receivedMs,
-      );
-      if (connection.overflows) {
-        return this.#connections.disconnect(
+
+      const { xid, op, bytes, start, end, receivedMs } = head;
+      this.#answer(connection, xid, op, bytes, start, end, receivedMs);
+
+      if (connection.isOverflowing) {
+        this.#connections.disconnect(
           connection,
           "it does not read its answers",
-          connection.unsent,
+          connection.unsentBytes,
         );
+        return;
       }
     }
   }
 
   // ---- answers of the ensemble
 
-  /** The connection's requests wait until `moved`. */
+  /**
+   * The client gets its session before the *move* is committed, which is the txn that records its
+   * new connection. Until then, writes of older connections may still take effect. So a placeholder
+   * is queued, behind which the client's requests wait until `moved`.
+   */
   awaitMove(connection: ClientConnection): void {
     const move = new PendingRequest(0, OpCode.createSession, this.nowMs);
     connection.handshake.heldUntilMs = Number.POSITIVE_INFINITY;
+
     this.#push(connection, move);
     this.#step(connection, move, events.MOVE_QUEUED);
   }
 
+  /** The move is committed, so the requests behind its placeholder continue. */
   moved(connection: ClientConnection): void {
     this.nowMs = this.#options.environment.monotonicMs();
     connection.handshake.heldUntilMs = this.nowMs;
-    this.#step(
-      connection,
-      required(connection.queue.head, "A move precedes all requests."),
-      events.MOVE_CONFIRMED,
-    );
+
+    const move = required(connection.queue.head, "A move precedes all requests.");
+    this.#step(connection, move, events.MOVE_CONFIRMED);
     this.#shift(connection);
+
+    // The reads at the head are answered, and then the writes and syncs are submitted.
     this.advance(connection);
     for (const request of connection.queue.requests()) {
       if (this.#upstream !== null) this.#step(connection, request, events.LEADER_PRESENT);
@@ -200,50 +248,63 @@ export class Requests implements Executor {
   }
 
   /**
-   * A write of the session was applied: replies if it came from this connection, then executes
-   * waiting reads.
+   * A txn was applied. If it answers the oldest request of its session's `connection`, replies to
+   * that request and executes the reads that have waited for it.
    */
   committed(connection: ClientConnection | undefined, txn: Txn, result: ApplyResult): void {
     this.#options.audit?.applied(txn, result);
     const isOrphan = this.orphans.size > 0 && this.orphans.take(txn);
-    const head = connection?.queue.head;
-    if (connection === undefined || head === undefined || head === null) return;
-    if (
-      head.xid !== txn.cxid ||
-      (txn.type === OpCode.closeSession && head.op !== OpCode.closeSession)
-    ) {
+
+    if (connection === undefined) return;
+    const { head } = connection.queue;
+    if (head === null || head.xid !== txn.cxid) return;
+
+    // When a session expires, the leader closes it with cxid 0, which a request may have as well.
+    if (txn.type === OpCode.closeSession && head.op !== OpCode.closeSession) return;
+
+    // An orphaned write has the same xid as this request. A follower that passes an observer's
+    // requests on may have dropped the orphan, so nobody knows whose txn this is.
+    if (isOrphan) {
+      this.#connections.end(connection);
       return;
     }
-    // An observer master may have dropped the orphan, so nobody knows whose txn this is.
-    if (isOrphan) return this.#connections.end(connection);
+
     // If the chart expects no txn, the write was sent through another server, before the client
     // moved here.
     if (!this.#step(connection, head, events.COMMITTED)) return;
+
     this.nowMs = this.#options.environment.monotonicMs();
     this.scheduler.committed(head);
     this.#shift(connection);
+
     // The client is connected to another server now, so it gets no answer here.
-    if (saysSessionMoved(txn)) return this.#connections.end(connection);
-    const writer = connection.output();
-    const size = writeTxnReply(writer, txn, result, this.#options.database);
+    if (saysSessionMoved(txn)) {
+      this.#connections.end(connection);
+      return;
+    }
+
+    const size = writeTxnReply(connection.output(), txn, result, this.#options.database);
     this.replied(connection, head.op, head.xid, txn.zxid, size, head.receivedMs);
     this.advance(connection);
   }
 
   /**
-   * Answers the last submitted request with an error, without a txn. False: earlier answers must go
-   * first.
+   * Answers the request that is being submitted with an ErrorCode, without a txn: this server is
+   * read-only, or the request closes a local session. Returns false, and does nothing, if earlier
+   * requests must be answered first.
    */
   answerHere(connection: ClientConnection, op: number, error: number): boolean {
     const { queue } = connection;
     const { head } = queue;
     if (head?.op !== op || !this.#step(connection, head, events.ANSWERED_HERE)) return false;
+
     if (op === OpCode.sync) {
       queue.syncs--;
       this.#syncs.pop();
     }
+
     this.#shift(connection);
-    this.#answerCode(connection, head, error, this.#options.database.lastProcessedZxid);
+    this.#answerWithCode(connection, head, error, this.#options.database.lastProcessedZxid);
     return true;
   }
 
@@ -251,24 +312,31 @@ export class Requests implements Executor {
   synced(): void {
     const sync = this.#syncs.shift();
     if (sync === undefined) return;
+
     const { connection, request } = sync;
     if (!this.#step(connection, request, events.SYNCED)) return;
+
     assert(connection.queue.syncs > 0, "A sync is counted until it is complete.");
     connection.queue.syncs--;
+
+    // A client can ask whether a quorum has confirmed its sync. The reply repeats the request's
+    // record, so the confirmation is written there.
     if (this.#upstream?.asksQuorum) confirmSync(request.bytes, request.start, request.end);
+
     this.nowMs = this.#options.environment.monotonicMs();
     this.advance(connection);
   }
 
   /**
-   * The connection no longer represents its session: discards its requests, but remembers the
-   * writes in progress.
+   * The connection no longer represents its session. Discards its requests; the writes that a
+   * leader may have become orphans.
    */
   forget(connection: ClientConnection): void {
     const { queue } = connection;
     for (let request = queue.head; request !== null; request = request.next) {
       this.#step(connection, request, events.CONNECTION_ENDED);
     }
+
     this.scheduler.forget(connection);
     this.#options.counters.outstanding -= queue.length;
     connection.counters.outstanding = 0;
@@ -277,28 +345,37 @@ export class Requests implements Executor {
 
   // ---- new requests
 
-  #request(connection: ClientConnection, bytes: Buffer, start: number, end: number): void {
+  /** Handles the request whose header and record are `bytes[start, end)`. */
+  #handleRequest(connection: ClientConnection, bytes: Buffer, start: number, end: number): void {
     const xid = bytes.readInt32BE(start);
-    const op = bytes.readInt32BE(start + 4);
-    const at = start + 8;
+    const op = bytes.readInt32BE(start + OP_OFFSET);
+    const recordStart = start + REQUEST_HEADER_BYTES;
+
     switch (kindOf(op)) {
       case RequestKind.read:
-        return this.#read(connection, xid, op, bytes, at, end);
+        this.#read(connection, xid, op, bytes, recordStart, end);
+        return;
+
       case RequestKind.write:
-        return this.#write(connection, new PendingRequest(xid, op, this.nowMs, bytes, at, end));
-      case RequestKind.sync:
-        return this.#submit(
-          connection,
-          this.#kept.keep(new PendingRequest(xid, op, this.nowMs, bytes, at, end)),
-        );
+        this.#write(connection, new PendingRequest(xid, op, this.nowMs, bytes, recordStart, end));
+        return;
+
+      case RequestKind.sync: {
+        const sync = new PendingRequest(xid, op, this.nowMs, bytes, recordStart, end);
+        this.#submit(connection, this.#copies.keep(sync));
+        return;
+      }
+
       case RequestKind.auth:
       case RequestKind.sasl:
-        return this.#login(connection, bytes, start, end);
+        this.#login(connection, bytes, start, end);
+        return;
+
       default:
-        // Answered in order; then the connection is closed, because the request type is unknown.
+        // An unknown request is answered in its order, and then the connection is closed.
         this.#connections.step(connection, "LAST_REQUEST");
         this.#push(connection, new PendingRequest(xid, op, this.nowMs));
-        return this.advance(connection);
+        this.advance(connection);
     }
   }
 
@@ -307,50 +384,69 @@ export class Requests implements Executor {
     xid: number,
     op: number,
     bytes: Buffer,
-    at: number,
+    start: number,
     end: number,
   ): void {
-    // Pings are answered before requests that wait for a leader, or have waited for a move: this
-    // server runs.
+    // A ping overtakes requests that wait for a leader, or have waited for a move. Otherwise the
+    // client would take this server for dead.
     const { head } = connection.queue;
-    const ahead =
+    const isNext =
       head === null ||
       (op === OpCode.ping &&
         (this.#upstream === null || head.receivedMs <= connection.handshake.heldUntilMs));
-    if (ahead && this.scheduler.admitsRead(op, bytes, at, end)) {
-      return this.#answer(connection, xid, op, bytes, at, end, this.nowMs);
+
+    // The usual case, which creates no object for the request.
+    if (isNext && this.scheduler.admitsRead(op, bytes, start, end)) {
+      this.#answer(connection, xid, op, bytes, start, end, this.nowMs);
+      return;
     }
-    const request = this.#kept.keep(new PendingRequest(xid, op, this.nowMs, bytes, at, end));
+
+    // The read waits: for a later turn if it is too costly for this one, or for earlier requests.
+    const request = this.#copies.keep(new PendingRequest(xid, op, this.nowMs, bytes, start, end));
     this.scheduler.estimateRead(request);
-    if (ahead) {
+    if (isNext) {
       this.scheduler.defer(connection, request);
     } else {
       this.#push(connection, request);
     }
   }
 
+  /** The request's record still lies in the received chunk, and is copied only if it is needed. */
   #write(connection: ClientConnection, request: PendingRequest): void {
-    if (connection.writeAccess === "superseded") return this.#connections.end(connection);
+    // The session has moved on to another connection.
+    if (connection.writeAccess === "superseded") {
+      this.#connections.end(connection);
+      return;
+    }
+
+    // The client may have abandoned this connection. If it is still there, it learns the current
+    // zxid from the refusal, so that its next connection is not in doubt.
     if (connection.writeAccess !== "granted") {
-      // A client that is still there learns the present zxid from the answer, so its next
-      // connection is not in doubt.
       this.#connections.step(connection, "LAST_REQUEST");
-      return this.#refuse(connection, request.xid, request.op, ErrorCode.CONNECTIONLOSS);
+      this.#refuse(connection, request.xid, request.op, ErrorCode.CONNECTIONLOSS);
+      return;
     }
+
     if (!this.scheduler.admitsWrite(connection, request) || this.isBlocked(connection)) {
-      return this.scheduler.defer(connection, this.#kept.keep(request));
+      this.scheduler.defer(connection, this.#copies.keep(request));
+      return;
     }
+
     if (this.#keepsWrites || connection.queue.awaitsMove) {
-      return this.#submit(connection, this.#kept.keep(request));
+      this.#submit(connection, this.#copies.keep(request));
+      return;
     }
+
+    // A standalone server is done with the record when the call returns.
     this.#submit(connection, request);
     request.dropRecord();
   }
 
   /** Logins are answered at once, before waiting requests. */
   #login(connection: ClientConnection, bytes: Buffer, start: number, end: number): void {
-    this.scheduler.loginReceived(connection, bytes.readInt32BE(start + 4), end - start - 8);
-    this.#logins.request(connection, bytes, start, end);
+    const op = bytes.readInt32BE(start + OP_OFFSET);
+    this.scheduler.loginReceived(connection, op, end - start - REQUEST_HEADER_BYTES);
+    this.#logins.handleRequest(connection, bytes, start, end);
   }
 
   /**
@@ -365,30 +461,27 @@ export class Requests implements Executor {
 
   // ---- requests that this server answers by itself
 
+  /** Answers a read, or a completed sync, whose record is `bytes[start, end)`. */
   #answer(
     connection: ClientConnection,
     xid: number,
     op: number,
     bytes: Buffer,
-    at: number,
+    start: number,
     end: number,
     receivedMs: number,
   ): void {
-    const size = this.#reads.answer(
-      connection,
-      op === OpCode.ping ? Xid.ping : xid,
-      op,
-      bytes,
-      at,
-      end,
-    );
+    const replyXid = op === OpCode.ping ? Xid.ping : xid;
+    const size = this.#reads.answer(connection, replyXid, op, bytes, start, end);
+
     this.#options.counters.reads++;
-    connection.answeredWith(size);
-    this.scheduler.answered(connection, op, end - at, size);
+    connection.recordAnswerSize(size);
+    this.scheduler.answered(connection, op, end - start, size);
     this.replied(connection, op, xid, this.#options.database.lastProcessedZxid, size, receivedMs);
   }
 
-  #answerCode(
+  /** Writes a reply that consists only of a header with this ErrorCode. */
+  #answerWithCode(
     connection: ClientConnection,
     { op, xid, receivedMs }: PendingRequest,
     code: number,
@@ -399,7 +492,9 @@ export class Requests implements Executor {
     this.replied(connection, op, xid, zxid, size, receivedMs);
   }
 
-  /** Called after an answer of `size` bytes was written to the connection's output. */
+  /**
+   * Counts a reply of `size` bytes. To be called after it was written to the connection's output.
+   */
   replied(
     connection: ClientConnection,
     op: number,
@@ -409,16 +504,12 @@ export class Requests implements Executor {
     receivedMs: number,
   ): void {
     const { nowMs } = this;
-    const latencyMs = this.#options.counters.countReply(
-      op,
-      kindOf(op) === RequestKind.write,
-      size,
-      receivedMs,
-      nowMs,
-    );
+    const isWrite = kindOf(op) === RequestKind.write;
+    const latencyMs = this.#options.counters.countReply(op, isWrite, size, receivedMs, nowMs);
+
     connection.counters.sent++;
     connection.counters.countReply(op, xid, zxid, nowMs, latencyMs);
-    connection.written();
+    connection.endMessage();
   }
 
   // ---- requests that wait
@@ -435,45 +526,55 @@ export class Requests implements Executor {
     connection.counters.outstanding--;
   }
 
-  /** Adds a write or a sync, which the ensemble will answer. */
+  /** Queues a write or a sync, and passes it to the upstream unless it has to wait. */
   #submit(connection: ClientConnection, request: PendingRequest): void {
-    if (request.op === OpCode.sync) {
+    const isSync = request.op === OpCode.sync;
+    if (isSync) {
       connection.queue.syncs++;
     } else {
       this.#options.counters.writes++;
     }
     this.scheduler.submitted(connection, request);
+
     if (request.op === OpCode.closeSession) this.#connections.step(connection, "LAST_REQUEST");
+
+    // A later login must not change the outcome of this request.
     request.authInfo = connection.login.authInfo;
     this.#push(connection, request);
-    this.#step(
-      connection,
-      request,
-      request.op === OpCode.sync ? events.SYNC_QUEUED : events.WRITE_QUEUED,
-    );
+    this.#step(connection, request, isSync ? events.SYNC_QUEUED : events.WRITE_QUEUED);
+
+    // Without a role, or behind a move, the request waits for `open` or for `moved`.
     if (this.#upstream !== null && !connection.queue.awaitsMove) {
       this.#step(connection, request, events.LEADER_PRESENT);
     }
   }
 
-  /** Returns false if the event does not concern the request in its present state. */
+  /**
+   * Sends an event to the request's forwarded-write chart. Returns false if the event does not
+   * concern the request in its current state.
+   */
   #step(connection: ClientConnection, request: PendingRequest, event: number): boolean {
     const from = request.state;
     const next = writeTable.next(from, event);
     if (next === UNEXPECTED) return false;
+
     request.state = next;
     for (const effect of writeTable.effects(from, event)) {
       this.#perform(connection, request, effect);
     }
+
     return true;
   }
 
+  /**
+   * Sends an event to all waiting requests, except those behind a move, which no leader has had.
+   */
   #stepAll(event: number): void {
-    // A step may remove requests from the queue, so the loop needs a copy.
     for (const connection of this.#connections.all.values()) {
-      if (!connection.queue.awaitsMove) {
-        for (const request of connection.queue.requests()) this.#step(connection, request, event);
-      }
+      if (connection.queue.awaitsMove) continue;
+
+      // A step may remove requests from the queue, so the loop needs a copy.
+      for (const request of connection.queue.requests()) this.#step(connection, request, event);
     }
   }
 
@@ -484,11 +585,7 @@ export class Requests implements Executor {
   ): void {
     switch (effect.type) {
       case "request.submit":
-        return this.#forward(
-          connection,
-          request,
-          required(this.#upstream, "Requests are forwarded only to a role."),
-        );
+        return this.#forward(connection, request);
       case "connection.end":
         return this.#connections.end(connection);
       case "orphan.remember":
@@ -498,10 +595,11 @@ export class Requests implements Executor {
     }
   }
 
-  #forward(connection: ClientConnection, request: PendingRequest, upstream: Upstream): void {
+  #forward(connection: ClientConnection, request: PendingRequest): void {
+    const upstream = required(this.#upstream, "Requests are forwarded only to a role.");
     const { xid: cxid, op, authInfo, bytes, start, end } = request;
     const { sessionId } = connection;
-    const ask = {
+    const forwarded = {
       sessionId,
       cxid,
       op,
@@ -509,9 +607,14 @@ export class Requests implements Executor {
       authInfo,
       owner: upstream.serverId,
     };
-    if (upstream.mode !== "read-only") this.#options.audit?.asked(connection, ask);
-    if (op !== OpCode.sync) return upstream.submit(ask);
-    this.#syncs.push({ connection, request });
-    upstream.sync(ask);
+
+    if (upstream.mode !== "read-only") this.#options.audit?.submitted(connection, forwarded);
+
+    if (op === OpCode.sync) {
+      this.#syncs.push({ connection, request });
+      upstream.sync(forwarded);
+    } else {
+      upstream.submit(forwarded);
+    }
   }
 }

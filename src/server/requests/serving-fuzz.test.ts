@@ -7,8 +7,9 @@ import type { StandaloneClient } from "../../testing/support/standalone-server.t
 import { StandaloneServer } from "../../testing/support/standalone-server.ts";
 
 /*
- * Whatever clients send, however the network divides it, and whenever the ensemble answers: nothing throws, every reply
- * is in order, no chart receives an unexpected event, and nothing remains after all clients have disconnected.
+ * Whatever clients send, however the network divides it, and whenever the ensemble answers: nothing
+ * throws, every reply is in order, no chart receives an unexpected event, and nothing remains after
+ * all clients have disconnected.
  */
 
 const path = fc.constantFrom("/", "/a", "/b", "/a/x", "a", "", "/a//x", "/zookeeper", "/é");
@@ -155,6 +156,7 @@ test("random requests, chunk sizes and times of commits violate no rule", () => 
       const server = new StandaloneServer({ globalOutstandingLimit: 6 });
       const players = Array.from({ length: 4 }, () => new Player(server));
       server.immediate = false;
+
       for (const happens of events) {
         if ("asks" in happens) {
           players[happens.client]?.ask(happens.asks, happens.cut);
@@ -171,9 +173,11 @@ test("random requests, chunk sizes and times of commits violate no rule", () => 
         } else {
           server.restartRole();
         }
+
         server.endTurn();
         for (const player of players) player.listen();
       }
+
       for (let turn = 0; turn < 50; turn++) {
         server.commit();
         server.endTurn();
@@ -183,9 +187,11 @@ test("random requests, chunk sizes and times of commits violate no rule", () => 
         player.hangUp();
         answered += player.answered;
       }
+
       server.pass(100_000);
       server.commit();
       server.endTurn();
+
       expect(server.unexpected).toEqual([]);
       expect(server.logMessages.filter(({ level }) => level === "error")).toEqual([]);
       expect(server.counters.outstanding).toBe(0);

@@ -1,3 +1,4 @@
+/** What the code that serves clients (this folder) needs from the rest of the server. */
 import type { Environment, Logger } from "../../common/io/environment.ts";
 import type { ServerCounters } from "../../common/telemetry/counters.ts";
 import type { AuthConfig } from "../auth/authentication.ts";
@@ -5,49 +6,68 @@ import type { BudgetSettings, LimitSettings } from "../config/settings.ts";
 import type { Database } from "../tree/database.ts";
 import type { Audit } from "./audit.ts";
 
-/** Parts of the server that the modules of this folder need. */
+/** The parts of the server that are passed to `ClientService`, and from there to its own parts. */
 export interface ServingOptions {
   readonly database: Database;
   readonly environment: Environment;
   readonly logger: Logger;
   readonly config: ServingConfig;
   readonly counters: ServerCounters;
+
   /** null if the audit log is disabled. */
   readonly audit: Audit | null;
 }
 
 /**
- * The settings that serving clients depends on; ServerConfig contains them with the same names.
- * Sizes in bytes.
+ * The settings that serving clients depends on. `ServerConfig` contains them under the same names.
  */
 export interface ServingConfig extends AuthConfig, BudgetSettings, LimitSettings {
   /**
-   * Schemes that ACLs may contain besides world and auth: those by which a client can be identified
-   * here.
+   * The schemes that ACLs may contain besides `world` and `auth`: those by which this server can
+   * identify a client.
    */
   readonly aclSchemes: readonly string[];
+
   /** Whether this server accepts client sessions while it leads. */
   readonly leaderServes: boolean;
+
+  /** ZooKeeper's basic unit of time. Sessions expire at whole ticks. */
   readonly tickTimeMs: number;
+
   /**
-   * Whether sessions stay local to the server that accepted them; with upgrading, until they create
-   * an ephemeral znode.
+   * Whether a session is known only to the server that accepted it, so that creating and closing it
+   * takes no txn.
    */
   readonly localSessionsEnabled: boolean;
+
+  /** Whether a local session becomes one of the ensemble when it creates an ephemeral znode. */
   readonly localSessionsUpgradingEnabled: boolean;
+
   /**
-   * What the passwords of new sessions depend on besides their ids; null: nothing, as in Apache
-   * ZooKeeper.
+   * The secret from which the passwords of new sessions are derived. If it is null, a password
+   * depends only on the session's id, as in Apache ZooKeeper.
    */
   readonly sessionSecret: string | null;
+
+  /** The range of session timeouts that this server grants. */
   readonly minSessionTimeoutMs: number;
   readonly maxSessionTimeoutMs: number;
-  /** Largest frame that a client may send. */
+
+  /** Size in bytes of the largest frame that a client may send. */
   readonly juteMaxBuffer: number;
-  /** Bytes by which a txn may exceed juteMaxBuffer; null: the same size again. */
+
+  /** Bytes by which a txn may exceed `juteMaxBuffer`; null: by `juteMaxBuffer` again. */
   readonly juteMaxBufferExtra: number | null;
+
+  /** Whether a write that would exceed a hard quota is refused. */
   readonly enforceQuota: boolean;
+
+  /** Whether znodes with a TTL may be created. */
   readonly extendedTypesEnabled: boolean;
+
+  /** Whether txns carry a digest of the tree, by which servers notice that their trees differ. */
   readonly digestEnabled: boolean;
+
+  /** Whether ACLs are ignored. */
   readonly skipAcl: boolean;
 }

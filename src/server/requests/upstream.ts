@@ -1,6 +1,8 @@
 /**
- * The interface between the client side of a server and its role in the ensemble, implemented by
- * the cores of each role.
+ * The interface through which a server's client side (`ClientService`) reaches the ensemble. The
+ * *upstream* is the server's current role: a leader or a standalone server handles the calls
+ * itself, and a follower or an observer forwards them to its leader. Answers come back as calls of
+ * `ClientService`.
  */
 import type { ServingMode } from "../../../spec/serving/serving.machine.ts";
 import type { Id, ServerId, SessionId } from "../../../spec/vocabulary.ts";
@@ -8,54 +10,81 @@ import type { Id, ServerId, SessionId } from "../../../spec/vocabulary.ts";
 /** A request that becomes a txn (or a sync), as forwarded by the session's server. */
 export interface WriteRequest {
   readonly sessionId: SessionId;
+
   /**
    * The client's xid; 0 for createSession and for requests of the ensemble itself (expiry, removal
    * of containers).
    */
   readonly cxid: number;
+
   /** An OpCode. */
   readonly op: number;
+
   /** The undecoded record after the RequestHeader, valid only during the call. */
   readonly body: Buffer;
+
   /** Identities of the connection, for ACL checks by the leader. */
   readonly authInfo: readonly Id[];
+
   /**
-   * The server of this connection; if it is not the session's owner, the answer is SESSIONMOVED.
+   * The server to which the client is connected. If another server owns the session, the answer is
+   * SESSIONMOVED.
    */
   readonly owner: ServerId;
 }
 
-export interface HeardSession {
+/** A session whose client was recently active. */
+export interface ActiveSession {
   readonly sessionId: SessionId;
   readonly timeoutMs: number;
 }
 
+/** This server's current role, as its clients need it. It is valid until the role ends. */
 export interface Upstream {
+  /** The id of this server. */
   readonly serverId: ServerId;
+
   readonly mode: ServingMode;
+
   /**
-   * Whether a quorum confirms syncs and leases. It does not if Apache ZooKeeper leads, or passes
-   * the requests on.
+   * Whether a quorum confirms syncs and leases. That is not so if the leader, or a server that
+   * passes the requests on to it, is an Apache ZooKeeper.
    */
   readonly asksQuorum: boolean;
-  /** Answered by `ClientService.committed`, in the order of the calls; read-only at once. */
+
+  /**
+   * Submits a write. It is answered by `ClientService.committed`, in the order of the calls. A
+   * read-only server refuses it at once.
+   */
   submit(request: WriteRequest): void;
-  /** Answered by `ClientService.synced`, in the order of the calls. */
+
+  /** Submits a sync. It is answered by `ClientService.synced`, in the order of the calls. */
   sync(request: WriteRequest): void;
-  /** Answered by `ClientService.revalidated`, in the order of the calls, possibly at once. */
+
+  /**
+   * A client wants to resume its session on this server. Answered by `ClientService.revalidated`,
+   * in the order of the calls, possibly during this call.
+   */
   revalidate(sessionId: SessionId, timeoutMs: number): void;
+
   /**
-   * Asks whether a leader with a quorum knows the session, which counts as touched. Unlike
-   * `revalidate`, this waits for no disk. `answer` may never be called.
+   * Asks whether a leader with a quorum knows the session; the question counts as activity of the
+   * client. Unlike `revalidate`, this waits for no disk. `answer` may never be called.
    */
-  checkSession(session: HeardSession, answer: (isAlive: boolean) => void): void;
-  /** These clients were heard, and cannot wait for the next `renew`. There is no answer. */
-  keepAlive(sessions: readonly HeardSession[]): void;
-  /** The client was active; called at most once per chunk of bytes. */
+  checkSession(session: ActiveSession, answer: (isAlive: boolean) => void): void;
+
+  /**
+   * Tells the leader of active clients that cannot wait for the next `renew`. There is no answer.
+   */
+  keepAlive(sessions: readonly ActiveSession[]): void;
+
+  /** The client was active. Called at most once per chunk of received bytes. */
   touch(sessionId: SessionId, timeoutMs: number): void;
+
   /**
-   * These sessions were touched since the last call. Answered by `ClientService.renewed` when the
-   * leader knows so, and has heard from a quorum since.
+   * Reports the sessions that were active since the last call, so that this server may go on
+   * answering them. Answered by `ClientService.renewed` once the leader has the report and has
+   * heard from a quorum since.
    */
-  renew(sessions: readonly HeardSession[]): void;
+  renew(sessions: readonly ActiveSession[]): void;
 }

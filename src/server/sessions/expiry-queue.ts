@@ -40,7 +40,7 @@ export class ExpiryQueue<T extends Expiring> {
    * in the queue. O(1).
    */
   touch(member: T, timeoutMs: number, nowMs: number): void {
-    const deadline = this.#after(nowMs + timeoutMs);
+    const deadline = this.#tickAfter(nowMs + timeoutMs);
     member.deadlineMs = deadline;
 
     // A later deadline is noticed when the member's bucket is due. An earlier one, after a shorter
@@ -50,13 +50,13 @@ export class ExpiryQueue<T extends Expiring> {
     this.remove(member);
 
     // `expire` does not advance the time of an empty queue.
-    if (this.#buckets.size === 0) this.#nextMs = this.#after(nowMs);
+    if (this.#buckets.size === 0) this.#nextMs = this.#tickAfter(nowMs);
     this.#insert(member);
   }
 
   /** Moves the deadline by whole ticks, but not beyond the one that `touch` would set now. */
   postpone(member: T, byMs: number, timeoutMs: number, nowMs: number): void {
-    const postponedMs = Math.min(member.deadlineMs + byMs, this.#after(nowMs + timeoutMs));
+    const postponedMs = Math.min(member.deadlineMs + byMs, this.#tickAfter(nowMs + timeoutMs));
     member.deadlineMs = Math.max(member.deadlineMs, postponedMs);
   }
 
@@ -115,7 +115,7 @@ export class ExpiryQueue<T extends Expiring> {
     bucket.push(member);
   }
 
-  #after(timeMs: number): number {
+  #tickAfter(timeMs: number): number {
     return Math.floor(timeMs / this.#tickMs) * this.#tickMs + this.#tickMs;
   }
 }

@@ -30,7 +30,7 @@ const OPEN = table.state("alive.open");
 const LOCAL = table.state("alive.local");
 
 /** Owner of a session for which no server has written since this leader began. */
-const NOBODY = -1;
+const NO_OWNER = -1;
 
 class TrackedSession implements Expiring {
   readonly id: SessionId;
@@ -43,7 +43,7 @@ class TrackedSession implements Expiring {
   owner: number;
 
   /** Zxid of the session's last move in this epoch; 0 if there was none. */
-  movedAt = 0;
+  lastMoveZxid = 0;
 
   deadlineMs = 0;
   bucketMs = NO_BUCKET;
@@ -90,7 +90,7 @@ const handlers: HandlersOf<SessionHot, SessionFunctions> = {
 
   "session.write": (session, owner) => {
     // After a change of leader, the first server that sends a write becomes the owner.
-    if (session.owner === NOBODY) session.owner = owner;
+    if (session.owner === NO_OWNER) session.owner = owner;
     return session.owner === owner ? ErrorCode.OK : ErrorCode.SESSIONMOVED;
   },
 };
@@ -128,7 +128,7 @@ export class SessionTracker {
   #due: SessionId[] = [];
 
   /** The part of a tick that `postpone` has not added to the deadlines yet. */
-  #unheardMs = 0;
+  #postponeRemainderMs = 0;
 
   constructor(options: SessionTrackerOptions) {
     this.#tickTimeMs = options.tickTimeMs;
@@ -152,7 +152,7 @@ export class SessionTracker {
     this.#due = [];
 
     for (const [id, timeoutMs] of sessions) {
-      this.#track(id as SessionId, OPEN, timeoutMs, NOBODY, nowMs);
+      this.#track(id as SessionId, OPEN, timeoutMs, NO_OWNER, nowMs);
     }
   }
 
@@ -245,7 +245,7 @@ export class SessionTracker {
     assert(session !== undefined, "What was touched is there.");
     this.#queue.touch(session, withMargin(timeoutMs), nowMs);
 
-    const keepsOwner = session.owner === owner || session.owner === NOBODY;
+    const keepsOwner = session.owner === owner || session.owner === NO_OWNER;
     this.#step(session, keepsOwner ? "REATTACHED" : "MOVED");
     session.owner = owner;
     return true;
@@ -254,7 +254,7 @@ export class SessionTracker {
   /** The txn with this zxid records the move that the last `revalidate` has made. */
   moved(id: SessionId, zxid: Zxid): void {
     const session = this.#sessions.get(id);
-    if (session !== undefined) session.movedAt = zxid;
+    if (session !== undefined) session.lastMoveZxid = zxid;
   }
 
   /**
@@ -271,7 +271,7 @@ export class SessionTracker {
     if (session === undefined) return sender;
 
     // The write was sent before the move. No server has this id, so the check will fail.
-    if (applied < session.movedAt) return NOBODY as ServerId;
+    if (applied < session.lastMoveZxid) return NO_OWNER as ServerId;
 
     session.owner = sender;
     return sender;
@@ -293,9 +293,9 @@ export class SessionTracker {
 
     // Deadlines are whole ticks, and the remainder is carried over to the next call. If each delay
     // were rounded up, a slow network would keep all sessions for ever.
-    const totalMs = this.#unheardMs + delayMs;
-    this.#unheardMs = totalMs % this.#tickTimeMs;
-    const wholeTicksMs = totalMs - this.#unheardMs;
+    const totalMs = this.#postponeRemainderMs + delayMs;
+    this.#postponeRemainderMs = totalMs % this.#tickTimeMs;
+    const wholeTicksMs = totalMs - this.#postponeRemainderMs;
 
     for (const session of this.#sessions.values()) {
       const mayBeDisconnected = session.timeoutMs * CONFIRM_WITHIN < delayMs + this.#tickTimeMs;
@@ -320,7 +320,7 @@ export class SessionTracker {
   /** All tracked sessions, for display. */
   *views(): Generator<SessionView> {
     for (const { id, state, timeoutMs, deadlineMs, owner } of this.#sessions.values()) {
-      const knownOwner = owner === NOBODY ? null : (owner as ServerId);
+      const knownOwner = owner === NO_OWNER ? null : (owner as ServerId);
       yield { id, state: table.states[state] as string, timeoutMs, deadlineMs, owner: knownOwner };
     }
   }

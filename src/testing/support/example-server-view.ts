@@ -39,7 +39,14 @@ function connection(
   const established = sessionId !== 0n;
   const remote = { host: "127.0.0.1", port };
   return {
-    view: { remote, sessionId, timeoutMs: 10_000, counters, reading: established, writing: false },
+    view: {
+      remote,
+      sessionId,
+      timeoutMs: 10_000,
+      counters,
+      isReading: established,
+      hasBacklog: false,
+    },
     counters,
   };
 }

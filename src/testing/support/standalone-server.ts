@@ -15,7 +15,7 @@ import { BUDGET_DEFAULTS, LIMIT_DEFAULTS } from "../../server/config/keys/limit-
 import type { Audit } from "../../server/requests/audit.ts";
 import { ClientService } from "../../server/requests/client-service.ts";
 import type { ServingConfig } from "../../server/requests/serving-options.ts";
-import type { HeardSession, Upstream, WriteRequest } from "../../server/requests/upstream.ts";
+import type { ActiveSession, Upstream, WriteRequest } from "../../server/requests/upstream.ts";
 import { Prepare } from "../../server/requests/write/prepare.ts";
 import { SessionTracker } from "../../server/sessions/session-tracker.ts";
 import { Database } from "../../server/tree/database.ts";
@@ -156,11 +156,11 @@ export class StandaloneServer implements Upstream {
     this.service.revalidated(sessionId, valid);
   }
 
-  checkSession({ sessionId }: HeardSession, answer: (isAlive: boolean) => void): void {
+  checkSession({ sessionId }: ActiveSession, answer: (isAlive: boolean) => void): void {
     answer(this.database.sessions.has(sessionId));
   }
 
-  keepAlive(sessions: readonly HeardSession[]): void {
+  keepAlive(sessions: readonly ActiveSession[]): void {
     for (const { sessionId, timeoutMs } of sessions) this.touch(sessionId, timeoutMs);
   }
 

@@ -160,7 +160,7 @@ export class LeaseRig extends RecordingRig {
   #reported(sessions: readonly ClientConnection[]): void {
     this.outputs.push("leader gets a report");
     if (this.#report !== null) this.outputs.push("wrong two reports are unconfirmed");
-    this.#report = sessions.map((client) => [client, client.heardMs]);
+    this.#report = sessions.map((client) => [client, client.lastActiveMs]);
     this.#waitsSinceMs = this.#nowMs;
   }
 

@@ -62,7 +62,10 @@ export const observedAlphabet = (snapshot: AnyMachineSnapshot): readonly EventOb
 export class ObservedServerRig extends RecordingRig {
   readonly timers = "observed";
   readonly #observed: ObservedServer;
-  readonly #clients = { answered: false, pauseRequests: () => void this.outputs.push("out pause") };
+  readonly #clients = {
+    isEverythingAnswered: false,
+    pauseRequests: () => void this.outputs.push("out pause"),
+  };
   #reachable = true;
   #random = 0;
   #nowMs = 0;
@@ -154,7 +157,7 @@ export class ObservedServerRig extends RecordingRig {
         return observed.closed(SOCKET);
       case "TURN_ENDED":
       case "CLIENTS_ANSWERED":
-        this.#clients.answered = event.type === "CLIENTS_ANSWERED";
+        this.#clients.isEverythingAnswered = event.type === "CLIENTS_ANSWERED";
         observed.chart.hot.TURN_ENDED?.();
     }
   }

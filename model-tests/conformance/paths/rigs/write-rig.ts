@@ -145,7 +145,7 @@ export class WriteRig extends RecordingRig {
     const mayCommit =
       type === "MOVE_QUEUED" || (this.#isWrite && this.#submittedInEpoch && !this.#isAnswered);
     // The start of a role ends the wait for orphans.
-    if (type !== "EPOCH_CONTINUED" && this.#server.service.answered === mayCommit) {
+    if (type !== "EPOCH_CONTINUED" && this.#server.service.isEverythingAnswered === mayCommit) {
       this.outputs.push(`wrong the server ${mayCommit ? "has forgotten" : "still expects"} a txn`);
     }
   }

@@ -88,5 +88,5 @@ function prepared(member: MemberView, txn: ModelTxn): Prepared {
     );
   }
   member.out({ type: "broadcast", txn });
-  return { ...proposalOf(txn), exceeded: null };
+  return { ...proposalOf(txn), exceededLimit: null };
 }

@@ -27,7 +27,7 @@ interface Profile {
   readonly checksumBytes: number;
   readonly hash: HashAlgorithm;
   /** Whether keys are derived, and messages protected, as in RFC 8009. */
-  readonly isNew: boolean;
+  readonly isRfc8009: boolean;
 }
 
 /** By the number of the encryption type. */
@@ -39,7 +39,7 @@ const PROFILES: ReadonlyMap<number, Profile> = new Map([
       keyBytes: 16,
       checksumBytes: 12,
       hash: "sha1",
-      isNew: false,
+      isRfc8009: false,
     },
   ],
   [
@@ -49,7 +49,7 @@ const PROFILES: ReadonlyMap<number, Profile> = new Map([
       keyBytes: 32,
       checksumBytes: 12,
       hash: "sha1",
-      isNew: false,
+      isRfc8009: false,
     },
   ],
   [
@@ -59,7 +59,7 @@ const PROFILES: ReadonlyMap<number, Profile> = new Map([
       keyBytes: 16,
       checksumBytes: 16,
       hash: "sha256",
-      isNew: true,
+      isRfc8009: true,
     },
   ],
   [
@@ -69,16 +69,16 @@ const PROFILES: ReadonlyMap<number, Profile> = new Map([
       keyBytes: 32,
       checksumBytes: 24,
       hash: "sha384",
-      isNew: true,
+      isRfc8009: true,
     },
   ],
 ]);
 
 /** Size of an AES block. */
-const BLOCK = 16;
+const BLOCK_BYTES = 16;
 
 /** The initialization vector, which is always zero. */
-const ZEROS = Buffer.alloc(BLOCK);
+const ZERO_IV = Buffer.alloc(BLOCK_BYTES);
 
 /** The last byte of the constant from which a key for one purpose is derived. */
 const Purpose = { encryption: 0xaa, integrity: 0x55, checksum: 0x99 } as const;
@@ -87,7 +87,7 @@ const Purpose = { encryption: 0xaa, integrity: 0x55, checksum: 0x99 } as const;
  * Caches the results of `nFold` for the derivation constants, by usage and purpose. Folding a
  * constant takes as long as encrypting it.
  */
-const stretched = new Map<number, Buffer>();
+const foldedConstants = new Map<number, Buffer>();
 
 /** Whether the key has one of the four types, and the length that belongs to its type. */
 export function isSupported({ type, value }: EncryptionKey): boolean {
@@ -124,32 +124,32 @@ export class UsageKey {
 
   /** Returns null if the message was encrypted with another key, or was changed. */
   decrypt(message: Buffer): Buffer | null {
-    const { checksumBytes, isNew } = this.#profile;
+    const { checksumBytes, isRfc8009 } = this.#profile;
     const end = message.length - checksumBytes;
-    if (end < BLOCK) return null;
+    if (end < BLOCK_BYTES) return null;
 
     const cipher = message.subarray(0, end);
     const checksum = message.subarray(end);
 
     // RFC 8009 protects the ciphertext, so it is checked before decrypting. RFC 3962 protects the
     // plaintext.
-    if (isNew && !isSameSecret(checksum, this.#integrity(Buffer.concat([ZEROS, cipher])))) {
+    if (isRfc8009 && !isSameSecret(checksum, this.#integrity(Buffer.concat([ZERO_IV, cipher])))) {
       return null;
     }
 
     const plain = this.#decryptStealing(this.#derive(Purpose.encryption), cipher);
-    if (!isNew && !isSameSecret(checksum, this.#integrity(plain))) return null;
+    if (!isRfc8009 && !isSameSecret(checksum, this.#integrity(plain))) return null;
 
     // The first block is the sender's random one.
-    return plain.subarray(BLOCK);
+    return plain.subarray(BLOCK_BYTES);
   }
 
   /** The random first block makes equal messages differ, in place of an initialization vector. */
   encrypt(message: Buffer): Buffer {
-    const plain = Buffer.concat([this.#cryptography.randomBytes(BLOCK), message]);
+    const plain = Buffer.concat([this.#cryptography.randomBytes(BLOCK_BYTES), message]);
     const cipher = this.#encryptStealing(this.#derive(Purpose.encryption), plain);
 
-    const checked = this.#profile.isNew ? Buffer.concat([ZEROS, cipher]) : plain;
+    const checked = this.#profile.isRfc8009 ? Buffer.concat([ZERO_IV, cipher]) : plain;
     return Buffer.concat([cipher, this.#integrity(checked)]);
   }
 
@@ -179,7 +179,7 @@ export class UsageKey {
     constant.writeUInt32BE(this.#usage);
     constant[4] = purpose;
 
-    return this.#profile.isNew
+    return this.#profile.isRfc8009
       ? this.#deriveWithHmac(constant, purpose)
       : this.#deriveWithAes(constant, purpose);
   }
@@ -205,8 +205,8 @@ export class UsageKey {
   /** DK of RFC 3961 section 5.1. */
   #deriveWithAes(constant: Buffer, purpose: number): Buffer {
     const cacheKey = this.#usage * 256 + purpose;
-    const firstBlock = stretched.get(cacheKey) ?? nFold(constant, BLOCK);
-    stretched.set(cacheKey, firstBlock);
+    const firstBlock = foldedConstants.get(cacheKey) ?? nFold(constant, BLOCK_BYTES);
+    foldedConstants.set(cacheKey, firstBlock);
 
     // Each block of the key is the encryption of the one before it. CBC does that for blocks of
     // zeros.
@@ -220,12 +220,12 @@ export class UsageKey {
    */
   #encryptStealing(key: Buffer, plain: Buffer): Buffer {
     const last = lastBlockAt(plain);
-    const padded = Buffer.concat([plain], last + BLOCK);
+    const padded = Buffer.concat([plain], last + BLOCK_BYTES);
     const cipher = this.#cryptography.aesCbc("encrypt", key, padded);
     if (last === 0) return cipher;
 
-    const head = cipher.subarray(0, last - BLOCK);
-    const secondLastBlock = cipher.subarray(last - BLOCK, last);
+    const head = cipher.subarray(0, last - BLOCK_BYTES);
+    const secondLastBlock = cipher.subarray(last - BLOCK_BYTES, last);
     const lastBlock = cipher.subarray(last);
     return Buffer.concat([head, lastBlock, secondLastBlock], plain.length);
   }
@@ -235,8 +235,8 @@ export class UsageKey {
     if (last === 0) return this.#cryptography.aesCbc("decrypt", key, cipher);
 
     // Undo the swap: the message ends with CBC's last block, and then its cut second last one.
-    const head = cipher.subarray(0, last - BLOCK);
-    const lastBlock = cipher.subarray(last - BLOCK, last);
+    const head = cipher.subarray(0, last - BLOCK_BYTES);
+    const lastBlock = cipher.subarray(last - BLOCK_BYTES, last);
     const cutBlock = cipher.subarray(last);
 
     // The last block decrypts to the padded end of the plaintext, XOR the second last block. The
@@ -252,7 +252,7 @@ export class UsageKey {
 
 /** Offset of the last, possibly incomplete block. */
 function lastBlockAt({ length }: Buffer): number {
-  return Math.max(0, Math.ceil(length / BLOCK) - 1) * BLOCK;
+  return Math.max(0, Math.ceil(length / BLOCK_BYTES) - 1) * BLOCK_BYTES;
 }
 
 /** Stretches or shrinks bytes to `size` bytes: the n-fold of RFC 3961 section 5.1. */

@@ -99,7 +99,7 @@ export class GssapiLogin implements AuthExchange {
   }
 
   /** Whether a client's first SASL token belongs to this mechanism. */
-  static isMeant(token: Buffer): boolean {
+  static isFirstToken(token: Buffer): boolean {
     return token[0] === FIRST_TOKEN;
   }
 
@@ -111,13 +111,13 @@ export class GssapiLogin implements AuthExchange {
     try {
       switch (phase) {
         case "ticket":
-          return this.#accept(token);
+          return this.#acceptTicket(token);
         case "acknowledgement":
           return token.length === 0
-            ? this.#offer()
+            ? this.#offerLayer()
             : refused("a GSSAPI token where none is expected");
         case "layer":
-          return this.#agree(token);
+          return this.#acceptLayer(token);
         case "over":
           return refused("a SASL token after the login");
       }
@@ -128,7 +128,7 @@ export class GssapiLogin implements AuthExchange {
   }
 
   /** Handles the first token: the mechanism's OID, the token's type, and an AP-REQ. */
-  #accept(token: Buffer): AuthStep {
+  #acceptTicket(token: Buffer): AuthStep {
     const first = readDer(token);
     const mechanism = readDer(first.content);
     const message = first.content.subarray(mechanism.encoded.length);
@@ -155,7 +155,7 @@ export class GssapiLogin implements AuthExchange {
     }
 
     const wantsProof = (checksum.bytes.readUInt32LE(GSS_FLAGS_OFFSET) & MUTUAL_FLAG) !== 0;
-    if (!wantsProof) return this.#offer();
+    if (!wantsProof) return this.#offerLayer();
 
     this.#phase = "acknowledgement";
     return { state: "more", reply: this.#prove(client.sessionKey, client.authenticator) };
@@ -175,7 +175,7 @@ export class GssapiLogin implements AuthExchange {
     return writeDer(FIRST_TOKEN, KERBEROS_OID, type, reply);
   }
 
-  #offer(): AuthStep {
+  #offerLayer(): AuthStep {
     this.#phase = "layer";
     return { state: "more", reply: this.#wrap(Buffer.from([NO_SECURITY_LAYER, 0, 0, 0])) };
   }
@@ -184,7 +184,7 @@ export class GssapiLogin implements AuthExchange {
    * Handles the client's choice of a layer. The token may also name an identity to act as. That is
    * ignored, as in Apache ZooKeeper: the client gets the identity of its ticket.
    */
-  #agree(token: Buffer): AuthStep {
+  #acceptLayer(token: Buffer): AuthStep {
     const principal = this.#principal;
     const message = this.#unwrap(token);
     if (message === null) return refused(`${principal} could not prove its identity`);

@@ -66,7 +66,7 @@ export class KerberosService {
     const request = readServiceRequest(bytes);
 
     // A ticket that this service's key decrypts was made by the KDC.
-    const ticketBytes = this.#open(request.service, request.ticket);
+    const ticketBytes = this.#decryptTicket(request.service, request.ticket);
     if (typeof ticketBytes === "string") return this.#withKeytabProblem(ticketBytes);
 
     const ticket = readTicket(ticketBytes);
@@ -107,7 +107,7 @@ export class KerberosService {
   }
 
   /** Decrypts a ticket, or returns why that is impossible. */
-  #open(service: string, { type, version, bytes }: EncryptedData): Buffer | string {
+  #decryptTicket(service: string, { type, version, bytes }: EncryptedData): Buffer | string {
     // Without a configured principal, this server is every service that the keytab has a key for.
     const { principal, keytab } = this.#login;
     const serviceKeys = keytab.keys.filter(

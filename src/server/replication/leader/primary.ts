@@ -18,7 +18,7 @@ import { OpCode } from "../../../common/protocol/opcodes.ts";
 import { MOVE_CXID } from "../../../common/protocol/txn.ts";
 import type { ServerCounters } from "../../../common/telemetry/counters.ts";
 import type { ClientService } from "../../requests/client-service.ts";
-import type { HeardSession, Upstream, WriteRequest } from "../../requests/upstream.ts";
+import type { ActiveSession, Upstream, WriteRequest } from "../../requests/upstream.ts";
 import type { Prepare } from "../../requests/write/prepare.ts";
 import { SessionTracker } from "../../sessions/session-tracker.ts";
 import type { Replica } from "../replica.ts";
@@ -128,10 +128,18 @@ export class Primary implements Upstream {
     const { environment, counters, reconfig } = this.#options;
     if (!this.mayPropose || (this.broadcast.exhausted && !this.#startNextEpoch())) return;
     const zxid = this.broadcast.nextZxid();
-    const { txn, entry, exceeded } = this.#prepare.prepare(request, zxid, environment.wallMs());
-    if (exceeded !== null) {
+    const { txn, entry, exceededLimit } = this.#prepare.prepare(
+      request,
+      zxid,
+      environment.wallMs(),
+    );
+    if (exceededLimit !== null) {
       const data = { session: formatSessionId(request.sessionId), server: request.owner };
-      this.#options.logger({ level: "warn", message: `A request is refused: ${exceeded}`, data });
+      this.#options.logger({
+        level: "warn",
+        message: `A request is refused: ${exceededLimit}`,
+        data,
+      });
     }
     const { body } = txn;
     // Before the proposal is sent, because it also needs a quorum of the new configuration.
@@ -264,7 +272,7 @@ export class Primary implements Upstream {
     this.syncFor(() => answer(valid));
   }
 
-  checkSession({ sessionId, timeoutMs }: HeardSession, answer: (isAlive: boolean) => void): void {
+  checkSession({ sessionId, timeoutMs }: ActiveSession, answer: (isAlive: boolean) => void): void {
     const isAlive = this.tracker.touch(
       sessionId,
       timeoutMs,
@@ -273,7 +281,7 @@ export class Primary implements Upstream {
     this.proof.confirm(this.broadcast.lastCommitted, () => answer(isAlive));
   }
 
-  keepAlive(sessions: readonly HeardSession[]): void {
+  keepAlive(sessions: readonly ActiveSession[]): void {
     for (const { sessionId, timeoutMs } of sessions) this.touch(sessionId, timeoutMs);
   }
 

@@ -25,7 +25,7 @@ import {
 } from "../../../common/protocol/quorum/quorum-packet.ts";
 import { threshold } from "../../../common/threshold.ts";
 import type { LoggedTxn } from "../../persistence/storage-facts.ts";
-import type { HeardSession, Upstream, WriteRequest } from "../../requests/upstream.ts";
+import type { ActiveSession, Upstream, WriteRequest } from "../../requests/upstream.ts";
 import type { MasterParts } from "../leader/learner-master.ts";
 import { type HotPacket, LeaderConnection } from "../leader-connection.ts";
 import { ObserverMaster } from "../observer/observer-master.ts";
@@ -222,7 +222,7 @@ export class LearnerRole implements Upstream {
   /** Nothing to do: a learner reports active sessions with `renew`. */
   touch(): void {}
 
-  checkSession({ sessionId, timeoutMs }: HeardSession, answer: (isAlive: boolean) => void): void {
+  checkSession({ sessionId, timeoutMs }: ActiveSession, answer: (isAlive: boolean) => void): void {
     if (!this.connection.checksSessions) return;
     this.#sessionChecks.push(answer);
     const writer = this.#writer;
@@ -231,7 +231,7 @@ export class LearnerRole implements Upstream {
     this.connection.link.send(PacketType.REVALIDATE, SESSION_CHECK_ZXID, writer.take());
   }
 
-  keepAlive(sessions: readonly HeardSession[]): void {
+  keepAlive(sessions: readonly ActiveSession[]): void {
     const writer = this.#writer;
     for (const { sessionId, timeoutMs } of sessions) {
       writer.int64(sessionId);
@@ -244,7 +244,7 @@ export class LearnerRole implements Upstream {
     return this.connection.recordsMoves;
   }
 
-  renew(sessions: readonly HeardSession[]): void {
+  renew(sessions: readonly ActiveSession[]): void {
     this.keepAlive(sessions);
     this.revalidate(RENEWAL_SESSION_ID, this.connection.recordsMoves ? ANY_ORDER_TIMEOUT : 0);
   }

@@ -62,7 +62,7 @@ function observer(
     logger: (logMessage) => void state.logMessages.push(logMessage),
     clients: {
       pauseRequests: () => void state.log.push("pause"),
-      get answered() {
+      get isEverythingAnswered() {
         return state.answered;
       },
     },

@@ -46,7 +46,7 @@ export interface ObservedServerOptions {
   introduction(): { readonly acceptedEpoch: Epoch; readonly configVersion: number };
   readonly clients: {
     pauseRequests(): void;
-    readonly answered: boolean;
+    readonly isEverythingAnswered: boolean;
   };
   /** Ends the connection to the master. */
   leave(reason: string): void;
@@ -93,7 +93,8 @@ export class ObservedServer {
       input: () => ({ usesFollowers, syncLimitMs: config.syncLimitTicks * config.tickTimeMs }),
       perform: (effect: ObservedServerEffect) => this.#perform(effect),
       handlers: (): HandlersOf<ObservedServerHot, ObservedFunctions> => ({
-        "clients.check": () => clients.answered && this.#send({ type: "CLIENTS_ANSWERED" }),
+        "clients.check": () =>
+          clients.isEverythingAnswered && this.#send({ type: "CLIENTS_ANSWERED" }),
       }),
     });
   }

@@ -1,3 +1,16 @@
+/**
+ * Everything that the server keeps for one client connection (NIOServerCnxn), and the buffering of
+ * its output.
+ *
+ * Output is collected during a turn of the event loop, and passed to the socket at the end of the
+ * turn. It goes through these places, in this order:
+ *
+ * 1. The *writer*, which the connection borrows from the `Outbox` for the turn. It writes into a
+ *    *slab*, a reusable buffer.
+ * 2. *Chunks*: full slabs, and ranges of memory that several connections send without copying it
+ *    (watch events, long lists of children).
+ * 3. The socket. Its bytes count as unsent until the host answers a `socket.drain`.
+ */
 import type { Id, SessionId } from "../../../../spec/vocabulary.ts";
 import type { Environment } from "../../../common/io/environment.ts";
 import type { Effects, RemoteAddress, SocketId } from "../../../common/io/inputs-and-effects.ts";
@@ -25,24 +38,27 @@ export interface AuditedCaller {
 
 /** Number of unsent bytes above which a connection is paused. */
 export const HIGH_WATER_BYTES = 4 * 1024 * 1024;
+
 /** Limit for output that cannot wait, mainly watch events; above it, the connection is closed. */
 export const OVERFLOW_BYTES = 4 * HIGH_WATER_BYTES;
-/**
- * Number of unsent bytes from which the socket is asked for a notification when they have been
- * sent.
- */
-const DRAIN_ASKED_BYTES = threshold("client drain", 65_536, 300);
-/** Memory of a write that waits in the process, in addition to its bytes. */
+
+/** From this many unsent bytes on, the host is asked to report when the socket has sent them. */
+const MIN_DRAIN_BYTES = threshold("client drain", 65_536, 300);
+
+/** Memory of a socket write that waits in the process, in addition to its bytes. */
 const WAITING_WRITE_BYTES = 256;
-/** A reply that begins near the end of a slab would make the writer grow and copy. */
+
+/**
+ * A slab with this many bytes counts as full, because a reply that begins near its end would make
+ * the writer grow and copy.
+ */
 const CHUNK_BYTES = SLAB_BYTES - 4096;
 
-const NO_SLABS: (Slab | null)[] = [];
-
-/**
- * A shorter part of shared memory is copied, because it would keep much more than itself in memory.
- */
+/** A shorter range of shared memory is copied, because it would keep the whole buffer alive. */
 const MIN_SHARED_BYTES = threshold("shared output", 16_384, 30);
+
+/** Shared by all connections that have no chunks, and never modified. */
+const NO_SLABS: (Slab | null)[] = [];
 
 /**
  * One client's connection: its chart state, its input and output, and the requests that its session
@@ -54,46 +70,61 @@ export class ClientConnection {
   readonly decoder: FrameDecoder;
   readonly counters: ConnectionCounters;
   readonly queue = new RequestQueue();
+
+  // These parts belong to `SessionOpening`, `Logins`, `Leases` and `Scheduler`, in this order.
   readonly handshake = new Handshake();
   readonly login: Login;
   readonly lease = new Lease();
   readonly account = new Account();
-  /** State in the server-connection chart. */
+
+  /** State in the server-connection chart. Only `Connections.step` changes it. */
   state: number = connectionTable.initial;
   writeAccess: WriteAccess = "granted";
+
+  /** The session and its negotiated timeout; 0 until the client has asked for a session. */
   sessionId = 0n as SessionId;
   timeoutMs = 0;
+
   /** The client's fields for the audit log, if it is enabled. */
-  audited: AuditedCaller | null = null;
+  auditedCaller: AuditedCaller | null = null;
+
   /** Monotonic time in ms at which the client last sent something or accepted output. */
-  heardMs: number;
-  /** Size of the longest answer that may not have been sent yet, if it is very long. */
+  lastActiveMs: number;
+
+  /** Size of the longest answer above HIGH_WATER_BYTES that may still be unsent; otherwise 0. */
   longAnswerBytes = 0;
-  /** The last list of children in the unsent output that other connections may have too. */
+
+  /**
+   * The last long list of children in the unsent output. Other connections may send the same
+   * buffer, which `ClientMemory` then counts only once.
+   */
   sharedList: Buffer | null = null;
 
   readonly #outbox: Outbox<ClientConnection>;
+
+  /** null while the connection has no output to flush. */
   #writer: JuteWriter | null = null;
-  /**
-   * Full slabs of this turn with their numbers of bytes; null if there are none, which is the
-   * normal case.
-   */
+
+  /** Output that precedes the writer's; null if there is none, which is the normal case. */
   #chunks: Buffer[] | null = null;
+  /** The slab of each chunk; null for a chunk that lies in no slab. */
   #chunkSlabs: (Slab | null)[] = NO_SLABS;
+  /** Total size of the chunks and of the shared range below. */
   #chunkBytes = 0;
+
   /**
-   * Output that follows the writer's: `#shared[#sharedFrom, #sharedTo)`. Further events may extend
-   * it.
+   * Output that follows the writer's: `#shared[#sharedFrom, #sharedTo)`. Further watch events may
+   * extend this range.
    */
   #shared: Buffer | null = null;
   #sharedFrom = 0;
   #sharedTo = 0;
-  /**
-   * Memory of what was passed to the socket and may still be in the process, and how much of it the
-   * next SOCKET_DRAINED covers.
-   */
-  #unsent = 0;
-  #drainCovers = 0;
+
+  /** Memory of the output that was passed to the socket and may still be in the process. */
+  #socketBytes = 0;
+
+  /** The part of that memory which the pending `socket.drain` covers; 0 if none is pending. */
+  #drainingBytes = 0;
 
   constructor(
     socket: SocketId,
@@ -107,7 +138,7 @@ export class ClientConnection {
     this.remote = remote;
     this.decoder = new FrameDecoder(maxFrame);
     this.counters = new ConnectionCounters(environment.wallMs());
-    this.heardMs = environment.monotonicMs();
+    this.lastActiveMs = environment.monotonicMs();
     this.login = new Login(identities);
     this.#outbox = outbox;
   }
@@ -120,22 +151,30 @@ export class ClientConnection {
   }
 
   /**
-   * Called after a complete message. Full slabs are set aside, so that the writer does not grow.
+   * To be called after each complete message. Sets a full slab aside as a chunk, so that the writer
+   * does not grow.
    */
-  written(): void {
+  endMessage(): void {
     const writer = this.#writer;
     if (writer === null || writer.offset < CHUNK_BYTES) return;
+
     const chunk = writer.take();
-    this.#setAside(chunk, writer.takenSlab);
+    this.#addChunk(chunk, writer.takenSlab);
   }
 
-  /** Adds `memory[from, to)`, which other connections may send too, and which never changes. */
+  /**
+   * Appends `memory[from, to)` to the output without copying it. Other connections may send the
+   * same range, so it must never change.
+   */
   share(memory: Buffer, from: number, to: number): void {
-    if (memory !== this.#shared || from !== this.#sharedTo) {
+    const extendsLastRange = memory === this.#shared && from === this.#sharedTo;
+    if (!extendsLastRange) {
+      // This ends the last range, and has the connection flushed at the end of the turn.
       this.output();
       this.#shared = memory;
       this.#sharedFrom = from;
     }
+
     this.#sharedTo = to;
     this.#chunkBytes += to - from;
   }
@@ -149,30 +188,30 @@ export class ClientConnection {
   }
 
   /** Bytes that have not been passed to the socket. */
-  get outputOfTurn(): number {
-    return this.unsent - this.#unsent;
+  get unflushedBytes(): number {
+    return this.unsentBytes - this.#socketBytes;
   }
 
   /** Bytes written for this client that have not left the process. */
-  get unsent(): number {
-    return this.#unsent + this.#chunkBytes + (this.#writer === null ? 0 : this.#writer.offset);
+  get unsentBytes(): number {
+    return this.#socketBytes + this.#chunkBytes + (this.#writer === null ? 0 : this.#writer.offset);
   }
 
   /** Unsent bytes, plus the memory that waiting requests use or will use for their answers. */
-  get owed(): number {
-    return this.unsent + this.queue.charge;
+  get reservedBytes(): number {
+    return this.unsentBytes + this.queue.chargeBytes;
   }
 
   /**
    * Whether the client has too much unread output. One long answer does not count, because it takes
    * a while to read.
    */
-  get overflows(): boolean {
-    return this.unsent - this.longAnswerBytes > OVERFLOW_BYTES;
+  get isOverflowing(): boolean {
+    return this.unsentBytes - this.longAnswerBytes > OVERFLOW_BYTES;
   }
 
-  /** A read was answered with so many bytes. */
-  answeredWith(bytes: number): void {
+  /** Remembers the size of a very long answer, for `isOverflowing`. */
+  recordAnswerSize(bytes: number): void {
     if (bytes > HIGH_WATER_BYTES) this.longAnswerBytes = Math.max(this.longAnswerBytes, bytes);
   }
 
@@ -188,89 +227,108 @@ export class ClientConnection {
     if (!hasPartialRequest) this.writeAccess = "granted";
   }
 
-  /** Passes everything written to the socket. */
+  /** Passes all output to the socket, and returns the writer to the outbox. */
   flush(effects: Effects): void {
     const { socket } = this;
     const writer = this.#writer;
     if (writer === null) return;
+
     if (this.#shared !== null) this.#endShared(writer, this.#shared);
+
     const chunks = this.#chunks;
     for (let i = 0; chunks !== null && i < chunks.length; i++) {
       const slab = this.#chunkSlabs[i] as Slab | null;
       const bytes = chunks[i] as Buffer;
       effects.push({ type: "socket.write", socket, bytes, slab });
-      this.#unsent += bytes.length + WAITING_WRITE_BYTES;
+      this.#socketBytes += bytes.length + WAITING_WRITE_BYTES;
     }
+
     if (writer.offset > 0) {
       const bytes = writer.take();
       effects.push({ type: "socket.write", socket, bytes, slab: writer.takenSlab });
-      this.#unsent += bytes.length + WAITING_WRITE_BYTES;
+      this.#socketBytes += bytes.length + WAITING_WRITE_BYTES;
     }
-    if (this.#unsent >= DRAIN_ASKED_BYTES.value && this.#drainCovers === 0) {
-      effects.push({ type: "socket.drain", socket });
-      this.#drainCovers = this.#unsent;
-    }
-    this.#giveBack(writer);
+
+    // The host does not report each write that it has sent. It is asked when there is much output.
+    if (this.#drainingBytes === 0) this.#askForDrain(effects);
+
+    this.#releaseWriter(writer);
   }
 
   /** Discards output that was not passed to the socket. */
   discard(): void {
     this.sharedList = null;
     if (this.#writer === null) return;
+
     this.#shared = null;
     this.#writer.reset();
-    this.#giveBack(this.#writer);
+    this.#releaseWriter(this.#writer);
   }
 
-  /**
-   * Everything before the last `socket.drain` has been sent. Asks again if there is much more
-   * output.
-   */
+  /** The socket has sent everything that was written before the last `socket.drain`. */
   drained(effects: Effects): void {
-    this.#unsent -= this.#drainCovers;
-    this.#drainCovers = 0;
-    if (this.unsent < this.longAnswerBytes) this.longAnswerBytes = 0;
-    if (this.sharedList !== null && this.unsent < this.sharedList.length) this.sharedList = null;
-    if (this.#unsent < DRAIN_ASKED_BYTES.value) return;
-    effects.push({ type: "socket.drain", socket: this.socket });
-    this.#drainCovers = this.#unsent;
+    this.#socketBytes -= this.#drainingBytes;
+    this.#drainingBytes = 0;
+
+    // If fewer bytes are left than a long answer has, that answer has been sent.
+    if (this.unsentBytes < this.longAnswerBytes) this.longAnswerBytes = 0;
+    if (this.sharedList !== null && this.unsentBytes < this.sharedList.length)
+      this.sharedList = null;
+
+    this.#askForDrain(effects);
   }
 
-  /** For `cons`: whether reading is not paused, and whether output waits for the socket. */
-  get reading(): boolean {
+  /** Whether reading is not paused, as the command `cons` shows it. */
+  get isReading(): boolean {
     return !isPaused[this.state];
   }
 
-  get writing(): boolean {
-    return this.#drainCovers > 0;
+  /** Whether the socket has a backlog: a `socket.drain` is unanswered. */
+  get hasBacklog(): boolean {
+    return this.#drainingBytes > 0;
   }
 
+  #askForDrain(effects: Effects): void {
+    if (this.#socketBytes < MIN_DRAIN_BYTES.value) return;
+
+    effects.push({ type: "socket.drain", socket: this.socket });
+    this.#drainingBytes = this.#socketBytes;
+  }
+
+  /** Gives the shared range its place in the output, so that other output can follow it. */
   #endShared(writer: JuteWriter, memory: Buffer): void {
     const length = this.#sharedTo - this.#sharedFrom;
     this.#shared = null;
     this.#chunkBytes -= length;
+
+    // A short range is cheaper in the writer than as a socket write of its own.
     const isShort = length < MIN_SHARED_BYTES.value;
     if (isShort && (writer.offset > 0 || length < WAITING_WRITE_BYTES)) {
-      return writer.rawRange(memory, this.#sharedFrom, this.#sharedTo);
+      writer.rawRange(memory, this.#sharedFrom, this.#sharedTo);
+      return;
     }
-    if (writer.offset > 0) this.#setAside(writer.take(), writer.takenSlab);
+
+    // The writer's content precedes the range, so it becomes a chunk first.
+    if (writer.offset > 0) this.#addChunk(writer.take(), writer.takenSlab);
     const part = memory.subarray(this.#sharedFrom, this.#sharedTo);
-    this.#setAside(isShort ? unpooledCopy(part) : part, null);
+    this.#addChunk(isShort ? unpooledCopy(part) : part, null);
   }
 
-  #setAside(chunk: Buffer, slab: Slab | null): void {
+  #addChunk(chunk: Buffer, slab: Slab | null): void {
     if (this.#chunks === null) {
       this.#chunks = [];
       this.#chunkSlabs = [];
     }
+
     this.#chunks.push(chunk);
     this.#chunkSlabs.push(slab);
     this.#chunkBytes += chunk.length;
   }
 
-  #giveBack(writer: JuteWriter): void {
+  #releaseWriter(writer: JuteWriter): void {
     this.#outbox.giveBack(writer);
     this.#writer = null;
+
     if (this.#chunks !== null) {
       this.#chunks = null;
       this.#chunkSlabs = NO_SLABS;

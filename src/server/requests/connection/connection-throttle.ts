@@ -1,6 +1,7 @@
 import type { Environment } from "../../../common/io/environment.ts";
 import type { ConnectionThrottleSettings } from "../../config/settings.ts";
 
+/** The setting that says how many tokens each kind of session takes, if weights are enabled. */
 const WEIGHTS = {
   new: "globalSessionWeight",
   local: "localSessionWeight",
@@ -8,19 +9,28 @@ const WEIGHTS = {
 } as const;
 
 /**
- * Limits the rate at which sessions are opened or continued (BlueThrottle). Each takes tokens,
- * which are refilled over time, so short bursts are possible. Under constant load, clients that
- * connect late in each interval would never get a token; random refusals, with a probability that
- * depends on the load, distribute them evenly.
+ * Limits the rate at which clients open or resume sessions (BlueThrottle, configured by
+ * `connection_throttle_*`).
+ *
+ * It is a token bucket: each session takes tokens, which are refilled over time, so short bursts
+ * are possible. Under constant overload, clients that connect late in each refill interval would
+ * never get a token. So clients are also refused at random, with a probability that rises while the
+ * bucket is empty (the BLUE algorithm).
  */
 export class ConnectionThrottle {
   readonly #settings: ConnectionThrottleSettings;
   readonly #environment: Pick<Environment, "monotonicMs" | "random">;
-  readonly #most: number;
-  readonly #refill: number;
+
+  /** Capacity of the bucket; 0 turns the throttle off. */
+  readonly #maxTokens: number;
+  /** Tokens that are added in each `throttleFillTimeMs`. */
+  readonly #refillTokens: number;
   #tokens: number;
+
+  /** When tokens were last added, and when the probability was last adapted; monotonic. */
   #filledMs: number;
   #adaptedMs: number;
+
   /** Probability of a random refusal. */
   #dropProbability = 0;
 
@@ -28,14 +38,16 @@ export class ConnectionThrottle {
     settings: ConnectionThrottleSettings,
     environment: Pick<Environment, "monotonicMs" | "random">,
   ) {
-    const { throttleTokens, throttleFillCount, throttleWeighted, globalSessionWeight } = settings;
-    // The settings are expressed in units of one global session.
-    const unit = throttleWeighted ? globalSessionWeight : 1;
     this.#settings = settings;
     this.#environment = environment;
-    this.#most = throttleTokens * unit;
-    this.#refill = throttleFillCount * unit;
-    this.#tokens = this.#most;
+
+    // The settings are expressed in units of one global session.
+    const { throttleTokens, throttleFillCount, throttleWeighted, globalSessionWeight } = settings;
+    const unit = throttleWeighted ? globalSessionWeight : 1;
+    this.#maxTokens = throttleTokens * unit;
+    this.#refillTokens = throttleFillCount * unit;
+    this.#tokens = this.#maxTokens;
+
     this.#filledMs = environment.monotonicMs();
     this.#adaptedMs = this.#filledMs;
   }
@@ -44,29 +56,42 @@ export class ConnectionThrottle {
     return this.#dropProbability;
   }
 
-  /** Whether a client may open a new session or reconnect to an existing one. */
-  admits(session: keyof typeof WEIGHTS): boolean {
-    if (this.#most === 0) return true;
-    const { throttleFillTimeMs, throttleFreezeTimeMs, throttleWeighted } = this.#settings;
+  /** Returns whether a client may open or resume a session. If so, its tokens are taken. */
+  admits(kind: keyof typeof WEIGHTS): boolean {
+    if (this.#maxTokens === 0) return true;
+
+    const { throttleFreezeTimeMs, throttleWeighted } = this.#settings;
     const nowMs = this.#environment.monotonicMs();
-    const elapsedMs = nowMs - this.#filledMs;
-    if (elapsedMs > throttleFillTimeMs) {
-      this.#tokens = Math.min(
-        this.#most,
-        this.#tokens + Math.floor((elapsedMs * this.#refill) / throttleFillTimeMs),
-      );
-      this.#filledMs = nowMs;
-    }
+    this.#addTokens(nowMs);
+
+    // A negative freeze time turns random refusals off.
     if (throttleFreezeTimeMs >= 0) {
       this.#adapt(nowMs);
       if (this.#environment.random() < this.#dropProbability) return false;
     }
-    const price = throttleWeighted ? this.#settings[WEIGHTS[session]] : 1;
-    if (this.#tokens < price) return false;
-    this.#tokens -= price;
+
+    const neededTokens = throttleWeighted ? this.#settings[WEIGHTS[kind]] : 1;
+    if (this.#tokens < neededTokens) return false;
+
+    this.#tokens -= neededTokens;
     return true;
   }
 
+  #addTokens(nowMs: number): void {
+    const { throttleFillTimeMs } = this.#settings;
+    const elapsedMs = nowMs - this.#filledMs;
+
+    if (elapsedMs > throttleFillTimeMs) {
+      const added = Math.floor((elapsedMs * this.#refillTokens) / throttleFillTimeMs);
+      this.#tokens = Math.min(this.#maxTokens, this.#tokens + added);
+      this.#filledMs = nowMs;
+    }
+  }
+
+  /**
+   * At most once per freeze time: raises the probability if the bucket is empty, and lowers it if
+   * the bucket is nearly full.
+   */
   #adapt(nowMs: number): void {
     const {
       throttleFreezeTimeMs,
@@ -74,12 +99,14 @@ export class ConnectionThrottle {
       throttleDropDecrease,
       throttleDecreaseRatio,
     } = this.#settings;
+
     if (nowMs - this.#adaptedMs <= throttleFreezeTimeMs) return;
     this.#adaptedMs = nowMs;
-    const spent = this.#most - this.#tokens;
+
+    const spent = this.#maxTokens - this.#tokens;
     if (this.#tokens === 0) {
       this.#dropProbability = Math.min(1, this.#dropProbability + throttleDropIncrease);
-    } else if (spent <= Math.round(this.#most * throttleDecreaseRatio)) {
+    } else if (spent <= Math.round(this.#maxTokens * throttleDecreaseRatio)) {
       this.#dropProbability = Math.max(0, this.#dropProbability - throttleDropDecrease);
     }
   }

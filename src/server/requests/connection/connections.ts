@@ -19,71 +19,91 @@ import { Outbox } from "./outbox.ts";
 
 const NO_SESSION = 0n as SessionId;
 const SWEEP_INTERVAL_MS = 1000;
+
 /**
  * Additional time in ms before a silent connection is closed, so that its session can expire first
  * and the connection ends for that reason.
  */
 const SILENCE_GRACE_MS = 5000;
 
-/** The connections of one server, and their steps in the server-connection chart. */
+/**
+ * The client connections of one server (NIOServerCnxnFactory). This class finds them by socket and
+ * by session, takes their steps in the server-connection chart, flushes their output, and closes
+ * them. There are three ways to close one:
+ *
+ * - `end` sends the remaining output first.
+ * - `drop` sends nothing more; it is for a client that cannot be served.
+ * - `disconnect` sends nothing more; it is for a client that uses too much memory.
+ *
+ * Effects for the sockets are collected here until the caller fetches them with `takeEffects`.
+ */
 export class Connections {
   readonly all = new Map<SocketId, ClientConnection>();
+
   /** The connection of each session that is served or requested here. */
   readonly bySession = new Map<SessionId, ClientConnection>();
+
   readonly outbox = new Outbox<ClientConnection>();
-  /** Connections whose output was held back. */
-  #written: ClientConnection[] = [];
-  readonly #perHost = new Map<string, number>();
+
+  /** Monotonic time in ms at which `sweep` is due. */
+  nextSweepMs = 0;
+
   readonly #counters: ServerCounters;
   readonly #logger: Logger;
   readonly #sessionlessTimeoutMs: number;
-  readonly #left: (connection: ClientConnection) => void;
-  /** Monotonic time in ms at which `sweep` is due. */
-  nextSweepMs = 0;
-  /**
-   * Effects of steps that were caused without an effects array at hand; `takeEffects` appends them.
-   */
+  readonly #onSessionLeft: (connection: ClientConnection) => void;
+
+  /** Number of connections by remote address. */
+  readonly #countByHost = new Map<string, number>();
+
+  /** Connections whose output the last `flush` has held back. */
+  #heldBack: ClientConnection[] = [];
+
   #effects: Effects = [];
 
   /**
-   * @param sessionlessTimeoutMs time after which a connection without a session is closed,
-   * including those closed by this server
-   * @param left called when a connection no longer represents its session
+   * @param sessionlessTimeoutMs how long a socket may exist without a session; this includes a
+   * socket that this server has closed and its peer has not
+   * @param onSessionLeft called when a connection stops being the connection of its session
    */
   constructor(
     counters: ServerCounters,
     logger: Logger,
     sessionlessTimeoutMs: number,
-    left: (connection: ClientConnection) => void,
+    onSessionLeft: (connection: ClientConnection) => void,
   ) {
     this.#sessionlessTimeoutMs = sessionlessTimeoutMs;
     this.#counters = counters;
     this.#logger = logger;
-    this.#left = left;
+    this.#onSessionLeft = onSessionLeft;
   }
 
   add(connection: ClientConnection): void {
     const { host } = connection.remote;
     this.all.set(connection.socket, connection);
-    this.#perHost.set(host, this.countFrom(host) + 1);
+    this.#countByHost.set(host, this.countFrom(host) + 1);
   }
 
   remove(connection: ClientConnection): void {
     const { host } = connection.remote;
     const others = this.countFrom(host) - 1;
     this.all.delete(connection.socket);
+
     if (others === 0) {
-      this.#perHost.delete(host);
+      this.#countByHost.delete(host);
     } else {
-      this.#perHost.set(host, others);
+      this.#countByHost.set(host, others);
     }
   }
 
   /** Number of open connections from one address. */
   countFrom(host: string): number {
-    return this.#perHost.get(host) ?? 0;
+    return this.#countByHost.get(host) ?? 0;
   }
 
+  /**
+   * Sends an event to the connection's chart. An event that its state does not handle is logged.
+   */
   step(connection: ClientConnection, type: ConnectionEventType): void {
     const from = connection.state;
     const next = connectionTable.next(from, connectionEvents[type]);
@@ -97,14 +117,16 @@ export class Connections {
       });
       return;
     }
+
     connection.state = next;
     for (const effect of connectionTable.effects(from, connectionEvents[type])) {
       this.#perform(connection, effect);
     }
-    if (standsForSession(from) && !standsForSession(next)) this.#leave(connection);
+
+    if (representsSession(from) && !representsSession(next)) this.#leaveSession(connection);
   }
 
-  /** Closes the connection without sending anything. */
+  /** Closes the connection without sending anything, and logs the reason. */
   drop(connection: ClientConnection, reason: string, level: LogMessage["level"] = "warn"): void {
     const { remote, socket } = connection;
     this.#logger({
@@ -115,10 +137,11 @@ export class Connections {
     this.step(connection, "BAD_BYTES");
   }
 
-  /** Closes the connection when its output was passed to the socket. */
+  /** Closes the connection as soon as its output has been passed to the socket. */
   end(connection: ClientConnection): void {
     this.step(connection, "ENDED");
-    // At the end of a turn, only connections with a writer are checked.
+
+    // `flush` visits only the connections that have a writer, so this one gets a writer too.
     connection.output();
   }
 
@@ -135,46 +158,57 @@ export class Connections {
   disconnect(connection: ClientConnection, reason: string, bytes: number): void {
     const { socket, state } = connection;
     if (isClosed[state]) return;
+
     this.warn(connection, `A client is disconnected: ${reason}`, bytes);
-    if (isServed[state]) return this.step(connection, "OVERFLOWED");
+    if (isServed[state]) {
+      this.step(connection, "OVERFLOWED");
+      return;
+    }
+
+    // The chart takes its step when the host reports that the socket is gone.
     connection.discard();
     this.#effects.push({ type: "socket.destroy", socket });
   }
 
   /**
-   * Passes the turn's output to the sockets, then closes connections that were waiting for that.
-   * Output for a session stays here as long as `holds` says so. Returns the number of bytes that
-   * the sockets have not sent.
+   * Passes the output of this turn to the sockets, and closes the connections that were waiting for
+   * that. The output of a session stays here as long as `mustHold` says so. Returns the number of
+   * bytes that the flushed sockets have not sent yet.
    */
-  flush(effects: Effects, holds: (connection: ClientConnection) => boolean): number {
-    let unread = 0;
-    const written = this.#written.concat(this.outbox.dirty.splice(0));
-    this.#written = [];
-    for (const connection of written) {
-      if (connection.sessionId !== NO_SESSION && holds(connection)) {
-        this.#written.push(connection);
+  flush(effects: Effects, mustHold: (connection: ClientConnection) => boolean): number {
+    const withOutput = this.#heldBack.concat(this.outbox.dirty.splice(0));
+    this.#heldBack = [];
+
+    let unsentBytes = 0;
+    for (const connection of withOutput) {
+      if (connection.sessionId !== NO_SESSION && mustHold(connection)) {
+        this.#heldBack.push(connection);
         continue;
       }
+
       connection.flush(effects);
-      unread += connection.unsent;
+      unsentBytes += connection.unsentBytes;
       if (isDraining[connection.state]) this.step(connection, "FLUSHED");
     }
-    return unread;
+
+    return unsentBytes;
   }
 
   /**
-   * Closes connections without a sign of life, since a peer behind a broken cable sends no end.
-   * Sessions are not affected; the leader decides about their expiry.
+   * Closes connections without a sign of life, since a peer behind a broken cable never closes its
+   * end. Sessions are not affected; the leader decides about their expiry.
    */
   sweep(nowMs: number): void {
     this.nextSweepMs = nowMs + SWEEP_INTERVAL_MS;
+
     for (const connection of this.all.values()) {
       const { state, timeoutMs, socket } = connection;
-      const patienceMs = standsForSession(state)
+      const maxSilenceMs = representsSession(state)
         ? timeoutMs + SILENCE_GRACE_MS
         : this.#sessionlessTimeoutMs;
-      if (nowMs - connection.heardMs <= patienceMs) continue;
-      if (!isClosed[state] && !standsForSession(state)) this.#counters.sessionlessExpired++;
+      if (nowMs - connection.lastActiveMs <= maxSilenceMs) continue;
+
+      if (!isClosed[state] && !representsSession(state)) this.#counters.sessionlessExpired++;
       if (isClosed[state]) {
         this.#effects.push({ type: "socket.destroy", socket });
       } else {
@@ -184,23 +218,27 @@ export class Connections {
   }
 
   /**
-   * Disconnects clients without a session, because there has been no leader for so long that
-   * another server may be better for them.
+   * Disconnects the clients that wait for a session, because there has been no leader for so long
+   * that another server may be better for them. Four-letter words are still answered.
    */
   dropNewcomers(): void {
     for (const connection of this.all.values()) {
       const { state, handshake } = connection;
-      if (awaitsSession[state] || (awaitsFirstFrame[state] && handshake.greeted)) {
+      if (awaitsSession[state] || (awaitsFirstFrame[state] && handshake.sendsFrames)) {
         this.step(connection, "ROLE_ENDED");
       }
     }
   }
 
-  /** Ends all connections without unanswered requests, and stops reading from the others. */
+  /**
+   * For a server that is stopping: ends the connections whose requests are all answered, and stops
+   * reading from the others.
+   */
   endAnswered(): void {
     for (const connection of this.all.values()) {
       const { state, queue, account, socket } = connection;
       if (isClosed[state] || isDraining[state]) continue;
+
       if (!isServed[state]) {
         this.step(connection, "ROLE_ENDED");
       } else if (queue.length === 0 && account.deferred === null) {
@@ -211,7 +249,7 @@ export class Connections {
     }
   }
 
-  /** Called when the role ends. */
+  /** Closes all connections without sending anything, because the server's role has ended. */
   dropAll(): void {
     for (const connection of this.all.values()) {
       if (!isClosed[connection.state]) this.step(connection, "ROLE_ENDED");
@@ -221,15 +259,18 @@ export class Connections {
   /** Appends the effects of all steps since the last call. */
   takeEffects(effects: Effects): void {
     if (this.#effects.length === 0) return;
+
     for (const effect of this.#effects) effects.push(effect);
     this.#effects = [];
   }
 
-  #leave(connection: ClientConnection): void {
+  #leaveSession(connection: ClientConnection): void {
+    // The session may have a newer connection already.
     if (this.bySession.get(connection.sessionId) === connection) {
       this.bySession.delete(connection.sessionId);
     }
-    this.#left(connection);
+
+    this.#onSessionLeft(connection);
   }
 
   #perform(connection: ClientConnection, effect: ServerConnectionEffect): void {
@@ -237,24 +278,30 @@ export class Connections {
     switch (effect.type) {
       case "connection.pause":
         this.#effects.push({ type: "socket.pause", socket });
+
         return;
+
       case "connection.resume":
         this.#effects.push({ type: "socket.resume", socket });
         return;
+
       case "connection.close":
         this.#effects.push({ type: "socket.close", socket });
         return;
+
       case "connection.destroy":
         this.#counters.connectionsDropped++;
         connection.discard();
         this.#effects.push({ type: "socket.destroy", socket });
         return;
+
       default:
         effect satisfies never;
     }
   }
 }
 
-function standsForSession(state: number): boolean {
+/** Whether a connection in this state has a session, or has asked for one. */
+function representsSession(state: number): boolean {
   return (isServed[state] || awaitsSession[state]) as boolean;
 }

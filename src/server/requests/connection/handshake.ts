@@ -1,3 +1,7 @@
+/**
+ * The first exchange on a client connection: reads the ConnectRequest and writes the
+ * ConnectResponse (ZooKeeperServer.processConnectRequest). `SessionOpening` acts on the decision.
+ */
 import type { SessionId, Zxid } from "../../../../spec/vocabulary.ts";
 import { JuteError, JuteReader } from "../../../common/protocol/jute/jute-reader.ts";
 import type { JuteWriter } from "../../../common/protocol/jute/jute-writer.ts";
@@ -7,6 +11,7 @@ import {
   type RecordOf,
 } from "../../../common/protocol/records.ts";
 import { PASSWORD_LENGTH } from "../../../common/protocol/session-password.ts";
+import { LENGTH_PREFIX_BYTES } from "./reply.ts";
 
 const NO_SESSION = 0n as SessionId;
 const NO_PASSWORD = Buffer.alloc(PASSWORD_LENGTH);
@@ -18,31 +23,36 @@ const NO_PASSWORD = Buffer.alloc(PASSWORD_LENGTH);
  */
 export type ReadOnlyByte = boolean | null;
 
-/** What to do with a ConnectRequest (ZooKeeperServer.processConnectRequest). Times in ms. */
+/** A valid ConnectRequest for an existing session. Its password has not been checked yet. */
+export interface ResumeRequest {
+  readonly verdict: "reattach";
+  readonly readOnly: ReadOnlyByte;
+  readonly timeoutMs: number;
+  readonly sessionId: SessionId;
+  readonly passwd: Buffer | null;
+  readonly lastZxidSeen: number;
+}
+
+/** What to do with a ConnectRequest. `timeoutMs` is the negotiated session timeout. */
 export type HandshakeDecision =
-  /** Close without an answer. */
+  /** Close the connection without an answer. `reason` is for the log. */
   | { readonly verdict: "drop"; readonly reason: string }
   | { readonly verdict: "create"; readonly readOnly: ReadOnlyByte; readonly timeoutMs: number }
-  | {
-      readonly verdict: "reattach";
-      readonly readOnly: ReadOnlyByte;
-      readonly timeoutMs: number;
-      readonly sessionId: SessionId;
-      readonly passwd: Buffer | null;
-      readonly lastZxidSeen: number;
-    };
+  | ResumeRequest;
 
-export interface GreetingLimits {
+/** The range of session timeouts that this server grants. */
+export interface SessionTimeoutLimits {
   readonly minSessionTimeoutMs: number;
   readonly maxSessionTimeoutMs: number;
 }
 
+/** Decodes the ConnectRequest in `bytes[start, end)` and decides about it, without any effect. */
 export function judgeConnectRequest(
   bytes: Buffer,
   start: number,
   end: number,
   lastProcessedZxid: Zxid,
-  limits: GreetingLimits,
+  limits: SessionTimeoutLimits,
 ): HandshakeDecision {
   let request: RecordOf<typeof ConnectRequest>;
   try {
@@ -52,22 +62,24 @@ export function judgeConnectRequest(
     return { verdict: "drop", reason: `The first frame is not a ConnectRequest: ${error.message}` };
   }
   const { lastZxidSeen, timeOut, sessionId, passwd, readOnly } = request;
-  // The client has seen newer data than this server has, so it must not be served here (C4).
+
+  // The client has seen newer data than this server has. Served here, it would go back in time.
   if (lastZxidSeen > lastProcessedZxid) {
     return {
       verdict: "drop",
       reason: `The client has seen zxid ${lastZxidSeen}, this server ${lastProcessedZxid}`,
     };
   }
+
   const timeoutMs = Math.max(
     limits.minSessionTimeoutMs,
     Math.min(limits.maxSessionTimeoutMs, timeOut),
   );
-  if (sessionId === 0n) return { verdict: "create", readOnly, timeoutMs };
+  if (sessionId === NO_SESSION) return { verdict: "create", readOnly, timeoutMs };
   return { verdict: "reattach", readOnly, timeoutMs, sessionId, passwd, lastZxidSeen };
 }
 
-/** Writes the frame that contains a client's session. */
+/** Writes the frame that gives a client its session. */
 export function writeConnectResponse(
   writer: JuteWriter,
   sessionId: SessionId,
@@ -78,7 +90,7 @@ export function writeConnectResponse(
   writeResponse(writer, { protocolVersion: 0, timeOut: timeoutMs, sessionId, passwd, readOnly });
 }
 
-/** The frame for a client whose session has ended or belongs to another client. */
+/** Writes the frame for a client whose session has ended, or whose password is wrong. */
 export function writeSessionRefusal(writer: JuteWriter, readOnly: ReadOnlyByte): void {
   writeResponse(writer, {
     protocolVersion: 0,
@@ -90,26 +102,36 @@ export function writeSessionRefusal(writer: JuteWriter, readOnly: ReadOnlyByte):
 }
 
 function writeResponse(writer: JuteWriter, response: RecordOf<typeof ConnectResponse>): void {
-  const at = writer.offset;
+  // The frame begins with its length, which is known only at the end.
+  const start = writer.offset;
   writer.int(0);
   ConnectResponse.write(writer, response);
-  writer.patchInt(at, writer.offset - at - 4);
+  writer.patchInt(start, writer.offset - start - LENGTH_PREFIX_BYTES);
 }
 
 /** What `SessionOpening` knows of one connection, from its first byte to its session. */
 export class Handshake {
-  /** Bytes received before the first four are complete. */
+  /** The bytes received so far, while there are fewer than four; otherwise null. */
   firstBytes: Buffer | null = null;
-  /** Whether the first four bytes were checked and are not a four-letter word. */
-  greeted = false;
-  /** Whether the session was created for this connection, rather than continued by the client. */
+
+  /** Whether the first four bytes have arrived, and begin a frame instead of a four-letter word. */
+  sendsFrames = false;
+
+  /** Whether the client asked for a new session, rather than resuming one. */
   createsSession = false;
-  /** The client sent the readOnly byte, so it expects one in the answer (3.4 and later). */
+
+  /** Whether the client sent the readOnly byte, and so expects one in the answer (since 3.4). */
   sendsReadOnly = false;
+
   /**
-   * Moves of its session that were applied since it asked for the session. One of them is its own.
+   * Number of the session's moves (txns that record a new connection) that were applied while this
+   * connection waited for the session. One of them is its own.
    */
-  moves = 0;
-  /** Monotonic time in ms until which its requests have waited for its move. */
+  appliedMoves = 0;
+
+  /**
+   * Monotonic time until which requests had to wait for the move, because the client was answered
+   * before the move was committed: infinity while they wait, -infinity if none had to.
+   */
   heldUntilMs = Number.NEGATIVE_INFINITY;
 }

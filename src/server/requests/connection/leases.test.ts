@@ -14,6 +14,7 @@ function follower() {
   const timer = (_: string, delayMs: number | null): void => {
     deadlineMs = server.time.ms + (delayMs ?? Number.POSITIVE_INFINITY);
   };
+
   const server = new StandaloneServer(
     {},
     null,
@@ -21,6 +22,7 @@ function follower() {
     false,
   );
   server.service.open(Object.assign(server, { mode: "follower", renew: () => {} }));
+
   /** Lets the time pass with the timers that are due. Returns how many have fired so far. */
   const wait = (ms: number): number => {
     const endMs = server.time.ms + ms;
@@ -31,10 +33,12 @@ function follower() {
     server.pass(endMs - server.time.ms);
     return checks;
   };
+
   const confirm = (): void => {
     server.service.renewed();
     server.endTurn();
   };
+
   return { server, client: server.connect(6000), confirm, wait };
 }
 

@@ -1,4 +1,17 @@
-/** Runs the lease-renewal chart, which says what a lease promises. */
+/**
+ * Renews the leases of a server's clients, by running the lease-renewal chart
+ * (spec/serving/lease-renewal.machine.ts, docs/decisions/0009).
+ *
+ * A client believes in its session, and in its locks, for as long as its server answers it. But
+ * only the leader expires sessions, and a server may be cut off from the leader. So a server
+ * answers a client only while it has a *lease*: the knowledge that the session cannot expire for
+ * some time.
+ *
+ * The server sends the leader a *report* of the clients that were active. The leader confirms the
+ * report once a quorum has answered its ping, and the leases then count from each client's
+ * activity. Without a confirmation, the server first holds the client's output back, and later
+ * disconnects the client, so that it finds another server before its session expires.
+ */
 import {
   ANSWER_UNTIL,
   confirmLimitMs,
@@ -19,94 +32,112 @@ import type { ClientConnection } from "./client-connection.ts";
 import { awaitsSession, isServed } from "./connection-table.ts";
 import type { Connections } from "./connections.ts";
 
-/** The host's timer for the chart's `after`. */
+/** Id of the host's timer that runs the chart's delayed transitions. */
 const LEASE_DEADLINE = "lease deadline";
 
 const table = compileTable(leaseRenewalMachine, { runsTimers: true });
 
+/** The chart's hot event: it is frequent and changes no state, so a handler is called directly. */
 interface LeaseFunctions {
   CLIENT_HEARD(connection: ClientConnection): void;
 }
 
+/** One object keeps the leases of all connections of a server. */
 export class Leases {
   /** State in the lease-renewal chart. */
   state = table.initial;
+
   readonly #options: ServingOptions & { readonly charts: Charts };
   readonly #connections: Connections;
-  readonly #onHeard: readonly (LeaseFunctions["CLIENT_HEARD"] | undefined)[];
+
+  /** The handler of CLIENT_HEARD in each state. */
+  readonly #onActivity: readonly (LeaseFunctions["CLIENT_HEARD"] | undefined)[];
+
+  /** This server's current role, through which it reaches the leader; null between two roles. */
   #upstream: Upstream | null = null;
-  /**
-   * Clients that were heard since the last report, and those in the report that the leader has not
-   * confirmed yet.
-   */
-  #heard: ClientConnection[] = [];
+
+  /** Clients that were active since the last report. */
+  #active: ClientConnection[] = [];
+
+  /** Clients in the report that the leader has not confirmed yet. */
   #reported: ClientConnection[] = [];
-  /** Monotonic time of the last `wait.begin`. */
+
+  /** Monotonic time since which this server waits for a confirmation, or for a leader. */
   #waitBeganMs = 0;
-  /** How long this leader took for its last confirmation. */
+
+  /** How long the current leader took for its last confirmation. */
   #lastWaitMs = 0;
-  #tickedMs = 0;
+
+  /** Monotonic time of the last `tick`. */
+  #lastTickMs = 0;
 
   constructor(options: ServingOptions & { readonly charts: Charts }, connections: Connections) {
     this.#options = options;
     this.#connections = connections;
+
     const handlers: HandlersOf<LeaseHot, LeaseFunctions> = {
-      "lease.request": (connection) => this.#request(connection),
+      "lease.request": (connection) => this.#requestRenewal(connection),
+      // A standalone or read-only server needs no confirmation.
       "lease.grant": (connection) => {
-        connection.lease.fromMs = connection.heardMs;
+        connection.lease.fromMs = connection.lastActiveMs;
       },
     };
-    this.#onHeard = table.functions<LeaseFunctions, "CLIENT_HEARD">("CLIENT_HEARD", handlers);
+    this.#onActivity = table.functions<LeaseFunctions, "CLIENT_HEARD">("CLIENT_HEARD", handlers);
   }
 
-  /**
-   * A role starts, or with null ends. What the last leader has not confirmed is reported to the
-   * next one.
-   */
+  /** A role starts, or with null, ends. */
   serve(upstream: Upstream | null): void {
     this.#upstream = upstream;
     this.#lastWaitMs = 0;
-    const mode = upstream?.mode;
-    const isAlone = mode === "standalone" || mode === "read-only";
-    this.send({
-      type: upstream === null ? "ROLE_ENDED" : isAlone ? "STARTED_ALONE" : "LEADER_FOUND",
-    });
-    for (const connection of this.#reported.splice(0)) this.heard(connection);
-    this.#heard = this.#heard.filter(({ state }) => isServed[state]);
+
+    if (upstream === null) {
+      this.send({ type: "ROLE_ENDED" });
+    } else {
+      const { mode } = upstream;
+      const isAlone = mode === "standalone" || mode === "read-only";
+      this.send({ type: isAlone ? "STARTED_ALONE" : "LEADER_FOUND" });
+    }
+
+    // The clients that the last leader has not confirmed are reported to the next one.
+    for (const connection of this.#reported.splice(0)) this.markActive(connection);
+    this.#active = this.#active.filter(({ state }) => isServed[state]);
     this.tick();
   }
 
-  /** The client was active at its `heardMs`. */
-  heard(connection: ClientConnection): void {
-    this.#onHeard[this.state]!(connection);
+  /** The client was active, at the time in its `lastActiveMs`. */
+  markActive(connection: ClientConnection): void {
+    this.#onActivity[this.state]!(connection);
   }
 
   /**
    * A client wants to resume its session here. Returns false if it should try another server at
-   * once; otherwise finds out whether the leader can be reached.
+   * once, because the leader's confirmation is overdue.
    */
   admits({ timeoutMs }: ClientConnection): boolean {
+    // Even an empty report shows whether the leader can be reached.
     this.send({ type: "REPORT_DUE" });
     if (!this.#awaitsConfirmation) return true;
-    return (
-      this.#options.environment.monotonicMs() <
-      this.#waitBeganMs + confirmLimitMs(timeoutMs, this.#lastWaitMs)
-    );
+
+    const deadlineMs = this.#waitBeganMs + confirmLimitMs(timeoutMs, this.#lastWaitMs);
+    return this.#options.environment.monotonicMs() < deadlineMs;
   }
 
   get #awaitsConfirmation(): boolean {
     return table.next(this.state, table.events.REPORT_CONFIRMED) !== UNEXPECTED;
   }
 
-  /**
-   * Called every half tick. The leader learns of active clients even if its confirmations are late.
-   */
+  /** Called every half tick, to report the clients that were active. */
   tick(): void {
+    // There is only one report at a time. While it is unconfirmed, the leader must still learn of
+    // active clients, or it would expire their sessions.
     if (this.#awaitsConfirmation) {
-      this.#upstream?.keepAlive(this.#heard.filter(({ heardMs }) => heardMs >= this.#tickedMs));
+      this.#upstream?.keepAlive(
+        this.#active.filter(({ lastActiveMs }) => lastActiveMs >= this.#lastTickMs),
+      );
     }
-    this.#tickedMs = this.#options.environment.monotonicMs();
-    if (this.#heard.length > 0) this.send({ type: "REPORT_DUE" });
+    this.#lastTickMs = this.#options.environment.monotonicMs();
+
+    if (this.#active.length > 0) this.send({ type: "REPORT_DUE" });
   }
 
   /** The timer LEASE_DEADLINE has fired. */
@@ -115,28 +146,31 @@ export class Leases {
     if (timer !== undefined) this.send({ type: timer.eventType } as LeaseEvent);
   }
 
-  /** Whether the lease allows an answer. */
+  /** Whether the lease is young enough for the client to be answered. */
   isFresh({ lease, timeoutMs }: ClientConnection, nowMs: number): boolean {
     return nowMs - lease.fromMs < timeoutMs * ANSWER_UNTIL;
   }
 
-  /**
-   * Whether the client's output must wait. A client that has fallen silent cannot get a new lease.
-   * It still gets its watch events, as in Apache ZooKeeper, unless it has ephemeral nodes to lose.
-   */
+  /** Whether the client's output must wait for a new lease. */
   holdsOutput(connection: ClientConnection, nowMs: number): boolean {
-    const { lease, heardMs, state, sessionId } = connection;
+    const { lease, lastActiveMs, state, sessionId } = connection;
     if (this.isFresh(connection, nowMs) || !isServed[state]) return false;
-    return heardMs > lease.fromMs || this.#options.database.ownsEphemerals(sessionId);
+
+    // A client that has been silent since its lease began cannot get a new one. It still gets its
+    // watch events, as in Apache ZooKeeper, unless it has ephemeral nodes to lose.
+    return lastActiveMs > lease.fromMs || this.#options.database.ownsEphemerals(sessionId);
   }
 
-  /** Takes a step of the chart, if its state lists the event. */
+  /** Takes a step of the chart. An event that the current state does not handle is ignored. */
   send(event: LeaseEvent): void {
     const from = this.state;
     const column = table.events[event.type];
     const next = table.next(from, column);
     if (next === UNEXPECTED) return;
+
     this.state = next;
+
+    // States with a common parent may share a timer, which then keeps running.
     const timer = table.timers[next];
     if (timer !== table.timers[from]) {
       const { timers } = this.#options.charts;
@@ -146,6 +180,7 @@ export class Leases {
         timers.set(LEASE_DEADLINE, table.delayMs(timer, event), () => this.fire());
       }
     }
+
     for (const effect of table.effects(from, column)) {
       this.#perform(effect, this.#options.environment.monotonicMs());
     }
@@ -157,7 +192,7 @@ export class Leases {
         this.#waitBeganMs = nowMs;
         return;
       case "report.send":
-        return this.#report();
+        return this.#sendReport();
       case "leases.extend":
         return this.#extend(nowMs);
       case "clients.sendAway":
@@ -167,68 +202,85 @@ export class Leases {
     }
   }
 
-  #request(connection: ClientConnection): void {
-    const { heardMs, lease, timeoutMs } = connection;
-    if (heardMs - lease.fromMs >= timeoutMs * RENEW_FROM) this.send({ type: "REPORT_DUE" });
-    if (connection.lease.touched) return;
-    connection.lease.touched = true;
-    this.#heard.push(connection);
+  /** Lists the client for the next report, which is due at once if its lease is getting old. */
+  #requestRenewal(connection: ClientConnection): void {
+    const { lastActiveMs, lease, timeoutMs } = connection;
+    if (lastActiveMs - lease.fromMs >= timeoutMs * RENEW_FROM) this.send({ type: "REPORT_DUE" });
+
+    if (connection.lease.isListed) return;
+    connection.lease.isListed = true;
+    this.#active.push(connection);
   }
 
-  #report(): void {
-    this.#reported = this.#heard.splice(0);
+  #sendReport(): void {
+    this.#reported = this.#active.splice(0);
     for (const connection of this.#reported) {
-      connection.lease.touched = false;
-      connection.lease.reportedMs = connection.heardMs;
+      connection.lease.isListed = false;
+      connection.lease.reportedMs = connection.lastActiveMs;
     }
-    required(this.#upstream, "Only a server with a role reports its clients.").renew(
-      this.#reported,
-    );
+
+    const upstream = required(this.#upstream, "Only a server with a role reports its clients.");
+    upstream.renew(this.#reported);
   }
 
+  /** The leader has confirmed the report. */
   #extend(nowMs: number): void {
     this.#lastWaitMs = nowMs - this.#waitBeganMs;
+
     for (const connection of this.#reported.splice(0)) {
       if (nowMs < connection.lease.fromMs + connection.timeoutMs) {
+        // The leader's timeout started later than the reported activity, so this is on the safe
+        // side.
         connection.lease.fromMs = connection.lease.reportedMs;
-      }
-      // The session may have expired before the report arrived. Its client finds out when it
-      // reconnects.
-      else if (isServed[connection.state]) {
+      } else if (isServed[connection.state]) {
+        // The old lease has run out, so the session may have expired before the report arrived. Its
+        // client finds out when it reconnects.
         this.#connections.step(connection, "LEASE_ENDED");
       }
     }
   }
 
+  /**
+   * Disconnects the clients whose deadlines have passed, and tells the chart when the next is due.
+   */
   #sendAway(nowMs: number): void {
     const { bySession } = this.#connections;
-    const before = bySession.size;
-    let nextMs = Number.POSITIVE_INFINITY;
+    const countBefore = bySession.size;
+
+    let nextDeadlineMs = Number.POSITIVE_INFINITY;
     for (const connection of bySession.values()) {
-      const { state, timeoutMs, lease } = connection;
-      const runsOutMs = awaitsSession[state] ? nowMs : lease.fromMs + timeoutMs * SEND_AWAY_FROM;
-      const deadlineMs = Math.max(
-        runsOutMs,
-        this.#waitBeganMs + confirmLimitMs(timeoutMs, this.#lastWaitMs),
-      );
+      const deadlineMs = this.#deadlineOf(connection, nowMs);
       if (deadlineMs <= nowMs) {
         this.#connections.step(connection, "LEASE_ENDED");
       } else {
-        nextMs = Math.min(nextMs, deadlineMs);
+        nextDeadlineMs = Math.min(nextDeadlineMs, deadlineMs);
       }
     }
-    if (nextMs === Number.POSITIVE_INFINITY) {
+
+    if (nextDeadlineMs === Number.POSITIVE_INFINITY) {
       this.send({ type: "NO_CLIENT_REMAINS" });
     } else {
-      this.send({ type: "CLIENTS_REMAIN", nextDeadlineInMs: nextMs - nowMs });
+      this.send({ type: "CLIENTS_REMAIN", nextDeadlineInMs: nextDeadlineMs - nowMs });
     }
-    if (bySession.size === before) return;
-    const message =
-      "clients are sent away, because no leader with a quorum confirms their sessions";
-    const data = {
-      count: before - bySession.size,
-      waitedMs: Math.round(nowMs - this.#waitBeganMs),
-    };
-    this.#options.logger({ level: "warn", message, data });
+
+    const count = countBefore - bySession.size;
+    if (count === 0) return;
+
+    this.#options.logger({
+      level: "warn",
+      message: "clients are sent away, because no leader with a quorum confirms their sessions",
+      data: { count, waitedMs: Math.round(nowMs - this.#waitBeganMs) },
+    });
+  }
+
+  /**
+   * A client is disconnected when its lease is old and the leader has had enough time to confirm a
+   * report. For a client that still waits for its session, only the second condition counts.
+   */
+  #deadlineOf({ state, timeoutMs, lease }: ClientConnection, nowMs: number): number {
+    const leaseOldMs = awaitsSession[state] ? nowMs : lease.fromMs + timeoutMs * SEND_AWAY_FROM;
+    const leaderOverdueMs = this.#waitBeganMs + confirmLimitMs(timeoutMs, this.#lastWaitMs);
+
+    return Math.max(leaseOldMs, leaderOverdueMs);
   }
 }

@@ -1,18 +1,24 @@
 import type { Id } from "../../../../spec/vocabulary.ts";
 import type { AuthExchange } from "../../auth/auth-exchange.ts";
 
-/** Who one connection's client is. Only `Logins` changes it. */
+/**
+ * The authentication state of one client connection: the identities (`ip`, `digest`, `sasl`, ...)
+ * that are compared with ACLs. Only `Logins`, which handles auth and SASL requests, changes it.
+ */
 export class Login {
   /**
-   * Replaced instead of modified, because pending requests keep the list with which they were sent.
+   * The client's identities. The list is replaced instead of modified, because a pending request
+   * keeps the list with which it was sent.
    */
   authInfo: readonly Id[];
-  /** Approximate size of the identities that were added to the first ones. */
+
+  /** Approximate size of the identities that logins have added to the initial ones. */
   identityBytes = 0;
-  /** The SASL login in progress, or its end; null if none was started. */
+
+  /** The SASL exchange, which may be in progress or finished; null if none was started. */
   sasl: AuthExchange | null = null;
 
-  /** `identities`: those of its address and its certificate. */
+  /** `identities`: those that the client has without a login, by its address and certificate. */
   constructor(identities: readonly Id[]) {
     this.authInfo = identities;
   }

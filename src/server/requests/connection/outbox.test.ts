@@ -17,7 +17,7 @@ function turn(outbox: Outbox<ClientConnection>, all: readonly ClientConnection[]
   for (const [index, connection] of all.entries()) {
     for (let at = 0; at < bytes; at += 100) {
       connection.output().raw(Buffer.alloc(Math.min(100, bytes - at), index));
-      connection.written();
+      connection.endMessage();
     }
   }
   expect(outbox.dirty.splice(0)).toEqual(all);

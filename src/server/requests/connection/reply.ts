@@ -1,15 +1,24 @@
+/**
+ * Writes the frames that a server sends to a client with a session: replies and watch events.
+ *
+ *     length (4) | xid (4) | zxid (8) | err (4) | record
+ *
+ * The record is written straight into the output, before its length and the outcome are known. So a
+ * reply begins with placeholders, which `endReply` fills in.
+ */
 import { ErrorCode } from "../../../common/protocol/error-codes.ts";
 import type { JuteWriter } from "../../../common/protocol/jute/jute-writer.ts";
 import { Xid } from "../../../common/protocol/opcodes.ts";
 import { type EventType, KeeperState } from "../../../common/protocol/watch-events.ts";
 
+/** Size of the length with which every frame begins. The length does not count itself. */
+export const LENGTH_PREFIX_BYTES = 4;
+
+/** Size of the length prefix and the ReplyHeader together. */
 const HEADER_BYTES = 20;
 const ERR_OFFSET = 16;
 
-/**
- * Starts a frame with a ReplyHeader, to be followed by the record. Returns its start, for the
- * functions below.
- */
+/** Starts a reply, to be followed by its record. Returns its offset, for the functions below. */
 export function beginReply(writer: JuteWriter, xid: number, zxid: number): number {
   const start = writer.offset;
   writer.int(0);
@@ -28,20 +37,21 @@ export function endReply(writer: JuteWriter, start: number, err: number): number
     writer.truncate(start + HEADER_BYTES);
     writer.patchInt(start + ERR_OFFSET, err);
   }
-  const length = writer.offset - start - 4;
+
+  const length = writer.offset - start - LENGTH_PREFIX_BYTES;
   writer.patchInt(start, length);
   return length;
 }
 
-/** Like `endReply`, for an error that is followed by a record. */
+/** Like `endReply`, but keeps the record even if `err` is an error. SASL replies need that. */
 export function failReply(writer: JuteWriter, start: number, err: number): number {
   writer.patchInt(start + ERR_OFFSET, err);
   return endReply(writer, start, ErrorCode.OK);
 }
 
 /**
- * `zxid`: of the txn that caused the event; -1 for changes reported by setWatches (as since 3.9.0;
- * before, always -1).
+ * Writes a complete WatcherEvent frame. `zxid` is that of the txn that caused the event, or -1 for
+ * a change that setWatches has found. (Before 3.9.0, Apache ZooKeeper always sent -1.)
  */
 export function writeWatchEvent(
   writer: JuteWriter,

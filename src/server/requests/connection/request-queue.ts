@@ -1,3 +1,8 @@
+/**
+ * The requests of a connection that cannot be answered at once: writes and syncs, which the
+ * ensemble answers, and the reads behind them, which must wait because replies keep the order of
+ * the requests. `Requests` fills and empties the queue.
+ */
 import { forwardedWriteMachine } from "../../../../spec/serving/forwarded-write.machine.ts";
 import type { Id } from "../../../../spec/vocabulary.ts";
 import { assert, required } from "../../../common/assert.ts";
@@ -5,41 +10,49 @@ import { compileTable, UNEXPECTED } from "../../../common/charts/compiled-table.
 import { ErrorCode } from "../../../common/protocol/error-codes.ts";
 import { threshold } from "../../../common/threshold.ts";
 
+/**
+ * The chart that says what becomes of a write or a sync, compiled so that a state is an integer.
+ */
 export const writeTable = compileTable(forwardedWriteMachine);
 const RECEIVED = writeTable.initial;
 const MOVE = writeTable.state("move");
 const SYNCED = writeTable.state("synced");
 
 const SLAB_BYTES = threshold("kept requests", 65_536, 200);
-/** Up to this length, a loop is faster than a native call. */
-const SHORT_BYTES = 64;
+
+/** Up to this length, a loop copies faster than a native call. */
+const MAX_LOOP_COPY_BYTES = 64;
+
+const NO_BYTES = Buffer.alloc(0);
+const NO_IDENTITIES: readonly Id[] = [];
 
 /**
- * Copies of waiting requests, stored consecutively in slabs, because allocating memory for each
- * would cost more than copying.
+ * Copies the records of waiting requests, because the chunk in which they arrived is valid only
+ * during one call. The copies lie one after another in large buffers (slabs), because allocating
+ * memory for each would cost more than the copying. A slab is garbage when its last request is.
  */
-export class KeptBytes {
-  #slab: Buffer = NOTHING;
+export class RecordCopies {
+  #slab: Buffer = NO_BYTES;
   #used = 0;
 
-  /**
-   * Gives the request a copy of its record, because the received chunk is valid only during the
-   * call.
-   */
+  /** Makes the request refer to a copy of its record, and returns the same request. */
   keep(request: PendingRequest): PendingRequest {
     const { bytes, start, end } = request;
     const size = end - start;
+
     if (this.#slab.length - this.#used < size) {
       this.#slab = Buffer.allocUnsafeSlow(Math.max(SLAB_BYTES.value, size));
       this.#used = 0;
     }
+
     const at = this.#used;
-    if (size > SHORT_BYTES) {
+    if (size > MAX_LOOP_COPY_BYTES) {
       bytes.copy(this.#slab, at, start, end);
     } else {
       for (let i = 0; i < size; i++) this.#slab[at + i] = bytes[start + i] as number;
     }
     this.#used += size;
+
     request.bytes = this.#slab;
     request.start = at;
     request.end = at + size;
@@ -47,42 +60,44 @@ export class KeptBytes {
   }
 }
 
-const NOTHING = Buffer.alloc(0);
-const NOBODY: readonly Id[] = [];
-
 /** A request that could not be answered at once. */
 export class PendingRequest {
   readonly xid: number;
-  /** OpCode. */
+  /** An OpCode. */
   readonly op: number;
   readonly receivedMs: number;
-  /** Its record is `bytes[start, end)`. A standalone server keeps no copy of writes. */
+
+  /** The request's record is `bytes[start, end)`. A standalone server keeps no copy of writes. */
   bytes: Buffer;
   start: number;
   end: number;
+
   /**
-   * Bytes that this request uses or will add to the output; they count for its connection until the
-   * answer.
+   * Bytes that this request occupies or will add to the output. They count towards its connection's
+   * limit until the request is answered.
    */
-  charge: number;
-  /**
-   * Microseconds that it will take (see cost.ts): to answer a read, to apply a long write; 0 for
-   * all others.
-   */
+  chargeBytes: number;
+
+  /** Estimated time in µs (cost.ts) to answer a read, or to apply a long write; otherwise 0. */
   work = 0;
-  /** State in the forwarded-write chart. */
+
+  /** State in the forwarded-write chart. A read stays in the initial state. */
   state = RECEIVED;
-  /** ErrorCode of the answer, if the request is not executed; otherwise OK. */
+
+  /** The ErrorCode with which the request is answered instead of being executed; otherwise OK. */
   refusal: number = ErrorCode.OK;
+
   /** The client's identities at the time of the request. */
-  authInfo: readonly Id[] = NOBODY;
+  authInfo: readonly Id[] = NO_IDENTITIES;
+
+  /** The following request in the queue. */
   next: PendingRequest | null = null;
 
   constructor(
     xid: number,
     op: number,
     receivedMs: number,
-    bytes: Buffer = NOTHING,
+    bytes: Buffer = NO_BYTES,
     start = 0,
     end = 0,
   ) {
@@ -92,12 +107,12 @@ export class PendingRequest {
     this.bytes = bytes;
     this.start = start;
     this.end = end;
-    this.charge = end - start;
+    this.chargeBytes = end - start;
   }
 
   /** Lets go of the received chunk, if the record is not needed again. */
   dropRecord(): void {
-    this.bytes = NOTHING;
+    this.bytes = NO_BYTES;
     this.start = 0;
     this.end = 0;
   }
@@ -112,52 +127,62 @@ export function isRunnable(request: PendingRequest | null): boolean {
 }
 
 /**
- * The waiting requests of one session, in order. The first one is always a request that the
- * ensemble answers, since reads are executed as soon as nothing precedes them.
+ * The waiting requests of one connection, as a linked list, oldest first. The head is normally a
+ * request that the ensemble must answer, since a read is executed as soon as nothing precedes it.
  */
 export class RequestQueue {
   head: PendingRequest | null = null;
   #tail: PendingRequest | null = null;
   length = 0;
-  /** Sum of the charges. */
-  charge = 0;
-  /** Sum of the work, which is done at once when the preceding write is applied. */
+
+  /** Sum of the requests' `chargeBytes`. */
+  chargeBytes = 0;
+
+  /** Sum of the requests' `work`, which is done at once when the write before them is applied. */
   work = 0;
-  /** Number of incomplete syncs in the queue. */
+
+  /** Number of syncs in the queue that the ensemble has not answered. */
   syncs = 0;
 
   push(request: PendingRequest): void {
     assert(request.next === null && request !== this.#tail, "A request is queued once.");
+
     if (this.#tail === null) {
       this.head = request;
     } else {
       this.#tail.next = request;
     }
     this.#tail = request;
+
     this.length++;
-    this.charge += request.charge;
+    this.chargeBytes += request.chargeBytes;
     this.work += request.work;
   }
 
+  /** Removes and returns the oldest request. The queue must not be empty. */
   shift(): PendingRequest {
     const head = required(this.head, "Only a request that waits is answered.");
     this.head = head.next;
     if (head.next === null) this.#tail = null;
-    // Otherwise the garbage collector would keep every later request, too, once this one has moved
-    // to the old generation.
+
+    // A dead request in V8's old generation would otherwise keep all later ones alive.
     head.next = null;
+
     this.length--;
-    this.charge -= head.charge;
+    this.chargeBytes -= head.chargeBytes;
     this.work -= head.work;
     return head;
   }
 
-  /** Whether all requests wait for the commit of the session's move to this connection. */
+  /**
+   * Whether all requests wait for the commit of the txn that moves the session to this connection.
+   * A placeholder for that move is then the head of the queue.
+   */
   get awaitsMove(): boolean {
     return this.head?.state === MOVE;
   }
 
-  /** Whether a leader may have one of these writes. */
+  /** Whether a leader may have one of these writes, so that its txn can still arrive. */
   get hasForwardedWrite(): boolean {
     for (let request = this.head; request !== null; request = request.next) {
       if (writeTable.next(request.state, writeTable.events.COMMITTED) !== UNEXPECTED) return true;
@@ -165,7 +190,7 @@ export class RequestQueue {
     return false;
   }
 
-  /** All requests, oldest first. */
+  /** A copy of the queue, oldest first. */
   requests(): PendingRequest[] {
     const requests: PendingRequest[] = [];
     for (let request = this.head; request !== null; request = request.next) requests.push(request);
@@ -176,7 +201,7 @@ export class RequestQueue {
     this.head = null;
     this.#tail = null;
     this.length = 0;
-    this.charge = 0;
+    this.chargeBytes = 0;
     this.work = 0;
     this.syncs = 0;
   }

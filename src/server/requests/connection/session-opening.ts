@@ -1,3 +1,16 @@
+/**
+ * Takes a client connection from its first byte to its session, for `ClientService`
+ * (ZooKeeperServer.processConnectRequest). The first bytes are one of three things:
+ *
+ * - A four-letter word, which is answered at once.
+ * - A ConnectRequest for a new session, which is answered when its createSession is applied.
+ * - A ConnectRequest that resumes a session, which is answered when the leader has revalidated the
+ *   session. In an ensemble, the leader first commits a *move*: a txn that records that the session
+ *   has a new connection, so that all servers stop taking writes from older ones.
+ *
+ * The requests go to the *upstream*, which is this server's current role (leader, follower, ...).
+ * docs/decisions/0009 gives the reasons for moves and leases.
+ */
 import type { SessionId, Zxid } from "../../../../spec/vocabulary.ts";
 import { required } from "../../../common/assert.ts";
 import type { Charts } from "../../../common/charts/chart-runners.ts";
@@ -14,6 +27,7 @@ import type { Connections } from "./connections.ts";
 import {
   judgeConnectRequest,
   type ReadOnlyByte,
+  type ResumeRequest,
   writeConnectResponse,
   writeSessionRefusal,
 } from "./handshake.ts";
@@ -27,295 +41,333 @@ import type { WriteAccess } from "./write-access.ts";
  * much memory.
  */
 export const MAX_FIRST_FRAME_BYTES = 1024;
+
+/** Length of a four-letter word, and of the length prefix of a frame. */
+const WORD_BYTES = 4;
+const LOWER_CASE_A = 0x61;
+const LOWER_CASE_Z = 0x7a;
+
+/** What telnet sends when its user presses Ctrl-C. */
 const TELNET_INTERRUPT = 0xfff4fffd;
+
 /** The type of a TLS record with a ClientHello, and the first byte of its version. */
 const TLS_HANDSHAKE = 0x1603;
 
-/** If a move takes longer, its client is answered before the commit. */
+/** If a move takes longer than this, its client is answered before the move is committed. */
 const SLOW_MOVE_MS = 100;
-const PRUNE_AFTER = 1000;
-const slowMoveTimer = ({ socket }: ClientConnection): string => `client.${socket}:move`;
 
-export interface OpeningsOptions extends ServingOptions {
+/** The map of newest sockets grows by at least this many entries before it is pruned again. */
+const MIN_ENTRIES_BETWEEN_PRUNES = 1000;
+
+export interface SessionOpeningOptions extends ServingOptions {
   readonly charts: Pick<Charts, "timers">;
-  /** The session of this connection lives, and its move is not committed yet. */
-  readonly alive: (connection: ClientConnection) => void;
   readonly cryptography: Cryptography;
+
+  /** Called when the leader says that the session is alive, while its move is still uncommitted. */
+  readonly confirmBeforeMove: (connection: ClientConnection) => void;
+
+  /** Answers a four-letter word; null if there is no such word. `rest`: the bytes after it. */
   readonly fourLetterWord: (word: string, rest: Buffer) => Iterable<string> | null;
 }
 
-/**
- * Handles a connection's first bytes: a four-letter word, or the request for a new or existing
- * session.
- */
+/** One object handles all connections of a server that have no established session yet. */
 export class SessionOpening {
   readonly words: WordAnswers;
-  readonly #options: OpeningsOptions;
+  readonly #options: SessionOpeningOptions;
   readonly #connections: Connections;
   readonly #throttle: ConnectionThrottle;
   readonly #passwords: SessionPasswords;
   readonly #leases: Leases;
   readonly #orphans: OrphanedWrites;
-  /** The last move of each open session that this process has applied. */
-  readonly #movedAt = new Map<SessionId, Zxid>();
-  /** Number of unanswered calls of `Upstream.revalidate` for each session. */
-  readonly #asked = new Map<SessionId, number>();
+
+  /** Says whether new clients wait for the next role. If not, they are dropped while none runs. */
+  readonly #newClientsWait: () => boolean;
+
+  /** For each open session, the zxid of the last move that this process has applied. */
+  readonly #lastMoveZxids = new Map<SessionId, Zxid>();
+
+  /** For each session, the number of unanswered calls of `Upstream.revalidate`. */
+  readonly #pendingRevalidations = new Map<SessionId, number>();
+
   /**
-   * The last accepted socket that has asked for each session. It matters as long as an older one
-   * may still ask.
+   * Of the sockets that have asked for a session, the one that was accepted last. An entry is
+   * needed as long as an older socket may still ask for the same session.
    */
   readonly #newestSockets = new Map<SessionId, number>();
-  #pruneAtSize = PRUNE_AFTER;
+  #pruneAtSize = MIN_ENTRIES_BETWEEN_PRUNES;
+
+  /** null between two roles. */
   #upstream: Upstream | null = null;
+
+  /** Created with the first role, which supplies this server's id. */
   #sessionIds: SessionIds | null = null;
-  /** Whether a new client waits for the next role, if there is none. */
-  readonly #waits: () => boolean;
 
   constructor(
-    options: OpeningsOptions,
+    options: SessionOpeningOptions,
     connections: Connections,
     leases: Leases,
     orphans: OrphanedWrites,
-    waits: () => boolean,
+    newClientsWait: () => boolean,
   ) {
-    this.#waits = waits;
-    this.#passwords = new SessionPasswords(options.config.sessionSecret, options.cryptography);
-    this.#leases = leases;
-    this.#orphans = orphans;
     this.#options = options;
     this.#connections = connections;
+    this.#leases = leases;
+    this.#orphans = orphans;
+    this.#newClientsWait = newClientsWait;
+
+    this.#passwords = new SessionPasswords(options.config.sessionSecret, options.cryptography);
     this.words = new WordAnswers(connections);
     this.#throttle = new ConnectionThrottle(options.config, options.environment);
   }
 
   /**
-   * `newEpoch`: whether this leader differs from the one that may have received requests for
-   * sessions.
+   * A role starts, and the connections that have waited for one continue. `newEpoch`: whether the
+   * epoch differs from that of the last role, whose leader may have received their requests.
    */
   open(upstream: Upstream, newEpoch: boolean): void {
-    this.#upstream = upstream;
-    this.#asked.clear();
     const { environment, config } = this.#options;
-    this.#sessionIds ??= new SessionIds(
-      upstream.serverId,
-      environment,
-      config.sessionSecret !== null,
-    );
+    this.#upstream = upstream;
+    this.#sessionIds ??= new SessionIds(upstream.serverId, environment, {
+      hasSecret: config.sessionSecret !== null,
+    });
+
+    // The last role's revalidations will never be answered.
+    this.#pendingRevalidations.clear();
+
     for (const connection of this.#connections.all.values()) {
       if (connection.isOpening) {
-        this.#askAgain(connection, upstream, newEpoch);
-      } else if (awaitsFirstFrame[connection.state] && connection.handshake.greeted) {
+        this.#repeatRequest(connection, upstream, newEpoch);
+      } else if (awaitsFirstFrame[connection.state] && connection.handshake.sendsFrames) {
         this.takeFirstFrame(connection);
       }
     }
   }
 
+  /** No session is requested until the next `open`. */
   suspend(): void {
     this.#upstream = null;
   }
 
-  /** Four-letter words are handled first, and are answered even if clients are not served. */
-  greet(connection: ClientConnection, chunk: Buffer): void {
+  /**
+   * Decides by the first four bytes whether the client sends a four-letter word or frames. Words
+   * are answered even while this server serves no clients. Frames are passed to the decoder.
+   */
+  readFirstBytes(connection: ClientConnection, chunk: Buffer): void {
+    // Whatever follows a word is ignored.
     if (this.words.has(connection)) return;
+
+    const { handshake } = connection;
     const bytes =
-      connection.handshake.firstBytes === null
-        ? chunk
-        : Buffer.concat([connection.handshake.firstBytes, chunk]);
-    if (bytes.length < 4) {
+      handshake.firstBytes === null ? chunk : Buffer.concat([handshake.firstBytes, chunk]);
+    if (bytes.length < WORD_BYTES) {
       // The chunk is valid only during the call, so the bytes are copied.
       connection.handshake.firstBytes = Buffer.from(bytes);
       return;
     }
-    connection.handshake.firstBytes = null;
+    handshake.firstBytes = null;
+
     if (bytes.readUInt32BE(0) === TELNET_INTERRUPT) {
-      return this.#connections.drop(connection, "telnet was interrupted", "debug");
+      this.#connections.drop(connection, "telnet was interrupted", "debug");
+      return;
     }
-    const answer = isWord(bytes)
-      ? this.#options.fourLetterWord(bytes.toString("latin1", 0, 4), bytes.subarray(4))
-      : null;
-    connection.handshake.greeted = answer === null;
-    if (answer === null) return connection.decoder.push(bytes);
+
+    const answer = this.#answerToWord(bytes);
+    if (answer === null) {
+      handshake.sendsFrames = true;
+      connection.decoder.push(bytes);
+      return;
+    }
+
     this.#options.counters.packetsReceived++;
     this.words.add(connection, answer);
   }
 
+  /** Handles the connection's ConnectRequest, if all of it has arrived. */
   takeFirstFrame(connection: ClientConnection): void {
-    const { decoder } = connection;
-    if (this.#upstream === null && this.#waits()) return;
+    // The frame stays in the decoder until `open` comes back for it.
+    if (this.#upstream === null && this.#newClientsWait()) return;
+
     try {
-      if (!decoder.next()) return;
+      if (!connection.decoder.next()) return;
     } catch (error) {
       if (!(error instanceof JuteError)) throw error;
-      return this.#connections.drop(connection, notAFirstFrame(error.value));
+      this.#connections.drop(connection, explainBadFrameLength(error.value));
+      return;
     }
-    const { config, counters, database } = this.#options;
-    counters.packetsReceived++;
+
+    this.#options.counters.packetsReceived++;
     connection.counters.received++;
+
+    // During an election every client tries every server, so this is only a debug message.
     const upstream = this.#upstream;
-    // During an election, every client tries every server, so this is not worth a log message.
     if (upstream === null) {
-      return this.#connections.drop(connection, "this server is not serving clients", "debug");
+      this.#connections.drop(connection, "this server is not serving clients", "debug");
+      return;
     }
-    if (upstream.mode === "leader" && !config.leaderServes) {
-      return this.#connections.drop(
-        connection,
-        "this server leads and serves no clients (leaderServes=no)",
-        "debug",
-      );
+
+    if (upstream.mode === "leader" && !this.#options.config.leaderServes) {
+      const reason = "this server leads and serves no clients (leaderServes=no)";
+      this.#connections.drop(connection, reason, "debug");
+      return;
     }
-    const greeting = judgeConnectRequest(
-      decoder.bytes,
-      decoder.start,
-      decoder.end,
-      database.lastProcessedZxid,
-      config,
-    );
-    if (greeting.verdict === "drop") return this.#connections.drop(connection, greeting.reason);
-    connection.handshake.sendsReadOnly = greeting.readOnly !== null;
-    if (upstream.mode === "read-only" && greeting.readOnly !== true) {
-      return this.#connections.drop(
-        connection,
-        "no leader, and the client does not ask for a read-only server",
-        "debug",
-      );
-    }
-    const opened = config.localSessionsEnabled ? "local" : "new";
-    if (!this.#throttle.admits(greeting.verdict === "create" ? opened : "renewed")) {
-      counters.connectionsDropped++;
-      return this.#connections.drop(
-        connection,
-        "too many new connections at a time (connection_throttle_tokens)",
-      );
-    }
-    connection.timeoutMs = greeting.timeoutMs;
-    if (greeting.verdict === "create") return this.#create(connection, upstream);
-    // Apache first closes the session's other connection, so that a wrong password disconnects the
-    // real owner.
-    const { sessionId, passwd, lastZxidSeen } = greeting;
-    const right = this.#passwords.of(sessionId);
-    if (right === null && database.sessions.has(sessionId)) {
-      this.#connections.drop(
-        connection,
-        "its session needs a zoetrope.sessionSecretFile, and this server has none",
-      );
-    } else if (right === null || passwd === null || !isSameSecret(right, passwd)) {
-      this.refuse(connection);
-    } else {
-      this.#reattach(connection, upstream, sessionId, lastZxidSeen);
-    }
+
+    this.#handleConnectRequest(connection, upstream);
   }
 
   /**
-   * Counts an answer to `Upstream.revalidate`. Returns false if it is for an earlier connection of
-   * the session.
+   * Counts an answer to `Upstream.revalidate`, and returns whether it answers the session's latest
+   * request. Any other answer is meant for an earlier connection of the session.
    */
-  isLastAnswer(sessionId: SessionId): boolean {
-    const asked = this.#asked.get(sessionId) ?? 1;
-    if (asked > 1) {
-      this.#asked.set(sessionId, asked - 1);
+  countRevalidation(sessionId: SessionId): boolean {
+    const pending = this.#pendingRevalidations.get(sessionId) ?? 1;
+    if (pending > 1) {
+      this.#pendingRevalidations.set(sessionId, pending - 1);
     } else {
-      this.#asked.delete(sessionId);
+      this.#pendingRevalidations.delete(sessionId);
     }
-    return asked === 1;
+
+    return pending === 1;
   }
 
-  /**
-   * A txn says that the session has a new connection, so no other one may write. An idle one stays:
-   * if it were closed, its client would take the session back. The move of a waiting connection
-   * precedes its confirmation. If there are two moves, nobody knows which connection the client has
-   * opened last.
-   */
+  /** A move was applied: the session has a new connection, and no other one may write any more. */
   moved(sessionId: SessionId, zxid: Zxid): void {
-    this.#movedAt.set(sessionId, zxid);
+    this.#lastMoveZxids.set(sessionId, zxid);
+
     const connection = this.#connections.bySession.get(sessionId);
     if (connection === undefined) return;
+
+    // A connection that waits for its session sees its own move before the confirmation. If it sees
+    // two moves, nobody knows which connection the client has opened last.
     const { handshake, queue, account, isOpening } = connection;
+    if (isOpening) handshake.appliedMoves++;
+    const isAmbiguous = isOpening && handshake.appliedMoves > 1;
+
+    // An established connection is the older one. It stays open while it is idle: if it were
+    // closed, its client would reconnect and take the session back.
     if (!isOpening) connection.writeAccess = "superseded";
-    if (isOpening ? ++handshake.moves > 1 : queue.length > 0 || account.deferred !== null) {
-      this.#connections.end(connection);
-    }
+    const isBusyAndSuperseded = !isOpening && (queue.length > 0 || account.deferred !== null);
+
+    if (isAmbiguous || isBusyAndSuperseded) this.#connections.end(connection);
   }
 
+  /** The session's closeSession was applied. */
   sessionClosed(sessionId: SessionId): void {
-    this.#movedAt.delete(sessionId);
+    this.#lastMoveZxids.delete(sessionId);
   }
 
-  /** A write of this session was applied, for which its new connection may have waited. */
-  written(connection: ClientConnection): void {
-    if (
-      this.#upstream !== null &&
-      !connection.handshake.createsSession &&
-      !this.#asked.has(connection.sessionId)
-    ) {
-      this.#revalidate(connection, this.#upstream);
-    }
+  /**
+   * A write of this connection's session was applied. If `#revalidate` has postponed its request
+   * because of an earlier connection's writes, it tries again.
+   */
+  writeApplied(connection: ClientConnection): void {
+    const isPostponed =
+      !connection.handshake.createsSession && !this.#pendingRevalidations.has(connection.sessionId);
+
+    if (this.#upstream !== null && isPostponed) this.#revalidate(connection, this.#upstream);
   }
 
-  /** The ensemble has confirmed the session, so its client gets an answer. */
+  /** The ensemble has confirmed the session, so its client gets the ConnectResponse. */
   confirm(connection: ClientConnection): void {
     // This server may have learned of the session only since the request.
     this.#limitTimeout(connection, connection.sessionId);
-    const { sessionId, timeoutMs } = connection;
     this.#options.charts.timers.clear(slowMoveTimer(connection));
+
+    const { sessionId, timeoutMs } = connection;
     const password = this.#passwords.of(sessionId);
-    writeConnectResponse(
-      connection.output(),
-      sessionId,
-      password,
-      timeoutMs,
-      this.#readOnlyByte(connection),
-    );
+    const readOnly = this.#readOnlyByte(connection);
+    writeConnectResponse(connection.output(), sessionId, password, timeoutMs, readOnly);
     this.#countSent(connection);
+
     this.#connections.step(connection, "SESSION_CONFIRMED");
   }
 
-  /** The session does not exist, or belongs to another client. */
+  /** The session does not exist, or belongs to another client. The client takes it as expired. */
   refuse(connection: ClientConnection): void {
     writeSessionRefusal(connection.output(), this.#readOnlyByte(connection));
     this.#countSent(connection);
+
     this.#connections.step(connection, "SESSION_REFUSED");
   }
 
-  #create(connection: ClientConnection, upstream: Upstream): void {
-    const sessionId = required(
-      this.#sessionIds,
-      "Only a server with a role creates sessions.",
-    ).next(this.#options.database.sessions);
-    connection.handshake.createsSession = true;
-    this.#attach(connection, sessionId);
-    this.#askFor(connection, upstream);
+  /** null if the bytes do not begin with a four-letter word that this server knows. */
+  #answerToWord(bytes: Buffer): Iterable<string> | null {
+    if (!startsWithWord(bytes)) return null;
+
+    const word = bytes.toString("latin1", 0, WORD_BYTES);
+    return this.#options.fourLetterWord(word, bytes.subarray(WORD_BYTES));
   }
 
-  /**
-   * Requests to the last leader were not executed if there is a new epoch. In the same epoch, this
-   * is unknown.
-   */
-  #askAgain(connection: ClientConnection, upstream: Upstream, newEpoch: boolean): void {
-    if (!connection.handshake.createsSession) {
-      this.#revalidate(connection, upstream);
-    } else if (newEpoch) {
-      this.#askFor(connection, upstream);
-    } else {
-      this.#connections.end(connection);
+  /** Handles the frame that the connection's decoder has just returned. */
+  #handleConnectRequest(connection: ClientConnection, upstream: Upstream): void {
+    const { config, counters, database } = this.#options;
+    const { bytes, start, end } = connection.decoder;
+
+    const decision = judgeConnectRequest(bytes, start, end, database.lastProcessedZxid, config);
+    if (decision.verdict === "drop") {
+      this.#connections.drop(connection, decision.reason);
+      return;
+    }
+
+    connection.handshake.sendsReadOnly = decision.readOnly !== null;
+    if (upstream.mode === "read-only" && decision.readOnly !== true) {
+      const reason = "no leader, and the client does not ask for a read-only server";
+      this.#connections.drop(connection, reason, "debug");
+      return;
+    }
+
+    const kindIfCreated = config.localSessionsEnabled ? "local" : "new";
+    if (!this.#throttle.admits(decision.verdict === "create" ? kindIfCreated : "renewed")) {
+      counters.connectionsDropped++;
+      const reason = "too many new connections at a time (connection_throttle_tokens)";
+      this.#connections.drop(connection, reason);
+      return;
+    }
+
+    connection.timeoutMs = decision.timeoutMs;
+    if (decision.verdict === "create") {
+      this.#create(connection, upstream);
+    } else if (this.#checkPassword(connection, decision)) {
+      this.#reattach(connection, upstream, decision);
     }
   }
 
   /**
-   * No write of an earlier connection may take effect after the answer. In an ensemble, the move
-   * comes after them. Local sessions and those of a standalone server have no moves, so they wait
-   * here.
+   * Returns whether the client may resume the session; if not, its connection ends. This comes
+   * before anything else is done for the session. Apache ZooKeeper first closes the session's other
+   * connection, so that there a wrong password disconnects the real owner.
    */
-  #revalidate({ sessionId, timeoutMs }: ClientConnection, upstream: Upstream): void {
-    const { config, database } = this.#options;
-    const isLocal = config.localSessionsEnabled && !database.sessions.has(sessionId);
-    if ((isLocal || upstream.mode === "standalone") && this.#orphans.has(sessionId)) return;
-    this.#asked.set(sessionId, (this.#asked.get(sessionId) ?? 0) + 1);
-    upstream.revalidate(sessionId, timeoutMs);
+  #checkPassword(connection: ClientConnection, { sessionId, passwd }: ResumeRequest): boolean {
+    const expected = this.#passwords.of(sessionId);
+
+    // A refusal would make the client give up a session that another server can resume.
+    if (expected === null && this.#options.database.sessions.has(sessionId)) {
+      const reason = "its session needs a zoetrope.sessionSecretFile, and this server has none";
+      this.#connections.drop(connection, reason);
+      return false;
+    }
+
+    if (expected === null || passwd === null || !isSameSecret(expected, passwd)) {
+      this.refuse(connection);
+      return false;
+    }
+
+    return true;
   }
 
-  #askFor({ sessionId, timeoutMs }: ClientConnection, upstream: Upstream): void {
+  #create(connection: ClientConnection, upstream: Upstream): void {
+    const sessionIds = required(this.#sessionIds, "Only a server with a role creates sessions.");
+    const sessionId = sessionIds.next(this.#options.database.sessions);
+
+    connection.handshake.createsSession = true;
+    this.#attach(connection, sessionId);
+    this.#submitCreateSession(connection, upstream);
+  }
+
+  #submitCreateSession({ sessionId, timeoutMs }: ClientConnection, upstream: Upstream): void {
+    // The record of a createSession is only its timeout.
     const body = Buffer.allocUnsafe(4);
     body.writeInt32BE(timeoutMs);
+
     upstream.submit({
       sessionId,
       cxid: 0,
@@ -326,85 +378,137 @@ export class SessionOpening {
     });
   }
 
-  #reattach(
-    connection: ClientConnection,
-    upstream: Upstream,
-    sessionId: SessionId,
-    lastZxidSeen: number,
-  ): void {
+  /** Repeats the request for a session that the last role has not answered. */
+  #repeatRequest(connection: ClientConnection, upstream: Upstream, newEpoch: boolean): void {
+    if (!connection.handshake.createsSession) {
+      this.#revalidate(connection, upstream);
+    } else if (newEpoch) {
+      // The new leader's history does not contain the createSession, and never will.
+      this.#submitCreateSession(connection, upstream);
+    } else {
+      // The leader is the same, and may or may not still have the createSession.
+      this.#connections.end(connection);
+    }
+  }
+
+  /** Resumes an existing session on this connection. */
+  #reattach(connection: ClientConnection, upstream: Upstream, request: ResumeRequest): void {
+    const { sessionId, lastZxidSeen } = request;
     this.#limitTimeout(connection, sessionId);
+
+    // If the leader does not answer, the client had better try another server. Its attempt still
+    // counts as a sign of life, so that its session does not expire while it is turned away.
     if (!this.#leases.admits(connection)) {
       upstream.keepAlive([{ sessionId, timeoutMs: connection.timeoutMs }]);
-      return this.#connections.drop(
-        connection,
-        "no leader with a quorum answers this server",
-        "debug",
-      );
+      this.#connections.drop(connection, "no leader with a quorum answers this server", "debug");
+      return;
     }
-    // A session has only one connection: the latest one of its client.
+
+    // A session has only one connection on a server: the latest one to ask for it.
     const previous = this.#connections.bySession.get(sessionId);
     if (previous !== undefined) this.#connections.end(previous);
+
     connection.writeAccess = this.#writeAccessOf(connection, sessionId, lastZxidSeen);
     this.#attach(connection, sessionId);
     this.#revalidate(connection, upstream);
+
+    // The upstream may have answered during the call.
     if (!awaitsSession[connection.state]) return;
+
     const check = () => this.#checkSession(connection);
     this.#options.charts.timers.set(slowMoveTimer(connection), SLOW_MOVE_MS, check);
   }
 
+  /** Asks the upstream whether the session is alive, and for its move to this connection. */
+  #revalidate({ sessionId, timeoutMs }: ClientConnection, upstream: Upstream): void {
+    const { config, database } = this.#options;
+
+    // No write of an earlier connection may take effect after the client has its answer. A move is
+    // ordered after those writes. But local sessions (known only to this server) and those of a
+    // standalone server have no moves, so they wait until the writes are applied.
+    const isLocal = config.localSessionsEnabled && !database.sessions.has(sessionId);
+    if ((isLocal || upstream.mode === "standalone") && this.#orphans.has(sessionId)) return;
+
+    this.#pendingRevalidations.set(sessionId, (this.#pendingRevalidations.get(sessionId) ?? 0) + 1);
+    upstream.revalidate(sessionId, timeoutMs);
+  }
+
+  /**
+   * A ConnectRequest may have waited in the network or in the socket for any time, and Java's
+   * client sends requests right behind it. Looks for signs that the client has moved on in the
+   * meantime.
+   */
   #writeAccessOf(
     { socket }: ClientConnection,
     sessionId: SessionId,
     lastZxidSeen: number,
   ): WriteAccess {
-    if (this.#noteSocket(sessionId, socket) > socket) return "overtaken";
+    if (this.#recordSocket(sessionId, socket) > socket) return "overtaken";
 
-    // A ConnectRequest may have waited in the socket for any time, and Java's client sends requests
-    // right behind it.
-    const predatesLastMove = lastZxidSeen < (this.#movedAt.get(sessionId) ?? lastZxidSeen);
+    const predatesLastMove = lastZxidSeen < (this.#lastMoveZxids.get(sessionId) ?? lastZxidSeen);
     return predatesLastMove ? "unproven" : "granted";
   }
 
-  /** The next leader will know only the timeout with which the session was created. */
+  /**
+   * In an ensemble, a resumed session gets no longer timeout than it was created with, because the
+   * next leader will know only that one.
+   */
   #limitTimeout(connection: ClientConnection, sessionId: SessionId): void {
-    const createdWithMs =
-      this.#upstream?.mode === "standalone"
-        ? undefined
-        : this.#options.database.sessions.get(sessionId);
+    if (this.#upstream?.mode === "standalone") return;
+
+    const createdWithMs = this.#options.database.sessions.get(sessionId);
     connection.timeoutMs = Math.min(connection.timeoutMs, createdWithMs ?? connection.timeoutMs);
   }
 
-  /** Returns the session's newest socket. */
-  #noteSocket(sessionId: SessionId, socket: number): number {
-    const sockets = this.#newestSockets;
-    const newest = Math.max(socket, sockets.get(sessionId) ?? 0);
-    if (sockets.set(sessionId, newest).size < this.#pruneAtSize) return newest;
-    let oldestUnread = Number.POSITIVE_INFINITY;
-    for (const other of this.#connections.all.values()) {
-      if (awaitsFirstFrame[other.state]) oldestUnread = Math.min(oldestUnread, other.socket);
-    }
-    for (const [id, known] of sockets) if (known < oldestUnread) sockets.delete(id);
-    this.#pruneAtSize = 2 * sockets.size + PRUNE_AFTER;
+  /**
+   * Records that this socket asks for the session, and returns the newest socket that has done so.
+   * Sockets are numbered in the order in which they were accepted.
+   */
+  #recordSocket(sessionId: SessionId, socket: number): number {
+    const newest = Math.max(socket, this.#newestSockets.get(sessionId) ?? 0);
+    this.#newestSockets.set(sessionId, newest);
+
+    if (this.#newestSockets.size >= this.#pruneAtSize) this.#pruneNewestSockets();
     return newest;
   }
 
+  /** Forgets the sockets that are older than every socket that can still ask for a session. */
+  #pruneNewestSockets(): void {
+    let oldestUnread = Number.POSITIVE_INFINITY;
+    for (const { state, socket } of this.#connections.all.values()) {
+      if (awaitsFirstFrame[state]) oldestUnread = Math.min(oldestUnread, socket);
+    }
+
+    for (const [sessionId, socket] of this.#newestSockets) {
+      if (socket < oldestUnread) this.#newestSockets.delete(sessionId);
+    }
+
+    this.#pruneAtSize = 2 * this.#newestSockets.size + MIN_ENTRIES_BETWEEN_PRUNES;
+  }
+
   /**
-   * A client that is not answered in time tries the next server, where its move would take as long
-   * again.
+   * The move is slow. A client that is not answered in time tries the next server, where its move
+   * would take as long again. So the leader is asked only whether the session is alive, which needs
+   * no disk.
    */
   #checkSession(connection: ClientConnection): void {
     if (!awaitsSession[connection.state]) return;
+
     this.#upstream?.checkSession(connection, (isAlive) => {
-      if (isAlive && awaitsSession[connection.state]) this.#options.alive(connection);
+      if (isAlive && awaitsSession[connection.state]) this.#options.confirmBeforeMove(connection);
     });
   }
 
+  /** Makes the connection the one of this session. It then waits for the ensemble's answer. */
   #attach(connection: ClientConnection, sessionId: SessionId): void {
     connection.sessionId = sessionId;
-    // The leader starts the session's timeout when it gets the request that follows.
-    connection.lease.fromMs = this.#options.environment.monotonicMs();
     connection.decoder.limit = this.#options.config.juteMaxBuffer;
     this.#connections.bySession.set(sessionId, connection);
+
+    // The lease may count from now, because the leader starts the session's timeout later: when it
+    // gets the request that the caller is about to send.
+    connection.lease.fromMs = this.#options.environment.monotonicMs();
+
     this.#connections.step(connection, "SESSION_REQUESTED");
     this.#leases.send({ type: "SESSION_REQUESTED" });
   }
@@ -419,26 +523,31 @@ export class SessionOpening {
   }
 }
 
+/** The id of the timer that notices a slow move of this connection's session. */
+function slowMoveTimer({ socket }: ClientConnection): string {
+  return `client.${socket}:move`;
+}
+
 /**
- * The first four bytes of a connection are the length of its first frame, unless the client speaks
- * another protocol.
+ * The first four bytes of a connection are the length of its first frame. If that length is
+ * impossible, the client speaks another protocol. Returns the reason for the log.
  */
-function notAFirstFrame(length: number): string {
+function explainBadFrameLength(length: number): string {
   const bytes = length >>> 0;
   if (bytes >>> 16 === TLS_HANDSHAKE) {
     return "it uses TLS, and this port does not (see secureClientPort and client.portUnification)";
   }
-  return (
-    "it does not speak ZooKeeper's protocol: " +
-    `its first bytes are 0x${bytes.toString(16).padStart(8, "0")}`
-  );
+
+  const hex = bytes.toString(16).padStart(8, "0");
+  return `it does not speak ZooKeeper's protocol: its first bytes are 0x${hex}`;
 }
 
 /** Four lower-case letters. Read as the length of a frame, they would be far above any limit. */
-function isWord(bytes: Buffer): boolean {
-  for (let at = 0; at < 4; at++) {
+function startsWithWord(bytes: Buffer): boolean {
+  for (let at = 0; at < WORD_BYTES; at++) {
     const letter = bytes[at] as number;
-    if (letter < 0x61 || letter > 0x7a) return false;
+    if (letter < LOWER_CASE_A || letter > LOWER_CASE_Z) return false;
   }
+
   return true;
 }

@@ -80,10 +80,10 @@ test("a list that clients share counts once, until the last of them has read it"
   for (const client of clients) client.one(...op.getChildren("/a"));
   const { memory } = server.service;
   for (const client of clients) {
-    memory.look();
-    expect(memory.now().totalBytes / MIB).toBeCloseTo(3, 1);
+    memory.enforceLimit();
+    expect(memory.usage().totalBytes / MIB).toBeCloseTo(3, 1);
     client.drain();
   }
-  expect(memory.now().totalBytes / MIB).toBeCloseTo(0, 1);
+  expect(memory.usage().totalBytes / MIB).toBeCloseTo(0, 1);
   expect(clients.some(({ closed }) => closed)).toBe(false);
 });

@@ -1,28 +1,37 @@
 /**
- * Estimates the sizes of answers before they are built, because a request of a few bytes can ask
- * for gigabytes.
+ * Estimates the sizes of the answers to reads before they are built, because a request of a few
+ * bytes can ask for gigabytes. The scheduler uses the estimates to postpone costly reads, and
+ * `Reads` to refuse a multiRead that is too large.
  */
 import { JuteError, JuteReader } from "../../../common/protocol/jute/jute-reader.ts";
 import { OpCode } from "../../../common/protocol/opcodes.ts";
 import type { DataTree } from "../../tree/data-tree.ts";
 import type { Znode } from "../../tree/store/znode-records.ts";
 
-/** An answer without data, or a header and a Stat. */
+/** Enough for an answer without data, or for a header and a Stat. */
 const SMALL_REPLY_BYTES = 128;
-/** In addition to the texts; an entry takes longer than its bytes suggest. */
+
+/** Counted for each ACL entry besides its strings: an entry takes longer than its bytes suggest. */
 const ACL_ENTRY_BYTES = 48;
+
+/** Size of the length that precedes a path. */
+const LENGTH_BYTES = 4;
 
 /**
  * The reads of a multiRead. There may be tens of thousands, so their paths do not become strings.
  */
 export interface MultiRead {
-  /** getData or getChildren. */
+  /** The opcode of each read: getData or getChildren. */
   readonly ops: readonly number[];
+
+  /** The node of each read; undefined if it does not exist. */
   readonly nodes: readonly (Znode | undefined)[];
+
   /** Estimated size of the answer. */
   readonly answerBytes: number;
 }
 
+/** Reused by every call of `findMultiRead`. */
 const reader = new JuteReader(Buffer.alloc(0));
 
 /**
@@ -39,10 +48,15 @@ export function answerBytes(
   if (op === OpCode.multiRead) {
     return findMultiRead(tree, bytes, at, end)?.answerBytes ?? SMALL_REPLY_BYTES;
   }
-  if (!dependsOnNode(op) || end - at < 4) return SMALL_REPLY_BYTES;
-  const pathEnd = at + 4 + bytes.readInt32BE(at);
-  if (pathEnd < at + 4 || pathEnd > end) return SMALL_REPLY_BYTES;
-  return bytesAbout(tree, op, tree.getByBytes(bytes, at + 4, pathEnd));
+
+  if (!dependsOnNode(op) || end - at < LENGTH_BYTES) return SMALL_REPLY_BYTES;
+
+  // The record begins with the path. An invalid one is answered with an error, which is small.
+  const pathStart = at + LENGTH_BYTES;
+  const pathEnd = pathStart + bytes.readInt32BE(at);
+  if (pathEnd < pathStart || pathEnd > end) return SMALL_REPLY_BYTES;
+
+  return nodeAnswerBytes(tree, op, tree.getByBytes(bytes, pathStart, pathEnd));
 }
 
 /**
@@ -57,29 +71,35 @@ export function findMultiRead(
   const ops: number[] = [];
   const nodes: (Znode | undefined)[] = [];
   let answerBytes = 0;
+
   reader.reset(bytes, at, end);
   try {
     for (;;) {
+      // Each read begins with a header: its opcode, whether the list ends, and an error code.
       const op = reader.int();
       const isEnd = reader.bool();
       reader.int();
       if (isEnd) break;
       if (op !== OpCode.getData && op !== OpCode.getChildren) return null;
-      const length = Math.max(0, reader.skip());
-      const node = tree.getByBytes(bytes, reader.offset - length, reader.offset);
-      reader.bool();
+
+      const pathBytes = Math.max(0, reader.skip());
+      const node = tree.getByBytes(bytes, reader.offset - pathBytes, reader.offset);
+      reader.bool(); // `watch`, which a multiRead ignores
+
       ops.push(op);
       nodes.push(node);
-      answerBytes += bytesAbout(tree, op, node);
+      answerBytes += nodeAnswerBytes(tree, op, node);
     }
   } catch (error) {
     if (!(error instanceof JuteError)) throw error;
     return null;
   }
+
   return { ops, nodes, answerBytes };
 }
 
-function bytesAbout(tree: DataTree, op: number, node: Znode | undefined): number {
+/** Estimated size of the answer to a getData, a getACL or a getChildren of this node. */
+function nodeAnswerBytes(tree: DataTree, op: number, node: Znode | undefined): number {
   if (node === undefined) return SMALL_REPLY_BYTES;
   if (op === OpCode.getData) return SMALL_REPLY_BYTES + tree.dataLength(node);
   if (op === OpCode.getACL) {
@@ -88,6 +108,7 @@ function bytesAbout(tree: DataTree, op: number, node: Znode | undefined): number
   return SMALL_REPLY_BYTES + tree.childListBytes(node);
 }
 
+/** Whether the size of the answer depends on the node that is read. */
 function dependsOnNode(op: number): boolean {
   return (
     op === OpCode.getData ||

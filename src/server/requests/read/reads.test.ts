@@ -272,6 +272,7 @@ test("persistent watches remain; recursive ones receive everything below, but no
   const writer = server.connect();
   expect(client.one(...op.addWatch("/a", AddWatchMode.persistent)).body).toEqual(Buffer.alloc(4));
   expect(client.one(...op.addWatch("/r", AddWatchMode.persistentRecursive)).err).toBe(ErrorCode.OK);
+
   for (const request of [
     op.setData("/a", "1"),
     op.setData("/a", "2"),
@@ -290,6 +291,7 @@ test("persistent watches remain; recursive ones receive everything below, but no
     "created /r/s",
     "deleted /r/s",
   ]);
+
   expect(client.one(...op.checkWatches("/a", WatcherType.any)).err).toBe(ErrorCode.OK);
   expect(client.one(...op.removeWatches("/a", WatcherType.any)).err).toBe(ErrorCode.OK);
   expect(client.one(...op.checkWatches("/a", WatcherType.any)).err).toBe(ErrorCode.NOWATCHER);
@@ -301,6 +303,7 @@ test("setWatches sends missed events before its reply and registers the other wa
   const { server, client } = stage();
   const writer = server.connect();
   const seen = server.zxid;
+
   for (const request of [
     op.setData("/a", "x"),
     op.create("/a/new"),
@@ -309,6 +312,7 @@ test("setWatches sends missed events before its reply and registers the other wa
   ]) {
     writer.one(...request);
   }
+
   const request = op.setWatches(seen, ["/a", "/a/b", "/b"], ["/a/new", "/c"], ["/a", "/a/b", "/b"]);
   const replies = client.ask(...request, -8);
   expect(heard(replies)).toEqual([
@@ -322,6 +326,7 @@ test("setWatches sends missed events before its reply and registers the other wa
   expect(replies.at(-1)).toMatchObject({ err: ErrorCode.OK, body: Buffer.alloc(0) });
   // These events have no single txn as their cause.
   expect(new Set(replies.slice(0, -1).map(({ zxid }) => zxid))).toEqual(new Set([-1]));
+
   for (const later of [op.setData("/a/b", ""), op.create("/c"), op.create("/a/b/c")]) {
     writer.one(...later);
   }

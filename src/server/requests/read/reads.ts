@@ -1,3 +1,12 @@
+/**
+ * Answers the requests that need no txn from this server's own tree, and registers their watches
+ * (the reading half of ZooKeeper's FinalRequestProcessor). `Requests` calls it when a read's turn
+ * has come.
+ *
+ * This is the server's hottest path. A node is looked up by the bytes of its path as they lie in
+ * the request, and the reply is written straight into the connection's output. So getData and
+ * exists create no strings or objects unless they set a watch.
+ */
 import { ErrorCode } from "../../../common/protocol/error-codes.ts";
 import { JuteError, JuteReader } from "../../../common/protocol/jute/jute-reader.ts";
 import type { JuteWriter } from "../../../common/protocol/jute/jute-writer.ts";
@@ -12,6 +21,7 @@ import {
 import type { EventType } from "../../../common/protocol/watch-events.ts";
 import type { ServerCounters } from "../../../common/telemetry/counters.ts";
 import { redactAcl } from "../../tree/acl/acl.ts";
+import { OPEN_ACL_KEY } from "../../tree/acl/acl-cache.ts";
 import { CLIENT_STAT_WORDS, type DataTree } from "../../tree/data-tree.ts";
 import type { Database } from "../../tree/database.ts";
 import { READS_PER_GROUP } from "../../tree/store/cache-warmer.ts";
@@ -19,36 +29,43 @@ import type { Znode } from "../../tree/store/znode-records.ts";
 import { setWatches } from "../../tree/watches/set-watches.ts";
 import type { WatchKind, WatchSelection, WatchTable } from "../../tree/watches/watch-table.ts";
 import type { ClientConnection } from "../connection/client-connection.ts";
-import { beginReply, endReply } from "../connection/reply.ts";
+import { beginReply, endReply, LENGTH_PREFIX_BYTES } from "../connection/reply.ts";
 import type { PendingRequest } from "../connection/request-queue.ts";
 import { WARNING_SHARE } from "../scheduler/client-memory.ts";
 import type { ServingConfig } from "../serving-options.ts";
 import { findMultiRead } from "./answer-size.ts";
 
-const OPEN_ACL_KEY = -1;
-
 /** Offsets in a frame: length, xid, op, and then often the length of a path and the path. */
 const OP_OFFSET = 8;
+const PATH_LENGTH_OFFSET = 12;
 const PATH_OFFSET = 16;
-/** Reading ahead does not pay off for a few requests. */
-export const LOOK_AHEAD_FROM_BYTES = 128;
 
+/** Size of a Stat in a reply. */
+const STAT_BYTES = CLIENT_STAT_WORDS * 4;
+
+/** Prefetching does not pay off for fewer bytes of unread requests than this. */
+export const MIN_PREFETCH_BYTES = 128;
+
+/** What `Reads` has its owner do. */
 export interface ReadsOptions {
-  /** Writes a watch event. */
-  event(watcher: ClientConnection, type: EventType, path: string): void;
-  /** Called when the watcher's watches use more memory than allowed. */
-  watchesTooMuch(watcher: ClientConnection): void;
+  /** Writes a watch event for a change that setWatches has found. */
+  missedEvent(watcher: ClientConnection, type: EventType, path: string): void;
+
+  /** Called when a connection's watches use more memory than `zoetrope.watchMemory` allows. */
+  watchLimitExceeded(watcher: ClientConnection): void;
+
   /** Called once for a connection whose watches come near that limit. */
-  watchesMuch(connection: ClientConnection, bytes: number): void;
-  /** Called when a request is refused because its answer would have about so many bytes. */
+  watchLimitNear(connection: ClientConnection, bytes: number): void;
+
+  /** Called when a request is refused because its answer, of about `bytes`, would be too long. */
   refused(connection: ClientConnection, reason: string, bytes: number): void;
 }
 
 type ReadsConfig = Pick<ServingConfig, "skipAcl" | "watchMemoryBytes" | "maxListBytes">;
 
 /**
- * Requests that this server answers from its own tree (the reading half of FinalRequestProcessor).
- * getData and exists use the request's bytes directly, without creating strings or objects.
+ * Each kind of read has a private method. It reads the request's record from `#reader`, writes the
+ * reply's record, and returns an ErrorCode. After an error, whatever it has written is discarded.
  */
 export class Reads {
   readonly #database: Database;
@@ -57,13 +74,17 @@ export class Reads {
   readonly #counters: ServerCounters;
   readonly #options: ReadsOptions;
   readonly #watchMemoryBytes: number;
-  readonly #warned = new WeakSet<ClientConnection>();
   readonly #maxListBytes: number;
-  /** If the present answer is a long list: the node whose children it lists. */
-  #listed: Znode | null = null;
   readonly #reader = new JuteReader(Buffer.alloc(0));
-  /** The rest of each long setWatches in progress. */
-  readonly #settling = new WeakMap<ClientConnection, Iterator<void, void>>();
+
+  /** The connections for which the warning about their watches has been logged. */
+  readonly #warned = new WeakSet<ClientConnection>();
+
+  /** Set by `#getChildren` if the node has a long list, which `answer` appends without a copy. */
+  #longListNode: Znode | null = null;
+
+  /** The remaining steps of each long setWatches that is in progress. */
+  readonly #setWatchesSteps = new WeakMap<ClientConnection, Iterator<void, void>>();
 
   constructor(
     database: Database,
@@ -93,83 +114,98 @@ export class Reads {
     at: number,
     end: number,
   ): number {
-    const reader = this.#reader;
-    reader.reset(bytes, at, end);
+    this.#reader.reset(bytes, at, end);
+
     // Events for changes that the client missed must precede the reply to setWatches.
-    const events = isSetWatches(op) ? this.#setWatches(connection, op) : ErrorCode.OK;
+    let err: number = isSetWatches(op) ? this.#setWatches(connection, op) : ErrorCode.OK;
+
     const writer = connection.output();
     const start = beginReply(writer, xid, this.#database.lastProcessedZxid);
-    let err: number = events;
     try {
-      if (err === ErrorCode.OK) err = this.#record(connection, writer, op, bytes);
+      if (err === ErrorCode.OK) err = this.#writeRecord(connection, writer, op, bytes);
     } catch (error) {
       if (!(error instanceof JuteError)) throw error;
       err = ErrorCode.MARSHALLINGERROR;
     }
     if (err === ErrorCode.MARSHALLINGERROR) this.#counters.malformedRequests++;
-    if (this.#listed === null) return endReply(writer, start, err);
-    const node = this.#listed;
-    this.#listed = null;
-    return endWithLongList(
-      connection,
-      start,
-      this.#database.tree,
-      node,
-      op === OpCode.getChildren2,
-    );
+
+    const listedNode = this.#longListNode;
+    if (listedNode === null) return endReply(writer, start, err);
+
+    this.#longListNode = null;
+    return endWithLongList(connection, start, this.#database.tree, listedNode, op);
   }
 
   /**
-   * Registers some watches of a long setWatches. Returns whether more are left for a later turn; if
-   * not, `answer` completes the request. Always false for other requests.
+   * Takes one step of a long setWatches, which registers some of its watches. Returns whether steps
+   * are left for a later turn; if not, `answer` completes the request. For any other request, does
+   * nothing and returns false.
    */
-  leavesRest(connection: ClientConnection, { op, bytes, start, end }: PendingRequest): boolean {
+  continueSetWatches(
+    connection: ClientConnection,
+    { op, bytes, start, end }: PendingRequest,
+  ): boolean {
     if (!isSetWatches(op)) return false;
-    let rest = this.#settling.get(connection);
-    if (rest === undefined) {
+
+    let steps = this.#setWatchesSteps.get(connection);
+    if (steps === undefined) {
       this.#reader.reset(bytes, start, end);
       try {
-        rest = this.#watchesToSet(connection, op);
+        steps = this.#watchesToSet(connection, op);
       } catch (error) {
+        // `answer` will find the same error, and reply with it.
         if (!(error instanceof JuteError)) throw error;
         return false;
       }
-      this.#settling.set(connection, rest);
+      this.#setWatchesSteps.set(connection, steps);
     }
-    const { done } = rest.next();
-    this.#checkWatches(connection);
+
+    const { done } = steps.next();
+    this.#checkWatchMemory(connection);
     return !done;
   }
 
   /** Whether a long setWatches is in progress. */
-  hasRest(connection: ClientConnection): boolean {
-    return this.#settling.has(connection);
+  isSettingWatches(connection: ClientConnection): boolean {
+    return this.#setWatchesSteps.has(connection);
   }
 
   /**
-   * Prefetches the nodes that the frames in `bytes[start, end)` will read. Returns the number of
-   * frames to process before prefetching again.
+   * Loads the nodes that the frames in `bytes[start, end)` will need into the processor's cache, so
+   * that their cache misses overlap. Returns the number of frames to process before prefetching
+   * again.
    */
   prefetch(bytes: Buffer, start: number, end: number): number {
     const { warmer } = this.#database.tree;
     if (!warmer.isWorthwhile) return READS_PER_GROUP;
+
+    // The frames have not been validated, so none of their lengths is trusted.
     let at = start;
     let frames = 0;
     for (; frames < READS_PER_GROUP && end - at >= PATH_OFFSET; frames++) {
-      const frameEnd = at + 4 + bytes.readInt32BE(at);
+      const frameEnd = at + LENGTH_PREFIX_BYTES + bytes.readInt32BE(at);
       if (frameEnd <= at || frameEnd > end) break;
+
       if (startsWithPath(bytes.readInt32BE(at + OP_OFFSET))) {
-        const path = at + PATH_OFFSET;
-        const pathEnd = path + bytes.readInt32BE(path - 4);
-        if (pathEnd >= path && pathEnd <= frameEnd) warmer.announce(bytes, path, pathEnd);
+        const pathStart = at + PATH_OFFSET;
+        const pathEnd = pathStart + bytes.readInt32BE(at + PATH_LENGTH_OFFSET);
+        const isValid = pathEnd >= pathStart && pathEnd <= frameEnd;
+        if (isValid) warmer.announce(bytes, pathStart, pathEnd);
       }
+
       at = frameEnd;
     }
+
     warmer.warm();
     return frames === 0 ? READS_PER_GROUP : frames;
   }
 
-  #record(connection: ClientConnection, writer: JuteWriter, op: number, bytes: Buffer): number {
+  #writeRecord(
+    connection: ClientConnection,
+    writer: JuteWriter,
+    op: number,
+    bytes: Buffer,
+  ): number {
     switch (op) {
       case OpCode.getData:
         return this.#getData(connection, writer, bytes);
@@ -210,30 +246,36 @@ export class Reads {
     const pathEnd = reader.offset;
     const watch = reader.bool();
     if (length < 0) return ErrorCode.MARSHALLINGERROR;
+
     const { tree } = this.#database;
     const node = tree.getByBytes(bytes, pathEnd - length, pathEnd);
     if (node === undefined) return ErrorCode.NONODE;
     if (!this.#allows(connection, node, Perms.READ)) return ErrorCode.NOAUTH;
+
     if (watch) this.#watch(connection, bytes.toString("utf8", pathEnd - length, pathEnd), "data");
+
     tree.writeData(writer, node);
     tree.writeStat(writer, node);
     return ErrorCode.OK;
   }
 
-  /** A missing node is watched all the same, for its creation. */
   #exists(connection: ClientConnection, writer: JuteWriter, bytes: Buffer): number {
     const reader = this.#reader;
     const length = reader.skip();
     const pathEnd = reader.offset;
     const watch = reader.bool();
     if (length < 0) return ErrorCode.MARSHALLINGERROR;
+
     const { tree } = this.#database;
     const node = tree.getByBytes(bytes, pathEnd - length, pathEnd);
     if (node === undefined && hasNul(bytes, pathEnd - length, pathEnd)) {
       return ErrorCode.BADARGUMENTS;
     }
     if (node !== undefined && !this.#allows(connection, node, Perms.READ)) return ErrorCode.NOAUTH;
+
+    // A missing node is watched all the same, for its creation.
     if (watch) this.#watch(connection, bytes.toString("utf8", pathEnd - length, pathEnd), "data");
+
     if (node === undefined) return ErrorCode.NONODE;
     tree.writeStat(writer, node);
     return ErrorCode.OK;
@@ -250,66 +292,74 @@ export class Reads {
     const pathEnd = reader.offset;
     const watch = reader.bool();
     if (length < 0) return ErrorCode.MARSHALLINGERROR;
+
     const { tree } = this.#database;
     const node = tree.getByBytes(bytes, pathEnd - length, pathEnd);
     if (node === undefined) return ErrorCode.NONODE;
     if (!this.#allows(connection, node, Perms.READ)) return ErrorCode.NOAUTH;
+
     const isLong = tree.hasLongChildList(node);
     if (isLong && tree.childListBytes(node) > this.#maxListBytes) {
       const reason = "the list of children is too long (zoetrope.maxListBytes)";
       this.#options.refused(connection, reason, tree.childListBytes(node));
       return ErrorCode.MARSHALLINGERROR;
     }
+
     if (watch) this.#watch(connection, bytes.toString("utf8", pathEnd - length, pathEnd), "child");
+
     if (isLong) {
-      this.#listed = node;
+      this.#longListNode = node;
       return ErrorCode.OK;
     }
+
     tree.writeChildren(writer, node);
     if (op === OpCode.getChildren2) tree.writeStat(writer, node);
     return ErrorCode.OK;
   }
 
-  /** Requires READ or ADMIN; without ADMIN, the hashes of digest ids are hidden. */
+  /** Requires READ or ADMIN. Without ADMIN, the password hashes of digest identities are hidden. */
   #getAcl(connection: ClientConnection, writer: JuteWriter, bytes: Buffer): number {
     const node = this.#nodeOfPath(bytes);
-    if (typeof node === "string") return ErrorCode.MARSHALLINGERROR;
+    if (node === "nullPath") return ErrorCode.MARSHALLINGERROR;
     if (node === undefined) return ErrorCode.NONODE;
     if (!this.#allows(connection, node, Perms.READ | Perms.ADMIN)) return ErrorCode.NOAUTH;
+
     const { tree } = this.#database;
     const acl = this.#allows(connection, node, Perms.ADMIN)
       ? tree.acl(node)
       : redactAcl(tree.acl(node));
+
     writer.vectorCount(acl.length);
     for (const entry of acl) AclRecord.write(writer, entry);
     tree.writeStat(writer, node);
     return ErrorCode.OK;
   }
 
-  /** Returns the path without checking that it exists or may be read. */
+  /** The reply to a completed sync repeats its path, which need not exist or be readable. */
   #sync(writer: JuteWriter, bytes: Buffer): number {
     const length = this.#reader.skip();
     const end = this.#reader.offset;
+
     writer.int(length);
     if (length > 0) writer.rawRange(bytes, end - length, end);
     return ErrorCode.OK;
   }
 
-  /** Each read succeeds or fails on its own. */
+  /** Unlike the ops of a multi, each read succeeds or fails on its own. */
   #multiRead(connection: ClientConnection, writer: JuteWriter, bytes: Buffer): number {
     const found = findMultiRead(this.#database.tree, bytes, this.#reader.offset, this.#reader.end);
     if (found === null) return ErrorCode.MARSHALLINGERROR;
+
     const { ops, nodes, answerBytes } = found;
     if (answerBytes > this.#maxListBytes) {
-      this.#options.refused(
-        connection,
-        "the answer to its multiRead is too long (zoetrope.maxListBytes)",
-        answerBytes,
-      );
-      // What Java's client makes of an answer that is too long for it. Pulsar then repeats the
-      // reads one by one.
+      const reason = "the answer to its multiRead is too long (zoetrope.maxListBytes)";
+      this.#options.refused(connection, reason, answerBytes);
+
+      // Java's client reports this error too if an answer is too long for it. Pulsar then repeats
+      // the reads one by one.
       return ErrorCode.CONNECTIONLOSS;
     }
+
     writer.ensureCapacity(answerBytes);
     for (let i = 0; i < nodes.length; i++) {
       this.#readOfMulti(connection, writer, ops[i] as number, nodes[i]);
@@ -331,24 +381,30 @@ export class Reads {
       writer.int(err);
       return;
     }
+
     writeMultiHeader(writer, type, ErrorCode.OK);
-    if (type === OpCode.getChildren) return tree.writeChildren(writer, node);
-    tree.writeData(writer, node);
-    tree.writeStat(writer, node);
+    if (type === OpCode.getChildren) {
+      tree.writeChildren(writer, node);
+    } else {
+      tree.writeData(writer, node);
+      tree.writeStat(writer, node);
+    }
   }
 
   #getEphemerals(connection: ClientConnection, writer: JuteWriter): number {
     const prefix = GetEphemeralsRequest.read(this.#reader).prefixPath ?? "";
-    const all = prefix.trim() === "" || prefix === "/";
-    this.#database.writeEphemerals(writer, connection.sessionId, all ? "" : prefix);
+    const wantsAll = prefix.trim() === "" || prefix === "/";
+
+    this.#database.writeEphemerals(writer, connection.sessionId, wantsAll ? "" : prefix);
     return ErrorCode.OK;
   }
 
   #getAllChildrenNumber(connection: ClientConnection, writer: JuteWriter, bytes: Buffer): number {
     const node = this.#nodeOfPath(bytes);
-    if (typeof node === "string") return ErrorCode.MARSHALLINGERROR;
+    if (node === "nullPath") return ErrorCode.MARSHALLINGERROR;
     if (node === undefined) return ErrorCode.NONODE;
     if (!this.#allows(connection, node, Perms.READ)) return ErrorCode.NOAUTH;
+
     writer.int(this.#database.tree.descendantCount(node));
     return ErrorCode.OK;
   }
@@ -365,22 +421,32 @@ export class Reads {
 
   #watch(connection: ClientConnection, path: string, kind: WatchKind): void {
     this.#watches.add(connection, path, kind);
-    this.#checkWatches(connection);
+    this.#checkWatchMemory(connection);
   }
 
-  #checkWatches(connection: ClientConnection): void {
+  /** Compares the memory of the connection's watches with its limit. */
+  #checkWatchMemory(connection: ClientConnection): void {
     const bytes = this.#watches.bytesOf(connection);
     if (bytes < WARNING_SHARE * this.#watchMemoryBytes) return;
-    if (!this.#warned.has(connection)) this.#options.watchesMuch(connection, bytes);
+
+    if (!this.#warned.has(connection)) this.#options.watchLimitNear(connection, bytes);
     this.#warned.add(connection);
-    if (bytes > this.#watchMemoryBytes) this.#options.watchesTooMuch(connection);
+
+    if (bytes > this.#watchMemoryBytes) this.#options.watchLimitExceeded(connection);
   }
 
-  /** As for any other event, clients that may not read the node are not notified. */
-  readonly #catchUp = (connection: ClientConnection, type: EventType, path: string): void => {
+  /**
+   * Notifies a client of a change that it has missed while it was disconnected. As for any other
+   * event, a client that may not read the node is not notified.
+   */
+  readonly #notifyOfMissed = (
+    connection: ClientConnection,
+    type: EventType,
+    path: string,
+  ): void => {
     const node = this.#database.tree.get(path);
     if (node === undefined || this.#allows(connection, node, Perms.READ)) {
-      this.#options.event(connection, type, path);
+      this.#options.missedEvent(connection, type, path);
     }
   };
 
@@ -388,6 +454,7 @@ export class Reads {
     const path = this.#reader.ustring();
     const mode = this.#reader.int();
     if (path === null) return ErrorCode.MARSHALLINGERROR;
+
     if (mode === AddWatchMode.persistent) {
       this.#watch(connection, path, "persistent");
     } else if (mode === AddWatchMode.persistentRecursive) {
@@ -395,6 +462,8 @@ export class Reads {
     } else {
       return ErrorCode.MARSHALLINGERROR;
     }
+
+    // The reply to addWatch has a record: an ErrorResponse.
     writer.int(ErrorCode.OK);
     return ErrorCode.OK;
   }
@@ -403,6 +472,7 @@ export class Reads {
     const path = this.#reader.ustring();
     const selection = SELECTIONS[this.#reader.int()];
     if (path === null || selection === undefined) return ErrorCode.MARSHALLINGERROR;
+
     const watches = this.#watches;
     const found =
       op === OpCode.checkWatches
@@ -411,12 +481,18 @@ export class Reads {
     return found ? ErrorCode.OK : ErrorCode.NOWATCHER;
   }
 
+  /** Restores the watches of a client that has reconnected. */
   #setWatches(connection: ClientConnection, op: number): number {
-    if (this.#settling.delete(connection)) return ErrorCode.OK;
+    // All steps of a long setWatches have been taken in earlier calls of `continueSetWatches`.
+    const isDone = this.#setWatchesSteps.delete(connection);
+    if (isDone) return ErrorCode.OK;
+
     try {
-      const pieces = this.#watchesToSet(connection, op);
-      while (!pieces.next().done);
-      this.#checkWatches(connection);
+      const steps = this.#watchesToSet(connection, op);
+      let step = steps.next();
+      while (!step.done) step = steps.next();
+
+      this.#checkWatchMemory(connection);
       return ErrorCode.OK;
     } catch (error) {
       if (!(error instanceof JuteError)) throw error;
@@ -424,20 +500,18 @@ export class Reads {
     }
   }
 
+  /** Decodes a setWatches. Each step of the iterator registers some of its watches. */
   #watchesToSet(connection: ClientConnection, op: number): Iterator<void, void> {
     const lists =
       op === OpCode.setWatches ? SetWatches.read(this.#reader) : SetWatches2.read(this.#reader);
-    return setWatches(this.#database.tree, this.#watches, connection, lists, this.#catchUp);
+    return setWatches(this.#database.tree, this.#watches, connection, lists, this.#notifyOfMissed);
   }
 
-  /**
-   * The node for a request that consists only of a path; "null" for the null path, which no node
-   * has.
-   */
-  #nodeOfPath(bytes: Buffer): Znode | undefined | "null" {
+  /** Reads the path of a request that has no other field, and looks it up. */
+  #nodeOfPath(bytes: Buffer): Znode | undefined | "nullPath" {
     const length = this.#reader.skip();
     const end = this.#reader.offset;
-    return length < 0 ? "null" : this.#database.tree.getByBytes(bytes, end - length, end);
+    return length < 0 ? "nullPath" : this.#database.tree.getByBytes(bytes, end - length, end);
   }
 
   #allows(connection: ClientConnection, node: Znode, perms: number): boolean {
@@ -446,11 +520,12 @@ export class Reads {
   }
 }
 
+/** The frequent requests whose record begins with the path of the node that they need. */
 function startsWithPath(op: number): boolean {
   return op === OpCode.getData || op === OpCode.exists || op === OpCode.setData;
 }
 
-/** In any form. */
+/** Whether the opcode is that of either version of setWatches. */
 export function isSetWatches(op: number): boolean {
   return op === OpCode.setWatches || op === OpCode.setWatches2;
 }
@@ -460,6 +535,7 @@ function hasNul(bytes: Buffer, start: number, end: number): boolean {
   return false;
 }
 
+/** The watches that checkWatches and removeWatches refer to, by the WatcherType in the request. */
 const SELECTIONS: Readonly<Record<number, WatchSelection>> = {
   [WatcherType.children]: "child",
   [WatcherType.data]: "data",
@@ -478,14 +554,19 @@ function endWithLongList(
   start: number,
   tree: DataTree,
   node: Znode,
-  withStat: boolean,
+  op: number,
 ): number {
   const writer = connection.output();
   const list = tree.childList(node);
-  const length = writer.offset - start - 4 + list.length + (withStat ? CLIENT_STAT_WORDS * 4 : 0);
+  const hasStat = op === OpCode.getChildren2;
+
+  const headerBytes = writer.offset - start - LENGTH_PREFIX_BYTES;
+  const length = headerBytes + list.length + (hasStat ? STAT_BYTES : 0);
   writer.patchInt(start, length);
+
   connection.share(list, 0, list.length);
   connection.sharedList = list;
-  if (withStat) tree.writeStat(connection.output(), node);
+  if (hasStat) tree.writeStat(connection.output(), node);
+
   return length;
 }

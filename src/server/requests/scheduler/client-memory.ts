@@ -6,111 +6,155 @@ import type { PendingRequest } from "../connection/request-queue.ts";
  * Checking ten thousand connections takes a millisecond, so it is done only after this many bytes
  * of traffic, or an eighth of the limit.
  */
-const BYTES_BETWEEN_LOOKS = 16 * 2 ** 20;
-const MS_BETWEEN_LOOKS = 20;
+const BYTES_BETWEEN_CHECKS = 16 * 2 ** 20;
+const MIN_CHECK_INTERVAL_MS = 20;
+
 /** Memory of a waiting request, in addition to the copy of its record. */
 const PENDING_REQUEST_BYTES = 256;
-/** The log warns when this share of a limit is used. */
+
+/** A warning is logged when this share of a limit is used. */
 export const WARNING_SHARE = 0.8;
-/** It warns again only if the use has been below this share meanwhile. */
-const CALM_SHARE = 0.6;
+
+/** The warning is repeated only if the usage has fallen below this share in the meantime. */
+const WARNING_RESET_SHARE = 0.6;
+
+/** Memory in bytes that clients use. */
+export interface ClientMemoryUsage {
+  /** Of all clients together. */
+  readonly totalBytes: number;
+  /** Of the client that uses most. */
+  readonly largestBytes: number;
+}
 
 export interface ClientMemoryOptions {
+  /** The setting `zoetrope.clientMemory`. */
   readonly limitBytes: number;
+  readonly logger: Logger;
+
+  /** All open connections. */
   connections(): Iterable<ClientConnection>;
+
   /** Memory used by the connection's watches, including their paths. */
   watchBytes(connection: ClientConnection): number;
+
+  /** Closes a connection that uses `bytes` of memory. `reason` is for the log. */
   disconnect(connection: ClientConnection, reason: string, bytes: number): void;
-  readonly logger: Logger;
 }
 
 /**
- * Limits the memory that all clients use together. Above the limit, the client that uses most is
- * disconnected.
+ * Limits the memory that all clients of a server use together: for unsent output, waiting requests,
+ * identities and watches. Above the limit, the client that uses most is disconnected. It keeps its
+ * session, and can reconnect.
  */
 export class ClientMemory {
   /**
-   * Bytes received from clients, bytes of new watches, and bytes that wait to be sent to them at
-   * the end of a turn, since the last check.
+   * Bytes by which the usage may have grown since it was last measured: received bytes, new
+   * watches, and output that was unsent at the end of a turn. The caller adds to it.
    */
-  traffic = 0;
+  trafficBytes = 0;
+
   readonly #options: ClientMemoryOptions;
-  #lookedMs = 0;
+  #lastCheckMs = 0;
   #hasWarned = false;
 
   constructor(options: ClientMemoryOptions) {
     this.#options = options;
   }
 
-  of(connection: ClientConnection): number {
-    const { unsent, decoder, queue, account, login } = connection;
-    const { deferred } = account;
-    const requests = decoder.pendingBytes + bytesOf(queue.head) + bytesOf(deferred);
-    return unsent + requests + login.identityBytes + this.#options.watchBytes(connection);
+  /** Memory in bytes that one connection uses. */
+  usedBy(connection: ClientConnection): number {
+    const { unsentBytes, decoder, queue, account, login } = connection;
+    const requestBytes = decoder.pendingBytes + bytesOf(queue.head) + bytesOf(account.deferred);
+
+    return unsentBytes + requestBytes + login.identityBytes + this.#options.watchBytes(connection);
   }
 
-  /** To be called at the end of each turn. */
+  /** To be called at the end of each turn of the event loop. Enforces the limit now and then. */
   check(nowMs: number): void {
-    if (this.traffic < Math.min(BYTES_BETWEEN_LOOKS, this.#options.limitBytes / 8)) return;
-    if (nowMs - this.#lookedMs < MS_BETWEEN_LOOKS) return;
-    this.#lookedMs = nowMs;
-    this.look();
+    if (this.trafficBytes < Math.min(BYTES_BETWEEN_CHECKS, this.#options.limitBytes / 8)) return;
+    if (nowMs - this.#lastCheckMs < MIN_CHECK_INTERVAL_MS) return;
+
+    this.#lastCheckMs = nowMs;
+    this.enforceLimit();
   }
 
-  look(): void {
-    this.traffic = 0;
-    const { limitBytes, connections, disconnect, logger } = this.#options;
+  /** Measures the usage, and disconnects clients until it is within the limit. */
+  enforceLimit(): void {
+    this.trafficBytes = 0;
+
     const readers = new Map<Buffer, number>();
-    const { totalBytes, largestBytes } = this.#sum(readers);
-    if (!this.#hasWarned && totalBytes >= WARNING_SHARE * limitBytes) {
-      const message =
-        "Clients use most of zoetrope.clientMemory. " +
-        "At the limit, the one that uses most is disconnected.";
-      logger({
-        level: "warn",
-        message,
-        data: { code: "CLIENT_MEMORY_LOW", totalBytes, largestBytes, limitBytes },
-      });
-    }
-    this.#hasWarned = totalBytes >= (this.#hasWarned ? CALM_SHARE : WARNING_SHARE) * limitBytes;
-    let excess = totalBytes - limitBytes;
-    if (excess <= 0) return;
-    const accounts = Array.from(connections(), (connection) => {
-      const { sharedList: list } = connection;
-      const ofOthers = list === null ? 0 : list.length * (1 - 1 / (readers.get(list) as number));
-      return { connection, bytes: Math.ceil(this.of(connection) - ofOthers) };
-    });
-    accounts.sort((a, b) => b.bytes - a.bytes);
-    for (const { connection, bytes } of accounts) {
-      if (excess <= 0) return;
-      excess -= bytes;
-      disconnect(
-        connection,
-        `it has most of the ${limitBytes} bytes that all may have (zoetrope.clientMemory)`,
-        bytes,
-      );
-    }
+    const usage = this.#sum(readers);
+    this.#warnIfNearLimit(usage);
+
+    const excessBytes = usage.totalBytes - this.#options.limitBytes;
+    if (excessBytes > 0) this.#disconnectLargest(excessBytes, readers);
   }
 
-  /** Of all clients together, and of the one that has most. */
-  now(): { totalBytes: number; largestBytes: number } {
+  /** Measures the current usage. */
+  usage(): ClientMemoryUsage {
     return this.#sum(new Map());
   }
 
-  /** A shared list counts once. `readers` receives the number of connections that have each. */
-  #sum(readers: Map<Buffer, number>): { totalBytes: number; largestBytes: number } {
+  #warnIfNearLimit({ totalBytes, largestBytes }: ClientMemoryUsage): void {
+    const { limitBytes, logger } = this.#options;
+
+    if (!this.#hasWarned && totalBytes >= WARNING_SHARE * limitBytes) {
+      logger({
+        level: "warn",
+        message:
+          "Clients use most of zoetrope.clientMemory. " +
+          "At the limit, the one that uses most is disconnected.",
+        data: { code: "CLIENT_MEMORY_LOW", totalBytes, largestBytes, limitBytes },
+      });
+    }
+
+    this.#hasWarned =
+      totalBytes >= (this.#hasWarned ? WARNING_RESET_SHARE : WARNING_SHARE) * limitBytes;
+  }
+
+  /** Disconnects clients, largest first, until `excessBytes` are freed. */
+  #disconnectLargest(excessBytes: number, readers: ReadonlyMap<Buffer, number>): void {
+    const { limitBytes, connections, disconnect } = this.#options;
+
+    // A list that several clients share is divided evenly among them.
+    const clients = Array.from(connections(), (connection) => {
+      const { sharedList: list } = connection;
+      const ofOthers = list === null ? 0 : list.length * (1 - 1 / (readers.get(list) as number));
+      return { connection, bytes: Math.ceil(this.usedBy(connection) - ofOthers) };
+    });
+    clients.sort((a, b) => b.bytes - a.bytes);
+
+    const limit = `${limitBytes} bytes that all may have (zoetrope.clientMemory)`;
+    let freedBytes = 0;
+    for (const { connection, bytes } of clients) {
+      if (freedBytes >= excessBytes) return;
+
+      freedBytes += bytes;
+      disconnect(connection, `it has most of the ${limit}`, bytes);
+    }
+  }
+
+  /**
+   * Adds up all connections. A long list of children that several of them send from the same buffer
+   * counts once. `readers` is filled with the number of connections that have each such buffer.
+   */
+  #sum(readers: Map<Buffer, number>): ClientMemoryUsage {
     let totalBytes = 0;
     let largestBytes = 0;
+
     for (const connection of this.#options.connections()) {
-      const bytes = this.of(connection);
+      const bytes = this.usedBy(connection);
       totalBytes += bytes;
       largestBytes = Math.max(largestBytes, bytes);
+
       const { sharedList: list } = connection;
       if (list === null) continue;
+
       const others = readers.get(list) ?? 0;
       readers.set(list, others + 1);
       if (others > 0) totalBytes -= list.length;
     }
+
     return { totalBytes, largestBytes };
   }
 }

@@ -190,6 +190,7 @@ describe("limits of time:", () => {
     const clients = Array.from({ length: 3 }, () => server.connect());
     clients[0]!.one(...op.create("/a"));
     server.immediate = false;
+
     const checks = op.multi(Array.from({ length: 3000 }, () => op.check("/a")));
     const before = server.entries.length;
     for (const client of clients) {
@@ -202,6 +203,7 @@ describe("limits of time:", () => {
       );
     }
     expect(server.entries.length).toBe(before + 1);
+
     for (let turn = 0; turn < 20; turn++) {
       server.commit();
       server.endTurn();
@@ -236,15 +238,18 @@ describe("limits of time:", () => {
     const other = server.connect();
     client.one(...op.create("/a"));
     for (let turn = 0; turn < 100; turn++) server.endTurn();
+
     server.immediate = false;
     const before = server.entries.length;
     flood(client, 2000, op.setData("/a", "x"));
     expect(server.entries.length - before).toBeGreaterThan(900);
+
     server.commit();
     for (let read = 0; read < 2; read++) {
       other.one(...op.getData("/a"));
       server.commit();
     }
+
     for (
       let answered = client.replies().length;
       answered < 2000;
@@ -452,7 +457,7 @@ describe("limits of memory:", () => {
     const client = server.connect();
     for (let i = 0; i < 40; i++) {
       client.ask(...op.exists(`/${i}${"x".repeat(100_000)}`, true));
-      server.service.memory.look();
+      server.service.memory.enforceLimit();
     }
     expect(client.closed).toBe(false);
     expect(
@@ -471,7 +476,7 @@ describe("limits of memory:", () => {
       flood(client, at === 3 ? 4 : 1, op.getData("/big"));
     }
     for (let turn = 0; turn < 4; turn++) server.endTurn();
-    server.service.memory.look();
+    server.service.memory.enforceLimit();
     server.endTurn();
     expect(clients.map(({ closed }) => closed)).toEqual([false, false, false, true, false, false]);
   });
@@ -484,7 +489,7 @@ describe("limits of memory:", () => {
     watcher.one(...op.addWatch("/a", AddWatchMode.persistent));
     for (let i = 0; i < 1000; i++) writer.one(...op.setData("/a", "x"));
     const connection = [...server.service.connections()].at(-1)!;
-    expect(server.service.memory.of(connection)).toBeGreaterThan(1000 * 250);
+    expect(server.service.memory.usedBy(connection)).toBeGreaterThan(1000 * 250);
   });
 
   test("writes that a learner keeps until they are answered count, including those that wait to be read", () => {
@@ -494,16 +499,16 @@ describe("limits of memory:", () => {
     const client = server.connect();
     client.one(...op.create("/a"));
     server.immediate = false;
-    const before = server.service.memory.now().totalBytes;
+    const before = server.service.memory.usage().totalBytes;
     for (let i = 0; i < 3; i++) client.ask(...op.setData("/a", Buffer.alloc(MIB - 1000)));
-    expect(server.service.memory.now().totalBytes - before).toBeGreaterThan(2.9 * MIB);
+    expect(server.service.memory.usage().totalBytes - before).toBeGreaterThan(2.9 * MIB);
     const checks = op.multi(Array.from({ length: 20_000 }, () => op.check("/a")));
     const first = server.connect();
     const second = server.connect();
     first.ask(...checks);
     second.ask(...checks);
     expect(second.paused).toBe(true);
-    expect(server.service.memory.of([...server.service.connections()].at(-1)!)).toBeGreaterThan(
+    expect(server.service.memory.usedBy([...server.service.connections()].at(-1)!)).toBeGreaterThan(
       300_000,
     );
   });

@@ -1,7 +1,11 @@
 /**
- * Estimates how long requests occupy the event loop, in µs on a fast machine, from the sizes of
- * requests and answers. It decides which connections must let others proceed, so it need not be
- * exact. Time is not measured, because a simulated server must give the same result in each run.
+ * Estimates the *work* of requests: how long they occupy the event loop, in µs on a fast machine.
+ * The `Scheduler` uses the estimates to decide which connections must let others proceed, so they
+ * need not be exact. They come from the sizes of requests and answers. Time is not measured,
+ * because a simulated server must give the same result in each run.
+ *
+ * The formulas divide by shifting: `bytes >>> 6` means one µs for every 64 bytes. A *record* is the
+ * part of a request after its header.
  */
 
 import { JuteError, JuteReader } from "../../../common/protocol/jute/jute-reader.ts";
@@ -13,29 +17,42 @@ import { STATS_NAME } from "../../tree/quota.ts";
  * Maximum work for one connection per turn of the event loop. The rest continues in later turns, in
  * order.
  */
-export const WORK_OF_TURN = threshold("work of a turn", 1000, 6);
+export const MAX_WORK_PER_CONNECTION = threshold("work of a turn", 1000, 6);
+
 /** Maximum work per turn for all paused connections together, which limits the delay for others. */
-export const WORK_OF_PAUSED = 8000;
+export const MAX_WORK_PER_TURN = 8000;
+
 /**
- * A write takes ten times as long. But the writes of a turn are logged together, so that fewer of
- * them in each turn would cost more.
+ * The work that is counted for an ordinary write. A write really takes ten times as long. But the
+ * writes of a turn are logged together, so having fewer of them in each turn would cost more.
  */
 export const WORK_OF_WRITE = 1;
+
 /**
- * Maximum number of waiting requests of one client while another waits for single answers. A write
- * must wait until all earlier ones are applied, whoever sent them, which takes some 15 µs for each.
+ * Maximum number of waiting requests of one client while another client is interactive, that is,
+ * waits for each single answer. A write must wait until all earlier ones are applied, whoever sent
+ * them, and each takes some 15 µs.
  */
-export const MAX_WAITING_BESIDE_OTHERS = 64;
+export const MAX_QUEUED_WHILE_YIELDING = 64;
+
 /**
- * Paused connections are resumed in a turn until they have added so many waiting requests. If one
- * turn used up globalOutstandingLimit, the loop would have nothing to do while the disk writes that
- * group, and the disk nothing before.
+ * In one turn, paused connections are resumed until they have added this many waiting requests. If
+ * a single turn used up `globalOutstandingLimit`, the event loop would be idle while the disk
+ * writes that group, and the disk would be idle before.
  */
-export const WAITING_OF_PAUSED = 250;
-/** For each watch event that a write causes. */
+export const MAX_RESUMED_REQUESTS = 250;
+
+/** Work for each watch event that a write causes. */
 export const WORK_OF_EVENT = 0.25;
+
+/** Work for one token of a SASL login, whether it is right or not. */
+const WORK_OF_SASL_TOKEN = 100;
+
 /** Writes with shorter records have no additional cost. */
 const LONG_RECORD_BYTES = 1024;
+
+/** Size of the length that precedes a path or a node's data in a record. */
+const LENGTH_BYTES = 4;
 
 /** Requests that take at least this long are costly. */
 export const COSTLY_WORK = threshold("costly request", 500, 3);
@@ -45,6 +62,7 @@ export function isCostly(request: { readonly work: number } | null): boolean {
   return request !== null && request.work >= COSTLY_WORK.value;
 }
 
+/** 1 for each opcode of which a single request may take milliseconds. */
 const MAY_BE_COSTLY = new Uint8Array(128);
 for (const op of [
   OpCode.getChildren,
@@ -65,17 +83,16 @@ for (const op of [
   MAY_BE_COSTLY[op] = 1;
 }
 
-/** A single one of these may take milliseconds. */
+/** Whether a request with this opcode needs an estimate before it is executed. */
 export function mayBeCostly(op: number): boolean {
   return MAY_BE_COSTLY[op] === 1;
 }
 
-/**
- * Credentials are hashed and compared with the client's other identities. A SASL token counts
- * whether it is right or not.
- */
-export function workOfLogin(op: number, record: number, identities: number): number {
-  return op === OpCode.sasl ? 100 : 10 + (record >>> 7) + (identities >>> 5);
+/** Work of an auth or SASL request. Credentials are hashed, and compared with known identities. */
+export function workOfLogin(op: number, recordBytes: number, identityCount: number): number {
+  if (op === OpCode.sasl) return WORK_OF_SASL_TOKEN;
+
+  return 10 + (recordBytes >>> 7) + (identityCount >>> 5);
 }
 
 /** Sizes of the tree, for requests that iterate over all of it to find a short answer. */
@@ -85,33 +102,42 @@ export interface TreeSize {
   readonly nodeCount: number;
 }
 
-/**
- * `record`, `answer`: size in bytes of the request's record and of its answer, or an estimate of
- * it.
- */
-export function workOfRead(op: number, record: number, answer: number, tree: TreeSize): number {
+/** Work of a read. `answerBytes` may be an estimate. */
+export function workOfRead(
+  op: number,
+  recordBytes: number,
+  answerBytes: number,
+  tree: TreeSize,
+): number {
   switch (op) {
     case OpCode.ping:
       return 0;
+
+    // The answer is a list, which is written entry by entry.
     case OpCode.getChildren:
     case OpCode.getChildren2:
     case OpCode.getACL:
     case OpCode.whoAmI:
-      return 1 + (answer >>> 6);
+      return 1 + (answerBytes >>> 6);
+
+    // These may visit many nodes for a short answer.
     case OpCode.getEphemerals:
       return 1 + (tree.ephemeralCount >>> 1) + Math.floor(tree.ephemeralPathBytes / 256);
     case OpCode.getAllChildrenNumber:
       return 1 + (tree.nodeCount >>> 4);
+
+    // The work depends mainly on the paths in the request.
     case OpCode.addWatch:
     case OpCode.removeWatches:
     case OpCode.multiRead:
     case OpCode.setWatches:
     case OpCode.setWatches2:
-      return 1 + (record >>> 4) + (answer >>> 10);
+      return 1 + (recordBytes >>> 4) + (answerBytes >>> 10);
+
+    // Data is only copied, but beyond 64 KB, the kernel needs longer than the server. A long path
+    // may have thousands of levels.
     default:
-      // Beyond 64 KB, the kernel needs longer than the server. A long path may have thousands of
-      // levels.
-      return 1 + (answer >>> 12) + ((answer >>> 16) << 6) + (record >>> 7);
+      return 1 + (answerBytes >>> 12) + ((answerBytes >>> 16) << 6) + (recordBytes >>> 7);
   }
 }
 
@@ -126,33 +152,43 @@ export function workOfWrite(
   end: number,
   identityBytes: number,
 ): number {
-  if (op !== OpCode.setData && maySetQuota(op, bytes, start, end)) return WORK_OF_PAUSED;
-  const expansion =
+  // A new quota has its whole subtree counted, so it takes a turn of its own.
+  if (op !== OpCode.setData && maySetQuota(op, bytes, start, end)) return MAX_WORK_PER_TURN;
+
+  const aclWork =
     identityBytes < LONG_RECORD_BYTES ? 0 : workOfAuthEntries(identityBytes, bytes, start, end);
-  return end - start < LONG_RECORD_BYTES
-    ? expansion
-    : expansion + workOfLongRecord(op, bytes, start, end);
+  if (end - start < LONG_RECORD_BYTES) return aclWork;
+
+  return aclWork + workOfLongRecord(op, bytes, start, end);
 }
 
+/** The record has not been validated, so none of its lengths is trusted. */
 function workOfLongRecord(op: number, bytes: Buffer, start: number, end: number): number {
   const length = end - start;
   if (op === OpCode.multi) return (length >>> 12) + (bytesWithoutData(bytes, start, end) >>> 4);
   if (op === OpCode.setACL) return length >>> 5;
   if (op === OpCode.reconfig) return length >>> 2;
-  // Path and data come first. The data is only copied.
-  const path = Math.min(length, Math.max(0, bytes.readInt32BE(start)));
-  const work = (length >>> 12) + ((path >>> 9) << 4);
+
+  // All other records begin with a path. Their data is only copied.
+  const pathBytes = Math.min(length, Math.max(0, bytes.readInt32BE(start)));
+  const work = (length >>> 12) + ((pathBytes >>> 9) << 4);
   if (op === OpCode.setData || op === OpCode.delete) return work;
-  let at = start + 4 + path;
-  if (end - at >= 4) at += 4 + Math.max(0, bytes.readInt32BE(at));
-  return work + (Math.max(0, end - at) >>> 5);
+
+  // In a create, the ACL follows the path and the data.
+  let aclStart = start + LENGTH_BYTES + pathBytes;
+  if (end - aclStart >= LENGTH_BYTES) {
+    aclStart += LENGTH_BYTES + Math.max(0, bytes.readInt32BE(aclStart));
+  }
+
+  return work + (Math.max(0, end - aclStart) >>> 5);
 }
 
-/** A learner sends the identities to the leader with each write and sync. */
+/** Work for a client's identities, which a learner sends to the leader with each write and sync. */
 export function workOfIdentities({ identityBytes }: { readonly identityBytes: number }): number {
   return (identityBytes >>> 10) << 3;
 }
 
+/** The scheme `auth` as it is encoded in an ACL: its length, then its letters. */
 const AUTH_SCHEME = Buffer.from("\0\0\0\x04auth");
 
 /** Each ACL entry `auth` in the record `bytes[start, end)` becomes one entry for each identity. */
@@ -163,43 +199,52 @@ function workOfAuthEntries(
   end: number,
 ): number {
   const record = bytes.subarray(start, end);
+
   let work = 0;
-  for (
-    let at = record.indexOf(AUTH_SCHEME);
-    at >= 0 && work < WORK_OF_PAUSED;
-    at = record.indexOf(AUTH_SCHEME, at + 1)
-  ) {
+  let at = record.indexOf(AUTH_SCHEME);
+  while (at >= 0 && work < MAX_WORK_PER_TURN) {
     work += identityBytes >>> 5;
+    at = record.indexOf(AUTH_SCHEME, at + 1);
   }
+
   return work;
 }
 
+/** The end of the path of a quota's statistics node. Creating that node sets the quota. */
 const STATS = Buffer.from(STATS_NAME);
 const LAST = STATS.length - 1;
+
 /**
- * How far a search for STATS may advance, by the byte at the position of its end (Horspool 1980).
+ * How far a search for STATS may advance after a mismatch, by the last byte of the compared range
+ * (the shift table of Horspool's algorithm, 1980).
  */
 const ADVANCE = new Uint8Array(256).fill(STATS.length);
 for (let at = 0; at < LAST; at++) ADVANCE[STATS[at]!] = LAST - at;
 
 /** Whether the write may create the node that makes every server count a quota's subtree. */
 function maySetQuota(op: number, bytes: Buffer, start: number, end: number): boolean {
+  // The paths of a multi are not decoded here: the name counts anywhere in the record.
   if (op === OpCode.multi) return containsStats(bytes, start, end);
-  if (end - start < 4) return false;
-  const pathEnd = Math.min(end, start + 4 + bytes.readInt32BE(start));
+
+  if (end - start < LENGTH_BYTES) return false;
+  const pathEnd = Math.min(end, start + LENGTH_BYTES + bytes.readInt32BE(start));
   return containsStats(bytes, Math.max(start, pathEnd - STATS.length), pathEnd);
 }
 
-/** With Buffer.includes, small multis would be some percent slower. */
+/**
+ * Searches `bytes[start, end)`. With `Buffer.includes`, small multis would be some percent slower.
+ */
 function containsStats(bytes: Buffer, start: number, end: number): boolean {
   for (let at = start; at + LAST < end; at += ADVANCE[bytes[at + LAST]!]!) {
-    let equal = 0;
-    while (equal <= LAST && bytes[at + equal] === STATS[equal]) equal++;
-    if (equal > LAST) return true;
+    let matched = 0;
+    while (matched <= LAST && bytes[at + matched] === STATS[matched]) matched++;
+    if (matched > LAST) return true;
   }
+
   return false;
 }
 
+/** Reused by every call of `bytesWithoutData`. */
 const reader = new JuteReader(Buffer.alloc(0));
 
 /**
@@ -207,26 +252,37 @@ const reader = new JuteReader(Buffer.alloc(0));
  * when the multi is certainly costly.
  */
 function bytesWithoutData(bytes: Buffer, start: number, end: number): number {
-  let data = 0;
+  const costlyBytes = COSTLY_WORK.value << 4;
+  let dataBytes = 0;
   reader.reset(bytes, start, end);
+
   try {
-    while (reader.offset - start - data < COSTLY_WORK.value << 4) {
+    while (reader.offset - start - dataBytes < costlyBytes) {
+      // Each op begins with a header: its type, whether the list ends, and an error code.
       const type = reader.int();
-      if (reader.bool()) break;
+      const isEnd = reader.bool();
+      if (isEnd) break;
       reader.int();
-      reader.skip();
-      const creates = type !== OpCode.delete && type !== OpCode.check && type !== OpCode.setData;
-      if (creates || type === OpCode.setData) data += Math.max(0, reader.skip());
-      for (let entries = creates ? reader.int() : 0; entries > 0; entries--) {
-        reader.int();
-        reader.skip();
-        reader.skip();
-      }
-      reader.int();
+
+      const isCreate = type !== OpCode.delete && type !== OpCode.check && type !== OpCode.setData;
+      reader.skip(); // path
+      if (isCreate || type === OpCode.setData) dataBytes += Math.max(0, reader.skip());
+      if (isCreate) skipAcl();
+      reader.int(); // flags or version
       if (type === OpCode.createTTL) reader.long();
     }
   } catch (error) {
+    // An invalid record is refused later. Until then, its rest counts in full.
     if (!(error instanceof JuteError)) throw error;
   }
-  return end - start - data;
+
+  return end - start - dataBytes;
+}
+
+function skipAcl(): void {
+  for (let entries = reader.int(); entries > 0; entries--) {
+    reader.int(); // permissions
+    reader.skip(); // scheme
+    reader.skip(); // id
+  }
 }

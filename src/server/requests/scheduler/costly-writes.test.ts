@@ -79,7 +79,7 @@ test("identities count as the client's memory, and their total size is limited",
   const login = (i: number): number =>
     client.one(...op.auth("digest", `${i}${"x".repeat(40_000)}:secret`)).err;
   expect(login(1)).toBe(ErrorCode.OK);
-  expect(server.service.memory.now().totalBytes).toBeGreaterThan(40_000);
+  expect(server.service.memory.usage().totalBytes).toBeGreaterThan(40_000);
   expect(login(2)).toBe(ErrorCode.AUTHFAILED);
   expect(server.logMessages.at(-1)?.message).toContain(
     "more than 65536 bytes (zoetrope.maxIdentities)",

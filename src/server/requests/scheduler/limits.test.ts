@@ -24,6 +24,7 @@ test("the server stops reading from a client that does not read its answers, unt
   const slow = server.connect();
   const other = server.connect();
   slow.one(...op.create("/big", { data: Buffer.alloc(100 * KB) }));
+
   flood(slow, 200, op.getData("/big"));
   for (let turn = 0; turn < 10; turn++) server.endTurn();
   const first = takeBytes(slow);
@@ -31,11 +32,14 @@ test("the server stops reading from a client that does not read its answers, unt
   expect(first).toBeLessThan(HIGH_WATER_BYTES + 200 * KB);
   expect(slow.paused).toBe(true);
   expect(slow.drainAsked).toBe(true);
+
   // Other clients are not affected.
   expect(other.ask(...op.getData("/big"))).toHaveLength(1);
+
   // Requests that were already in transit wait as unread bytes.
   flood(slow, 1, op.ping);
   expect(takeBytes(slow)).toBe(0);
+
   let total = first;
   for (let turn = 0; turn < 20 && slow.drainAsked; turn++) {
     slow.drain();
@@ -174,9 +178,9 @@ test("a thousand idle connections have no output buffers", () => {
   const server = new StandaloneServer();
   const clients = Array.from({ length: 1000 }, () => server.connect());
   for (const client of clients) client.one(...op.ping);
-  expect([...server.service.connections()].every((connection) => connection.unsent < 1000)).toBe(
-    true,
-  );
+  expect(
+    [...server.service.connections()].every((connection) => connection.unsentBytes < 1000),
+  ).toBe(true);
   expect(server.service.connectionCount).toBe(1000);
   expect(lend.mock.calls.length).toBeGreaterThanOrEqual(1000);
   expect(giveBack.mock.calls.length).toBe(lend.mock.calls.length);

@@ -81,6 +81,7 @@ test("throttled_op_wait_time: a request that waited longer is refused in order a
   const client = server.connect();
   client.one(...op.create("/n"));
   server.immediate = false;
+
   const send = (first: number) => {
     const write = (xid: number) => request(xid, ...op.setData("/n", String(xid)));
     client.send(
@@ -92,6 +93,7 @@ test("throttled_op_wait_time: a request that waited longer is refused in order a
       ]),
     );
   };
+
   const finish = () => {
     for (let turn = 0; turn < 4; turn++) {
       server.commit();
@@ -99,9 +101,11 @@ test("throttled_op_wait_time: a request that waited longer is refused in order a
     }
     return client.replies().map(({ xid, err }) => [xid, err]);
   };
+
   send(1);
   server.time.ms += 100;
   expect(finish()).toEqual([1, 2, 3, 4].map((xid) => [xid, 0]));
+
   send(5);
   server.time.ms += 101;
   const late = ErrorCode.THROTTLEDOP;

@@ -4,41 +4,55 @@ import { JuteError, JuteReader } from "../../../common/protocol/jute/jute-reader
 import { readMultiRequest } from "../../../common/protocol/multi.ts";
 import { CreateFlags, OpCode } from "../../../common/protocol/opcodes.ts";
 import { SessionTracker } from "../../sessions/session-tracker.ts";
-import type { HeardSession, Upstream, WriteRequest } from "../upstream.ts";
+import type { ActiveSession, Upstream, WriteRequest } from "../upstream.ts";
 
 export interface LocalSessionsOptions {
   readonly environment: Environment;
   readonly tickTimeMs: number;
+
   /** The setting `localSessionsUpgradingEnabled`. */
-  readonly upgrades: boolean;
+  readonly isUpgradingEnabled: boolean;
+
   /** Whether the session exists in this server's tree, so that the whole ensemble knows it. */
   readonly isGlobal: (id: SessionId) => boolean;
-  /** The session is established: it was created, or its client reconnected. */
+
+  /** Called when the session is established: it was created, or its client has reconnected. */
   readonly confirmed: (id: SessionId) => void;
+
   /**
    * Answers the client's closeSession; returns false if earlier requests of the session must be
    * answered first.
    */
-  readonly closed: (request: WriteRequest) => boolean;
-  /** The session has expired. */
+  readonly tryClose: (request: WriteRequest) => boolean;
+
+  /** Called when the session has expired. */
   readonly expired: (id: SessionId) => void;
 }
 
 /**
- * Sessions that only this server knows (`localSessionsEnabled`; LocalSessionTracker,
- * UpgradeableSessionTracker), so that creating and closing them takes no txn. This class is between
- * a server's clients and its role. Before a session creates its first ephemeral znode, it becomes a
- * session of the ensemble, because every server must know when to delete that znode. A server
- * without a leader can only create local sessions.
+ * Sessions that only this server knows, so that creating and closing them takes no txn
+ * (`localSessionsEnabled`; ZooKeeper's LocalSessionTracker and UpgradeableSessionTracker). A server
+ * without a leader can create only such sessions.
+ *
+ * This class wraps the server's current role, and is itself the `Upstream` to which the requests of
+ * clients go. It handles what concerns local sessions, and passes everything else on.
+ *
+ * Before a local session creates its first ephemeral znode, it is *upgraded* to a session of the
+ * ensemble, because every server must know when to delete that znode.
  */
 export class LocalSessions implements Upstream {
   readonly #options: LocalSessionsOptions;
+
+  /** The local sessions, and those whose upgrade is not committed yet. */
   readonly #tracker: SessionTracker;
+
   /**
-   * Sessions whose closeSession went to the leader. A snapshot does not show whether it was
-   * committed.
+   * Tracked sessions whose closeSession went to the leader. If the next role starts with a
+   * snapshot, nothing shows whether that txn was committed, so they count as closed then.
    */
   readonly #closing = new Set<SessionId>();
+
+  /** The wrapped role; null until `serve` is called. */
   #upstream: Upstream | null = null;
 
   constructor(options: LocalSessionsOptions) {
@@ -59,15 +73,19 @@ export class LocalSessions implements Upstream {
     return this.#tracker.size;
   }
 
+  /** Whether the session is local. One that is being upgraded is not. */
   has(sessionId: SessionId): boolean {
     return this.#tracker.isLocal(sessionId);
   }
 
-  /** A new role starts. A session whose upgrade is not committed is local until it is. */
+  /** A new role starts, and is wrapped from now on. */
   serve(upstream: Upstream): this {
     this.#upstream = upstream;
+
     for (const id of this.#closing) this.#tracker.forget(id);
     this.#closing.clear();
+
+    // The last leader may or may not have committed an upgrade. If not, the session is local again.
     for (const { id } of [...this.#tracker.views()]) {
       if (this.#options.isGlobal(id)) {
         this.#tracker.forget(id);
@@ -75,20 +93,29 @@ export class LocalSessions implements Upstream {
         this.#tracker.keepLocal(id);
       }
     }
+
     return this;
   }
 
   submit(request: WriteRequest): void {
     const { op, sessionId } = request;
-    if (op === OpCode.createSession) return this.#create(request);
-    if (this.#tracker.isLocal(sessionId)) {
-      if (op === OpCode.closeSession && this.#options.closed(request)) {
-        return this.#tracker.forget(sessionId);
-      }
-      if (this.#options.upgrades && this.mode !== "read-only" && createsEphemeral(request)) {
-        this.#upgrade(request);
-      }
+    if (op === OpCode.createSession) {
+      this.#create(request);
+      return;
     }
+
+    if (this.#tracker.isLocal(sessionId)) {
+      // Behind unanswered requests, a closeSession goes to the leader, whose txn keeps the order.
+      const isClosedHere = op === OpCode.closeSession && this.#options.tryClose(request);
+      if (isClosedHere) {
+        this.#tracker.forget(sessionId);
+        return;
+      }
+
+      const mayUpgrade = this.#options.isUpgradingEnabled && this.mode !== "read-only";
+      if (mayUpgrade && createsEphemeral(request)) this.#upgrade(request);
+    }
+
     if (op === OpCode.closeSession && this.#tracker.has(sessionId)) this.#closing.add(sessionId);
     this.#role.submit(request);
   }
@@ -98,14 +125,15 @@ export class LocalSessions implements Upstream {
   }
 
   /**
-   * The leader does not know a local session, but its answer comes after all earlier writes of that
-   * session.
+   * The leader does not know a local session. It is asked all the same, because its answer comes
+   * after all earlier writes of the session, and the new connection must wait for those.
    */
   revalidate(sessionId: SessionId, timeoutMs: number): void {
     const nowMs = this.#options.environment.monotonicMs();
-    const lives =
+    const isAlive =
       this.has(sessionId) && this.#tracker.revalidate(sessionId, timeoutMs, this.serverId, nowMs);
-    if (lives && this.mode === "read-only") {
+
+    if (isAlive && this.mode === "read-only") {
       this.#options.confirmed(sessionId);
     } else {
       this.#role.revalidate(sessionId, timeoutMs);
@@ -114,7 +142,9 @@ export class LocalSessions implements Upstream {
 
   touch(sessionId: SessionId, timeoutMs: number): void {
     this.#tracker.touch(sessionId, timeoutMs, this.#options.environment.monotonicMs());
-    // During an upgrade, the leader already counts the session's timeout.
+
+    // The leader is told of all other sessions. That includes one that is being upgraded, whose
+    // timeout the leader already counts.
     if (!this.#tracker.isLocal(sessionId)) this.#role.touch(sessionId, timeoutMs);
   }
 
@@ -122,19 +152,20 @@ export class LocalSessions implements Upstream {
     return this.#role.asksQuorum;
   }
 
-  checkSession(session: HeardSession, answer: (isAlive: boolean) => void): void {
+  checkSession(session: ActiveSession, answer: (isAlive: boolean) => void): void {
     this.#role.checkSession(session, (isAlive) => answer(isAlive || this.has(session.sessionId)));
   }
 
-  keepAlive(sessions: readonly HeardSession[]): void {
+  keepAlive(sessions: readonly ActiveSession[]): void {
     const nowMs = this.#options.environment.monotonicMs();
     for (const { sessionId, timeoutMs } of sessions) {
       this.#tracker.touch(sessionId, timeoutMs, nowMs);
     }
+
     this.#role.keepAlive(sessions);
   }
 
-  renew(sessions: readonly HeardSession[]): void {
+  renew(sessions: readonly ActiveSession[]): void {
     this.#role.renew(sessions);
   }
 
@@ -145,13 +176,18 @@ export class LocalSessions implements Upstream {
   }
 
   /**
-   * These sessions have unanswered writes, which an observer's last master may still pass on. The
-   * leader cannot refuse them, because a local session has no moves. So the session ends.
+   * These sessions have unanswered writes from connections that have ended. If this server is an
+   * observer, the follower from which it learned may still pass those writes on, at any time. The
+   * leader cannot refuse them, because no txn records the new connection of a local session. So the
+   * sessions end.
    */
   lostWritesOf(sessionIds: Iterable<SessionId>): void {
-    if (this.#upstream?.mode === "observer") for (const id of sessionIds) this.#tracker.forget(id);
+    if (this.#upstream?.mode !== "observer") return;
+
+    for (const id of sessionIds) this.#tracker.forget(id);
   }
 
+  /** Ends the local sessions whose deadlines have passed. `nowMs` is monotonic. */
   expire(nowMs: number): void {
     for (const id of this.#tracker.expire(nowMs)) {
       this.#tracker.forget(id);
@@ -160,16 +196,19 @@ export class LocalSessions implements Upstream {
   }
 
   #create({ sessionId, body, owner }: WriteRequest): void {
+    // The record of a createSession is only its timeout.
     const timeoutMs = body.readInt32BE(0);
     this.#tracker.create(sessionId, timeoutMs, owner, this.#options.environment.monotonicMs());
     this.#tracker.keepLocal(sessionId);
+
     this.#options.confirmed(sessionId);
   }
 
-  /** Submitted before the request that needs it, so that the order is preserved. */
+  /** Submits a createSession for the session, ahead of the request that needs it. */
   #upgrade({ sessionId, owner }: WriteRequest): void {
     const body = Buffer.allocUnsafe(4);
     body.writeInt32BE(this.#tracker.upgrade(sessionId));
+
     this.#role.submit({ sessionId, cxid: 0, op: OpCode.createSession, body, authInfo: [], owner });
   }
 
@@ -178,21 +217,25 @@ export class LocalSessions implements Upstream {
   }
 }
 
+/** Whether the flags of a create ask for an ephemeral znode. */
 export function isEphemeral(flags: number): boolean {
   return flags === CreateFlags.ephemeral || flags === CreateFlags.ephemeralSequential;
 }
 
+/** Whether the write would create an ephemeral znode. An invalid record creates none. */
 function createsEphemeral({ op, body }: WriteRequest): boolean {
   // The flags are at the end of the record.
   if (op === OpCode.create || op === OpCode.create2) {
     return body.length >= 4 && isEphemeral(body.readInt32BE(body.length - 4));
   }
+
   if (op !== OpCode.multi) return false;
+
   try {
     const ops = readMultiRequest(new JuteReader(body, 0, body.length));
     return ops.some(
-      (one) =>
-        (one.type === OpCode.create || one.type === OpCode.create2) && isEphemeral(one.flags),
+      (part) =>
+        (part.type === OpCode.create || part.type === OpCode.create2) && isEphemeral(part.flags),
     );
   } catch (error) {
     if (error instanceof JuteError) return false;

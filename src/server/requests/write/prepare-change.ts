@@ -1,3 +1,12 @@
+/**
+ * The rules for changing one znode: create, delete, setData, setACL and check (ZooKeeper's
+ * PrepRequestProcessor.pRequest2Txn). `Prepare` calls them on the leader, for a write or for each
+ * op of a multi.
+ *
+ * A change is checked against the *change records*, which show the tree as it will be when all
+ * earlier txns are applied. If it passes, it is added to those records, so that later writes see
+ * it. The tree itself changes only when the txn is committed.
+ */
 import type { Acl, Id, SessionId } from "../../../../spec/vocabulary.ts";
 import { ErrorCode } from "../../../common/protocol/error-codes.ts";
 import { CreateFlags, OpCode, Perms } from "../../../common/protocol/opcodes.ts";
@@ -19,12 +28,14 @@ import { NO_NODE } from "../../tree/store/znode-records.ts";
 import type { ServingConfig } from "../serving-options.ts";
 import type { ChangeRecord, ChangeRecords, OwnedNodes } from "./change-records.ts";
 
+/** The opcodes that create a node. */
 export type CreateType =
   | typeof OpCode.create
   | typeof OpCode.create2
   | typeof OpCode.createContainer
   | typeof OpCode.createTTL;
 
+/** The fields that all requests for a create have. `flags` is one of CreateFlags. */
 export interface CreateOp {
   readonly path: string;
   readonly data: Buffer | null;
@@ -39,30 +50,38 @@ const SPECIAL_PATHS: ReadonlySet<string> = new Set([
   "/zookeeper/quota",
   "/zookeeper/config",
 ]);
+
+/** Length of the number that is appended to the name of a sequential node. */
 const SEQUENCE_DIGITS = 10;
-const NO_VALUE = -1;
+
+/** The expected version with which a client accepts any version. */
+const ANY_VERSION = -1;
+
 /**
- * For each new quota, up to the whole tree is counted. Those after the first of a multi may count
- * so many nodes.
+ * For each new quota, up to the whole tree is counted. The quotas of a multi after its first one
+ * may together count this many nodes.
  */
 const MAX_COUNTED_NODES = 1_000_000;
 
 /**
- * Prepares one change of one node: performs the checks in ZooKeeper's order, stopping at the first
- * error, then updates the change records and creates the txn. Every method returns either the txn's
- * body, or an error without any change.
+ * Each method makes its checks in Apache ZooKeeper's order, so that a request with several faults
+ * gets the same error. It returns either the txn's body, or an ErrorCode without having changed
+ * anything. `ids` are the client's identities, and `zxid` is that of the new txn. Counters such as
+ * versions wrap around at 32 bits (`| 0`), like Java's.
  */
 export class PrepareChange {
   readonly #database: Database;
   readonly #records: ChangeRecords;
   readonly #config: ServingConfig;
+
+  /** How many more bytes the request may grow by, as `auth` entries of ACLs become identities. */
   readonly #aclGrowth: AclGrowth = { left: 0 };
-  /** Number of quotas that the present request has set. */
+
+  /** Number of quotas that the current request has set. */
   #newQuotas = 0;
-  /**
-   * The limit of this server because of which the present request failed; null if there is none.
-   */
-  exceeded: string | null = null;
+
+  /** For the log: the limit of this server that made the current request fail; otherwise null. */
+  exceededLimit: string | null = null;
 
   constructor(database: Database, records: ChangeRecords, config: ServingConfig) {
     this.#database = database;
@@ -70,63 +89,74 @@ export class PrepareChange {
     this.#config = config;
   }
 
-  /** A request begins, which may grow by `spareBytes` until it is a txn. */
+  /** To be called before each request. Its txn may be `spareBytes` longer than the request. */
   begin(spareBytes: number): void {
     this.#aclGrowth.left = spareBytes;
     this.#newQuotas = 0;
-    this.exceeded = null;
+    this.exceededLimit = null;
   }
 
   /**
-   * `denied`: an error of the session, which is reported only if the flags are valid. `ttlMs`: only
-   * for createTTL.
+   * `sessionError`: the result of checking the session, which is reported only if the flags are
+   * valid. `ttlMs`: only for createTTL.
    */
   create(
-    asked: CreateType,
+    requestedType: CreateType,
     op: CreateOp,
     ttlMs: number | null,
     sessionId: SessionId,
-    denied: ErrorCode,
+    sessionError: ErrorCode,
     ids: readonly Id[],
     zxid: number,
     timeMs: number,
   ): SubTxn | ErrorCode {
-    // Some clients ask for a container by the opcode of plain nodes.
-    const isContainer = op.flags === CreateFlags.container && asked !== OpCode.createTTL;
-    const type = isContainer ? OpCode.createContainer : asked;
-    const badMode = this.#modeError(type, op.flags, ttlMs);
-    if (badMode !== ErrorCode.OK) return badMode;
-    if (denied !== ErrorCode.OK) return denied;
+    // Some clients ask for a container with the opcode of plain nodes.
+    const isContainer = op.flags === CreateFlags.container && requestedType !== OpCode.createTTL;
+    const type = isContainer ? OpCode.createContainer : requestedType;
+
+    // The request by itself.
+    const modeError = this.#modeError(type, op.flags, ttlMs);
+    if (modeError !== ErrorCode.OK) return modeError;
+    if (sessionError !== ErrorCode.OK) return sessionError;
     const slash = op.path.lastIndexOf("/");
     if (slash === -1 || op.path.includes("\0")) return ErrorCode.BADARGUMENTS;
     const acl = fixupAcl(op.acl, ids, this.#aclGrowth, this.#config.aclSchemes);
     if (acl === null) return ErrorCode.INVALIDACL;
+
+    // The parent.
     const parent = this.#records.get(parentPath(op.path, slash));
     if (parent === undefined) return ErrorCode.NONODE;
     if (!this.#allows(parent.acl, Perms.CREATE, ids)) return ErrorCode.NOAUTH;
+
+    // The path is validated only with its sequence number, which may be the node's whole name.
     const path = isSequential(op.flags) ? op.path + sequenceSuffix(parent.cversion) : op.path;
     if (validatePath(path) !== null) return ErrorCode.BADARGUMENTS;
     if (this.#records.get(path) !== undefined) return ErrorCode.NODEEXISTS;
     if (this.#isEphemeral(parent)) return ErrorCode.NOCHILDRENFOREPHEMERALS;
+
+    // Quotas.
     const { data } = op;
     const size = data === null ? 0 : data.length;
     const { enforceQuota } = this.#config;
     if (isBadLimit(path, data)) return ErrorCode.BADARGUMENTS;
     if (enforceQuota && this.#exceedsQuota(path, size, 1)) return ErrorCode.QUOTAEXCEEDED;
+
+    // This server's own limits. Their error is not QUOTAEXCEEDED, which older clients do not know:
+    // it ends the connection thread of kazoo 2.8.
     const ephemeral =
       op.flags === CreateFlags.ephemeral || op.flags === CreateFlags.ephemeralSequential;
-    this.exceeded = this.#limitFor(path, ephemeral ? sessionId : null);
-    // Not QUOTAEXCEEDED, which older clients do not know: it ends the connection thread of kazoo
-    // 2.8.
-    if (this.exceeded !== null) return ErrorCode.BADARGUMENTS;
+    this.exceededLimit = this.#limitAgainst(path, ephemeral ? sessionId : null);
+    if (this.exceededLimit !== null) return ErrorCode.BADARGUMENTS;
 
-    if (enforceQuota) this.#use(path, size, 1, zxid);
+    // All checks have passed, so the changes of the parent and of the node are recorded.
+    if (enforceQuota) this.#addQuotaUsage(path, size, 1, zxid);
     const parentCVersion = (parent.cversion + 1) | 0;
-    const newParent = this.#records.next(parent, zxid);
+    const newParent = this.#records.forUpdate(parent, zxid);
     newParent.childCount++;
     newParent.cversion = parentCVersion;
     newParent.pzxid = zxid;
     this.#records.put(newParent);
+
     const node = this.#records.create(path, zxid, acl);
     node.czxid = zxid;
     node.mzxid = zxid;
@@ -134,18 +164,22 @@ export class PrepareChange {
     node.ctime = timeMs;
     node.mtime = timeMs;
     node.dataLength = size;
-    node.contentCrc = this.#records.contentCrc(node, data);
+    node.contentCrc = this.#records.computeContentCrc(node, data);
+
+    // As in ZooKeeper, `ephemeralOwner` also marks containers and nodes with a TTL.
     if (type === OpCode.createTTL) {
       const ttl = ttlMs as number;
       node.ephemeralOwner = ttlOwner(ttl);
       this.#records.put(node);
       return { type, path, data, acl, parentCVersion, ttl };
     }
+
     if (type === OpCode.createContainer) {
       node.ephemeralOwner = CONTAINER_OWNER;
       this.#records.put(node);
       return { type, path, data, acl, parentCVersion };
     }
+
     if (ephemeral) node.ephemeralOwner = sessionId;
     this.#records.put(node);
     return { type, path, data, acl, ephemeral, parentCVersion };
@@ -156,33 +190,39 @@ export class PrepareChange {
     if (slash === -1 || path.includes("\0") || SPECIAL_PATHS.has(path)) {
       return ErrorCode.BADARGUMENTS;
     }
+
     const parent = this.#records.get(parentPath(path, slash));
     if (parent === undefined) return ErrorCode.NONODE;
     if (!this.#allows(parent.acl, Perms.DELETE, ids)) return ErrorCode.NOAUTH;
+
     const node = this.#records.get(path);
     if (node === undefined) return ErrorCode.NONODE;
-    if (version !== NO_VALUE && version !== node.version) return ErrorCode.BADVERSION;
+    if (version !== ANY_VERSION && version !== node.version) return ErrorCode.BADVERSION;
     if (node.childCount > 0) return ErrorCode.NOTEMPTY;
+
     this.#remove(parent, node, zxid);
     return { type: OpCode.delete, path };
   }
 
   /**
-   * Requested by the leader itself when the container seemed to be empty; the condition is checked
-   * again.
+   * Deletes a container or a node with a TTL. The leader requests this itself, when the node with
+   * this `mzxid` seemed to be empty and unused, so the conditions are checked again.
    */
   deleteContainer(path: string, mzxid: number | null, zxid: number): SubTxn | ErrorCode {
     const slash = path.lastIndexOf("/");
     if (slash === -1 || SPECIAL_PATHS.has(path)) return ErrorCode.BADARGUMENTS;
+
     const parent = this.#records.get(parentPath(path, slash));
     const node = this.#records.get(path);
     if (parent === undefined || node === undefined) return ErrorCode.NONODE;
     if (node.childCount > 0) return ErrorCode.NOTEMPTY;
+
     const kind = this.#kindOf(node);
     if (kind !== "container" && kind !== "ttl") return ErrorCode.BADVERSION;
-    // The decision was about the committed node with this mzxid, and a write may have been under
-    // way.
+
+    // The leader has judged the committed node, but a write to it may have been under way.
     if (mzxid !== null && mzxid !== node.mzxid) return ErrorCode.BADVERSION;
+
     this.#remove(parent, node, zxid);
     return { type: OpCode.deleteContainer, path };
   }
@@ -196,139 +236,170 @@ export class PrepareChange {
     timeMs: number,
   ): SubTxn | ErrorCode {
     if (validatePath(path) !== null) return ErrorCode.BADARGUMENTS;
+
     const node = this.#records.get(path);
     if (node === undefined) return ErrorCode.NONODE;
     if (!this.#allows(node.acl, Perms.WRITE, ids)) return ErrorCode.NOAUTH;
+
     const size = data === null ? 0 : data.length;
     const { enforceQuota } = this.#config;
     if (isBadLimit(path, data)) return ErrorCode.BADARGUMENTS;
     if (enforceQuota && this.#exceedsQuota(path, size - node.dataLength, 0)) {
       return ErrorCode.QUOTAEXCEEDED;
     }
-    if (version !== NO_VALUE && version !== node.version) return ErrorCode.BADVERSION;
-    if (enforceQuota) this.#use(path, size - node.dataLength, 0, zxid);
-    const next = this.#records.next(node, zxid);
+
+    if (version !== ANY_VERSION && version !== node.version) return ErrorCode.BADVERSION;
+
+    if (enforceQuota) this.#addQuotaUsage(path, size - node.dataLength, 0, zxid);
+    const next = this.#records.forUpdate(node, zxid);
     next.version = (node.version + 1) | 0;
     next.mzxid = zxid;
     next.mtime = timeMs;
     next.dataLength = size;
-    next.contentCrc = this.#records.contentCrc(next, data);
+    next.contentCrc = this.#records.computeContentCrc(next, data);
     this.#records.put(next);
+
     return { type: OpCode.setData, path, data, version: next.version };
   }
 
   setAcl(
     path: string,
-    wanted: readonly Acl[],
+    requestedAcl: readonly Acl[],
     version: number,
     ids: readonly Id[],
     zxid: number,
   ): TxnBody | ErrorCode {
     if (validatePath(path) !== null) return ErrorCode.BADARGUMENTS;
-    const acl = fixupAcl(wanted, ids, this.#aclGrowth, this.#config.aclSchemes);
+    const acl = fixupAcl(requestedAcl, ids, this.#aclGrowth, this.#config.aclSchemes);
     if (acl === null) return ErrorCode.INVALIDACL;
+
     const node = this.#records.get(path);
     if (node === undefined) return ErrorCode.NONODE;
     if (!this.#allows(node.acl, Perms.ADMIN, ids)) return ErrorCode.NOAUTH;
-    if (version !== NO_VALUE && version !== node.aversion) return ErrorCode.BADVERSION;
-    const next = this.#records.next(node, zxid);
+    if (version !== ANY_VERSION && version !== node.aversion) return ErrorCode.BADVERSION;
+
+    const next = this.#records.forUpdate(node, zxid);
     next.acl = acl;
     next.aversion = (node.aversion + 1) | 0;
     this.#records.put(next);
+
     return { type: OpCode.setACL, path, acl, version: next.aversion };
   }
 
+  /** The op of a multi that only compares a node's version. */
   check(path: string, version: number, ids: readonly Id[]): SubTxn | ErrorCode {
     if (validatePath(path) !== null) return ErrorCode.BADARGUMENTS;
+
     const node = this.#records.get(path);
     if (node === undefined) return ErrorCode.NONODE;
     if (!this.#allows(node.acl, Perms.READ, ids)) return ErrorCode.NOAUTH;
-    if (version !== NO_VALUE && version !== node.version) return ErrorCode.BADVERSION;
+    if (version !== ANY_VERSION && version !== node.version) return ErrorCode.BADVERSION;
+
     const txn = { type: OpCode.check, path, version: (node.version + 1) | 0 };
-    this.#records.unused(node);
+    this.#records.releaseUnchanged(node);
     return txn;
   }
 
   /**
-   * Deletes the ephemeral nodes of a session that ends: those in the tree, which it returns, and
-   * those at `pending`, which are created or changed by txns that are not applied yet
-   * (ZOOKEEPER-1208). Their parents lose the children immediately, so that they can be deleted by
-   * the next request.
+   * Records the deletion of the ephemeral nodes of a session that ends, and returns them: `nodes`
+   * are in the tree, and `pending` are the paths of those that unapplied txns create or change
+   * (ZOOKEEPER-1208). Their parents lose the children at once, so that the next request can delete
+   * a parent.
    */
   endSession(
     sessionId: SessionId,
     zxid: number,
   ): { nodes: OwnedNodes; pending: readonly string[] } {
     const { tree } = this.#database;
+
     const nodes = this.#records.removeOwned(sessionId, zxid);
     if (this.#config.enforceQuota) {
       for (const node of nodes.oneOfEachParent.concat(nodes.others)) {
-        this.#use(tree.path(node), -tree.dataLength(node), -1, zxid);
+        this.#addQuotaUsage(tree.path(node), -tree.dataLength(node), -1, zxid);
       }
     }
+
     const pending = this.#records.pendingOf(sessionId);
     for (const node of pending) {
       const parent = this.#records.get(parentPath(node.path, node.path.lastIndexOf("/")));
       if (parent !== undefined) this.#remove(parent, node, zxid);
     }
+
     return { nodes, pending: pending.map(({ path }) => path) };
   }
 
   /**
-   * The limit that forbids this new node; null if none does. Nodes of writes in progress are not
-   * counted.
+   * Describes the limit of this server that forbids this new node; null if none does. `owner`: its
+   * session, if it is ephemeral. Nodes of writes in progress are not counted.
    */
-  #limitFor(path: string, owner: SessionId | null): string | null {
-    const { maxEphemeralBytes: most } = this.#config;
+  #limitAgainst(path: string, owner: SessionId | null): string | null {
+    const { maxEphemeralBytes: maxBytes } = this.#config;
     const { owned } = this.#database;
-    if (owner !== null && owned.ephemeralPathBytes >= most && owned.pathBytesOf(owner) >= most) {
+
+    // No session can have reached the limit while all sessions together have not.
+    const mayHaveReachedLimit = owner !== null && owned.ephemeralPathBytes >= maxBytes;
+    if (mayHaveReachedLimit && owned.pathBytesOf(owner) >= maxBytes) {
       return (
-        `the paths of its session's ephemeral nodes have reached ${most} bytes ` +
+        `the paths of its session's ephemeral nodes have reached ${maxBytes} bytes ` +
         "(zoetrope.maxEphemeralBytes)"
       );
     }
+
+    // Creating the statistics node of a quota makes every server count the quota's subtree.
     if (!isOfQuota(path, STATS_NAME)) return null;
-    const counted = this.#newQuotas++ * this.#database.nodeCount;
-    return counted > MAX_COUNTED_NODES
+    const countedNodes = this.#newQuotas * this.#database.nodeCount;
+    this.#newQuotas++;
+
+    return countedNodes > MAX_COUNTED_NODES
       ? "its multi sets too many quotas for a tree of this size"
       : null;
   }
 
+  /**
+   * Whether adding `bytes` and `count` nodes at this path exceeds a quota, with pending changes.
+   */
   #exceedsQuota(path: string, bytes: number, count: number): boolean {
     const quota = this.#database.quotaOf(path);
     return this.#database.exceedsQuota(quota, bytes, count, this.#records.usage.of(quota));
   }
 
   /** Adds a change to the pending usage of its quota. */
-  #use(path: string, bytes: number, count: number, zxid: number): void {
+  #addQuotaUsage(path: string, bytes: number, count: number, zxid: number): void {
     const quota = this.#database.quotaOf(path);
     if (quota !== NO_NODE) this.#records.usage.add(quota, bytes, count, zxid);
   }
 
+  /** Records the deletion of a node, and its effect on the parent and on the quota. */
   #remove(parent: ChangeRecord, node: ChangeRecord, zxid: number): void {
-    if (this.#config.enforceQuota) this.#use(node.path, -node.dataLength, -1, zxid);
-    const newParent = this.#records.next(parent, zxid);
+    if (this.#config.enforceQuota) this.#addQuotaUsage(node.path, -node.dataLength, -1, zxid);
+
+    const newParent = this.#records.forUpdate(parent, zxid);
     newParent.childCount--;
     newParent.pzxid = zxid;
     this.#records.put(newParent);
+
     this.#records.remove(node, zxid);
   }
 
   /**
-   * The opcode and the flags must agree. Apache takes some contradictions and logs txns that stop
-   * the server for good (createTTL with a mode that has none).
+   * The opcode, the flags and the TTL of a create must agree. Apache ZooKeeper accepts some
+   * contradictions, such as a createTTL whose flags have no TTL, and then logs a txn that stops the
+   * server for good.
    */
   #modeError(type: CreateType, flags: number, ttlMs: number | null): ErrorCode {
     if (flags < CreateFlags.persistent || flags > CreateFlags.persistentSequentialWithTTL) {
       return ErrorCode.BADARGUMENTS;
     }
+
     const isTtl = flags >= CreateFlags.persistentWithTTL;
     if (isTtl && !this.#config.extendedTypesEnabled) return ErrorCode.UNIMPLEMENTED;
     if (isTtl !== (type === OpCode.createTTL)) return ErrorCode.BADARGUMENTS;
     if (isTtl && (ttlMs === null || !isValidTtl(ttlMs))) return ErrorCode.BADARGUMENTS;
+
     if ((flags === CreateFlags.container) !== (type === OpCode.createContainer)) {
       return ErrorCode.BADARGUMENTS;
     }
+
     return ErrorCode.OK;
   }
 
@@ -341,6 +412,7 @@ export class PrepareChange {
     return record.ephemeralOwner !== 0n && this.#kindOf(record) === "ephemeral";
   }
 
+  /** Whether the node exists and a client with these identities may change its data. */
   mayWrite(path: string, ids: readonly Id[]): boolean {
     const node = this.#records.get(path);
     return node !== undefined && this.#allows(node.acl, Perms.WRITE, ids);
@@ -351,11 +423,15 @@ export class PrepareChange {
   }
 }
 
-/** Unreadable limits would prevent all later creates below their path, as they do in Apache. */
+/**
+ * Whether this is the limits node of a quota, with data that cannot be parsed. Such limits would
+ * prevent all later creates below their path, as they do in Apache ZooKeeper.
+ */
 function isBadLimit(path: string, data: Buffer | null): boolean {
   return isOfQuota(path, "/zookeeper_limits") && !isValidLimitsText(data);
 }
 
+/** Whether the path is that of a quota's node with this name, which includes its slash. */
 function isOfQuota(path: string, name: string): boolean {
   return isSystemPath(path) && path.startsWith("/zookeeper/quota/") && path.endsWith(name);
 }
@@ -368,6 +444,7 @@ function isSequential(flags: number): boolean {
   );
 }
 
+/** `slash`: the index of the path's last slash. */
 function parentPath(path: string, slash: number): string {
   return slash === 0 ? "/" : path.slice(0, slash);
 }

@@ -165,6 +165,7 @@ test("sequence numbers are never reused, whatever was deleted in the meantime", 
 test("a failed multi does not affect later txns, including the parent's counter", () => {
   const { server, client } = stage();
   client.one(...op.create("/m/0"));
+
   server.immediate = false;
   client.ask(...op.setData("/m", "pending", 0));
   client.ask(
@@ -175,10 +176,12 @@ test("a failed multi does not affect later txns, including the parent's counter"
       op.check("/m", 9),
     ]),
   );
+
   client.ask(...op.create("/m/s-", { flags: 2 }));
   client.ask(...op.setData("/m", "kept", 1));
   client.ask(...op.remove("/m/a"));
   client.ask(...op.remove("/m/0", 0));
+
   const errors = server.entries.slice(-5).map((entry) => bodyOf(entry));
   expect(errors).toMatchObject([
     { type: OpCode.multi },
@@ -239,20 +242,24 @@ test("nodes of an ending session can be created again, changed and deleted befor
   for (const name of ["kept", "again", "twice", "written", "gone"]) {
     client.one(...op.create(`/m/${name}`, { flags: 1 }));
   }
+
   server.immediate = false;
   other.ask(...op.setData("/m/written", "x"));
   other.ask(...op.remove("/m/gone"));
   client.ask(...op.closeSession);
   const body = bodyOf(server.entries.at(-1));
   expect(body.type === OpCode.closeSession && (body.paths ?? []).length).toBe(4);
+
   other.ask(...op.setData("/m/kept", "y"));
   other.ask(...op.create("/m/again"));
   other.ask(...op.multi([op.create("/m/twice"), op.remove("/m/twice"), op.remove("/m/twice")]));
   other.ask(...op.create("/m/written", { flags: 1 }));
+
   // The session is closed a second time, by its expiry.
   const { sessionId } = client;
   const from = { sessionId, authInfo: [], owner: server.serverId };
   server.submit({ ...from, cxid: 0, op: OpCode.closeSession, body: Buffer.alloc(0) });
+
   server.commit();
   server.endTurn();
   expect(other.replies().map(({ err }) => err)).toEqual([0, 0, ErrorCode.NONODE, 0, 0, 0]);
@@ -348,6 +355,7 @@ test("the leader removes containers and TTL nodes that are empty, and no others"
   ]) {
     client.one(...request);
   }
+
   const verdicts = ["/c", "/full", "/t", "/plain", "/none", "/", "x"].map((path) => {
     const body = recordOf(op.plain(OpCode.deleteContainer, path));
     server.submit({
@@ -361,6 +369,7 @@ test("the leader removes containers and TTL nodes that are empty, and no others"
     const txn = bodyOf(server.entries.at(-1));
     return txn.type === OpCode.error ? txn.err : txn.type;
   });
+
   const { BADARGUMENTS, BADVERSION, NONODE, NOTEMPTY } = ErrorCode;
   const gone = OpCode.deleteContainer;
   expect(verdicts).toEqual([gone, NOTEMPTY, gone, BADVERSION, NONODE, BADARGUMENTS, BADARGUMENTS]);
@@ -453,12 +462,14 @@ test.each([
             for (const request of QUOTA) server.connect().one(...request);
           }
         }
+
         const servers = [eager, lazy];
         const sessions = servers.map((server) => [
           server.connect().sessionId,
           server.connect().sessionId,
         ]);
         lazy.immediate = false;
+
         for (const [cxid, made] of steps.entries()) {
           if ("commits" in made) {
             lazy.commit(made.commits);
@@ -478,6 +489,7 @@ test.each([
             });
           }
         }
+
         lazy.commit();
         // Each commit also asserts that the txn's digest equals the tree's.
         expect(lazy.entries.map(sorted)).toEqual(eager.entries.map(sorted));

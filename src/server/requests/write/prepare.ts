@@ -1,3 +1,14 @@
+/**
+ * Turns the writes of clients into txns (ZooKeeper's PrepRequestProcessor). It runs on a leader or
+ * a standalone server, before a txn is proposed.
+ *
+ * Many txns are under way at once, so a write is checked against the tree as it will be when all
+ * earlier txns are applied; `ChangeRecords` keeps that view. This file decodes the request, checks
+ * its session and encodes the txn. `PrepareChange` has the checks for each kind of change.
+ *
+ * A request that fails becomes an error txn. It has a place in the order like any other txn, so its
+ * answer cannot overtake the writes that made it fail.
+ */
 import type { SessionId, Zxid } from "../../../../spec/vocabulary.ts";
 import type { Environment } from "../../../common/io/environment.ts";
 import { ErrorCode } from "../../../common/protocol/error-codes.ts";
@@ -35,9 +46,9 @@ import { PrepareChange } from "./prepare-change.ts";
 import { maxTxnBytes } from "./txn-size.ts";
 
 /**
- * Returns the text of the configuration that a reconfig requests, as it will be from this zxid on.
- * The reason for a refusal is logged only if the client may change the configuration: others could
- * fill the log.
+ * Returns the text of the configuration that a reconfig requests, as it will be from this zxid on,
+ * or why it is refused. The reason is logged only if the client `mayChange` the configuration,
+ * because other clients could fill the log. fill the log.
  */
 export type Reconfigure = (
   ask: RequestedChange,
@@ -45,53 +56,61 @@ export type Reconfigure = (
   mayChange: boolean,
 ) => string | ErrorCode;
 
+/** A txn that is ready to be proposed. */
 export interface Prepared {
   readonly txn: Txn;
+
   /** Header, record and digest, as written to the log and to PROPOSAL. */
   readonly entry: Buffer;
-  /**
-   * For the log: the limit of this server because of which the request failed; null if there is
-   * none.
-   */
-  readonly exceeded: string | null;
+
+  /** For the log: the limit of this server that made the request fail; null if there is none. */
+  readonly exceededLimit: string | null;
 }
 
-/** Returns a copy of an entry that is valid as long as it is needed. */
+/**
+ * Stores encoded txns. `keep` returns a copy of the entry that is valid as long as it is needed.
+ */
 export interface EntryKeeper {
   keep(zxid: Zxid, entry: Buffer): Buffer;
 }
 
 const WRITER_SLAB_BYTES = 65_536;
+
 /** Maximum number of closed sessions that are remembered. */
-const MAX_ENDED = 100_000;
+const MAX_CLOSED_SESSIONS = 100_000;
+
 /**
  * Bytes that the txn of one node can have in addition to its request: header, digest, and a
  * sequence number.
  */
 const MAX_ADDED_BYTES = 128;
 
-/**
- * Turns requests into txns, based on the future tree (PrepRequestProcessor). Only for leaders and
- * standalone servers. A failed request becomes an error txn, which has a position in the order, so
- * every server answers it in the same way.
- */
+/** Size of the mzxid with which the record of a deleteContainer may end. */
+const ZXID_BYTES = 8;
+
+/** One object prepares all txns of one leadership. */
 export class Prepare {
   readonly #database: Database;
   readonly #tracker: SessionTracker;
   readonly #environment: Environment;
-  readonly #memory: EntryKeeper;
-  /** The tree as it will be. */
+  readonly #entries: EntryKeeper;
+
+  /** The tree as it will be. The caller tells it which txns have been applied. */
   readonly records: ChangeRecords;
+
   readonly #change: PrepareChange;
   readonly #maxTxnBytes: number;
+  /** Limit for the list of paths in a closeSession txn. */
   readonly #maxListBytes: number;
   readonly #reconfigure: Reconfigure;
-  readonly #localSessions: boolean;
+  readonly #localSessionsEnabled: boolean;
+
   /**
    * Only with local sessions: closed sessions, whose late requests must not be mistaken for those
    * of another server's local session.
    */
-  readonly #ended = new Set<SessionId>();
+  readonly #closedSessions = new Set<SessionId>();
+
   readonly #writer = new JuteWriter(WRITER_SLAB_BYTES);
   readonly #reader = new JuteReader(Buffer.alloc(0));
 
@@ -100,20 +119,22 @@ export class Prepare {
     tracker: SessionTracker,
     config: ServingConfig,
     environment: Environment,
-    memory: EntryKeeper = { keep: (_, entry) => Buffer.from(entry) },
+    entries: EntryKeeper = { keep: (_, entry) => Buffer.from(entry) },
     reconfigure: Reconfigure = () => ErrorCode.RECONFIGDISABLED,
   ) {
-    this.#reconfigure = reconfigure;
-    this.#memory = memory;
     this.#database = database;
     this.#tracker = tracker;
-    this.#localSessions = config.localSessionsEnabled;
     this.#environment = environment;
+    this.#entries = entries;
+    this.#reconfigure = reconfigure;
+    this.#localSessionsEnabled = config.localSessionsEnabled;
+
     this.records = new ChangeRecords(database, config.digestEnabled);
     this.#change = new PrepareChange(database, this.records, config);
     this.#maxTxnBytes = maxTxnBytes(config);
-    // Excludes the extra size, because a server with a smaller setting must be able to read the end
-    // of a session too.
+
+    // This limit does not use `jute.maxbuffer.extrasize`, because a server with a smaller setting
+    // must be able to read the end of a session too.
     this.#maxListBytes = config.juteMaxBuffer - MAX_ADDED_BYTES;
   }
 
@@ -123,35 +144,22 @@ export class Prepare {
    * called.
    */
   prepare(request: WriteRequest, zxid: Zxid, timeMs: number): Prepared {
-    // The request's bytes are valid only during the call. The data of a multi is in many places of
-    // its entry, so it refers to a copy.
-    const bytes = request.op === OpCode.multi ? Buffer.from(request.body) : request.body;
-    this.#reader.reset(bytes, 0, bytes.length);
-    const left = this.#maxTxnBytes - MAX_ADDED_BYTES - bytes.length;
-    this.#change.begin(left);
-    this.records.lastContentCrc = 0;
-    let body: TxnBody | ErrorCode;
-    try {
-      // The request is longer than this server accepts from a client: it came through a server with
-      // higher limits.
-      body = left < 0 ? ErrorCode.MARSHALLINGERROR : this.#body(request, zxid, timeMs);
-    } catch (error) {
-      if (!(error instanceof JuteError)) throw error;
-      body = ErrorCode.MARSHALLINGERROR;
-    }
-    // A new connection may wait with the same xid, and would take any other result for that of its
-    // own write.
-    if (
-      request.cxid > 0 &&
-      mayLackSessionCheck(body) &&
-      this.#check(request) === ErrorCode.SESSIONMOVED
-    ) {
+    let body = this.#tryPrepareBody(request, zxid, timeMs);
+
+    // A write from a session's old server must fail with SESSIONMOVED, whatever else is wrong with
+    // it. The new connection may wait with the same xid, and would take any other result for that
+    // of its own write.
+    const needsSessionCheck = request.cxid > 0 && mayLackSessionCheck(body);
+    if (needsSessionCheck && this.#checkSession(request) === ErrorCode.SESSIONMOVED) {
       body = ErrorCode.SESSIONMOVED;
     }
+
     const writer = this.#writer;
     let txn = this.#encode(request, zxid, timeMs, body);
+
+    // Each op of a multi adds a few bytes, and there may be many thousands. So only the encoded txn
+    // shows whether it is too long.
     if (request.op === OpCode.multi) {
-      // Each op of a multi adds a few bytes, and there may be many thousands.
       if (writer.offset > this.#maxTxnBytes) {
         this.records.rollBack();
         writer.reset();
@@ -159,15 +167,19 @@ export class Prepare {
       }
       this.records.keep();
     }
-    const entry = this.#memory.keep(zxid, writer.bytes());
-    // A writer that grew for a large entry is not kept for small ones.
+
+    const entry = this.#entries.keep(zxid, writer.bytes());
+
+    // A buffer that grew for a large entry is not kept for small ones.
     if (writer.offset > WRITER_SLAB_BYTES) {
       writer.take();
     } else {
       writer.reset();
     }
+
+    // The txn's data still lies in the request's bytes, which are valid only during this call.
     takeDataFrom(entry, txn);
-    return { txn, entry, exceeded: this.#change.exceeded };
+    return { txn, entry, exceededLimit: this.#change.exceededLimit };
   }
 
   /** Discards pending changes, because the leadership ended or the database was replaced. */
@@ -175,53 +187,87 @@ export class Prepare {
     this.records.reset();
   }
 
-  #encode(request: WriteRequest, zxid: Zxid, timeMs: number, body: TxnBody | ErrorCode): Txn {
-    const failed = typeof body === "number";
-    const made: TxnBody = failed
-      ? { type: OpCode.error, err: body as ErrorCode }
-      : (body as TxnBody);
-    const digest = failed ? null : this.records.digest();
-    // A multi has several checksums.
+  /** Like `#prepareBody`, but a request that is too long or malformed results in an error. */
+  #tryPrepareBody(request: WriteRequest, zxid: Zxid, timeMs: number): TxnBody | ErrorCode {
+    // The request's bytes are valid only during the call. The data of a multi's ops cannot be taken
+    // from one place in its entry afterwards, so those ops refer to a copy.
+    const bytes = request.op === OpCode.multi ? Buffer.from(request.body) : request.body;
+    this.#reader.reset(bytes, 0, bytes.length);
+
+    const spareBytes = this.#maxTxnBytes - MAX_ADDED_BYTES - bytes.length;
+    this.#change.begin(spareBytes);
+    this.records.lastContentCrc = 0;
+
+    // This server would not accept such a long request from a client. It came through a server with
+    // higher limits.
+    if (spareBytes < 0) return ErrorCode.MARSHALLINGERROR;
+
+    try {
+      return this.#prepareBody(request, zxid, timeMs);
+    } catch (error) {
+      if (!(error instanceof JuteError)) throw error;
+      return ErrorCode.MARSHALLINGERROR;
+    }
+  }
+
+  /** Makes a txn of the body, or an error txn of the code, and encodes it into `#writer`. */
+  #encode(request: WriteRequest, zxid: Zxid, timeMs: number, outcome: TxnBody | ErrorCode): Txn {
+    const hasFailed = typeof outcome === "number";
+    const body: TxnBody = hasFailed ? { type: OpCode.error, err: outcome } : outcome;
+    const digest = hasFailed ? null : this.records.digest();
+
+    // The txn carries the checksum of its node's path and data. A multi would need several.
     const contentCrc = request.op === OpCode.multi ? 0 : this.records.lastContentCrc;
-    const txn = makeTxn(request.sessionId, request.cxid, zxid, timeMs, made, digest, contentCrc);
+
+    const txn = makeTxn(request.sessionId, request.cxid, zxid, timeMs, body, digest, contentCrc);
     encodeTxn(this.#writer, txn);
     return txn;
   }
 
-  #body(request: WriteRequest, zxid: Zxid, timeMs: number): TxnBody | ErrorCode {
+  /**
+   * Decodes the request from `#reader`, checks it, and records its changes as pending.
+   * @throws JuteError if the request's record is invalid
+   */
+  #prepareBody(request: WriteRequest, zxid: Zxid, timeMs: number): TxnBody | ErrorCode {
     const { sessionId, owner } = request;
+
     switch (request.op) {
       case OpCode.createSession: {
         const { timeOut } = CreateSessionRequest.read(this.#reader);
         this.#tracker.create(sessionId, timeOut, owner, this.#environment.monotonicMs());
         return { type: OpCode.createSession, timeOut };
       }
+
       case OpCode.closeSession:
         return this.#closeSession(request, zxid);
-      // The leader's own txns that change nothing.
+
+      // The leader submits these itself, for txns that change nothing. One with MOVE_CXID records
+      // that a session has moved to a new connection.
       case OpCode.error:
         return request.cxid === MOVE_CXID ? ErrorCode.SESSIONMOVED : ErrorCode.UNIMPLEMENTED;
+
       case OpCode.deleteContainer: {
         const path = this.#reader.ustring() ?? "";
-        return this.#change.deleteContainer(
-          path,
-          this.#reader.remaining >= 8 ? this.#reader.long() : null,
-          zxid,
-        );
+        const mzxid = this.#reader.remaining >= ZXID_BYTES ? this.#reader.long() : null;
+        return this.#change.deleteContainer(path, mzxid, zxid);
       }
+
       case OpCode.reconfig:
         return this.#reconfig(request, zxid);
+
       case OpCode.multi:
         return this.#multi(request, zxid, timeMs);
+
       case OpCode.setACL: {
         const { path, acl, version } = SetACLRequest.read(this.#reader);
-        const denied = this.#check(request);
-        return denied === ErrorCode.OK
-          ? this.#change.setAcl(path, acl, version, request.authInfo, zxid)
-          : denied;
+        const sessionError = this.#checkSession(request);
+        if (sessionError !== ErrorCode.OK) return sessionError;
+
+        return this.#change.setAcl(path, acl, version, request.authInfo, zxid);
       }
+
       default:
-        return this.#single(request, zxid, timeMs);
+        return this.#singleChange(request, zxid, timeMs);
     }
   }
 
@@ -230,89 +276,97 @@ export class Prepare {
    * specific error from any client.
    */
   #reconfig(request: WriteRequest, zxid: Zxid): TxnBody | ErrorCode {
-    const ask = ReconfigRequest.read(this.#reader);
-    const denied = this.#check(request);
-    if (denied !== ErrorCode.OK) return denied;
+    const reconfig = ReconfigRequest.read(this.#reader);
+    const sessionError = this.#checkSession(request);
+    if (sessionError !== ErrorCode.OK) return sessionError;
+
     const mayChange = this.#change.mayWrite(CONFIG_PATH, request.authInfo);
-    const text = this.#reconfigure(ask, zxid, mayChange);
+    const text = this.#reconfigure(reconfig, zxid, mayChange);
     if (typeof text !== "string") return text;
     if (!mayChange) return ErrorCode.NOAUTH;
+
     return { type: OpCode.reconfig, path: CONFIG_PATH, data: Buffer.from(text), version: -1 };
   }
 
-  /** The record is decoded completely before any check: a truncated body is -5 in any case. */
-  #single(request: WriteRequest, zxid: Zxid, timeMs: number): SubTxn | ErrorCode {
+  /**
+   * Prepares a create, a delete or a setData. The record is decoded completely before any check, so
+   * a truncated one is a MARSHALLINGERROR in any case.
+   */
+  #singleChange(request: WriteRequest, zxid: Zxid, timeMs: number): SubTxn | ErrorCode {
     const { op, sessionId, authInfo } = request;
     const change = this.#change;
+
     switch (op) {
       case OpCode.create:
       case OpCode.create2:
       case OpCode.createContainer: {
         const create = CreateRequest.read(this.#reader);
-        return change.create(
-          op,
-          create,
-          null,
-          sessionId,
-          this.#check(request, create.flags),
-          authInfo,
-          zxid,
-          timeMs,
-        );
+        const sessionError = this.#checkSession(request, create.flags);
+        return change.create(op, create, null, sessionId, sessionError, authInfo, zxid, timeMs);
       }
+
       case OpCode.createTTL: {
         const create = CreateTTLRequest.read(this.#reader);
-        return change.create(
-          op,
-          create,
-          create.ttl,
-          sessionId,
-          this.#check(request),
-          authInfo,
-          zxid,
-          timeMs,
-        );
+        const { ttl } = create;
+        const sessionError = this.#checkSession(request);
+        return change.create(op, create, ttl, sessionId, sessionError, authInfo, zxid, timeMs);
       }
+
       case OpCode.delete: {
         const { path, version } = DeleteRequest.read(this.#reader);
-        const denied = this.#check(request);
-        return denied === ErrorCode.OK ? change.delete(path, version, authInfo, zxid) : denied;
+        const sessionError = this.#checkSession(request);
+        if (sessionError !== ErrorCode.OK) return sessionError;
+
+        return change.delete(path, version, authInfo, zxid);
       }
+
       case OpCode.setData: {
         const { path, data, version } = SetDataRequest.read(this.#reader);
-        const denied = this.#check(request);
-        return denied === ErrorCode.OK
-          ? change.setData(path, data, version, authInfo, zxid, timeMs)
-          : denied;
+        const sessionError = this.#checkSession(request);
+        if (sessionError !== ErrorCode.OK) return sessionError;
+
+        return change.setData(path, data, version, authInfo, zxid, timeMs);
       }
+
       default:
         return ErrorCode.UNIMPLEMENTED;
     }
   }
 
-  /** Whether this session may write through that server. `flags`: of a create. */
-  #check({ sessionId, owner }: WriteRequest, flags = 0): ErrorCode {
-    const denied = this.#tracker.check(sessionId, owner);
+  /**
+   * Returns OK if the request's session may write through the server that has sent the request.
+   * `flags`: those of a create.
+   */
+  #checkSession({ sessionId, owner }: WriteRequest, flags = 0): ErrorCode {
+    const sessionError = this.#tracker.check(sessionId, owner);
     const mayBeLocal =
-      this.#localSessions && !this.#tracker.has(sessionId) && !this.#ended.has(sessionId);
-    if (denied !== ErrorCode.SESSIONEXPIRED || !mayBeLocal) return denied;
+      this.#localSessionsEnabled &&
+      !this.#tracker.has(sessionId) &&
+      !this.#closedSessions.has(sessionId);
+    if (sessionError !== ErrorCode.SESSIONEXPIRED || !mayBeLocal) return sessionError;
+
+    // An unknown session is taken for a local one, which only its own server knows. It may write,
+    // but it may own no node, since nobody would delete the node when the session ends.
     return isEphemeral(flags) ? ErrorCode.EPHEMERALONLOCALSESSION : ErrorCode.OK;
   }
 
-  #ofMulti(request: WriteRequest, op: ChangeOp, zxid: Zxid, timeMs: number): SubTxn | ErrorCode {
-    const denied = this.#check(request, "flags" in op ? op.flags : 0);
-    const change = this.#change;
+  #opOfMulti(request: WriteRequest, op: ChangeOp, zxid: Zxid, timeMs: number): SubTxn | ErrorCode {
     const { sessionId, authInfo } = request;
+    const change = this.#change;
+    const sessionError = this.#checkSession(request, "flags" in op ? op.flags : 0);
+
+    // A create reports invalid flags before an error of the session, so it is given that error.
     switch (op.type) {
       case OpCode.createTTL:
-        return change.create(op.type, op, op.ttl, sessionId, denied, authInfo, zxid, timeMs);
+        return change.create(op.type, op, op.ttl, sessionId, sessionError, authInfo, zxid, timeMs);
       case OpCode.create:
       case OpCode.create2:
       case OpCode.createContainer:
-        return change.create(op.type, op, null, sessionId, denied, authInfo, zxid, timeMs);
-      default:
-        if (denied !== ErrorCode.OK) return denied;
+        return change.create(op.type, op, null, sessionId, sessionError, authInfo, zxid, timeMs);
     }
+
+    if (sessionError !== ErrorCode.OK) return sessionError;
+
     switch (op.type) {
       case OpCode.delete:
         return change.delete(op.path, op.version, authInfo, zxid);
@@ -324,47 +378,58 @@ export class Prepare {
   }
 
   /**
-   * Prepares all ops or none. If one fails, every op becomes an error: 0 before it, its own code,
-   * -2 after it. The caller keeps or reverts the changes.
+   * Prepares all ops or none. Each op sees the changes of those before it. If all succeed, the
+   * caller must still keep or roll back the changes.
    */
   #multi(request: WriteRequest, zxid: Zxid, timeMs: number): TxnBody | ErrorCode {
     const ops = readMultiRequest(this.#reader);
     if (ops.some(isRead)) return ErrorCode.MARSHALLINGERROR;
+
     const txns: SubTxn[] = [];
     this.records.begin();
+
     for (const op of ops as readonly ChangeOp[]) {
-      const made = this.#ofMulti(request, op, zxid, timeMs);
-      if (typeof made === "number") {
+      const outcome = this.#opOfMulti(request, op, zxid, timeMs);
+      if (typeof outcome === "number") {
         this.records.rollBack();
-        return { type: OpCode.multi, txns: failedMulti(ops.length, txns.length, made) };
+        return { type: OpCode.multi, txns: failedMulti(ops.length, txns.length, outcome) };
       }
-      txns.push(made);
+
+      txns.push(outcome);
     }
+
     return { type: OpCode.multi, txns };
   }
 
-  /** A session that has expired has no owner any more, so the leader itself can close it. */
   #closeSession({ sessionId, owner }: WriteRequest, zxid: Zxid): TxnBody | ErrorCode {
+    // Only its owner may close a live session. An expired one has no owner, so the leader can.
     if (this.#tracker.check(sessionId, owner) === ErrorCode.SESSIONMOVED) {
       return ErrorCode.SESSIONMOVED;
     }
+
+    // From here on the session's writes are refused, so no ephemeral node can be created after the
+    // list of its nodes has been made.
     const { nodes, pending } = this.#change.endSession(sessionId, zxid);
     this.#tracker.setClosing(sessionId);
-    if (this.#localSessions) this.#remember(sessionId);
+    if (this.#localSessionsEnabled) this.#rememberClosed(sessionId);
+
     const paths = closingPaths(this.#database.tree, nodes, pending, this.#maxListBytes);
     return { type: OpCode.closeSession, paths };
   }
 
-  #remember(ended: SessionId): void {
-    this.#ended.add(ended);
-    if (this.#ended.size <= MAX_ENDED) return;
-    for (const oldest of this.#ended) {
-      this.#ended.delete(oldest);
+  /** Adds a session to the closed ones, and forgets the oldest if there are too many. */
+  #rememberClosed(sessionId: SessionId): void {
+    this.#closedSessions.add(sessionId);
+    if (this.#closedSessions.size <= MAX_CLOSED_SESSIONS) return;
+
+    for (const oldest of this.#closedSessions) {
+      this.#closedSessions.delete(oldest);
       return;
     }
   }
 }
 
+/** An op that a multi may contain. The others belong to multiRead, which has the same encoding. */
 type ChangeOp = Exclude<
   MultiOp,
   { readonly type: typeof OpCode.getData | typeof OpCode.getChildren }
@@ -374,16 +439,22 @@ function isRead(op: MultiOp): boolean {
   return op.type === OpCode.getData || op.type === OpCode.getChildren;
 }
 
-function failedMulti(length: number, culprit: number, code: ErrorCode): SubTxn[] {
+/**
+ * The results of a multi whose op at `failedIndex` has failed. Every op becomes an error: OK before
+ * that one, its own `code`, and RUNTIMEINCONSISTENCY after it.
+ */
+function failedMulti(length: number, failedIndex: number, code: ErrorCode): SubTxn[] {
   return Array.from({ length }, (_, index) => {
-    if (index === culprit) return { type: OpCode.error, err: code };
+    if (index === failedIndex) return { type: OpCode.error, err: code };
+
     return {
       type: OpCode.error,
-      err: index < culprit ? ErrorCode.OK : ErrorCode.RUNTIMEINCONSISTENCY,
+      err: index < failedIndex ? ErrorCode.OK : ErrorCode.RUNTIMEINCONSISTENCY,
     };
   });
 }
 
+/** Size of the length that precedes each path in a txn. */
 const LENGTH_BYTES = 4;
 
 /**
@@ -402,42 +473,59 @@ function closingPaths(
   maxBytes: number,
 ): string[] {
   const paths: string[] = [];
-  let left = maxBytes;
-  const fits = (pathBytes: number): boolean => {
+
+  let freeBytes = maxBytes;
+  const reserve = (pathBytes: number): boolean => {
     const size = LENGTH_BYTES + pathBytes;
-    if (size > left) return false;
-    left -= size;
+    if (size > freeBytes) return false;
+
+    freeBytes -= size;
     return true;
   };
+
   for (const node of nodes.oneOfEachParent) {
-    if (fits(tree.pathBytes(node))) paths.push(tree.path(node));
+    if (reserve(tree.pathBytes(node))) paths.push(tree.path(node));
   }
+
   for (const path of oneOfEachParentFirst(pending)) {
-    if (fits(Buffer.byteLength(path))) paths.push(path);
+    if (reserve(Buffer.byteLength(path))) paths.push(path);
   }
+
   for (const node of nodes.others) {
-    if (!fits(tree.pathBytes(node))) break;
+    if (!reserve(tree.pathBytes(node))) break;
     paths.push(tree.path(node));
   }
+
   return paths;
 }
 
+/** Reorders the paths so that the first child of each parent precedes all other children. */
 function oneOfEachParentFirst(paths: readonly string[]): string[] {
   const parents = new Set<string>();
+  const firstChildren: string[] = [];
   const others: string[] = [];
-  const first = paths.filter((path) => {
-    const before = parents.size;
-    parents.add(path.slice(0, path.lastIndexOf("/")));
-    if (parents.size === before) others.push(path);
-    return parents.size > before;
-  });
-  return first.concat(others);
+
+  for (const path of paths) {
+    const parent = path.slice(0, path.lastIndexOf("/"));
+    if (parents.has(parent)) {
+      others.push(path);
+    } else {
+      parents.add(parent);
+      firstChildren.push(path);
+    }
+  }
+
+  return firstChildren.concat(others);
 }
 
-/** Some errors are found before the session is checked, and an empty multi checks nothing. */
+/**
+ * Whether this outcome may have come about without a check of the session. Some errors are found
+ * before that check, and an empty multi checks nothing.
+ */
 function mayLackSessionCheck(body: TxnBody | ErrorCode): boolean {
   if (typeof body === "number") return true;
   if (body.type !== OpCode.multi) return false;
+
   const [first] = body.txns;
   return (
     first === undefined || (first.type === OpCode.error && first.err !== ErrorCode.SESSIONMOVED)

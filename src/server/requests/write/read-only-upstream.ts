@@ -1,20 +1,23 @@
 import type { ServerId, SessionId } from "../../../../spec/vocabulary.ts";
 import type { Upstream, WriteRequest } from "../upstream.ts";
 
+/** How `ReadOnlyUpstream` answers the clients. */
 export interface ReadOnlyOptions {
-  /** Answers NOTREADONLY. */
+  /** Answers a write or a sync with NOTREADONLY. */
   refused(request: WriteRequest): void;
+
   /**
-   * Closes the connection without an answer. After "no such session", the client would give up a
-   * session that may still exist.
+   * A client wants to resume a session, which only a leader can confirm. Its connection is closed
+   * without an answer: after "no such session", it would give up a session that may still exist.
    */
-  unknown(sessionId: SessionId): void;
+  cannotRevalidate(sessionId: SessionId): void;
 }
 
 /**
- * Replaces the role while this server has no leader (ReadOnlyZooKeeperServer). Reads are answered
- * from the tree as usual, and all other requests are refused. `LocalSessions` creates and closes
- * the sessions.
+ * Stands in for a leader while this server has none and serves read-only clients
+ * (ReadOnlyZooKeeperServer). An `Upstream` is what writes, syncs and requests for sessions are sent
+ * to; this one refuses them all. Reads never come here: they are answered from the tree as usual.
+ * `LocalSessions`, in front of this class, creates and closes the sessions of read-only clients.
  */
 export class ReadOnlyUpstream implements Upstream {
   readonly asksQuorum = false;
@@ -36,8 +39,10 @@ export class ReadOnlyUpstream implements Upstream {
   }
 
   revalidate(sessionId: SessionId): void {
-    this.#options.unknown(sessionId);
+    this.#options.cannotRevalidate(sessionId);
   }
+
+  // Without a leader, there is nobody to ask about sessions, or to tell of their activity.
 
   checkSession(): void {}
 

@@ -1,3 +1,8 @@
+/**
+ * Writes the reply to a write, from its txn and from the result of applying that txn (the writing
+ * half of ZooKeeper's FinalRequestProcessor). It runs on the server to which the client is
+ * connected.
+ */
 import { ErrorCode } from "../../../common/protocol/error-codes.ts";
 import type { JuteWriter } from "../../../common/protocol/jute/jute-writer.ts";
 import { writeMultiEnd, writeMultiHeader } from "../../../common/protocol/multi.ts";
@@ -13,16 +18,14 @@ import { beginReply, endReply } from "../connection/reply.ts";
 export function saysSessionMoved(txn: Txn): boolean {
   const { body } = txn;
   if (body.type === OpCode.error) return body.err === ErrorCode.SESSIONMOVED;
+
   return (
     body.type === OpCode.multi &&
     body.txns.some((sub) => sub.type === OpCode.error && sub.err === ErrorCode.SESSIONMOVED)
   );
 }
 
-/**
- * Writes the reply to the write that became this txn, and returns its length in bytes (the writing
- * half of FinalRequestProcessor).
- */
+/** Writes the reply to the write that became this txn, and returns its length in bytes. */
 export function writeTxnReply(
   writer: JuteWriter,
   txn: Txn,
@@ -31,11 +34,15 @@ export function writeTxnReply(
 ): number {
   const { body } = txn;
   const start = beginReply(writer, txn.cxid, txn.zxid);
+
+  // The leader may have refused the write, or applying it may have failed.
   const err = body.type === OpCode.error ? body.err : result.err;
   if (err === ErrorCode.OK) writeRecord(writer, body.type, result, database);
+
   return endReply(writer, start, err);
 }
 
+/** Writes the record that follows the header of a successful reply. `type`: the txn's OpCode. */
 function writeRecord(
   writer: JuteWriter,
   type: number,
@@ -44,50 +51,68 @@ function writeRecord(
 ): void {
   switch (type) {
     case OpCode.create:
-      return writer.ustring(result.path);
+      writer.ustring(result.path);
+      return;
+
     case OpCode.create2:
     case OpCode.createContainer:
     case OpCode.createTTL:
       writer.ustring(result.path);
-      return result.writeStat(writer);
+      result.writeStat(writer);
+      return;
+
     case OpCode.setData:
     case OpCode.setACL:
-      return result.writeStat(writer);
+      result.writeStat(writer);
+      return;
+
     case OpCode.reconfig:
       if (result.node !== undefined) database.tree.writeData(writer, result.node);
-      return result.writeStat(writer);
+      result.writeStat(writer);
+      return;
+
     case OpCode.multi:
-      return writeResults(writer, result.results ?? []);
+      writeMultiResults(writer, result.results ?? []);
+      return;
+
     default:
       // delete and closeSession have no result.
       return;
   }
 }
 
-function writeResults(writer: JuteWriter, results: readonly ApplyResult[]): void {
-  for (const result of results) writeResult(writer, result);
+/** A multi that has failed is answered like a successful one, with an error as each op's result. */
+function writeMultiResults(writer: JuteWriter, results: readonly ApplyResult[]): void {
+  for (const result of results) writeOpResult(writer, result);
   writeMultiEnd(writer);
 }
 
-function writeResult(writer: JuteWriter, result: ApplyResult): void {
+function writeOpResult(writer: JuteWriter, result: ApplyResult): void {
   switch (result.type) {
     case OpCode.create:
-    case OpCode.delete:
-    case OpCode.setData:
-    case OpCode.check:
       writeMultiHeader(writer, result.type, ErrorCode.OK);
-      if (result.type === OpCode.create) {
-        writer.ustring(result.path);
-      } else if (result.type === OpCode.setData) {
-        result.writeStat(writer);
-      }
+      writer.ustring(result.path);
       return;
+
+    // All creates that return a Stat are answered as create2.
     case OpCode.create2:
     case OpCode.createContainer:
     case OpCode.createTTL:
       writeMultiHeader(writer, OpCode.create2, ErrorCode.OK);
       writer.ustring(result.path);
-      return result.writeStat(writer);
+      result.writeStat(writer);
+      return;
+
+    case OpCode.setData:
+      writeMultiHeader(writer, result.type, ErrorCode.OK);
+      result.writeStat(writer);
+      return;
+
+    case OpCode.delete:
+    case OpCode.check:
+      writeMultiHeader(writer, result.type, ErrorCode.OK);
+      return;
+
     default:
       writeMultiHeader(writer, OpCode.error, result.err);
       writer.int(result.err);

@@ -6,7 +6,9 @@
  */
 import type { ServingConfig } from "../serving-options.ts";
 
+/** A txn may always exceed `jute.maxbuffer` by this much, whatever the extra size is set to. */
 const MIN_EXTRA_BYTES = 1024;
+
 /**
  * Minimum for the size limit of a learner's packets, because another server of the ensemble may
  * have higher limits.

@@ -62,6 +62,7 @@ test("create returns the path, create2 and createContainer the path and a Stat",
   ).toEqual({
     path: "/x",
   });
+
   const reply = client.one(...op.create("/y", { type: OpCode.create2, data: "abc" }));
   const { zxid } = server;
   expect(Create2Response.read(new JuteReader(reply.body))).toEqual({
@@ -80,8 +81,10 @@ test("create returns the path, create2 and createContainer the path and a Stat",
       numChildren: 0,
     },
   });
+
   const container = client.one(...op.create("/c", { type: OpCode.createContainer, flags: 4 }));
   expect(Create2Response.read(new JuteReader(container.body)).stat.ephemeralOwner).toBe(0n);
+
   const ephemeral = client.one(...op.create("/e", { type: OpCode.create2, flags: 1 }));
   expect(Create2Response.read(new JuteReader(ephemeral.body)).stat.ephemeralOwner).toBe(
     client.sessionId,
