@@ -3,7 +3,7 @@
  * faults. For the rest, such as an empty directory, no other fault is injected until the server has
  * caught up.
  */
-import { COMMIT_MARK_FILE, markIn } from "../../src/server/persistence/commit-mark.ts";
+import { COMMIT_MARK_FILE, parseCommitMark } from "../../src/server/persistence/commit-mark.ts";
 import { ACCEPTED_COPY } from "../../src/server/persistence/epoch-files.ts";
 import { LOG_HEADER_BYTES, RecordScanner } from "../../src/server/persistence/log/log-format.ts";
 import type { Random } from "../../src/testing/random.ts";
@@ -224,7 +224,7 @@ const wiped: Damage = (files) => {
 const erasedLogEnd: Damage = (files, random) => {
   const file = namesOf(files, "log.").at(-1);
   if (file === undefined || !files.names().includes(COMMIT_MARK_FILE)) return null;
-  const committed = markIn(files.read(COMMIT_MARK_FILE));
+  const committed = parseCommitMark(files.read(COMMIT_MARK_FILE));
   const bytes = files.read(file);
   const scanner = new RecordScanner(bytes.length);
   scanner.reset(bytes, LOG_HEADER_BYTES);

@@ -1,6 +1,12 @@
 /**
- * The parts of the recovery chart: its context, events and effects, and the conditions of its
- * guards. The states are in recovery.machine.ts.
+ * The parts of the recovery chart: its context, events, effects and guards, the rules for the epoch
+ * files, and the messages for damage. The states are in recovery.machine.ts.
+ *
+ * A member of an ensemble has two epoch files. `acceptedEpoch` is the newest epoch that it has
+ * promised to follow; it is also called the promise. `currentEpoch` is the newest epoch whose
+ * leader it has synchronized with. After a recovery, this holds unless the history is lost:
+ *
+ *     epoch of the last txn <= currentEpoch <= acceptedEpoch
  */
 import { setup } from "xstate";
 import { chartActions } from "../chart-actions.ts";
@@ -16,7 +22,7 @@ import {
 
 /** Why the disk or its content stopped the server. */
 export interface StorageFailure {
-  /** Name of errno, or an own code: CORRUPT_RECORD, LOG_GAP, NO_VALID_SNAPSHOT, … */
+  /** The name of an errno, or a code of our own: CORRUPT_RECORD, LOG_GAP, NO_VALID_SNAPSHOT, … */
   readonly code: string;
   readonly message: string;
   /** What the operator can do if the server cannot repair itself. */
@@ -30,7 +36,10 @@ export interface StorageFailure {
   readonly offset: number;
 }
 
-/** A change that recovery makes to the disk before the server may use it. */
+/**
+ * A change that recovery makes to the disk before the server may use it. A "leftover" is the
+ * temporary file of an interrupted write, and the "marker" is the file `initialize`.
+ */
 export type Cut =
   | {
       readonly kind: "removeSnapshot" | "removeLog" | "removeLeftover" | "removeMarker";
@@ -38,32 +47,47 @@ export type Cut =
     }
   | { readonly kind: "truncateLog"; readonly file: string; readonly length: number };
 
+/** What a recovery is for, and the settings that it depends on. */
 export interface RecoveryInput {
-  /** TRUNC: remove everything after this zxid. null = a normal start. */
+  /** For a TRUNC, the zxid after which everything is removed; null for a normal start. */
   readonly truncateTo: Zxid | null;
+
   /**
-   * The TRUNC is for an observer. It has acknowledged nothing, so it may lose more than its master
-   * asks for.
+   * Set if the TRUNC is for an observer. An observer has acknowledged nothing, so it may lose more
+   * than its master asks for.
    */
   readonly observes?: true;
-  /** false for a standalone server, which has no epoch files. */
+
+  /** Whether the server keeps epoch files. A standalone server does not. */
   readonly epochFiles: boolean;
+
+  /** Whether an empty directory is that of a new server (`db.autocreate`). */
   readonly autoCreate: boolean;
+
+  /** Whether logs without a snapshot are a whole history (`snapshot.trust.empty`). */
   readonly trustEmptySnapshot: boolean;
+
   /**
-   * Whether the other servers can have a quorum without this one, and so can replace its files
+   * Whether the other servers are a quorum without this one, so that they can replace its files
    * (decision 14).
    */
   readonly mayRepair: boolean;
-  /** Why the history in the files must not be used; at first, what is known from before. */
+
+  /**
+   * Why the history in the files must not be used. As an input, it is damage that is known before
+   * the recovery; in the context, it may also be damage that the recovery has found.
+   */
   readonly damage: StorageFailure | null;
-  /** Whether a leader has been found, so that damaged files are set aside now. */
+
+  /**
+   * Whether damaged files are set aside (renamed) now. That waits until a leader has been found.
+   */
   readonly setsAside: boolean;
 }
 
-/** An epoch is null if its file is missing or does not hold a number. */
+/** The content of the epoch files. An epoch is null if its file is missing or has no number. */
 interface StoredEpochs {
-  /** NO_EPOCH: the history was lost, and no leader's history was acknowledged since. */
+  /** NO_EPOCH means that the history was lost, and no leader's history was acknowledged since. */
   readonly currentEpoch: Epoch | null;
   readonly acceptedEpoch: Epoch | null;
   /** No other server knows what this one has promised, so acceptedEpoch is stored twice. */
@@ -71,8 +95,8 @@ interface StoredEpochs {
   /** The content of currentEpoch.tmp, if a rename was interrupted. */
   readonly unfinishedEpoch: Epoch | null;
   /**
-   * What the epoch metadata in currentEpoch says: that no other server has this history, or that a
-   * repair has begun.
+   * What the second line of currentEpoch says about the history. "standalone": no other server has
+   * it. "repair": it is damaged, and its repair has begun. "ensemble": neither.
    */
   readonly origin: "ensemble" | "standalone" | "repair";
 }
@@ -90,8 +114,11 @@ export interface RecoveryContext extends RecoveryInput, StoredEpochs {
   readonly hasLogs: boolean;
   /** Whether the marker file `initialize` exists: the directory is empty on purpose. */
   readonly initialize: boolean;
+  /** The changes to the disk that are still to be made, in order. */
   readonly cuts: readonly Cut[];
+  /** The last txn of the history; NO_ZXID if the server has none that it may vote with. */
   readonly lastZxid: Zxid;
+  /** Why the recovery has failed. */
   readonly failure: StorageFailure | null;
 }
 
@@ -104,13 +131,13 @@ export type RecoveryEvent =
       readonly hasLogs: boolean;
       readonly initialize: boolean;
     }
-  /** The end of the file is that of a complete snapshot. */
+  /** At a quick look, the file is a complete snapshot. */
   | { readonly type: "SNAPSHOT_WHOLE" }
   | { readonly type: "SNAPSHOT_UNUSABLE" }
   | { readonly type: "SNAPSHOT_LOADED" }
   | { readonly type: "LOGS_EMPTY" }
   | { readonly type: "LOGS_HOLD_TXNS"; readonly file: string }
-  /** `committed`: a committed txn that the log is known to have had; NO_ZXID if there is none. */
+  /** `committed` is a committed txn that the log is known to have had, or NO_ZXID. */
   | {
       readonly type: "REPLAYED";
       readonly lastZxid: Zxid;
@@ -120,14 +147,14 @@ export type RecoveryEvent =
   | { readonly type: "FILES_SET_ASIDE" }
   | { readonly type: "CUT_MADE" }
   | { readonly type: "SNAPSHOT_CREATED" }
-  /** `unreadable`: currentEpoch does not hold a number. */
+  /** `unreadable` is set if currentEpoch exists, but does not hold a number. */
   | {
       readonly type: "EPOCHS_READ";
       readonly epochs: StoredEpochs;
       readonly unreadable: StorageFailure | null;
     }
   | { readonly type: "EPOCH_WRITTEN" }
-  /** The data is inconsistent, and any repair could lose an acknowledged txn. */
+  /** The disk works, but what it holds cannot be right. */
   | { readonly type: "DATA_REFUSED"; readonly failure: StorageFailure }
   | { readonly type: "DISK_FAILED"; readonly failure: StorageFailure };
 
@@ -138,7 +165,7 @@ export type RecoveryEffect =
   | { readonly type: "recovery.loadSnapshot"; readonly file: string }
   | { readonly type: "recovery.probeLogs" }
   /**
-   * Create an empty tree at this zxid. NO_ZXID: the server must not be elected with this history.
+   * Create an empty tree at this zxid. With NO_ZXID, the server can neither vote nor be elected.
    */
   | { readonly type: "recovery.startEmpty"; readonly zxid: Zxid }
   | { readonly type: "recovery.replay" }
@@ -150,7 +177,7 @@ export type RecoveryEffect =
       readonly kind: "currentEpoch" | "acceptedEpoch";
       readonly epoch: Epoch;
     }
-  /** Write NO_EPOCH into currentEpoch, with the epoch metadata that a repair has begun. */
+  /** Write NO_EPOCH into currentEpoch, with epoch metadata that says that a repair has begun. */
   | { readonly type: "recovery.revokeVote" }
   /** Rename all snapshots and logs. */
   | { readonly type: "recovery.setAside" }
@@ -164,145 +191,180 @@ export type RecoveryEffect =
     }
   | { readonly type: "recovery.failed"; readonly failure: StorageFailure };
 
-/** Epochs start at 0, also for a server that must not be elected. */
-const logEpoch = ({ lastZxid }: RecoveryContext): Epoch =>
-  epochOf(lastZxid === NO_ZXID ? ZERO_ZXID : lastZxid);
+// ---- the rules for the epoch files
+
+/** The epoch of the last txn; 0 if there is no history. */
+function logEpoch({ lastZxid }: RecoveryContext): Epoch {
+  return epochOf(lastZxid === NO_ZXID ? ZERO_ZXID : lastZxid);
+}
 
 /**
- * Whether the disk came back empty and no leader's history was acknowledged since: the data may be
- * the beginning of a history that no quorum has. With `initialize` and `db.autocreate`, the
- * operator declares that it can be used anyway.
+ * Whether the server has lost its history, and has not acknowledged a leader's since. Whatever it
+ * has by now may be only the beginning of a history, so it must not vote with that.
  */
-const historyLost = (context: RecoveryContext): boolean =>
-  context.origin === "repair" ||
-  (context.epochFiles &&
-    !context.initialize &&
-    !context.autoCreate &&
-    (context.lastZxid === NO_ZXID || context.currentEpoch === NO_EPOCH));
+function isHistoryLost(context: RecoveryContext): boolean {
+  if (context.origin === "repair") return true;
+
+  // With `initialize` or `db.autocreate`, the operator declares that an empty disk can be trusted.
+  const trustsEmptyDisk = !context.epochFiles || context.initialize || context.autoCreate;
+  const cameBackEmpty = context.lastZxid === NO_ZXID || context.currentEpoch === NO_EPOCH;
+
+  return cameBackEmpty && !trustsEmptyDisk;
+}
 
 /** The latest epoch that this server may have promised; null if neither file tells. */
-const promised = ({ acceptedEpoch, acceptedCopy }: RecoveryContext): Epoch | null =>
-  acceptedEpoch === null ? acceptedCopy : (Math.max(acceptedEpoch, acceptedCopy ?? 0) as Epoch);
+function storedPromise({ acceptedEpoch, acceptedCopy }: RecoveryContext): Epoch | null {
+  if (acceptedEpoch === null) return acceptedCopy;
 
-/** The value that acceptedEpoch and its copy must have. */
-export const duePromise = (context: RecoveryContext): Epoch =>
-  promised(context) ?? logEpoch(context);
+  // A crash can come between the writes of the two files.
+  return Math.max(acceptedEpoch, acceptedCopy ?? 0) as Epoch;
+}
 
-/** The epoch in the file; null if there is no valid one. */
-const knownEpoch = ({ currentEpoch }: RecoveryContext): Epoch | null =>
-  currentEpoch === NO_EPOCH ? null : currentEpoch;
+/** The epoch in currentEpoch; null if there is no valid one. */
+function storedCurrentEpoch({ currentEpoch }: RecoveryContext): Epoch | null {
+  return currentEpoch === NO_EPOCH ? null : currentEpoch;
+}
 
 /**
  * The new value for currentEpoch if the log is ahead of it; null if there is no explanation for
- * that. A learner makes synced txns durable before currentEpoch (ZOOKEEPER-4643), so a crash in
- * between is normal. It had accepted the epoch by then, and a txn of an epoch implies that the log
- * has that epoch's whole initial history.
+ * that. A learner makes the txns of a synchronization durable before currentEpoch (ZOOKEEPER-4643),
+ * so a crash in between is normal.
  */
 function caughtUpEpoch(context: RecoveryContext): Epoch | null {
   const epoch = logEpoch(context);
+
+  // The write of currentEpoch had begun, so the history for that epoch was durable.
   const { unfinishedEpoch } = context;
-  const acceptedEpoch = promised(context);
   if (unfinishedEpoch !== null && unfinishedEpoch >= epoch) return unfinishedEpoch;
+
+  // The learner had accepted the epoch before it got the txns, and a txn of an epoch implies that
+  // the log has that epoch's whole initial history. The same is not known of a later accepted
+  // epoch.
+  const acceptedEpoch = storedPromise(context);
   return acceptedEpoch !== null && acceptedEpoch >= epoch ? epoch : null;
 }
 
+/** The value that acceptedEpoch and its copy must have after the recovery. */
+export function requiredAcceptedEpoch(context: RecoveryContext): Epoch {
+  return storedPromise(context) ?? logEpoch(context);
+}
+
 /**
- * The value that currentEpoch must have so that the last txn is not ahead of it. NO_EPOCH remains
- * until a history is acknowledged.
+ * The value that currentEpoch must have after the recovery, so that the last txn is not ahead of
+ * it.
  */
-export function dueEpoch(context: RecoveryContext): Epoch {
-  if (historyLost(context)) return NO_EPOCH;
-  const known = knownEpoch(context);
-  if (known !== null && known >= logEpoch(context)) return known;
+export function requiredCurrentEpoch(context: RecoveryContext): Epoch {
+  if (isHistoryLost(context)) return NO_EPOCH;
+
+  const stored = storedCurrentEpoch(context);
+  if (stored !== null && stored >= logEpoch(context)) return stored;
+
   return caughtUpEpoch(context) ?? logEpoch(context);
 }
 
-const because = (code: string, file: string, message: string): StorageFailure => ({
-  code,
-  file,
-  offset: 0,
-  message,
-});
+// ---- what the operator is told
+
+function failure(code: string, file: string, message: string): StorageFailure {
+  return { code, file, offset: 0, message };
+}
 
 /**
- * Advice for a server whose files cannot be read completely. `kept`: the last txn that can be read.
- * It never suggests deleting what may be the only copy of an acknowledged write.
+ * Advice for a server whose files cannot be read completely. It never suggests deleting what may be
+ * the only copy of an acknowledged write.
+ * @param lastReadable names the last txn that can be read
  */
-export const wayOut = (kept: string): string =>
-  "Restore the file from a backup if there is one. Otherwise, if the other servers of the " +
-  "ensemble have a quorum without this one, move this server's version-2 directories aside and " +
-  "start it without them: it synchronizes from the leader and nothing is lost. A standalone " +
-  `server, or the last one left, loses every write after ${kept} that way: keep the moved files.`;
+export function adviceForLostFile(lastReadable: string): string {
+  return (
+    "Restore the file from a backup if there is one. Otherwise, if the other servers of the " +
+    "ensemble have a quorum without this one, move this server's version-2 directories aside and " +
+    "start it without them: it synchronizes from the leader and nothing is lost. A standalone " +
+    `server, or the last one left, loses every write after ${lastReadable} that way: ` +
+    "keep the moved files."
+  );
+}
 
-export const noSnapshot = ({ truncateTo, skipped }: RecoveryContext): StorageFailure => {
+/** There are snapshots, but none can be loaded; or a TRUNC finds none that is old enough. */
+export function noSnapshot({ truncateTo, skipped }: RecoveryContext): StorageFailure {
   const upTo = truncateTo === null ? "" : ` up to ${formatZxid(truncateTo)}`;
   const message = `No snapshot${upTo} can be loaded (${skipped} tried).`;
   return {
-    ...because("NO_VALID_SNAPSHOT", "snap", message),
-    advice: wayOut("the newest snapshot that can be restored"),
+    ...failure("NO_VALID_SNAPSHOT", "snap", message),
+    advice: adviceForLostFile("the newest snapshot that can be restored"),
   };
-};
+}
 
-export const logWithoutSnapshot = (file: string): StorageFailure =>
-  because(
+export function logWithoutSnapshot(file: string): StorageFailure {
+  return failure(
     "LOG_WITHOUT_SNAPSHOT",
     file,
     "The log holds txns, but there is no snapshot to apply them to. " +
       "If there never was one, set snapshot.trust.empty=true.",
   );
+}
 
-export const logTooShort = ({
+/** The log ends before the commit mark, the file that names a txn which the log once had. */
+export function logTooShort({
   lastZxid,
   committed,
-}: Extract<RecoveryEvent, { type: "REPLAYED" }>): StorageFailure => {
+}: Extract<RecoveryEvent, { type: "REPLAYED" }>): StorageFailure {
   const message =
     `The log ends at ${formatZxid(lastZxid)}, ` +
     `but snap/lastCommitted says that it had the committed txn ${formatZxid(committed)}. ` +
     "If you have put older files here on purpose, remove that file.";
-  return because("LOG_TOO_SHORT", "log", message);
-};
+  return failure("LOG_TOO_SHORT", "log", message);
+}
 
-export const snapshotNotCut = ({ truncateTo }: RecoveryContext): StorageFailure => {
+/** A TRUNC would remove a snapshot, and with it txns that must be kept. */
+export function snapshotNotCut({ truncateTo }: RecoveryContext): StorageFailure {
   const message =
     `The leader wants the history cut after ${formatZxid(truncateTo ?? NO_ZXID)}, ` +
     "but the txns up to there are only in a later snapshot.";
-  return because("TRUNC_INTO_SNAPSHOT", "snap", message);
-};
+  return failure("TRUNC_INTO_SNAPSHOT", "snap", message);
+}
 
-export const treeDiffers = (zxid: Zxid): StorageFailure => {
+/** The files have valid checksums, but the tree that they give has proved wrong. */
+export function treeDiffers(zxid: Zxid): StorageFailure {
   const message =
     `After txn ${formatZxid(zxid)}, ` +
     "the digest of this server's tree differs from that of a quorum.";
-  return because("TREE_DIFFERS", "snap", message);
-};
+  return failure("TREE_DIFFERS", "snap", message);
+}
 
-export const UNFINISHED_REPAIR = because(
+export const UNFINISHED_REPAIR = failure(
   "UNFINISHED_REPAIR",
   "snap/currentEpoch",
   "A repair has begun here, and was interrupted before the server had its leader's history.",
 );
 
-export const epochBehind = (context: RecoveryContext): StorageFailure => {
+/** The log is ahead of currentEpoch, and no crash explains that. */
+export function epochBehind(context: RecoveryContext): StorageFailure {
   const last = formatZxid(context.lastZxid);
   const message =
     `currentEpoch ${context.currentEpoch} is older than the log, which ends at ${last}, ` +
     `and acceptedEpoch ${context.acceptedEpoch} does not explain it.`;
-  return because("EPOCH_BEHIND_LOG", "snap/currentEpoch", message);
-};
+  return failure("EPOCH_BEHIND_LOG", "snap/currentEpoch", message);
+}
 
-export const acceptedBehind = (context: RecoveryContext): StorageFailure => {
+/**
+ * acceptedEpoch is behind currentEpoch, and the server cannot assume that currentEpoch is wrong.
+ */
+export function acceptedBehind(context: RecoveryContext): StorageFailure {
+  const currentEpoch = requiredCurrentEpoch(context);
   const message =
-    `acceptedEpoch ${context.acceptedEpoch} is older than currentEpoch ${dueEpoch(context)}: ` +
+    `acceptedEpoch ${context.acceptedEpoch} is older than currentEpoch ${currentEpoch}: ` +
     "a promise to a leader is lost.";
-  return because("ACCEPTED_EPOCH_BEHIND", "snap/acceptedEpoch", message);
-};
+  return failure("ACCEPTED_EPOCH_BEHIND", "snap/acceptedEpoch", message);
+}
 
-export const currentAhead = (context: RecoveryContext): StorageFailure => {
+/**
+ * currentEpoch is ahead of both acceptedEpoch and its copy, so currentEpoch is the damaged file.
+ */
+export function currentAhead(context: RecoveryContext): StorageFailure {
   const message =
-    `currentEpoch ${context.currentEpoch} is later than the epoch ${promised(context)} in ` +
+    `currentEpoch ${context.currentEpoch} is later than the epoch ${storedPromise(context)} in ` +
     "acceptedEpoch and its copy.";
-  return because("BAD_EPOCH_FILE", "snap/currentEpoch", message);
-};
+  return failure("BAD_EPOCH_FILE", "snap/currentEpoch", message);
+}
 
 export const recoverySetup = setup({
   types: {
@@ -312,45 +374,74 @@ export const recoverySetup = setup({
   },
   actions: chartActions<RecoveryEffect>(),
   guards: {
-    hasCandidate: ({ context }) => context.snapshots.length > 0,
+    // ---- the history
+
+    hasUntriedSnapshot: ({ context }) => context.snapshots.length > 0,
+
+    /** A directory with an unusable snapshot, or with a history to truncate, is not a new one. */
     mustHaveSnapshot: ({ context }) => context.skipped > 0 || context.truncateTo !== null,
+
     hasLogs: ({ context }) => context.hasLogs,
+    trustsLogsAlone: ({ context }) => context.trustEmptySnapshot,
     mayStartEmpty: ({ context }) => context.initialize || context.autoCreate,
-    mayRepair: ({ context }) => context.mayRepair,
-    unreadableFile: ({ context, event }) =>
+
+    /** Only a server that can be repaired gains something from treating EIO as damage. */
+    isRepairableReadError: ({ context, event }) =>
       context.mayRepair && event.type === "DISK_FAILED" && event.failure.code === "EIO",
-    logTooShort: ({ event }) => event.type === "REPLAYED" && event.lastZxid < event.committed,
+
+    isLogTooShort: ({ event }) => event.type === "REPLAYED" && event.lastZxid < event.committed,
+
+    /** A TRUNC removes a snapshot, and the remaining files do not reach the zxid of the TRUNC. */
     cutsTooMuch: ({ context, event }) =>
       !context.observes &&
       event.type === "REPLAYED" &&
       event.lastZxid < (context.truncateTo ?? NO_ZXID) &&
       event.cuts.some(({ kind }) => kind === "removeSnapshot"),
-    damaged: ({ context }) => context.damage !== null,
-    unfinishedRepair: ({ context }) => context.damage === null && context.origin === "repair",
-    /** A server that does not know its promises could help a deposed leader to commit. */
-    beyondRepair: ({ context }) =>
-      context.damage !== null &&
-      (!context.mayRepair || context.origin === "standalone" || promised(context) === null),
-    setsAside: ({ context }) => context.damage !== null && context.setsAside,
-    /** Two files say that it was never accepted. */
-    currentImpossible: ({ context }) =>
+
+    hasCut: ({ context }) => context.cuts.length > 0,
+    needsSnapshot: ({ context }) => !context.hasSnapshot && context.lastZxid !== NO_ZXID,
+
+    // ---- the epochs
+
+    keepsEpochs: ({ context }) => context.epochFiles,
+
+    /** acceptedEpoch, its copy and the log all agree that currentEpoch was never accepted. */
+    isCurrentEpochImpossible: ({ context }) =>
       context.mayRepair &&
       context.acceptedEpoch !== null &&
       context.acceptedCopy !== null &&
-      duePromise(context) >= logEpoch(context) &&
-      duePromise(context) < dueEpoch(context),
-    trustsLogsAlone: ({ context }) => context.trustEmptySnapshot,
-    hasCut: ({ context }) => context.cuts.length > 0,
-    needsSnapshot: ({ context }) => !context.hasSnapshot && context.lastZxid !== NO_ZXID,
-    keepsEpochs: ({ context }) => context.epochFiles,
-    logUnexplained: ({ context }) => {
-      const known = knownEpoch(context);
-      return known !== null && logEpoch(context) > known && caughtUpEpoch(context) === null;
+      requiredAcceptedEpoch(context) >= logEpoch(context) &&
+      requiredAcceptedEpoch(context) < requiredCurrentEpoch(context),
+
+    isLogAheadWithoutReason: ({ context }) => {
+      const stored = storedCurrentEpoch(context);
+      return stored !== null && logEpoch(context) > stored && caughtUpEpoch(context) === null;
     },
-    acceptedBehind: ({ context }) => duePromise(context) < dueEpoch(context),
-    currentDue: ({ context }) => context.currentEpoch !== dueEpoch(context),
-    acceptedDue: ({ context }) =>
+
+    isAcceptedEpochBehind: ({ context }) =>
+      requiredAcceptedEpoch(context) < requiredCurrentEpoch(context),
+
+    mustWriteCurrentEpoch: ({ context }) => context.currentEpoch !== requiredCurrentEpoch(context),
+
+    mustWriteAcceptedEpoch: ({ context }) =>
       context.acceptedEpoch === null || context.acceptedEpoch !== context.acceptedCopy,
-    leftUnfinished: ({ context }) => context.unfinishedEpoch !== null,
+
+    hasUnfinishedEpochFile: ({ context }) => context.unfinishedEpoch !== null,
+
+    // ---- damage
+
+    isDamaged: ({ context }) => context.damage !== null,
+    mayRepair: ({ context }) => context.mayRepair,
+    hasUnfinishedRepair: ({ context }) => context.damage === null && context.origin === "repair",
+
+    /**
+     * The other servers are no quorum; or they never had this history; or this server does not know
+     * its promise, and could therefore help a deposed leader to commit.
+     */
+    isBeyondRepair: ({ context }) =>
+      context.damage !== null &&
+      (!context.mayRepair || context.origin === "standalone" || storedPromise(context) === null),
+
+    setsAside: ({ context }) => context.damage !== null && context.setsAside,
   },
 });

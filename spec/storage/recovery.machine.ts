@@ -1,22 +1,23 @@
 /**
  * Recovery of a server from its disk: newest valid snapshot → replay of the logs → epoch files →
- * removal of data that must not stay → ready. TRUNC uses the same steps to remove everything after
- * a given zxid. Source: FileTxnSnapLog.restore, FileTxnLog.truncate, QuorumPeer.loadDataBase.
- * Diagram: recovery.
+ * removal of data that must not stay → ready. A TRUNC uses the same steps to remove everything
+ * after a given zxid. src/server/persistence/recovery.ts performs the effects. Source:
+ * FileTxnSnapLog.restore, FileTxnLog.truncate, QuorumPeer.loadDataBase. Diagram: recovery.
  *
  * Every step that changes the disk is a separate state, so that the chart covers a crash between
  * any two of them:
- * - Nothing is changed before snapshot, logs and epoch files have been read completely. A failed
- *   recovery leaves the disk unchanged.
- * - Newer data is removed first: snapshots, then logs, then the end of the last log. After a crash
- *   at any point, a history without gaps remains, and the next recovery finds it.
- * - A damaged member of an ensemble starts without a history and without a vote, and keeps its
- *   promises. Its files are set aside only when it has found a leader, and after the disk says that
- *   it has no vote (decision 14).
+ * - Nothing is changed before snapshot, logs and epoch files have been read completely. A recovery
+ *   that refuses the data leaves the disk unchanged.
+ * - Newer data is removed first: snapshots, then logs, then the end of the last log. Each of these
+ *   changes is called a cut. After a crash at any point, a history without gaps remains, and the
+ *   next recovery finds it.
+ * - A damaged member of an ensemble starts without a history and without a vote, but keeps its
+ *   promise (acceptedEpoch). Its files are set aside (renamed) only when it has found a leader, and
+ *   after the disk says that it has no vote (decision 14).
  *
- * Differences from Apache ZooKeeper (deviations.md, "recovery"): torn tails are cut off, gaps
- * inside an epoch stop the start, TRUNC removes newer snapshots too, and a log that is ahead of
- * currentEpoch is explained by acceptedEpoch.
+ * Differences from Apache ZooKeeper (deviations.md, "recovery"): a torn write at the end of the log
+ * is cut off, a gap inside an epoch stops the start, a TRUNC also removes newer snapshots, and a
+ * log that is ahead of currentEpoch can be explained by acceptedEpoch.
  */
 import { assign } from "xstate";
 import { implementing } from "../abstract-actions.ts";
@@ -24,18 +25,22 @@ import { NO_EPOCH, NO_ZXID, ZERO_ZXID } from "../vocabulary.ts";
 import {
   acceptedBehind,
   currentAhead,
-  dueEpoch,
-  duePromise,
   epochBehind,
   logTooShort,
   logWithoutSnapshot,
   noSnapshot,
   recoverySetup,
+  requiredAcceptedEpoch,
+  requiredCurrentEpoch,
   snapshotNotCut,
   UNFINISHED_REPAIR,
 } from "./recovery-setup.ts";
 
+/**
+ * With NO_ZXID as its last zxid, a server can join an ensemble, but neither vote nor be elected.
+ */
 const startWithoutHistory = { type: "recovery.startEmpty", params: { zxid: NO_ZXID } } as const;
+const startWithEmptyTree = { type: "recovery.startEmpty", params: { zxid: ZERO_ZXID } } as const;
 
 export const recoveryMachine = recoverySetup.createMachine({
   id: "recovery",
@@ -69,8 +74,9 @@ export const recoveryMachine = recoverySetup.createMachine({
       entry: "recovery.settle",
       on: { WRITES_SETTLED: "listing" },
     },
+
     listing: {
-      description: "Listing snapshots and logs.",
+      description: "Listing the snapshots and logs.",
       entry: "recovery.list",
       on: {
         LISTED: {
@@ -90,6 +96,7 @@ export const recoveryMachine = recoverySetup.createMachine({
         },
       },
     },
+
     history: {
       description: "Building the tree from the newest usable snapshot and the logs after it.",
       initial: "choosing",
@@ -100,7 +107,7 @@ export const recoveryMachine = recoverySetup.createMachine({
         },
         DISK_FAILED: {
           description: "A sector that cannot be read is damage too.",
-          guard: "unreadableFile",
+          guard: "isRepairableReadError",
           target: ".doubting",
           actions: assign({ damage: ({ event }) => event.failure }),
         },
@@ -108,10 +115,11 @@ export const recoveryMachine = recoverySetup.createMachine({
       states: {
         choosing: {
           description:
-            "Selecting the newest snapshot that was not tried yet. Only a new directory has none.",
+            "Selecting the newest snapshot that was not tried yet, because it needs the shortest " +
+            "replay. Only a new directory has no snapshot.",
           always: [
-            { guard: "damaged", target: "doubting" },
-            { guard: "hasCandidate", target: "inspecting" },
+            { guard: "isDamaged", target: "doubting" },
+            { guard: "hasUntriedSnapshot", target: "inspecting" },
             {
               guard: "mustHaveSnapshot",
               target: "doubting",
@@ -121,6 +129,7 @@ export const recoveryMachine = recoverySetup.createMachine({
             { target: "fresh" },
           ],
         },
+
         inspecting: {
           description:
             "Checking the end of the file first, " +
@@ -140,6 +149,7 @@ export const recoveryMachine = recoverySetup.createMachine({
             },
           },
         },
+
         loading: {
           description:
             "Loading the snapshot into an empty database. " +
@@ -159,9 +169,11 @@ export const recoveryMachine = recoverySetup.createMachine({
             },
           },
         },
+
         probing: {
           description:
-            "There are logs but no snapshot. This is only acceptable if the logs contain no txns.",
+            "There are logs but no snapshot. If the logs contain txns, " +
+            "the snapshot that they continue may have been lost.",
           entry: "recovery.probeLogs",
           on: {
             LOGS_EMPTY: "fresh",
@@ -170,7 +182,7 @@ export const recoveryMachine = recoverySetup.createMachine({
                 description: "An operator has confirmed that the logs contain the whole history.",
                 guard: "trustsLogsAlone",
                 target: "replaying",
-                actions: { type: "recovery.startEmpty", params: { zxid: ZERO_ZXID } },
+                actions: startWithEmptyTree,
               },
               {
                 target: "doubting",
@@ -179,23 +191,26 @@ export const recoveryMachine = recoverySetup.createMachine({
             ],
           },
         },
+
         fresh: {
           description: "The directory is empty: either the server is new, or it has lost its data.",
           always: [
             {
+              description: "The operator has declared that the server is new.",
               guard: "mayStartEmpty",
               target: "replaying",
-              actions: { type: "recovery.startEmpty", params: { zxid: ZERO_ZXID } },
+              actions: startWithEmptyTree,
             },
             {
               description:
-                "The server may join an ensemble, " +
-                "but with its empty history it may neither vote nor be elected.",
+                "The server may have acknowledged txns that it no longer has. " +
+                "It may join an ensemble, but it may neither vote nor be elected.",
               target: "replaying",
-              actions: { type: "recovery.startEmpty", params: { zxid: NO_ZXID } },
+              actions: startWithoutHistory,
             },
           ],
         },
+
         replaying: {
           description:
             "Applying all txns after the snapshot, in zxid order and without gaps, " +
@@ -205,15 +220,16 @@ export const recoveryMachine = recoverySetup.createMachine({
             REPLAYED: [
               {
                 description:
-                  "The end of the log has been erased, which can look like an incomplete write.",
-                guard: "logTooShort",
+                  "The log once had a later committed txn, so its end has been erased, " +
+                  "even if that looks like an incomplete write.",
+                guard: "isLogTooShort",
                 target: "doubting",
                 actions: assign({ damage: ({ event }) => logTooShort(event) }),
               },
               {
                 description:
-                  "Only Apache's leader asks a voter for that. " +
-                  "With less than it had, it must not vote.",
+                  "The TRUNC would lose txns before its zxid, and a server with less than it has " +
+                  "acknowledged must not vote. Only Apache's leader asks a voter for this.",
                 guard: "cutsTooMuch",
                 target: "doubting",
                 actions: assign({ damage: ({ context }) => snapshotNotCut(context) }),
@@ -230,10 +246,11 @@ export const recoveryMachine = recoverySetup.createMachine({
             ],
           },
         },
+
         doubting: {
           description:
-            "No snapshot can be loaded, or the log is damaged. " +
-            "Only other servers can replace that.",
+            "No snapshot can be loaded, or the log is damaged. Only other servers can replace " +
+            "the history. If they can, the epoch files are still needed for the promise.",
           always: [
             { guard: "mayRepair", target: "#recovery.epochs" },
             {
@@ -244,6 +261,7 @@ export const recoveryMachine = recoverySetup.createMachine({
         },
       },
     },
+
     epochs: {
       description:
         "Reading and checking the epochs that this server has accepted (acceptedEpoch) and " +
@@ -251,7 +269,8 @@ export const recoveryMachine = recoverySetup.createMachine({
       initial: "reading",
       states: {
         reading: {
-          description: "Reading both files and temporary files of interrupted renames.",
+          description:
+            "Reading both files, and the temporary file of an interrupted write of currentEpoch.",
           entry: "recovery.readEpochs",
           on: {
             EPOCHS_READ: {
@@ -268,29 +287,41 @@ export const recoveryMachine = recoverySetup.createMachine({
             },
           },
         },
+
         judging: {
           description:
             "Checking that epoch of the last txn <= currentEpoch <= acceptedEpoch, " +
             "unless a crash explains a difference.",
           always: [
             {
-              guard: "unfinishedRepair",
+              description:
+                "A repair was interrupted. The files may look whole and still lack txns, " +
+                "so the repair begins again.",
+              guard: "hasUnfinishedRepair",
               target: "#recovery.damaged",
               actions: assign({ damage: UNFINISHED_REPAIR }),
             },
-            { guard: "damaged", target: "#recovery.damaged" },
+            { guard: "isDamaged", target: "#recovery.damaged" },
             {
-              guard: "currentImpossible",
+              description:
+                "currentEpoch names an epoch that was never accepted. " +
+                "With it, this server could win an election with an old history.",
+              guard: "isCurrentEpochImpossible",
               target: "#recovery.damaged",
               actions: assign({ damage: ({ context }) => currentAhead(context) }),
             },
             {
-              guard: "logUnexplained",
+              description:
+                "The log has txns of an epoch that this server never accepted, " +
+                "so log and epoch files do not belong together.",
+              guard: "isLogAheadWithoutReason",
               target: "#recovery.failed.epochs",
               actions: assign({ failure: ({ context }) => epochBehind(context) }),
             },
             {
-              guard: "acceptedBehind",
+              description:
+                "A promise is lost, so this server could help a deposed leader to commit.",
+              guard: "isAcceptedEpochBehind",
               target: "#recovery.failed.epochs",
               actions: assign({ failure: ({ context }) => acceptedBehind(context) }),
             },
@@ -299,6 +330,7 @@ export const recoveryMachine = recoverySetup.createMachine({
         },
       },
     },
+
     damaged: {
       description:
         "The history is lost: the server may have acknowledged txns that it no longer has.",
@@ -310,7 +342,7 @@ export const recoveryMachine = recoverySetup.createMachine({
             "and the epoch that this one has promised.",
           always: [
             {
-              guard: "beyondRepair",
+              guard: "isBeyondRepair",
               target: "#recovery.failed.history",
               actions: assign({ failure: ({ context }) => context.damage }),
             },
@@ -324,10 +356,11 @@ export const recoveryMachine = recoverySetup.createMachine({
             },
           ],
         },
+
         revoking: {
           description:
-            "Storing that this server has no vote. " +
-            "What remains of its files could look like a history.",
+            "Storing that this server has no vote. This comes first, because the files that a " +
+            "crash during the next step leaves in place could look like a whole history.",
           meta: implementing("loseHistory"),
           entry: "recovery.revokeVote",
           on: {
@@ -342,8 +375,11 @@ export const recoveryMachine = recoverySetup.createMachine({
             },
           },
         },
+
         settingAside: {
-          description: "Renaming all snapshots and logs. Nothing is deleted.",
+          description:
+            "Renaming all snapshots and logs, so that the leader's history is not mixed with " +
+            "them. Nothing is deleted, because an operator may need these files.",
           entry: "recovery.setAside",
           on: {
             FILES_SET_ASIDE: { target: "#recovery.promising", actions: assign({ damage: null }) },
@@ -351,10 +387,11 @@ export const recoveryMachine = recoverySetup.createMachine({
         },
       },
     },
+
     cutting: {
       description:
-        "All data is valid. Newer snapshots, " +
-        "later logs and an incomplete last record are removed one after the other.",
+        "All data is valid. What the next start must not find is removed, one cut after the " +
+        "other: snapshots and txns after a TRUNC, temporary files, and an incomplete last record.",
       always: [
         { guard: "hasCut", target: "removing" },
         { guard: "needsSnapshot", target: "creating" },
@@ -362,8 +399,9 @@ export const recoveryMachine = recoverySetup.createMachine({
         { target: "ready" },
       ],
     },
+
     removing: {
-      description: "Removing one of them.",
+      description: "Making the next cut.",
       entry: { type: "recovery.cut", params: ({ context }) => ({ cut: context.cuts[0]! }) },
       on: {
         CUT_MADE: {
@@ -372,6 +410,7 @@ export const recoveryMachine = recoverySetup.createMachine({
         },
       },
     },
+
     creating: {
       description:
         "Writing the first snapshot of a new directory. " +
@@ -381,19 +420,22 @@ export const recoveryMachine = recoverySetup.createMachine({
         SNAPSHOT_CREATED: { target: "cutting", actions: assign({ hasSnapshot: true }) },
       },
     },
+
     promising: {
-      description: "Writing epoch files that are missing or too low. An epoch never decreases.",
+      description:
+        "Writing the epoch files that are missing or too low, before an election relies on them.",
       initial: "checking",
       states: {
         checking: {
           description: "Checking whether an epoch file must be written.",
           always: [
-            { guard: "currentDue", target: "writingCurrent" },
-            { guard: "acceptedDue", target: "writingAccepted" },
-            { guard: "leftUnfinished", target: "tidying" },
+            { guard: "mustWriteCurrentEpoch", target: "writingCurrent" },
+            { guard: "mustWriteAcceptedEpoch", target: "writingAccepted" },
+            { guard: "hasUnfinishedEpochFile", target: "tidying" },
             { target: "#recovery.ready" },
           ],
         },
+
         writingCurrent: {
           description:
             "Needed for a formerly standalone directory, " +
@@ -401,35 +443,44 @@ export const recoveryMachine = recoverySetup.createMachine({
           meta: implementing("catchUpEpoch", "enterEpoch"),
           entry: {
             type: "recovery.writeEpoch",
-            params: ({ context }) => ({ kind: "currentEpoch", epoch: dueEpoch(context) }),
+            params: ({ context }) => ({
+              kind: "currentEpoch",
+              epoch: requiredCurrentEpoch(context),
+            }),
           },
           on: {
             EPOCH_WRITTEN: {
               target: "checking",
-              actions: assign({ currentEpoch: ({ context }) => dueEpoch(context) }),
+              actions: assign({ currentEpoch: ({ context }) => requiredCurrentEpoch(context) }),
             },
           },
         },
+
         writingAccepted: {
           description:
             "Needed for a formerly standalone directory, or if acceptedEpoch and its copy differ.",
           entry: {
             type: "recovery.writeEpoch",
-            params: ({ context }) => ({ kind: "acceptedEpoch", epoch: duePromise(context) }),
+            params: ({ context }) => ({
+              kind: "acceptedEpoch",
+              epoch: requiredAcceptedEpoch(context),
+            }),
           },
           on: {
             EPOCH_WRITTEN: {
               target: "checking",
               actions: assign(({ context }) => ({
-                acceptedEpoch: duePromise(context),
-                acceptedCopy: duePromise(context),
+                acceptedEpoch: requiredAcceptedEpoch(context),
+                acceptedCopy: requiredAcceptedEpoch(context),
               })),
             },
           },
         },
+
         tidying: {
           description:
-            "currentEpoch is stored, so the temporary file of its last write is removed.",
+            "Removing the temporary file of an interrupted write of currentEpoch. Until " +
+            "currentEpoch was stored, that file could explain why the log is ahead.",
           entry: {
             type: "recovery.cut",
             params: { cut: { kind: "removeLeftover", file: "currentEpoch.tmp" } },
@@ -438,6 +489,7 @@ export const recoveryMachine = recoverySetup.createMachine({
         },
       },
     },
+
     ready: {
       description:
         "Database, log and epochs agree with the disk. " +
@@ -447,12 +499,13 @@ export const recoveryMachine = recoverySetup.createMachine({
         type: "recovery.recovered",
         params: ({ context }) => ({
           lastZxid: context.lastZxid,
-          currentEpoch: dueEpoch(context),
-          acceptedEpoch: duePromise(context),
+          currentEpoch: requiredCurrentEpoch(context),
+          acceptedEpoch: requiredAcceptedEpoch(context),
           damage: context.damage,
         }),
       },
     },
+
     failed: {
       description: "The server does not start, because its data may be wrong.",
       initial: "disk",

@@ -1,8 +1,12 @@
 /**
- * The life of a server's storage, and which of its jobs may run together. A job begins when its
- * state is entered and is cancelled when that is left. So snapshot, purge and scrub overlap, and
- * none of them runs while the history is loaded or replaced. Sources: FileTxnSnapLog, PurgeTxnLog;
- * TigerBeetle's scrubber; decision 14. Diagram: storage.
+ * The life of a server's storage, and which of its jobs may run together. There are three jobs: a
+ * snapshot writes the tree to a file, a purge removes old files, and the scrubber looks for damage.
+ *
+ * A job begins when its state is entered, and is cancelled when that state is left. So the three
+ * jobs may overlap, but none of them runs while the history is loaded or replaced by a leader's.
+ * src/server/persistence/storage.ts performs the effects.
+ *
+ * Sources: FileTxnSnapLog, PurgeTxnLog; TigerBeetle's scrubber; decision 14. Diagram: storage.
  */
 import { assign, setup } from "xstate";
 import { chartActions } from "../chart-actions.ts";
@@ -10,7 +14,7 @@ import type { Zxid } from "../vocabulary.ts";
 import type { StorageFailure } from "./recovery-setup.ts";
 
 interface StorageContext {
-  /** Why the history in the files must not be used; null once they are set aside. */
+  /** Why the history in the files must not be used; null if it may be, or has been set aside. */
   readonly damage: StorageFailure | null;
   /** Whether a purge was requested and has not ended. */
   readonly owesPurge: boolean;
@@ -18,11 +22,13 @@ interface StorageContext {
   readonly badRounds: number;
 }
 
+/** What a recovery is for. */
 export interface RecoveryOrder {
-  /** TRUNC: remove everything after this zxid. */
+  /** For a TRUNC, the zxid after which everything is removed; otherwise null. */
   readonly truncateTo: Zxid | null;
+  /** Set if the TRUNC is for an observer, which may lose more than it is asked to. */
   readonly observes?: true;
-  /** Whether damaged files are set aside. */
+  /** Whether damaged files are set aside (renamed), so that a leader's history can replace them. */
   readonly setsAside: boolean;
 }
 
@@ -35,18 +41,25 @@ export type StorageEvent =
   | { readonly type: "TREE_ARRIVES" }
   /** The tree arrives much faster than the disk writes it. */
   | { readonly type: "COPY_LAGS" }
-  /** The tree in memory is a leader's (SNAP). */
+  /** The whole tree has arrived, so the tree in memory is the leader's. */
   | { readonly type: "TREE_RECEIVED" }
   | { readonly type: "SNAPSHOT_DUE" | "SNAPSHOT_REQUESTED" }
-  /** It is durable, has failed, or must not show the txn that is applied now. */
+  /**
+   * The snapshot is durable, or has failed, or was given up because it must not show the txn that
+   * is being applied.
+   */
   | { readonly type: "SNAPSHOT_ENDED" }
   | { readonly type: "PURGE_DUE" | "PURGE_ENDED" }
-  | { readonly type: "RESTED" | "FILES_WHOLE" }
+  /** The scrubber's pause between two rounds is over. */
+  | { readonly type: "RESTED" }
+  /** The scrubber has verified all files, and found no damage. */
+  | { readonly type: "FILES_WHOLE" }
   | { readonly type: "DAMAGE_FOUND"; readonly damage: StorageFailure }
   /** A new snapshot has every txn that was logged when the damage was found. */
   | { readonly type: "SNAPSHOT_COVERS" }
   /**
-   * The damaged files are set aside, or an operation has failed. The next round finds what remains.
+   * The scrubber has set the damaged files aside, or one of its operations has failed. The next
+   * round finds any damage that remains.
    */
   | { readonly type: "SCRUB_ENDED" }
   | { readonly type: "CLOSE" | "WRITES_SETTLED" | "FAILED" };
@@ -55,19 +68,29 @@ export type StorageJob = "snapshot" | "purge" | "scrub";
 
 export type StorageEffect =
   | ({ readonly type: "recovery.start" } & RecoveryOrder)
-  | { readonly type: "log.cut" | "tree.store" | "copy.start" | "copy.seal" }
+  /** Remove the txns after the leader's tree from the log. */
+  | { readonly type: "log.cut" }
+  /** Write the leader's tree from memory to a snapshot. */
+  | { readonly type: "tree.store" }
+  /** Begin to copy the leader's tree to a snapshot while it arrives, and end that copy. */
+  | { readonly type: "copy.start" | "copy.seal" }
+  /** Write a snapshot of the server's own tree. A throttled one pauses between its slices. */
   | { readonly type: "snapshot.write"; readonly isThrottled: boolean }
   | { readonly type: "purge.start" }
   | { readonly type: "scrub.verify" | "scrub.setAside" }
+  /** Take a snapshot that makes the damaged file unnecessary, or else only log the damage. */
   | { readonly type: "scrub.cover" | "scrub.giveUp"; readonly damage: StorageFailure }
   | { readonly type: "job.cancel"; readonly job: StorageJob }
-  /** Learners that are being sent the log get a snapshot, or start again. */
+  /** End all readings of the log. Their learners get a snapshot instead, or start again. */
   | { readonly type: "readers.fail" }
-  | { readonly type: "writes.settle" | "disk.abandon" };
+  /** Wait for all pending writes, and then send WRITES_SETTLED. */
+  | { readonly type: "writes.settle" }
+  /** Begin no more writes, and ignore the results of those that are under way. */
+  | { readonly type: "disk.abandon" };
 
 /**
- * Each repair keeps a copy of the data. A disk that damages every new copy must not be filled with
- * them.
+ * Each repair keeps the damaged files. The number of repairs is limited, so that a disk that
+ * damages every new copy of the data is not filled with such copies.
  */
 export const MAX_REPAIRS = 3;
 
@@ -79,18 +102,21 @@ const storageSetup = setup({
   },
   actions: chartActions<StorageEffect>(),
   guards: {
-    damaged: ({ event }) => event.type === "RECOVERY_ENDED" && event.damage !== null,
+    foundDamage: ({ event }) => event.type === "RECOVERY_ENDED" && event.damage !== null,
     owesPurge: ({ context }) => context.owesPurge,
-    repairsFail: ({ context }) => context.badRounds >= MAX_REPAIRS,
+    haveRepairsFailed: ({ context }) => context.badRounds >= MAX_REPAIRS,
   },
 });
 
 const cancel = (job: StorageJob) => ({ type: "job.cancel", params: { job } }) as const;
+
 const takeDamage = storageSetup.assign(({ event }) =>
   "damage" in event ? { damage: event.damage } : {},
 );
+
 const countBadRound = storageSetup.assign({ badRounds: ({ context }) => context.badRounds + 1 });
 
+/** The transition for RECOVER, which is the same in every state that allows it. */
 const recover = {
   target: "recovering",
   actions: {
@@ -158,7 +184,7 @@ const scrub = storageSetup.createStateConfig({
         FILES_WHOLE: { target: "resting", actions: assign({ badRounds: 0 }) },
         DAMAGE_FOUND: [
           {
-            guard: "repairsFail",
+            guard: "haveRepairsFailed",
             target: "resting",
             description: "New snapshots have not helped, so the damage is only reported.",
             actions: [
@@ -215,15 +241,17 @@ export const storageMachine = storageSetup.createMachine({
             "Snapshots and logs stay as they are.",
           on: { RECOVER: recover },
         },
+
         recovering: {
           description: "Loading the history, and cutting it for a TRUNC (see the recovery chart).",
           on: {
             RECOVERY_ENDED: [
-              { guard: "damaged", target: "unloaded", actions: takeDamage },
+              { guard: "foundDamage", target: "unloaded", actions: takeDamage },
               { target: "ready", actions: takeDamage },
             ],
           },
         },
+
         ready: {
           description: "Txns are appended to the log, and learners may read it.",
           type: "parallel",
@@ -236,6 +264,7 @@ export const storageMachine = storageSetup.createMachine({
           },
           states: { snapshot, purge, scrub },
         },
+
         replacing: {
           description: "A leader's tree becomes this server's history.",
           tags: "takesTxns",
@@ -258,14 +287,15 @@ export const storageMachine = storageSetup.createMachine({
             },
             storing: {
               description:
-                "Removing the txns after the tree from the log, " +
-                "and then giving the snapshot its name.",
+                "Removing the txns after the tree from the log, and only then giving the " +
+                "snapshot its name. Otherwise a restart would replay those txns onto the tree.",
               on: { SNAPSHOT_ENDED: "#storage.open.ready" },
             },
           },
         },
       },
     },
+
     closing: {
       description: "Writing the txns that have been appended.",
       entry: "writes.settle",

@@ -4,7 +4,7 @@ import { before } from "../../../model-tests/refinement/intercept.ts";
 import { epochOf, type Zxid } from "../../../spec/vocabulary.ts";
 import { decodeTxn } from "../../../src/common/protocol/txn.ts";
 import { storageConfig } from "../../../src/server/config/storage-config.ts";
-import { COMMIT_MARK_FILE, markIn } from "../../../src/server/persistence/commit-mark.ts";
+import { COMMIT_MARK_FILE, parseCommitMark } from "../../../src/server/persistence/commit-mark.ts";
 import type { Server } from "../../../src/server/server.ts";
 import { Database } from "../../../src/server/tree/database.ts";
 import { type FakeDisk, LOSES_UNSYNCED } from "../../../src/testing/host/fake-disk.ts";
@@ -130,7 +130,7 @@ export class Files {
   #checkMark(): void {
     const bytes = this.#disk.files("snap").get(COMMIT_MARK_FILE);
     const { verdict, clock, quietSinceMs } = this.#facts;
-    const mark = bytes === undefined ? 0 : markIn(bytes);
+    const mark = bytes === undefined ? 0 : parseCommitMark(bytes);
     const { zxid } = this.#ledger.committed;
     const isDue = quietSinceMs < this.#appliedMs && this.#appliedMs + MARK_AGE_MS < clock.nowMs;
     const isTrue = mark <= 0 || this.#ledger.at(mark)?.isCommitted === true;

@@ -63,7 +63,7 @@ export async function verdictOn({ disk }: DataDirectory, config: StorageConfig):
           effect.offset,
           effect.length,
           (failure, bytes) => answer(failure, { bytes }),
-          effect.gunzip,
+          { gunzip: effect.gunzip === true },
         );
       }
     };

@@ -3,18 +3,21 @@
  * 0.1 µs instead of 0.9. The function is assembled here by hand, which is shorter than adding a
  * compiler to the build:
  *
- * ```wat
- * (func (param $adler i32) (param $length i32) (result i32) ;; of the bytes at 0; $length is a multiple of 16
- *   a = $adler & 0xffff, b = $adler >>> 16
+ * ```
+ * adler(adler, length):    // of the first `length` bytes of the memory, a multiple of 16
+ *   a = adler & 0xffff, b = adler >>> 16
  *   for each chunk of up to 2048 bytes, so that nothing exceeds 32 bits:
  *     for each 16 bytes:
- *       before   += sum                                   ;; each of these bytes adds all before it to b
- *       sum      += bytes, added up by fours
+ *       before   += sum    // each of these bytes adds all earlier ones to b
+ *       sum      += the bytes, added up by fours
  *       weighted += 16 · first byte + 15 · second … + 1 · last
- *     b = (b + chunk · a + 16 · Σ before + Σ weighted) % 65521
+ *     b = (b + chunk length · a + 16 · Σ before + Σ weighted) % 65521
  *     a = (a + Σ sum) % 65521
- *   b << 16 | a)
+ *   return b << 16 | a
  * ```
+ *
+ * `before`, `sum` and `weighted` are vectors of four integers, and Σ adds these four up. The
+ * opcodes are those of the WebAssembly specification, chapter "Binary Format".
  */
 
 /** TypeScript declares WebAssembly only together with the browser's types. */
@@ -33,6 +36,7 @@ declare const WebAssembly: {
 export interface VectorAdler {
   /** The input buffer: write the bytes here before calling `extend`. */
   readonly memory: Uint8Array;
+
   /**
    * The checksum `adler` extended by the first `length` bytes of `memory`, a multiple of 16.
    * Returns a signed integer.
@@ -43,7 +47,8 @@ export interface VectorAdler {
 /** Returns null if the processor has no vector instructions or WebAssembly is disabled. */
 export function vectorAdler(): VectorAdler | null {
   try {
-    const { memory, adler } = new WebAssembly.Instance(new WebAssembly.Module(module())).exports;
+    const compiled = new WebAssembly.Module(assembleModule());
+    const { memory, adler } = new WebAssembly.Instance(compiled).exports;
     return { memory: new Uint8Array(memory.buffer), extend: adler };
   } catch {
     return null;
@@ -51,9 +56,15 @@ export function vectorAdler(): VectorAdler | null {
 }
 
 const CHUNK_BYTES = 2048;
+const VECTOR_BYTES = 16;
 const MODULUS = 65_521;
 
-// Indices of locals: two parameters, then integers, then vectors.
+/** Instructions in the binary format. Those of an expression leave its value on the stack. */
+type Code = readonly number[];
+
+// ---- the function
+
+// The indices of its locals: two parameters, four integers, four vectors.
 const ADLER = 0;
 const LENGTH = 1;
 const AT = 2;
@@ -65,192 +76,171 @@ const BEFORE = 7;
 const WEIGHTED = 8;
 const BYTES = 9;
 
+function functionBody(): Code {
+  return [
+    ...set(A, and(get(ADLER), int(0xffff))),
+    ...set(B, shiftRight(get(ADLER), int(16))),
+    ...loopUntil(atLeast(get(AT), get(LENGTH)), addChunk()),
+    ...or(shiftLeft(get(B), int(16)), get(A)),
+    END_OF_BLOCK,
+  ];
+}
+
+function addChunk(): Code {
+  const zeros = vectorOf(new Array<number>(VECTOR_BYTES).fill(0));
+
+  return [
+    ...set(END, min(add(get(AT), int(CHUNK_BYTES)), get(LENGTH))),
+
+    // `a` before the chunk counts once for each byte of the chunk.
+    ...set(B, add(get(B), multiply(subtract(get(END), get(AT)), get(A)))),
+
+    ...set(SUM, zeros),
+    ...set(BEFORE, zeros),
+    ...set(WEIGHTED, zeros),
+    ...doWhile(addSixteenBytes(), lessThan(get(AT), get(END))),
+
+    // A shift by 4 multiplies by 16.
+    ...set(WEIGHTED, addLanes(shiftLanesLeft(get(BEFORE), int(4)), get(WEIGHTED))),
+    ...set(B, remainder(add(get(B), sumOfLanes(WEIGHTED)), int(MODULUS))),
+    ...set(A, remainder(add(get(A), sumOfLanes(SUM)), int(MODULUS))),
+  ];
+}
+
+function addSixteenBytes(): Code {
+  const weightedLow = dotProduct(lowBytes(get(BYTES)), weightsFrom(16));
+  const weightedHigh = dotProduct(highBytes(get(BYTES)), weightsFrom(8));
+
+  return [
+    ...set(BYTES, loadVector(get(AT))),
+    ...set(BEFORE, addLanes(get(BEFORE), get(SUM))),
+    ...set(SUM, addLanes(get(SUM), addPairsOfShorts(addPairsOfBytes(get(BYTES))))),
+    ...set(WEIGHTED, addLanes(addLanes(get(WEIGHTED), weightedLow), weightedHigh)),
+    ...set(AT, add(get(AT), int(VECTOR_BYTES))),
+  ];
+}
+
+/** A vector of eight shorts that count down from `first`. */
+function weightsFrom(first: number): Code {
+  return vectorOf([0, 1, 2, 3, 4, 5, 6, 7].flatMap((index) => [first - index, 0]));
+}
+
+/** The sum of the four integers in a local. */
+function sumOfLanes(local: number): Code {
+  const lane = (index: number): Code => [...extractLane(get(local)), index];
+  return add(lane(0), add(lane(1), add(lane(2), lane(3))));
+}
+
+// ---- a small assembler
+
 const I32 = 0x7f;
 const V128 = 0x7b;
 const NO_VALUE = 0x40;
+
+const BLOCK = 0x02;
+const LOOP = 0x03;
 const END_OF_BLOCK = 0x0b;
-const I32_ADD = 0x6a;
-const I32_SUB = 0x6b;
-const I32_MUL = 0x6c;
-const I32_REM_U = 0x70;
-const I32_AND = 0x71;
-const I32_OR = 0x72;
-const I32_SHL = 0x74;
-const I32_SHR_U = 0x76;
-const I32_LT_U = 0x49;
-const I32_GE_U = 0x4f;
-const SELECT = 0x1b;
+const BRANCH = 0x0c;
+const BRANCH_IF = 0x0d;
+const LOCAL_GET = 0x20;
+const LOCAL_SET = 0x21;
+const I32_CONST = 0x41;
+const VECTOR_PREFIX = 0xfd;
 
-const get = (local: number): number[] => [0x20, local];
-const set = (local: number): number[] => [0x21, local];
-const int = (value: number): number[] => [0x41, ...signed(value)];
-const vector = (instruction: number): number[] => [0xfd, ...unsigned(instruction)];
-const constants = (bytes: readonly number[]): number[] => [...vector(0x0c), ...bytes];
-const shorts = (first: number): number[] =>
-  constants([0, 1, 2, 3, 4, 5, 6, 7].flatMap((i) => [first - i, 0]));
-const loadVector = [...vector(0x00), 0, 0];
-const addPairsOfBytes = vector(0x7d);
-const addPairsOfShorts = vector(0x7f);
-const lowBytes = vector(0x89);
-const highBytes = vector(0x8a);
-const shiftLeft = vector(0xab);
-const add = vector(0xae);
-const multiplyAndAddPairs = vector(0xba);
+const select = instruction(0x1b);
+const lessThan = instruction(0x49); // i32.lt_u
+const atLeast = instruction(0x4f); // i32.ge_u
+const add = instruction(0x6a);
+const subtract = instruction(0x6b);
+const multiply = instruction(0x6c);
+const remainder = instruction(0x70); // i32.rem_u
+const and = instruction(0x71);
+const or = instruction(0x72);
+const shiftLeft = instruction(0x74);
+const shiftRight = instruction(0x76); // i32.shr_u
 
-/** The sum of a local's four integers. */
-const across = (local: number): number[] => [
-  ...[0, 1, 2, 3].flatMap((lane) => [...get(local), ...vector(0x1b), lane]),
-  I32_ADD,
-  I32_ADD,
-  I32_ADD,
-];
+const vectorLoad = vectorInstruction(0x00); // v128.load
+const vectorConstant = vectorInstruction(0x0c); // v128.const
+const extractLane = vectorInstruction(0x1b); // i32x4.extract_lane
+const addPairsOfBytes = vectorInstruction(0x7d); // i16x8.extadd_pairwise_i8x16_u
+const addPairsOfShorts = vectorInstruction(0x7f); // i32x4.extadd_pairwise_i16x8_u
+const lowBytes = vectorInstruction(0x89); // i16x8.extend_low_i8x16_u
+const highBytes = vectorInstruction(0x8a); // i16x8.extend_high_i8x16_u
+const shiftLanesLeft = vectorInstruction(0xab); // i32x4.shl
+const addLanes = vectorInstruction(0xae); // i32x4.add
+const dotProduct = vectorInstruction(0xba); // i32x4.dot_i16x8_s
 
-function body(): number[] {
-  const zero = constants(new Array<number>(16).fill(0));
-  return [
-    ...get(ADLER),
-    ...int(0xffff),
-    I32_AND,
-    ...set(A),
-    ...get(ADLER),
-    ...int(16),
-    I32_SHR_U,
-    ...set(B),
-    0x02,
-    NO_VALUE, // block
-    0x03,
-    NO_VALUE, // loop: a chunk
-    ...get(AT),
-    ...get(LENGTH),
-    I32_GE_U,
-    0x0d,
-    1, // leave the block
-    ...get(AT),
-    ...int(CHUNK_BYTES),
-    I32_ADD,
-    ...get(LENGTH),
-    ...get(AT),
-    ...int(CHUNK_BYTES),
-    I32_ADD,
-    ...get(LENGTH),
-    I32_LT_U,
-    SELECT,
-    ...set(END),
-    // `a` before the chunk counts once for each byte of the chunk.
-    ...get(B),
-    ...get(END),
-    ...get(AT),
-    I32_SUB,
-    ...get(A),
-    I32_MUL,
-    I32_ADD,
-    ...set(B),
-    ...zero,
-    ...set(SUM),
-    ...zero,
-    ...set(BEFORE),
-    ...zero,
-    ...set(WEIGHTED),
-    0x03,
-    NO_VALUE, // loop: 16 bytes
-    ...get(AT),
-    ...loadVector,
-    ...set(BYTES),
-    ...get(BEFORE),
-    ...get(SUM),
-    ...add,
-    ...set(BEFORE),
-    ...get(SUM),
-    ...get(BYTES),
-    ...addPairsOfBytes,
-    ...addPairsOfShorts,
-    ...add,
-    ...set(SUM),
-    ...get(WEIGHTED),
-    ...get(BYTES),
-    ...lowBytes,
-    ...shorts(16),
-    ...multiplyAndAddPairs,
-    ...add,
-    ...get(BYTES),
-    ...highBytes,
-    ...shorts(8),
-    ...multiplyAndAddPairs,
-    ...add,
-    ...set(WEIGHTED),
-    ...get(AT),
-    ...int(16),
-    I32_ADD,
-    ...set(AT),
-    ...get(AT),
-    ...get(END),
-    I32_LT_U,
-    0x0d,
-    0, // the next 16
-    END_OF_BLOCK,
-    ...get(BEFORE),
-    ...int(4),
-    ...shiftLeft,
-    ...get(WEIGHTED),
-    ...add,
-    ...set(WEIGHTED),
-    ...get(B),
-    ...across(WEIGHTED),
-    I32_ADD,
-    ...int(MODULUS),
-    I32_REM_U,
-    ...set(B),
-    ...get(A),
-    ...across(SUM),
-    I32_ADD,
-    ...int(MODULUS),
-    I32_REM_U,
-    ...set(A),
-    0x0c,
-    0, // the next chunk
-    END_OF_BLOCK,
-    END_OF_BLOCK,
-    ...get(B),
-    ...int(16),
-    I32_SHL,
-    ...get(A),
-    I32_OR,
-    END_OF_BLOCK,
-  ];
+/** WebAssembly is a stack machine, so the operands come before the opcode. */
+function instruction(...opcode: number[]): (...operands: Code[]) => Code {
+  return (...operands) => [...operands.flat(), ...opcode];
 }
 
-function module(): Uint8Array {
-  const locals = [2, 4, I32, 4, V128];
-  const code = [...locals, ...body()];
-  const text = (name: string): number[] => [name.length, ...Buffer.from(name)];
-  const section = (id: number, content: readonly number[]): number[] => [
-    id,
-    ...unsigned(content.length),
-    ...content,
-  ];
+function vectorInstruction(opcode: number): (...operands: Code[]) => Code {
+  return instruction(VECTOR_PREFIX, ...unsigned(opcode));
+}
+
+function get(local: number): Code {
+  return [LOCAL_GET, local];
+}
+
+function set(local: number, value: Code): Code {
+  return [...value, LOCAL_SET, local];
+}
+
+function int(value: number): Code {
+  return [I32_CONST, ...signed(value)];
+}
+
+function min(left: Code, right: Code): Code {
+  return select(left, right, lessThan(left, right));
+}
+
+function vectorOf(bytes: readonly number[]): Code {
+  return [...vectorConstant(), ...bytes];
+}
+
+function loadVector(address: Code): Code {
+  const alignment = 0;
+  const offset = 0;
+  return [...vectorLoad(address), alignment, offset];
+}
+
+/** Checks `isDone` before each round. A branch to 1 leaves the block; one to 0 repeats the loop. */
+function loopUntil(isDone: Code, body: Code): Code {
+  const loop = [LOOP, NO_VALUE, ...isDone, BRANCH_IF, 1, ...body, BRANCH, 0, END_OF_BLOCK];
+  return [BLOCK, NO_VALUE, ...loop, END_OF_BLOCK];
+}
+
+function doWhile(body: Code, condition: Code): Code {
+  return [LOOP, NO_VALUE, ...body, ...condition, BRANCH_IF, 0, END_OF_BLOCK];
+}
+
+/** A module that exports the function and its memory. Each list begins with its length. */
+function assembleModule(): Uint8Array {
+  const name = (text: string): Code => [text.length, ...Buffer.from(text)];
+  const sized = (content: Code): Code => [...unsigned(content.length), ...content];
+  const section = (id: number, content: Code): Code => [id, ...sized(content)];
+
+  const version = [1, 0, 0, 0];
+  const locals = [2, 4, I32, 4, V128]; // two groups: four integers and four vectors
+
   return Uint8Array.from([
-    0x00,
-    0x61,
-    0x73,
-    0x6d,
-    1,
-    0,
-    0,
-    0, // "\0asm", version 1
+    ...Buffer.from("\0asm"),
+    ...version,
     ...section(1, [1, 0x60, 2, I32, I32, 1, I32]), // a type of function
     ...section(3, [1, 0]), // a function of this type
     ...section(5, [1, 1, 1, 1]), // a memory of one page of 64 KB
-    ...section(7, [2, ...text("memory"), 2, 0, ...text("adler"), 0, 0]), // exports
-    ...section(10, [1, ...unsigned(code.length), ...code]),
+    ...section(7, [2, ...name("memory"), 2, 0, ...name("adler"), 0, 0]), // exports
+    ...section(10, [1, ...sized([...locals, ...functionBody()])]), // the code
   ]);
 }
 
-/** LEB128. */
-function unsigned(value: number): number[] {
+/** LEB128: seven bits in each byte, the lowest first. The highest bit says that more follow. */
+function unsigned(value: number): Code {
   return value < 0x80 ? [value] : [(value & 0x7f) | 0x80, ...unsigned(value >>> 7)];
 }
 
-/** LEB128 of a number that is not negative, where the highest bit of the last byte is a sign. */
-function signed(value: number): number[] {
+/** Signed LEB128 of a number that is not negative. The last byte must leave room for the sign. */
+function signed(value: number): Code {
   return value < 0x40 ? [value] : [(value & 0x7f) | 0x80, ...signed(value >>> 7)];
 }

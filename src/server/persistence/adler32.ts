@@ -1,17 +1,18 @@
 /**
- * Adler-32 (RFC 1950), incremental. It covers every logged txn and every byte of a snapshot, and
- * node:zlib does not export it. With a library, a write of 1 KB would cost 13 % more CPU time
- * (docs/evidence/benchmarks.md).
+ * Adler-32 (RFC 1950), the checksum of every logged txn and every byte of a snapshot. It is
+ * implemented here because node:zlib does not export it, and with a library, a write of 1 KB would
+ * cost 13 % more CPU time (docs/evidence/benchmarks.md). Long inputs use vector instructions.
  *
  * ```ts
  * let sum = ADLER_START;
  * sum = adler32(sum, first, 0, first.length);
- * sum = adler32(sum, second, 0, second.length); // the checksum of both, as an unsigned 32-bit number
+ * sum = adler32(sum, second, 0, second.length); // the checksum of both
  * ```
  */
 
 import { type VectorAdler, vectorAdler } from "./adler32-vector.ts";
 
+/** The checksum of no bytes. */
 export const ADLER_START = 1;
 
 const MODULUS = 65_521;
@@ -26,36 +27,46 @@ const REDUCE_EVERY = 5552;
  * For shorter input, copying it into the WebAssembly memory costs more than the vector instructions
  * save.
  */
-const VECTORS_FROM = 256;
+const MIN_VECTOR_INPUT_BYTES = 256;
+
 const VECTOR_BYTES = 16;
 
 /** Created at first use; null if this machine does not support it. */
 let vectors: VectorAdler | null | undefined;
 
-/** The checksum `adler` extended by `bytes[from, to)`. */
+/** Extends the checksum `adler` by `bytes[from, to)`. Returns an unsigned 32-bit number. */
 export function adler32(adler: number, bytes: Buffer, from: number, to: number): number {
-  if (to - from < VECTORS_FROM) return adler32Plain(adler, bytes, from, to);
+  if (to - from < MIN_VECTOR_INPUT_BYTES) return adler32Plain(adler, bytes, from, to);
+
   if (vectors === undefined) vectors = vectorAdler();
   if (vectors === null) return adler32Plain(adler, bytes, from, to);
+
   const { memory, extend } = vectors;
   let sum = adler;
   let at = from;
   while (to - at >= VECTOR_BYTES) {
-    const all = at === 0 && to === bytes.length && to <= memory.length;
+    // As many whole vectors as fit into the memory.
     const length = Math.min(to - at, memory.length) & -VECTOR_BYTES;
+
     // A log entry is usually a whole buffer; creating a view of it would cost as much as the
     // checksum.
-    memory.set(all ? bytes : bytes.subarray(at, at + length));
+    const isWholeBuffer = at === 0 && to === bytes.length && to <= memory.length;
+    memory.set(isWholeBuffer ? bytes : bytes.subarray(at, at + length));
+
     sum = extend(sum, length);
     at += length;
   }
+
+  // Less than a vector is left.
   return adler32Plain(sum, bytes, at, to);
 }
 
-/** The same in plain JavaScript. */
+/** `adler32` without vector instructions. */
 export function adler32Plain(adler: number, bytes: Buffer, from: number, to: number): number {
+  // As in the RFC: `a` is the sum of all bytes, and `b` is the sum of all values that `a` has had.
   let a = adler & 0xffff;
   let b = adler >>> 16;
+
   let at = from;
   while (at < to) {
     const end = Math.min(at + REDUCE_EVERY, to);
@@ -66,5 +77,6 @@ export function adler32Plain(adler: number, bytes: Buffer, from: number, to: num
     a %= MODULUS;
     b %= MODULUS;
   }
+
   return ((b << 16) | a) >>> 0;
 }

@@ -1,111 +1,130 @@
 /**
- * The last txn that is known to be committed and durable in this server's log. No leader truncates
- * it, so a log that ends earlier is damaged, even if its end looks like an incomplete write
- * (decision 14). A server that restarts without a quorum shows no later txns to read-only clients.
- * If the mark is old, lost or damaged, less is known.
+ * The commit mark is the file `lastCommitted`. It names the last txn that is known to be both
+ * committed and durable in this server's log (decision 14). It has two uses after a restart:
+ *
+ * - No leader truncates that txn, so a log that ends earlier is damaged, even if its end looks like
+ *   an interrupted write.
+ * - A server without a quorum shows no later txns to read-only clients.
+ *
+ * Nothing waits for the mark to be written. If it is old, lost or damaged, the server only knows
+ * less.
  */
 import { NO_ZXID, type Zxid } from "../../../spec/vocabulary.ts";
 import type { Environment } from "../../common/io/environment.ts";
 import type { DiskClient } from "./disk-client.ts";
-import { type Job, remove, wait, write } from "./job.ts";
+import { type Job, readOrEmpty, remove, write } from "./job.ts";
 
 export const COMMIT_MARK_FILE = "lastCommitted";
-const BYTES = 34;
-/**
- * A write for every group would cost a busy ensemble a third more CPU time, and one with light load
- * a tenth. So a token bucket of size `burst` allows one in `everyMs`. While later txns are under
- * way, writes are `apartMs` apart.
- */
-const IN_ENSEMBLE = { everyMs: 100, burst: 500, apartMs: 10 };
-/** A standalone server only needs the mark to tell damage from a torn write. */
-const ALONE = { everyMs: 200, burst: 25, apartMs: 200 };
 
-/** NO_ZXID if the file is incomplete. */
-export function markIn(bytes: Buffer): Zxid {
+/** The zxid twice, with 16 hexadecimal digits each, a blank between them, and a newline. */
+const FILE_BYTES = 34;
+
+/**
+ * A token bucket that limits the writes of the mark. A write for every group of txns would cost a
+ * busy ensemble a third more CPU time, and one with light load a tenth.
+ */
+interface RateLimit {
+  /** The bucket gains one token in this time. */
+  readonly refillMs: number;
+  /** The bucket holds this many tokens. */
+  readonly burst: number;
+  /** The least time between two writes while later txns are under way. */
+  readonly minIntervalMs: number;
+}
+
+const ENSEMBLE_RATE: RateLimit = { refillMs: 100, burst: 500, minIntervalMs: 10 };
+
+/** A standalone server needs the mark only to tell damage from a torn write. */
+const STANDALONE_RATE: RateLimit = { refillMs: 200, burst: 25, minIntervalMs: 200 };
+
+/** The zxid in the content of the file; NO_ZXID if the file is incomplete or damaged. */
+export function parseCommitMark(bytes: Buffer): Zxid {
   const [, text] = /^([0-9a-f]{16}) \1\n$/.exec(bytes.toString("latin1")) ?? [];
   return text === undefined ? NO_ZXID : (Number.parseInt(text, 16) as Zxid);
 }
 
 export class CommitMark {
   readonly #disk: DiskClient;
-  readonly #rate: typeof ALONE;
-  #read: Zxid = NO_ZXID;
-  #written: Zxid = NO_ZXID;
-  #busy = false;
-  #writtenMs = Number.NEGATIVE_INFINITY;
-  #allowedFromMs = Number.NEGATIVE_INFINITY;
+  readonly #rate: RateLimit;
+  #readZxid: Zxid = NO_ZXID;
+  #writtenZxid: Zxid = NO_ZXID;
+  #isWriting = false;
+  #lastWriteMs = Number.NEGATIVE_INFINITY;
+
+  /** The state of the token bucket: it is empty until this time. */
+  #nextTokenMs = Number.NEGATIVE_INFINITY;
 
   constructor(disk: DiskClient, { isStandalone = false } = {}) {
     this.#disk = disk;
-    this.#rate = isStandalone ? ALONE : IN_ENSEMBLE;
+    this.#rate = isStandalone ? STANDALONE_RATE : ENSEMBLE_RATE;
   }
 
-  /** As it was last read or written; NO_ZXID if unknown. */
+  /** The mark as it was last read or written; NO_ZXID if it is unknown. */
   get zxid(): Zxid {
-    return Math.max(this.#read, this.#written) as Zxid;
+    return Math.max(this.#readZxid, this.#writtenZxid) as Zxid;
   }
 
-  /** Puts a token into the bucket if it is empty. */
-  allow(nowMs: number): void {
-    this.#allowedFromMs = Math.min(this.#allowedFromMs, nowMs);
+  /** Reads the file. If that fails, the mark stays unknown. */
+  *load(): Job<Zxid> {
+    const bytes = yield* readOrEmpty(this.#disk, "snap", COMMIT_MARK_FILE, FILE_BYTES);
+    this.#readZxid = parseCommitMark(bytes);
+
+    return this.zxid;
   }
 
   /**
-   * Not synced. It may do nothing, so it must be called again later. `isLast`: no later txn is
-   * under way.
+   * Writes the mark without a sync. It does nothing if the rate limit forbids the write or another
+   * one is under way, so it must be called again later.
+   * @param isLastTxn whether no later txn is under way
    */
-  write(zxid: Zxid, isLast: boolean, clock: Pick<Environment, "monotonicMs">): void {
-    if (this.#busy || zxid <= this.#written) return;
-    const { everyMs, burst, apartMs } = this.#rate;
+  write(zxid: Zxid, isLastTxn: boolean, clock: Pick<Environment, "monotonicMs">): void {
+    if (this.#isWriting || zxid <= this.#writtenZxid) return;
+
+    const { refillMs, burst, minIntervalMs } = this.#rate;
     const nowMs = clock.monotonicMs();
-    if (nowMs < this.#allowedFromMs || (!isLast && nowMs < this.#writtenMs + apartMs)) return;
-    this.#writtenMs = nowMs;
-    this.#allowedFromMs = Math.max(this.#allowedFromMs, nowMs - burst * everyMs) + everyMs;
-    this.#busy = true;
-    this.#written = zxid;
+    const isTooSoon = !isLastTxn && nowMs < this.#lastWriteMs + minIntervalMs;
+    if (nowMs < this.#nextTokenMs || isTooSoon) return;
+
+    this.#lastWriteMs = nowMs;
+    this.#nextTokenMs = Math.max(this.#nextTokenMs, nowMs - burst * refillMs) + refillMs;
+    this.#isWriting = true;
+    this.#writtenZxid = zxid;
+
+    // The zxid is written twice, so that an incomplete write can be detected.
     const text = zxid.toString(16).padStart(16, "0");
-    // Written twice, so that an incomplete write can be detected.
     const bytes = [Buffer.from(`${text} ${text}\n`)];
     this.#disk.write("snap", COMMIT_MARK_FILE, 0, bytes, { sync: false }, () => {
-      this.#busy = false;
+      this.#isWriting = false;
     });
   }
 
-  /**
-   * The mark may be the only sign of damage, which a power failure must not erase once it has been
-   * seen.
-   */
+  /** Puts a token into the bucket if it is empty. */
+  allowWrite(nowMs: number): void {
+    this.#nextTokenMs = Math.min(this.#nextTokenMs, nowMs);
+  }
+
+  /** Makes the file durable as it is. */
   *sync(): Job {
-    if (this.zxid !== NO_ZXID) {
-      yield* write(this.#disk, "snap", COMMIT_MARK_FILE, 0, [], {
-        sync: true,
-        retryOnFullDisk: true,
-      });
-    }
+    if (this.zxid === NO_ZXID) return;
+
+    const options = { sync: true, retryOnFullDisk: true };
+    yield* write(this.#disk, "snap", COMMIT_MARK_FILE, 0, [], options);
   }
 
-  /** The file is set aside or removed. */
+  /** To be called when the file is set aside or removed. */
   forget(): void {
-    this.#read = NO_ZXID;
-    this.#written = NO_ZXID;
+    this.#readZxid = NO_ZXID;
+    this.#writtenZxid = NO_ZXID;
   }
 
   /**
-   * To be run before the log is cut after `zxid`. A master that lags behind this server may ask for
-   * that.
+   * Removes the mark if it is beyond `zxid`. To be run before the log is cut there, which a master
+   * that lags behind this server may ask for.
    */
   *lowerTo(zxid: Zxid): Job {
     if (this.zxid <= zxid) return;
+
     this.forget();
     yield* remove(this.#disk, "snap", COMMIT_MARK_FILE);
-  }
-
-  /** A file that cannot be read says nothing. */
-  *load(): Job<Zxid> {
-    const bytes = yield* wait<Buffer>((resume) =>
-      this.#disk.read("snap", COMMIT_MARK_FILE, 0, BYTES, (_, found) => resume(null, found)),
-    );
-    this.#read = markIn(bytes);
-    return this.zxid;
   }
 }

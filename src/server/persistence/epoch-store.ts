@@ -82,7 +82,7 @@ export class EpochStore {
   }
 
   get isIdentityDurable(): boolean {
-    return this.#files.underWay === 0;
+    return this.#files.pendingWrites === 0;
   }
 
   /** Answered by IDENTITY_WRITTEN. */

@@ -1,13 +1,16 @@
 /**
- * File names below version-2 (org.apache.zookeeper.server.persistence.Util, SnapStream). Recovery
- * uses the zxid in the name, never the order of names or file times.
+ * The names of the logs and snapshots in the `version-2` directories, which are the same as Apache
+ * ZooKeeper's (persistence.Util, SnapStream). Each name has a zxid in hexadecimal. Files are
+ * ordered by that zxid, never by their names as text or by their times.
  */
 import { ZERO_ZXID, type Zxid } from "../../../spec/vocabulary.ts";
 
 export type SnapshotCompression = "none" | "gzip" | "snappy";
 
+/** An entry of a directory listing. */
 export interface StoredFile {
   readonly name: string;
+  /** In bytes. */
   readonly size: number;
 }
 
@@ -22,23 +25,23 @@ export interface SnapshotFile extends StoredFile {
   readonly compression: SnapshotCompression;
 }
 
-const LOG = /^log\.([0-9a-f]{1,16})$/i;
-const SNAPSHOT = /^snapshot\.([0-9a-f]{1,16})(?:\.(gz|snappy))?$/i;
-const TEMPORARY = /\.tmp$/;
+const LOG_NAME = /^log\.([0-9a-f]{1,16})$/i;
+const SNAPSHOT_NAME = /^snapshot\.([0-9a-f]{1,16})(?:\.(gz|snappy))?$/i;
+const TEMPORARY_NAME = /\.tmp$/;
+
+const SUFFIXES = { none: "", gzip: ".gz", snappy: ".snappy" };
 
 export function logName(firstZxid: Zxid): string {
   return `log.${firstZxid.toString(16)}`;
 }
-
-const SUFFIXES = { none: "", gzip: ".gz", snappy: ".snappy" };
 
 export function snapshotName(zxid: Zxid, compression: SnapshotCompression = "none"): string {
   return `snapshot.${zxid.toString(16)}${SUFFIXES[compression]}`;
 }
 
 /**
- * Not `snapshot.N.tmp`: Apache ZooKeeper would accept that as a snapshot if its last bytes look
- * right.
+ * The name of a snapshot while it is being written. It is not `snapshot.N.tmp`, because Apache
+ * ZooKeeper would accept that as a snapshot if its last bytes look right.
  */
 export function unfinishedSnapshotName(zxid: Zxid): string {
   return `snapshot-${zxid.toString(16)}.tmp`;
@@ -49,25 +52,25 @@ export function unfinishedSnapshotName(zxid: Zxid): string {
  * `currentEpoch.tmp`.
  */
 export function isTemporary(name: string): boolean {
-  return TEMPORARY.test(name);
+  return TEMPORARY_NAME.test(name);
 }
 
+/** @returns null if the file is not a log */
 export function parseLogName(file: StoredFile): LogFile | null {
-  const match = LOG.exec(file.name);
-  const zxid = match === null ? null : parseZxid(match[1]!);
+  const match = LOG_NAME.exec(file.name);
+  if (match === null) return null;
+
+  const zxid = parseZxid(match[1]!);
   return zxid === null ? null : { ...file, zxid };
 }
 
+/** @returns null if the file is not a snapshot */
 export function parseSnapshotName(file: StoredFile): SnapshotFile | null {
-  const match = SNAPSHOT.exec(file.name);
-  const zxid = match === null ? null : parseZxid(match[1]!);
-  if (match === null || zxid === null) return null;
-  const suffix = match[2]?.toLowerCase();
-  return {
-    ...file,
-    zxid,
-    compression: suffix === "gz" ? "gzip" : suffix === "snappy" ? "snappy" : "none",
-  };
+  const match = SNAPSHOT_NAME.exec(file.name);
+  if (match === null) return null;
+
+  const zxid = parseZxid(match[1]!);
+  return zxid === null ? null : { ...file, zxid, compression: compressionOf(match[2]) };
 }
 
 /** The logs in a directory listing, oldest first. */
@@ -93,6 +96,17 @@ export function snapshotsOf(files: readonly StoredFile[]): SnapshotFile[] {
 export function logsFrom(logs: readonly LogFile[], zxid: Zxid): LogFile[] {
   const first = logs.findLastIndex((log) => log.zxid <= zxid);
   return logs.slice(Math.max(first, 0));
+}
+
+function compressionOf(suffix: string | undefined): SnapshotCompression {
+  switch (suffix?.toLowerCase()) {
+    case "gz":
+      return "gzip";
+    case "snappy":
+      return "snappy";
+    default:
+      return "none";
+  }
 }
 
 function parseZxid(hex: string): Zxid | null {

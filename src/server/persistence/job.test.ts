@@ -12,6 +12,7 @@ function started(between: () => void = () => {}) {
       seen.push(name);
       answers.push(resume);
     });
+
   function* job(): Job {
     try {
       yield* operation("write");
@@ -21,15 +22,18 @@ function started(between: () => void = () => {}) {
       yield* operation("remove");
     }
   }
+
   const cancel = run(
     job(),
     () => seen.push("done"),
     ({ message }) => seen.push(message),
   );
+
   const finish = (): string[] => {
     for (const answer of answers) answer(null);
     return seen;
   };
+
   return { cancel, answers, finish };
 }
 

@@ -1,16 +1,31 @@
 /**
- * Disk procedures are generators: they read from top to bottom, and stay synchronous and
- * deterministic. `yield*` waits for an operation, which throws a StorageError if it fails. A job
- * that is cancelled runs only its `finally` blocks.
+ * A job is a procedure of several disk operations, written as a generator. It reads from top to
+ * bottom like an async function, but stays synchronous and deterministic, so that the simulator can
+ * run it.
+ *
+ * ```ts
+ * function* replace(disk: DiskClient, bytes: Buffer): Job {
+ *   yield* write(disk, "snap", "file.tmp", 0, [bytes], { sync: true });
+ *   yield* rename(disk, "snap", "file.tmp", "file");
+ * }
+ * const cancel = run(replace(disk, bytes), done, failed);
+ * ```
+ *
+ * `yield*` waits for an operation, which throws a StorageError if it fails. A job that is cancelled
+ * runs only its `finally` blocks.
  */
 import type { DiskArea } from "../../common/io/disk-io.ts";
 import type { DiskClient, WriteOptions } from "./disk-client.ts";
 import type { StoredFile } from "./file-names.ts";
 import type { StorageFailure } from "./storage-facts.ts";
 
+/** Continues a job with the result of the operation that it waits for. */
 type Resume<T> = (failure: StorageFailure | null, value: T) => void;
+
+/** A job yields functions that start an operation, and returns a T. */
 export type Job<T = void> = Generator<(resume: Resume<unknown>) => void, T, unknown>;
 
+/** A disk operation has failed. */
 export class StorageError extends Error {
   override readonly name: string = "StorageError";
   readonly failure: StorageFailure;
@@ -26,42 +41,63 @@ export class DamageError extends StorageError {
   override readonly name = "DamageError";
 }
 
-/** Starts a job. @returns a function that cancels it, after which neither callback is called */
+/**
+ * Starts a job. Any error other than a StorageError is a bug, and is not caught.
+ * @returns a function that cancels the job, after which neither callback is called
+ */
 export function run<T>(
   job: Job<T>,
   done: (value: T) => void,
   failed: (error: StorageError) => void,
 ): () => void {
   let isCancelled = false;
-  /** What the job waits for; null while it runs, and after its end. */
+
+  // The callback of the operation that the job waits for; null while it runs, and after its end.
   let awaited: Resume<unknown> | null = null;
-  const unwind = () => job.return(undefined as T);
+
+  const runFinallyBlocks = () => job.return(undefined as T);
+
+  /** Runs the job up to its next operation, and starts that operation. */
   const advance = (step: () => ReturnType<Job<T>["next"]>): void => {
     awaited = null;
     const wasCancelled = isCancelled;
+
     let next: ReturnType<typeof step>;
     try {
       next = step();
+
       // A generator cannot be stopped by something that it calls, but only at its next wait.
-      if (isCancelled && !wasCancelled) next = unwind();
+      if (isCancelled && !wasCancelled) next = runFinallyBlocks();
     } catch (error) {
       if (!(error instanceof StorageError)) throw error;
-      return isCancelled ? undefined : failed(error);
+      if (!isCancelled) failed(error);
+      return;
     }
-    if (next.done) return isCancelled ? undefined : done(next.value);
+
+    if (next.done) {
+      if (!isCancelled) done(next.value);
+      return;
+    }
+
     const resume: Resume<unknown> = (failure, value) => {
-      if (awaited === resume) {
-        advance(() => (failure === null ? job.next(value) : job.throw(new StorageError(failure))));
-      }
+      // The operation of a cancelled job still answers, but the job has moved on.
+      if (awaited !== resume) return;
+
+      advance(() => (failure === null ? job.next(value) : job.throw(new StorageError(failure))));
     };
     awaited = resume;
-    next.value(resume);
+
+    const startOperation = next.value;
+    startOperation(resume);
   };
+
   advance(() => job.next());
+
   return () => {
     if (isCancelled) return;
+
     isCancelled = true;
-    if (awaited !== null) advance(unwind);
+    if (awaited !== null) advance(runFinallyBlocks);
   };
 }
 
@@ -71,10 +107,11 @@ export function* wait<T = void>(start: (resume: Resume<T>) => void): Job<T> {
 }
 
 /** Waits for something that cannot fail. */
-export const until = (start: (resume: () => void) => void): Job =>
-  wait((resume) => start(() => resume(null)));
+export function until(start: (resume: () => void) => void): Job {
+  return wait((resume) => start(() => resume(null)));
+}
 
-/** Runs a job whose failure the caller deals with. @returns null if it succeeds */
+/** Runs a job, and returns its failure instead of throwing it; null if the job succeeds. */
 export function* failureOf(job: Job<unknown>): Job<StorageFailure | null> {
   try {
     yield* job;
@@ -85,35 +122,57 @@ export function* failureOf(job: Job<unknown>): Job<StorageFailure | null> {
   }
 }
 
-// The operations of DiskClient.
+// ---- the operations of DiskClient, as steps of a job
 
+/** For jobs that only read. */
 export type Reader = Pick<DiskClient, "read">;
 
-export const list = (disk: DiskClient, area: DiskArea): Job<readonly StoredFile[]> =>
-  wait((resume) => disk.list(area, resume));
+export function list(disk: DiskClient, area: DiskArea): Job<readonly StoredFile[]> {
+  return wait((resume) => disk.list(area, resume));
+}
 
-export const read = (
+/** Returns fewer bytes than `length` only at the end of the file. */
+export function read(
   disk: Reader,
   area: DiskArea,
   file: string,
   offset: number,
   length: number,
-): Job<Buffer> => wait((resume) => disk.read(area, file, offset, length, resume));
+): Job<Buffer> {
+  return wait((resume) => disk.read(area, file, offset, length, resume));
+}
 
-export const write = (
+/** Reads a small file that the server can do without. Returns no bytes if the read fails. */
+export function readOrEmpty(
+  disk: Reader,
+  area: DiskArea,
+  file: string,
+  maxBytes: number,
+): Job<Buffer> {
+  return wait((resume) =>
+    disk.read(area, file, 0, maxBytes, (_failure, bytes) => resume(null, bytes)),
+  );
+}
+
+export function write(
   disk: DiskClient,
   area: DiskArea,
   file: string,
   offset: number,
   bytes: readonly Buffer[],
   options: WriteOptions,
-): Job => wait((resume) => disk.write(area, file, offset, bytes, options, resume));
+): Job {
+  return wait((resume) => disk.write(area, file, offset, bytes, options, resume));
+}
 
-export const rename = (disk: DiskClient, area: DiskArea, from: string, to: string): Job =>
-  wait((resume) => disk.rename(area, from, to, resume));
+export function rename(disk: DiskClient, area: DiskArea, from: string, to: string): Job {
+  return wait((resume) => disk.rename(area, from, to, resume));
+}
 
-export const remove = (disk: DiskClient, area: DiskArea, file: string): Job =>
-  wait((resume) => disk.remove(area, file, resume));
+export function remove(disk: DiskClient, area: DiskArea, file: string): Job {
+  return wait((resume) => disk.remove(area, file, resume));
+}
 
-export const truncate = (disk: DiskClient, area: DiskArea, file: string, length: number): Job =>
-  wait((resume) => disk.truncate(area, file, length, resume));
+export function truncate(disk: DiskClient, area: DiskArea, file: string, length: number): Job {
+  return wait((resume) => disk.truncate(area, file, length, resume));
+}

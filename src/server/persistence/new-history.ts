@@ -1,11 +1,9 @@
 /**
- * Writes a tree to the disk as the beginning of a new history, for a restore by the operator. It
- * counts as the initial history of its own epoch, which must be later than every epoch that this
- * server or its clients have seen. Files of the earlier history may remain, because they end before
- * it.
+ * Writes a tree to the disk as the beginning of a new history, when an operator restores a backup.
  *
- * No session continues: its client would rely on locks, watches and values of a history that no
- * longer exists.
+ * The tree counts as the initial history of an epoch of its own. That epoch must be later than
+ * every epoch that this server or its clients have seen, so that no zxid is used twice. The files
+ * of the earlier history may remain, because they end before the new one.
  */
 import { epochOf, MAX_EPOCH, makeZxid, type Zxid } from "../../../spec/vocabulary.ts";
 import type { Environment } from "../../common/io/environment.ts";
@@ -20,6 +18,7 @@ import { writeSnapshot } from "./snapshot/snapshot-writer.ts";
  * that all servers that are restored from one backup get the same history.
  */
 const EPOCHS_SKIPPED = 1000;
+
 /** Leaves epochs for the elections of the new ensemble. */
 const MAX_FIRST_EPOCH = MAX_EPOCH - 100_000;
 
@@ -31,44 +30,56 @@ export class EpochError extends Error {
 /**
  * The zxid at which a new history begins.
  * @param newest the last zxid that is known of the old history
- * @param given the operator's epoch, decimal or with 0x
+ * @param givenEpoch the epoch that the operator has chosen, decimal or with 0x
  * @throws EpochError
  */
-export function firstZxidAfter(newest: Zxid, given: string | null = null): Zxid {
-  const last = epochOf(newest);
-  const epoch = given === null ? last + EPOCHS_SKIPPED : Number(given);
-  if (Number.isInteger(epoch) && epoch > last && epoch <= MAX_FIRST_EPOCH) {
-    return makeZxid(epoch, 0);
+export function firstZxidAfter(newest: Zxid, givenEpoch: string | null = null): Zxid {
+  const lastEpoch = epochOf(newest);
+  const epoch = givenEpoch === null ? lastEpoch + EPOCHS_SKIPPED : Number(givenEpoch);
+
+  const isUsable = Number.isInteger(epoch) && epoch > lastEpoch && epoch <= MAX_FIRST_EPOCH;
+  if (!isUsable) {
+    const range = `from ${lastEpoch + 1} to ${MAX_FIRST_EPOCH}`;
+    throw new EpochError(`The new epoch must be a number ${range}, not ${givenEpoch ?? epoch}.`);
   }
-  throw new EpochError(
-    `The new epoch must be a number from ${last + 1} to ${MAX_FIRST_EPOCH}, not ${given ?? epoch}.`,
-  );
+
+  return makeZxid(epoch, 0);
 }
 
 export interface NewHistoryOptions {
   readonly disk: DiskClient;
-  /** Loses its sessions, ephemeral nodes and configuration. Must not be changed until the end. */
+  /**
+   * The tree to write. It loses its sessions, ephemeral nodes and configuration, and nothing else
+   * may change it until the job has ended.
+   */
   readonly database: Database;
-  /** From `firstZxidAfter`. */
+  /** The first zxid of the new history, from `firstZxidAfter`. */
   readonly zxid: Zxid;
   readonly environment: Environment;
 }
 
+/** Deletes all ephemeral nodes, as if a txn with this zxid had done it. */
 export function removeEphemerals(database: Database, zxid: Zxid): void {
   for (const owner of [...database.ephemeralOwners()]) {
     for (const path of database.ephemeralsOf(owner)) database.edits.delete(path, zxid);
   }
 }
 
+/** Writes the epoch files and the first snapshot of the new history. */
 export function* beginHistory({ disk, database, zxid, environment }: NewHistoryOptions): Job {
   const epochs = new EpochFiles(disk);
+
+  // No session continues: its client would rely on locks, watches and values of a history that no
+  // longer exists.
   removeEphemerals(database, zxid);
   database.sessions.clear();
+
   // The members of the new ensemble come from its own configuration.
   database.setConfigText("", 0 as Zxid, 0);
   database.lastProcessedZxid = zxid;
-  // This promise is harmless if the process dies here. With it, the next start recognizes that the
-  // snapshot belongs to the epoch after currentEpoch.
+
+  // acceptedEpoch goes first. If the process dies after the snapshot, it explains to the next start
+  // why the snapshot is ahead of currentEpoch. If the process dies before, it does no harm.
   yield* epochs.store("acceptedEpoch", epochOf(zxid));
   yield* writeSnapshot({ disk, database, environment, digestEnabled: true });
   yield* epochs.store("currentEpoch", epochOf(zxid));

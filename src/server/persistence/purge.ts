@@ -1,49 +1,14 @@
+/**
+ * Removes the snapshots and logs that no recovery needs any more (PurgeTxnLog). The decision
+ * depends on the zxids in their names, never on their age.
+ */
 import type { Logger } from "../../common/io/environment.ts";
 import type { DiskClient } from "./disk-client.ts";
 import { type LogFile, logsOf, type SnapshotFile, snapshotsOf } from "./file-names.ts";
 import { failureOf, type Job, list, remove } from "./job.ts";
 import { inspectSnapshot } from "./snapshot/snapshot-reader.ts";
 
-/**
- * Removes old logs, then old snapshots, oldest first and one at a time. A snapshot from a leader is
- * the only sign that txns are missing in the log before it, so it must outlive that log, even if a
- * crash interrupts the purge. Disk errors are only reported, since no needed file is lost.
- */
-export function* purge(disk: DiskClient, retain: number, logger: Logger): Job {
-  const failure = yield* failureOf(removeOldFiles(disk, retain, logger));
-  if (failure !== null) {
-    logger({
-      level: "warn",
-      message: `Purge stopped: ${failure.message}`,
-      data: { code: failure.code },
-    });
-  }
-}
-
-/** The same, but a disk error is thrown. */
-export function* removeOldFiles(disk: DiskClient, retain: number, logger: Logger): Job {
-  const snapshots = snapshotsOf(yield* list(disk, "snap"));
-  const logs = logsOf(yield* list(disk, "log"));
-  const valid: SnapshotFile[] = [];
-  for (const file of snapshots) {
-    if (valid.length < retain && (yield* inspectSnapshot(disk, file)).type === "whole") {
-      valid.push(file);
-    }
-  }
-  const plan = planPurge(snapshots, valid, logs, retain);
-  const files = [
-    ...plan.logs.map((file) => ({ area: "log", file }) as const),
-    ...plan.snapshots.toReversed().map((file) => ({ area: "snap", file }) as const),
-  ];
-  if (files.length === 0) return;
-  const data = { code: "PURGE", files: files.map(({ area, file }) => `${area}/${file}`) };
-  logger({ level: "info", message: "Old snapshots and logs are removed.", data });
-  for (const { area, file } of files) yield* remove(disk, area, file);
-}
-
-// Determines the files that no recovery needs any more (PurgeTxnLog), by the zxids in their names,
-// never by their age.
-
+/** The names of the files to remove. */
 export interface PurgePlan {
   readonly snapshots: readonly string[];
   readonly logs: readonly string[];
@@ -51,26 +16,73 @@ export interface PurgePlan {
 
 const NOTHING: PurgePlan = { snapshots: [], logs: [] };
 
+/** `removeOldFiles` for a running server. A disk error is only logged: no needed file is lost. */
+export function* purge(disk: DiskClient, retainCount: number, logger: Logger): Job {
+  const failure = yield* failureOf(removeOldFiles(disk, retainCount, logger));
+  if (failure === null) return;
+
+  logger({
+    level: "warn",
+    message: `Purge stopped: ${failure.message}`,
+    data: { code: failure.code },
+  });
+}
+
 /**
- * Keeps the `retain` newest valid snapshots, and every log from the newest one that starts at or
- * before the oldest of these snapshots, since that log may contain the txns right after it. Removes
- * nothing if there are fewer valid snapshots.
+ * Removes all but the newest `retainCount` valid snapshots and the logs that these need.
+ * @throws StorageError
+ */
+export function* removeOldFiles(disk: DiskClient, retainCount: number, logger: Logger): Job {
+  const snapshots = snapshotsOf(yield* list(disk, "snap"));
+  const logs = logsOf(yield* list(disk, "log"));
+
+  // An incomplete snapshot must not count, or the last usable one could be removed in its favour.
+  const valid: SnapshotFile[] = [];
+  for (const file of snapshots) {
+    if (valid.length >= retainCount) break;
+
+    const verdict = yield* inspectSnapshot(disk, file);
+    if (verdict.type === "whole") valid.push(file);
+  }
+
+  // Logs go first, then snapshots, each oldest first and one at a time. A snapshot from a leader is
+  // the only sign that txns are missing in the log before it, so it must outlive that log, even if
+  // a crash interrupts the purge.
+  const plan = planPurge(snapshots, valid, logs, retainCount);
+  const files = [
+    ...plan.logs.map((file) => ({ area: "log", file }) as const),
+    ...plan.snapshots.toReversed().map((file) => ({ area: "snap", file }) as const),
+  ];
+  if (files.length === 0) return;
+
+  const data = { code: "PURGE", files: files.map(({ area, file }) => `${area}/${file}`) };
+  logger({ level: "info", message: "Old snapshots and logs are removed.", data });
+  for (const { area, file } of files) yield* remove(disk, area, file);
+}
+
+/**
+ * Keeps the newest `retainCount` valid snapshots, and the logs that are needed to replay from the
+ * oldest of them. Removes nothing if there are fewer valid snapshots.
  *
- * @param valid snapshots whose last bytes are valid, newest first; at least the `retain` newest of
- * them
+ * @param snapshots all snapshots, newest first
+ * @param valid those that look complete, newest first; the newest `retainCount` are enough
+ * @param logs all logs, oldest first
  */
 export function planPurge(
-  all: readonly SnapshotFile[],
+  snapshots: readonly SnapshotFile[],
   valid: readonly SnapshotFile[],
   logs: readonly LogFile[],
-  retain: number,
+  retainCount: number,
 ): PurgePlan {
-  const oldestKept = valid[retain - 1];
+  const oldestKept = valid[retainCount - 1];
   if (oldestKept === undefined) return NOTHING;
+
+  // The newest log that starts at or before that snapshot may contain the txns right after it.
   const { zxid } = oldestKept;
   const firstKept = logs.findLast((log) => log.zxid <= zxid)?.zxid ?? zxid;
+
   return {
-    snapshots: all.filter((snapshot) => snapshot.zxid < zxid).map((snapshot) => snapshot.name),
+    snapshots: snapshots.filter((file) => file.zxid < zxid).map((file) => file.name),
     logs: logs.filter((log) => log.zxid < firstKept).map((log) => log.name),
   };
 }

@@ -500,8 +500,9 @@ describe("epoch files:", () => {
       server.logDurably(makeZxid(4, 1), makeZxid(4, 3));
       server.disk.kill();
       server.disk.fault = (effect) => {
-        const file =
-          effect.type === "disk.rename" ? effect.from : "file" in effect ? effect.file : "";
+        let file = "file" in effect ? effect.file : "";
+        if (effect.type === "disk.rename") file = effect.from;
+
         return effect.type === fails && file === "currentEpoch.tmp" ? { code: "EIO" } : null;
       };
       const again = StorageHarness.started(server.disk);

@@ -1,6 +1,13 @@
 /**
- * Runs the recovery chart: performs its effects on the disk and the database, and reports the
- * results to it.
+ * Loads a server's history from its disk, at the start and for a TRUNC or a repair.
+ *
+ * The recovery chart (spec/storage/recovery.machine.ts) decides what happens next: list the files,
+ * load the newest usable snapshot, replay the logs, check the epoch files, and only then change the
+ * disk. This class performs each of these steps as a job, and sends the result back to the chart.
+ *
+ * - A "cut" is one removal or truncation that must be made before the server may use its files.
+ * - The "commit mark" is a file with a zxid that the log is known to have reached.
+ * - Damaged files are "set aside": they are renamed, so that only an operator deletes them.
  */
 import { recoveryMachine } from "../../../spec/storage/recovery.machine.ts";
 import type {
@@ -64,22 +71,31 @@ import {
 
 /** The same limit as in FileSnap. Older snapshots can hardly be completed from the logs. */
 const MAX_SNAPSHOTS = 100;
-const INITIALIZE = "initialize";
+
+/** With this file, an operator declares that the directory is empty on purpose. */
+const INITIALIZE_FILE = "initialize";
+
+/** What an interrupted write of currentEpoch leaves behind. */
+const UNFINISHED_EPOCH_FILE = "currentEpoch.tmp";
+
 /** Errors that occur if the log belongs to another user or its file system is read-only. */
-const NOT_WRITABLE: ReadonlySet<string> = new Set(["EACCES", "EPERM", "EROFS"]);
-const AREA_OF = {
+const NOT_WRITABLE_CODES: ReadonlySet<string> = new Set(["EACCES", "EPERM", "EROFS"]);
+
+/** The directory of the file that each kind of cut removes. */
+const AREA_OF_CUT = {
   removeSnapshot: "snap",
   removeLeftover: "snap",
   removeLog: "log",
   removeMarker: "data",
 } as const;
-const UNFINISHED_EPOCH = "currentEpoch.tmp";
 
-/** What this run is for. */
+/** What this recovery is for, and what is known before it begins. */
 export type RecoveryTask = Pick<
   RecoveryInput,
   "truncateTo" | "observes" | "mayRepair" | "damage" | "setsAside"
 >;
+
+type RecoveryResult = Extract<RecoveryEffect, { type: "recovery.recovered" }>;
 
 export interface RecoveryOptions {
   readonly disk: DiskClient;
@@ -88,16 +104,26 @@ export interface RecoveryOptions {
   readonly mark: CommitMark;
   readonly config: StorageConfig;
   readonly environment: Environment;
-  readonly replayed: ReplayedTxn;
   readonly logger: Logger;
+
+  /** Called for each txn of the log that is applied to the database. */
+  readonly replayed: ReplayedTxn;
+
   /** Waits until no write is under way. */
   readonly settle: () => Job;
+
+  /**
+   * Called at the end, unless the recovery fails. `epochMetadata` is the second line of
+   * currentEpoch. `commits` is null unless only committed txns were to be applied.
+   */
   readonly recovered: (
-    end: Extract<RecoveryEffect, { type: "recovery.recovered" }>,
+    result: RecoveryResult,
     epochMetadata: string | null,
     commits: KnownCommits | null,
   ) => void;
+
   readonly failed: (failure: StorageFailure) => void;
+
   /** Receives every step of the recovery chart. */
   readonly stepped?: ChartStepListener | undefined;
 }
@@ -106,28 +132,45 @@ export class Recovery {
   readonly #options: RecoveryOptions;
   readonly #chart: ChartRunner<typeof recoveryMachine, RecoveryEffect>;
   readonly #truncateTo: Zxid | null;
+
+  /** Goes before the name of every file that this recovery sets aside. */
+  readonly #asidePrefix: string;
+
+  /** The snapshots that may be loaded, newest first. */
   #snapshots: readonly SnapshotFile[] = [];
+
+  /** All logs, oldest first. */
   #logs: readonly LogFile[] = [];
-  /**
-   * Names in the snapshot directory, including epoch files and the remains of interrupted writes.
-   */
-  #snapFiles: ReadonlySet<string> = new Set();
-  #leftovers: readonly Cut[] = [];
+
+  /** All names in the snapshot directory, including epoch files and temporary files. */
+  #snapFileNames: ReadonlySet<string> = new Set();
+
+  /** The files that a repair sets aside: all logs, all snapshots, and the commit mark. */
+  #historyFiles: readonly PlacedFile[] = [];
+
+  /** The files to remove before the logs are cut. */
+  #removals: readonly Cut[] = [];
+
+  /** The digest section of the loaded snapshot. */
   #digest: SnapshotDigest | null = null;
+
+  /** The end of the log that is copied to a file of its own before it is cut off. */
+  #tornWrite: Replayed["tornWrite"] = null;
+
+  #commits: KnownCommits | null = null;
+
   /** The second line of currentEpoch. */
   #epochMetadata: string | null = null;
-  #torn: Replayed["torn"] = null;
-  #commits: KnownCommits | null = null;
-  #history: readonly PlacedFile[] = [];
-  /** Epoch files whose content is kept under another name before they are written. */
-  readonly #keptEpochs = new Set<string>();
-  readonly #asidePrefix: string;
+
+  /** Epoch files whose old content is copied for the operator before they are overwritten. */
+  readonly #epochFilesToKeep = new Set<string>();
 
   constructor(options: RecoveryOptions, task: RecoveryTask) {
     const { epochFiles, autoCreate, trustEmptySnapshot } = options.config;
     this.#options = options;
     this.#truncateTo = task.truncateTo;
     this.#asidePrefix = asidePrefix(options.environment.wallMs());
+
     this.#chart = new ChartRunner<typeof recoveryMachine, RecoveryEffect>(recoveryMachine, {
       name: "recovery",
       input: { ...task, epochFiles, autoCreate, trustEmptySnapshot },
@@ -135,6 +178,7 @@ export class Recovery {
       timer: () => assert(false, "The recovery chart sets no timers."),
       unexpected: (state, event) => assert(false, `Recovery does not expect ${event} in ${state}.`),
     });
+
     const { stepped } = options;
     if (stepped !== undefined) {
       this.#chart.onTransition = (from, event, to) =>
@@ -146,161 +190,201 @@ export class Recovery {
     this.#chart.start();
   }
 
-  /** Each effect is a job that ends with the chart's next event. */
+  /** Runs the job of an effect, and sends its result or its failure to the chart. */
   #perform(effect: RecoveryEffect): void {
-    const chart = this.#chart;
-    // A log that vanishes after it was listed is as lost as one that was missing before.
-    const isDamage = (error: StorageError): boolean =>
-      error instanceof DamageError ||
-      (effect.type === "recovery.replay" && error.failure.code === "ENOENT");
-    run(
-      this.#jobOf(effect),
-      (event) => event !== null && chart.send(event),
-      (error) =>
-        chart.send({
-          type: isDamage(error) ? "DATA_REFUSED" : "DISK_FAILED",
-          failure: error.failure,
-        }),
-    );
+    const done = (event: RecoveryEvent | null): void => {
+      if (event !== null) this.#chart.send(event);
+    };
+
+    const failed = (error: StorageError): void => {
+      // A log that vanishes after it was listed is as lost as one that was missing before.
+      const logHasVanished = effect.type === "recovery.replay" && error.failure.code === "ENOENT";
+      const isDamage = error instanceof DamageError || logHasVanished;
+      this.#chart.send({ type: isDamage ? "DATA_REFUSED" : "DISK_FAILED", failure: error.failure });
+    };
+
+    run(this.#jobOf(effect), done, failed);
   }
 
+  /** @returns the chart's next event; null if the chart does not wait for one */
   *#jobOf(effect: RecoveryEffect): Job<RecoveryEvent | null> {
     const { disk, database, environment, config, settle, failed } = this.#options;
+
     switch (effect.type) {
       case "recovery.settle":
         yield* settle();
         return { type: "WRITES_SETTLED" };
+
       case "recovery.list":
-        return yield* this.#list();
-      case "recovery.inspectSnapshot": {
-        const verdict = yield* inspectSnapshot(disk, this.#snapshot(effect.file));
-        return verdict.type === "whole"
-          ? { type: "SNAPSHOT_WHOLE" }
-          : this.#skip(effect.file, verdict.reason);
-      }
+        return yield* this.#listFiles();
+
+      case "recovery.inspectSnapshot":
+        return yield* this.#inspectSnapshot(this.#snapshotNamed(effect.file));
+
       case "recovery.loadSnapshot":
-        return yield* this.#load(this.#snapshot(effect.file));
+        return yield* this.#loadSnapshot(this.#snapshotNamed(effect.file));
+
       case "recovery.probeLogs":
-        return yield* this.#probe();
+        return yield* this.#probeLogs();
+
       case "recovery.startEmpty":
         database.clear();
         database.lastProcessedZxid = effect.zxid;
         return null;
+
       case "recovery.replay":
-        return yield* this.#replay();
+        return yield* this.#replayLogs();
+
+      case "recovery.readEpochs":
+        return yield* this.#readEpochs();
+
       case "recovery.cut":
-        yield* this.#cut(effect.cut);
+        yield* this.#makeCut(effect.cut);
         return { type: "CUT_MADE" };
+
       case "recovery.createSnapshot":
         yield* writeSnapshot({ ...config, disk, database, environment });
         return { type: "SNAPSHOT_CREATED" };
-      case "recovery.readEpochs":
-        return yield* this.#readEpochs();
+
       case "recovery.writeEpoch":
         return yield* this.#writeEpoch(effect.kind, effect.epoch);
+
       case "recovery.revokeVote":
         return yield* this.#revokeVote();
+
       case "recovery.setAside":
-        return yield* this.#setAside();
+        return yield* this.#setHistoryAside();
+
       case "recovery.recovered":
-        yield* this.#recovered(effect);
+        yield* this.#finish(effect);
         return null;
+
       case "recovery.failed":
         failed(effect.failure);
         return null;
     }
   }
 
-  *#list(): Job<RecoveryEvent> {
-    const { disk, mark } = this.#options;
+  // ---- reading the history
+
+  *#listFiles(): Job<RecoveryEvent> {
+    const { disk, mark, config } = this.#options;
     const snapFiles = yield* list(disk, "snap");
     const logFiles = yield* list(disk, "log");
     const dataFiles = yield* list(disk, "data");
+
     const snapshots = snapshotsOf(snapFiles);
     this.#logs = logsOf(logFiles);
-    this.#snapFiles = new Set(snapFiles.map((file) => file.name));
-    const stray = this.#options.config.separateLogDir ? strayFile(snapFiles, logFiles) : null;
-    if (stray !== null) {
-      const message = `${stray} is in the wrong directory: dataDir holds snapshots, dataLogDir holds logs.`;
-      throw new DamageError({ code: "MISPLACED_FILE", message, file: stray, offset: 0 });
-    }
-    const { limit, keep } = {
-      limit: this.#truncateTo,
-      keep: this.#truncateTo ?? Number.POSITIVE_INFINITY,
-    };
-    this.#snapshots = snapshots.filter((file) => file.zxid <= keep).slice(0, MAX_SNAPSHOTS);
-    const initialize = dataFiles.some((file) => file.name === INITIALIZE);
-    this.#leftovers = [
-      ...(limit === null ? [] : snapshots.filter((file) => file.zxid > limit).map(removeSnapshot)),
-      ...snapFiles.filter((file) => isLeftover(file.name)).map((file) => removeLeftover(file.name)),
-      ...(initialize ? [{ kind: "removeMarker", file: INITIALIZE } as const] : []),
+    this.#snapFileNames = new Set(snapFiles.map((file) => file.name));
+
+    // If a path is wrong, the server would overlook these files and start with a part of its
+    // history.
+    if (config.separateLogDir) refuseMisplacedFiles(snapFiles, logFiles);
+
+    // A snapshot after the zxid of a TRUNC has txns that must go. It is not loaded, and it must be
+    // removed, or the next start would bring them back.
+    const limit = this.#truncateTo ?? Number.POSITIVE_INFINITY;
+    this.#snapshots = snapshots.filter((file) => file.zxid <= limit).slice(0, MAX_SNAPSHOTS);
+
+    // `initialize` counts only once. If it stayed, a later loss of the data would look intended.
+    const initialize = dataFiles.some((file) => file.name === INITIALIZE_FILE);
+    this.#removals = [
+      ...snapshots.filter((file) => file.zxid > limit).map(removeSnapshot),
+      ...snapFiles.filter((file) => isLeftover(file.name)).map(removeLeftover),
+      ...(initialize ? [{ kind: "removeMarker", file: INITIALIZE_FILE } as const] : []),
     ];
-    const names = this.#snapshots.map((file) => file.name);
-    const marks = snapFiles.filter(({ name }) => name === COMMIT_MARK_FILE);
-    this.#history = [...placed("log", this.#logs), ...placed("snap", [...snapshots, ...marks])];
-    if (marks.length > 0) yield* mark.load();
-    return { type: "LISTED", snapshots: names, hasLogs: this.#logs.length > 0, initialize };
+
+    const markFiles = snapFiles.filter(({ name }) => name === COMMIT_MARK_FILE);
+    this.#historyFiles = [
+      ...placed("log", this.#logs),
+      ...placed("snap", [...snapshots, ...markFiles]),
+    ];
+
+    // The replay needs the mark to tell a log that has lost its end from an interrupted write.
+    if (markFiles.length > 0) yield* mark.load();
+
+    return {
+      type: "LISTED",
+      snapshots: this.#snapshots.map((file) => file.name),
+      hasLogs: this.#logs.length > 0,
+      initialize,
+    };
   }
 
-  #snapshot(name: string): SnapshotFile {
+  #snapshotNamed(name: string): SnapshotFile {
     const file = this.#snapshots.find((snapshot) => snapshot.name === name);
     assert(file !== undefined, "The chart names snapshots from the listing.");
     return file;
   }
 
-  #skip(file: string, reason: string): RecoveryEvent {
-    const message = `snap/${file} is not a usable snapshot: ${reason}. The next older one is tried.`;
+  *#inspectSnapshot(file: SnapshotFile): Job<RecoveryEvent> {
+    const verdict = yield* inspectSnapshot(this.#options.disk, file);
+    if (verdict.type === "unusable") return this.#skipSnapshot(file, verdict.reason);
+
+    return { type: "SNAPSHOT_WHOLE" };
+  }
+
+  *#loadSnapshot(file: SnapshotFile): Job<RecoveryEvent> {
+    const { database, disk } = this.#options;
+    const verdict = yield* loadSnapshot(disk, file, database);
+    if (verdict.type === "unusable") return this.#skipSnapshot(file, verdict.reason);
+
+    // A snapshot is fuzzy: it may contain parts of the txns that were applied while it was written,
+    // up to the zxid of its digest. If a TRUNC discards some of those, replay cannot undo them.
+    const { digest } = verdict;
+    if (this.#truncateTo !== null && digest !== null && digest.zxid > this.#truncateTo) {
+      this.#removals = [removeSnapshot(file), ...this.#removals];
+      const last = formatZxid(digest.zxid);
+      return this.#skipSnapshot(file, `it contains changes up to ${last}, which must be discarded`);
+    }
+
+    database.lastProcessedZxid = file.zxid;
+    this.#digest = digest;
+
+    // The replay shows only where the epochs after the snapshot have ended. As a leader, this
+    // server needs the earlier ends too, to tell a learner which of its txns the ensemble lacks.
+    if (this.#snapFileNames.has(EPOCH_ENDS_FILE)) {
+      const epochEnds = yield* readEpochEnds(disk, this.#snapshots);
+      if (epochEnds !== null) database.lineage.inherit(epochEnds, file.zxid);
+    }
+
+    return { type: "SNAPSHOT_LOADED" };
+  }
+
+  #skipSnapshot({ name }: SnapshotFile, reason: string): RecoveryEvent {
     this.#options.logger({
       level: "warn",
-      message,
-      data: { code: "SNAPSHOT_SKIPPED", file: `snap/${file}` },
+      message: `snap/${name} is not a usable snapshot: ${reason}. The next older one is tried.`,
+      data: { code: "SNAPSHOT_SKIPPED", file: `snap/${name}` },
     });
     return { type: "SNAPSHOT_UNUSABLE" };
   }
 
-  *#load(file: SnapshotFile): Job<RecoveryEvent> {
-    const { database, disk } = this.#options;
-    const verdict = yield* loadSnapshot(disk, file, database);
-    if (verdict.type === "unusable") return this.#skip(file.name, verdict.reason);
-    const { digest } = verdict;
-    if (this.#truncateTo !== null && digest !== null && digest.zxid > this.#truncateTo) {
-      // The snapshot was written while those txns were applied and may contain parts of them, which
-      // replay cannot undo.
-      this.#leftovers = [removeSnapshot(file), ...this.#leftovers];
-      return this.#skip(
-        file.name,
-        `it contains changes up to ${formatZxid(digest.zxid)}, which must be discarded`,
-      );
-    }
-    database.lastProcessedZxid = file.zxid;
-    const ends = this.#snapFiles.has(EPOCH_ENDS_FILE)
-      ? yield* readEpochEnds(disk, this.#snapshots)
-      : null;
-    if (ends !== null) database.lineage.inherit(ends, file.zxid);
-    this.#digest = digest;
-    return { type: "SNAPSHOT_LOADED" };
-  }
-
   /**
-   * Checks whether logs without a snapshot contain any txn, by reading up to the first complete
-   * record.
+   * Checks whether logs without a snapshot contain any txn. If they do, the snapshot that they
+   * continue may be lost, and replaying them onto an empty tree would give a wrong one.
    */
-  *#probe(): Job<RecoveryEvent> {
+  *#probeLogs(): Job<RecoveryEvent> {
     for (const file of this.#logs) {
       const log = new LogCursor(this.#options.disk, file);
       while (yield* log.read()) {
         if (log.next()) return { type: "LOGS_HOLD_TXNS", file: `log/${file.name}` };
       }
     }
+
     return { type: "LOGS_EMPTY" };
   }
 
-  *#replay(): Job<RecoveryEvent> {
+  *#replayLogs(): Job<RecoveryEvent> {
     const { disk, database, mark, replayed, logger, config } = this.#options;
     const limit = this.#truncateTo;
-    const upTo = config.appliesOnlyCommitted && limit === null ? mark.zxid : null;
+
+    // A server that may serve read-only clients without a quorum must not show them txns that were
+    // never committed, so it applies only those up to the mark.
+    const committedUpTo = config.appliesOnlyCommitted && limit === null ? mark.zxid : null;
+
     let txns = 0;
-    const { lastZxid, cuts, beyond, torn } = yield* new LogReplay({
+    const replay = new LogReplay({
       disk,
       database,
       logger,
@@ -309,199 +393,284 @@ export class Recovery {
       mark: mark.zxid,
       unusable: this.#snapshots.filter(({ zxid }) => zxid > database.lastProcessedZxid),
       digest: this.#digest,
-      committed: config.digestEnabled ? upTo : null,
+      // Only the digest section says up to which txn a snapshot is fuzzy.
+      committed: config.digestEnabled ? committedUpTo : null,
       replayed: (txn, entry) => {
         txns += 1;
         replayed(txn, entry);
       },
-    }).run();
-    if (upTo !== null) this.#commits = { upTo, beyond };
-    this.#torn = torn;
-    const data = { code: "REPLAYED", txns, lastZxid: formatZxid(lastZxid) };
+    });
+    const { lastZxid, cuts, unapplied, tornWrite } = yield* replay.run();
+
+    if (committedUpTo !== null) this.#commits = { upTo: committedUpTo, beyond: unapplied };
+    this.#tornWrite = tornWrite;
+
     if (lastZxid !== NO_ZXID) {
+      const data = { code: "REPLAYED", txns, lastZxid: formatZxid(lastZxid) };
       logger({ level: "info", message: "Snapshot and log are loaded.", data });
     }
-    const isWhole = (beyond.at(-1)?.zxid ?? database.lastProcessedZxid) === lastZxid;
+
+    const isWhole = (unapplied.at(-1)?.zxid ?? database.lastProcessedZxid) === lastZxid;
     assert(isWhole, "The database stands where the log ends, but for what is kept apart.");
-    // Without fsync, a power failure shortens the logs of all servers.
-    const committed = config.forceSync && mark.zxid <= (limit ?? mark.zxid) ? mark.zxid : NO_ZXID;
-    return { type: "REPLAYED", lastZxid, committed, cuts: [...this.#leftovers, ...cuts] };
+
+    // The chart treats a log that ends before the mark as damaged. That would be wrong without
+    // fsync, where a power failure shortens the logs of all servers, and for a TRUNC below the
+    // mark.
+    const mustReachMark = config.forceSync && mark.zxid <= (limit ?? mark.zxid);
+
+    return {
+      type: "REPLAYED",
+      lastZxid,
+      committed: mustReachMark ? mark.zxid : NO_ZXID,
+      cuts: [...this.#removals, ...cuts],
+    };
   }
 
-  *#revokeVote(): Job<RecoveryEvent> {
-    const { config, disk } = this.#options;
-    // Unfinished snapshots of an earlier attempt may have filled the disk.
-    for (const name of this.#snapFiles) {
-      if (isLeftover(name) && name.startsWith("snapshot")) yield* remove(disk, "snap", name);
+  // ---- reading the epoch files
+
+  *#readEpochs(): Job<RecoveryEvent> {
+    const { epochs, mark } = this.#options;
+    if (this.#snapFileNames.has(IDENTITY_FILE)) yield* epochs.readIdentity();
+
+    const current = yield* this.#readEpochFile("currentEpoch");
+    this.#epochMetadata = current.epochMetadata;
+    const accepted = yield* this.#readAcceptedEpochs();
+
+    // An interrupted write of currentEpoch can explain why the log is ahead of that file. If the
+    // temporary file holds no number, nobody was told of that epoch, so this is no damage.
+    const unfinished = yield* epochs.read(UNFINISHED_EPOCH_FILE, {
+      exists: this.#snapFileNames.has(UNFINISHED_EPOCH_FILE),
+    });
+
+    // The mark is written without a sync, and may be the only sign of the damage. If a power
+    // failure erased it now, the next start would take the shortened log for a whole one.
+    if (this.#chart.context.damage !== null) yield* mark.sync();
+
+    return {
+      type: "EPOCHS_READ",
+      epochs: {
+        currentEpoch: current.epoch,
+        ...accepted,
+        unfinishedEpoch: unfinished.epoch,
+        origin: originOf(current.epochMetadata),
+      },
+      unreadable: current.unreadable,
+    };
+  }
+
+  /** Reads acceptedEpoch and its copy. One of them is enough. */
+  *#readAcceptedEpochs(): Job<Record<"acceptedEpoch" | "acceptedCopy", Epoch | null>> {
+    const original = yield* this.#readEpochFile("acceptedEpoch");
+    const copy = yield* this.#readEpochFile(ACCEPTED_COPY);
+
+    const unreadable = original.unreadable ?? copy.unreadable;
+    if (unreadable !== null) {
+      // A server that has forgotten its promise could help a deposed leader to commit.
+      if (original.epoch === null && copy.epoch === null) throw new DamageError(unreadable);
+
+      this.#options.logger({
+        level: "warn",
+        message: `${unreadable.message} It is written again from its twin.`,
+        data: { code: "EPOCH_RESTORED", file: unreadable.file },
+      });
     }
-    // A server that keeps no log never writes currentEpoch again, and has no vote anyway.
-    this.#epochMetadata = config.logsTxns ? REPAIR_METADATA : null;
-    this.#keptEpochs.add("currentEpoch");
-    return yield* this.#writeEpoch("currentEpoch", NO_EPOCH);
+
+    // Apache ZooKeeper also writes -1 if no epoch was ever accepted.
+    const acceptedIn = ({ epoch }: EpochRead): Epoch | null => (epoch === NO_EPOCH ? null : epoch);
+    return { acceptedEpoch: acceptedIn(original), acceptedCopy: acceptedIn(copy) };
   }
 
-  *#setAside(): Job<RecoveryEvent> {
-    const { disk, mark, logger } = this.#options;
-    mark.forget();
-    yield* setAside(disk, this.#history, this.#asidePrefix);
-    const message =
-      "The damaged history is set aside. This server gets its leader's, and then votes again.";
-    const data = { code: "SET_ASIDE", files: this.#history.length, as: `${this.#asidePrefix}*` };
-    logger({ level: "warn", message, data });
-    return { type: "FILES_SET_ASIDE" };
+  *#readEpochFile(file: string): Job<EpochRead> {
+    const exists = this.#snapFileNames.has(file);
+    const found = yield* this.#options.epochs.readDurable(file, { exists });
+    if (found.unreadable !== null) this.#epochFilesToKeep.add(file);
+
+    return found;
   }
 
-  *#cut(cut: Cut): Job {
-    const { disk, mark, logger } = this.#options;
+  // ---- changing the disk
+
+  *#makeCut(cut: Cut): Job {
+    const { disk, mark } = this.#options;
+
+    // The mark goes first: after a crash, a log that ends before its mark would count as damaged.
     if (this.#truncateTo !== null) yield* mark.lowerTo(this.#truncateTo);
-    // The copy is a precaution, so a full disk does not stop the start.
-    if (this.#torn !== null) {
-      yield* failureOf(write(disk, "log", this.#torn.name, 0, [this.#torn.bytes], { sync: true }));
+
+    // What looks like a torn write could be damage, so its records are kept for the operator. The
+    // copy is only a precaution, so a full disk does not stop the start.
+    if (this.#tornWrite !== null) {
+      const { name, bytes } = this.#tornWrite;
+      yield* failureOf(write(disk, "log", name, 0, [bytes], { sync: true }));
+      this.#tornWrite = null;
     }
-    this.#torn = null;
-    if (cut.kind !== "truncateLog") return yield* remove(disk, AREA_OF[cut.kind], cut.file);
-    const failure = yield* failureOf(truncate(disk, "log", cut.file, cut.length));
+
+    if (cut.kind === "truncateLog") {
+      yield* this.#truncateLog(cut.file, cut.length);
+    } else {
+      yield* remove(disk, AREA_OF_CUT[cut.kind], cut.file);
+    }
+  }
+
+  *#truncateLog(file: string, length: number): Job {
+    const { disk, logger } = this.#options;
+    const failure = yield* failureOf(truncate(disk, "log", file, length));
     if (failure === null) return;
-    if (this.#truncateTo !== null || !NOT_WRITABLE.has(failure.code)) {
-      throw new StorageError(failure);
-    }
-    // After the last txn there is only padding or an unacknowledged partial write, which the next
-    // start ignores again.
+
+    // At a normal start, only padding or an unacknowledged partial write follows the last txn, and
+    // the next start ignores it again. The txns after a TRUNC would come back.
+    const isHarmless = this.#truncateTo === null && NOT_WRITABLE_CODES.has(failure.code);
+    if (!isHarmless) throw new StorageError(failure);
+
     const message =
-      `log/${cut.file} cannot be written to (${failure.code}) and is left as it is; ` +
+      `log/${file} cannot be written to (${failure.code}) and is left as it is; ` +
       "new txns go to another file.";
-    logger({ level: "warn", message, data: { code: "LOG_NOT_WRITABLE", file: `log/${cut.file}` } });
+    logger({ level: "warn", message, data: { code: "LOG_NOT_WRITABLE", file: `log/${file}` } });
   }
 
   *#writeEpoch(kind: EpochKind, epoch: Epoch): Job<RecoveryEvent> {
     const { disk, epochs } = this.#options;
+
+    // Like the other damaged files, a damaged epoch file is kept for the operator.
     for (const file of filesOf(kind)) {
-      const content = this.#keptEpochs.delete(file) ? epochs.contentOf(file) : undefined;
-      if (content !== undefined) {
-        yield* write(disk, "snap", this.#asidePrefix + file, 0, [content], {
-          sync: true,
-          retryOnFullDisk: true,
-        });
-      }
+      const isKept = this.#epochFilesToKeep.delete(file);
+      const content = isKept ? epochs.contentOf(file) : undefined;
+      if (content === undefined) continue;
+
+      const options = { sync: true, retryOnFullDisk: true };
+      yield* write(disk, "snap", this.#asidePrefix + file, 0, [content], options);
     }
-    yield* epochs.store(
-      kind,
-      epoch,
-      kind === "currentEpoch" ? (this.#epochMetadata ?? this.#standaloneMetadata()) : null,
-    );
+
+    // No other server has acknowledged a standalone history, so the ensemble cannot replace it. The
+    // metadata remembers that, because the missing epoch file will no longer show it.
+    if (kind === "currentEpoch" && this.#epochMetadata === null && this.#hasStandaloneHistory) {
+      this.#epochMetadata = STANDALONE_METADATA;
+    }
+
+    yield* epochs.store(kind, epoch, kind === "currentEpoch" ? this.#epochMetadata : null);
     return { type: "EPOCH_WRITTEN" };
   }
 
-  /**
-   * A history without epochs belongs to a standalone server, so no other server has acknowledged
-   * it.
-   */
-  #standaloneMetadata(): string | null {
+  /** A standalone server writes no epoch files, and its txns are all of epoch 0. */
+  get #hasStandaloneHistory(): boolean {
     const { lastProcessedZxid } = this.#options.database;
-    const standalone =
-      !this.#snapFiles.has("currentEpoch") &&
+
+    return (
+      !this.#snapFileNames.has("currentEpoch") &&
       lastProcessedZxid > 0 &&
-      epochOf(lastProcessedZxid) === 0;
-    if (standalone) this.#epochMetadata = STANDALONE_METADATA;
-    return this.#epochMetadata;
+      epochOf(lastProcessedZxid) === 0
+    );
   }
+
+  // ---- repairing
 
   /**
-   * A standalone server ignores the epochs from an earlier ensemble, but not the epoch metadata
-   * beside them.
+   * Stores that this server has no vote, before any file is set aside. Otherwise the files that a
+   * crash leaves in place could look like a whole history, with which the server would vote.
    */
-  *#recovered(end: Extract<RecoveryEffect, { type: "recovery.recovered" }>): Job {
-    const { epochs, config, recovered } = this.#options;
-    if (end.damage !== null) this.#tellDamage(end.damage);
-    if (config.epochFiles) {
-      return recovered(end, this.#epochMetadata, end.lastZxid === NO_ZXID ? null : this.#commits);
+  *#revokeVote(): Job<RecoveryEvent> {
+    const { config, disk } = this.#options;
+
+    // Unfinished snapshots of an earlier attempt may have filled the disk.
+    for (const name of this.#snapFileNames) {
+      if (isLeftover(name) && name.startsWith("snapshot")) yield* remove(disk, "snap", name);
     }
-    yield* failureOf(epochs.read("currentEpoch", this.#snapFiles.has("currentEpoch")));
-    recovered(end, epochs.epochMetadata, null);
+
+    // A server that keeps no log never writes currentEpoch again, so its repair would never end on
+    // the disk. It has no vote anyway.
+    this.#epochMetadata = config.logsTxns ? REPAIR_METADATA : null;
+    this.#epochFilesToKeep.add("currentEpoch");
+
+    return yield* this.#writeEpoch("currentEpoch", NO_EPOCH);
   }
 
-  #tellDamage({ code, message, file, offset }: StorageFailure): void {
+  *#setHistoryAside(): Job<RecoveryEvent> {
+    const { disk, mark, logger } = this.#options;
+
+    // The mark speaks of the old log. Beside a new one, it would make that log look too short.
+    mark.forget();
+    yield* setAside(disk, this.#historyFiles, this.#asidePrefix);
+
+    logger({
+      level: "warn",
+      message:
+        "The damaged history is set aside. This server gets its leader's, and then votes again.",
+      data: { code: "SET_ASIDE", files: this.#historyFiles.length, as: `${this.#asidePrefix}*` },
+    });
+    return { type: "FILES_SET_ASIDE" };
+  }
+
+  // ---- the end
+
+  *#finish(result: RecoveryResult): Job {
+    const { epochs, config, recovered } = this.#options;
+    if (result.damage !== null) this.#logDamage(result.damage);
+
+    if (config.epochFiles) {
+      const hasHistory = result.lastZxid !== NO_ZXID;
+      recovered(result, this.#epochMetadata, hasHistory ? this.#commits : null);
+      return;
+    }
+
+    // A standalone server ignores the epochs of an earlier ensemble, but it needs their metadata:
+    // it refuses to run on an unfinished repair, or on a history that it shares with other voters.
+    const exists = this.#snapFileNames.has("currentEpoch");
+    yield* failureOf(epochs.read("currentEpoch", { exists }));
+    recovered(result, epochs.epochMetadata, null);
+  }
+
+  #logDamage({ code, message, file, offset }: StorageFailure): void {
     const { zxid } = this.#options.mark;
-    const had = zxid === NO_ZXID ? "" : ` It had the txns up to at least ${formatZxid(zxid)}.`;
-    const plan =
+    const extent = zxid === NO_ZXID ? "" : ` It had the txns up to at least ${formatZxid(zxid)}.`;
+    const remedy =
       "This server has no vote and serves nobody until it has been repaired. " +
       "That needs a quorum of other servers that are intact; until then its snapshots and logs " +
       "stay as they are. If there is no such quorum, see `zoetrope salvage`.";
-    const data = { code: "DAMAGED", cause: code, file, offset };
-    this.#options.logger({ level: "error", message: `${message}${had} ${plan}`, data });
-  }
 
-  *#readEpochs(): Job<RecoveryEvent> {
-    if (this.#snapFiles.has(IDENTITY_FILE)) yield* this.#options.epochs.readIdentity();
-    const {
-      epoch: currentEpoch,
-      epochMetadata,
-      unreadable,
-    } = yield* this.#readEpoch("currentEpoch");
-    this.#epochMetadata = epochMetadata;
-    const origin =
-      epochMetadata === STANDALONE_METADATA || epochMetadata === REPAIR_METADATA
-        ? epochMetadata
-        : "ensemble";
-    const promise = yield* this.#readPromise();
-    // If it holds no number, the write was interrupted, so this epoch was never promised to
-    // anybody.
-    const unfinished = yield* this.#options.epochs.read(
-      UNFINISHED_EPOCH,
-      this.#snapFiles.has(UNFINISHED_EPOCH),
-    );
-    if (this.#chart.context.damage !== null) yield* this.#options.mark.sync();
-    return {
-      type: "EPOCHS_READ",
-      epochs: { currentEpoch, ...promise, unfinishedEpoch: unfinished.epoch, origin },
-      unreadable,
-    };
-  }
-
-  *#readPromise(): Job<Record<"acceptedEpoch" | "acceptedCopy", Epoch | null>> {
-    const first = yield* this.#readEpoch("acceptedEpoch");
-    const copy = yield* this.#readEpoch(ACCEPTED_COPY);
-    const unreadable = first.unreadable ?? copy.unreadable;
-    if (unreadable !== null && first.epoch === null && copy.epoch === null) {
-      throw new DamageError(unreadable);
-    }
-    if (unreadable !== null) {
-      const message = `${unreadable.message} It is written again from its twin.`;
-      this.#options.logger({
-        level: "warn",
-        message,
-        data: { code: "EPOCH_RESTORED", file: unreadable.file },
-      });
-    }
-    // Apache ZooKeeper also writes -1 if no epoch was ever accepted.
-    const known = ({ epoch }: EpochRead): Epoch | null => (epoch === NO_EPOCH ? null : epoch);
-    return { acceptedEpoch: known(first), acceptedCopy: known(copy) };
-  }
-
-  *#readEpoch(file: string): Job<EpochRead> {
-    const found = yield* this.#options.epochs.readDurable(file, this.#snapFiles.has(file));
-    if (found.unreadable !== null) this.#keptEpochs.add(file);
-    return found;
+    this.#options.logger({
+      level: "error",
+      message: `${message}${extent} ${remedy}`,
+      data: { code: "DAMAGED", cause: code, file, offset },
+    });
   }
 }
 
-const removeSnapshot = (file: SnapshotFile): Cut => ({ kind: "removeSnapshot", file: file.name });
-const removeLeftover = (file: string): Cut => ({ kind: "removeLeftover", file });
+function removeSnapshot({ name }: StoredFile): Cut {
+  return { kind: "removeSnapshot", file: name };
+}
+
+function removeLeftover({ name }: StoredFile): Cut {
+  return { kind: "removeLeftover", file: name };
+}
 
 /**
- * `currentEpoch.tmp` is not removed here: it can explain why the log is ahead of currentEpoch. The
- * chart decides about it later.
+ * Whether an interrupted write has left this file, and it can be removed. `currentEpoch.tmp` can
+ * explain why the log is ahead of currentEpoch, so the chart decides about that file later.
  */
 function isLeftover(name: string): boolean {
-  return isTemporary(name) && name !== UNFINISHED_EPOCH;
+  return isTemporary(name) && name !== UNFINISHED_EPOCH_FILE;
 }
 
-function strayFile(
+/** Where the history comes from, as the second line of currentEpoch says. */
+function originOf(epochMetadata: string | null): "ensemble" | "standalone" | "repair" {
+  if (epochMetadata === STANDALONE_METADATA) return "standalone";
+  if (epochMetadata === REPAIR_METADATA) return "repair";
+  return "ensemble";
+}
+
+/** @throws DamageError if there is a log among the snapshots, or a snapshot among the logs */
+function refuseMisplacedFiles(
   snapFiles: readonly StoredFile[],
   logFiles: readonly StoredFile[],
-): string | null {
-  const log = logsOf(snapFiles)[0];
-  if (log !== undefined) return `snap/${log.name}`;
-  const snapshot = snapshotsOf(logFiles)[0];
-  return snapshot === undefined ? null : `log/${snapshot.name}`;
+): void {
+  const [log] = logsOf(snapFiles);
+  if (log !== undefined) throw misplaced(`snap/${log.name}`);
+
+  const [snapshot] = snapshotsOf(logFiles);
+  if (snapshot !== undefined) throw misplaced(`log/${snapshot.name}`);
+}
+
+function misplaced(file: string): DamageError {
+  const rule = "dataDir holds snapshots, dataLogDir holds logs.";
+  const message = `${file} is in the wrong directory: ${rule}`;
+  return new DamageError({ code: "MISPLACED_FILE", message, file, offset: 0 });
 }

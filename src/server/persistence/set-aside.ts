@@ -1,24 +1,30 @@
 /**
- * Renames files so that no recovery, purge or Apache ZooKeeper uses them. Only an operator deletes
- * them.
+ * Sets damaged files aside: it renames them so that no recovery, purge or Apache ZooKeeper uses
+ * them any more. They may hold the only copy of some txns, so only an operator deletes them. A
+ * repair and the scrubber use this, and so does `zoetrope salvage`.
  */
 import type { DiskArea } from "../../common/io/disk-io.ts";
 import type { DiskClient } from "./disk-client.ts";
 import { type Job, rename } from "./job.ts";
 
+/** The name of a file together with its directory. */
 export interface PlacedFile {
   readonly area: DiskArea;
   readonly name: string;
 }
 
-export const placed = (area: DiskArea, files: readonly { readonly name: string }[]): PlacedFile[] =>
-  files.map(({ name }) => ({ area, name }));
-
-/** "damaged-20261226T154523.120Z-", to be put before the names. */
-export function asidePrefix(wallMs: number): string {
-  return `damaged-${new Date(wallMs).toISOString().replace(/[-:]/g, "")}-`;
+/** Adds the directory to the names of files. */
+export function placed(area: DiskArea, files: readonly { readonly name: string }[]): PlacedFile[] {
+  return files.map(({ name }) => ({ area, name }));
 }
 
+/** The prefix for files that are set aside at this time, as in "damaged-20261226T154523.120Z-". */
+export function asidePrefix(wallMs: number): string {
+  const time = new Date(wallMs).toISOString().replace(/[-:]/g, "");
+  return `damaged-${time}-`;
+}
+
+/** Renames one file at a time, so that a crash cannot change their order. */
 export function* setAside(disk: DiskClient, files: readonly PlacedFile[], prefix: string): Job {
   for (const { area, name } of files) yield* rename(disk, area, name, prefix + name);
 }

@@ -286,7 +286,8 @@ class Run {
       expect(fact[kind]).toBeLessThanOrEqual(
         Math.max(epoch.asked, expected.epochs.acceptedEpoch.asked),
       );
-      epoch.acked = epoch.asked = fact[kind];
+      epoch.asked = fact[kind];
+      epoch.acked = fact[kind];
     }
   }
 }

@@ -1,4 +1,10 @@
-/** The facts that storage reports to the server, and its configuration. */
+/**
+ * The types that the storage shares with the rest of the server: its configuration, the facts that
+ * it reports, and the callbacks with which its log is read.
+ *
+ * A fact says that something has become durable, or has failed. The server must not acknowledge a
+ * txn or an epoch before the storage has reported the fact for it.
+ */
 import type { StorageFailure } from "../../../spec/storage/recovery-setup.ts";
 import type { Epoch, Zxid } from "../../../spec/vocabulary.ts";
 import type { Effects } from "../../common/io/inputs-and-effects.ts";
@@ -7,6 +13,7 @@ import type { ServerCounters } from "../../common/telemetry/counters.ts";
 import type { Tracer } from "../../common/telemetry/tracer.ts";
 import type { SnapshotCompression } from "./file-names.ts";
 
+/** The two epoch files, by their names. */
 export type EpochKind = "acceptedEpoch" | "currentEpoch";
 
 export type { StorageFailure };
@@ -36,20 +43,18 @@ export type StorageFact =
        */
       readonly truncatedTo: Zxid | null;
       /**
-       * The files are damaged and unchanged. The server has no history until `repair` and a
-       * leader's snapshot.
+       * The files are damaged, and have been left as they are. The server has no history until it
+       * has called `repair` and received a leader's tree.
        */
       readonly damaged?: true;
       /** The second line of currentEpoch, if any; also set for a standalone server. */
       readonly epochMetadata?: string;
-      /**
-       * Only with `appliesOnlyCommitted`: the last zxid that is known to be committed, and the
-       * later txns of the log, which are not in the database.
-       */
+      /** Only with `appliesOnlyCommitted`: which txns of the log are not in the database. */
       readonly commits?: KnownCommits;
     }
   /** Everything appended up to this zxid is durable. Sent once per group, in order. */
   | { readonly type: "LOG_APPENDED"; readonly upTo: Zxid }
+  /** The epoch file is durable. */
   | { readonly type: "EPOCH_WRITTEN"; readonly kind: EpochKind; readonly epoch: Epoch }
   /** The metadata in currentEpoch has changed, and the epoch has not. */
   | { readonly type: "EPOCH_METADATA_WRITTEN" }
@@ -67,27 +72,28 @@ export type StorageFact =
    */
   | ({ readonly type: "STORAGE_FAILED" } & StorageFailure);
 
-/** All facts but the one that every write waits for. */
+/** All facts except LOG_APPENDED, which is so frequent that listeners get it without an object. */
 export type RareFact = Exclude<StorageFact, { type: "LOG_APPENDED" }>;
 
 /**
- * Epoch metadata: this server acknowledged its whole history alone, before it joined an
- * ensemble.
+ * As the second line of currentEpoch: this server wrote its history alone, before it joined an
+ * ensemble, so no other server has that history.
  */
 export const STANDALONE_METADATA = "standalone";
 
 /**
- * Epoch metadata: damaged files have been set aside, and no leader's history was acknowledged
- * since.
+ * As the second line of currentEpoch: this server has given up its vote because its files are
+ * damaged, and has not acknowledged a leader's history since.
  */
 export const REPAIR_METADATA = "repair";
 
 /**
- * The host has found the log directory empty, although there was a log. The snapshots alone would
- * look like a history.
+ * The host has found the log directory empty, although there was a log. Recovery could not notice
+ * that, because the snapshots alone look like a whole history.
  */
 export interface LostLog {
   readonly damage: StorageFailure;
+
   /**
    * Called when the server has durably given up its vote and its snapshots, so that a new log may
    * begin.
@@ -97,62 +103,80 @@ export interface LostLog {
 
 export interface LoggedTxn {
   readonly zxid: Zxid;
+  /** The encoded txn: header, record and digest, as in a PROPOSAL. */
   readonly entry: Buffer;
 }
 
+/** The result of a recovery that has applied only the txns that are known to be committed. */
 export interface KnownCommits {
+  /** The last zxid that is known to be committed. */
   readonly upTo: Zxid;
+  /** The later txns of the log that are not in the database, oldest first. */
   readonly beyond: readonly LoggedTxn[];
 }
 
 export interface StorageConfig {
   /**
-   * Whether to keep acceptedEpoch and currentEpoch, as quorum peers do; a standalone server ignores
-   * them.
+   * Whether to keep acceptedEpoch and currentEpoch, as members of an ensemble do. A standalone
+   * server ignores these files.
    */
   readonly epochFiles: boolean;
+
   /**
    * Whether dataLogDir differs from dataDir. If so, a snapshot among the logs or a log among the
    * snapshots stops the start.
    */
   readonly separateLogDir: boolean;
+
   /**
-   * Txns after which a snapshot is due. The actual number is chosen at random between half and all
-   * of it, so that the servers of an ensemble do not all write at once. null: DEFAULT_SNAP_COUNT,
-   * and more if the log is still small beside the tree.
+   * The number of txns after which a snapshot is due. The actual number is chosen at random between
+   * half and all of it, so that the servers of an ensemble do not all write at once. null means
+   * DEFAULT_SNAP_COUNT, or more txns while the log is small compared with the tree.
    */
   readonly snapCount: number | null;
+
   /** Log size in bytes after which a snapshot is due, randomized in the same way. */
   readonly snapSizeLimitBytes: number;
-  /** That of the snapshots that this server writes (`snapshot.compression.method`). */
+
+  /** The compression of the snapshots that this server writes (`snapshot.compression.method`). */
   readonly compression: SnapshotCompression;
+
   /** Bytes by which a log file is extended at a time; 0 = no preallocation. */
   readonly preAllocSizeBytes: number;
+
   /** Number of snapshots that a purge keeps. */
   readonly snapRetainCount: number;
+
   /**
-   * false = acknowledge without fsync (`forceSync=no`): a power failure may then lose acknowledged
-   * txns.
+   * Whether the log is synced before its txns are acknowledged. With `forceSync=no`, a power
+   * failure may lose acknowledged txns.
    */
   readonly forceSync: boolean;
-  /** Log writes that take longer are reported. */
+
+  /** A write to the log that takes longer than this causes a warning. */
   readonly fsyncWarningThresholdMs: number;
+
   /**
    * Whether to write the digest section into snapshots and to expect it there (`digest.enabled`).
    */
   readonly digestEnabled: boolean;
+
   /**
    * Whether empty directories start with an empty tree at zxid 0 (`db.autocreate`); otherwise they
    * do only if the file `initialize` exists.
    */
   readonly autoCreate: boolean;
+
   /** Whether to start from logs without any snapshot (`snapshot.trust.empty`). */
   readonly trustEmptySnapshot: boolean;
+
   /**
-   * false: nothing is written except acceptedEpoch, and the history continues only in memory
-   * (`syncEnabled=false`). Only for observers, whose acks are not counted.
+   * Whether txns and snapshots are written. With `syncEnabled=false`, nothing is written except
+   * acceptedEpoch, and the history continues only in memory. That is only for observers, whose acks
+   * are not counted.
    */
   readonly logsTxns: boolean;
+
   /** Whether a start applies only txns that are known to be committed (`readonlymode.enabled`). */
   readonly appliesOnlyCommitted: boolean;
 }
@@ -176,7 +200,7 @@ export const DEFAULT_STORAGE_CONFIG: StorageConfig = {
   appliesOnlyCommitted: false,
 };
 
-/** Durations in ms of log writes (including fsync), snapshots and recoveries, and damage. */
+/** The metrics that the storage updates. */
 export type StorageCounters = Pick<
   ServerCounters,
   | "fsyncMs"
@@ -198,22 +222,30 @@ export type StorageCounters = Pick<
 export type ReplayedTxn = (txn: Txn, entry: Buffer) => void;
 
 /**
- * Why reading the log for a learner ended. All but `complete` mean that a snapshot must be sent;
- * only `failed` can occur after entries were returned.
+ * Why reading the log for a learner has ended. After all but `complete`, a snapshot must be sent.
+ * - complete: the visitor has received the whole range.
+ * - missing: the log does not reach back to the beginning of the range.
+ * - gap: txns of the range are not in the log.
+ * - tooLarge: sending a snapshot is cheaper.
+ * - failed: the disk has failed or hangs, or the history is being replaced. This is the only bad
+ *   end that can come after the visitor has received entries.
  */
 export type LogReadingEnd = "complete" | "missing" | "gap" | "tooLarge" | "failed";
 
 /** Receives the entries of the log, oldest first. */
 export interface LogVisitor {
   /**
-   * The first entry is the newest one with a zxid <= `from`. The view stays valid. Return false to
-   * pause until `resume`.
+   * The first entry is the newest one with a zxid <= `from`. `entry` stays valid after the call.
+   * @returns false to pause the reading until `resume` is called
    */
   entry(zxid: Zxid, entry: Buffer): boolean;
+
   end(outcome: LogReadingEnd): void;
 }
 
+/** Controls a reading of the log that is under way. */
 export interface LogReading {
+  /** Continues after the visitor has returned false. */
   resume(): void;
   /** Ends the reading; the visitor is not called any more. */
   cancel(): void;
@@ -234,8 +266,8 @@ export function traceFact(tracer: Tracer, fact: RareFact): void {
 }
 
 /**
- * Writes the disk writes and renames among a turn's effects to the trace; later facts depend on
- * them.
+ * Records a turn's writes and renames in the trace, so that a check of the trace can see that each
+ * fact comes after the writes that it depends on.
  */
 export function traceWrites(tracer: Tracer, effects: Effects): void {
   for (const effect of effects) {

@@ -14,7 +14,7 @@ import type { StorageServices } from "./storage-services.ts";
 export interface WatchedParts {
   readonly log: Pick<TxnLog, "durable" | "lastAppended" | "backlogBytes">;
   readonly epochs: Pick<EpochStore, "isUnderRepair">;
-  readonly epochFiles: Pick<EpochFiles, "underWay" | "written">;
+  readonly epochFiles: Pick<EpochFiles, "pendingWrites" | "finishedWrites">;
   readonly snapshots: Pick<Snapshots, "lastFailure">;
 }
 
@@ -61,7 +61,7 @@ export class StorageHealth {
   /** A number that changes whenever a txn or an epoch has been written. */
   get progress(): number {
     const { log, epochFiles } = this.#parts;
-    return log.durable + epochFiles.written;
+    return log.durable + epochFiles.finishedWrites;
   }
 
   /**
@@ -70,7 +70,7 @@ export class StorageHealth {
    */
   get awaitedWrite(): number | null {
     const { log, epochFiles } = this.#parts;
-    if (epochFiles.underWay > 0) return this.progress;
+    if (epochFiles.pendingWrites > 0) return this.progress;
 
     const isRecovering = this.#services.chart.matches("open.recovering");
     return !isRecovering && log.durable < log.lastAppended ? this.progress : null;

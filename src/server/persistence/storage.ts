@@ -23,6 +23,7 @@ import {
   type StorageJob,
 } from "../../../spec/storage/storage.machine.ts";
 import { NO_EPOCH, type Zxid } from "../../../spec/vocabulary.ts";
+import { unreachable } from "../../common/assert.ts";
 import type { ChartStepListener } from "../../common/charts/chart-trace.ts";
 import type { DiskEffect } from "../../common/io/disk-io.ts";
 import type { Environment, Logger } from "../../common/io/environment.ts";
@@ -247,7 +248,7 @@ export class Storage {
   get isQuiet(): boolean {
     return (
       !this.#chart.matches("open.recovering") &&
-      this.#epochFiles.underWay === 0 &&
+      this.#epochFiles.pendingWrites === 0 &&
       this.log.durable >= this.log.lastAppended
     );
   }
@@ -306,7 +307,7 @@ export class Storage {
       case "disk.abandon":
         return this.#abandonWrites();
       default:
-        effect satisfies never;
+        unreachable(effect, "The chart asks for something unknown");
     }
   }
 

@@ -1,9 +1,12 @@
 /**
- * Reads one txn log chunk by chunk. Every chunk starts at a record, so entries are views into it
- * and nothing is copied.
+ * Reads the records of one txn log, chunk by chunk, as part of a job. Every chunk starts at a
+ * record, so the entries are views into the chunk and nothing is copied.
  *
  * ```ts
- * while (yield* log.read()) while (log.next()) use(log.zxid, log.entry);
+ * const log = new LogCursor(disk, file);
+ * while (yield* log.read()) {
+ *   while (log.next()) use(log.zxid, log.entry);
+ * }
  * ```
  */
 import { NO_ZXID, ZERO_ZXID, type Zxid } from "../../../../spec/vocabulary.ts";
@@ -14,15 +17,17 @@ import {
   isLogHeader,
   LOG_HEADER_BYTES,
   lengthWithoutZeros,
-  previousIn,
+  previousZxidIn,
   RECORD_HEAD_BYTES,
+  RECORD_LENGTH_AT,
   RECORD_OVERHEAD_BYTES,
   RecordScanner,
 } from "./log-format.ts";
 
 const CHUNK_BYTES = threshold("log chunk", 2 ** 20, 1500);
-/** No write is longer than a group of records, or a single record that is longer than a group. */
-const LONGEST_GROUP_BYTES = 16 * 2 ** 20;
+
+/** No write to a log is longer than this, unless it has a single record that is longer. */
+const MAX_WRITE_BYTES = 16 * 2 ** 20;
 
 /** Where the valid records of a file end, and what follows them. */
 export interface LogEnd {
@@ -39,36 +44,48 @@ export interface LogEnd {
 
 export class LogCursor {
   readonly file: LogFile;
-  /** The txn before this file, as its header says; ZERO_ZXID if it does not. */
+
+  /**
+   * The txn before this file, as its header says. NO_ZXID if the header does not tell, and
+   * ZERO_ZXID if Apache ZooKeeper has written the file or the header has not been read.
+   */
   previous = ZERO_ZXID;
-  /** Of the present record. */
+
+  /** The zxid of the current record. */
   zxid = NO_ZXID;
+
   readonly #disk: Reader;
   readonly #scanner: RecordScanner;
-  /** File offset of the scanner's chunk. */
-  #base: number;
+
+  /** Where the scanner's chunk begins in the file. */
+  #chunkOffset: number;
+
   #isLastChunk = false;
 
-  /** `from`: where a record begins; 0 = at the header. */
+  /** @param from the offset of a record, or 0 to begin with the header */
   constructor(disk: Reader, file: LogFile, from = 0) {
     this.#disk = disk;
     this.file = file;
     this.#scanner = new RecordScanner(file.size);
-    this.#base = from;
+    this.#chunkOffset = from;
   }
 
   /** Reads the next chunk. @returns false at the end of the valid records */
   *read(): Job<boolean> {
     const scanner = this.#scanner;
     if (scanner.stop !== "more" || this.#isLastChunk) return false;
+
+    // The chunk begins with the record that was incomplete, and must have room for all of it.
     const wanted = Math.max(CHUNK_BYTES.value, scanner.needed);
-    this.#base += scanner.offset;
-    const bytes = yield* read(this.#disk, "log", this.file.name, this.#base, wanted);
+    this.#chunkOffset += scanner.offset;
+    const bytes = yield* read(this.#disk, "log", this.file.name, this.#chunkOffset, wanted);
     this.#isLastChunk = bytes.length < wanted;
     scanner.reset(bytes, 0);
-    if (this.#base > 0) return true;
+    if (this.#chunkOffset > 0) return true;
+
+    // The first chunk begins with the header.
     if (!isLogHeader(bytes)) return false;
-    this.previous = previousIn(bytes);
+    this.previous = previousZxidIn(bytes);
     scanner.offset = LOG_HEADER_BYTES;
     return true;
   }
@@ -76,23 +93,24 @@ export class LogCursor {
   /** Moves to the next record of the chunk, if there is one. */
   next(): boolean {
     if (!this.#scanner.next()) return false;
+
     this.zxid = this.#scanner.zxid;
     return true;
   }
 
-  /** Stays valid. */
+  /** The encoded txn of the current record. It stays valid when the cursor moves on. */
   get entry(): Buffer {
     return this.#scanner.entry;
   }
 
-  /** Where the present record begins in the file. */
+  /** Where the current record begins in the file. */
   get offset(): number {
-    return this.#base + this.#scanner.recordAt;
+    return this.#chunkOffset + this.#scanner.recordAt;
   }
 
-  /** Valid once `read` has returned false. */
+  /** Where the valid records end. To be asked once `read` has returned false. */
   get end(): LogEnd {
-    const length = this.#base + this.#scanner.offset;
+    const length = this.#chunkOffset + this.#scanner.offset;
     return {
       file: this.file,
       length,
@@ -103,25 +121,31 @@ export class LogCursor {
   }
 
   /**
-   * The bytes after the valid records, without the padding; null if there are more than one write
-   * can leave.
+   * Reads the bytes after the valid records, without the padding.
+   * @returns null if there are more than one write can leave, so that they cannot be a torn write
    */
   *tail(): Job<Buffer | null> {
     const { length: start, exact } = this.end;
+    if (exact) return Buffer.alloc(0);
+
+    // The padding can be large, so it is searched in chunks for the last byte that is not zero.
     let end = start;
-    let mostBytes = LONGEST_GROUP_BYTES;
-    for (let from = start; !exact; from += CHUNK_BYTES.value) {
+    let maxBytes = MAX_WRITE_BYTES;
+    for (let from = start; ; from += CHUNK_BYTES.value) {
       const bytes = yield* read(this.#disk, "log", this.file.name, from, CHUNK_BYTES.value);
       const used = lengthWithoutZeros(bytes);
       if (used > 0) end = from + used;
+
       if (from === start && used >= RECORD_HEAD_BYTES) {
-        mostBytes = Math.max(mostBytes, bytes.readInt32BE(8) + RECORD_OVERHEAD_BYTES);
+        const firstRecordBytes = bytes.readInt32BE(RECORD_LENGTH_AT) + RECORD_OVERHEAD_BYTES;
+        maxBytes = Math.max(maxBytes, firstRecordBytes);
       }
-      if (end - start > mostBytes) return null;
+
+      if (end - start > maxBytes) return null;
       if (bytes.length < CHUNK_BYTES.value) break;
     }
-    return end === start
-      ? Buffer.alloc(0)
-      : yield* read(this.#disk, "log", this.file.name, start, end - start);
+
+    if (end === start) return Buffer.alloc(0);
+    return yield* read(this.#disk, "log", this.file.name, start, end - start);
   }
 }

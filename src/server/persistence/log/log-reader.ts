@@ -1,12 +1,12 @@
 /**
- * Reads the log for a learner that is too far behind for the committed log in memory
+ * Reads the log for a learner that is too far behind for the txns that the leader keeps in memory
  * (LearnerHandler, TxnLogProposalIterator). The writer goes on at the same time, so the newest file
  * may end with an incomplete record.
  *
- * The learner treats the entries as committed, but a log can contain txns that never were: those
- * that only a deposed leader had logged remain when a SNAP replaces its history, and only the gap
- * after them reveals it. The log is therefore read twice: entries are returned only after the whole
- * range was found to be complete.
+ * The learner treats the entries as committed, but a log can contain txns that never were: txns
+ * that only a deposed leader had logged can remain when a SNAP replaces its history, and only the
+ * gap after them reveals that. The log is therefore read twice. Entries are passed on only in the
+ * second pass, after the first has found the whole range to be complete.
  */
 import type { Zxid } from "../../../../spec/vocabulary.ts";
 import type { DiskClient } from "../disk-client.ts";
@@ -18,47 +18,55 @@ import { follows, LOG_HEADER_BYTES } from "./log-format.ts";
 import { leapsOver } from "./log-replay.ts";
 import type { ActiveLog } from "./log-writer.ts";
 
-/**
- * Beyond a few files, each counts as at least so many bytes. Reading hundreds of small files from a
- * slow disk can take longer than initLimit, at each attempt of the learner, while a snapshot needs
- * no disk.
- */
+// Reading hundreds of small files from a slow disk can take longer than initLimit, at each attempt
+// of the learner, while a snapshot needs no disk. So if there are more than a few files, each of
+// them counts with a minimum size.
 const FEW_FILES = 16;
-const BYTES_PER_FILE = 2 ** 20;
+const MIN_BYTES_PER_FILE = 2 ** 20;
 
 export interface LogReaderOptions {
   readonly disk: DiskClient;
+  /** The reading begins with the newest txn that is not after this zxid. */
   readonly from: Zxid;
+  /** The reading ends with the first txn that is not before this zxid. */
   readonly to: Zxid;
   /** Largest total size of log files to read, in bytes; 0 = no limit. */
   readonly maxBytes: number;
   /** The file that is being written. */
   readonly active: () => ActiveLog | null;
-  /** Receives the entries, oldest first. The reading waits for the job that it may return. */
+  /** Receives the entries, oldest first. If it returns a job, the reading waits for that job. */
   take(txn: LoggedTxn): Job | null;
 }
 
-/** Everything that was appended up to `to` must be in the files. */
+/** Everything that was appended up to `to` must have been written before this is called. */
 export function* readLog(options: LogReaderOptions): Job<LogReadingEnd> {
-  const { disk, from, maxBytes } = options;
+  const { disk, from } = options;
   const snapshots = snapshotsOf(yield* list(disk, "snap")).map((file) => file.zxid);
   const logs = logsFrom(logsOf(yield* list(disk, "log")), from);
+
   if (logs.length === 0 || logs[0]!.zxid > from) return "missing";
-  // The padding of the active file is not read and does not count.
+  if (areTooLarge(logs, options)) return "tooLarge";
+
+  const firstPass = yield* readRange({ ...options, take: () => null }, logs, snapshots);
+  if (firstPass !== "complete") return firstPass;
+
+  // Only "failed" tells the caller that it may have received a part of the entries.
+  const secondPass = yield* readRange(options, logs, snapshots);
+  return secondPass === "complete" ? "complete" : "failed";
+}
+
+function areTooLarge(logs: readonly LogFile[], options: LogReaderOptions): boolean {
+  const { maxBytes } = options;
+  if (maxBytes <= 0) return false;
+
+  // The padding of the file that is being written is not read, and does not count.
   const active = options.active();
   const bytes = logs.reduce(
     (sum, log) => sum + (log.name === active?.name ? active.end : log.size),
     0,
   );
-  if (
-    maxBytes > 0 &&
-    (bytes > maxBytes || logs.length > Math.max(FEW_FILES, maxBytes / BYTES_PER_FILE))
-  ) {
-    return "tooLarge";
-  }
-  const survey = yield* readRange({ ...options, take: () => null }, logs, snapshots);
-  if (survey !== "complete") return survey;
-  return (yield* readRange(options, logs, snapshots)) === "complete" ? "complete" : "failed";
+
+  return bytes > maxBytes || logs.length > Math.max(FEW_FILES, maxBytes / MIN_BYTES_PER_FILE);
 }
 
 function* readRange(
@@ -67,32 +75,39 @@ function* readRange(
   snapshots: readonly Zxid[],
 ): Job<LogReadingEnd> {
   let last: LoggedTxn | null = null;
+
   for (const file of logs) {
     const log = new LogCursor(disk, file);
     while (yield* log.read()) {
       while (log.next()) {
         const txn = { zxid: log.zxid, entry: log.entry };
+
         if (txn.zxid > from) {
           if (last === null) return "missing";
           if (!continues(last.zxid, log) || leapsOver(snapshots, last.zxid, txn.zxid)) return "gap";
+
+          // The log has no txn `from`, so the first entry is the one before it.
           if (last.zxid < from) yield* take(last) ?? [];
         }
+
         last = txn;
         if (txn.zxid < from) continue;
+
         yield* take(txn) ?? [];
         if (txn.zxid >= to) return "complete";
       }
     }
   }
+
   return last === null || last.zxid < from ? "missing" : "gap";
 }
 
-/**
- * A learner keeps a gap for ever. So a file that begins an epoch counts only if it names the txn
- * before it.
- */
+/** Whether the cursor's record certainly comes right after the txn `last`. */
 function continues(last: Zxid, { zxid, offset, previous }: LogCursor): boolean {
-  return (
-    zxid === last + 1 || (follows(last, zxid) && (offset > LOG_HEADER_BYTES || previous === last))
-  );
+  if (zxid === last + 1) return true;
+
+  // If a file begins with a new epoch, the files with the end of the last epoch could be missing. A
+  // learner would keep such a gap for ever, so the header must name the txn before the file.
+  const beginsFile = offset <= LOG_HEADER_BYTES;
+  return follows(last, zxid) && (!beginsFile || previous === last);
 }

@@ -1,9 +1,14 @@
 /**
- * Applies the logs to the database, from the snapshot's zxid to the end or to a limit, and
- * determines what recovery must cut. A gap, a damaged record followed by valid ones, or an
- * unreadable txn stops the start, because continuing might silently lose acknowledged txns.
+ * The step of recovery that applies the logs to a database, from the zxid of the loaded snapshot to
+ * their end or to a limit. It changes no file, but returns the "cuts": the removals and truncations
+ * that recovery must make.
+ *
+ * The hard part is the end of the log. A crash can leave a "torn" write there, which was never
+ * acknowledged and may be cut off. Anything else that is wrong (a gap, a damaged record before
+ * valid ones, an unreadable txn) is damage and ends the replay with an error, because continuing
+ * might silently lose acknowledged txns.
  */
-import { type Cut, wayOut } from "../../../../spec/storage/recovery-setup.ts";
+import { adviceForLostFile, type Cut } from "../../../../spec/storage/recovery-setup.ts";
 import { formatZxid, ZERO_ZXID, type Zxid } from "../../../../spec/vocabulary.ts";
 import { messageOf } from "../../../common/errors.ts";
 import type { Logger } from "../../../common/io/environment.ts";
@@ -16,149 +21,204 @@ import { DamageError, type Job } from "../job.ts";
 import type { SnapshotDigest } from "../snapshot/snapshot-format.ts";
 import type { LoggedTxn, ReplayedTxn } from "../storage-facts.ts";
 import { LogCursor } from "./log-cursor.ts";
-import { follows, holdsRecord, isTornHeader, judgeTail, lacksSector } from "./log-format.ts";
+import { classifyTail, follows, holdsRecord, isTornHeader, lacksSector } from "./log-format.ts";
+
+/** Stands for a limit that is unknown or does not exist. */
+const MAX_ZXID = Number.MAX_SAFE_INTEGER as Zxid;
 
 export interface LogReplayOptions {
   readonly disk: DiskClient;
+  /** Holds the loaded snapshot. */
   readonly database: Database;
+  readonly logger: Logger;
+
   /** All logs, oldest first. */
   readonly logs: readonly LogFile[];
-  /** Last zxid to keep; null = keep all. */
+
+  /** The last zxid to keep; null to keep all. */
   readonly limit: Zxid | null;
-  /** The last txn that is known to have been durable in this log; NO_ZXID if there is none. */
+
+  /** The commit mark: a txn that is known to have been durable in this log, or NO_ZXID. */
   readonly mark: Zxid;
+
   /** Newer snapshots that could not be loaded. */
   readonly unusable: readonly SnapshotFile[];
-  /** Digest section of the loaded snapshot. */
+
+  /** The digest section of the loaded snapshot, if it has one. */
   readonly digest: SnapshotDigest | null;
+
   /**
-   * Later txns are not applied but returned, unless the snapshot may show parts of them; null = all
-   * are applied.
+   * Txns after this zxid are returned instead of applied, unless the snapshot may already show
+   * parts of them; null to apply all.
    */
   readonly committed: Zxid | null;
+
+  /** Called for each txn that is applied. */
   readonly replayed: ReplayedTxn;
-  readonly logger: Logger;
 }
 
 export interface Replayed {
+  /** The last txn of the history, whether it was applied or not. */
   readonly lastZxid: Zxid;
+
+  /** What must be done to the logs, in this order, so that they end at `lastZxid`. */
   readonly cuts: readonly Cut[];
-  /** The txns after `committed`. */
-  readonly beyond: readonly LoggedTxn[];
+
+  /** The txns after `committed` that were not applied. */
+  readonly unapplied: readonly LoggedTxn[];
+
   /**
-   * The end of a write that lacks a sector, if it has whole records. It is kept, in case that it
-   * was damage.
+   * Set if the last write lacks a sector, and whole records follow the hole. That could also be
+   * damage, so recovery keeps these bytes in a file with this name.
    */
-  readonly torn: { readonly name: string; readonly bytes: Buffer } | null;
+  readonly tornWrite: { readonly name: string; readonly bytes: Buffer } | null;
 }
 
 export class LogReplay {
   readonly #options: LogReplayOptions;
-  readonly #unusable: readonly Zxid[];
+  readonly #unusableZxids: readonly Zxid[];
   readonly #digest: SnapshotDigest | null;
-  /** Last zxid in the tree. */
-  #last: Zxid;
+
   /**
-   * Up to this zxid, the tree may already contain effects of txns that were not replayed yet.
-   * Without a digest it is unknown, and this is the largest number.
+   * The snapshot was written while txns were applied. Up to this zxid, the tree may therefore show
+   * effects of txns that were not replayed yet. Without a digest it is unknown: MAX_ZXID.
    */
   readonly #fuzzyUpTo: Zxid;
+
   /** Txns after this one are returned instead of applied. */
   readonly #applyUpTo: Zxid;
-  readonly #beyond: LoggedTxn[] = [];
-  #digestDiffers = false;
-  #count = 0;
-  /**
-   * End of the valid records in the last file that has any. The file is cut there even if nothing
-   * follows, because that syncs it: the last process may have died between a write and its sync.
-   */
-  #tail: { file: LogFile; length: number } | null = null;
-  #torn: Replayed["torn"] = null;
+
+  readonly #unapplied: LoggedTxn[] = [];
+
+  /** The last txn of the history so far. At first it is the zxid of the snapshot. */
+  #lastZxid: Zxid;
+
+  #hasPassedSnapshot = false;
+  #hasLoggedMismatch = false;
+
+  /** Where the records that are kept end, in the last file that has any. */
+  #logEnd: { file: LogFile; length: number } | null = null;
+
+  #tornWrite: Replayed["tornWrite"] = null;
+
   /** A file without a header. It is harmless only if nothing was written after it. */
-  #headless: LogFile | null = null;
+  #headlessFile: LogFile | null = null;
 
   constructor(options: LogReplayOptions) {
+    const { database, digest, committed } = options;
     this.#options = options;
-    this.#unusable = options.unusable.map(({ zxid }) => zxid);
-    this.#last = options.database.lastProcessedZxid;
-    // Replay would never reach a digest that is older than the snapshot's name; Java ignores it
-    // too.
-    this.#digest =
-      options.digest !== null && options.digest.zxid >= this.#last ? options.digest : null;
-    this.#fuzzyUpTo = this.#digest?.zxid ?? (Number.MAX_SAFE_INTEGER as Zxid);
-    const { committed } = options;
-    // A snapshot without a digest came from a leader. If this server knows of a later commit, it
-    // has served since then and has every txn that such a snapshot can contain.
-    const showsUpTo = this.#digest?.zxid ?? this.#last + 1;
-    const knowsEnd = committed !== null && committed >= showsUpTo;
-    this.#applyUpTo = knowsEnd ? committed : (Number.MAX_SAFE_INTEGER as Zxid);
-    options.database.exact = this.#last >= this.#fuzzyUpTo;
+    this.#unusableZxids = options.unusable.map(({ zxid }) => zxid);
+    this.#lastZxid = database.lastProcessedZxid;
+
+    // Replay would never reach a digest that is older than the snapshot's name. Apache ZooKeeper
+    // ignores such a digest too.
+    this.#digest = digest !== null && digest.zxid >= this.#lastZxid ? digest : null;
+    this.#fuzzyUpTo = this.#digest?.zxid ?? MAX_ZXID;
+    database.exact = this.#lastZxid >= this.#fuzzyUpTo;
+
+    // The replay may stop early only where the tree is no longer fuzzy. A snapshot without a digest
+    // came from a leader. If this server knows of a later commit, it has served since then, and
+    // that commit covers every txn that such a snapshot can contain.
+    const earliestStop = this.#digest?.zxid ?? this.#lastZxid + 1;
+    const mayStopEarly = committed !== null && committed >= earliestStop;
+    this.#applyUpTo = mayStopEarly ? committed : MAX_ZXID;
   }
 
   /** @throws DamageError */
   *run(): Job<Replayed> {
-    if (this.#digest?.zxid === this.#last) this.#compareDigest(this.#digest.digest, this.#last);
+    // If no txn was applied while the snapshot was written, its digest can be compared at once.
+    if (this.#digest?.zxid === this.#lastZxid) {
+      this.#compareDigest(this.#digest.digest, this.#lastZxid);
+    }
+
     yield* this.#readLogs();
-    return this.#result();
+    this.#checkNothingIsLost();
+    this.#warnIfLogEndsEarly();
+
+    return {
+      lastZxid: this.#lastZxid,
+      cuts: this.#cuts(),
+      unapplied: this.#unapplied,
+      tornWrite: this.#tornWrite,
+    };
   }
 
   *#readLogs(): Job {
     const { disk, logs } = this.#options;
     const limit = this.#options.limit ?? Number.POSITIVE_INFINITY;
-    for (const file of logsFrom(logs, (this.#last + 1) as Zxid)) {
+
+    for (const file of logsFrom(logs, (this.#lastZxid + 1) as Zxid)) {
       const log = new LogCursor(disk, file);
       while (yield* log.read()) {
         while (log.next()) {
           if (log.zxid > limit) {
-            this.#tail = { file, length: log.offset };
+            this.#logEnd = { file, length: log.offset };
             return;
           }
-          this.#record(log);
+          this.#replayRecord(log);
         }
       }
+
       const { end } = log;
-      if (file.zxid <= this.#last) this.#tail = end;
-      if (this.#last >= limit) return;
-      if (end.headless) this.#headless = file;
-      if (!end.exact) this.#judge(log, yield* log.tail());
+      if (file.zxid <= this.#lastZxid) this.#logEnd = end;
+
+      // Everything after the limit is cut off, so damage there does not matter.
+      if (this.#lastZxid >= limit) return;
+
+      if (end.headless) this.#headlessFile = file;
+      if (!end.exact) this.#checkTail(log, yield* log.tail());
     }
   }
 
-  #record(log: LogCursor): void {
-    const { zxid, file, offset } = log;
+  // ---- each record
+
+  #replayRecord(log: LogCursor): void {
+    const { zxid } = log;
     const { database } = this.#options;
-    // The snapshot already contains this txn.
-    if (this.#count === 0 && zxid <= this.#last) return;
-    const skipsTxns = zxid !== this.#last + 1 && log.previous > this.#last;
-    if (skipsTxns || !follows(this.#last, zxid) || leapsOver(this.#unusable, this.#last, zxid)) {
-      const message =
-        `log/${file.name} continues with ${formatZxid(zxid)} at offset ${offset} after ` +
-        `${formatZxid(this.#last)}: txns are missing or out of order.`;
-      throw damageIn(file, offset, "LOG_GAP", message);
-    }
-    if (this.#headless !== null) throw lostHeader(this.#headless);
-    let txn: Txn;
+
+    // The first log may begin with txns that the snapshot already contains.
+    if (!this.#hasPassedSnapshot && zxid <= this.#lastZxid) return;
+
+    this.#checkNoGapBefore(log);
     const { entry } = log;
-    try {
-      txn = decodeTxn(entry);
-    } catch (error) {
-      if (!(error instanceof JuteError)) throw error;
-      const message =
-        `Txn ${formatZxid(zxid)} in log/${file.name} at offset ${offset} cannot be read: ` +
-        `${messageOf(error)}`;
-      throw damageIn(file, offset, "BAD_TXN", message);
+    const txn = decodeRecord(log, entry);
+    this.#lastZxid = zxid;
+    this.#hasPassedSnapshot = true;
+
+    if (zxid > this.#applyUpTo) {
+      this.#unapplied.push({ zxid, entry: Buffer.from(entry) });
+      return;
     }
-    this.#last = zxid;
-    this.#count += 1;
-    if (zxid > this.#applyUpTo) return void this.#beyond.push({ zxid, entry: Buffer.from(entry) });
+
     database.exact = zxid >= this.#fuzzyUpTo;
     database.apply(txn);
     this.#checkDigest(txn);
     this.#options.replayed(txn, entry);
   }
 
+  /** @throws DamageError unless the cursor's record is the next txn of the history */
+  #checkNoGapBefore(log: LogCursor): void {
+    const { zxid, file, offset } = log;
+    const last = this.#lastZxid;
+
+    // The first txn of an epoch may follow any earlier txn. So if the end of an epoch is missing,
+    // only the header of the next file shows it, or the name of a snapshot in between.
+    const skipsTxns = zxid !== last + 1 && log.previous > last;
+    if (skipsTxns || !follows(last, zxid) || leapsOver(this.#unusableZxids, last, zxid)) {
+      const message =
+        `log/${file.name} continues with ${formatZxid(zxid)} at offset ${offset} after ` +
+        `${formatZxid(last)}: txns are missing or out of order.`;
+      throw damageIn(file, offset, "LOG_GAP", message);
+    }
+
+    // A file is synced before the next one begins, so an earlier file once had its header.
+    if (this.#headlessFile !== null) throw lostHeader(this.#headlessFile);
+  }
+
+  /** The digest of a txn can be right only once the tree is no longer fuzzy. */
   #checkDigest(txn: Txn): void {
     const snapshot = this.#digest;
+
     if (snapshot !== null && txn.zxid === snapshot.zxid) {
       this.#compareDigest(snapshot.digest, txn.zxid);
     } else if (txn.digest !== null && txn.zxid > this.#fuzzyUpTo) {
@@ -168,118 +228,176 @@ export class LogReplay {
 
   /**
    * Apache ZooKeeper's digests depend on its default charset and are sometimes wrong, so a
-   * difference is only reported, once.
+   * difference is only logged, and only once.
    */
   #compareDigest(digest: SnapshotDigest["digest"], zxid: Zxid): void {
-    if (this.#digestDiffers || this.#options.database.agreesWith(digest)) return;
-    this.#digestDiffers = true;
-    const message =
-      "The tree differs from what the digest in the log or snapshot says. " +
-      "Compare this server's data with the others'.";
+    if (this.#hasLoggedMismatch || this.#options.database.agreesWith(digest)) return;
+
+    this.#hasLoggedMismatch = true;
     this.#options.logger({
       level: "error",
-      message,
+      message:
+        "The tree differs from what the digest in the log or snapshot says. " +
+        "Compare this server's data with the others'.",
       data: { code: "DIGEST_MISMATCH", zxid: formatZxid(zxid) },
     });
   }
 
-  #judge(log: LogCursor, tail: Buffer | null): void {
-    const { file, length, headless } = log.end;
-    const last = formatZxid(this.#last);
-    if (tail?.length === 0 && !headless) return;
-    const isPrefix =
-      tail !== null && (headless ? isTornHeader(tail) : judgeTail(tail, this.#last) === "torn");
-    if (
-      tail === null ||
-      !(isPrefix || (this.#mayBeLastWrite(log, tail) && lacksSector(tail, length)))
-    ) {
-      if (headless) {
-        throw damageIn(file, 0, "BAD_LOG_HEADER", `log/${file.name} does not start with ZKLG.`);
-      }
-      const message =
-        `log/${file.name} is damaged at offset ${length}, after ${last}, ` +
-        "where a complete record is expected: what follows may have been acknowledged.";
-      throw new DamageError({
-        code: "CORRUPT_RECORD",
-        message,
-        advice: wayOut(last),
-        file: `log/${file.name}`,
-        offset: length,
-      });
-    }
-    if (!isPrefix && holdsRecord(tail, this.#last)) {
-      this.#torn = { name: `torn-${file.name}-${length}`, bytes: tail };
-    }
-    const message =
-      `log/${file.name} ends inside a write at offset ${length}, after ${last}: ` +
-      `${tail.length} bytes that were never acknowledged.`;
-    const data = {
-      code: "TORN_RECORD",
-      file: `log/${file.name}`,
-      offset: length,
-      bytes: tail.length,
-    };
-    this.#options.logger({ level: "warn", message, data });
-  }
+  // ---- the end of each file
 
   /**
-   * A write is synced before the next log begins, and before a snapshot that shows its txns gets
-   * its name.
+   * Checks that the bytes after the valid records of a file are padding or a torn write.
+   * @param tail these bytes without the padding; null if no single write can have left that many
+   * @throws DamageError
    */
-  #mayBeLastWrite(
-    { end: { file, lastZxid, headless }, previous }: LogCursor,
-    tail: Buffer,
-  ): boolean {
-    if (this.#options.mark > this.#last) return false;
-    // Apache keeps no mark, so whole records in its log may all be acknowledged. The zeros can be a
-    // node's data.
-    if (!headless && previous === ZERO_ZXID && holdsRecord(tail, this.#last)) return false;
-    const isInSnapshot =
-      (lastZxid < this.#last && file.zxid <= this.#last) || this.#last < (this.#digest?.zxid ?? 0);
-    return file === this.#options.logs.at(-1) && !isInSnapshot;
+  #checkTail(log: LogCursor, tail: Buffer | null): void {
+    const { file, length, headless } = log.end;
+    if (tail === null) throw this.#corruptTail(log);
+    if (tail.length === 0 && !headless) return;
+
+    // A crash usually leaves the beginning of the last write.
+    const isPrefix = headless ? isTornHeader(tail) : classifyTail(tail, this.#lastZxid) === "torn";
+
+    if (!isPrefix) {
+      // A power failure can leave any subset of its sectors.
+      const hasHole = this.#mayBeLastWrite(log, tail) && lacksSector(tail, length);
+      if (!hasHole) throw this.#corruptTail(log);
+
+      if (holdsRecord(tail, this.#lastZxid)) {
+        this.#tornWrite = { name: `torn-${file.name}-${length}`, bytes: tail };
+      }
+    }
+
+    const last = formatZxid(this.#lastZxid);
+    this.#options.logger({
+      level: "warn",
+      message:
+        `log/${file.name} ends inside a write at offset ${length}, after ${last}: ` +
+        `${tail.length} bytes that were never acknowledged.`,
+      data: { code: "TORN_RECORD", file: `log/${file.name}`, offset: length, bytes: tail.length },
+    });
   }
 
-  #result(): Replayed {
-    const { logs, limit, unusable } = this.#options;
-    const lost = unusable.find(({ zxid }) => zxid > this.#last);
-    if (lost !== undefined) throw lostSnapshot(lost, formatZxid(this.#last));
-    if (this.#headless !== null && this.#headless.zxid <= this.#last) {
-      throw lostHeader(this.#headless);
+  /** Whether nothing shows that the write of these bytes was once synced. */
+  #mayBeLastWrite(log: LogCursor, tail: Buffer): boolean {
+    const { file, lastZxid: lastInFile, headless } = log.end;
+
+    // The mark names a later txn, so that txn was durable.
+    if (this.#options.mark > this.#lastZxid) return false;
+
+    // Apache ZooKeeper keeps no mark, so whole records in its log may all be acknowledged. The
+    // zeros that look like a hole can be the data of a node.
+    const isApachesLog = !headless && log.previous === ZERO_ZXID;
+    if (isApachesLog && holdsRecord(tail, this.#lastZxid)) return false;
+
+    // A write is synced before the next log begins, and before a snapshot that shows its txns gets
+    // its name.
+    const breaksOffBeforeSnapshot = lastInFile < this.#lastZxid && file.zxid <= this.#lastZxid;
+    const snapshotShowsLaterTxns = this.#lastZxid < (this.#digest?.zxid ?? 0);
+    const isNewestLog = file === this.#options.logs.at(-1);
+
+    return isNewestLog && !breaksOffBeforeSnapshot && !snapshotShowsLaterTxns;
+  }
+
+  #corruptTail(log: LogCursor): DamageError {
+    const { file, length, headless } = log.end;
+    if (headless) {
+      return damageIn(file, 0, "BAD_LOG_HEADER", `log/${file.name} does not start with ZKLG.`);
     }
-    const cuts: Cut[] = [];
-    // Newest first. These files contain only txns after the limit, or none, and the next log file
-    // may need the same name.
-    for (const log of logs.toReversed()) {
-      if (log.zxid > this.#last) cuts.push({ kind: "removeLog", file: log.name });
-    }
-    const tail = this.#tail;
-    if (tail !== null && tail.file.zxid <= this.#last) {
-      cuts.push({ kind: "truncateLog", file: tail.file.name, length: tail.length });
-    }
-    if (limit !== null && this.#last < limit) {
-      const data = {
-        code: "TRUNC_BEYOND_LOG",
-        asked: formatZxid(limit),
-        last: formatZxid(this.#last),
-      };
-      this.#options.logger({
+
+    const last = formatZxid(this.#lastZxid);
+    return new DamageError({
+      code: "CORRUPT_RECORD",
+      message:
+        `log/${file.name} is damaged at offset ${length}, after ${last}, ` +
+        "where a complete record is expected: what follows may have been acknowledged.",
+      advice: adviceForLostFile(last),
+      file: `log/${file.name}`,
+      offset: length,
+    });
+  }
+
+  // ---- the end of the history
+
+  /** @throws DamageError if a file shows that there were txns which the replay has not found */
+  #checkNothingIsLost(): void {
+    // A snapshot gets its name only when it is complete, so no crash explains an unusable one. It
+    // may be skipped only if the log has all of its txns.
+    const lost = this.#options.unusable.find(({ zxid }) => zxid > this.#lastZxid);
+    if (lost !== undefined) throw lostSnapshot(lost, formatZxid(this.#lastZxid));
+
+    // The first txn of this file is part of the history, so its header was once durable.
+    const headless = this.#headlessFile;
+    if (headless !== null && headless.zxid <= this.#lastZxid) throw lostHeader(headless);
+  }
+
+  #warnIfLogEndsEarly(): void {
+    const { limit, logger } = this.#options;
+    const last = formatZxid(this.#lastZxid);
+
+    if (limit !== null && this.#lastZxid < limit) {
+      logger({
         level: "warn",
         message: "The log ends before the zxid at which it should be truncated.",
-        data,
+        data: { code: "TRUNC_BEYOND_LOG", asked: formatZxid(limit), last },
       });
     }
-    if (this.#digest !== null && this.#fuzzyUpTo > this.#last) {
-      const data = {
-        code: "SNAPSHOT_AHEAD_OF_LOG",
-        log: formatZxid(this.#last),
-        snapshot: formatZxid(this.#fuzzyUpTo),
-      };
-      const message =
-        "The snapshot shows parts of txns that the log has lost; " +
-        "they come back when this server synchronizes.";
-      this.#options.logger({ level: "warn", message, data });
+
+    if (this.#digest !== null && this.#fuzzyUpTo > this.#lastZxid) {
+      logger({
+        level: "warn",
+        message:
+          "The snapshot shows parts of txns that the log has lost; " +
+          "they come back when this server synchronizes.",
+        data: { code: "SNAPSHOT_AHEAD_OF_LOG", log: last, snapshot: formatZxid(this.#fuzzyUpTo) },
+      });
     }
-    return { lastZxid: this.#last, cuts, beyond: this.#beyond, torn: this.#torn };
+  }
+
+  #cuts(): Cut[] {
+    const cuts: Cut[] = [];
+
+    // These files contain only txns after the limit, or none, and the next log may need the same
+    // name. The newest goes first, so that a crash in between leaves no gap.
+    for (const log of this.#options.logs.toReversed()) {
+      if (log.zxid > this.#lastZxid) cuts.push({ kind: "removeLog", file: log.name });
+    }
+
+    // The last log is truncated even if nothing follows its records, because that syncs it. The
+    // last process may have died between a write and its sync, and this one will acknowledge those
+    // txns.
+    const end = this.#logEnd;
+    if (end !== null && end.file.zxid <= this.#lastZxid) {
+      cuts.push({ kind: "truncateLog", file: end.file.name, length: end.length });
+    }
+
+    return cuts;
+  }
+}
+
+/**
+ * Whether one of these snapshots is named after a txn between two consecutive records, which means
+ * that the log has a gap there.
+ *
+ * A snapshot that a server takes itself is named after a txn in its log. But the txns before a
+ * snapshot from a leader (SNAP) were never logged here, and the log may continue with the first txn
+ * of a later epoch and look complete.
+ */
+export function leapsOver(snapshots: readonly Zxid[], last: Zxid, zxid: Zxid): boolean {
+  return snapshots.some((snapshot) => snapshot > last && snapshot < zxid);
+}
+
+/** @throws DamageError if the entry of the cursor's record is not a txn */
+function decodeRecord({ zxid, file, offset }: LogCursor, entry: Buffer): Txn {
+  try {
+    return decodeTxn(entry);
+  } catch (error) {
+    if (!(error instanceof JuteError)) throw error;
+
+    const message =
+      `Txn ${formatZxid(zxid)} in log/${file.name} at offset ${offset} cannot be read: ` +
+      messageOf(error);
+    throw damageIn(file, offset, "BAD_TXN", message);
   }
 }
 
@@ -294,26 +412,12 @@ function lostHeader(file: LogFile): DamageError {
   return damageIn(file, 0, "BAD_LOG_HEADER", message);
 }
 
-/**
- * A snapshot gets its name only when it is complete, so a crash does not explain an unusable one.
- */
 function lostSnapshot({ name }: SnapshotFile, last: string): DamageError {
-  const message = `snap/${name} cannot be used, and the log ends before it, at ${last}.`;
   return new DamageError({
     code: "SNAPSHOT_LOST",
-    message,
-    advice: wayOut(last),
+    message: `snap/${name} cannot be used, and the log ends before it, at ${last}.`,
+    advice: adviceForLostFile(last),
     file: `snap/${name}`,
     offset: 0,
   });
-}
-
-/**
- * Whether the txn that one of these snapshots is named after is missing between two records. A
- * snapshot that a server takes itself is named after a txn in its log. The txns before a snapshot
- * received from a leader (SNAP) were never logged here; the log may continue with the first txn of
- * a later epoch and look complete.
- */
-export function leapsOver(snapshots: readonly Zxid[], last: Zxid, zxid: Zxid): boolean {
-  return snapshots.some((snapshot) => snapshot > last && snapshot < zxid);
 }

@@ -138,12 +138,14 @@ describe("a disk that fails", () => {
       const server = StorageHarness.fresh();
       server.logDurably(1, 3);
       const end = writes(server)[0]!.bytes.reduce((size, part) => size + part.length, 0);
+
       server.disk.fault = (effect) => (effect.type === "disk.write" ? { code, torn: true } : null);
       server.log(4, 5);
       server.storage.log.flush();
       server.log(6, 6);
       server.storage.log.flush();
       server.settle();
+
       server.disk.fault = null;
       server.log(7, 7);
       server.storage.log.flush();
@@ -151,6 +153,7 @@ describe("a disk that fails", () => {
       server.storage.epochs.writeEpoch("currentEpoch", 1 as never);
       server.storage.recover();
       server.settle();
+
       expect(server.facts.slice(1)).toEqual([
         { type: "LOG_APPENDED", upTo: 3 },
         {
@@ -162,6 +165,7 @@ describe("a disk that fails", () => {
         },
       ]);
       expect(writes(server)).toHaveLength(2);
+
       // There is no gap: any part of the failed group that is in the file directly follows the
       // acknowledged txns.
       const again = server.restarted();
@@ -173,6 +177,7 @@ describe("a disk that fails", () => {
   test("because it is full is waited for: nothing is acknowledged before there is space, and nothing is lost", () => {
     const server = StorageHarness.fresh();
     server.logDurably(1, 3);
+
     server.disk.fault = (effect) =>
       effect.type === "disk.write" ? { code: "ENOSPC", torn: true } : null;
     server.storage.epochs.writeEpoch("acceptedEpoch", 4 as never);
@@ -182,6 +187,7 @@ describe("a disk that fails", () => {
     }
     expect(server.storage.health.diskIsFull).toBe(true);
     expect(server.facts.slice(1)).toEqual([{ type: "LOG_APPENDED", upTo: 3 }]);
+
     server.disk.fault = null;
     for (let i = 0; i < 3; i++) {
       server.storage.log.flush();
@@ -190,6 +196,7 @@ describe("a disk that fails", () => {
     expect(server.storage.health.diskIsFull).toBe(false);
     expect(server.last("LOG_APPENDED")).toMatchObject({ upTo: 5 });
     expect(server.last("EPOCH_WRITTEN")).toMatchObject({ epoch: 4 });
+
     const told = server.logMessages.map(({ level, message }) => `${level} ${message}`);
     expect(told.filter((line) => / (room|full)/.test(line))).toEqual([
       "error The disk is full: writes wait until there is room, reads continue.",

@@ -1,7 +1,9 @@
 /**
  * Appends to the txn log with group commit (FileTxnLog, SyncRequestProcessor): txns are collected
- * while the previous group is written and synced. Each group takes one write and one sync, and only
- * one group is under way at a time, so the durable part is always a prefix.
+ * in a group while the previous group is written and synced. Each group takes one write and one
+ * sync. Only one group is under way at a time, so the durable part of the log is always a prefix.
+ *
+ * The rest of the server uses this class through `TxnLog`.
  */
 import { NO_ZXID, ZERO_ZXID, type Zxid } from "../../../../spec/vocabulary.ts";
 import { assert } from "../../../common/assert.ts";
@@ -13,13 +15,14 @@ import { type Job, until } from "../job.ts";
 import type { StorageConfig, StorageCounters, StorageFailure } from "../storage-facts.ts";
 import { LOG_HEADER_BYTES, logHeader, putRecord, RECORD_OVERHEAD_BYTES } from "./log-format.ts";
 
-const FIRST_GROUP_BYTES = threshold("first group", 64 * 1024, 64);
-/**
- * Largest group in bytes, unless a single entry is larger. It limits how long a torn write can be.
- */
+/** The buffer of a group begins with this size, and is doubled as needed. */
+const INITIAL_GROUP_BYTES = threshold("first group", 64 * 1024, 64);
+
+/** No group is larger, unless it has a single entry. This limits how long a torn write can be. */
 export const MAX_GROUP_BYTES = threshold("largest group", 4 * 2 ** 20, 400);
+
 /** The file is extended when fewer bytes than this are left (FilePadding). */
-const GROW_BEFORE_BYTES = 4096;
+const MIN_PADDING_BYTES = 4096;
 
 export interface LogWriterOptions {
   readonly disk: DiskClient;
@@ -27,15 +30,20 @@ export interface LogWriterOptions {
     StorageConfig,
     "preAllocSizeBytes" | "forceSync" | "fsyncWarningThresholdMs"
   >;
-  /** The next group begins a new file if the present one has so many txns. */
-  readonly txnsPerFile: number;
   readonly counters: StorageCounters | null;
   readonly environment: Environment;
-  /** Earliest monotonic time in ms at which the present disk result can have been ready. */
-  readonly earliestMs: () => number;
   readonly logger: Logger;
+
+  /** The next group begins a new file once the current file has this many txns. */
+  readonly txnsPerFile: number;
+
+  /** The earliest monotonic time at which the disk result that is being processed was ready. */
+  readonly earliestMs: () => number;
+
   /** Called when everything up to this zxid is durable. */
   readonly appended: (upTo: Zxid) => void;
+
+  /** Called if a write fails. The writer has stopped by then. */
   readonly failed: (failure: StorageFailure) => void;
 }
 
@@ -46,8 +54,10 @@ export interface ActiveLog {
   readonly end: number;
 }
 
+/** Records that are written and synced together. */
 interface Group {
   bytes: Buffer;
+  /** The records fill `bytes` up to this offset. */
   used: number;
   txns: number;
   firstZxid: Zxid;
@@ -55,32 +65,54 @@ interface Group {
 }
 
 export class LogWriter {
+  /** The number of txns that were appended since the last snapshot began, and their bytes. */
+  txns = 0;
+  bytes = 0;
+
+  /** The bytes of the txns that are not durable yet. */
+  unwritten = 0;
+
   readonly #options: LogWriterOptions;
+
   /** Full groups that wait to be written, oldest first. */
   readonly #full: Group[] = [];
+
+  /** The group that new txns join. */
   #gathering: Group = emptyGroup();
-  /** Buffer of the last written group, for reuse. */
+
+  /** The buffer of the last written group, for reuse. */
   #spare: Buffer | null = null;
+
+  /** Whether a group is being written and synced. */
   #underWay = false;
+
+  /** Whether the group under way belongs to a history that has been replaced. */
+  #underWayIsStale = false;
+
+  /** Whether the next group is to be written as soon as that is possible. */
   #flushWanted = false;
+
+  /** While this is above zero, txns are only collected, not written. */
+  #holds = 0;
+
+  #stopped = false;
+
+  /** The name of the current file; null if the next group begins a new one. */
   #file: string | null = null;
+
+  /** Where the records of the current file end, and its size including the padding. */
   #end = 0;
   #size = 0;
+
+  #txnsInFile = 0;
+
+  // A txn is first appended to a group, then written with its group, and then durable.
   #lastAppended: Zxid = NO_ZXID;
   #lastWritten: Zxid = NO_ZXID;
   #durable: Zxid = NO_ZXID;
-  /** While this is above zero, txns are only collected, not written. */
-  #holds = 0;
-  /** The group under way belongs to a history that has been replaced. */
-  #underWayIsStale = false;
-  #stopped = false;
+
+  /** The callers of `whenDurable`. */
   #waiting: { readonly zxid: Zxid; readonly callback: () => void }[] = [];
-  #txnsInFile = 0;
-  /** Txns and their bytes since the last snapshot began. */
-  txns = 0;
-  bytes = 0;
-  /** Bytes of txns that are not durable yet. */
-  unwritten = 0;
 
   constructor(options: LogWriterOptions) {
     this.#options = options;
@@ -96,9 +128,9 @@ export class LogWriter {
   }
 
   /**
-   * The history has been replaced by a leader's snapshot (SNAP) and ends at `zxid`. Discards
-   * collected txns, does not acknowledge the group under way, and writes nothing until `release`
-   * has been called once for each call.
+   * The history has been replaced by a leader's snapshot (SNAP), and now ends at `zxid`. Discards
+   * the collected txns, and does not acknowledge the group under way. Includes a `hold`, so the
+   * caller must call `release` when the files are ready for new txns.
    */
   replaceHistory(zxid: Zxid): void {
     this.#waiting.length = 0;
@@ -108,8 +140,7 @@ export class LogWriter {
   }
 
   /**
-   * Writes nothing until `release` has been called once for each call. A group under way is
-   * finished.
+   * Begins no write until each call has been matched by a `release`. A group under way is finished.
    */
   hold(): void {
     this.#holds += 1;
@@ -117,25 +148,31 @@ export class LogWriter {
 
   release(): void {
     if (this.#stopped) return;
+
     this.#holds -= 1;
     if (this.#flushWanted) this.flush();
-    this.#tell();
+    this.#notifyWaiting();
   }
 
+  /** Adds a txn to the next group. Nothing is written before `flush`. */
   append(zxid: Zxid, entry: Buffer): void {
     if (this.#stopped) return;
     assert(zxid > this.#lastAppended, "The log only grows.");
+
     const size = entry.length + RECORD_OVERHEAD_BYTES;
     let group = this.#gathering;
     if (group.used + size > MAX_GROUP_BYTES.value && group.used > 0) {
       this.#full.push(group);
-      group = this.#gathering = emptyGroup();
+      group = emptyGroup();
+      this.#gathering = group;
     }
+
     if (group.bytes.length - group.used < size) this.#grow(group, size);
     if (group.used === 0) group.firstZxid = zxid;
     group.used = putRecord(group.bytes, group.used, entry);
     group.lastZxid = zxid;
     group.txns += 1;
+
     this.#lastAppended = zxid;
     this.unwritten += size;
     this.txns += 1;
@@ -145,29 +182,36 @@ export class LogWriter {
   /** Writes the collected txns: now, or as soon as the group under way is durable. */
   flush(): void {
     if (this.#stopped || (this.#gathering.used === 0 && this.#full.length === 0)) return;
+
     if (this.#underWay || this.#holds > 0) {
       this.#flushWanted = true;
     } else {
-      this.#write();
+      this.#writeNextGroup();
     }
   }
 
+  /**
+   * Begins to count for the next snapshot, and begins a new file, so that a purge can later remove
+   * the txns before this snapshot.
+   */
   snapshotBegins(): void {
     this.txns = 0;
     this.bytes = 0;
     this.roll();
   }
 
-  /** Starts a new file with the next group, named after its first zxid. */
+  /** Makes the next group begin a new file, which is named after its first zxid. */
   roll(): void {
     const file = this.#file;
     if (file === null) return;
+
     const { disk, logger } = this.#options;
     const length = this.#end;
     this.#file = null;
     if (this.#size <= length) return;
-    // Removes the padding of the closed log, so that its size is the true one for readers and
-    // purges. This is optional.
+
+    // The padding of the closed log is removed, so that readers and purges see its true size. The
+    // log is valid with the padding too, so a failure is only logged.
     this.whenDurable(this.#lastWritten, () =>
       disk.truncate("log", file, length, (failure) => {
         if (failure !== null) {
@@ -178,11 +222,15 @@ export class LogWriter {
   }
 
   /**
-   * Calls back once everything up to `zxid` is durable, at once if it already is. Never after a
-   * failure.
+   * Flushes, and calls back once everything up to `zxid` is durable and there is no hold. The
+   * callback is called at once if that is so already, and never after a failure.
    */
   whenDurable(zxid: Zxid, callback: () => void): void {
-    if (this.#isDurable(zxid)) return callback();
+    if (this.#isDurable(zxid)) {
+      callback();
+      return;
+    }
+
     this.#waiting.push({ zxid, callback });
     this.flush();
   }
@@ -192,16 +240,17 @@ export class LogWriter {
     return until((resume) => this.whenDurable(zxid, resume));
   }
 
-  /** Last zxid appended, durable or not. */
+  /** The last zxid that was appended, durable or not. */
   get lastAppended(): Zxid {
     return this.#lastAppended;
   }
 
+  /** Everything up to this zxid is durable. */
   get durable(): Zxid {
     return this.#durable;
   }
 
-  /** About how many bytes wait for the disk, of the txns up to `zxid`. */
+  /** About how many bytes of the txns up to `zxid` wait for the disk. Only full groups count. */
   unwrittenUpTo(zxid: Zxid): number {
     return this.#full.reduce((sum, { lastZxid, used }) => (lastZxid <= zxid ? sum + used : sum), 0);
   }
@@ -235,33 +284,40 @@ export class LogWriter {
     return this.#durable >= zxid && this.#holds === 0;
   }
 
-  #write(): void {
+  #writeNextGroup(): void {
     const { disk, config, environment } = this.#options;
     if (this.#txnsInFile >= this.#options.txnsPerFile) this.roll();
+
     const group = this.#takeGroup();
     const name = this.#file ?? logName(group.firstZxid);
     const bytes = [group.bytes.subarray(0, group.used)];
-    if (this.#file === null) {
+
+    const beginsFile = this.#file === null;
+    if (beginsFile) {
       this.#file = name;
       this.#end = 0;
       this.#size = 0;
       this.#txnsInFile = 0;
+
+      // If the zxids leap to a new epoch, the header names the txn before this file. Otherwise a
+      // reader could not tell whether the end of the last epoch is missing.
       const leaps = this.#lastWritten > ZERO_ZXID && group.firstZxid !== this.#lastWritten + 1;
       bytes.unshift(logHeader(leaps ? this.#lastWritten : NO_ZXID));
     }
+
+    const offset = this.#end;
+    this.#end += group.used + (beginsFile ? LOG_HEADER_BYTES : 0);
     this.#lastWritten = group.lastZxid;
     this.#txnsInFile += group.txns;
-    const offset = this.#end;
-    this.#end += group.used + (bytes.length === 1 ? 0 : LOG_HEADER_BYTES);
     this.#underWay = true;
-    const since = environment.monotonicMs();
-    const growth = this.#growth();
-    const options = { sync: config.forceSync, retryOnFullDisk: true, ...growth };
+
+    const sinceMs = environment.monotonicMs();
+    const options = { sync: config.forceSync, retryOnFullDisk: true, ...this.#preallocate() };
     disk.write("log", name, offset, bytes, options, (failure) => {
       if (failure === null) {
-        this.#written(group, since, name);
+        this.#groupWritten(group, sinceMs, name);
       } else {
-        this.#failed(failure);
+        this.#writeFailed(failure);
       }
     });
   }
@@ -270,73 +326,94 @@ export class LogWriter {
     this.#flushWanted = false;
     const full = this.#full.shift();
     if (full !== undefined) {
+      // The txns after a full group belong to the same flush.
       this.#flushWanted = true;
       return full;
     }
+
     const group = this.#gathering;
     this.#gathering = { ...emptyGroup(), bytes: this.#spare ?? EMPTY };
     this.#spare = null;
     return group;
   }
 
-  #growth(): { size: number } | undefined {
-    const ahead = this.#options.config.preAllocSizeBytes;
-    if (ahead === 0 || this.#end + GROW_BEFORE_BYTES < this.#size) return undefined;
-    this.#size = this.#end + ahead;
+  /**
+   * Extends the file in large steps, so that a sync need not also store a new file size each time.
+   * @returns the option for the next write; undefined if enough padding is left
+   */
+  #preallocate(): { size: number } | undefined {
+    const { preAllocSizeBytes } = this.#options.config;
+    if (preAllocSizeBytes === 0 || this.#end + MIN_PADDING_BYTES < this.#size) return undefined;
+
+    this.#size = this.#end + preAllocSizeBytes;
     return { size: this.#size };
   }
 
-  #written(group: Group, since: number, file: string): void {
+  #groupWritten(group: Group, sinceMs: number, file: string): void {
     this.#underWay = false;
     if (this.#stopped) return;
+
+    // These txns are not part of the new history, so they must not be acknowledged.
     if (this.#underWayIsStale) {
       this.#underWayIsStale = false;
       return;
     }
-    const { environment, earliestMs, config, logger, counters } = this.#options;
-    if (counters !== null) counters.fsyncMs.add(Math.floor(environment.monotonicMs() - since));
-    counters?.groupTxns.add(group.txns);
-    // The disk is not to blame for an answer that had to wait because this server was busy.
-    const tookMs = Math.round(earliestMs() - since);
-    if (tookMs > config.fsyncWarningThresholdMs) {
-      if (counters !== null) counters.slowFsyncs++;
-      const data = { code: "SLOW_FSYNC", file: `log/${file}`, tookMs, bytes: group.used };
-      logger({
-        level: "warn",
-        message: "Writing to the log was slow; every client waits for it.",
-        data,
-      });
-    }
+
+    this.#measureWrite(group, sinceMs, file);
     if (group.bytes.length <= MAX_GROUP_BYTES.value) this.#spare = group.bytes;
     this.#durable = group.lastZxid;
     this.unwritten = Math.max(0, this.unwritten - group.used);
-    // Txns appended by this callback join the next group.
+
+    // This comes before the flush, so that txns appended by the callback join the next group.
     this.#options.appended(group.lastZxid);
     if (this.#flushWanted) this.flush();
-    if (this.#waiting.length > 0) this.#tell();
+    if (this.#waiting.length > 0) this.#notifyWaiting();
   }
 
-  #tell(): void {
+  #measureWrite(group: Group, sinceMs: number, file: string): void {
+    const { environment, earliestMs, config, logger, counters } = this.#options;
+    if (counters !== null) {
+      counters.fsyncMs.add(Math.floor(environment.monotonicMs() - sinceMs));
+      counters.groupTxns.add(group.txns);
+    }
+
+    // The disk is not to blame for an answer that had to wait because this server was busy.
+    const tookMs = Math.round(earliestMs() - sinceMs);
+    if (tookMs > config.fsyncWarningThresholdMs) {
+      if (counters !== null) counters.slowFsyncs++;
+      logger({
+        level: "warn",
+        message: "Writing to the log was slow; every client waits for it.",
+        data: { code: "SLOW_FSYNC", file: `log/${file}`, tookMs, bytes: group.used },
+      });
+    }
+  }
+
+  #notifyWaiting(): void {
     const due = this.#waiting.filter(({ zxid }) => this.#isDurable(zxid));
     if (due.length === 0) return;
+
     this.#waiting = this.#waiting.filter(({ zxid }) => !this.#isDurable(zxid));
     for (const { callback } of due) callback();
   }
 
   /**
-   * The file may now contain any part of the group, and a second sync could report success wrongly.
-   * The file may be read again only after a restart.
+   * The write is not repeated. The file may now contain any part of the group, and a second sync
+   * could wrongly report success. Only a new process may read the file again.
    */
-  #failed(failure: StorageFailure): void {
+  #writeFailed(failure: StorageFailure): void {
     this.#underWay = false;
     if (this.#stopped) return;
+
     this.stop();
     this.#options.failed(failure);
   }
 
+  /** Makes room for `size` more bytes in the group's buffer. */
   #grow(group: Group, size: number): void {
-    let capacity = Math.max(group.bytes.length, FIRST_GROUP_BYTES.value);
+    let capacity = Math.max(group.bytes.length, INITIAL_GROUP_BYTES.value);
     while (capacity - group.used < size) capacity *= 2;
+
     const grown = Buffer.allocUnsafeSlow(capacity);
     group.bytes.copy(grown, 0, 0, group.used);
     group.bytes = grown;

@@ -114,7 +114,7 @@ export class TxnLog {
 
   /** Lets the next `flush` write the mark despite its rate limit, so that its lag stays bounded. */
   catchUpMark(): void {
-    this.#mark.allow(this.#services.environment.monotonicMs());
+    this.#mark.allowWrite(this.#services.environment.monotonicMs());
   }
 
   /**

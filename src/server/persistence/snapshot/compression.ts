@@ -1,10 +1,13 @@
 /**
- * Compression of a whole snapshot file, piece by piece (SnapStream): gzip, or the stream of
- * xerial's snappy-java. That is a 16-byte header, then chunks with an int length and one Snappy
- * block each (google/snappy, format_description.txt). gzip is the work of the host, beside the
- * event loop. Snappy is fast enough for the slices of the loop.
+ * Compresses and decompresses a snapshot file piece by piece, in the two formats that Apache
+ * ZooKeeper reads (SnapStream):
+ *
+ * - gzip (RFC 1952). The host does the actual work outside the event loop, and this file only adds
+ *   the header and the trailer.
+ * - The stream format of xerial's snappy-java: a 16-byte header, and then Snappy blocks
+ *   (google/snappy, format_description.txt), each with its length as an int before it. Snappy is
+ *   fast enough to run in the event loop.
  */
-
 import { crc32 } from "node:zlib";
 import { snappyUncompressor } from "hysnappy";
 import snappy from "snappyjs";
@@ -13,7 +16,9 @@ import type { SnapshotCompression } from "../file-names.ts";
 import type { Job } from "../job.ts";
 import { SNAPSHOT_HEADER_BYTES, SnapshotError } from "./snapshot-format.ts";
 
-/** Passes its results on during the calls. Bytes that were pushed must not change afterwards. */
+/**
+ * A stream that passes its output on during these calls. Pushed bytes must not change afterwards.
+ */
 export interface ByteStream {
   push(bytes: Buffer): void;
   end(): void;
@@ -29,50 +34,81 @@ export const MAGIC = {
 
 /** The magic, the version, and the oldest version that can read it. */
 const SNAPPY_HEADER = Buffer.concat([MAGIC.snappy, Buffer.from("0000000100000001", "hex")]);
-/** As in snappy-java. */
+
+/** The size of a Snappy block before compression, as in snappy-java. */
 const BLOCK_BYTES = 32 * 1024;
-/** Longer blocks are damage. */
+
+/** A longer block is damaged. */
 const MAX_BLOCK_BYTES = 4 * 2 ** 20;
 
-/** Deflate, with no name and no time. */
+/** The size of the int before each block. */
+const LENGTH_BYTES = 4;
+
+const MAX_VARINT_BYTES = 5;
+
+/** The header of a deflate stream without a file name and without a time. */
 const GZIP_HEADER = Buffer.from("1f8b08000000000000ff", "hex");
+
+/** Ends the deflate stream, whose other blocks all say that more follow. */
 const EMPTY_LAST_BLOCK = Buffer.from("0300", "hex");
 
 /** Returns the bytes of the file for the next pieces of its content. */
 export type Compressor = (pieces: Buffer[], isLast: boolean) => Job<Buffer[]>;
 
+/**
+ * Creates the compressor for one file.
+ * @param deflate has the host compress a piece into deflate blocks that more can follow
+ */
 export function compressor(
   method: SnapshotCompression,
   deflate: (bytes: Buffer) => Job<Buffer>,
 ): Compressor {
-  let size = 0;
-  let sum = 0;
+  let plainBytes = 0;
+  let crc = 0;
+
   return function* (pieces, isLast) {
     if (method === "none") return pieces;
+
     const plain = Buffer.concat(pieces);
-    const head = size > 0 ? [] : [method === "gzip" ? GZIP_HEADER : SNAPPY_HEADER];
-    size += plain.length;
-    if (method === "snappy") return [...head, ...snappyChunks(plain)];
-    sum = crc32(plain, sum);
-    const trailer = Buffer.alloc(8);
-    trailer.writeUInt32LE(sum);
-    trailer.writeUInt32LE(size % 2 ** 32, 4);
-    return [...head, yield* deflate(plain), ...(isLast ? [EMPTY_LAST_BLOCK, trailer] : [])];
+    const header = method === "gzip" ? GZIP_HEADER : SNAPPY_HEADER;
+    const start = plainBytes === 0 ? [header] : [];
+    plainBytes += plain.length;
+    if (method === "snappy") return [...start, ...snappyChunks(plain)];
+
+    crc = crc32(plain, crc);
+    const deflated = yield* deflate(plain);
+    const end = isLast ? [EMPTY_LAST_BLOCK, gzipTrailer(crc, plainBytes)] : [];
+    return [...start, deflated, ...end];
   };
 }
 
+function gzipTrailer(crc: number, plainBytes: number): Buffer {
+  const trailer = Buffer.alloc(8);
+  trailer.writeUInt32LE(crc);
+  trailer.writeUInt32LE(plainBytes % 2 ** 32, 4);
+  return trailer;
+}
+
 /**
- * Recognizes Snappy by the first bytes, and passes other input on as it is, with the whole header
- * in its first piece. Its calls throw SnapshotError.
+ * A stream that decompresses Snappy, which it recognizes by the first bytes. It passes any other
+ * input on unchanged, with the whole header of the snapshot in the first piece. Its methods throw
+ * SnapshotError.
  */
 export function decompressor(output: Output): ByteStream {
   let head: Buffer = Buffer.alloc(0);
   let stream: ByteStream | null = null;
+
   return {
     push(bytes) {
-      if (stream !== null) return stream.push(bytes);
+      if (stream !== null) {
+        stream.push(bytes);
+        return;
+      }
+
+      // The format is unknown until a whole header has arrived.
       head = head.length === 0 ? bytes : Buffer.concat([head, bytes]);
       if (head.length < SNAPSHOT_HEADER_BYTES) return;
+
       if (MAGIC.snappy.equals(head.subarray(0, MAGIC.snappy.length))) {
         stream = snappyDecompressor(output);
         head = head.subarray(SNAPPY_HEADER.length);
@@ -88,16 +124,19 @@ export function decompressor(output: Output): ByteStream {
 function* snappyChunks(bytes: Buffer): Iterable<Buffer> {
   for (let at = 0; at < bytes.length; at += BLOCK_BYTES) {
     const block = snappy.compress(bytes.subarray(at, at + BLOCK_BYTES));
-    const length = Buffer.alloc(4);
+    const length = Buffer.alloc(LENGTH_BYTES);
     length.writeUInt32BE(block.length);
     yield Buffer.concat([length, block]);
   }
 }
 
-/** It does not use snappyjs, which can loop for ever on a damaged block. */
+/** This uses hysnappy and not snappyjs, which can loop for ever on a damaged block. */
 function snappyDecompressor(output: Output): ByteStream {
   const uncompress = snappyUncompressor();
+
+  // The beginning of a block whose end has not arrived yet.
   let rest: Buffer = Buffer.alloc(0);
+
   const uncompressed = (block: Buffer): Buffer => {
     const size = uncompressedSize(block);
     try {
@@ -106,14 +145,16 @@ function snappyDecompressor(output: Output): ByteStream {
       throw new SnapshotError(`it cannot be decompressed: ${messageOf(cause)}`, { cause });
     }
   };
+
   return {
     push(bytes) {
       rest = Buffer.concat([rest, bytes]);
-      while (rest.length >= 4) {
-        const end = 4 + rest.readUInt32BE(0);
+      while (rest.length >= LENGTH_BYTES) {
+        const end = LENGTH_BYTES + rest.readUInt32BE(0);
         check(end <= MAX_BLOCK_BYTES, "a block is too long");
         if (end > rest.length) return;
-        output(uncompressed(rest.subarray(4, end)));
+
+        output(uncompressed(rest.subarray(LENGTH_BYTES, end)));
         rest = rest.subarray(end);
       }
     },
@@ -121,14 +162,15 @@ function snappyDecompressor(output: Output): ByteStream {
   };
 }
 
-/** Reads the varint with which a block begins. */
+/** Reads the varint with which a block begins: seven bits in each byte, the lowest first. */
 function uncompressedSize(block: Buffer): number {
   let size = 0;
   for (let at = 0; ; at++) {
-    check(at < block.length && at < 5, "a block has no length");
+    check(at < block.length && at < MAX_VARINT_BYTES, "a block has no length");
     size += (block[at]! & 0x7f) * 2 ** (7 * at);
     if (block[at]! < 0x80) break;
   }
+
   check(size <= MAX_BLOCK_BYTES, "a block is too long");
   return size;
 }
@@ -137,6 +179,6 @@ function bufferOf({ buffer, byteOffset, length }: Uint8Array): Buffer {
   return Buffer.from(buffer, byteOffset, length);
 }
 
-function check(holds: boolean, reason: string): void {
-  if (!holds) throw new SnapshotError(`it cannot be decompressed: ${reason}`);
+function check(isValid: boolean, reason: string): void {
+  if (!isValid) throw new SnapshotError(`it cannot be decompressed: ${reason}`);
 }

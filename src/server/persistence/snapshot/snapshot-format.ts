@@ -1,7 +1,16 @@
 /**
- * The frame of a snapshot file (FileSnap, SnapStream): a 16-byte header, the body, a seal (the
- * Adler-32 of all bytes before it, and "/"), a digest section with a seal, and since 3.9 the last
- * zxid with a seal. The sections have no type field; they are distinguished by their lengths.
+ * The header and the trailer of a snapshot file, which are Apache ZooKeeper's (FileSnap,
+ * SnapStream). The body between them has the sessions and the nodes. All numbers are big-endian.
+ *
+ * ```
+ * header:   "ZKSN", int version, long dbid
+ * trailer:  seal, [digest section, seal], [long last zxid, seal]
+ * seal:     long Adler-32 of all bytes before it, the string "/"
+ * digest:   long zxid, int version, long digest
+ * ```
+ *
+ * Apache ZooKeeper writes the last zxid since 3.9; we only read it. The optional sections have no
+ * type field, and are distinguished by their lengths.
  */
 import { ZERO_ZXID, type Zxid } from "../../../../spec/vocabulary.ts";
 import { OperatingError } from "../../../common/errors.ts";
@@ -16,22 +25,36 @@ export class SnapshotError extends OperatingError<"BAD_SNAPSHOT"> {
 }
 
 export const SNAPSHOT_HEADER_BYTES = 16;
-/** The last bytes of every complete file. */
-export const SNAPSHOT_END = Buffer.from([0, 0, 0, 1, 0x2f]);
-export const MIN_SNAPSHOT_BYTES = 10;
 
+/** "ZKSN". */
 const MAGIC = 0x5a4b534e;
 const VERSION = 2;
-const DBID = 0xffffffff;
-/** Checksum of all bytes before it, followed by an end mark. */
+
+/** Each half of the dbid, which is -1. */
+const DBID_HALF = 0xffffffff;
+
+/** The string "/" with its length: the last bytes of each seal, and so of every complete file. */
+export const SNAPSHOT_END = Buffer.from([0, 0, 0, 1, 0x2f]);
+
+/** A shorter file is not even inspected. */
+export const MIN_SNAPSHOT_BYTES = 10;
+
 export const SEAL_BYTES = 8 + SNAPSHOT_END.length;
-const DIGEST_BYTES = 8 + 4 + 8;
+
+// The offsets in the digest section, after its zxid.
+const DIGEST_VERSION_AT = 8;
+const DIGEST_VALUE_AT = 12;
+const DIGEST_BYTES = DIGEST_VALUE_AT + 8;
+
+/** Earlier versions of the digest are written as hexadecimal text, and are ignored. */
+const FIRST_BINARY_DIGEST_VERSION = 2;
+
 const LAST_ZXID_BYTES = 8;
 const TWO_32 = 2 ** 32;
 
 /**
- * Digest section: the tree's digest after replay has reached `zxid`, the point from which the tree
- * is no longer fuzzy.
+ * The digest section. Once a replay has reached `zxid`, the tree is no longer fuzzy, and must have
+ * this digest.
  */
 export interface SnapshotDigest {
   readonly zxid: Zxid;
@@ -45,8 +68,8 @@ export function snapshotHeader(): Buffer {
   const header = Buffer.alloc(SNAPSHOT_HEADER_BYTES);
   header.writeUInt32BE(MAGIC, 0);
   header.writeUInt32BE(VERSION, 4);
-  header.writeUInt32BE(DBID, 8);
-  header.writeUInt32BE(DBID, 12);
+  header.writeUInt32BE(DBID_HALF, 8);
+  header.writeUInt32BE(DBID_HALF, 12);
   return header;
 }
 
@@ -54,89 +77,111 @@ export function isSnapshotHeader(bytes: Buffer): boolean {
   return bytes.length >= SNAPSHOT_HEADER_BYTES && bytes.readUInt32BE(0) === MAGIC;
 }
 
-/** Everything after the body. `sum`: Adler-32 of header and body. */
-export function snapshotTrailer(sum: number, digest: SnapshotDigest | null): Buffer {
-  const trailer = Buffer.alloc(
-    digest === null ? SEAL_BYTES : SEAL_BYTES + DIGEST_BYTES + SEAL_BYTES,
-  );
-  putSeal(trailer, 0, sum);
-  if (digest === null) return trailer;
+/**
+ * Everything after the body.
+ * @param checksum the Adler-32 of header and body
+ */
+export function snapshotTrailer(checksum: number, section: SnapshotDigest | null): Buffer {
+  if (section === null) return sealOf(checksum);
+
+  const trailer = Buffer.alloc(SEAL_BYTES + DIGEST_BYTES + SEAL_BYTES);
+  putSeal(trailer, 0, checksum);
+
   const at = SEAL_BYTES;
-  trailer.writeUInt32BE(Math.floor(digest.zxid / TWO_32), at);
-  trailer.writeUInt32BE(digest.zxid % TWO_32, at + 4);
-  trailer.writeUInt32BE(digest.digest.version, at + 8);
-  trailer.writeUInt32BE(digest.digest.hi, at + 12);
-  trailer.writeUInt32BE(digest.digest.lo, at + 16);
-  putSeal(trailer, at + DIGEST_BYTES, adler32(sum, trailer, 0, at + DIGEST_BYTES));
+  const { zxid, digest } = section;
+  trailer.writeUInt32BE(Math.floor(zxid / TWO_32), at);
+  trailer.writeUInt32BE(zxid % TWO_32, at + 4);
+  trailer.writeUInt32BE(digest.version, at + DIGEST_VERSION_AT);
+  trailer.writeUInt32BE(digest.hi, at + DIGEST_VALUE_AT);
+  trailer.writeUInt32BE(digest.lo, at + DIGEST_VALUE_AT + 4);
+
+  putSeal(trailer, at + DIGEST_BYTES, adler32(checksum, trailer, 0, at + DIGEST_BYTES));
   return trailer;
 }
 
+/** `reason` is a clause for the operator's log. */
 export type Trailer =
   | { readonly valid: true; readonly digest: SnapshotDigest | null }
   | { readonly valid: false; readonly reason: string };
 
-/** Checks every seal. `sum`: Adler-32 of header and body. */
-export function readTrailer(trailer: Buffer, sum: number): Trailer {
-  if (!isSeal(trailer, 0, sum)) {
+/**
+ * Parses everything after the body, and checks every seal.
+ * @param checksum the Adler-32 of header and body
+ */
+export function readTrailer(trailer: Buffer, checksum: number): Trailer {
+  const hasSealAt = (at: number) => isSeal(trailer, at, adler32(checksum, trailer, 0, at));
+
+  if (!isSeal(trailer, 0, checksum)) {
     return { valid: false, reason: "the checksum after the nodes does not match" };
   }
   let at = SEAL_BYTES;
+  if (at === trailer.length) return { valid: true, digest: null };
+
   let digest: SnapshotDigest | null = null;
-  const left = trailer.length - at;
-  if (left === 0) return { valid: true, digest };
-  if (left !== LAST_ZXID_BYTES + SEAL_BYTES) {
+  const hasDigestSection = trailer.length - at !== LAST_ZXID_BYTES + SEAL_BYTES;
+  if (hasDigestSection) {
     const size = digestSectionBytes(trailer, at);
-    if (!isSeal(trailer, at + size, adler32(sum, trailer, 0, at + size))) {
+    if (!hasSealAt(at + size)) {
       return { valid: false, reason: "the checksum after the digest does not match" };
     }
+
     digest = readDigest(trailer, at);
     at += size + SEAL_BYTES;
     if (at === trailer.length) return { valid: true, digest };
   }
-  // The last zxid repeats the file's name, but its seal covers the whole file again.
+
+  // The last zxid only repeats the file's name, but its seal covers the whole file again.
   at += LAST_ZXID_BYTES;
-  if (at + SEAL_BYTES !== trailer.length || !isSeal(trailer, at, adler32(sum, trailer, 0, at))) {
+  if (at + SEAL_BYTES !== trailer.length || !hasSealAt(at)) {
     return { valid: false, reason: "the last checksum does not match" };
   }
+
   return { valid: true, digest };
 }
 
-/** Digest versions before 2 are written as hexadecimal text. */
 function digestSectionBytes(trailer: Buffer, at: number): number {
-  if (trailer.length < at + DIGEST_BYTES || trailer.readInt32BE(at + 8) >= 2) return DIGEST_BYTES;
-  return 8 + 4 + 4 + Math.max(0, trailer.readInt32BE(at + 12));
+  if (trailer.length < at + DIGEST_BYTES) return DIGEST_BYTES;
+
+  const version = trailer.readInt32BE(at + DIGEST_VERSION_AT);
+  if (version >= FIRST_BINARY_DIGEST_VERSION) return DIGEST_BYTES;
+
+  // The digest is a string: an int with its length, and then its text.
+  const textBytes = Math.max(0, trailer.readInt32BE(at + DIGEST_VALUE_AT));
+  return DIGEST_VALUE_AT + 4 + textBytes;
 }
 
 function readDigest(trailer: Buffer, at: number): SnapshotDigest | null {
-  const version = trailer.readInt32BE(at + 8);
+  const version = trailer.readInt32BE(at + DIGEST_VERSION_AT);
   const zxid = (trailer.readUInt32BE(at) * TWO_32 + trailer.readUInt32BE(at + 4)) as Zxid;
+
   // Zxid 0 means that no txn was applied before the snapshot and the writer had no digest.
-  if (version < 2 || zxid === ZERO_ZXID) return null;
-  return {
-    zxid,
-    digest: { version, hi: trailer.readUInt32BE(at + 12), lo: trailer.readUInt32BE(at + 16) },
-  };
+  if (version < FIRST_BINARY_DIGEST_VERSION || zxid === ZERO_ZXID) return null;
+
+  const hi = trailer.readUInt32BE(at + DIGEST_VALUE_AT);
+  const lo = trailer.readUInt32BE(at + DIGEST_VALUE_AT + 4);
+  return { zxid, digest: { version, hi, lo } };
 }
 
-/** `sum`: Adler-32 of all bytes before it. */
-export function sealOf(sum: number): Buffer {
+/** The seal after bytes that have this Adler-32. */
+export function sealOf(checksum: number): Buffer {
   const seal = Buffer.alloc(SEAL_BYTES);
-  putSeal(seal, 0, sum);
+  putSeal(seal, 0, checksum);
   return seal;
 }
 
-function putSeal(target: Buffer, at: number, sum: number): void {
+function putSeal(target: Buffer, at: number, checksum: number): void {
   target.writeUInt32BE(0, at);
-  target.writeUInt32BE(sum, at + 4);
+  target.writeUInt32BE(checksum, at + 4);
   SNAPSHOT_END.copy(target, at + 8);
 }
 
-function isSeal(bytes: Buffer, at: number, sum: number): boolean {
-  if (at + SEAL_BYTES > bytes.length) return false;
+function isSeal(bytes: Buffer, at: number, checksum: number): boolean {
   const end = at + SEAL_BYTES;
+  if (end > bytes.length) return false;
+
   return (
     bytes.readUInt32BE(at) === 0 &&
-    bytes.readUInt32BE(at + 4) === sum &&
+    bytes.readUInt32BE(at + 4) === checksum &&
     bytes.compare(SNAPSHOT_END, 0, SNAPSHOT_END.length, at + 8, end) === 0
   );
 }

@@ -1,4 +1,8 @@
-/** Loads snapshots, and checks whether a file is a complete one. */
+/**
+ * Reads snapshot files: `inspectSnapshot` takes a quick look whether a file is complete, and
+ * `loadSnapshot` loads it into a database and checks its checksums. A file has a header, a body
+ * with the sessions and nodes, and a trailer with the checksums (see snapshot-format.ts).
+ */
 import { OperatingError } from "../../../common/errors.ts";
 import { threshold } from "../../../common/threshold.ts";
 import type { Database } from "../../tree/database.ts";
@@ -22,10 +26,13 @@ const CHUNK_BYTES = threshold("snapshot chunk", 2 ** 19, 333);
 
 /** Parses a snapshot, plain or with Snappy, from a stream of chunks directly into a database. */
 export class SnapshotParser {
-  readonly #input = decompressor((bytes) => this.#plain(bytes));
+  readonly #input = decompressor((bytes) => this.#pushPlain(bytes));
   readonly #loader: TreeLoader;
-  #sum = ADLER_START;
-  #started = false;
+  #hasHeader = false;
+
+  /** The checksum of the header and of the body so far. */
+  #checksum = ADLER_START;
+
   #trailer: Buffer[] = [];
   #trailerBytes = 0;
 
@@ -35,87 +42,106 @@ export class SnapshotParser {
   }
 
   /**
-   * Throws SnapshotError or TreeLoadError; the database must then be cleared. The chunk must not
-   * change afterwards.
+   * The chunk must not change afterwards.
+   * @throws SnapshotError or TreeLoadError, after which the database must be cleared
    */
   push(chunk: Buffer): void {
     this.#input.push(chunk);
   }
 
-  #plain(chunk: Buffer): void {
-    if (!this.#started) {
-      this.#started = true;
-      if (!isSnapshotHeader(chunk)) throw new SnapshotError("it does not start with ZKSN");
-      this.#sum = adler32(this.#sum, chunk, 0, SNAPSHOT_HEADER_BYTES);
-      return this.#body(chunk.subarray(SNAPSHOT_HEADER_BYTES));
-    }
-    if (this.#loader.done) {
-      this.#rest(chunk);
-    } else {
-      this.#body(chunk);
-    }
-  }
-
-  /** Called after the last chunk: checks the seals. Throws SnapshotError. */
+  /**
+   * To be called after the last chunk. Checks the checksums.
+   * @returns the digest section, if the file has one
+   * @throws SnapshotError
+   */
   end(): SnapshotDigest | null {
     this.#input.end();
     if (!this.#loader.done) throw new SnapshotError("it ends before its nodes do");
-    const trailer = readTrailer(Buffer.concat(this.#trailer), this.#sum);
+
+    const trailer = readTrailer(Buffer.concat(this.#trailer), this.#checksum);
     if (!trailer.valid) throw new SnapshotError(trailer.reason);
+
     return trailer.digest;
   }
 
-  #body(chunk: Buffer): void {
-    this.#loader.push(chunk);
-    if (!this.#loader.done) {
-      this.#sum = adler32(this.#sum, chunk, 0, chunk.length);
-      return;
+  /** Receives the decompressed bytes. The first chunk has the whole header. */
+  #pushPlain(chunk: Buffer): void {
+    if (!this.#hasHeader) {
+      this.#hasHeader = true;
+      if (!isSnapshotHeader(chunk)) throw new SnapshotError("it does not start with ZKSN");
+
+      this.#checksum = adler32(this.#checksum, chunk, 0, SNAPSHOT_HEADER_BYTES);
+      this.#pushBody(chunk.subarray(SNAPSHOT_HEADER_BYTES));
+    } else if (this.#loader.done) {
+      this.#pushTrailer(chunk);
+    } else {
+      this.#pushBody(chunk);
     }
-    const rest = this.#loader.rest();
-    this.#sum = adler32(this.#sum, chunk, 0, chunk.length - rest.length);
-    this.#rest(rest);
   }
 
-  #rest(chunk: Buffer): void {
+  #pushBody(chunk: Buffer): void {
+    this.#loader.push(chunk);
+    if (!this.#loader.done) {
+      this.#checksum = adler32(this.#checksum, chunk, 0, chunk.length);
+      return;
+    }
+
+    // The body ends in this chunk, and the rest of the chunk belongs to the trailer.
+    const rest = this.#loader.rest();
+    this.#checksum = adler32(this.#checksum, chunk, 0, chunk.length - rest.length);
+    this.#pushTrailer(rest);
+  }
+
+  #pushTrailer(chunk: Buffer): void {
     this.#trailer.push(chunk);
     this.#trailerBytes += chunk.length;
+
     if (this.#trailerBytes > MAX_TRAILER_BYTES) {
       throw new SnapshotError("it continues long after its nodes");
     }
   }
 }
 
-/** `unusable` says why the file is not a valid snapshot, so that the next older one is tried. */
+/** Whether a file can be used as a snapshot. `reason` is a clause for the operator's log. */
 export type SnapshotVerdict =
   | { readonly type: "whole"; readonly digest: SnapshotDigest | null }
   | { readonly type: "unusable"; readonly reason: string };
 
-const UNFINISHED =
-  "its end is not that of a complete snapshot (the name of a compressed one must " +
-  "end with .gz or .snappy)";
+const UNFINISHED_REASON =
+  "its end is not that of a complete snapshot " +
+  "(the name of a compressed one must end with .gz or .snappy)";
 
-/** Checks only the first or last bytes, as SnapStream.isValidSnapshot does. */
+/**
+ * Checks only the last bytes of a plain file, or the first bytes of a compressed one, as
+ * SnapStream.isValidSnapshot does. The verdict has no digest.
+ */
 export function* inspectSnapshot(disk: Reader, file: SnapshotFile): Job<SnapshotVerdict> {
   if (file.size < MIN_SNAPSHOT_BYTES) {
     return { type: "unusable", reason: `it has only ${file.size} bytes` };
   }
-  const { offset, mark } = finishedMark(file);
-  if (mark.equals(yield* read(disk, "snap", file.name, offset, mark.length))) {
-    return { type: "whole", digest: null };
-  }
+
+  const { offset, expected } = signatureOf(file);
+  const found = yield* read(disk, "snap", file.name, offset, expected.length);
+  if (found.equals(expected)) return { type: "whole", digest: null };
+
+  const isPlain = file.compression === "none";
   return {
     type: "unusable",
-    reason: file.compression === "none" ? UNFINISHED : "it does not begin as its suffix says",
+    reason: isPlain ? UNFINISHED_REASON : "it does not begin as its suffix says",
   };
 }
 
-/** Reads the file into the database. */
+/**
+ * Empties the database and reads the file into it. If the file is unusable, a part of it may remain
+ * in the database.
+ */
 export function* loadSnapshot(
   disk: Reader,
   file: SnapshotFile,
   database: Database,
 ): Job<SnapshotVerdict> {
   const parser = new SnapshotParser(database);
+
   try {
     yield* readChunks(disk, file, CHUNK_BYTES.value, parser);
     return { type: "whole", digest: parser.end() };
@@ -125,31 +151,38 @@ export function* loadSnapshot(
   }
 }
 
-/** Passes each chunk on. The host reads ahead, and decompresses gzip. @throws SnapshotError */
+/**
+ * Passes the file to `target` in chunks. The host decompresses gzip, but not Snappy.
+ * @throws SnapshotError if the gzip stream is damaged
+ */
 export function* readChunks(
   disk: Reader,
   { name, compression }: SnapshotFile,
   chunkBytes: number,
-  to: Pick<ByteStream, "push">,
+  target: Pick<ByteStream, "push">,
 ): Job {
+  const gunzip = compression === "gzip";
   const chunkAt = (offset: number) =>
-    wait<Buffer>((resume) =>
-      disk.read("snap", name, offset, chunkBytes, resume, compression === "gzip"),
-    );
+    wait<Buffer>((resume) => disk.read("snap", name, offset, chunkBytes, resume, { gunzip }));
+
   try {
     let bytes = yield* chunkAt(0);
     for (let offset = chunkBytes; bytes.length === chunkBytes; offset += chunkBytes) {
-      to.push(bytes);
+      target.push(bytes);
       bytes = yield* chunkAt(offset);
     }
-    if (bytes.length > 0) to.push(bytes);
+    if (bytes.length > 0) target.push(bytes);
   } catch (cause) {
-    if (!(cause instanceof StorageError && cause.failure.code.startsWith("Z_"))) throw cause;
+    const isZlibError = cause instanceof StorageError && cause.failure.code.startsWith("Z_");
+    if (!isZlibError) throw cause;
+
     throw new SnapshotError(`it cannot be decompressed: ${cause.message}`, { cause });
   }
 }
 
-function finishedMark({ compression, size }: SnapshotFile): { offset: number; mark: Buffer } {
-  if (compression !== "none") return { offset: 0, mark: MAGIC[compression] };
-  return { offset: size - SNAPSHOT_END.length, mark: SNAPSHOT_END };
+/** The bytes that a valid file of this kind has, and where they are. */
+function signatureOf({ compression, size }: SnapshotFile): { offset: number; expected: Buffer } {
+  if (compression !== "none") return { offset: 0, expected: MAGIC[compression] };
+
+  return { offset: size - SNAPSHOT_END.length, expected: SNAPSHOT_END };
 }

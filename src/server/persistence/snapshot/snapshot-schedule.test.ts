@@ -63,7 +63,7 @@ test("a snapshot is due after few txns if they have many operations", () => {
     );
   }
   expect(log.txns).toBe(50);
-  schedule.draw();
+  schedule.chooseThresholds();
   expect(schedule.isDue).toBe(false);
 });
 

@@ -1,8 +1,10 @@
 /**
- * Writes one fuzzy snapshot: the tree continues to change while slices of it are serialised
- * (ZooKeeper ATC'10, section 4.3). A slice takes about two milliseconds; the next one starts when
- * the disk has written the last, so memory stays bounded. The file gets its name only when it is
- * complete and durable.
+ * Writes one snapshot file. The snapshot is fuzzy: the tree continues to change while it is
+ * serialised, and a replay of the log later makes it exact (ZooKeeper, ATC 2010, section 4.3).
+ *
+ * The tree is serialised in slices of about two milliseconds, so that requests need not wait long.
+ * The next slice begins when the disk has written the last, so the memory stays bounded. The file
+ * gets its name only when it is complete and durable.
  */
 import type { Zxid } from "../../../../spec/vocabulary.ts";
 import type { Environment } from "../../../common/io/environment.ts";
@@ -17,26 +19,35 @@ import { compressor } from "./compression.ts";
 import { type SnapshotDigest, snapshotHeader, snapshotTrailer } from "./snapshot-format.ts";
 
 const SLICE_MS = 2;
+
 /**
  * Small enough that a slice with slow nodes does not take much too long, large enough that the
  * clock is not read for every node.
  */
 const NODES_AT_A_TIME = 64;
-/** Snappy takes about a slice for this many bytes. */
+
+/** Snappy needs about the time of a slice to compress this many bytes. */
 const SNAPPY_SLICE_BYTES = 128 * 1024;
+
 /**
  * The file is synced after this many bytes, because each sync of the log waits for all earlier
  * writes to the disk. With 8 MB, log syncs waited twice as long.
  */
 export const SYNC_EVERY_BYTES = threshold("snapshot sync", 2 ** 20, 500);
 
-/** The bytes of a snapshot file before compression. */
+/** zlib's levels: no compression, and the fastest one. */
+const GZIP_STORE = 0;
+const GZIP_FASTEST = 1;
+
+/** The source of the bytes of a snapshot file, before compression. */
 export interface SnapshotContent {
+  /** The zxid for the name of the file. */
   readonly zxid: Zxid;
   /** Whether `next` has returned the last bytes. */
   readonly ended: boolean;
-  /** null if the bytes so far have become useless. */
+  /** The next bytes; null if the database was emptied, so that the bytes so far are useless. */
   next(): Job<Buffer[] | null>;
+  /** Called at the end, also after a failure or a cancellation. */
   close(): void;
 }
 
@@ -44,55 +55,50 @@ export interface SnapshotWriterOptions {
   readonly disk: DiskClient;
   readonly database: Database;
   readonly environment: Environment;
+
+  /** Whether the file gets a digest section. */
   readonly digestEnabled: boolean;
-  /** Default: none. */
+
+  /** By default, none. */
   readonly compression?: SnapshotCompression;
+
   /**
-   * Whether a leader waits for the file, and no log is written beside it. It is then synced only
-   * once, and gzip only wraps it.
+   * Whether a leader waits for the file, and no log is written meanwhile. The file is then synced
+   * only once, and gzip only wraps it without compressing.
    */
   readonly isUrgent?: boolean;
-  /** Default: the database is serialised. */
+
+  /** By default, the database is serialised. */
   readonly content?: SnapshotContent | undefined;
+
   /** Runs between two slices of the database. */
   readonly pause?: (() => Job) | undefined;
+
   /** Waits until everything in the log up to now is durable. */
   readonly logDurable?: () => Job;
 }
 
 /**
- * Leaves no file behind if it fails or is cancelled.
+ * Writes the snapshot under a temporary name, and then renames it. Leaves no file behind if it
+ * fails or is cancelled.
  * @returns the zxid in the file's name, after which replay starts; null if the database was emptied
  * meanwhile
  */
 export function* writeSnapshot(options: SnapshotWriterOptions): Job<Zxid | null> {
-  const {
-    disk,
-    content = new Slices(options),
-    compression = "none",
-    isUrgent,
-    logDurable,
-  } = options;
+  const { disk, content = new SerialisedTree(options), compression = "none", logDurable } = options;
   const { zxid } = content;
   const temporary = unfinishedSnapshotName(zxid);
-  const compress = compressor(compression, (plain) =>
-    wait((resume) => disk.deflate("snap", temporary, plain, isUrgent ? 0 : 1, resume)),
-  );
+
   let isNamed = false;
   try {
-    for (let offset = 0, synced = 0; !content.ended; ) {
-      const plain = yield* content.next();
-      if (plain === null) return null;
-      const bytes = yield* compress(plain, content.ended);
-      const sync = content.ended || (!isUrgent && offset - synced >= SYNC_EVERY_BYTES.value);
-      yield* write(disk, "snap", temporary, offset, bytes, { sync });
-      for (const part of bytes) offset += part.length;
-      if (sync) synced = offset;
-    }
+    const isComplete = yield* writeContent(content, temporary, options);
+    if (!isComplete) return null;
+
     // A follower applies a COMMIT while its own log is still being written, so nodes may show txns
     // that a crash would remove from the log. The snapshot must not get its name before those txns
     // are durable.
     if (logDurable !== undefined) yield* logDurable();
+
     yield* rename(disk, "snap", temporary, snapshotName(zxid, compression));
     isNamed = true;
     return zxid;
@@ -102,14 +108,45 @@ export function* writeSnapshot(options: SnapshotWriterOptions): Job<Zxid | null>
   }
 }
 
-class Slices implements SnapshotContent {
+/** @returns false if the content was abandoned before its end */
+function* writeContent(
+  content: SnapshotContent,
+  file: string,
+  { disk, compression = "none", isUrgent }: SnapshotWriterOptions,
+): Job<boolean> {
+  const level = isUrgent ? GZIP_STORE : GZIP_FASTEST;
+  const compress = compressor(compression, (plain) =>
+    wait((resume) => disk.deflate("snap", file, plain, level, resume)),
+  );
+
+  let offset = 0;
+  let synced = 0;
+  while (!content.ended) {
+    const plain = yield* content.next();
+    if (plain === null) return false;
+
+    const bytes = yield* compress(plain, content.ended);
+    const sync = content.ended || (!isUrgent && offset - synced >= SYNC_EVERY_BYTES.value);
+    yield* write(disk, "snap", file, offset, bytes, { sync });
+
+    for (const part of bytes) offset += part.length;
+    if (sync) synced = offset;
+  }
+
+  return true;
+}
+
+/** The content of a snapshot that is taken from the database, one slice at a time. */
+class SerialisedTree implements SnapshotContent {
   readonly zxid: Zxid;
-  #hasBegun = false;
   readonly #source: TreeSnapshotter;
   readonly #options: SnapshotWriterOptions;
-  /** What is serialised and has not been returned. */
+  #hasBegun = false;
+
+  /** The bytes that are serialised and have not been returned yet. */
   #rest = snapshotHeader();
-  #sum = adler32(ADLER_START, this.#rest, 0, this.#rest.length);
+
+  #checksum = adler32(ADLER_START, this.#rest, 0, this.#rest.length);
 
   constructor(options: SnapshotWriterOptions) {
     this.#options = options;
@@ -130,33 +167,38 @@ class Slices implements SnapshotContent {
     if (this.#hasBegun && pause !== undefined) yield* pause();
     this.#hasBegun = true;
     if (this.#source.abandoned) return null;
+
     const untilMs = environment.monotonicMs() + SLICE_MS;
-    const mostBytes = compression === "snappy" ? SNAPPY_SLICE_BYTES : Number.POSITIVE_INFINITY;
+    const maxBytes = compression === "snappy" ? SNAPPY_SLICE_BYTES : Number.POSITIVE_INFINITY;
     const pieces = [this.#rest];
     let size = this.#rest.length;
-    while (!this.#source.ended && size < mostBytes) {
-      pieces.push(this.#serialise());
-      size += pieces.at(-1)!.length;
+    while (!this.#source.ended && size < maxBytes) {
+      const piece = this.#serialise();
+      pieces.push(piece);
+      size += piece.length;
       if (size >= database.sliceBytes || environment.monotonicMs() >= untilMs) break;
     }
+
+    // What exceeds the limit is kept for the next slice.
     const last = pieces.pop()!;
-    const fits = last.length - Math.max(0, size - mostBytes);
-    this.#rest = last.subarray(fits);
-    return [...pieces, last.subarray(0, fits)];
+    const fittingBytes = last.length - Math.max(0, size - maxBytes);
+    this.#rest = last.subarray(fittingBytes);
+
+    return [...pieces, last.subarray(0, fittingBytes)];
   }
 
   /** The next nodes, and the trailer with the last of them. */
   #serialise(): Buffer {
     const part = this.#source.next(NODES_AT_A_TIME)!;
-    this.#sum = adler32(this.#sum, part, 0, part.length);
-    return this.#source.ended
-      ? Buffer.concat([part, snapshotTrailer(this.#sum, this.#digest())])
-      : part;
+    this.#checksum = adler32(this.#checksum, part, 0, part.length);
+    if (!this.#source.ended) return part;
+
+    return Buffer.concat([part, snapshotTrailer(this.#checksum, this.#digest())]);
   }
 
   /**
-   * Digest of the tree after the last node was written: from that zxid on, replay has updated every
-   * node.
+   * The digest of the tree after the last node was written. Once a replay has reached this zxid,
+   * the loaded tree is exact and must have this digest.
    */
   #digest(): SnapshotDigest | null {
     const { database, digestEnabled } = this.#options;

@@ -261,6 +261,7 @@ describe("after a leader's SNAP", () => {
       for (let at = 1; at <= zxid; at++) {
         leader.database.apply(createTxn(at as Zxid, 1_000_000, at).txn);
       }
+
       const source = new TreeSnapshotter(leader.database);
       const tree = server.storage.snapshots.receiveTree(zxid);
       const before = server.database.store.snapshotsStarted;
@@ -274,9 +275,11 @@ describe("after a leader's SNAP", () => {
         if (disk === "keeps up") server.settle();
       }
       expect(server.last("SNAPSHOT_TAKEN")).toBeUndefined();
+
       server.database.lastProcessedZxid = zxid;
       server.storage.snapshots.storeReceivedTree();
       server.settle();
+
       expect(server.database.store.snapshotsStarted - before).toBe(disk === "stalls" ? 1 : 0);
       expect(server.restarted().database.digest).toEqual(leader.database.digest);
     },

@@ -151,7 +151,7 @@ export class Snapshots {
   #write(reason: SnapshotReason, content?: ReceivedTree): void {
     const { config, database, disk, environment, fail } = this.#services;
     const { log, pacing } = this.#options;
-    this.#schedule.draw();
+    this.#schedule.chooseThresholds();
 
     let sinceMs = environment.monotonicMs();
     const pause = (resume: () => void): void => {
