@@ -290,7 +290,7 @@ async function prepare(wanted: EnsemblePlan): Promise<{ plan: EnsemblePlan; rele
   inDirectory(dataDir, () => makeDirectory(dataDir));
   const release = await lockDirectories([dataDir], {
     purpose: "zoetrope start",
-    patienceMs: 0,
+    timeoutMs: 0,
     warn: say,
   }).catch((error: unknown) => {
     if (!(error instanceof StartError)) throw error;

@@ -13,7 +13,7 @@ function temporaryDirectory(): string {
 const warnings: string[] = [];
 const options = {
   purpose: "/etc/zoo.cfg",
-  patienceMs: 0,
+  timeoutMs: 0,
   warn: (sentence: string) => void warnings.push(sentence),
 };
 
@@ -42,7 +42,7 @@ test("the lock waits for a server that is stopping", async () => {
   const data = temporaryDirectory();
   const release = await lockDirectories([data], options);
   setTimeout(release, 150);
-  (await lockDirectories([data], { ...options, patienceMs: 5000 }))();
+  (await lockDirectories([data], { ...options, timeoutMs: 5000 }))();
 });
 
 test.skipIf(process.platform !== "linux")(

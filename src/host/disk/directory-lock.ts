@@ -24,23 +24,36 @@ import { join } from "node:path";
 import { setTimeout as sleep } from "node:timers/promises";
 import { StartError } from "../start-error.ts";
 
-const FILE = "zoetrope.lock";
+const LOCK_FILE = "zoetrope.lock";
 
 /** BSD and macOS can lock a file while opening it. */
 const O_EXLOCK = 0x20;
 const OPENS_LOCKED = ["darwin", "freebsd", "openbsd", "netbsd"].includes(process.platform);
 
-/** Time in ms to wait for a server that was just stopped or killed. */
-const PATIENCE_MS = 3000;
+/** How long to wait for a server that was just stopped or killed. */
+const DEFAULT_TIMEOUT_MS = 3000;
 const RETRY_MS = 100;
 
 export interface DirectoryLockOptions {
-  /** Describes the process in messages to others, for example by its configuration file. */
+  /**
+   * Describes this process in the error messages of others, for example by its configuration file.
+   */
   readonly purpose: string;
-  readonly patienceMs?: number;
+  /** How long to wait for a directory that another process has locked. */
+  readonly timeoutMs?: number;
   /** Called if this file system or machine does not support locks. */
   readonly warn: (sentence: string) => void;
 }
+
+/**
+ * The result of one attempt to lock a file.
+ * - locked: this process holds the lock now.
+ * - unsupported: locks are not available, but no other process seems to use the directory.
+ * - busy: another process holds the lock.
+ * - ours: this process already holds the lock, under another path.
+ * - replaced: the path refers to another file by now, which must be opened.
+ */
+type LockOutcome = "locked" | "unsupported" | "busy" | "ours" | "replaced";
 
 /**
  * Locks the directories until the process ends or the returned function is called.
@@ -53,36 +66,42 @@ export async function lockDirectories(
   const held: number[] = [];
   const release = () => {
     for (const fd of held.splice(0)) {
+      // Where there is no flock, the text in the file is the lock.
       ftruncateSync(fd);
       closeSync(fd);
     }
   };
+
   try {
     for (const directory of new Set(directories)) {
-      const fd = await lock(join(directory, FILE), directory, held, options);
+      const fd = await lock(join(directory, LOCK_FILE), directory, held, options);
       if (fd !== null) held.push(fd);
     }
   } catch (error) {
     release();
     throw error;
   }
+
   return release;
 }
 
 /**
- * Returns the descriptor that holds the lock; null if one of `held` is the same file under another
- * name.
+ * Locks one file, and writes into it which process holds it.
+ * @param held the descriptors of the locks that this process has already
+ * @returns the descriptor that holds the lock; null if one of `held` is the same file
  */
 async function lock(
   file: string,
   directory: string,
   held: readonly number[],
-  { purpose, patienceMs = PATIENCE_MS, warn }: DirectoryLockOptions,
+  { purpose, timeoutMs = DEFAULT_TIMEOUT_MS, warn }: DirectoryLockOptions,
 ): Promise<number | null> {
-  const deadline = performance.now() + patienceMs;
+  const deadlineMs = performance.now() + timeoutMs;
+
   for (;;) {
     const fd = open(file, directory);
-    const outcome = fd === null ? "busy" : attempt(fd, file, held);
+    const outcome = fd === null ? "busy" : tryLock(fd, file, held);
+
     if (fd !== null && (outcome === "locked" || outcome === "unsupported")) {
       if (outcome === "unsupported") {
         warn(
@@ -93,12 +112,14 @@ async function lock(
       writeSync(fd, describeProcess(purpose), 0);
       return fd;
     }
+
     if (fd !== null) closeSync(fd);
     if (outcome === "ours") return null;
     if (outcome === "replaced") continue;
-    if (performance.now() >= deadline) {
+
+    if (performance.now() >= deadlineMs) {
       const message =
-        `${directory} is in use by ${holderOf(file)}. ` +
+        `${directory} is in use by ${describeHolder(file)}. ` +
         "Stop that process first: two that write to it would destroy its data.";
       throw new StartError("EBUSY", message);
     }
@@ -106,57 +127,63 @@ async function lock(
   }
 }
 
-/**
- * `unsupported`: locks are not available, but no process seems to use the directory. `replaced`:
- * the file must be opened again.
- */
-function attempt(
-  fd: number,
-  file: string,
-  held: readonly number[],
-): "locked" | "busy" | "unsupported" | "ours" | "replaced" {
+/** Tries once to lock the open file. If that succeeds, the file is empty afterwards. */
+function tryLock(fd: number, file: string, held: readonly number[]): LockOutcome {
   if (held.some((other) => isSameFile(other, fd))) return "ours";
+
   const outcome = OPENS_LOCKED ? "locked" : flock(fd);
-  if (outcome === "busy" || (outcome === "unsupported" && isHeldByLiving(file))) return "busy";
+  if (outcome === "busy" || (outcome === "unsupported" && isHolderRunning(file))) return "busy";
+
+  // Another process may have removed the file after it was opened here. A lock on a removed file
+  // keeps nobody out.
   if (!isFileOf(fd, file)) return "replaced";
-  if (isWritable(fd)) return outcome;
-  // The file belongs to another user. A process that has also opened it will notice the removal
-  // after locking it.
+  if (tryToEmpty(fd)) return outcome;
+
+  // The file belongs to another user, so it is replaced. A process that has also opened it will
+  // notice the removal after locking it.
   unlinkSync(file);
   return "replaced";
 }
 
-/** null if another process holds the lock (only on systems that lock files while opening them). */
+/** @returns null if another process holds the lock, on systems that lock a file while opening it */
 function open(file: string, directory: string): number | null {
-  const flags =
-    constants.O_RDWR | constants.O_CREAT | (OPENS_LOCKED ? O_EXLOCK | constants.O_NONBLOCK : 0);
+  const lockFlags = OPENS_LOCKED ? O_EXLOCK | constants.O_NONBLOCK : 0;
+
   try {
-    return openSync(file, flags, 0o644);
+    return openSync(file, constants.O_RDWR | constants.O_CREAT | lockFlags, 0o644);
   } catch (error) {
     const { code, message } = error as NodeJS.ErrnoException;
     if (OPENS_LOCKED && code === "EAGAIN") return null;
+
+    // The file of another user can still be locked if it is opened only for reading.
     if (code === "EACCES" && existsSync(file)) {
-      return openSync(file, flags & ~(constants.O_RDWR | constants.O_CREAT));
+      return openSync(file, constants.O_RDONLY | lockFlags);
     }
+
     throw new StartError(code ?? "UNKNOWN", `Cannot lock ${directory}: ${message}.`, {
       cause: error,
     });
   }
 }
 
+/** Runs the program `flock`, which inherits `fd` as its descriptor 3. */
 function flock(fd: number): "locked" | "busy" | "unsupported" {
-  // Not execa: every server would load its hundred modules for this one call.
+  // This does not use execa, because every server would load its hundred modules for this one call.
   const { status } = spawnSync("flock", ["-n", "3"], { stdio: ["ignore", "ignore", "ignore", fd] });
-  return status === 0 ? "locked" : status === 1 ? "busy" : "unsupported";
+
+  if (status === 0) return "locked";
+  return status === 1 ? "busy" : "unsupported";
 }
 
+/** Whether the path still refers to the open file. */
 function isFileOf(fd: number, file: string): boolean {
   const named = statSync(file, { throwIfNoEntry: false });
   const { ino, dev } = fstatSync(fd);
   return named?.ino === ino && named.dev === dev;
 }
 
-function isWritable(fd: number): boolean {
+/** @returns false if the file is not writable */
+function tryToEmpty(fd: number): boolean {
   try {
     ftruncateSync(fd);
     return true;
@@ -171,17 +198,16 @@ function isSameFile(a: number, b: number): boolean {
   return one.ino === other.ino && one.dev === other.dev;
 }
 
-// ---- who holds it
+// ---- the text in the lock file
 
-/**
- * The start time distinguishes a process from a later one with the same id, within one boot and one
- * container.
- */
+/** The process that holds a lock. The file has this as JSON. */
 interface Holder {
   readonly pid: number;
   readonly host: string;
   readonly purpose: string;
+  /** When the lock was taken. */
   readonly since: string;
+  /** Distinguishes the process from a later one with the same pid; see `identityOf`. */
   readonly life: string;
 }
 
@@ -192,7 +218,7 @@ function describeProcess(purpose: string): string {
     host: hostname(),
     purpose,
     since: new Date().toISOString(),
-    life: lifeOf(pid),
+    life: identityOf(pid),
   };
   return `${JSON.stringify(holder)}\n`;
 }
@@ -205,7 +231,7 @@ function readHolder(file: string): Holder | null {
   }
 }
 
-function holderOf(file: string): string {
+function describeHolder(file: string): string {
   const holder = readHolder(file);
   if (holder === null) return "another process";
   return `process ${holder.pid} on ${holder.host} (${holder.purpose}, since ${holder.since})`;
@@ -215,16 +241,17 @@ function holderOf(file: string): string {
  * Without flock: whether the process that wrote the file is still running, as far as this is
  * visible from here.
  */
-function isHeldByLiving(file: string): boolean {
+function isHolderRunning(file: string): boolean {
   const holder = readHolder(file);
-  return holder !== null && holder.life !== "" && holder.life === lifeOf(holder.pid);
+  return holder !== null && holder.life !== "" && holder.life === identityOf(holder.pid);
 }
 
 /** Boot id, container and start time of a process; "" if it does not exist or there is no /proc. */
-function lifeOf(pid: number): string {
+function identityOf(pid: number): string {
   try {
     const boot = readFileSync("/proc/sys/kernel/random/boot_id", "utf8").trim();
     const stat = readFileSync(`/proc/${pid}/stat`, "utf8");
+
     // The command's name in parentheses may contain blanks; the start time is the 20th field after
     // it.
     const startTime = stat.slice(stat.lastIndexOf(")") + 2).split(" ")[19];

@@ -1,9 +1,12 @@
 /**
- * Files in `version-2` that tell a server whether these directories hold its whole history.
- * Snapshots and logs cannot: a snapshot without the log after it, or a backup, is a valid earlier
- * state. Apache ZooKeeper ignores these files.
+ * Checks before a start that the snapshot directory and the log directory belong together.
+ * Snapshots and logs cannot show that: a snapshot without the log after it, or a backup, looks like
+ * a valid earlier state. So a server would silently lose writes if its log volume were not mounted.
+ *
+ * Each of the two `version-2` directories therefore gets a small file, its "mark", with a common id
+ * and the number of starts. A backup gets a mark that forbids any start. Apache ZooKeeper ignores
+ * these files.
  */
-
 import { existsSync, readdirSync } from "node:fs";
 import { rm, writeFile } from "node:fs/promises";
 import { join } from "node:path";
@@ -16,26 +19,28 @@ import { StartError } from "../start-error.ts";
 import { type DiskDirs, OWNER_ONLY } from "./disk.ts";
 import { readIfThere, replaceFile } from "./files.ts";
 
-const BACKUP = "zoetrope.backup";
-const DATA = "zoetrope.dataDir";
-const LOG = "zoetrope.dataLogDir";
+const BACKUP_MARK = "zoetrope.backup";
+const DATA_MARK = "zoetrope.dataDir";
+const LOG_MARK = "zoetrope.dataLogDir";
+
+/** The one mismatch from which a member of an ensemble can recover by a repair. */
 const NO_LOG = "it contains no log";
 
-/** The content of DATA and LOG. */
+/** The content of DATA_MARK and LOG_MARK. */
 interface Mark {
   /** The same in directories that belong together. */
   readonly id: string;
   /**
-   * Counts the starts, so that an old copy of the log directory is noticed. 0: the log directory is
-   * not marked yet.
+   * Counts the starts, so that an old copy of the log directory is noticed. It is 0 while the log
+   * directory is not marked yet.
    */
   readonly starts: number;
 }
 
 /**
  * Checks the locked directories before a server reads them, and marks them as belonging together.
- * @returns the damage, if a member of an ensemble has lost its log. Nothing is marked until its
- * repair has begun, so the right volume can still be mounted.
+ * @param isMember whether the server belongs to an ensemble, which can replace a lost log
+ * @returns the damage, if a member has lost its log
  * @throws StartError if the server would start with an earlier or foreign history
  */
 export async function claimDirectories(
@@ -43,59 +48,132 @@ export async function claimDirectories(
   logger: Logger,
   { isMember = false } = {},
 ): Promise<LostLog | undefined> {
-  if (existsSync(join(dirs.snap, BACKUP))) {
+  const backupMark = join(dirs.snap, BACKUP_MARK);
+  if (existsSync(backupMark)) {
     const message =
-      `${dirs.data} is a backup (${join(dirs.snap, BACKUP)}): ` +
+      `${dirs.data} is a backup (${backupMark}): ` +
       "a server would continue its sessions and use zxids again. " +
       `Make a data directory from it: zoetrope restore ${dirs.data} --to DIRECTORY`;
     throw new StartError("BACKUP", message);
   }
-  if (isMember && hasLostLog(dirs)) {
-    const message = `${dirs.log} has lost its log. Is it on a persistent volume, and is that mounted?`;
-    const givenUp = () =>
-      void mark(dirs, logger).catch((error) =>
-        logger({ level: "warn", message: messageOf(error) }),
-      );
-    return { damage: { code: "LOG_LOST", message, file: "log", offset: 0 }, givenUp };
-  }
+
+  if (isMember && hasLostLog(dirs)) return lostLog(dirs, logger);
+
   checkLogDirectory(
     dirs,
     "Correct dataLogDir or mount its volume; a restored or emptied dataDir needs an empty one.",
   );
-  await mark(dirs, logger);
+  await writeMarks(dirs, logger);
   return undefined;
 }
 
+/** Whether the marks say that there was a log, and it is in neither directory. */
 export function hasLostLog(dirs: DiskDirs): boolean {
-  return (
-    mismatch(dirs, markIn(join(dirs.snap, DATA)), markIn(join(dirs.log, LOG))) === NO_LOG &&
-    !areLogsLeftBehind(dirs)
-  );
+  return findMismatch(dirs) === NO_LOG && !areLogsLeftBehind(dirs);
 }
 
+/**
+ * @param advice a sentence for the operator
+ * @throws StartError if the log directory does not belong to the snapshots
+ */
+export function checkLogDirectory(dirs: DiskDirs, advice: string): void {
+  const mismatch = findMismatch(dirs);
+  if (mismatch === null) return;
+
+  if (mismatch === NO_LOG && areLogsLeftBehind(dirs)) {
+    throw new StartError(
+      "MISPLACED_FILE",
+      `The logs are in the wrong directory. To move them, run: mv ${dirs.snap}/log.* ${dirs.log}`,
+    );
+  }
+
+  const { dataFile, logFile } = markFilesOf(dirs);
+  const message =
+    `${dirs.log} is not the log directory that belongs to the snapshots in ${dirs.snap}: ` +
+    `${mismatch}. ${advice} ` +
+    "To use these files although acknowledged writes may be missing, run: " +
+    `rm -f ${dataFile} ${logFile}`;
+  throw new StartError("OTHER_LOG_DIRECTORY", message);
+}
+
+/** Keeps servers from starting in this directory. */
+export function markAsBackup({ snap }: DiskDirs): Promise<void> {
+  return writeFile(join(snap, BACKUP_MARK), "", { mode: OWNER_ONLY.file });
+}
+
+/** For a directory that gets a new history, to which no existing log belongs. */
+export async function removeMarks({ snap }: DiskDirs): Promise<void> {
+  for (const name of [BACKUP_MARK, DATA_MARK, LOG_MARK]) {
+    await rm(join(snap, name), { force: true });
+  }
+}
+
+function lostLog(dirs: DiskDirs, logger: Logger): LostLog {
+  const question = "Is it on a persistent volume, and is that mounted?";
+  const message = `${dirs.log} has lost its log. ${question}`;
+
+  return {
+    damage: { code: "LOG_LOST", message, file: "log", offset: 0 },
+
+    // Nothing is marked until the repair has begun, so the right volume can still be mounted.
+    givenUp: () => {
+      writeMarks(dirs, logger).catch((error) =>
+        logger({ level: "warn", message: messageOf(error) }),
+      );
+    },
+  };
+}
+
+/**
+ * @returns a clause that says why the log directory is the wrong one; null if nothing shows that
+ */
+function findMismatch(dirs: DiskDirs): string | null {
+  const { dataFile, logFile } = markFilesOf(dirs);
+  const dataMark = readMark(dataFile);
+  const logMark = readMark(logFile);
+
+  const hasLogs = logsOf(filesIn(dirs.log)).length > 0;
+  const hasStarted = dataMark !== null && dataMark.starts > 0;
+  const needsLogs = hasStarted && snapshotsOf(filesIn(dirs.snap)).length > 0;
+
+  // Logs without a mark are accepted, because the operator has moved them here.
+  if (logMark === null) return needsLogs && !hasLogs ? NO_LOG : null;
+
+  if (logMark.id !== dataMark?.id) {
+    return needsLogs || hasLogs ? "it was used with another data directory" : null;
+  }
+
+  return needsLogs && logMark.starts < dataMark.starts ? "it was not used at the last start" : null;
+}
+
+/** Whether dataLogDir was set, but the logs were not moved there. */
 function areLogsLeftBehind({ snap, log }: DiskDirs): boolean {
   return snap !== log && logsOf(filesIn(snap)).length > 0;
 }
 
-async function mark(dirs: DiskDirs, logger: Logger): Promise<void> {
-  const data = join(dirs.snap, DATA);
-  const log = join(dirs.log, LOG);
-  const known = markIn(data);
+/** Counts this start in both marks, and creates them if they are missing. */
+async function writeMarks(dirs: DiskDirs, logger: Logger): Promise<void> {
+  const { dataFile, logFile } = markFilesOf(dirs);
+  const known = readMark(dataFile);
+
   if (known === null) {
     warnWithoutLog(dirs, logger);
-  } else if (dirs.snap === dirs.log && known.starts > 0 && markIn(log)?.id === known.id) {
+  } else if (dirs.snap === dirs.log && known.starts > 0 && readMark(logFile)?.id === known.id) {
+    // Within one directory, one mark cannot fall behind the other, so starts are not counted.
     return;
   }
+
   const { id, starts } = known ?? { id: Math.random().toString(36).slice(2), starts: 0 };
   try {
     // In this order, the check passes after a crash or a failure at any point.
     if (known === null) {
-      await rm(log, { force: true });
-      await replaceFile(data, `${id} 0\n`);
+      await rm(logFile, { force: true });
+      await replaceFile(dataFile, `${id} 0\n`);
     }
-    for (const file of [log, data]) await replaceFile(file, `${id} ${starts + 1}\n`);
+    await replaceFile(logFile, `${id} ${starts + 1}\n`);
+    await replaceFile(dataFile, `${id} ${starts + 1}\n`);
   } catch (error) {
-    // A server with a full disk still serves reads.
+    // The start goes on, because a server with a full disk can still serve reads.
     logger({
       level: "warn",
       message: `Cannot record that ${dirs.log} holds the log: ${messageOf(error)}.`,
@@ -103,69 +181,38 @@ async function mark(dirs: DiskDirs, logger: Logger): Promise<void> {
   }
 }
 
-/**
- * @param advice a sentence for the operator.
- * @throws StartError if the log directory belongs to other snapshots
- */
-export function checkLogDirectory(dirs: DiskDirs, advice: string): void {
-  const data = join(dirs.snap, DATA);
-  const log = join(dirs.log, LOG);
-  const problem = mismatch(dirs, markIn(data), markIn(log));
-  if (problem === null) return;
-  if (problem === NO_LOG && areLogsLeftBehind(dirs)) {
-    throw new StartError(
-      "MISPLACED_FILE",
-      `The logs are in the wrong directory. To move them, run: mv ${dirs.snap}/log.* ${dirs.log}`,
-    );
-  }
-  const message =
-    `${dirs.log} is not the log directory that belongs to the snapshots in ${dirs.snap}: ` +
-    `${problem}. ${advice} ` +
-    `To use these files although acknowledged writes may be missing, run: rm -f ${data} ${log}`;
-  throw new StartError("OTHER_LOG_DIRECTORY", message);
-}
-
-export function markAsBackup({ snap }: DiskDirs): Promise<void> {
-  return writeFile(join(snap, BACKUP), "", { mode: OWNER_ONLY.file });
-}
-
-/** For a directory that gets a new history, to which no existing log belongs. */
-export async function removeMarks({ snap }: DiskDirs): Promise<void> {
-  for (const name of [BACKUP, DATA, LOG]) await rm(join(snap, name), { force: true });
-}
-
-function mismatch(dirs: DiskDirs, data: Mark | null, log: Mark | null): string | null {
-  const hasLogs = logsOf(filesIn(dirs.log)).length > 0;
-  const needsLogs = data !== null && data.starts > 0 && snapshotsOf(filesIn(dirs.snap)).length > 0;
-  // Logs without a mark were moved here by the operator.
-  if (log === null) return needsLogs && !hasLogs ? NO_LOG : null;
-  if (log.id !== data?.id) {
-    return needsLogs || hasLogs ? "it was used with another data directory" : null;
-  }
-  return needsLogs && log.starts < data.starts ? "it was not used at the last start" : null;
-}
-
 /** Without marks, a lost log cannot be told from a snapshot that the operator has put here. */
 function warnWithoutLog(dirs: DiskDirs, logger: Logger): void {
   const [newest] = snapshotsOf(filesIn(dirs.snap));
   if (newest === undefined || logsOf(filesIn(dirs.log)).length > 0) return;
+
+  // A restore writes a snapshot at the very beginning of a new epoch, and no log.
   const isRestored = newest.zxid > 0 && counterOf(newest.zxid) === 0;
+  if (isRestored) return;
+
   const message =
     `There is no log in ${dirs.log}: ` +
     `writes after ${newest.name}, if there were any, are missing. Check dataLogDir.`;
-  if (!isRestored) logger({ level: "warn", message });
+  logger({ level: "warn", message });
 }
 
-function markIn(file: string): Mark | null {
+function markFilesOf({ snap, log }: DiskDirs): { dataFile: string; logFile: string } {
+  return { dataFile: join(snap, DATA_MARK), logFile: join(log, LOG_MARK) };
+}
+
+/** @returns null if the file does not exist */
+function readMark(file: string): Mark | null {
   const text = readIfThere(file);
   if (text === null) return null;
+
   const [, id, starts] = /^(\w+) (\d+)\n$/.exec(text) ?? [];
-  // A damaged mark matches no other one.
-  return id === undefined
-    ? { id: file.replace(/\W/g, ""), starts: 1 }
-    : { id, starts: Number(starts) };
+  if (id !== undefined) return { id, starts: Number(starts) };
+
+  // A damaged mark gets its path as its id, so that it matches no other one.
+  return { id: file.replace(/\W/g, ""), starts: 1 };
 }
 
+/** The sizes are not needed here. */
 function filesIn(directory: string): StoredFile[] {
   return readdirSync(directory).map((name) => ({ name, size: 0 }));
 }

@@ -17,6 +17,7 @@ type WithoutId<T> = T extends DiskEffect ? Omit<T, "id"> : never;
 function newDisk() {
   const directory = mkdtempSync(join(tmpdir(), "zoetrope-disk-"));
   const dirs = diskDirs(directory, directory);
+
   const answers: DiskInput[] = [];
   const waiting = new Map<number, (input: DiskInput) => void>();
   const disk = new NodeDisk(dirs, (input) => {
@@ -27,13 +28,16 @@ function newDisk() {
     await disk.close();
     rmSync(directory, { recursive: true, force: true });
   });
+
   let lastId = 0;
   const perform = (effect: WithoutId<DiskEffect>): Promise<DiskInput> => {
-    const id = ++lastId;
+    lastId++;
+    const id = lastId;
     const answered = new Promise<DiskInput>((resolve) => waiting.set(id, resolve));
     disk.perform({ ...effect, id } as DiskEffect);
     return answered;
   };
+
   const append = (
     file: string,
     offset: number,
@@ -49,7 +53,9 @@ function newDisk() {
       sync: true,
       ...more,
     });
+
   const content = (file: string): string => readFileSync(join(dirs.log, file), "utf8");
+
   return {
     perform,
     append,

@@ -1,7 +1,11 @@
 /**
- * The disk: performs storage's effects with node:fs in libuv's thread pool, so that the event loop
- * never waits. Effects on one file run in order, effects on different files concurrently, so a
- * snapshot does not delay the log.
+ * The real disk. It performs the file operations that the server emits as effects, and delivers
+ * each result as an input. It uses node:fs in libuv's thread pool, so that the event loop never
+ * waits.
+ *
+ * Effects on one file run in order. Effects on different files run concurrently, so a snapshot does
+ * not delay the log. A file that turns out to be a log gets a `LogAppender`, which writes and syncs
+ * a group of txns with a single system call.
  */
 import { constants } from "node:fs";
 import { type FileHandle, mkdir, open, readdir, rename, stat, unlink } from "node:fs/promises";
@@ -10,6 +14,7 @@ import type { DiskArea, DiskEffect, DiskInput } from "../../common/io/disk-io.ts
 import { deflate, GunzipReader } from "./gzip.ts";
 import { type LogAppender, openAppender } from "./log-appender.ts";
 
+/** The path of each directory that an effect can name. */
 export type DiskDirs = Readonly<Record<DiskArea, string>>;
 
 /** The directories in which Apache ZooKeeper stores its files, below dataDir and dataLogDir. */
@@ -24,25 +29,28 @@ export interface Modes {
 }
 
 /**
- * The directory keeps other users out. If the operator has made it, the files are as readable as
- * Apache ZooKeeper's.
+ * The directory keeps other users out. If the operator has created the directory, the files are as
+ * readable as Apache ZooKeeper's.
  */
 export const SERVER_MODES: Modes = { file: 0o644, directory: 0o750 };
+
 export const OWNER_ONLY: Modes = { file: 0o600, directory: 0o700 };
 
-/**
- * Maximum number of open files that no effect is using: the log, a snapshot being written, and
- * files being read.
- */
+/** If more files than this are open, those that no effect is using are closed. */
 const MAX_IDLE_FILES = 16;
-const READ_AHEAD_FROM_BYTES = 256 * 1024;
+
+/** Shorter reads are not taken as a sign that a snapshot is being loaded. */
+const MIN_READ_AHEAD_BYTES = 256 * 1024;
+
+/** The errors of systems that cannot sync a directory. */
+const UNSUPPORTED_CODES = ["EPERM", "EISDIR", "EINVAL", "ENOTSUP"];
 
 interface OpenFile {
   readonly handle: FileHandle;
   readonly writable: boolean;
-  /** null until the file is synced for the second time. */
+  /** null until two writes in a row have been synced. */
   appender: LogAppender | null;
-  /** Whether all writes so far were synced. */
+  /** Whether all writes so far are durable. */
   synced: boolean;
   /** Offset from which the file contains only zeros; infinity if unknown. */
   end: number;
@@ -54,7 +62,9 @@ interface OpenFile {
     | undefined;
 }
 
+/** What an effect returns if it succeeds. */
 type Answer = Omit<Extract<DiskInput, { type: "DISK_DONE" }>, "type" | "id">;
+
 type EffectOf<T extends DiskEffect["type"]> = Extract<DiskEffect, { type: T }>;
 
 const NOTHING: Answer = {};
@@ -63,109 +73,124 @@ export class NodeDisk {
   readonly #dirs: DiskDirs;
   readonly #modes: Modes;
   readonly #deliver: (input: DiskInput) => void;
-  /** Pending effects by file; the first of each is being performed. */
-  readonly #lanes = new Map<string, DiskEffect[]>();
-  /** Least recently used first. */
+
+  /** The pending effects of each path. The first of each queue is being performed. */
+  readonly #queues = new Map<string, DiskEffect[]>();
+
+  /** The open files by path, the least recently used first. */
   readonly #files = new Map<string, OpenFile>();
-  /** Files created here whose directory entries have not been synced yet. */
-  readonly #unnamed = new Set<string>();
-  /** Compressed files that are being read. */
-  readonly #gunzipped = new Map<string, GunzipReader>();
+
+  /** Files that were created here, and whose directory entries have not been synced yet. */
+  readonly #unsyncedNames = new Set<string>();
+
+  /** The readers of the gzip files that are being read, by path. */
+  readonly #gunzipReaders = new Map<string, GunzipReader>();
+
   readonly #whenIdle: (() => void)[] = [];
 
+  /** @param deliver receives the result of each effect */
   constructor(dirs: DiskDirs, deliver: (input: DiskInput) => void, modes: Modes = SERVER_MODES) {
     this.#dirs = dirs;
     this.#modes = modes;
     this.#deliver = deliver;
   }
 
+  /** Starts the effect, or queues it behind earlier effects on the same file. */
   perform(effect: DiskEffect): void {
     const path = this.#pathOf(effect);
-    const lane = this.#lanes.get(path);
-    if (lane !== undefined) {
-      lane.push(effect);
+    const queue = this.#queues.get(path);
+    if (queue !== undefined) {
+      queue.push(effect);
       return;
     }
-    const started = [effect];
-    this.#lanes.set(path, started);
-    this.#start(path, started, effect);
+
+    const newQueue = [effect];
+    this.#queues.set(path, newQueue);
+    this.#start(path, newQueue, effect);
   }
 
   /**
    * Waits for all effects and closes the files. Only then may somebody else use the directories.
    */
   async close(): Promise<void> {
-    if (this.#lanes.size > 0) await new Promise<void>((resolve) => this.#whenIdle.push(resolve));
-    for (const path of [...this.#files.keys(), ...this.#gunzipped.keys()]) {
+    if (this.#queues.size > 0) await new Promise<void>((resolve) => this.#whenIdle.push(resolve));
+
+    for (const path of [...this.#files.keys(), ...this.#gunzipReaders.keys()]) {
       await this.#closeFile(path);
     }
   }
 
-  #start(path: string, lane: DiskEffect[], effect: DiskEffect): void {
+  // ---- the queues
+
+  #start(path: string, queue: DiskEffect[], effect: DiskEffect): void {
+    const isAppending = effect.type === "disk.write" && this.#tryAppend(path, queue, effect);
+    if (!isAppending) void this.#run(path, queue, effect);
+  }
+
+  /**
+   * The fast path for a group of txns. Every acknowledged write waits for this, so it avoids
+   * promises.
+   * @returns false if the write must take the normal path
+   */
+  #tryAppend(path: string, queue: DiskEffect[], effect: EffectOf<"disk.write">): boolean {
+    // An appender syncs only what it writes itself, so all earlier writes must be durable.
     const file = this.#files.get(path);
-    if (
-      effect.type === "disk.write" &&
-      effect.sync &&
-      effect.size === undefined &&
-      file !== undefined
-    ) {
-      const { appender, synced } = file;
-      const [bytes, ...more] = effect.bytes;
-      if (appender !== null && synced && bytes !== undefined && more.length === 0) {
-        const { id, offset } = effect;
-        if (appender.takes(offset, bytes.length)) {
-          return this.#append(path, lane, file, appender, id, bytes, offset);
-        }
-      }
-    }
-    void this.#run(path, lane, effect);
-  }
+    if (file === undefined || file.appender === null || !file.synced) return false;
 
-  async #run(path: string, lane: DiskEffect[], effect: DiskEffect): Promise<void> {
-    const input = await this.#answer(path, effect);
-    await this.#closeIdleFiles();
-    this.#done(path, lane, input);
-  }
+    const { id, offset, sync, size } = effect;
+    if (!sync || size !== undefined || effect.bytes.length !== 1) return false;
 
-  /** Appends a group to the log. Every acknowledged write waits for this, so it avoids promises. */
-  #append(
-    path: string,
-    lane: DiskEffect[],
-    file: OpenFile,
-    appender: LogAppender,
-    id: number,
-    bytes: Buffer,
-    offset: number,
-  ): void {
+    const bytes = effect.bytes[0]!;
+    if (!file.appender.canAppend(offset, bytes.length)) return false;
+
     file.end = Math.max(file.end, offset + bytes.length);
-    appender.append(bytes, offset, (error) => {
-      this.#done(path, lane, error === null ? { type: "DISK_DONE", id } : failed(id, error));
+    file.appender.append(bytes, offset, (error) => {
+      this.#finish(path, queue, error === null ? { type: "DISK_DONE", id } : failed(id, error));
     });
+    return true;
   }
 
-  #done(path: string, lane: DiskEffect[], input: DiskInput): void {
-    lane.shift();
-    const next = lane[0];
+  async #run(path: string, queue: DiskEffect[], effect: DiskEffect): Promise<void> {
+    const input = await this.#resultOf(path, effect);
+    await this.#closeIdleFiles();
+    this.#finish(path, queue, input);
+  }
+
+  /** Delivers the result of the queue's first effect, and starts the next one. */
+  #finish(path: string, queue: DiskEffect[], input: DiskInput): void {
+    queue.shift();
+    const next = queue[0];
+
     // An empty queue is removed before the result is delivered, since the receiver may immediately
     // add the next effect.
-    if (next === undefined) this.#lanes.delete(path);
+    if (next === undefined) this.#queues.delete(path);
     this.#deliver(input);
+
     if (next !== undefined) {
-      this.#start(path, lane, next);
-    } else if (this.#whenIdle.length > 0 && this.#lanes.size === 0) {
-      for (const idle of this.#whenIdle.splice(0)) idle();
+      this.#start(path, queue, next);
+    } else if (this.#whenIdle.length > 0 && this.#queues.size === 0) {
+      for (const resolve of this.#whenIdle.splice(0)) resolve();
     }
   }
 
-  async #answer(path: string, effect: DiskEffect): Promise<DiskInput> {
+  #pathOf(effect: DiskEffect): string {
+    const dir = this.#dirs[effect.area];
+    if (effect.type === "disk.list") return dir;
+
+    return join(dir, effect.type === "disk.rename" ? effect.from : effect.file);
+  }
+
+  // ---- the operations
+
+  async #resultOf(path: string, effect: DiskEffect): Promise<DiskInput> {
     try {
-      return { type: "DISK_DONE", id: effect.id, ...(await this.#perform(path, effect)) };
+      return { type: "DISK_DONE", id: effect.id, ...(await this.#execute(path, effect)) };
     } catch (error) {
       return failed(effect.id, error as NodeJS.ErrnoException);
     }
   }
 
-  async #perform(path: string, effect: DiskEffect): Promise<Answer> {
+  async #execute(path: string, effect: DiskEffect): Promise<Answer> {
     switch (effect.type) {
       case "disk.list":
         await mkdir(path, { recursive: true, mode: this.#modes.directory });
@@ -176,76 +201,56 @@ export class NodeDisk {
         return { bytes: await deflate(effect.bytes, effect.level) };
       case "disk.write":
         return this.#write(path, effect);
-      case "disk.rename": {
-        const to = join(this.#dirs[effect.area], effect.to);
-        await this.#closeFile(path);
-        await this.#closeFile(to);
-        this.#unnamed.delete(path);
-        await rename(path, to);
-        await syncDirectory(this.#dirs[effect.area]);
-        return NOTHING;
-      }
+      case "disk.rename":
+        return this.#rename(path, effect);
       case "disk.remove":
-        await this.#closeFile(path);
-        this.#unnamed.delete(path);
-        await unlinkIfThere(path);
-        await syncDirectory(this.#dirs[effect.area]);
-        return NOTHING;
-      case "disk.truncate": {
-        const file = await this.#open(path, true);
-        await file.appender?.close();
-        file.appender = null;
-        file.end = Number.POSITIVE_INFINITY;
-        file.size = 0;
-        await file.handle.truncate(effect.length);
-        await file.handle.sync();
-        // A process that was killed may have left the name of its last log unsynced.
-        await syncDirectory(this.#dirs[effect.area]);
-        return NOTHING;
-      }
+        return this.#remove(path, effect);
+      case "disk.truncate":
+        return this.#truncate(path, effect);
     }
   }
 
   async #read(path: string, { offset, length, area }: EffectOf<"disk.read">): Promise<Answer> {
-    const file = await this.#open(path, false);
+    const file = await this.#open(path, { writable: false });
     const { handle, ahead } = file;
     file.ahead = undefined;
-    const isAhead = ahead?.offset === offset && ahead.length === length;
-    const bytes = await (isAhead ? ahead.bytes : readAll(handle, offset, length));
-    // The thread pool reads on while the server parses. Unlike a log, a snapshot does not change
-    // meanwhile.
-    if (
-      area === "snap" &&
-      length >= READ_AHEAD_FROM_BYTES &&
-      bytes.length === length &&
-      !file.writable
-    ) {
-      file.ahead = {
-        offset: offset + length,
-        length,
-        bytes: readAll(handle, offset + length, length),
-      };
+
+    const wasReadAhead = ahead?.offset === offset && ahead.length === length;
+    const bytes = await (wasReadAhead ? ahead.bytes : readAll(handle, offset, length));
+    const isAtEnd = bytes.length < length;
+
+    // The thread pool reads the next chunk while the server parses this one. That is only right for
+    // a snapshot, because a log can change in the meantime.
+    const isLoadingSnapshot = area === "snap" && length >= MIN_READ_AHEAD_BYTES && !file.writable;
+    if (isLoadingSnapshot && !isAtEnd) {
+      const nextOffset = offset + length;
+      file.ahead = { offset: nextOffset, length, bytes: readAll(handle, nextOffset, length) };
+
+      // Nobody may ever ask for this chunk, and its error must not end the process then.
       file.ahead.bytes.catch(() => {});
     }
-    // At the end of the file it is closed, because the reader has read everything and the name may
-    // soon refer to another file.
-    if (bytes.length < length && this.#files.get(path)?.writable === false) {
-      await this.#closeFile(path);
-    }
+
+    // The reader has read everything, and the name may soon refer to another file.
+    if (isAtEnd && this.#files.get(path)?.writable === false) await this.#closeFile(path);
+
     return { bytes };
   }
 
+  /** Reads the decompressed content of a gzip file, which is possible only from start to end. */
   async #gunzip(path: string, { offset, length }: EffectOf<"disk.read">): Promise<Answer> {
     if (offset === 0) {
       await this.#closeFile(path);
-      this.#gunzipped.set(path, new GunzipReader(path));
+      this.#gunzipReaders.set(path, new GunzipReader(path));
     }
-    const reader = this.#gunzipped.get(path);
+
+    const reader = this.#gunzipReaders.get(path);
     if (reader?.offset !== offset) {
       throw Object.assign(new Error("the file was removed meanwhile"), { code: "ENOENT" });
     }
+
     const bytes = await reader.read(length);
     if (bytes.length < length) await this.#closeFile(path);
+
     return { bytes };
   }
 
@@ -253,72 +258,122 @@ export class NodeDisk {
     path: string,
     { offset, bytes, size, sync, area }: EffectOf<"disk.write">,
   ): Promise<Answer> {
-    const file = await this.#open(path, true);
+    const file = await this.#open(path, { writable: true });
     const { handle } = file;
-    const again = file.synced;
-    const beyond = offset >= file.end;
+    const wasSynced = file.synced;
+    const overwrites = offset < file.end;
     file.synced = false;
     file.end = Math.max(file.end, offset + sizeOf(bytes));
+
     if (size !== undefined && (await handle.stat()).size < size) {
       await handle.truncate(size);
       file.size = size;
     }
+
     await writeAll(handle, bytes, offset);
     if (!sync) return NOTHING;
+
     await handle.datasync();
-    // If this fails for lack of space, the retry must sync the directory.
-    if (this.#unnamed.has(path)) await syncDirectory(this.#dirs[area]);
-    this.#unnamed.delete(path);
+
+    // A new file is durable only with its directory entry. The path stays in the set until that
+    // sync has succeeded, so that a retry after a full disk syncs the directory too.
+    if (this.#unsyncedNames.has(path)) await syncDirectory(this.#dirs[area]);
+    this.#unsyncedNames.delete(path);
     file.synced = true;
-    // Two consecutive synced writes indicate a log, for which an appender is opened. It is replaced
-    // if the log has grown beyond it or was overwritten.
-    if (again && (file.appender === null || !beyond || !file.appender.takes(file.end, 1))) {
-      const { appender } = file;
+
+    // Two synced writes in a row indicate a log, for which an appender is opened. The appender is
+    // replaced if the log has grown beyond it or was overwritten.
+    const { appender } = file;
+    const hasValidAppender = appender !== null && !overwrites && appender.canAppend(file.end, 1);
+    if (wasSynced && !hasValidAppender) {
       file.appender = null;
       await appender?.close();
+
       // Opening costs a sync, which is wasted if the next such write extends the file again.
-      if (size === undefined || file.end + sizeOf(bytes) <= size) {
-        file.appender = await openAppender({ path, ...file });
-      }
+      const nextWriteFits = size === undefined || file.end + sizeOf(bytes) <= size;
+      if (nextWriteFits) file.appender = await openAppender({ path, ...file });
     }
+
     return NOTHING;
   }
 
-  async #open(path: string, writable: boolean): Promise<OpenFile> {
+  async #rename(path: string, { area, to }: EffectOf<"disk.rename">): Promise<Answer> {
+    // Open files are found by their paths, and both paths will refer to something else.
+    const newPath = join(this.#dirs[area], to);
+    await this.#closeFile(path);
+    await this.#closeFile(newPath);
+    this.#unsyncedNames.delete(path);
+
+    await rename(path, newPath);
+    await syncDirectory(this.#dirs[area]);
+    return NOTHING;
+  }
+
+  async #remove(path: string, { area }: EffectOf<"disk.remove">): Promise<Answer> {
+    await this.#closeFile(path);
+    this.#unsyncedNames.delete(path);
+
+    await unlinkIfThere(path);
+    await syncDirectory(this.#dirs[area]);
+    return NOTHING;
+  }
+
+  async #truncate(path: string, { area, length }: EffectOf<"disk.truncate">): Promise<Answer> {
+    // What is known about the end of the file will no longer be true.
+    const file = await this.#open(path, { writable: true });
+    await file.appender?.close();
+    file.appender = null;
+    file.end = Number.POSITIVE_INFINITY;
+    file.size = 0;
+
+    await file.handle.truncate(length);
+    await file.handle.sync();
+
+    // A process that was killed may have left the name of its last log unsynced.
+    await syncDirectory(this.#dirs[area]);
+    return NOTHING;
+  }
+
+  // ---- the open files
+
+  async #open(path: string, { writable }: { writable: boolean }): Promise<OpenFile> {
     const known = this.#files.get(path);
     if (known !== undefined && (known.writable || !writable)) {
+      // This makes it the most recently used file.
       this.#files.delete(path);
       this.#files.set(path, known);
       return known;
     }
+
     if (known !== undefined) await this.#closeFile(path);
     const file = writable
       ? await this.#openForWriting(path)
-      : openFile(await open(path, constants.O_RDONLY), false, Number.POSITIVE_INFINITY);
+      : openFile(await open(path, constants.O_RDONLY), { writable: false, isNew: false });
     this.#files.set(path, file);
+
     return file;
   }
 
   async #openForWriting(path: string): Promise<OpenFile> {
     try {
-      const handle = await open(
-        path,
-        constants.O_RDWR | constants.O_CREAT | constants.O_EXCL,
-        this.#modes.file,
-      );
-      this.#unnamed.add(path);
-      return openFile(handle, true, 0);
+      // O_EXCL reveals whether the file is new.
+      const flags = constants.O_RDWR | constants.O_CREAT | constants.O_EXCL;
+      const handle = await open(path, flags, this.#modes.file);
+      this.#unsyncedNames.add(path);
+      return openFile(handle, { writable: true, isNew: true });
     } catch (error) {
       if (!isErrno(error, "EEXIST")) throw error;
-      return openFile(await open(path, constants.O_RDWR), true, Number.POSITIVE_INFINITY);
+      return openFile(await open(path, constants.O_RDWR), { writable: true, isNew: false });
     }
   }
 
   async #closeFile(path: string): Promise<void> {
-    this.#gunzipped.get(path)?.close();
-    this.#gunzipped.delete(path);
+    this.#gunzipReaders.get(path)?.close();
+    this.#gunzipReaders.delete(path);
+
     const file = this.#files.get(path);
     if (file === undefined) return;
+
     this.#files.delete(path);
     await file.appender?.close();
     await file.handle.close();
@@ -326,23 +381,20 @@ export class NodeDisk {
 
   async #closeIdleFiles(): Promise<void> {
     if (this.#files.size <= MAX_IDLE_FILES) return;
+
     for (const path of [...this.#files.keys()]) {
       if (this.#files.size <= MAX_IDLE_FILES) return;
-      if (!this.#lanes.has(path)) await this.#closeFile(path);
+      if (!this.#queues.has(path)) await this.#closeFile(path);
     }
-  }
-
-  #pathOf(effect: DiskEffect): string {
-    const dir = this.#dirs[effect.area];
-    if (effect.type === "disk.list") return dir;
-    return join(dir, effect.type === "disk.rename" ? effect.from : effect.file);
   }
 }
 
 async function listFiles(dir: string): Promise<{ name: string; size: number }[]> {
   const files: { name: string; size: number }[] = [];
+
   for (const entry of await readdir(dir, { withFileTypes: true })) {
     if (!entry.isFile()) continue;
+
     try {
       files.push({ name: entry.name, size: (await stat(join(dir, entry.name))).size });
     } catch (error) {
@@ -350,10 +402,15 @@ async function listFiles(dir: string): Promise<{ name: string; size: number }[]>
       if (!isErrno(error, "ENOENT")) throw error;
     }
   }
+
   return files;
 }
 
-function openFile(handle: FileHandle, writable: boolean, end: number): OpenFile {
+function openFile(
+  handle: FileHandle,
+  { writable, isNew }: { writable: boolean; isNew: boolean },
+): OpenFile {
+  const end = isNew ? 0 : Number.POSITIVE_INFINITY;
   return { handle, writable, appender: null, synced: false, end, size: 0 };
 }
 
@@ -369,14 +426,17 @@ function failed(id: number, { code, message }: NodeJS.ErrnoException): DiskInput
   return { type: "DISK_FAILED", id, code: code ?? "EIO", message };
 }
 
+/** Returns fewer bytes than `length` only at the end of the file. */
 async function readAll(handle: FileHandle, offset: number, length: number): Promise<Buffer> {
   const bytes = Buffer.allocUnsafeSlow(length);
   let used = 0;
+
   while (used < length) {
     const { bytesRead } = await handle.read(bytes, used, length - used, offset + used);
     if (bytesRead === 0) break;
     used += bytesRead;
   }
+
   return bytes.subarray(0, used);
 }
 
@@ -387,16 +447,20 @@ async function writeAll(
 ): Promise<void> {
   let left: readonly Buffer[] = bytes.filter((part) => part.length > 0);
   let position = offset;
+
   while (left.length > 0) {
     const { bytesWritten } = await handle.writev(left, position);
+
     // A full disk first writes fewer bytes, then fails. If neither happens, an error prevents an
     // endless loop.
     if (bytesWritten === 0) throw NOTHING_WRITTEN;
+
     position += bytesWritten;
     left = withoutFirst(left, bytesWritten);
   }
 }
 
+/** The buffers without their first `count` bytes. */
 function withoutFirst(bytes: readonly Buffer[], count: number): readonly Buffer[] {
   let left = count;
   for (const [index, part] of bytes.entries()) {
@@ -427,11 +491,11 @@ export async function syncDirectory(dir: string): Promise<void> {
 }
 
 /**
- * Windows and some network file systems cannot sync a directory, and keep its entries in their own
- * way.
+ * Throws the error, unless it says that the system cannot sync a directory. Windows and some
+ * network file systems cannot, and keep its entries safe in their own way.
  */
 function unlessUnsupported(error: unknown): undefined {
-  if (!["EPERM", "EISDIR", "EINVAL", "ENOTSUP"].some((code) => isErrno(error, code))) throw error;
+  if (!UNSUPPORTED_CODES.some((code) => isErrno(error, code))) throw error;
 }
 
 function isErrno(error: unknown, code: string): boolean {

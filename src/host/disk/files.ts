@@ -1,4 +1,7 @@
-/** Small files beside the data and the configuration, and the permissions of copies. */
+/**
+ * Helpers for the small files beside the data and the configuration: replacing one atomically,
+ * giving it the permissions of another, and reading one that may not exist.
+ */
 import { readFileSync, type Stats } from "node:fs";
 import { chmod, chown, open, rename, rm, stat } from "node:fs/promises";
 import { dirname } from "node:path";
@@ -7,16 +10,19 @@ import { syncDirectory } from "./disk.ts";
 
 /**
  * Replaces a file atomically and durably.
- * @param original the file whose permissions it gets; default: by the umask
+ * @param original the file whose owner and permissions the new one gets; by default, the umask
+ * decides
  */
 export async function replaceFile(
   file: string,
   content: string | Buffer,
   original?: Stats,
 ): Promise<void> {
+  // An existing temporary file would keep its permissions, and may be a link.
   const temporary = `${file}.tmp`;
-  // An existing file would keep its permissions, and may be a link.
   await rm(temporary, { force: true });
+
+  // The original may be secret, so nobody else can read the copy until it has its permissions.
   const handle = await open(temporary, "wx", original === undefined ? 0o644 : 0o600);
   try {
     await handle.writeFile(content);
@@ -25,26 +31,34 @@ export async function replaceFile(
   } finally {
     await handle.close();
   }
+
   await rename(temporary, file);
   await syncDirectory(dirname(file));
 }
 
-/**
- * Gives a file the owner, group and mode of another one, as far as this process may. If the group
- * cannot be kept, the new group and all others get only what everybody had.
- */
+/** Gives a file the owner, group and mode of another one, as far as this process may. */
 export async function copyPermissions({ uid, gid, mode }: Stats, file: string): Promise<void> {
+  // Only root may change the owner, but the group alone may still be possible.
+  const keepOwner = -1;
   await chown(file, uid, gid)
-    .catch(() => chown(file, -1, gid))
+    .catch(() => chown(file, keepOwner, gid))
     .catch(() => {});
-  const everybody = mode & (mode >> 3) & 0o7;
-  await chmod(
-    file,
-    (await stat(file)).gid === gid ? mode & 0o777 : (mode & 0o700) | (everybody * 0o11),
-  );
+
+  if ((await stat(file)).gid === gid) {
+    await chmod(file, mode & 0o777);
+    return;
+  }
+
+  // The file has another group than the original. So that nobody gains access, this group and all
+  // others get only the rights that both the original's group and all others had.
+  const commonRights = mode & (mode >> 3) & 0o7;
+  await chmod(file, (mode & 0o700) | (commonRights << 3) | commonRights);
 }
 
-/** @returns null if the file does not exist. @throws StartError if it cannot be read */
+/**
+ * @returns the text of the file; null if it does not exist
+ * @throws StartError if it cannot be read
+ */
 export function readIfThere(file: string): string | null {
   try {
     return readFileSync(file, "utf8");

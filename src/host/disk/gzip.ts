@@ -1,4 +1,7 @@
-/** gzip on node:zlib, which works in libuv's thread pool. */
+/**
+ * Compresses and decompresses gzip snapshots with node:zlib, which works in libuv's thread pool and
+ * so does not block the event loop.
+ */
 import { createReadStream } from "node:fs";
 import { pipeline, Readable } from "node:stream";
 import { promisify } from "node:util";
@@ -8,6 +11,10 @@ import { SnapshotError } from "../../server/persistence/snapshot/snapshot-format
 
 const CHUNK_BYTES = 2 ** 18;
 
+/**
+ * Compresses a piece of a file into deflate blocks that more blocks can follow. The server adds
+ * gzip's header and trailer.
+ */
 export function deflate(bytes: Buffer, level: number): Promise<Buffer> {
   return promisify(deflateRaw)(bytes, {
     level,
@@ -16,15 +23,20 @@ export function deflate(bytes: Buffer, level: number): Promise<Buffer> {
   });
 }
 
-/** Errors of the source reach the reader of the result. */
-const gunzipped = (source: Readable): Readable =>
-  pipeline(source, createGunzip({ chunkSize: CHUNK_BYTES }), () => {});
+/** Errors of the source reach the reader of the result, so the callback has nothing to do. */
+function gunzipped(source: Readable): Readable {
+  return pipeline(source, createGunzip({ chunkSize: CHUNK_BYTES }), () => {});
+}
 
 /** Reads the decompressed content of a file from its beginning. */
 export class GunzipReader {
+  /** Where the next read begins in the decompressed content. */
   offset = 0;
+
   readonly #stream: Readable;
   readonly #chunks: AsyncIterator<Buffer>;
+
+  /** Bytes that are decompressed, and have not been returned yet. */
   #rest: Buffer = Buffer.alloc(0);
 
   constructor(path: string) {
@@ -32,14 +44,18 @@ export class GunzipReader {
     this.#chunks = this.#stream[Symbol.asyncIterator]();
   }
 
-  /** Returns fewer bytes only at the end. */
+  /** Returns fewer bytes than `length` only at the end. */
   async read(length: number): Promise<Buffer> {
     const parts = [this.#rest];
-    for (let size = this.#rest.length; size < length; size += parts.at(-1)!.length) {
+    let size = this.#rest.length;
+    while (size < length) {
       const { done, value } = await this.#chunks.next();
       if (done) break;
+
       parts.push(value);
+      size += value.length;
     }
+
     const bytes = Buffer.concat(parts);
     this.#rest = bytes.subarray(length);
     this.offset += length;
@@ -52,23 +68,29 @@ export class GunzipReader {
 }
 
 /**
- * The chunks of a snapshot without a name, decompressed if it begins as gzip does.
+ * The chunks of a snapshot that arrives as a stream, so that no file name tells its compression.
+ * They are decompressed if the stream begins as gzip does.
  * @throws SnapshotError
  */
 export async function* withoutGzip(source: Readable): AsyncGenerator<Buffer> {
   const chunks: AsyncIterableIterator<Buffer> = source[Symbol.asyncIterator]();
   const first = await chunks.next();
   if (first.done) return;
+
+  // The first chunk has been taken to look at it, and is put back in front of the others.
   const all = (async function* () {
     yield first.value;
     yield* chunks;
   })();
+
   try {
-    yield* first.value[0] === MAGIC.gzip[0] ? gunzipped(Readable.from(all)) : all;
+    const isGzip = first.value[0] === MAGIC.gzip[0];
+    yield* isGzip ? gunzipped(Readable.from(all)) : all;
   } catch (cause) {
     const { code, message } = cause as NodeJS.ErrnoException;
-    throw code?.startsWith("Z_")
-      ? new SnapshotError(`it cannot be decompressed: ${message}`, { cause })
-      : cause;
+    const isZlibError = code?.startsWith("Z_");
+    if (!isZlibError) throw cause;
+
+    throw new SnapshotError(`it cannot be decompressed: ${message}`, { cause });
   }
 }

@@ -1,6 +1,7 @@
 /**
- * Appends lines to a file, with one write per turn, for a server's trace and its audit log. The
- * data is written to the page cache (without fsync), which takes some microseconds per turn.
+ * Appends lines to a file, for a server's trace and its audit log. The lines of one turn of the
+ * event loop are collected and written with one call. They go to the page cache without an fsync,
+ * which takes some microseconds per turn.
  *
  * A trace is written before the effects of its turn are performed. A packet is therefore never sent
  * without its line in the trace, even if the process is killed right afterwards. Comparing the
@@ -17,114 +18,142 @@ import {
 } from "node:fs";
 import type { Logger } from "../../common/io/environment.ts";
 
-const ROTATION_LOOK_MS = 1000;
+/** The least time between two checks whether the file has been rotated. */
+const ROTATION_CHECK_MS = 1000;
+
+const SEARCH_CHUNK_BYTES = 64 * 1024;
 
 export class LineFile {
   readonly #path: string;
-  readonly #what: string;
+  readonly #description: string;
   readonly #logger: Logger;
-  readonly #instead: ((lines: string) => void) | undefined;
-  #file: number | null;
-  #lines = "";
-  #lookedMs = performance.now();
+  readonly #fallback: ((lines: string) => void) | undefined;
+
+  /** null once the file has failed or is closed. */
+  #fd: number | null;
+
+  #pendingLines = "";
+  #lastRotationCheckMs = performance.now();
 
   /**
-   * `what`: description of the file for messages. `instead` takes the lines once the file has
-   * failed.
+   * A failure of the file is logged, and does not stop the server.
+   * @param description names the file in log messages, as in "audit log"
+   * @param fallback receives the lines once the file has failed
    */
-  constructor(path: string, what: string, logger: Logger, instead?: (lines: string) => void) {
-    this.#instead = instead;
+  constructor(
+    path: string,
+    description: string,
+    logger: Logger,
+    fallback?: (lines: string) => void,
+  ) {
     this.#path = path;
-    this.#what = what;
+    this.#description = description;
     this.#logger = logger;
-    this.#file = this.#try(() => open(path));
+    this.#fallback = fallback;
+    this.#fd = this.#attempt(() => open(path));
   }
 
+  /** The line must end with a newline. It is written by the next `flush`. */
   add(line: string): void {
-    if (this.#file !== null) {
-      this.#lines += line;
+    if (this.#fd !== null) {
+      this.#pendingLines += line;
     } else {
-      this.#instead?.(line);
+      this.#fallback?.(line);
     }
   }
 
   flush(): void {
-    if (this.#file === null || this.#lines === "") return;
-    const file = this.#rotated(this.#file);
-    const bytes = Buffer.from(this.#lines, "utf8");
-    this.#lines = "";
-    const written = this.#try(() => {
-      let done = 0;
-      while (done < bytes.length) done += writeSync(file, bytes, done);
-      return done;
-    });
+    if (this.#fd === null || this.#pendingLines === "") return;
+
+    const fd = this.#reopenIfRotated(this.#fd);
+    const bytes = Buffer.from(this.#pendingLines, "utf8");
+    this.#pendingLines = "";
+
+    const writtenBytes = this.#attempt(() => writeAll(fd, bytes));
+    if (writtenBytes !== null) return;
+
     // After a failed write, nothing more is written, because lines with a gap would be misleading.
-    // The server continues.
-    if (written !== null) return;
-    this.#instead?.(bytes.toString());
-    this.#try(() => closeSync(file));
+    this.#fallback?.(bytes.toString());
+    this.#attempt(() => closeSync(fd));
   }
 
   close(): void {
     this.flush();
-    const file = this.#file;
-    this.#file = null;
-    if (file !== null) this.#try(() => closeSync(file));
+
+    const fd = this.#fd;
+    this.#fd = null;
+    if (fd !== null) this.#attempt(() => closeSync(fd));
   }
 
   /**
-   * If the file was renamed or removed, as logrotate does, another begins. Until that is possible,
-   * the old one goes on.
+   * Begins a new file if the old one was renamed or removed, as logrotate does. While no new file
+   * can be opened, the old one is continued.
+   * @returns the descriptor to write to
    */
-  #rotated(file: number): number {
-    if (performance.now() - this.#lookedMs < ROTATION_LOOK_MS) return file;
-    this.#lookedMs = performance.now();
+  #reopenIfRotated(fd: number): number {
+    if (performance.now() - this.#lastRotationCheckMs < ROTATION_CHECK_MS) return fd;
+    this.#lastRotationCheckMs = performance.now();
+
     try {
-      if (statSync(this.#path, { throwIfNoEntry: false })?.ino === fstatSync(file).ino) return file;
-      this.#file = open(this.#path);
-      closeSync(file);
+      const named = statSync(this.#path, { throwIfNoEntry: false });
+      if (named?.ino === fstatSync(fd).ino) return fd;
+
+      this.#fd = open(this.#path);
+      closeSync(fd);
     } catch (error) {
-      const message = `the ${this.#what} goes on in the rotated file: ${(error as Error).message}`;
+      const reason = (error as Error).message;
+      const message = `the ${this.#description} goes on in the rotated file: ${reason}`;
       this.#logger({ level: "warn", message, data: { file: this.#path } });
     }
-    return this.#file!;
+
+    return this.#fd!;
   }
 
-  #try<T>(act: () => T): T | null {
+  /** Runs a file operation. If it fails, logs the error, gives up the file and returns null. */
+  #attempt<T>(operation: () => T): T | null {
     try {
-      return act();
+      return operation();
     } catch (error) {
-      const message = `no ${this.#what} is written: ${(error as Error).message}`;
+      const message = `no ${this.#description} is written: ${(error as Error).message}`;
       this.#logger({ level: "error", message, data: { file: this.#path } });
-      this.#file = null;
+      this.#fd = null;
       return null;
     }
   }
 }
 
 function open(path: string): number {
-  const file = openSync(path, "a+", 0o640);
-  removeIncompleteLine(file);
-  return file;
+  const fd = openSync(path, "a+", 0o640);
+  removeIncompleteLine(fd);
+  return fd;
+}
+
+function writeAll(fd: number, bytes: Buffer): number {
+  let written = 0;
+  while (written < bytes.length) written += writeSync(fd, bytes, written);
+  return written;
 }
 
 /**
  * A process that is killed while it writes can leave a part of a line. The effects of that turn
  * were not performed, so the line is removed; otherwise the next one would continue it.
  */
-function removeIncompleteLine(file: number): void {
-  const { size } = fstatSync(file);
-  const bytes = Buffer.allocUnsafe(64 * 1024);
+function removeIncompleteLine(fd: number): void {
+  const { size } = fstatSync(fd);
+  const chunk = Buffer.allocUnsafe(SEARCH_CHUNK_BYTES);
+
+  // The file is searched backwards for its last newline.
   let end = size;
   while (end > 0) {
-    const from = Math.max(0, end - bytes.length);
-    const read = readSync(file, bytes, 0, end - from, from);
-    const newline = bytes.subarray(0, read).lastIndexOf("\n");
+    const from = Math.max(0, end - chunk.length);
+    const bytesRead = readSync(fd, chunk, 0, end - from, from);
+    const newline = chunk.subarray(0, bytesRead).lastIndexOf("\n");
     if (newline !== -1) {
       end = from + newline + 1;
       break;
     }
     end = from;
   }
-  if (end < size) ftruncateSync(file, end);
+
+  if (end < size) ftruncateSync(fd, end);
 }

@@ -53,6 +53,7 @@ onLinux("a log in a file that was made long enough", () => {
     const { path, handle } = await preallocated("header");
     const appender = (await openAppender({ path, handle, end: 6, size: SIZE })) as LogAppender;
     let expected = Buffer.from("header");
+
     const lengths = [
       1,
       4090,
@@ -67,11 +68,13 @@ onLinux("a log in a file that was made long enough", () => {
       9_000_000,
       17,
     ];
+
     for (const [i, length] of lengths.entries()) {
       const group = pattern(length, i);
-      expect(appender.takes(expected.length, length)).toBe(true);
+      expect(appender.canAppend(expected.length, length)).toBe(true);
       await append(appender, group, expected.length);
       expected = Buffer.concat([expected, group]);
+
       const content = readFileSync(path);
       expect(content.length).toBe(SIZE);
       expect(content.subarray(0, expected.length).equals(expected)).toBe(true);
@@ -79,6 +82,7 @@ onLinux("a log in a file that was made long enough", () => {
         true,
       );
     }
+
     await appender.close();
   });
 
@@ -99,10 +103,10 @@ onLinux("a log in a file that was made long enough", () => {
   test("accepts appends only at its end and within its size", async () => {
     const { path, handle } = await preallocated("0123456789", 8192);
     const appender = (await openAppender({ path, handle, end: 10, size: 8192 })) as LogAppender;
-    expect(appender.takes(10, 8182)).toBe(true);
-    expect(appender.takes(10, 8183)).toBe(false);
-    expect(appender.takes(9, 1)).toBe(false);
-    expect(appender.takes(11, 1)).toBe(false);
+    expect(appender.canAppend(10, 8182)).toBe(true);
+    expect(appender.canAppend(10, 8183)).toBe(false);
+    expect(appender.canAppend(9, 1)).toBe(false);
+    expect(appender.canAppend(11, 1)).toBe(false);
     await append(appender, pattern(8182, 3), 10);
     expect(readFileSync(path).length).toBe(8192);
     await appender.close();
@@ -113,7 +117,7 @@ onLinux("a log in a file that was made long enough", () => {
     const { path, handle } = await preallocated("", size);
     const appender = (await openAppender({ path, handle, end: 0, size })) as LogAppender;
     let expected: Buffer = Buffer.alloc(0);
-    for (let i = 0; appender.takes(expected.length, 3000); i++) {
+    for (let i = 0; appender.canAppend(expected.length, 3000); i++) {
       const group = pattern(3000, i);
       await append(appender, group, expected.length);
       expected = Buffer.concat([expected, group]);
@@ -148,7 +152,7 @@ onLinux("a log whose end or length nobody knows", () => {
   ])("(%s) accepts appends at any position within its size", async (_, end, size) => {
     const { path, handle } = await preallocated("header", 0);
     const appender = (await openAppender({ path, handle, end, size })) as LogAppender;
-    expect(appender.takes(6, 5)).toBe(true);
+    expect(appender.canAppend(6, 5)).toBe(true);
     await append(appender, Buffer.from(" 12345"), 6);
     await append(appender, Buffer.from("xyz"), 0);
     expect(readFileSync(path, "utf8")).toBe("xyzder 12345");
@@ -205,6 +209,7 @@ onLinux("what goes wrong", () => {
   test("is not opened again if the address space is limited, because V8 would collect garbage for seconds each time", async () => {
     vi.resetModules();
     const fresh = await import("./log-appender.ts");
+
     const insides = globalThis as unknown as { WebAssembly: { Memory: unknown } };
     const { Memory } = insides.WebAssembly;
     let asked = 0;
@@ -215,6 +220,7 @@ onLinux("what goes wrong", () => {
     onTestFinished(() => {
       insides.WebAssembly.Memory = Memory;
     });
+
     for (let i = 0; i < 3; i++) {
       const { path, handle } = await preallocated("header");
       const appender = (await fresh.openAppender({
@@ -227,6 +233,7 @@ onLinux("what goes wrong", () => {
       expect(readFileSync(path).toString("latin1", 0, 8)).toBe("header!\0");
       await appender.close();
     }
+
     expect(asked).toBe(1);
   });
 

@@ -1,18 +1,19 @@
 /**
- * Appends to a log: each group takes one call in libuv's thread pool and is durable when the call
- * returns.
+ * Appends groups of txns to a log file on Linux. The file is opened with O_DSYNC, so each group
+ * takes one call in libuv's thread pool, and is durable when that call returns.
  *
- * The page cache is bypassed if the file system allows it. Logs are rarely read soon, and the cache
- * would need a new page for every 4 KB. On a virtual machine, the host often has to find and clear
- * this memory first, which took more time than the rest of the write.
+ * If the file system allows it, the page cache is bypassed (O_DIRECT). Logs are rarely read soon,
+ * and the cache would need a new page for every 4 KB. On a virtual machine, the host often has to
+ * find and clear this memory first, which took more time than the rest of the write.
  */
 import { constants, write as writeAt } from "node:fs";
 import { type FileHandle, open } from "node:fs/promises";
 
-// Memory aligned to disk blocks, for files that are written without the page cache (O_DIRECT).
+// ---- memory that is aligned to disk blocks, as O_DIRECT requires
 
 /** A multiple of every disk's block size, used as the alignment of memory. */
 const BLOCK_BYTES = 4096;
+
 /**
  * Room for the largest group, since each part of one would cost a sync. Pages that are never used
  * cost nothing.
@@ -31,8 +32,9 @@ declare const WebAssembly: {
 };
 const WEB_ASSEMBLY_PAGE_BYTES = 65_536;
 
-/** Memory that was returned for reuse. */
+/** Memory that closed appenders have returned for reuse. */
 const idleMemory: Buffer[] = [];
+
 /**
  * If the address space is limited (`ulimit -v`), V8 runs garbage collections for seconds before the
  * allocation fails, so it is tried only once.
@@ -40,12 +42,14 @@ const idleMemory: Buffer[] = [];
 let memoryRefused = false;
 
 /**
- * Usually one log replaces another, so there is hardly ever more than one of these. Returns null if
- * the memory is not available.
+ * Returns aligned memory, or null if none is available. Usually one log replaces another, so there
+ * is hardly ever more than one such buffer.
  */
 function takeMemory(): Buffer | null {
   const idle = idleMemory.pop();
-  if (idle !== undefined || memoryRefused) return idle ?? null;
+  if (idle !== undefined) return idle;
+  if (memoryRefused) return null;
+
   const initial = MEMORY_BYTES / WEB_ASSEMBLY_PAGE_BYTES;
   try {
     return Buffer.from(new WebAssembly.Memory({ initial, maximum: initial }).buffer);
@@ -56,20 +60,25 @@ function takeMemory(): Buffer | null {
 }
 
 /** Returns memory for reuse; it must not be accessed afterwards. */
-function giveMemory(memory: Buffer): void {
+function releaseMemory(memory: Buffer): void {
   idleMemory.push(memory);
 }
 
-function wholeBlocks(bytes: number): number {
+function roundUpToBlocks(bytes: number): number {
   return Math.ceil(bytes / BLOCK_BYTES) * BLOCK_BYTES;
 }
+
+// ---- the appenders
 
 type Done = (error: NodeJS.ErrnoException | null) => void;
 
 export interface LogAppender {
   /** Whether this many bytes can be appended at this offset. */
-  takes(offset: number, length: number): boolean;
-  /** Only one call at a time. `bytes` must not change until `done` is called. */
+  canAppend(offset: number, length: number): boolean;
+  /**
+   * Calls `done` when the bytes are durable. Until then, `bytes` must not change, and no other
+   * append may begin.
+   */
   append(bytes: Buffer, offset: number, done: Done): void;
   close(): Promise<void>;
 }
@@ -85,21 +94,20 @@ export interface LogFile {
   readonly size: number;
 }
 
-/**
- * Returns null if appending in this way is not possible on this system or at present. It uses
- * features of Linux; elsewhere, a sync may need another call (F_FULLFSYNC on macOS). If no file
- * descriptor is available, the log is written in the normal way.
- */
+/** Returns null if no appender can be opened. The log is then written and synced in two calls. */
 export async function openAppender(log: LogFile): Promise<LogAppender | null> {
+  // On other systems, O_DSYNC may not be enough: macOS needs F_FULLFSYNC.
   if (process.platform !== "linux") return null;
+
   try {
-    return (
-      (await openDirect(log)) ??
-      new CachedAppender(await open(log.path, constants.O_WRONLY | constants.O_DSYNC))
-    );
+    const direct = await openDirect(log);
+    if (direct !== null) return direct;
+
+    return new CachedAppender(await open(log.path, constants.O_WRONLY | constants.O_DSYNC));
   } catch (error) {
     const { code } = error as NodeJS.ErrnoException;
-    if (code === "EMFILE" || code === "ENFILE") return null;
+    const lacksDescriptors = code === "EMFILE" || code === "ENFILE";
+    if (lacksDescriptors) return null;
     throw error;
   }
 }
@@ -112,7 +120,7 @@ class CachedAppender implements LogAppender {
     this.#handle = handle;
   }
 
-  takes(): boolean {
+  canAppend(): boolean {
     return true;
   }
 
@@ -131,13 +139,17 @@ class CachedAppender implements LogAppender {
  * journal before they are durable. Larger groups do not do this, since it would double the amount
  * of data.
  */
-const AHEAD_BYTES = 256 * 1024;
-const SMALL_GROUP_BYTES = BLOCK_BYTES;
+const ALLOCATE_AHEAD_BYTES = 256 * 1024;
+const MAX_SMALL_GROUP_BYTES = BLOCK_BYTES;
 
+/** Returns null if the file cannot be written without the page cache. */
 async function openDirect({ path, handle, end, size }: LogFile): Promise<LogAppender | null> {
-  if (wholeBlocks(end + 1) > size) return null;
+  // Whole blocks are written, so the block at the end must lie within the preallocated size.
+  if (roundUpToBlocks(end + 1) > size) return null;
+
   const memory = takeMemory();
   if (memory === null) return null;
+
   let direct: FileHandle | null = null;
   try {
     direct = await open(path, constants.O_WRONLY | constants.O_DSYNC | constants.O_DIRECT);
@@ -147,7 +159,7 @@ async function openDirect({ path, handle, end, size }: LogFile): Promise<LogAppe
   } catch {
     // The file system does not support this. A problem of the disk itself will also show when the
     // next group is written.
-    giveMemory(memory);
+    releaseMemory(memory);
     await direct?.close();
     return null;
   }
@@ -155,16 +167,22 @@ async function openDirect({ path, handle, end, size }: LogFile): Promise<LogAppe
 
 /**
  * Writes whole blocks from aligned memory. The last block of a group is written again with the next
- * group, as the page cache would do, so its beginning is kept here.
+ * group, as the page cache would do, so its used part is kept at the beginning of the memory.
  */
 class DirectAppender implements LogAppender {
   readonly #handle: FileHandle;
   readonly #memory: Buffer;
+
+  /** The preallocated size of the file. */
   readonly #size: number;
+
+  /** Where the records in the file end. */
   #end: number;
-  /** Offset up to which blocks are known to be allocated. */
-  #blocksEnd = 0;
-  #busy = false;
+
+  /** The offset up to which blocks are known to be allocated. */
+  #allocatedEnd = 0;
+
+  #isWriting = false;
 
   constructor(handle: FileHandle, memory: Buffer, end: number, size: number) {
     this.#handle = handle;
@@ -176,51 +194,65 @@ class DirectAppender implements LogAppender {
   /** Reads the last block and writes it back unchanged, to check that direct writes work. */
   async begin(log: FileHandle): Promise<void> {
     const memory = this.#memory;
-    const kept = this.#end % BLOCK_BYTES;
-    const from = this.#end - kept;
+    const keptBytes = this.#end % BLOCK_BYTES;
+    const blockOffset = this.#end - keptBytes;
+
     memory.fill(0, 0, BLOCK_BYTES);
-    const { bytesRead } = await log.read(memory, 0, kept, from);
-    if (bytesRead !== kept) throw NOTHING_WRITTEN;
-    const { bytesWritten } = await this.#handle.write(memory, 0, BLOCK_BYTES, from);
+    const { bytesRead } = await log.read(memory, 0, keptBytes, blockOffset);
+    if (bytesRead !== keptBytes) throw NOTHING_WRITTEN;
+
+    const { bytesWritten } = await this.#handle.write(memory, 0, BLOCK_BYTES, blockOffset);
     if (bytesWritten !== BLOCK_BYTES) throw NOTHING_WRITTEN;
   }
 
-  takes(offset: number, length: number): boolean {
-    return offset === this.#end && wholeBlocks(offset + length) <= this.#size;
+  canAppend(offset: number, length: number): boolean {
+    return offset === this.#end && roundUpToBlocks(offset + length) <= this.#size;
   }
 
   append(bytes: Buffer, _offset: number, done: Done): void {
-    this.#busy = true;
-    this.#append(bytes, 0, done);
+    this.#isWriting = true;
+    this.#appendFrom(bytes, 0, done);
   }
 
   async close(): Promise<void> {
     // If a write is in progress, it still reads this memory.
-    if (!this.#busy) giveMemory(this.#memory);
+    if (!this.#isWriting) releaseMemory(this.#memory);
     await this.#handle.close();
   }
 
   /** Appends `bytes` from `from` on, in parts that fit into the aligned memory. */
-  #append(bytes: Buffer, from: number, done: Done): void {
+  #appendFrom(bytes: Buffer, from: number, done: Done): void {
     const memory = this.#memory;
-    const kept = this.#end % BLOCK_BYTES;
-    const used = Math.min(kept + bytes.length - from, MEMORY_BYTES);
-    const to = from + used - kept;
-    bytes.copy(memory, kept, from, to);
-    const at = this.#end - kept;
-    let length = wholeBlocks(used);
-    if (bytes.length <= SMALL_GROUP_BYTES && at + length > this.#blocksEnd) {
-      length = Math.min(length + AHEAD_BYTES, this.#size - (this.#size % BLOCK_BYTES) - at);
-      this.#blocksEnd = at + length;
+    const keptBytes = this.#end % BLOCK_BYTES;
+    const blockOffset = this.#end - keptBytes;
+
+    // The new bytes go behind those that the last block already has.
+    const usedBytes = Math.min(keptBytes + bytes.length - from, MEMORY_BYTES);
+    const to = from + usedBytes - keptBytes;
+    bytes.copy(memory, keptBytes, from, to);
+
+    // Zeros fill the last block, and after a small group also the blocks that are allocated ahead.
+    let length = roundUpToBlocks(usedBytes);
+    if (bytes.length <= MAX_SMALL_GROUP_BYTES && blockOffset + length > this.#allocatedEnd) {
+      const lastBlockEnd = this.#size - (this.#size % BLOCK_BYTES);
+      length = Math.min(length + ALLOCATE_AHEAD_BYTES, lastBlockEnd - blockOffset);
+      this.#allocatedEnd = blockOffset + length;
     }
-    memory.fill(0, used, length);
-    writeAll(this.#handle.fd, memory, 0, length, at, (error) => {
+    memory.fill(0, usedBytes, length);
+
+    writeAll(this.#handle.fd, memory, 0, length, blockOffset, (error) => {
       if (error === null) {
-        this.#end += used - kept;
-        memory.copyWithin(0, used - (used % BLOCK_BYTES), used);
-        if (to < bytes.length) return this.#append(bytes, to, done);
+        // The used part of the last block moves to the front, for the next write.
+        this.#end += usedBytes - keptBytes;
+        memory.copyWithin(0, usedBytes - (usedBytes % BLOCK_BYTES), usedBytes);
+
+        if (to < bytes.length) {
+          this.#appendFrom(bytes, to, done);
+          return;
+        }
       }
-      this.#busy = false;
+
+      this.#isWriting = false;
       done(error);
     });
   }
@@ -229,8 +261,8 @@ class DirectAppender implements LogAppender {
 const NOTHING_WRITTEN = Object.assign(new Error("nothing was written"), { code: "EIO" });
 
 /**
- * A full disk first writes fewer bytes, then fails. If neither happens, an error prevents an
- * endless loop.
+ * Writes `bytes[from, to)` at `offset`, with several calls if necessary. A full disk first writes
+ * fewer bytes, and then fails. If a call does neither, an error prevents an endless loop.
  */
 function writeAll(
   fd: number,

@@ -1,6 +1,7 @@
 /**
- * Replaces the tree in the directory of a stopped server. The files of the old history remain; they
- * end before the new one.
+ * For a restore: writes a tree into the directory of a stopped server, as the beginning of a new
+ * history. It runs the job `beginHistory` on the real disk, without a server. The files of the old
+ * history remain; they end before the new one.
  */
 import type { Zxid } from "../../../spec/vocabulary.ts";
 import type { Environment } from "../../common/io/environment.ts";
@@ -12,8 +13,8 @@ import type { Database } from "../../server/tree/database.ts";
 import { diskDirs, NodeDisk } from "./disk.ts";
 
 /**
- * @param zxid the beginning of the new history.
- * @throws Error if the disk fails; the old history then stays valid
+ * @param zxid the first zxid of the new history
+ * @throws StorageError if the disk fails
  */
 export async function replaceTree(
   config: ServerConfig,
@@ -21,6 +22,7 @@ export async function replaceTree(
   zxid: Zxid,
   environment: Environment,
 ): Promise<void> {
+  // The job's effects go straight to the disk, and the disk's results straight back.
   const disk: DiskClient = new DiskClient(() => ({ push: (effect) => files.perform(effect) }), {
     logger: () => {},
     environment,
@@ -28,6 +30,7 @@ export async function replaceTree(
   const files = new NodeDisk(diskDirs(config.dataDir, config.dataLogDir), (input) =>
     disk.input(input),
   );
+
   try {
     await new Promise<void>((resolve, reject) =>
       run(beginHistory({ disk, database, zxid, environment }), resolve, reject),
