@@ -29,4 +29,5 @@ export interface LogMessage {
   readonly data?: Readonly<Record<string, unknown>>;
 }
 
+/** Receives the messages for the operator. It is called synchronously, and must not throw. */
 export type Logger = (logMessage: LogMessage) => void;
