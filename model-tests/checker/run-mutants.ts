@@ -3,10 +3,10 @@
  */
 
 import { formatRow } from "../../src/cli/table.ts";
-import type { Mutant } from "./check.ts";
 import { explore } from "./explorer.ts";
 import type { Model } from "./model.ts";
 import { group } from "./report.ts";
+import type { Mutant } from "./search.ts";
 import type { Counterexample } from "./trace.ts";
 
 export interface MutantResult {

@@ -1,6 +1,6 @@
 /** Known bugs of replay and sync. */
 
-import type { Mutant } from "../checker/check.ts";
+import type { Mutant } from "../checker/search.ts";
 import { SYNC_BOUNDS, syncBoundsText, syncModel } from "../models/sync/sync-model.ts";
 import { REPLAY_MUTANTS } from "./replay-mutants.ts";
 

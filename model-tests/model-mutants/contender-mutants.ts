@@ -2,7 +2,7 @@
 
 import type { StateOf } from "../../spec/chart-states.ts";
 import { contenderMachine } from "../../spec/recipes/contender.machine.ts";
-import type { Mutant } from "../checker/check.ts";
+import type { Mutant } from "../checker/search.ts";
 import {
   CALLER_IS_ANSWERED,
   CLEANS_UP,

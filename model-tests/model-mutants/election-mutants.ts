@@ -7,9 +7,9 @@ import { beats, sameSettledVote, sameVote } from "../../spec/election/vote-order
 import { ELECTION_GOALS } from "../../spec/invariants/election.invariants.ts";
 import { isQuorum, isVoter } from "../../spec/quorum.ts";
 import type { Epoch } from "../../spec/vocabulary.ts";
-import type { Mutant } from "../checker/check.ts";
-import { CALM, MIXED } from "../models/election/election-checks.ts";
+import type { Mutant } from "../checker/search.ts";
 import { electionBoundsText, electionModel } from "../models/election/election-model.ts";
+import { CALM, MIXED } from "../models/election/election-searches.ts";
 import type { ElectionBounds } from "../models/election/election-world.ts";
 import type { ElectionChart } from "../models/election/voter.ts";
 import { type ChartNode, changed } from "./chart-variants.ts";

@@ -7,9 +7,9 @@
 import { peerMachine } from "../../spec/peer/peer.machine.ts";
 import type { PeerContext } from "../../spec/peer/setup.ts";
 import { ZERO_ZXID } from "../../spec/vocabulary.ts";
-import type { Mutant } from "../checker/check.ts";
-import { CRASH, LATE, START } from "../models/joined/joined-checks.ts";
+import type { Mutant } from "../checker/search.ts";
 import { type JoinedBounds, joinedBoundsText, joinedModel } from "../models/joined/joined-model.ts";
+import { CRASH, LATE, START } from "../models/joined/joined-searches.ts";
 import { Member, PRODUCTION, type ZabParts } from "../models/zab/server/member.ts";
 import type { ServerOutput } from "../models/zab/server/outputs.ts";
 import { changed } from "./chart-variants.ts";

@@ -6,7 +6,7 @@ import type { StateOf } from "../../spec/chart-states.ts";
 import { loginMachine } from "../../spec/ensemble/login.machine.ts";
 import type { LoginEnd } from "../../spec/invariants/login.invariants.ts";
 import { QUORUM_LOGIN } from "../../src/common/protocol/digest-md5.ts";
-import type { Mutant } from "../checker/check.ts";
+import type { Mutant } from "../checker/search.ts";
 import { type LoginRules, PRODUCTION_LOGIN } from "../models/login/login-end.ts";
 import {
   LOGIN_BOUNDS,

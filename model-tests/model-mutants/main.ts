@@ -3,8 +3,8 @@
  * the invariant that is assigned to it, which shows that the searches can find bugs.
  */
 import { commandLine, runTool, UsageError } from "../../src/cli/command-line.ts";
-import type { Mutant } from "../checker/check.ts";
 import { runMutants } from "../checker/run-mutants.ts";
+import type { Mutant } from "../checker/search.ts";
 import { counterexamplePrinter, DIAGRAMS_HELP } from "../checker/show-counterexample.ts";
 import { FAMILIES, killersOf } from "../suite/killers.ts";
 import { MUTANTS } from "../suite/searches.ts";

@@ -16,7 +16,12 @@ import {
   LiveReconfiguration,
   type LiveReconfigurationOptions,
 } from "../../src/server/replication/membership/live-reconfiguration.ts";
-import type { Mutant } from "../checker/check.ts";
+import type { Mutant } from "../checker/search.ts";
+import {
+  type ReconfigBounds,
+  reconfigBoundsText,
+  reconfigModel,
+} from "../models/reconfig/reconfig-model.ts";
 import {
   ALL_REPLACED,
   MOVED,
@@ -25,12 +30,7 @@ import {
   THERE_AND_BACK,
   TWO_CHANGES,
   TWO_TO_THREE,
-} from "../models/reconfig/reconfig-checks.ts";
-import {
-  type ReconfigBounds,
-  reconfigBoundsText,
-  reconfigModel,
-} from "../models/reconfig/reconfig-model.ts";
+} from "../models/reconfig/reconfig-searches.ts";
 import type { ZabParts } from "../models/zab/server/member.ts";
 import { ModelDisk } from "../models/zab/server/model-disk.ts";
 import { type ChartNode, changed, withGuards } from "./chart-variants.ts";

@@ -10,7 +10,7 @@ import { SessionTracker } from "../../src/server/sessions/session-tracker.ts";
 import type { ApplyResult } from "../../src/server/tree/apply-result.ts";
 import { Database } from "../../src/server/tree/database.ts";
 import { TreeSnapshotter } from "../../src/server/tree/tree-snapshotter.ts";
-import type { Mutant } from "../checker/check.ts";
+import type { Mutant } from "../checker/search.ts";
 import { COUNTER_BOUNDS, counterBoundsText, counterModel } from "../models/replay/counter-model.ts";
 import {
   QUICK_REPLAY_BOUNDS,

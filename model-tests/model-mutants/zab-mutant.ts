@@ -3,12 +3,12 @@
  */
 
 import { ZAB_LIVENESS } from "../../spec/invariants/zab.invariants.ts";
-import type { Mutant } from "../checker/check.ts";
+import type { Mutant } from "../checker/search.ts";
 import type { ZabProperties } from "../models/zab/abstract.ts";
 import type { ZabBounds } from "../models/zab/layout.ts";
 import { PRODUCTION, type ZabParts } from "../models/zab/server/member.ts";
-import { ONE_CRASH, REPAIR_PROPERTIES } from "../models/zab/zab-checks.ts";
 import { ALL_PROPERTIES, boundsText, zabModel } from "../models/zab/zab-model.ts";
+import { ONE_CRASH, REPAIR_PROPERTIES } from "../models/zab/zab-searches.ts";
 
 export interface ZabMutant {
   readonly name: string;

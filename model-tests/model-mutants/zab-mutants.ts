@@ -7,7 +7,7 @@
 import { LeaderRole } from "../../src/server/replication/leader/leader-role.ts";
 import { LearnerRole } from "../../src/server/replication/learner/learner-role.ts";
 import { Peer } from "../../src/server/replication/peer.ts";
-import type { Mutant } from "../checker/check.ts";
+import type { Mutant } from "../checker/search.ts";
 import { BROADCAST_MUTANTS } from "./zab-broadcast-mutants.ts";
 import { EPOCH_MUTANTS } from "./zab-epoch-mutants.ts";
 import { asMutant, type ZabMutant } from "./zab-mutant.ts";

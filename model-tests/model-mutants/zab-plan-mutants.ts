@@ -10,7 +10,7 @@ import {
   HistorySender,
   type HistorySenderOptions,
 } from "../../src/server/replication/leader/history-sender.ts";
-import type { Mutant } from "../checker/check.ts";
+import type { Mutant } from "../checker/search.ts";
 import { ModelDisk } from "../models/zab/server/model-disk.ts";
 import { MC10, syncTable, type TableParts, tableBoundsText } from "../models/zab/sync-table.ts";
 

@@ -3,7 +3,7 @@
 import { peerMachine } from "../../spec/peer/peer.machine.ts";
 import { type Epoch, ZERO_ZXID } from "../../spec/vocabulary.ts";
 import type { Recovered } from "../models/zab/server/model-disk.ts";
-import { AutoCreatingDisk, DAMAGE } from "../models/zab/zab-checks.ts";
+import { AutoCreatingDisk, DAMAGE } from "../models/zab/zab-searches.ts";
 import { withGuards } from "./chart-variants.ts";
 import type { ZabMutant } from "./zab-mutant.ts";
 

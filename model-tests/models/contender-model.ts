@@ -20,9 +20,9 @@ import {
   type StepResult,
   step,
 } from "../../src/common/charts/chart-step.ts";
-import type { Check } from "../checker/check.ts";
 import { always, type Model, reachable, sometimes } from "../checker/model.ts";
 import { type PlainStep, plainModel } from "../checker/plain-model.ts";
+import type { Check } from "../checker/search.ts";
 
 type Machine = typeof contenderMachine;
 

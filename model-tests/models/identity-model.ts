@@ -11,8 +11,8 @@ import {
   proposalOf,
 } from "../../spec/ensemble/identity.ts";
 import type { Epoch, ServerId } from "../../spec/vocabulary.ts";
-import type { Check, Mutant } from "../checker/check.ts";
 import { type PlainStep, plainModel } from "../checker/plain-model.ts";
+import type { Check, Mutant } from "../checker/search.ts";
 
 const RULES = { proposalOf, accept, decide };
 type Rules = typeof RULES;

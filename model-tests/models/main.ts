@@ -11,11 +11,11 @@ import {
 } from "../../src/cli/command-line.ts";
 import { formatTable } from "../../src/cli/table.ts";
 import { LiveCoverage, summed } from "../checker/chart-coverage.ts";
-import type { Check } from "../checker/check.ts";
 import { explore, type Progress } from "../checker/explorer.ts";
 import type { FiredCounts } from "../checker/model.ts";
 import { randomWalks } from "../checker/random-walk.ts";
 import { detailLines, group, type Report, summaryLine, verdictOf } from "../checker/report.ts";
+import type { Check } from "../checker/search.ts";
 import {
   counterexamplePrinter,
   DIAGRAMS_HELP,

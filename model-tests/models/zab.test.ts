@@ -9,8 +9,8 @@ import type { Words } from "../checker/model.ts";
 import { ZAB_PRODUCTION_MUTANTS } from "../model-mutants/zab-mutants.ts";
 import { TruncatingSender } from "../model-mutants/zab-recovery-mutants.ts";
 import { PRODUCTION } from "./zab/server/member.ts";
-import { MC1, ONE_CRASH } from "./zab/zab-checks.ts";
 import { zabModel } from "./zab/zab-model.ts";
+import { MC1, ONE_CRASH } from "./zab/zab-searches.ts";
 
 // Visits thousands of states, possibly on a busy machine.
 vi.setConfig({ testTimeout: 120_000 });

@@ -26,7 +26,7 @@ import {
   ZAB_STEP_INVARIANTS,
 } from "../../spec/invariants/zab.invariants.ts";
 import { formatTable } from "../../src/cli/table.ts";
-import type { Mutant } from "../checker/check.ts";
+import type { Mutant } from "../checker/search.ts";
 import { DEPOSED_SYNC } from "../model-mutants/client-mutants.ts";
 import { CONTENDER_MUTANTS } from "../model-mutants/contender-mutants.ts";
 import { ELECTION_MUTANTS } from "../model-mutants/election-mutants.ts";

@@ -1,6 +1,6 @@
 /** All checks and mutants, by name. New models must be added here. */
 
-import type { Check, Mutant } from "../checker/check.ts";
+import type { Check, Mutant } from "../checker/search.ts";
 import { CLIENT_MUTANTS } from "../model-mutants/client-mutants.ts";
 import { CONTENDER_MUTANTS } from "../model-mutants/contender-mutants.ts";
 import { ELECTION_MUTANTS } from "../model-mutants/election-mutants.ts";
@@ -8,15 +8,15 @@ import { JOINED_MUTANTS } from "../model-mutants/joined-mutants.ts";
 import { LOGIN_MUTANTS } from "../model-mutants/login-mutants.ts";
 import { RECONFIG_MUTANTS } from "../model-mutants/reconfig-mutants.ts";
 import { ZAB_PRODUCTION_MUTANTS } from "../model-mutants/zab-mutants.ts";
-import { CLIENT_CHECKS } from "../models/client-checks.ts";
+import { CLIENT_CHECKS } from "../models/client-searches.ts";
 import { CONTENDER_CHECKS } from "../models/contender-model.ts";
-import { ELECTION_CHECKS } from "../models/election/election-checks.ts";
+import { ELECTION_CHECKS } from "../models/election/election-searches.ts";
 import { IDENTITY_CHECKS, IDENTITY_MUTANTS } from "../models/identity-model.ts";
-import { JOINED_CHECKS } from "../models/joined/joined-checks.ts";
+import { JOINED_CHECKS } from "../models/joined/joined-searches.ts";
 import { LOGIN_CHECKS } from "../models/login/login-model.ts";
-import { RECONFIG_CHECKS } from "../models/reconfig/reconfig-checks.ts";
-import { SERVERS_CHECKS } from "../models/servers/servers-checks.ts";
-import { ZAB_CHECKS } from "../models/zab/zab-checks.ts";
+import { RECONFIG_CHECKS } from "../models/reconfig/reconfig-searches.ts";
+import { SERVERS_CHECKS } from "../models/servers/servers-searches.ts";
+import { ZAB_CHECKS } from "../models/zab/zab-searches.ts";
 import { ZAB_COUNTS } from "../models/zab-tla/zab-counts.ts";
 import { boundsText, createModel } from "../models/zab-tla/zab-model.ts";
 import { ZAB_MUTANTS } from "../models/zab-tla/zab-mutants.ts";

@@ -3,8 +3,8 @@ import { describe, expect, test, vi } from "vitest";
 import { randomTrace } from "../../checker/random-walk.ts";
 import { runMutant } from "../../checker/run-mutants.ts";
 import { ELECTION_MUTANTS } from "../../model-mutants/election-mutants.ts";
-import { ELECTION_CHECKS } from "../../models/election/election-checks.ts";
 import type { ElectionModel } from "../../models/election/election-model.ts";
+import { ELECTION_CHECKS } from "../../models/election/election-searches.ts";
 import { ElectionReplay } from "./election-replay.ts";
 import { replayFile, replayLines, shows } from "./replay-file.ts";
 

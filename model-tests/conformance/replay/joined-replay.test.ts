@@ -3,6 +3,7 @@ import { describe, expect, test, vi } from "vitest";
 import { randomTrace } from "../../checker/random-walk.ts";
 import { runMutant } from "../../checker/run-mutants.ts";
 import { JOINED_MUTANTS } from "../../model-mutants/joined-mutants.ts";
+import { type JoinedModel, joinedModel } from "../../models/joined/joined-model.ts";
 import {
   BOTH,
   BREAK,
@@ -10,8 +11,7 @@ import {
   CRASH_AGAIN,
   LATE_WINNER,
   START,
-} from "../../models/joined/joined-checks.ts";
-import { type JoinedModel, joinedModel } from "../../models/joined/joined-model.ts";
+} from "../../models/joined/joined-searches.ts";
 import { replayJoined } from "./replay-file.ts";
 
 const SEED = Number(process.env["TEST_SEED"] ?? 1);

@@ -7,8 +7,8 @@ import { PacketType } from "../../../src/common/protocol/quorum/quorum-packet.ts
 import { PacketLink } from "../../../src/server/replication/packet-link.ts";
 import { randomTrace } from "../../checker/random-walk.ts";
 import { runMutant } from "../../checker/run-mutants.ts";
-import { MC1_SLICE, MC2 } from "../../models/zab/zab-checks.ts";
 import { boundsText, zabModel } from "../../models/zab/zab-model.ts";
+import { MC1_SLICE, MC2 } from "../../models/zab/zab-searches.ts";
 import { MUTANTS } from "../../suite/searches.ts";
 import { replayFile, replayLines } from "./replay-file.ts";
 import { ReplayError, type ReplayResult, realBounds, ZabReplay } from "./zab-replay.ts";

@@ -1,8 +1,8 @@
 import { expect, test, vi } from "vitest";
 import { explore } from "../../checker/explorer.ts";
 import { verdictOf } from "../../checker/report.ts";
-import { CALM, MIXED } from "./election-checks.ts";
 import { electionModel } from "./election-model.ts";
+import { CALM, MIXED } from "./election-searches.ts";
 import { type ElectionBounds, orderOf } from "./election-world.ts";
 
 vi.setConfig({ testTimeout: 120_000 });

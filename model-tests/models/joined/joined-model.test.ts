@@ -2,8 +2,8 @@ import { expect, test, vi } from "vitest";
 import { explore } from "../../checker/explorer.ts";
 import { JOINED_PARTS } from "../../model-mutants/joined-mutants.ts";
 import { PRODUCTION } from "../zab/server/member.ts";
-import { LIVE_CRASH, LIVENESS } from "../zab/zab-checks.ts";
 import { zabModel } from "../zab/zab-model.ts";
+import { LIVE_CRASH, LIVENESS } from "../zab/zab-searches.ts";
 
 vi.setConfig({ testTimeout: 120_000 });
 

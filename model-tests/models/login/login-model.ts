@@ -5,9 +5,9 @@
  */
 
 import { LOGIN_INVARIANTS, type LoginEnd } from "../../../spec/invariants/login.invariants.ts";
-import type { Check } from "../../checker/check.ts";
 import { always, type Model, reachable, sometimes } from "../../checker/model.ts";
 import { type PlainStep, plainModel } from "../../checker/plain-model.ts";
+import type { Check } from "../../checker/search.ts";
 import { type Forgeries, forgeries, recordedLogin, tokenOf } from "./impostor.ts";
 import {
   type EndState,

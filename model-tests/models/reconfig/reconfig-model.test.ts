@@ -1,8 +1,8 @@
 import { expect, test, vi } from "vitest";
 import { explore } from "../../checker/explorer.ts";
 import { verdictOf } from "../../checker/report.ts";
-import { MOVED } from "./reconfig-checks.ts";
 import { reconfigModel } from "./reconfig-model.ts";
+import { MOVED } from "./reconfig-searches.ts";
 
 vi.setConfig({ testTimeout: 120_000 });
 

@@ -1,7 +1,7 @@
 import { expect, test } from "vitest";
 import { crash } from "./faults.ts";
 import { runSchedule } from "./run.ts";
-import { ANY_FAULT } from "./servers-checks.ts";
+import { ANY_FAULT } from "./servers-searches.ts";
 
 test("a schedule determines its run, and the run can be read", () => {
   const [first, second] = [[], []].map((lines: string[]) => {

@@ -11,7 +11,7 @@
  * servers, the number of distinct states comes from the explorer itself.
  */
 
-import type { Counts } from "../../checker/check.ts";
+import type { Counts } from "../../checker/search.ts";
 import { MAX_EPOCH } from "./zab-model.ts";
 
 export interface ZabCounts extends Counts {

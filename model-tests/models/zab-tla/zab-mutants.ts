@@ -4,7 +4,7 @@
  * description.
  */
 
-import type { Mutant } from "../../checker/check.ts";
+import type { Mutant } from "../../checker/search.ts";
 import { ZAB_INVARIANTS } from "./zab-invariants.ts";
 import { boundsText, createModel, MAX_EPOCH } from "./zab-model.ts";
 import { SPECIFIED, type ZabRules } from "./zab-rules.ts";

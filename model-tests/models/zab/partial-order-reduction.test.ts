@@ -8,8 +8,8 @@ import { Oracle } from "./oracle.ts";
 import { PartialOrderReduction } from "./partial-order-reduction.ts";
 import { PRODUCTION } from "./server/member.ts";
 import { zabSymmetry } from "./symmetry.ts";
-import { ONE_CRASH } from "./zab-checks.ts";
 import { ALL_PROPERTIES } from "./zab-model.ts";
+import { ONE_CRASH } from "./zab-searches.ts";
 
 // Visits tens of thousands of states with all their steps, possibly on a busy machine.
 vi.setConfig({ testTimeout: 120_000 });

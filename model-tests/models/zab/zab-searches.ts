@@ -10,7 +10,7 @@ import {
   ZAB_GOALS,
   ZAB_LIVENESS,
 } from "../../../spec/invariants/zab.invariants.ts";
-import type { Check } from "../../checker/check.ts";
+import type { Check } from "../../checker/search.ts";
 import type { ZabProperties } from "./abstract.ts";
 import type { ZabBounds } from "./layout.ts";
 import { PRODUCTION, type ZabParts } from "./server/member.ts";

@@ -3,8 +3,8 @@
  * do no harm, and a server that joins late or loses its leader finds the ensemble.
  */
 
-import type { Check } from "../../checker/check.ts";
-import { ONE_CRASH } from "../zab/zab-checks.ts";
+import type { Check } from "../../checker/search.ts";
+import { ONE_CRASH } from "../zab/zab-searches.ts";
 import { type JoinedBounds, joinedBoundsText, joinedModel } from "./joined-model.ts";
 
 /** All servers start at the same time and elect a leader. */

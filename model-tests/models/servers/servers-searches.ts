@@ -2,7 +2,7 @@
  * MC12: scenes for the races that the simulator finds late or cannot make. s3 leads at first; A is
  * at s1 unless stated.
  */
-import type { Check } from "../../checker/check.ts";
+import type { Check } from "../../checker/search.ts";
 import {
   crash,
   freeze,

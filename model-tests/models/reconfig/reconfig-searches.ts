@@ -1,6 +1,6 @@
 /** MC11: the changes of the configuration that are searched, each with one fault or more. */
 
-import type { Check } from "../../checker/check.ts";
+import type { Check } from "../../checker/search.ts";
 import { type ReconfigBounds, reconfigBoundsText, reconfigModel } from "./reconfig-model.ts";
 
 const ONE_CRASH = {

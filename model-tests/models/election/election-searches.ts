@@ -1,7 +1,7 @@
 /** MC4: fast leader election alone. The models in models/zab use an oracle in its place. */
 
 import { ELECTION_GOALS } from "../../../spec/invariants/election.invariants.ts";
-import type { Check } from "../../checker/check.ts";
+import type { Check } from "../../checker/search.ts";
 import { type ElectionGoal, electionBoundsText, electionModel } from "./election-model.ts";
 import type { ElectionBounds } from "./election-world.ts";
 

@@ -1,6 +1,6 @@
 /** Models of snapshots, of their replay, and of sync. */
 
-import type { Check } from "../checker/check.ts";
+import type { Check } from "../checker/search.ts";
 import { COUNTER_BOUNDS, counterBoundsText, counterModel } from "./replay/counter-model.ts";
 import { REPLAY_BOUNDS, replayBoundsText, replayModel } from "./replay/replay-model.ts";
 import { SYNC_BOUNDS, syncBoundsText, syncModel } from "./sync/sync-model.ts";
