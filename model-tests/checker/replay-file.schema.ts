@@ -5,7 +5,7 @@
 import * as S from "effect/Schema";
 
 export const ReplayFile = S.Struct({
-  /** Name of a check or of a mutant, and the violated property. */
+  /** Name of a search or of a mutant, and the violated property. */
   check: S.String,
   property: S.String,
   kind: S.optionalWith(S.String, { default: () => "always" }),

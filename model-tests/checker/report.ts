@@ -40,7 +40,7 @@ export function verdictOf(report: Report): Verdict {
   return report.sometimes.every(({ reached }) => reached) ? "holds" : "vacuous";
 }
 
-/** The summary of a check in one line. */
+/** The summary of a search in one line. */
 export function summaryLine(report: Report, name: string, bounds: string, verdict: string): string {
   const { sometimes, coverage } = report;
   const goals = sometimes.filter(({ reached }) => reached).length;
@@ -59,7 +59,7 @@ export function summaryLine(report: Report, name: string, bounds: string, verdic
   return formatRow(cells, [36]);
 }
 
-/** The details of a check in a few lines. */
+/** The details of a search in a few lines. */
 export function detailLines(report: Report): string[] {
   const lines: string[] = [];
   const mode = report.symmetry ? "symmetry; " : "";

@@ -82,13 +82,7 @@ export async function runMutants(
     ];
     print(formatRow(row, [8, 45, 20, 8, 16], { right: [4] }));
   }
-  // Several variants can represent the same known bug.
-  const known = new Set(
-    [...killed].map(({ name }) => /^M\d\d/.exec(name)?.[0]).filter((bug) => bug !== undefined),
-  );
-  print(
-    `${killed.size} of ${mutants.length} mutants killed, ` +
-      `${known.size} of the 41 known bugs among them`,
-  );
+
+  print(`${killed.size} of ${mutants.length} mutants killed`);
   return killed;
 }

@@ -2,12 +2,12 @@
 
 import type { Model } from "./model.ts";
 
-export interface Check {
-  /** `family/variant`. On the command line, the family's name selects all its checks. */
+export interface Search {
+  /** `family/variant`. On the command line, the family's name selects all its searches. */
   readonly name: string;
   /** Description of the bounds. */
   readonly bounds: string;
-  /** `quick` checks run by default, `long` ones only if they are named in full or with --long. */
+  /** `quick` searches run by default, `long` ones only if they are named in full or with --long. */
   readonly length: "quick" | "long";
   /** Creates a new model, which has its own pools. */
   readonly load: () => Promise<Model<unknown>>;

@@ -5,7 +5,7 @@ import { SYNC_BOUNDS, syncBoundsText, syncModel } from "../models/sync/sync-mode
 import { REPLAY_MUTANTS } from "./replay-mutants.ts";
 
 export const DEPOSED_SYNC: Mutant = {
-  name: "M41 sync is answered without asking a quorum",
+  name: "sync: the leader answers without asking a quorum",
   story: "ZOOKEEPER-1675: a deposed leader that does not know this yet answers from its old tree.",
   bounds: syncBoundsText(SYNC_BOUNDS),
   killer: "SyncSeesAcknowledgedWrites",

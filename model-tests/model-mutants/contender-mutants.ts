@@ -13,10 +13,10 @@ import { type ChartNode, changed, withGuards } from "./chart-variants.ts";
 
 type Machine = typeof contenderMachine;
 
-const FIRST = "R1 HolderIsFirst";
-const ONE_PLACE = "R2 OnePlace";
-const ORPHAN = "R3 NoOrphan";
-const NEEDLESS = "R4 NoNeedlessLoss";
+const FIRST = "Q1 HolderIsFirst";
+const ONE_PLACE = "Q2 OnePlace";
+const ORPHAN = "Q3 NoOrphan";
+const NEEDLESS = "Q4 NoNeedlessLoss";
 
 const set = (state: StateOf<typeof contenderMachine> | "", fields: object): Machine =>
   changed(contenderMachine, { [state]: (node: ChartNode) => Object.assign(node, fields) });
@@ -46,7 +46,7 @@ const VARIANTS: readonly (readonly [name: string, story: string, killer: string,
   ["no renewal", "The lease runs out although all is well.", NEEDLESS, 11, set("held.holding", { after: {} })],
   ["a confirmation does not extend the lease", "It runs out although all is well.", NEEDLESS, 17, on("held", { CONFIRMED: ".holding" })],
   ["no renewal while suspended", "The shortest break costs the lock.", NEEDLESS, 13, set("held.suspended", { entry: [] })],
-  ["no grace", "The next holder begins while this one is still stopping.", "R5 TimeToStop", 12, set("held", { after: { lease: { target: "leaving", actions: stops } } })],
+  ["no grace", "The next holder begins while this one is still stopping.", "Q5 TimeToStop", 12, set("held", { after: { lease: { target: "leaving", actions: stops } } })],
   ["a waiter ignores a deletion", "It may be granted without a node.", FIRST, 9, on("contending", { NODE_DELETED: {} })],
   ["a refusal is not reported", "The caller waits for ever.", CALLER_IS_ANSWERED, 2, on("contending", { REFUSED: "leaving" })],
   ["a lost lease waits for a release", "Nobody holds, and nobody can.", CLEANS_UP, 10, set("lost", { after: {} })],

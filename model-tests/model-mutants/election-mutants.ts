@@ -1,4 +1,4 @@
-/** Known bugs of elections (M40 and similar ones), as variants of the production chart. */
+/** Known bugs of elections, as variants of the production chart. */
 
 import { assign } from "xstate";
 import type { ElectionContext, ElectionEvent } from "../../spec/election/counting.ts";
@@ -92,7 +92,7 @@ const unanimous = ({ context }: Step): boolean =>
   });
 
 export const ELECTION_MUTANTS: readonly Mutant[] = [
-  mutant("M40 a smaller vote is adopted", {
+  mutant("election: a smaller vote is adopted", {
     story: "A server adopts each vote that it receives, even one that is smaller than its own.",
     chart: changed(
       electionMachine.provide({
@@ -117,13 +117,13 @@ export const ELECTION_MUTANTS: readonly Mutant[] = [
     killer: "E1 VoteNeverShrinks",
     depth: 2,
   }),
-  mutant("M40 a server settles with its own vote", {
+  mutant("election: a server settles with its own vote", {
     story: "The server stops looking without waiting for a quorum.",
     chart: guarded({ quorumReached: () => true, quorumLost: () => false }),
     killer: "E2 DecidesWithQuorum",
     depth: 4,
   }),
-  mutant("M40 a server decides after it has lost its quorum", {
+  mutant("election: a server decides after it has lost its quorum", {
     story:
       "Found by this model: " +
       "a voter changed its vote while the server waited, and the server decided nevertheless.",
@@ -132,7 +132,7 @@ export const ELECTION_MUTANTS: readonly Mutant[] = [
     killer: "E2 DecidesWithQuorum",
     depth: 7,
   }),
-  mutant("M40 followers' votes suffice without the leader's", {
+  mutant("election: followers' votes suffice without the leader's", {
     story:
       "A server joins a leader that has not confirmed itself that it leads: " +
       "it may be dead, or be this server.",
@@ -151,7 +151,7 @@ export const ELECTION_MUTANTS: readonly Mutant[] = [
     killer: "E2 JoinsConfirmedLeader",
     depth: 14,
   }),
-  mutant("M40 a vote changes after the election has ended", {
+  mutant("election: a vote changes after the election has ended", {
     story:
       "A server that has decided receives a better vote and adopts it, " +
       "while its peer already connects to the old leader.",
@@ -176,7 +176,7 @@ export const ELECTION_MUTANTS: readonly Mutant[] = [
     killer: "E2 DecidedVoteUnchanged",
     depth: 8,
   }),
-  mutant("M40 votes carry the election epoch instead of the peer epoch", {
+  mutant("election: votes carry the election epoch instead of the peer epoch", {
     story:
       "The server confuses the two epochs of a vote: " +
       "it sends its election round instead of its history's epoch.",
@@ -195,7 +195,7 @@ export const ELECTION_MUTANTS: readonly Mutant[] = [
     killer: "E3 ElectedIsMostRecent",
     depth: 3,
   }),
-  mutant("M40 observers are counted", {
+  mutant("election: observers are counted", {
     story: "The votes of all servers are counted, also of those that are not voters.",
     chart: guarded({
       sameRound: (step) => heard(step, "LOOKING") !== null && isForVoter(step),
@@ -204,7 +204,7 @@ export const ELECTION_MUTANTS: readonly Mutant[] = [
     killer: "E4 OnlyVotersCount",
     depth: 4,
   }),
-  mutant("M40 the logical clock goes back", {
+  mutant("election: the logical clock goes back", {
     story:
       "As in Apache ZooKeeper: " +
       "a server that joins a running ensemble adopts its round, even if its own round is later.",
@@ -220,7 +220,7 @@ export const ELECTION_MUTANTS: readonly Mutant[] = [
     killer: "E5 ClockNeverGoesBack",
     depth: 11,
   }),
-  mutant("M40 a vote of an earlier round is counted", {
+  mutant("election: a vote of an earlier round is counted", {
     story: "A delayed vote of the previous election replaces this round's vote of the same server.",
     chart: guarded({
       olderRound: () => false,
@@ -229,7 +229,7 @@ export const ELECTION_MUTANTS: readonly Mutant[] = [
     killer: "E5 BallotsOfThisRound",
     depth: 5,
   }),
-  mutant("M40 a server that has decided answers nobody", {
+  mutant("election: a server that has decided answers nobody", {
     story:
       "ZOOKEEPER-569, -1419: " +
       "a server that is looking on its own never learns that an ensemble exists.",
@@ -243,7 +243,7 @@ export const ELECTION_MUTANTS: readonly Mutant[] = [
     killer: "E6 AllServersDecide",
     depth: 9,
   }),
-  mutant("M40 followers do not report the new epoch", {
+  mutant("election: followers do not report the new epoch", {
     story:
       "ZOOKEEPER-1732: followers' votes keep the election's epoch, but the leader's does not, " +
       "so a new server finds no quorum.",
@@ -258,7 +258,7 @@ export const ELECTION_MUTANTS: readonly Mutant[] = [
     killer: "E6 AllServersDecide",
     depth: 10,
   }),
-  mutant("all voters must agree", {
+  mutant("election: all voters must agree", {
     story: "A quorum consists of all voters: if one server is down, nobody can be elected.",
     chart: guarded({ quorumReached: unanimous, quorumLost: (step) => !unanimous(step) }),
     bounds: { start: "apart" },

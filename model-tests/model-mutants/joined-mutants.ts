@@ -1,6 +1,6 @@
 /**
  * Bugs that occur only with elections and Zab together: wrong or missing notifications from a
- * server to its election. In MC1, the oracle reads the servers' states directly; in MC4, the model
+ * server to its election. In the Zab model, the oracle reads the servers' states directly; in the election model, the model
  * itself sends the notifications.
  */
 
@@ -66,7 +66,7 @@ export const JOINED_PARTS = {
 } satisfies Record<string, Partial<ZabParts>>;
 
 export const JOINED_MUTANTS: readonly Mutant[] = [
-  mutant("M40 a server votes with its accepted epoch", {
+  mutant("joined: a server votes with its accepted epoch", {
     story:
       "A server votes with its accepted epoch instead of the epoch of its history, " +
       "so the server that accepted an epoch last wins, whatever its log contains. " +
@@ -76,14 +76,14 @@ export const JOINED_MUTANTS: readonly Mutant[] = [
     killer: "E3 ElectedIsMostRecent",
     depth: 18,
   }),
-  mutant("M40 a vote lacks the last zxid", {
+  mutant("joined: a vote lacks the last zxid", {
     story: "The vote lacks the last zxid: within an epoch the server with the highest id wins.",
     parts: JOINED_PARTS.empty,
     bounds: CRASH,
     killer: "E3 ElectedIsMostRecent",
     depth: 8,
   }),
-  mutant("M40 a leader answers with its election's epoch", {
+  mutant("joined: a leader answers with its election's epoch", {
     story:
       "The leader still answers with the vote that elected it. " +
       "Together with the answers of its followers this is no quorum.",
@@ -92,7 +92,7 @@ export const JOINED_MUTANTS: readonly Mutant[] = [
     killer: "L1 AllServersConverge",
     depth: 17,
   }),
-  mutant("M40 a server keeps its vote after its role has ended", {
+  mutant("joined: a server keeps its vote after its role has ended", {
     story:
       "A server that has given up its role does not start a new election. " +
       "Its old vote misleads servers that ask for it.",

@@ -162,7 +162,7 @@ function mutant(name: string, { parts, bounds, only = false, ...known }: Reconfi
 }
 
 export const RECONFIG_MUTANTS: readonly Mutant[] = [
-  mutant("a change needs only the new configuration", {
+  mutant("reconfig: a change needs only the new configuration", {
     story:
       "The servers of the old configuration that have not heard of the change " +
       "elect a leader without it.",
@@ -172,14 +172,14 @@ export const RECONFIG_MUTANTS: readonly Mutant[] = [
     depth: 6,
     only: true,
   }),
-  mutant("a change needs only the old configuration", {
+  mutant("reconfig: a change needs only the old configuration", {
     story: "The new configuration decides from then on, and a quorum of it may lack the change.",
     parts: without("joint", "entry"),
     bounds: ONE_TO_TWO,
     killer: "R1 JointQuorum",
     depth: 3,
   }),
-  mutant("an uncommitted configuration decides alone", {
+  mutant("reconfig: an uncommitted configuration decides alone", {
     story:
       "A server that has logged a change is elected by the new configuration, " +
       "while the old one elects another leader.",
@@ -188,7 +188,7 @@ export const RECONFIG_MUTANTS: readonly Mutant[] = [
     killer: "R1 JointQuorum",
     depth: 7,
   }),
-  mutant("a truncated change stays in force", {
+  mutant("reconfig: a truncated change stays in force", {
     story:
       "The change was in the log of its proposer only. " +
       "A later leader removes it there, but the configuration is still used.",
@@ -197,14 +197,14 @@ export const RECONFIG_MUTANTS: readonly Mutant[] = [
     killer: "R2 ServesWithCommittedConfiguration",
     depth: 14,
   }),
-  mutant("a removed server still votes", {
+  mutant("reconfig: a removed server still votes", {
     story: "It keeps its old configuration, and goes on leading with a quorum of it.",
     parts: { LiveReconfiguration: StaysMember },
     bounds: THERE_AND_BACK,
     killer: "R2 ServesWithCommittedConfiguration",
     depth: 6,
   }),
-  mutant("a synchronized server relies on the change at once", {
+  mutant("reconfig: a synchronized server relies on the change at once", {
     story:
       "A bug in production until this model found it: " +
       "the leader dies before its epoch is established. The server then leads " +
@@ -215,7 +215,7 @@ export const RECONFIG_MUTANTS: readonly Mutant[] = [
     killer: "R1 JointQuorum",
     depth: 17,
   }),
-  mutant("the next change overtakes the epoch metadata about this one", {
+  mutant("reconfig: the next change overtakes the epoch metadata about this one", {
     story:
       "A bug in production until this model found it: " +
       "after a crash, the log contains two changes, and currentEpoch the configuration " +
@@ -225,7 +225,7 @@ export const RECONFIG_MUTANTS: readonly Mutant[] = [
     killer: "R1 JointQuorum",
     depth: 12,
   }),
-  mutant("a change has no version", {
+  mutant("reconfig: a change has no version", {
     story: "A server with an older configuration does not adopt the new one from its leader.",
     parts: { EnsembleMembership: Unversioned },
     bounds: ONE_TO_TWO,
@@ -233,7 +233,7 @@ export const RECONFIG_MUTANTS: readonly Mutant[] = [
     depth: 6,
     only: true,
   }),
-  mutant("only the old configuration elects", {
+  mutant("reconfig: only the old configuration elects", {
     story:
       "A bug in production until this model found it: " +
       "a single server is replaced by another, and leaves before that one hears of " +
@@ -243,7 +243,7 @@ export const RECONFIG_MUTANTS: readonly Mutant[] = [
     killer: "L2 AllKnowTheConfiguration",
     depth: 8,
   }),
-  mutant("a removed leader goes on proposing", {
+  mutant("reconfig: a removed leader goes on proposing", {
     story:
       "A bug in production: the only server of the new configuration crashes before it has " +
       "logged the next txn. It cannot lead, because " +
@@ -253,7 +253,7 @@ export const RECONFIG_MUTANTS: readonly Mutant[] = [
     killer: "L2 AllKnowTheConfiguration",
     depth: 9,
   }),
-  mutant("a new leader changes the configuration at once", {
+  mutant("reconfig: a new leader changes the configuration at once", {
     story:
       "Raft's bug of 2015: it has committed nothing in its epoch yet, " +
       "so a leader with another uncommitted configuration can still be " +
@@ -263,14 +263,14 @@ export const RECONFIG_MUTANTS: readonly Mutant[] = [
     killer: "R1 JointQuorum",
     depth: 8,
   }),
-  mutant("the primary hides a reconfig from the chart", {
+  mutant("reconfig: the primary hides a reconfig from the chart", {
     story: "So the old configuration alone commits it.",
     parts: { Primary: Secretive },
     bounds: ONE_TO_TWO,
     killer: "R1 JointQuorum",
     depth: 3,
   }),
-  mutant("a second reconfig is not refused", {
+  mutant("reconfig: a second reconfig is not refused", {
     story:
       "It is committed by the quorums of the first one, without a quorum of its own configuration.",
     parts: without("joint", "RECONFIG"),
@@ -279,7 +279,7 @@ export const RECONFIG_MUTANTS: readonly Mutant[] = [
     depth: 37,
     only: true,
   }),
-  mutant("the joint quorum outlasts the commit", {
+  mutant("reconfig: the joint quorum outlasts the commit", {
     story: "The leader refuses every later reconfig.",
     parts: {
       reconfig: changed(reconfigMachine, {
@@ -290,28 +290,28 @@ export const RECONFIG_MUTANTS: readonly Mutant[] = [
     killer: "the configuration changes twice",
     depth: 15,
   }),
-  mutant("a leader does not notice its removal", {
+  mutant("reconfig: a leader does not notice its removal", {
     story: "It proposes more txns, and leads on without a vote.",
     parts: never("removesSelf"),
     bounds: MOVED,
     killer: "L2 AllKnowTheConfiguration",
     depth: 3,
   }),
-  mutant("a removed leader proposes after the commit", {
+  mutant("reconfig: a removed leader proposes after the commit", {
     story: "Before it steps down, it logs a txn that the new configuration lacks.",
     parts: without("removed", "WRITE"),
     bounds: { ...MOVED, membership: { ...MOVED.membership, requests: [[2], "write"] } },
     killer: "L2 AllKnowTheConfiguration",
     depth: 9,
   }),
-  mutant("a removed leader never steps down", {
+  mutant("reconfig: a removed leader never steps down", {
     story: "It keeps its followers, and proposes nothing.",
     parts: without("removed", "after"),
     bounds: MOVED,
     killer: "L2 AllKnowTheConfiguration",
     depth: 3,
   }),
-  mutant("a leader without a vote stays", {
+  mutant("reconfig: a leader without a vote stays", {
     story: "It was elected to complete the reconfig that removes it, and leads on.",
     parts: never("leadsWithoutVote"),
     bounds: MOVED,

@@ -125,7 +125,7 @@ class RememberingDatabase extends Database {
 }
 
 export const REPLAY_MUTANTS: readonly Mutant[] = [
-  mutant("M21 a multi's first operation already sets the zxid", {
+  mutant("replay: a multi's first operation already sets the zxid", {
     story:
       "ZOOKEEPER-3127: a snapshot that starts during a multi contains half of it, " +
       "and the replay skips the other half.",
@@ -140,7 +140,7 @@ export const REPLAY_MUTANTS: readonly Mutant[] = [
           : [txn],
     },
   }),
-  mutant("M22 a replayed delete does not update the parent's pzxid", {
+  mutant("replay: a replayed delete does not update the parent's pzxid", {
     story:
       "ZOOKEEPER-3249: the snapshot contains the parent as it was before the delete, " +
       "but no longer the child.",
@@ -148,7 +148,7 @@ export const REPLAY_MUTANTS: readonly Mutant[] = [
     depth: 6,
     rules: { database: edited(deleteNeedsNode) },
   }),
-  mutant("M22 a replayed closeSession relies on the session list", {
+  mutant("replay: a replayed closeSession relies on the session list", {
     story:
       "ZOOKEEPER-3144: a snapshot stores the sessions after the nodes. " +
       "If a session is no longer listed, the replay of its closeSession deletes nothing.",
@@ -158,7 +158,7 @@ export const REPLAY_MUTANTS: readonly Mutant[] = [
     rules: { database: databases(() => new ForgetfulDatabase()), snapshot: sessionsLast },
     bounds: { scripts: [{ letters: "EX", longest: 2 }] },
   }),
-  mutant("M23 a replayed create counts the child again", {
+  mutant("replay: a replayed create counts the child again", {
     story:
       "ZOOKEEPER-1046: the snapshot contains the parent as it was after a create, " +
       "and the replay counts this create again.",
@@ -167,7 +167,7 @@ export const REPLAY_MUTANTS: readonly Mutant[] = [
     rules: { database: edited(createCountsAnew) },
   }),
   {
-    name: "M24 the counter overflows into the epoch",
+    name: "counter: the counter overflows into the epoch",
     story: "ZOOKEEPER-1277: the leader does not check how many zxids are left in its epoch.",
     bounds: counterBoundsText(COUNTER_BOUNDS),
     killer: "CounterBound",
@@ -175,7 +175,7 @@ export const REPLAY_MUTANTS: readonly Mutant[] = [
     load: async () =>
       counterModel(COUNTER_BOUNDS, (broadcast) => (Number(broadcast.lastProposed) + 1) as never),
   },
-  mutant("M27 TRUNC keeps newer snapshots", {
+  mutant("replay: TRUNC keeps newer snapshots", {
     story:
       "ZOOKEEPER-4837: after TRUNC the server loads a snapshot with txns that " +
       "it should have removed.",
@@ -183,7 +183,7 @@ export const REPLAY_MUTANTS: readonly Mutant[] = [
     depth: 7,
     rules: { survivesTrunc: () => true },
   }),
-  mutant("M32 writes after a closeSession are rejected only by the server that prepared it", {
+  mutant("replay: writes after a closeSession are rejected only by the server that prepared it", {
     story:
       "ClickHouse Keeper 65198: after a closeSession was prepared, " +
       "a server that restarted in the meantime applies a later write of this session.",

@@ -21,7 +21,7 @@ import type { DownPacket } from "../models/zab/server/values.ts";
 import { withGuards } from "./chart-variants.ts";
 import type { ZabMutant } from "./zab-mutant.ts";
 
-/** M38: acknowledges a txn when it is passed to the log. */
+/** Acknowledges a txn when it is passed to the log. */
 class HastyLearner extends LearnerBroadcast {
   readonly #options: LearnerBroadcastOptions;
 
@@ -39,7 +39,7 @@ class HastyLearner extends LearnerBroadcast {
 }
 
 /**
- * M39: counts the leader's own ack twice, so that one of three servers can commit alone, and two of
+ * Counts the leader's own ack twice, so that one of three servers can commit alone, and two of
  * five.
  */
 class DoubleVote extends LeaderBroadcast {
@@ -61,7 +61,7 @@ class DoubleVote extends LeaderBroadcast {
   }
 }
 
-/** Own mutant: a learner's acks remain valid after its connection has ended. */
+/** A learner's acks remain valid after its connection has ended. */
 class RememberedAcks extends LeaderBroadcast {
   override forget(link: ForwardingLink): void {
     const { ackedUpTo } = this.state;
@@ -70,7 +70,7 @@ class RememberedAcks extends LeaderBroadcast {
   }
 }
 
-/** M35: when several txns are committed at once, only the last one is sent. */
+/** When several txns are committed at once, only the last one is sent. */
 class LastCommitLink extends LearnerLink {
   #commit: DownPacket | null = null;
 
@@ -85,7 +85,7 @@ class LastCommitLink extends LearnerLink {
   }
 }
 
-/** Own mutant: discards the txns before the committed one. */
+/** Discards the txns before the committed one. */
 class SkippingLearner extends LearnerBroadcast {
   override commit(zxid: Zxid): void {
     const { proposals } = this.state;
@@ -97,7 +97,7 @@ class SkippingLearner extends LearnerBroadcast {
   }
 }
 
-/** Own mutant: applies the entry of another proposal. */
+/** Applies the entry of another proposal. */
 class NewestEntryLearner extends LearnerBroadcast {
   override commit(zxid: Zxid): void {
     const { proposals } = this.state;
@@ -113,7 +113,7 @@ class NewestEntryLearner extends LearnerBroadcast {
   }
 }
 
-/** Own mutant: applies a txn when it is logged. */
+/** Applies a txn when it is logged. */
 class AnyOrderLearner extends LearnerBroadcast {
   readonly #options: LearnerBroadcastOptions;
 
@@ -130,7 +130,7 @@ class AnyOrderLearner extends LearnerBroadcast {
   override commit(): void {}
 }
 
-/** Own mutant: inserts txns of a new epoch before the existing ones. */
+/** Inserts txns of a new epoch before the existing ones. */
 class UpsideDownState extends ModelState {
   protected override apply(txn: Txn): void {
     const older = this.tree;
@@ -139,12 +139,12 @@ class UpsideDownState extends ModelState {
   }
 }
 
-/** M37: the winner of the election leads even if others have a more recent history. */
+/** The winner of the election leads even if others have a more recent history. */
 const anyoneLeads = withGuards(peerMachine, { voterIsMoreRecent: () => false });
 
 export const BROADCAST_MUTANTS: readonly ZabMutant[] = [
   {
-    name: "M35 a commit names only the last of several txns",
+    name: "zab: a commit names only the last of several txns",
     story: "The follower is never told to commit the earlier ones.",
     parts: { LearnerLink: LastCommitLink },
     bounds: { serving: 2, txns: 3, crashes: 0, epochs: 1 },
@@ -152,9 +152,9 @@ export const BROADCAST_MUTANTS: readonly ZabMutant[] = [
     depth: 16,
   },
   {
-    name: "a learner skips txns that were not committed",
+    name: "zab: a learner skips txns that were not committed",
     story:
-      "Like M35, but a commit also commits all earlier txns of the follower, " +
+      "Only the last of several commits is sent, and a commit also commits all earlier txns of the follower, " +
       "although it may be meant for only one of them.",
     parts: { LearnerLink: LastCommitLink, LearnerBroadcast: SkippingLearner },
     bounds: { serving: 2, txns: 3, crashes: 0, epochs: 1 },
@@ -163,7 +163,7 @@ export const BROADCAST_MUTANTS: readonly ZabMutant[] = [
     only: true,
   },
   {
-    name: "a commit applies the newest proposal",
+    name: "zab: a commit applies the newest proposal",
     story: "The first txn is applied with the contents of the second.",
     parts: { LearnerBroadcast: NewestEntryLearner },
     bounds: { serving: 2, txns: 2, crashes: 0, epochs: 1 },
@@ -172,7 +172,7 @@ export const BROADCAST_MUTANTS: readonly ZabMutant[] = [
     only: true,
   },
   {
-    name: "txns of a new epoch are applied before those of the old epoch",
+    name: "zab: txns of a new epoch are applied before those of the old epoch",
     story: "All servers apply the txns in an order that no leader has proposed.",
     parts: { State: UpsideDownState },
     bounds: { history: 1, serving: 2, crashes: 0 },
@@ -181,7 +181,7 @@ export const BROADCAST_MUTANTS: readonly ZabMutant[] = [
     only: true,
   },
   {
-    name: "M37 the least recent history may lead",
+    name: "zab: the least recent history may lead",
     story: "Discovery does not compare histories: committed txns are truncated.",
     parts: { peer: anyoneLeads },
     bounds: { serving: 2, oracle: "any" },
@@ -190,7 +190,7 @@ export const BROADCAST_MUTANTS: readonly ZabMutant[] = [
     only: true,
   },
   {
-    name: "M38 a proposal is acknowledged before the fsync",
+    name: "zab: a proposal is acknowledged before the fsync",
     story:
       "After a restart the server lacks the last txns, although the leader has counted its acks.",
     parts: { LearnerBroadcast: HastyLearner },
@@ -200,7 +200,7 @@ export const BROADCAST_MUTANTS: readonly ZabMutant[] = [
     only: true,
   },
   {
-    name: "M39 the leader's own ack counts twice, N=3",
+    name: "zab: the leader's own ack counts twice, N=3",
     story: "A txn is committed although only the leader has it.",
     parts: { LeaderBroadcast: DoubleVote },
     bounds: { serving: 2, txns: 2 },
@@ -209,7 +209,7 @@ export const BROADCAST_MUTANTS: readonly ZabMutant[] = [
     only: true,
   },
   {
-    name: "M39 the leader's own ack counts twice, N=5",
+    name: "zab: the leader's own ack counts twice, N=5",
     story: "Two of five servers commit a txn, and the other three may elect one of themselves.",
     parts: { LeaderBroadcast: DoubleVote },
     bounds: { servers: 5, serving: 3, crashes: 0, epochs: 1 },
@@ -217,7 +217,7 @@ export const BROADCAST_MUTANTS: readonly ZabMutant[] = [
     depth: 6,
   },
   {
-    name: "a learner's acks outlive its connection",
+    name: "zab: a learner's acks outlive its connection",
     story:
       "The learner returned without some txns that it had acknowledged, " +
       "but its acks are still counted.",
@@ -227,7 +227,7 @@ export const BROADCAST_MUTANTS: readonly ZabMutant[] = [
     depth: 13,
   },
   {
-    name: "a proposal is applied when it is logged",
+    name: "zab: a proposal is applied when it is logged",
     story: "Clients may read a txn that is never committed.",
     parts: { LearnerBroadcast: AnyOrderLearner },
     bounds: { serving: 2, txns: 2 },

@@ -15,7 +15,7 @@ interface Context {
   };
 }
 
-/** M17: the leader relies on its epoch without having written it to disk. */
+/** The leader relies on its epoch without having written it to disk. */
 const unwrittenByLeader = changed(peerMachine, {
   "leading.discovery.awaitingEpochAcks": (node) => {
     node.entry = [
@@ -28,7 +28,7 @@ const unwrittenByLeader = changed(peerMachine, {
   },
 });
 
-/** M36: a follower promises the epoch without having written it to disk. */
+/** A follower promises the epoch without having written it to disk. */
 const unwrittenByFollower = changed(peerMachine, {
   "following.discovery.persistingAcceptedEpoch": (node) => {
     delete node.entry;
@@ -46,7 +46,7 @@ const unwrittenByFollower = changed(peerMachine, {
   },
 });
 
-/** Own mutant: sends the promise while it is being written. */
+/** Sends the promise while it is being written. */
 class ImpatientPromise extends Peer {
   protected override perform(effect: Parameters<Peer["perform"]>[0]): void {
     super.perform(effect);
@@ -61,10 +61,10 @@ class ImpatientPromise extends Peer {
   }
 }
 
-/** Own mutant: a leader starts an epoch that a server has accepted before. */
+/** A leader starts an epoch that a server has accepted before. */
 const takenEpoch = withGuards(peerMachine, { newerEpoch: () => true });
 
-/** Own mutant: the leader alone counts as a quorum. */
+/** The leader alone counts as a quorum. */
 const lonelyLeader = peerMachine.provide({
   guards: {
     quorumJoined: () => true,
@@ -73,12 +73,12 @@ const lonelyLeader = peerMachine.provide({
   },
 });
 
-/** Own mutant: the leader counts itself while its disk is still writing the epoch. */
+/** The leader counts itself while its disk is still writing the epoch. */
 const hastyLeader = peerMachine.provide({
   guards: { quorumAcceptedEpoch: ({ context }) => context.epochAcked.length > 0 },
 });
 
-/** Own mutant: the leader does not check whether a quorum still follows. */
+/** The leader does not check whether a quorum still follows. */
 class ContentLeader extends LeaderRole {
   override get hasQuorum(): boolean {
     return true;
@@ -87,7 +87,7 @@ class ContentLeader extends LeaderRole {
 
 export const EPOCH_MUTANTS: readonly ZabMutant[] = [
   {
-    name: "M17 a leader does not store its epoch",
+    name: "zab: a leader does not store its epoch",
     story:
       "ZOOKEEPER-335, -790, -1081: " +
       "after a crash the epoch is used again, so different txns have the same zxids.",
@@ -96,14 +96,14 @@ export const EPOCH_MUTANTS: readonly ZabMutant[] = [
     depth: 6,
   },
   {
-    name: "a leader relies on its epoch before it is stored",
+    name: "zab: a leader relies on its epoch before it is stored",
     story: "After a crash of the leader another server can lead in the same epoch.",
     parts: { peer: hastyLeader },
     killer: "I5 EpochDiscipline",
     depth: 6,
   },
   {
-    name: "M36 a follower does not store its accepted epoch",
+    name: "zab: a follower does not store its accepted epoch",
     story:
       "The follower forgets the epoch that it accepted, " +
       "and helps a second leader to establish the same epoch.",
@@ -114,14 +114,14 @@ export const EPOCH_MUTANTS: readonly ZabMutant[] = [
     only: true,
   },
   {
-    name: "an epoch is accepted before it is stored",
+    name: "zab: an epoch is accepted before it is stored",
     story: "The leader relies on it, but after a crash the old epoch is on disk.",
     parts: { Peer: ImpatientPromise },
     killer: "I5 EpochDiscipline",
     depth: 4,
   },
   {
-    name: "an older epoch is accepted",
+    name: "zab: an older epoch is accepted",
     story: "A follower follows a leader of an older epoch, and its acceptedEpoch decreases.",
     parts: { peer: takenEpoch },
     bounds: { serving: 2, breaks: 1, epochs: 3, txns: 0 },
@@ -130,7 +130,7 @@ export const EPOCH_MUTANTS: readonly ZabMutant[] = [
     only: true,
   },
   {
-    name: "a leader needs no quorum",
+    name: "zab: a leader needs no quorum",
     story: "Two servers lead at the same time, in the same epoch.",
     parts: { peer: lonelyLeader },
     bounds: { crashes: 1, epochs: 2 },
@@ -139,7 +139,7 @@ export const EPOCH_MUTANTS: readonly ZabMutant[] = [
     only: true,
   },
   {
-    name: "a leader without a quorum does not step down",
+    name: "zab: a leader without a quorum does not step down",
     story: "A leader whose last follower has left continues to lead alone, without end.",
     parts: { LeaderRole: ContentLeader },
     bounds: { txns: 0, crashes: 1, epochs: 3 },

@@ -1,5 +1,5 @@
 /**
- * Known bugs of synchronization, recovery and broadcast (M01 to M20, M33 to M39) and some own ones,
+ * Known bugs of synchronization, recovery and broadcast and some own ones,
  * as variants of production's charts and cores or of the model's disk and wiring, each with the
  * invariant that detects it.
  */
@@ -48,7 +48,7 @@ class HastyLeader extends Peer {
 
 const WIRING_MUTANTS: readonly ZabMutant[] = [
   {
-    name: "a role acknowledges before the fsync",
+    name: "zab: a role acknowledges before the fsync",
     story: "The role's core is correct, but it is told of an fsync that has not happened.",
     parts: { LearnerRole: HastyRole },
     bounds: { serving: 2, txns: 2 },
@@ -56,7 +56,7 @@ const WIRING_MUTANTS: readonly ZabMutant[] = [
     depth: 3,
   },
   {
-    name: "a role counts the acks of a disconnected learner",
+    name: "zab: a role counts the acks of a disconnected learner",
     story: "The role's core would drop these acks, but nobody tells it that the learner has left.",
     parts: { LeaderRole: ForgetfulRole },
     bounds: { serving: 2 },
@@ -64,7 +64,7 @@ const WIRING_MUTANTS: readonly ZabMutant[] = [
     depth: 13,
   },
   {
-    name: "a role reports an epoch as stored too early",
+    name: "zab: a role reports an epoch as stored too early",
     story:
       "The chart waits until acceptedEpoch is stored, " +
       "but it is told so while the disk is still writing.",

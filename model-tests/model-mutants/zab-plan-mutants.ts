@@ -1,5 +1,5 @@
 /**
- * M19: known bugs of the choice between DIFF, TRUNC and SNAP, and of the log from which a DIFF is
+ * Known bugs of the choice between DIFF, TRUNC and SNAP, and of the log from which a DIFF is
  * read.
  */
 
@@ -12,7 +12,12 @@ import {
 } from "../../src/server/replication/leader/history-sender.ts";
 import type { Mutant } from "../checker/search.ts";
 import { ModelDisk } from "../models/zab/server/model-disk.ts";
-import { MC10, syncTable, type TableParts, tableBoundsText } from "../models/zab/sync-table.ts";
+import {
+  syncTable,
+  TABLE_BOUNDS,
+  type TableParts,
+  tableBoundsText,
+} from "../models/zab/sync-table.ts";
 
 type Wrong = (reported: Zxid, committed: readonly Zxid[], lastProcessed: Zxid) => SyncPlan | null;
 
@@ -82,14 +87,14 @@ interface PlanMutant extends Pick<Mutant, "name" | "story" | "killer"> {
 
 const VARIANTS: readonly PlanMutant[] = [
   {
-    name: "M19 an empty window ends at zero",
+    name: "sync-plan: an empty window ends at zero",
     story:
       "ZOOKEEPER-3526: the learner must truncate its whole history, and receives nothing instead.",
     parts: { HistorySender: endIsZero },
     killer: "I1 ProcessConsistency",
   },
   {
-    name: "M19 an empty window begins at zero",
+    name: "sync-plan: an empty window begins at zero",
     story:
       "ZOOKEEPER-4352: the learner receives only the txns in memory, " +
       "although it also lacks older ones.",
@@ -97,7 +102,7 @@ const VARIANTS: readonly PlanMutant[] = [
     killer: "I1 ProcessConsistency",
   },
   {
-    name: "M19 the log is read across its gaps",
+    name: "sync-plan: the log is read across its gaps",
     story:
       "ZOOKEEPER-2846: the learner does not receive txns that the leader has only " +
       "as part of a snapshot.",
@@ -105,7 +110,7 @@ const VARIANTS: readonly PlanMutant[] = [
     killer: "Z10 NoUnexpectedMessage",
   },
   {
-    name: "M19 the log is read across a gap between epochs",
+    name: "sync-plan: the log is read across a gap between epochs",
     story:
       "The leader received the last txns of an epoch as part of a snapshot, " +
       "so the next epoch's first txn seems to follow directly.",
@@ -113,7 +118,7 @@ const VARIANTS: readonly PlanMutant[] = [
     killer: "I1 ProcessConsistency",
   },
   {
-    name: "M19 a gap is found while sending",
+    name: "sync-plan: a gap is found while sending",
     story:
       "The learner receives txns that only a deposed leader had logged, as committed txns. " +
       "Only then does the gap behind them end the connection.",
@@ -124,7 +129,7 @@ const VARIANTS: readonly PlanMutant[] = [
 
 export const PLAN_MUTANTS: readonly Mutant[] = VARIANTS.map(({ parts, ...mutant }) => ({
   ...mutant,
-  bounds: tableBoundsText(MC10),
+  bounds: tableBoundsText(TABLE_BOUNDS),
   depth: 5,
-  load: async () => syncTable(MC10, { HistorySender, Disk: ModelDisk, ...parts }),
+  load: async () => syncTable(TABLE_BOUNDS, { HistorySender, Disk: ModelDisk, ...parts }),
 }));

@@ -10,14 +10,14 @@ import type { ModelState } from "../models/zab/server/model-state.ts";
 import { txnsOf } from "../models/zab/server/values.ts";
 import type { ZabMutant } from "./zab-mutant.ts";
 
-/** M08: does not wait for the last writes of a role. */
+/** Does not wait for the last writes of a role. */
 class ImpatientLog extends ModelLog {
   protected override get isWritten(): boolean {
     return true;
   }
 }
 
-/** M15: what was logged and not committed is forgotten. */
+/** What was logged and not committed is forgotten. */
 class UnreplayedPeer extends Peer {
   protected override perform(effect: Parameters<Peer["perform"]>[0]): void {
     super.perform(effect);
@@ -25,7 +25,7 @@ class UnreplayedPeer extends Peer {
   }
 }
 
-/** M10: ignores a failed append and continues with the data in memory. */
+/** Ignores a failed append and continues with the data in memory. */
 class LeakyDisk extends ModelDisk {
   static override readonly mayLoseAppends = true;
 }
@@ -41,7 +41,7 @@ export class TruncatingSender extends HistorySender {
 }
 
 /**
- * M13: a snapshot gets its name before it is complete, and an incomplete one is loaded after a
+ * A snapshot gets its name before it is complete, and an incomplete one is loaded after a
  * crash.
  */
 class PartialSnapshotDisk extends ModelDisk {
@@ -54,7 +54,7 @@ class PartialSnapshotDisk extends ModelDisk {
   }
 }
 
-/** M16: TRUNC removes one txn too many without reporting it. */
+/** TRUNC removes one txn too many without reporting it. */
 class GreedyDisk extends ModelDisk {
   override recover(): Recovered | null {
     const { truncateTo } = this.state;
@@ -66,7 +66,7 @@ class GreedyDisk extends ModelDisk {
   }
 }
 
-/** M18: ignores that the log cannot be truncated. */
+/** Ignores that the log cannot be truncated. */
 class StubbornDisk extends ModelDisk {
   override recover(): Recovered | null {
     const { log, truncateTo } = this.state;
@@ -76,7 +76,7 @@ class StubbornDisk extends ModelDisk {
   }
 }
 
-/** Own mutant: the log cannot be truncated, and the server tries again with the next leader. */
+/** The log cannot be truncated, and the server tries again with the next leader. */
 class UncutDisk extends ModelDisk {
   override recover(): Recovered | null {
     this.now = { ...this.now, truncateTo: null };
@@ -84,13 +84,13 @@ class UncutDisk extends ModelDisk {
   }
 }
 
-/** M20: treats an empty directory as that of a new server. */
+/** Treats an empty directory as that of a new server. */
 class TrustingDisk extends ModelDisk {
   static override readonly autoCreate = true;
 }
 
 /**
- * M20 after a restart: the disk does not record that the history was lost, so a later snapshot
+ * The disk does not record that the history was lost, so a later snapshot
  * counts as a complete history.
  */
 class ForgetfulDisk extends ModelDisk {
@@ -101,7 +101,7 @@ class ForgetfulDisk extends ModelDisk {
   }
 }
 
-/** Own mutant: applies uncommitted txns of the last role only when the next one starts to serve. */
+/** Applies uncommitted txns of the last role only when the next one starts to serve. */
 class LatePeer extends Peer {
   protected override applyUncommitted(): void {}
 
@@ -112,7 +112,7 @@ class LatePeer extends Peer {
   }
 }
 
-/** Own mutant: a restart loses the last durable txn. */
+/** A restart loses the last durable txn. */
 class ShortReplayDisk extends ModelDisk {
   override recover(): Recovered | null {
     const recovered = super.recover();
@@ -127,7 +127,7 @@ class ShortReplayDisk extends ModelDisk {
 
 export const RECOVERY_MUTANTS: readonly ZabMutant[] = [
   {
-    name: "a log cannot be truncated",
+    name: "zab: a log cannot be truncated",
     story: "The server waits for a leader that does not require a truncation, and there is none.",
     parts: { Disk: UncutDisk, HistorySender: TruncatingSender },
     bounds: { epochs: 3 },
@@ -136,7 +136,7 @@ export const RECOVERY_MUTANTS: readonly ZabMutant[] = [
     only: true,
   },
   {
-    name: "M08 the log still writes for a role that has ended",
+    name: "zab: the log still writes for a role that has ended",
     story:
       "ZOOKEEPER-4712: a late write of the old role is appended to the history of the next leader.",
     parts: { Log: ImpatientLog },
@@ -146,7 +146,7 @@ export const RECOVERY_MUTANTS: readonly ZabMutant[] = [
     only: true,
   },
   {
-    name: "M10 a failed append is ignored",
+    name: "zab: a failed append is ignored",
     story:
       "ZOOKEEPER-4882: the txn is in memory but not in the log, and the log continues after it.",
     parts: { Disk: LeakyDisk },
@@ -156,7 +156,7 @@ export const RECOVERY_MUTANTS: readonly ZabMutant[] = [
     only: true,
   },
   {
-    name: "M13 an incomplete snapshot is loaded after a crash",
+    name: "zab: an incomplete snapshot is loaded after a crash",
     story:
       "ZOOKEEPER-2872: the snapshot is named after the last txn but lacks an earlier one, " +
       "which is lost.",
@@ -167,7 +167,7 @@ export const RECOVERY_MUTANTS: readonly ZabMutant[] = [
     only: true,
   },
   {
-    name: "M15 logged txns are not replayed when a role ends",
+    name: "zab: logged txns are not replayed when a role ends",
     story:
       "ZOOKEEPER-2845: the server votes with less than its log contains, " +
       "and keeps a txn that its leader does not know.",
@@ -178,7 +178,7 @@ export const RECOVERY_MUTANTS: readonly ZabMutant[] = [
     only: true,
   },
   {
-    name: "M16 truncation removes too much",
+    name: "zab: truncation removes too much",
     story:
       "ZOOKEEPER-1154, -1156: " +
       "when a server removes the txns of a deposed leader, it also removes committed ones.",
@@ -189,7 +189,7 @@ export const RECOVERY_MUTANTS: readonly ZabMutant[] = [
     only: true,
   },
   {
-    name: "M18 a truncation that fails is ignored",
+    name: "zab: a truncation that fails is ignored",
     story:
       "ZOOKEEPER-3701: the server continues although its log still contains what " +
       "it should have removed.",
@@ -200,7 +200,7 @@ export const RECOVERY_MUTANTS: readonly ZabMutant[] = [
     only: true,
   },
   {
-    name: "M20 a server that lost its disk votes",
+    name: "zab: a server that lost its disk votes",
     story:
       "ZOOKEEPER-261, -2325: " +
       "a server with an empty history helps to elect a leader that lacks a committed txn.",
@@ -211,7 +211,7 @@ export const RECOVERY_MUTANTS: readonly ZabMutant[] = [
     only: true,
   },
   {
-    name: "M20 a lost history is not recorded",
+    name: "zab: a lost history is not recorded",
     story:
       "After receiving the leader's snapshot the server may vote again, " +
       "although it has not acknowledged NEWLEADER.",
@@ -222,7 +222,7 @@ export const RECOVERY_MUTANTS: readonly ZabMutant[] = [
     only: true,
   },
   {
-    name: "uncommitted txns are applied in the next role",
+    name: "zab: uncommitted txns are applied in the next role",
     story: "These txns have an older epoch than the last txn that this server has applied.",
     parts: { Peer: LatePeer },
     bounds: { serving: 2, txns: 2 },
@@ -231,7 +231,7 @@ export const RECOVERY_MUTANTS: readonly ZabMutant[] = [
     only: true,
   },
   {
-    name: "a restart forgets the last durable txn",
+    name: "zab: a restart forgets the last durable txn",
     story: "The replay stops one record too early and removes this record as incomplete.",
     parts: { Disk: ShortReplayDisk },
     bounds: { serving: 2 },

@@ -38,7 +38,7 @@ class VotingWhileDamaged extends AutoCreatingDisk {
 
 export const REPAIR_MUTANTS: readonly ZabMutant[] = [
   {
-    name: "a repair forgets the promise",
+    name: "repair: a repair forgets the promise",
     story: "The repaired server joins a leader that it had helped to depose, and the two commit.",
     parts: { Disk: ForgottenPromise },
     bounds: DAMAGE,
@@ -47,7 +47,7 @@ export const REPAIR_MUTANTS: readonly ZabMutant[] = [
     only: true,
   },
   {
-    name: "a repair sets acceptedEpoch aside",
+    name: "repair: a repair sets acceptedEpoch aside",
     story: "The same variant, detected at the step that forgets.",
     parts: { Disk: ForgottenPromise },
     bounds: DAMAGE,
@@ -55,7 +55,7 @@ export const REPAIR_MUTANTS: readonly ZabMutant[] = [
     depth: 3,
   },
   {
-    name: "a repair does not revoke the vote",
+    name: "repair: a repair does not revoke the vote",
     story:
       "The emptied directory counts as that of a new server, " +
       "which helps to elect a leader without a committed txn.",
@@ -66,7 +66,7 @@ export const REPAIR_MUTANTS: readonly ZabMutant[] = [
     only: true,
   },
   {
-    name: "a damaged server keeps what it can read",
+    name: "repair: a damaged server keeps what it can read",
     story: "It helps to elect a leader that lacks a txn which it had acknowledged.",
     parts: { Disk: VotingWhileDamaged },
     bounds: DAMAGE,
@@ -75,7 +75,7 @@ export const REPAIR_MUTANTS: readonly ZabMutant[] = [
     only: true,
   },
   {
-    name: "damaged files are not set aside",
+    name: "repair: damaged files are not set aside",
     story: "The server acknowledges a leader's history, but its next start would not find it.",
     parts: { Disk: AutoCreatingDisk, peer: withGuards(peerMachine, { damaged: () => false }) },
     bounds: DAMAGE,

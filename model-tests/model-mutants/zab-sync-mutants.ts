@@ -33,14 +33,14 @@ function retarget(node: ChartNode, event: string, target: string): void {
   node.on = { ...node.on, [event]: { ...(node.on?.[event] as object), target } };
 }
 
-/** M01: txns received with DIFF are logged only after UPTODATE. */
+/** Txns received with DIFF are logged only after UPTODATE. */
 const loggedAfterUpToDate = changed(peerMachine, {
   "following.synchronization.receivingHistory": (node) => {
     node.on = { ...node.on, NEWLEADER: onNewLeader("persistingCurrentEpoch") };
   },
 });
 
-/** M02: the history counts as durable when it is passed to the log. */
+/** The history counts as durable when it is passed to the log. */
 class HastyHistory extends LearnerHistory {
   readonly #options: LearnerHistoryOptions;
 
@@ -55,7 +55,7 @@ class HastyHistory extends LearnerHistory {
   }
 }
 
-/** M03: writes currentEpoch before the history. */
+/** Writes currentEpoch before the history. */
 const epochBeforeHistory = changed(peerMachine, {
   "following.synchronization.receivingHistory": (node) => {
     node.on = { ...node.on, NEWLEADER: onNewLeader("persistingCurrentEpoch") };
@@ -81,7 +81,7 @@ const epochBeforeHistory = changed(peerMachine, {
     retarget(node, "SNAPSHOT_TAKEN", "persistingCurrentEpoch"),
 });
 
-/** M04: txns are logged and acknowledged, but not applied. */
+/** Txns are logged and acknowledged, but not applied. */
 class LoggingHistory extends LearnerHistory {
   constructor(options: LearnerHistoryOptions) {
     super({ ...options, deliver: () => {} });
@@ -89,7 +89,7 @@ class LoggingHistory extends LearnerHistory {
 }
 
 /**
- * M05: at NEWLEADER, the buffer is emptied including uncommitted txns, so that their COMMIT finds
+ * At NEWLEADER, the buffer is emptied including uncommitted txns, so that their COMMIT finds
  * nothing.
  */
 class EmptiedHistory extends LearnerHistory {
@@ -114,7 +114,7 @@ class EmptiedHistory extends LearnerHistory {
   }
 }
 
-/** M06: a proposal that arrives while the history is being written is acknowledged before it … */
+/** A proposal that arrives while the history is being written is acknowledged before it … */
 class EagerLearner extends LearnerRole {
   protected override hot(...[type, packet]: Parameters<LearnerRole["hot"]>): void {
     super.hot(type, packet);
@@ -133,7 +133,7 @@ const strictAboutAcks = changed(learnerHandlerMachine, {
 });
 
 /**
- * M07: txns that were outstanding at synchronization are acknowledged when they are passed to the
+ * Txns that were outstanding at synchronization are acknowledged when they are passed to the
  * log.
  */
 class TrustingLearner extends LearnerRole {
@@ -144,7 +144,7 @@ class TrustingLearner extends LearnerRole {
   }
 }
 
-/** M09: txns applied during synchronization are not added to the committed log. */
+/** Txns applied during synchronization are not added to the committed log. */
 class ForgetfulState extends ModelState {
   protected override apply(txn: Txn): void {
     const { window } = this.state;
@@ -155,7 +155,7 @@ class ForgetfulState extends ModelState {
   }
 }
 
-/** M11: the log is truncated, but the tree in memory is not. */
+/** The log is truncated, but the tree in memory is not. */
 class AheadOfDisk extends ModelState {
   override recovered(found: Recovered): void {
     const { tree } = this;
@@ -164,7 +164,7 @@ class AheadOfDisk extends ModelState {
   }
 }
 
-/** M12: a leader's snapshot is only kept in memory and never written to disk. */
+/** A leader's snapshot is only kept in memory and never written to disk. */
 const snapshotInMemory = changed(peerMachine, {
   "following.synchronization.receivingSnapshot": (node) => {
     node.on = { SNAPSHOT_RECEIVED: "persistingSnapshot" };
@@ -175,14 +175,14 @@ const snapshotInMemory = changed(peerMachine, {
   },
 });
 
-/** M14: the tree that is sent is older than the zxid in the SNAP before it. */
+/** The tree that is sent is older than the zxid in the SNAP before it. */
 class StaleSnapshot extends ModelState {
   protected override get sentTree() {
     return this.tree.slice(0, -1);
   }
 }
 
-/** M33: a learner that has not acknowledged NEWLEADER receives commits, but no proposals. */
+/** A learner that has not acknowledged NEWLEADER receives commits, but no proposals. */
 class CommitsOnlyLink extends LearnerLink {
   protected override put(packet: DownPacket): void {
     const live = this.chart.matches("awaitingStart") || this.chart.matches("streaming");
@@ -193,7 +193,7 @@ class CommitsOnlyLink extends LearnerLink {
 }
 
 /**
- * M34: a leader of another implementation may send a proposal twice, with the history and again
+ * A leader of another implementation may send a proposal twice, with the history and again
  * later. Production's learner accepts this …
  */
 class DoublingLink extends LearnerLink {
@@ -223,7 +223,7 @@ class SensitiveHistory extends LearnerHistory {
 
 export const SYNC_MUTANTS: readonly ZabMutant[] = [
   {
-    name: "M01 history is logged after UPTODATE",
+    name: "zab: history is logged after UPTODATE",
     story:
       "ZOOKEEPER-3911: NEWLEADER is acknowledged while the history is only in memory, " +
       "but the leader relies on it.",
@@ -233,7 +233,7 @@ export const SYNC_MUTANTS: readonly ZabMutant[] = [
     depth: 13,
   },
   {
-    name: "M02 NEWLEADER is acknowledged before the fsync",
+    name: "zab: NEWLEADER is acknowledged before the fsync",
     story:
       "ZOOKEEPER-4646: the history was passed to the log's thread, " +
       "but not written before the crash.",
@@ -243,7 +243,7 @@ export const SYNC_MUTANTS: readonly ZabMutant[] = [
     depth: 11,
   },
   {
-    name: "M03 currentEpoch is written before the history",
+    name: "zab: currentEpoch is written before the history",
     story:
       "ZOOKEEPER-4643: after a crash between both writes, " +
       "a server with an incomplete log has the newest epoch and wins the next election.",
@@ -254,7 +254,7 @@ export const SYNC_MUTANTS: readonly ZabMutant[] = [
     only: true,
   },
   {
-    name: "M04 history is acknowledged and not applied",
+    name: "zab: history is acknowledged and not applied",
     story:
       "ZOOKEEPER-3023: the follower is considered synchronized, but clients read old data from it.",
     parts: { LearnerHistory: LoggingHistory },
@@ -263,7 +263,7 @@ export const SYNC_MUTANTS: readonly ZabMutant[] = [
     depth: 12,
   },
   {
-    name: "M05 uncommitted proposals leave the buffer at NEWLEADER",
+    name: "zab: uncommitted proposals leave the buffer at NEWLEADER",
     story: "ZOOKEEPER-4394: the next commit finds no proposal.",
     parts: { LearnerHistory: EmptiedHistory },
     bounds: { serving: 2 },
@@ -272,7 +272,7 @@ export const SYNC_MUTANTS: readonly ZabMutant[] = [
     only: true,
   },
   {
-    name: "M06 a proposal's ack overtakes the ack of NEWLEADER",
+    name: "zab: a proposal's ack overtakes the ack of NEWLEADER",
     story:
       "ZOOKEEPER-4685: the leader receives an unexpected ack and closes the follower's connection.",
     parts: { LearnerRole: EagerLearner, handler: strictAboutAcks },
@@ -282,7 +282,7 @@ export const SYNC_MUTANTS: readonly ZabMutant[] = [
     only: true,
   },
   {
-    name: "M07 outstanding proposals are acknowledged before the fsync",
+    name: "zab: outstanding proposals are acknowledged before the fsync",
     story: "ZOOKEEPER-4785: an ack commits these txns, but a crash removes them.",
     parts: { LearnerRole: TrustingLearner },
     bounds: { serving: 2 },
@@ -291,7 +291,7 @@ export const SYNC_MUTANTS: readonly ZabMutant[] = [
     only: true,
   },
   {
-    name: "M09 synchronization leaves a gap in the committed log",
+    name: "zab: synchronization leaves a gap in the committed log",
     story:
       "ZOOKEEPER-4925: when this server becomes the leader, " +
       "it sends a history with this gap to others.",
@@ -301,7 +301,7 @@ export const SYNC_MUTANTS: readonly ZabMutant[] = [
     depth: 10,
   },
   {
-    name: "M11 after TRUNC the tree still has the removed txns",
+    name: "zab: after TRUNC the tree still has the removed txns",
     story:
       "ZOOKEEPER-5094: the leader is lost before NEWLEADER, " +
       "and the server votes with txns that its disk does not have.",
@@ -312,7 +312,7 @@ export const SYNC_MUTANTS: readonly ZabMutant[] = [
     only: true,
   },
   {
-    name: "M12 a received snapshot stays in memory",
+    name: "zab: a received snapshot stays in memory",
     story: "ZOOKEEPER-3642: all later txns are lost at the next restart.",
     parts: { peer: snapshotInMemory },
     bounds: { serving: 2 },
@@ -321,7 +321,7 @@ export const SYNC_MUTANTS: readonly ZabMutant[] = [
     only: true,
   },
   {
-    name: "M14 the sent tree is older than the zxid in SNAP",
+    name: "zab: the sent tree is older than the zxid in SNAP",
     story:
       "ZOOKEEPER-3104, -3589: " +
       "a txn that was committed in between is neither in the tree nor sent separately.",
@@ -332,7 +332,7 @@ export const SYNC_MUTANTS: readonly ZabMutant[] = [
     only: true,
   },
   {
-    name: "M33 no proposals before NEWLEADER is acknowledged",
+    name: "zab: no proposals before NEWLEADER is acknowledged",
     story:
       "A follower that has not acknowledged NEWLEADER yet misses a proposal, " +
       "but receives its commit.",
@@ -343,7 +343,7 @@ export const SYNC_MUTANTS: readonly ZabMutant[] = [
     only: true,
   },
   {
-    name: "M34 a repeated proposal stops the server",
+    name: "zab: a repeated proposal stops the server",
     story:
       "A txn that is being proposed during synchronization may be sent twice: " +
       "with the history and as a proposal.",

@@ -1,25 +1,25 @@
 /** Models of snapshots, of their replay, and of sync. */
 
-import type { Check } from "../checker/search.ts";
+import type { Search } from "../checker/search.ts";
 import { COUNTER_BOUNDS, counterBoundsText, counterModel } from "./replay/counter-model.ts";
 import { REPLAY_BOUNDS, replayBoundsText, replayModel } from "./replay/replay-model.ts";
 import { SYNC_BOUNDS, syncBoundsText, syncModel } from "./sync/sync-model.ts";
 
-export const CLIENT_CHECKS: readonly Check[] = [
+export const CLIENT_SEARCHES: readonly Search[] = [
   {
-    name: "replay/MC9",
+    name: "replay/fuzzy snapshots",
     bounds: replayBoundsText(REPLAY_BOUNDS),
     length: "quick",
     load: async () => replayModel({ bounds: REPLAY_BOUNDS }),
   },
   {
-    name: "counter",
+    name: "counter/overflow",
     bounds: counterBoundsText(COUNTER_BOUNDS),
     length: "quick",
     load: async () => counterModel(COUNTER_BOUNDS),
   },
   {
-    name: "sync",
+    name: "sync/deposed leader",
     bounds: syncBoundsText(SYNC_BOUNDS),
     length: "quick",
     load: async () => syncModel(SYNC_BOUNDS),

@@ -22,7 +22,7 @@ import {
 } from "../../src/common/charts/chart-step.ts";
 import { always, type Model, reachable, sometimes } from "../checker/model.ts";
 import { type PlainStep, plainModel } from "../checker/plain-model.ts";
-import type { Check } from "../checker/search.ts";
+import type { Search } from "../checker/search.ts";
 
 type Machine = typeof contenderMachine;
 
@@ -61,7 +61,7 @@ interface State {
   readonly removedNodeAtTimeout: boolean;
 }
 
-export const CONTENDER_CHECKS: readonly Check[] = [
+export const CONTENDER_SEARCHES: readonly Search[] = [
   {
     name: "contender/one",
     bounds: CONTENDER_BOUNDS,

@@ -12,7 +12,7 @@ import {
 } from "../../spec/ensemble/identity.ts";
 import type { Epoch, ServerId } from "../../spec/vocabulary.ts";
 import { type PlainStep, plainModel } from "../checker/plain-model.ts";
-import type { Check, Mutant } from "../checker/search.ts";
+import type { Mutant, Search } from "../checker/search.ts";
 
 const RULES = { proposalOf, accept, decide };
 type Rules = typeof RULES;
@@ -72,7 +72,7 @@ const identityModel = (servers: number, mostEpochs: number, rules: Rules) =>
     },
   });
 
-export const IDENTITY_CHECKS: readonly Check[] = [3, 4].map((servers) => ({
+export const IDENTITY_SEARCHES: readonly Search[] = [3, 4].map((servers) => ({
   name: `identity/${servers} servers`,
   bounds: `${servers} servers, ${8 - servers} epochs`,
   length: "quick",
@@ -90,7 +90,7 @@ const mutant = (name: string, story: string, depth: number, rules: Partial<Rules
 
 export const IDENTITY_MUTANTS: readonly Mutant[] = [
   mutant(
-    "an id is proposed without a quorum of promises",
+    "identity: an id is proposed without a quorum of promises",
     "The others are Apache's, and cannot tell of the id.",
     3,
     {
@@ -98,10 +98,15 @@ export const IDENTITY_MUTANTS: readonly Mutant[] = [
         proposalOf({ voters: [...promises.keys()] }, promises, ...rest),
     },
   ),
-  mutant("an id is decided without a quorum", "The next leader does not hear of it.", 3, {
+  mutant("identity: an id is decided without a quorum", "The next leader does not hear of it.", 3, {
     decide: (quorum, proposal) => decide(quorum, proposal, () => true),
   }),
-  mutant("any earlier proposal of an id is taken up", "A later one may have been decided.", 4, {
-    proposalOf: (quorum, promises, _, newId) => proposalOf(quorum, promises, 0 as Epoch, newId),
-  }),
+  mutant(
+    "identity: any earlier proposal of an id is taken up",
+    "A later one may have been decided.",
+    4,
+    {
+      proposalOf: (quorum, promises, _, newId) => proposalOf(quorum, promises, 0 as Epoch, newId),
+    },
+  ),
 ];

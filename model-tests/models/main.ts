@@ -15,26 +15,26 @@ import { explore, type Progress } from "../checker/explorer.ts";
 import type { FiredCounts } from "../checker/model.ts";
 import { randomWalks } from "../checker/random-walk.ts";
 import { detailLines, group, type Report, summaryLine, verdictOf } from "../checker/report.ts";
-import type { Check } from "../checker/search.ts";
+import type { Search } from "../checker/search.ts";
 import {
   counterexamplePrinter,
   DIAGRAMS_HELP,
   type ShowCounterexample,
 } from "../checker/show-counterexample.ts";
-import { CHECKS } from "../suite/searches.ts";
+import { SEARCHES } from "../suite/searches.ts";
 
 const command = commandLine(
   "npm run check:models --",
-  `Searches the states of models and checks their properties. Ends with a line per check: bounds, states, time,
+  `Searches the states of models and checks their properties. Ends with a line per search: bounds, states, time,
   verdict.
 
   Exit code: 0 all as expected, 1 a property failed or a count differs, 2 wrong usage.`,
 )
-  .argument("[names...]", "checks or families of checks; default: all quick checks")
+  .argument("[names...]", "searches or families of searches; default: all quick searches")
   .option("--list", "show the names")
-  .option("--except <family>", "leave out the checks of this family")
-  .option("--long", "the long checks of the named families too")
-  .option("--seconds <n>", "stop a check, incomplete, after this time", atLeast(0))
+  .option("--except <family>", "leave out the searches of this family")
+  .option("--long", "the long searches of the named families too")
+  .option("--seconds <n>", "stop a search, incomplete, after this time", atLeast(0))
   .option("--walks <n>", "do random walks instead of a search", integer(1))
   .option("--seed <n>", "seed of the walks", integer(0), 1)
   .option("--steps <n>", "maximum length of a walk", integer(1), 200)
@@ -47,7 +47,7 @@ const command = commandLine(
 async function main(names: readonly string[], options: OptionsOf<typeof command>): Promise<number> {
   if (options.list) {
     for (const line of formatTable(
-      CHECKS.map(({ name, length, bounds }) => [name, length, bounds]),
+      SEARCHES.map(({ name, length, bounds }) => [name, length, bounds]),
     )) {
       print(line);
     }
@@ -55,25 +55,26 @@ async function main(names: readonly string[], options: OptionsOf<typeof command>
   }
 
   const show = await counterexamplePrinter(options.diagrams);
-  const checks = CHECKS.filter(
-    (check) => isChosen(check, names, options.long === true) && familyOf(check) !== options.except,
+  const searches = SEARCHES.filter(
+    (search) =>
+      isChosen(search, names, options.long === true) && familyOf(search) !== options.except,
   );
-  if (checks.length === 0) {
-    throw new UsageError(`No check is named ${names.join(" ")}; --list shows the names.`);
+  if (searches.length === 0) {
+    throw new UsageError(`No search is named ${names.join(" ")}; --list shows the names.`);
   }
   if (options.walks !== undefined) {
     const walk = { walks: options.walks, seed: options.seed, maxSteps: options.steps };
     let sound = true;
-    for (const check of checks) sound = (await walkThrough(check, walk, show)) && sound;
+    for (const search of searches) sound = (await walkThrough(search, walk, show)) && sound;
     return sound ? 0 : 1;
   }
   const limits = options.seconds === undefined ? {} : { maxSeconds: options.seconds };
   const lines: string[] = [];
   let sound = true;
   let counts: FiredCounts = {};
-  for (const check of checks) {
+  for (const search of searches) {
     const live = new LiveCoverage(charts.map(({ machine }) => machine));
-    const done = await live.during(() => run(check, limits, show));
+    const done = await live.during(() => run(search, limits, show));
     lines.push(done.line);
     sound = sound && done.asExpected;
     // Models that run their own charts also count hot events.
@@ -87,15 +88,15 @@ async function main(names: readonly string[], options: OptionsOf<typeof command>
   return sound ? 0 : 1;
 }
 
-async function run(check: Check, limits: { maxSeconds?: number }, show: ShowCounterexample) {
-  const model = await check.load();
+async function run(search: Search, limits: { maxSeconds?: number }, show: ShowCounterexample) {
+  const model = await search.load();
   const cpu = process.cpuUsage();
-  print(`${check.name}: ${check.bounds}`);
-  const depth = check.maxDepth === undefined ? {} : { maxDepth: check.maxDepth };
+  print(`${search.name}: ${search.bounds}`);
+  const depth = search.maxDepth === undefined ? {} : { maxDepth: search.maxDepth };
   const options = {
     ...limits,
     ...depth,
-    symmetry: check.symmetry ?? false,
+    symmetry: search.symmetry ?? false,
     onProgress: showProgress,
   };
   const report = explore(model, options);
@@ -108,11 +109,11 @@ async function run(check: Check, limits: { maxSeconds?: number }, show: ShowCoun
       `${group(report.generated / cpuSeconds)} generated states per second of it`,
   );
   for (const violation of report.violations) {
-    show(check.name, model, violation);
+    show(search.name, model, violation);
   }
-  const { verdict, asExpected } = judged(report, check);
+  const { verdict, asExpected } = judged(report, search);
   return {
-    line: summaryLine(report, check.name, check.bounds, verdict),
+    line: summaryLine(report, search.name, search.bounds, verdict),
     asExpected,
     counts: report.coverage?.counts ?? {},
   };
@@ -124,7 +125,7 @@ async function run(check: Check, limits: { maxSeconds?: number }, show: ShowCoun
  */
 function judged(
   report: Report,
-  { expected, maxDepth }: Check,
+  { expected, maxDepth }: Search,
 ): { verdict: string; asExpected: boolean } {
   const verdict = verdictOf(report);
   if (verdict === "incomplete" && report.depth === maxDepth) {
@@ -143,30 +144,30 @@ function judged(
 }
 
 async function walkThrough(
-  check: Check,
+  search: Search,
   walk: { walks: number; seed: number; maxSteps: number },
   show: ShowCounterexample,
 ): Promise<boolean> {
-  const model = await check.load();
+  const model = await search.load();
   const { walks, steps, seconds, sometimes, violation } = randomWalks(model, walk);
   const reached = sometimes.filter((goal) => goal.reached).length;
-  if (violation !== null) show(check.name, model, violation);
+  if (violation !== null) show(search.name, model, violation);
   print(
-    `${check.name}: ${group(walks)} walks, ${group(steps)} steps, ${seconds.toFixed(1)} s, ` +
+    `${search.name}: ${group(walks)} walks, ${group(steps)} steps, ${seconds.toFixed(1)} s, ` +
       `seed ${walk.seed}; ${reached} of ${sometimes.length} goals reached; ` +
       `${violation === null ? "nothing failed" : "violated"}`,
   );
   return violation === null;
 }
 
-function familyOf({ name }: Check): string {
+function familyOf({ name }: Search): string {
   return name.split("/", 1)[0] as string;
 }
 
-function isChosen(check: Check, names: readonly string[], long: boolean): boolean {
-  if (names.includes(check.name)) return true;
+function isChosen(search: Search, names: readonly string[], long: boolean): boolean {
+  if (names.includes(search.name)) return true;
   return (
-    (names.length === 0 || names.includes(familyOf(check))) && (long || check.length === "quick")
+    (names.length === 0 || names.includes(familyOf(search))) && (long || search.length === "quick")
   );
 }
 

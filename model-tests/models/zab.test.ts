@@ -10,7 +10,7 @@ import { ZAB_PRODUCTION_MUTANTS } from "../model-mutants/zab-mutants.ts";
 import { TruncatingSender } from "../model-mutants/zab-recovery-mutants.ts";
 import { PRODUCTION } from "./zab/server/member.ts";
 import { zabModel } from "./zab/zab-model.ts";
-import { MC1, ONE_CRASH } from "./zab/zab-searches.ts";
+import { ALL_FAULTS, ONE_CRASH } from "./zab/zab-searches.ts";
 
 // Visits thousands of states, possibly on a busy machine.
 vi.setConfig({ testTimeout: 120_000 });
@@ -23,7 +23,7 @@ test("Zab's invariants hold for three servers and a txn, whoever crashes at what
 });
 
 /**
- * A state that mc1/whole found: a truncation corrects a currentEpoch that is behind the log, and
+ * A state that zab/all faults found: a truncation corrects a currentEpoch that is behind the log, and
  * the leader is lost at that moment. Each step as printed by `trace-display.ts`.
  */
 const EPOCH_PUT_RIGHT = `
@@ -84,7 +84,7 @@ s3 notices that s2 is gone
 
 test("after a truncation, a server votes with the epoch on its disk", () => {
   const model = zabModel({
-    bounds: MC1,
+    bounds: ALL_FAULTS,
     everyTake: true,
     parts: { ...PRODUCTION, HistorySender: TruncatingSender },
   });

@@ -16,7 +16,7 @@ const runMutants = (...args: string[]) =>
     reject: false,
   });
 
-test("a check ends with its counts and its verdict", async () => {
+test("a search ends with its counts and its verdict", async () => {
   const { stdout, exitCode } = await run("zab-tla/2,2,1,1 authors");
   expect(stdout.split("\n").at(-1)).toMatch(
     /^zab-tla\/2,2,1,1 authors .*distinct 39,143 {2}generated 53,725 {2}depth 38 .*holds, counts as TLC's$/,
@@ -26,7 +26,7 @@ test("a check ends with its counts and its verdict", async () => {
 
 test("for a single mutant, the trace is printed and a sequence diagram and a replay file are written", async () => {
   const { stdout, exitCode } = await runMutants(
-    "a new leader skips",
+    "zab-tla: a new leader skips",
     "--diagrams",
     join(folder, "out"),
   );

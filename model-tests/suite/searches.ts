@@ -1,6 +1,6 @@
-/** All checks and mutants, by name. New models must be added here. */
+/** All searches and mutants, by name. New models must be added here. */
 
-import type { Check, Mutant } from "../checker/search.ts";
+import type { Mutant, Search } from "../checker/search.ts";
 import { CLIENT_MUTANTS } from "../model-mutants/client-mutants.ts";
 import { CONTENDER_MUTANTS } from "../model-mutants/contender-mutants.ts";
 import { ELECTION_MUTANTS } from "../model-mutants/election-mutants.ts";
@@ -8,22 +8,22 @@ import { JOINED_MUTANTS } from "../model-mutants/joined-mutants.ts";
 import { LOGIN_MUTANTS } from "../model-mutants/login-mutants.ts";
 import { RECONFIG_MUTANTS } from "../model-mutants/reconfig-mutants.ts";
 import { ZAB_PRODUCTION_MUTANTS } from "../model-mutants/zab-mutants.ts";
-import { CLIENT_CHECKS } from "../models/client-searches.ts";
-import { CONTENDER_CHECKS } from "../models/contender-model.ts";
-import { ELECTION_CHECKS } from "../models/election/election-searches.ts";
-import { IDENTITY_CHECKS, IDENTITY_MUTANTS } from "../models/identity-model.ts";
-import { JOINED_CHECKS } from "../models/joined/joined-searches.ts";
-import { LOGIN_CHECKS } from "../models/login/login-model.ts";
-import { RECONFIG_CHECKS } from "../models/reconfig/reconfig-searches.ts";
-import { SERVERS_CHECKS } from "../models/servers/servers-searches.ts";
-import { ZAB_CHECKS } from "../models/zab/zab-searches.ts";
+import { CLIENT_SEARCHES } from "../models/client-searches.ts";
+import { CONTENDER_SEARCHES } from "../models/contender-model.ts";
+import { ELECTION_SEARCHES } from "../models/election/election-searches.ts";
+import { IDENTITY_MUTANTS, IDENTITY_SEARCHES } from "../models/identity-model.ts";
+import { JOINED_SEARCHES } from "../models/joined/joined-searches.ts";
+import { LOGIN_SEARCHES } from "../models/login/login-model.ts";
+import { RECONFIG_SEARCHES } from "../models/reconfig/reconfig-searches.ts";
+import { SERVERS_SEARCHES } from "../models/servers/servers-searches.ts";
+import { ZAB_SEARCHES } from "../models/zab/zab-searches.ts";
 import { ZAB_COUNTS } from "../models/zab-tla/zab-counts.ts";
 import { boundsText, createModel } from "../models/zab-tla/zab-model.ts";
 import { ZAB_MUTANTS } from "../models/zab-tla/zab-mutants.ts";
 import { SPECIFIED } from "../models/zab-tla/zab-rules.ts";
 
 /** ZooKeeper's protocol specification. Its known state counts verify the explorer. */
-const zabTla: Check[] = ZAB_COUNTS.map(
+const zabTla: Search[] = ZAB_COUNTS.map(
   ({ bounds, epochs, text, symmetry, length, distinct, generated, depth }) => {
     const [servers, txns, timeouts, restarts] = bounds;
     const zabBounds = { servers, txns, timeouts, restarts, epochs };
@@ -44,17 +44,17 @@ const zabTla: Check[] = ZAB_COUNTS.map(
   },
 );
 
-export const CHECKS: readonly Check[] = [
+export const SEARCHES: readonly Search[] = [
   ...zabTla,
-  ...ZAB_CHECKS,
-  ...LOGIN_CHECKS,
-  ...IDENTITY_CHECKS,
-  ...ELECTION_CHECKS,
-  ...JOINED_CHECKS,
-  ...RECONFIG_CHECKS,
-  ...CLIENT_CHECKS,
-  ...CONTENDER_CHECKS,
-  ...SERVERS_CHECKS,
+  ...ZAB_SEARCHES,
+  ...LOGIN_SEARCHES,
+  ...IDENTITY_SEARCHES,
+  ...ELECTION_SEARCHES,
+  ...JOINED_SEARCHES,
+  ...RECONFIG_SEARCHES,
+  ...CLIENT_SEARCHES,
+  ...CONTENDER_SEARCHES,
+  ...SERVERS_SEARCHES,
 ];
 
 export const MUTANTS: readonly Mutant[] = [
@@ -69,8 +69,8 @@ export const MUTANTS: readonly Mutant[] = [
   ...CONTENDER_MUTANTS,
 ];
 
-export function checkNamed(name: string): Check {
-  const check = CHECKS.find((candidate) => candidate.name === name);
-  if (check === undefined) throw new Error(`There is no check named ${name}.`);
-  return check;
+export function searchNamed(name: string): Search {
+  const search = SEARCHES.find((candidate) => candidate.name === name);
+  if (search === undefined) throw new Error(`There is no search named ${name}.`);
+  return search;
 }

@@ -5,7 +5,7 @@ import { explore } from "../../model-tests/checker/explorer.ts";
 import { verdictOf } from "../../model-tests/checker/report.ts";
 import { CHARTS_UNDER_TEST } from "../../model-tests/conformance/paths/charts-under-test.ts";
 import { cover } from "../../model-tests/conformance/paths/cover.ts";
-import { CHECKS } from "../../model-tests/suite/searches.ts";
+import { SEARCHES } from "../../model-tests/suite/searches.ts";
 
 const SEARCH_SECONDS = 4;
 /** So many simulated runs come first, because they kill most mutants at the lowest cost. */
@@ -30,7 +30,7 @@ export function generatedChecks(simulatedRuns: number): Map<string, Named[1]> {
       ],
     ),
   );
-  const searches = CHECKS.filter(({ length }) => length === "quick").map(
+  const searches = SEARCHES.filter(({ length }) => length === "quick").map(
     ({ name, load, symmetry = false, expected }): Named => [
       `search ${name}`,
       async () => {

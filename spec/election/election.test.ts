@@ -144,7 +144,7 @@ test("the server decides if no better vote arrives during the wait", () => {
   expect(one.chart.matches("settled")).toBe(true);
 });
 
-// Found by the model checker (MC4): while server 1 waited, server 2 had changed to server 3 and
+// Found by the model checker: while server 1 waited, server 2 had changed to server 3 and
 // finished its election; 1 then followed 2 alone.
 test("the wait ends without a decision if the quorum is lost", () => {
   const one = election();
@@ -347,7 +347,7 @@ test("a follower starts a new election when its leader does, unless its epoch is
   ]);
 });
 
-// Found by the model checker (M20): it adopted the other server's vote, which then counted like any
+// Found by the model checker: it adopted the other server's vote, which then counted like any
 // other.
 test("a voter that has lost its history does not help to elect a leader, but joins an elected one", () => {
   const one = election();

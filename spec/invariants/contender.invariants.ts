@@ -43,26 +43,26 @@ export interface ContenderView {
  */
 export const CONTENDER_INVARIANTS = [
   {
-    id: "R1",
+    id: "Q1",
     name: "HolderIsFirst",
     sentence: "Whoever believes to hold has the first node of the queue, so there is one holder.",
     holds: ({ believesItHolds, isFirst, hasUnnoticedDeletion }: ContenderView) =>
       !believesItHolds || isFirst || hasUnnoticedDeletion,
   },
   {
-    id: "R2",
+    id: "Q2",
     name: "OnePlace",
     sentence: "A contender has at most one place in the queue, and so never waits for itself.",
     holds: ({ nodes }: ContenderView) => nodes <= 1,
   },
   {
-    id: "R3",
+    id: "Q3",
     name: "NoOrphan",
     sentence: "A contender that has ended leaves no node behind in a session that goes on.",
     holds: ({ done, nodes }: ContenderView) => !done || nodes === 0,
   },
   {
-    id: "R4",
+    id: "Q4",
     name: "NoNeedlessLoss",
     sentence:
       "A lease runs out only if answers were late; " +
@@ -70,7 +70,7 @@ export const CONTENDER_INVARIANTS = [
     holds: ({ timedOut, wasSlow }: ContenderView) => !timedOut || wasSlow,
   },
   {
-    id: "R5",
+    id: "Q5",
     name: "TimeToStop",
     sentence:
       "A holder whose lease has run out gets time to stop before its own client " +

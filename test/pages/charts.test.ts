@@ -287,7 +287,7 @@ describe.skipIf(executablePath === "")("the viewer of charts (needs chromium)", 
     try {
       await execa("node", [
         inCheckout("build/model-tests/model-mutants/main.js"),
-        "a role reports an epoch as stored",
+        "zab: a role reports an epoch as stored",
         "--diagrams",
         folder,
       ]);

@@ -1,10 +1,10 @@
-/** Compares MC4 with real election roles step by step. */
+/** Compares the election model with real election roles step by step. */
 import { describe, expect, test, vi } from "vitest";
 import { randomTrace } from "../../checker/random-walk.ts";
 import { runMutant } from "../../checker/run-mutants.ts";
 import { ELECTION_MUTANTS } from "../../model-mutants/election-mutants.ts";
 import type { ElectionModel } from "../../models/election/election-model.ts";
-import { ELECTION_CHECKS } from "../../models/election/election-searches.ts";
+import { ELECTION_SEARCHES } from "../../models/election/election-searches.ts";
 import { ElectionReplay } from "./election-replay.ts";
 import { replayFile, replayLines, shows } from "./replay-file.ts";
 
@@ -15,7 +15,7 @@ const STEPS = 60;
 vi.setConfig({ testTimeout: 120_000 });
 
 describe("random runs of the model", () => {
-  test.each(ELECTION_CHECKS)("$name", async ({ load }) => {
+  test.each(ELECTION_SEARCHES)("$name", async ({ load }) => {
     const model = (await load()) as ElectionModel;
     for (let seed = SEED; seed < SEED + WALKS; seed++) {
       const { steps, departedAt } = new ElectionReplay(model).run(randomTrace(model, seed, STEPS));

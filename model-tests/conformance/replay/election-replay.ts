@@ -1,5 +1,5 @@
 /**
- * Replays a run of MC4 with real election roles (ElectionRole with its ElectionChannels). After
+ * Replays a run of the election model with real election roles (ElectionRole with its ElectionChannels). After
  * each step, phase, round and vote of every server and the messages in transit must be the same.
  */
 import type { Vote } from "../../../spec/vocabulary.ts";

@@ -38,7 +38,7 @@ describe("random runs of the model, from the first vote on", () => {
 });
 
 /** The model needs seconds to find it. */
-const SLOW = "M40 a server votes with its accepted epoch";
+const SLOW = "joined: a server votes with its accepted epoch";
 
 test.each(JOINED_MUTANTS.filter(({ name }) => name !== SLOW))(
   "$name: real servers leave its trace",

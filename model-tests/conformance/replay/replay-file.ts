@@ -9,7 +9,7 @@ import type { ReplayFile } from "../../checker/replay-file.schema.ts";
 import { type TraceStep, traceOf } from "../../checker/trace.ts";
 import type { ElectionModel } from "../../models/election/election-model.ts";
 import type { JoinedModel } from "../../models/joined/joined-model.ts";
-import { CHECKS, MUTANTS } from "../../suite/searches.ts";
+import { MUTANTS, SEARCHES } from "../../suite/searches.ts";
 import { ElectionReplay } from "./election-replay.ts";
 import { ReplayError, type ReplayResult, realBounds, ZabReplay } from "./zab-replay.ts";
 
@@ -30,15 +30,15 @@ export async function replayFile({
   const mutant = MUTANTS.filter(({ name }) => named(name)).sort(
     (a, b) => b.name.length - a.name.length,
   )[0];
-  const check =
+  const search =
     mutant ??
-    CHECKS.filter(({ name }) => named(name)).sort((a, b) => b.name.length - a.name.length)[0];
-  if (check === undefined) {
-    throw new ReplayError(`There is neither a check nor a mutant for "${title}".`);
+    SEARCHES.filter(({ name }) => named(name)).sort((a, b) => b.name.length - a.name.length)[0];
+  if (search === undefined) {
+    throw new ReplayError(`There is neither a search nor a mutant for "${title}".`);
   }
-  const model = await check.load();
-  const result = runReal(model, check.bounds, ordinals);
-  return { ...result, name: check.name, property, kind, isMutant: mutant !== undefined };
+  const model = await search.load();
+  const result = runReal(model, search.bounds, ordinals);
+  return { ...result, name: search.name, property, kind, isMutant: mutant !== undefined };
 }
 
 function runReal(model: Model<unknown>, bounds: string, ordinals: readonly number[]): ReplayResult {

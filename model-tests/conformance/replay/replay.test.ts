@@ -8,7 +8,7 @@ import { PacketLink } from "../../../src/server/replication/packet-link.ts";
 import { randomTrace } from "../../checker/random-walk.ts";
 import { runMutant } from "../../checker/run-mutants.ts";
 import { boundsText, zabModel } from "../../models/zab/zab-model.ts";
-import { MC1_SLICE, MC2 } from "../../models/zab/zab-searches.ts";
+import { CRASH_AND_BREAK, THREE_TXNS } from "../../models/zab/zab-searches.ts";
 import { MUTANTS } from "../../suite/searches.ts";
 import { replayFile, replayLines } from "./replay-file.ts";
 import { ReplayError, type ReplayResult, realBounds, ZabReplay } from "./zab-replay.ts";
@@ -23,15 +23,15 @@ afterEach(() => {
   vi.restoreAllMocks();
 });
 
-function walked(bounds: typeof MC1_SLICE, seed: number): ReplayResult {
+function walked(bounds: typeof CRASH_AND_BREAK, seed: number): ReplayResult {
   const model = zabModel({ bounds });
   return new ZabReplay(realBounds(boundsText(bounds))).run(model, randomTrace(model, seed, STEPS));
 }
 
 describe("random runs of the model with crashes, broken links and new leaders", () => {
   test.each([
-    ["MC1's slice", MC1_SLICE],
-    ["MC2", MC2],
+    ["a crash and a broken link", CRASH_AND_BREAK],
+    ["three txns", THREE_TXNS],
   ])("%s", (_name, bounds) => {
     for (let seed = SEED; seed < SEED + WALKS; seed++) {
       const { steps, departedAt } = walked(bounds, seed);
@@ -54,17 +54,19 @@ describe("random runs of the model with crashes, broken links and new leaders", 
     ) {
       send.call(this, type, type === PacketType.ACKEPOCH ? zxid + 1 : zxid, ...more);
     });
-    const departed = Array.from({ length: 4 }, (_, i) => walked(MC1_SLICE, 1 + i).departedAt);
+    const departed = Array.from({ length: 4 }, (_, i) => walked(CRASH_AND_BREAK, 1 + i).departedAt);
     expect(departed.some((at) => at !== null)).toBe(true);
   });
 });
 
 describe("a mutant's counterexample", () => {
   test("differs from real servers at the step where the mutant is wrong", async () => {
-    const mutant = MUTANTS.find(({ name }) => name.startsWith("M04"));
-    if (mutant === undefined) throw new Error("M04 is gone.");
+    const mutant = MUTANTS.find(
+      ({ name }) => name === "zab: history is acknowledged and not applied",
+    );
+    if (mutant === undefined) throw new Error("The mutant is gone.");
     const { counterexample } = await runMutant(mutant);
-    if (counterexample === null) throw new Error("M04 has survived.");
+    if (counterexample === null) throw new Error("The mutant has survived.");
     const { property, kind, ordinals } = counterexample;
     const file = { check: `${mutant.name} ${property}`, property, kind, ordinals };
     const replayed = await replayFile(file);

@@ -1,4 +1,4 @@
-/** MC4: elections alone with the production chart; each channel keeps only the last message. */
+/** Elections alone with the production chart; each channel keeps only the last message. */
 
 import { electionMachine } from "../../../spec/election/election.machine.ts";
 import {

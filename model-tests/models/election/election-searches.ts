@@ -1,7 +1,7 @@
-/** MC4: fast leader election alone. The models in models/zab use an oracle in its place. */
+/** Fast leader election alone. The models in models/zab use an oracle in its place. */
 
 import { ELECTION_GOALS } from "../../../spec/invariants/election.invariants.ts";
-import type { Check } from "../../checker/search.ts";
+import type { Search } from "../../checker/search.ts";
 import { type ElectionGoal, electionBoundsText, electionModel } from "./election-model.ts";
 import type { ElectionBounds } from "./election-world.ts";
 
@@ -64,26 +64,28 @@ const FIVE: ElectionBounds = {
 
 const { quorum, withoutOne, again, late, laterEpoch } = ELECTION_GOALS;
 
-function check(
+function search(
   name: string,
   bounds: ElectionBounds,
   goals: readonly ElectionGoal[],
-  more: Partial<Check> = {},
-): Check {
-  const title = `election/MC4 ${name}`;
+  more: Partial<Search> = {},
+): Search {
+  const title = `election/${name}`;
   const liveness = more.maxDepth === undefined;
   const load = async () => electionModel({ name: title, bounds, goals, liveness });
   return { name: title, bounds: electionBoundsText(bounds), length: "quick", load, ...more };
 }
 
-export const ELECTION_CHECKS: readonly Check[] = [
-  check("any timing", ONE_ORDER, [quorum, again, late]),
-  check("crash", CRASH, [quorum, withoutOne, again, late]),
-  check("break", BREAK, [quorum, again, late]),
-  check("apart", APART, [quorum, withoutOne, again, late]),
-  check("new epoch", NEW_EPOCH, [quorum, withoutOne, again, late, laterEpoch]),
-  check("observer", OBSERVER, [quorum, again, late]),
-  check("three of five", THREE_OF_FIVE, [quorum, withoutOne, again]),
-  check("crash, any timing", CRASH_ANY_TIME, [quorum, withoutOne, again, late], { length: "long" }),
-  check("five", FIVE, [], { length: "long", maxDepth: 8 }),
+export const ELECTION_SEARCHES: readonly Search[] = [
+  search("any timing", ONE_ORDER, [quorum, again, late]),
+  search("crash", CRASH, [quorum, withoutOne, again, late]),
+  search("break", BREAK, [quorum, again, late]),
+  search("apart", APART, [quorum, withoutOne, again, late]),
+  search("new epoch", NEW_EPOCH, [quorum, withoutOne, again, late, laterEpoch]),
+  search("observer", OBSERVER, [quorum, again, late]),
+  search("three of five", THREE_OF_FIVE, [quorum, withoutOne, again]),
+  search("crash, any timing", CRASH_ANY_TIME, [quorum, withoutOne, again, late], {
+    length: "long",
+  }),
+  search("five", FIVE, [], { length: "long", maxDepth: 8 }),
 ];

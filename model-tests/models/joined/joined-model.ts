@@ -1,5 +1,5 @@
 /**
- * MC5: elections and Zab together: the ensemble of models/zab with the elections of models/election
+ * Elections and Zab together: the ensemble of models/zab with the elections of models/election
  * instead of its oracle.
  */
 

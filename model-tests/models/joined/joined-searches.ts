@@ -1,9 +1,9 @@
 /**
- * MC5: properties that need both elections and Zab: the elected leader starts to serve, old votes
+ * Properties that need both elections and Zab: the elected leader starts to serve, old votes
  * do no harm, and a server that joins late or loses its leader finds the ensemble.
  */
 
-import type { Check } from "../../checker/search.ts";
+import type { Search } from "../../checker/search.ts";
 import { ONE_CRASH } from "../zab/zab-searches.ts";
 import { type JoinedBounds, joinedBoundsText, joinedModel } from "./joined-model.ts";
 
@@ -43,27 +43,27 @@ const SERVED = ["all servers serve", "QuorumFollows"];
 const ELECTED = [...SERVED, "ElectedAgain", "JoinsLate"];
 const RECOVERED = [...ELECTED, "a txn commits", "QuorumWithoutOne", "ElectedInLaterEpoch"];
 
-function check(
+function search(
   name: string,
   bounds: JoinedBounds,
   goals: readonly string[],
-  length: Check["length"] = "quick",
-): Check {
+  length: Search["length"] = "quick",
+): Search {
   const liveness = length === "quick";
   const load = async () => joinedModel({ bounds, goals, liveness });
-  return { name: `mc5/${name}`, bounds: joinedBoundsText(bounds), length, load };
+  return { name: `joined/${name}`, bounds: joinedBoundsText(bounds), length, load };
 }
 
-export const JOINED_CHECKS: readonly Check[] = [
-  check("start", START, ELECTED),
-  check("start, writing", START_WRITING, [...SERVED, "ElectedAgain", "a txn commits"]),
-  check("late", LATE, [...SERVED, "ElectedAgain", "QuorumWithoutOne"]),
-  check("late winner", LATE_WINNER, [...SERVED, "ElectedAgain", "QuorumWithoutOne"]),
-  check("crash", CRASH, RECOVERED),
-  check("crash, 3 rounds", CRASH_AGAIN, RECOVERED),
-  check("break", BREAK, [...RECOVERED, "a deposed leader has not noticed it yet"]),
-  check("two txns", TWO_TXNS, [...RECOVERED, "two epochs commit"], "long"),
-  check("start, crash", START_CRASH, RECOVERED, "long"),
-  check("crash and break", BOTH, RECOVERED, "long"),
-  check("whole", WHOLE, RECOVERED, "long"),
+export const JOINED_SEARCHES: readonly Search[] = [
+  search("start", START, ELECTED),
+  search("start, writing", START_WRITING, [...SERVED, "ElectedAgain", "a txn commits"]),
+  search("late", LATE, [...SERVED, "ElectedAgain", "QuorumWithoutOne"]),
+  search("late winner", LATE_WINNER, [...SERVED, "ElectedAgain", "QuorumWithoutOne"]),
+  search("crash", CRASH, RECOVERED),
+  search("crash, 3 rounds", CRASH_AGAIN, RECOVERED),
+  search("break", BREAK, [...RECOVERED, "a deposed leader has not noticed it yet"]),
+  search("two txns", TWO_TXNS, [...RECOVERED, "two epochs commit"], "long"),
+  search("start, crash", START_CRASH, RECOVERED, "long"),
+  search("crash and break", BOTH, RECOVERED, "long"),
+  search("whole", WHOLE, RECOVERED, "long"),
 ];

@@ -7,7 +7,7 @@
 import { LOGIN_INVARIANTS, type LoginEnd } from "../../../spec/invariants/login.invariants.ts";
 import { always, type Model, reachable, sometimes } from "../../checker/model.ts";
 import { type PlainStep, plainModel } from "../../checker/plain-model.ts";
-import type { Check } from "../../checker/search.ts";
+import type { Search } from "../../checker/search.ts";
 import { type Forgeries, forgeries, recordedLogin, tokenOf } from "./impostor.ts";
 import {
   type EndState,
@@ -65,12 +65,14 @@ interface LoginState {
   readonly faulted: boolean;
 }
 
-export const LOGIN_CHECKS: readonly Check[] = (["servers", "impostor"] as const).map((peers) => ({
-  name: `login/${peers}`,
-  bounds: LOGIN_BOUNDS[peers],
-  length: "quick",
-  load: async () => loginModel(peers),
-}));
+export const LOGIN_SEARCHES: readonly Search[] = (["servers", "impostor"] as const).map(
+  (peers) => ({
+    name: `login/${peers}`,
+    bounds: LOGIN_BOUNDS[peers],
+    length: "quick",
+    load: async () => loginModel(peers),
+  }),
+);
 
 export function loginModel(peers: LoginPeers, rules = PRODUCTION_LOGIN): Model<LoginState> {
   const setups = [...setupsOf(peers, rules)];

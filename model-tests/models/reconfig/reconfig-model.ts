@@ -1,5 +1,5 @@
 /**
- * MC11: the configuration changes while leaders die and learners are behind. It is the ensemble of
+ * The configuration changes while leaders die and learners are behind. It is the ensemble of
  * models/zab with production's configurations (src/server/replication/membership) and their changes
  * (src/server/replication/membership/live-reconfiguration.ts).
  */

@@ -1,6 +1,6 @@
-/** MC11: the changes of the configuration that are searched, each with one fault or more. */
+/** The changes of the configuration that are searched, each with one fault or more. */
 
-import type { Check } from "../../checker/search.ts";
+import type { Search } from "../../checker/search.ts";
 import { type ReconfigBounds, reconfigBoundsText, reconfigModel } from "./reconfig-model.ts";
 
 const ONE_CRASH = {
@@ -107,22 +107,22 @@ const CHANGED = [
 ];
 
 interface Options {
-  readonly length?: Check["length"];
+  readonly length?: Search["length"];
   /** Whether to check L2. */
   readonly liveness?: boolean;
   /** Whether states that differ only by the names of servers count as one. Not with L2. */
   readonly symmetry?: boolean;
 }
 
-function check(
+function search(
   name: string,
   bounds: ReconfigBounds,
   goals: readonly string[],
   options: Options = {},
-): Check {
+): Search {
   const { length = "quick", liveness = true, symmetry = false } = options;
   const load = async () => reconfigModel({ bounds, goals, liveness });
-  return { name: `mc11/${name}`, bounds: reconfigBoundsText(bounds), length, symmetry, load };
+  return { name: `reconfig/${name}`, bounds: reconfigBoundsText(bounds), length, symmetry, load };
 }
 
 /**
@@ -131,22 +131,22 @@ function check(
  */
 const SAFETY: Options = { liveness: false };
 
-export const RECONFIG_CHECKS: readonly Check[] = [
-  check("one to two", ONE_TO_TWO, [...CHANGED, "the configuration changes twice"]),
-  check("there and back", THERE_AND_BACK, [
+export const RECONFIG_SEARCHES: readonly Search[] = [
+  search("one to two", ONE_TO_TWO, [...CHANGED, "the configuration changes twice"]),
+  search("there and back", THERE_AND_BACK, [
     ...CHANGED,
     "the configuration changes twice",
     "the leader is removed",
   ]),
-  check("two to three", TWO_TO_THREE, [...CHANGED, "the configuration changes twice"]),
-  check("without leader", WITHOUT_LEADER, [...CHANGED, "the leader is removed"]),
-  check("replaced", REPLACED, [
+  search("two to three", TWO_TO_THREE, [...CHANGED, "the configuration changes twice"]),
+  search("without leader", WITHOUT_LEADER, [...CHANGED, "the leader is removed"]),
+  search("replaced", REPLACED, [
     ...CHANGED,
     "the configuration changes twice",
     "the leader is removed",
   ]),
-  check("two changes", TWO_CHANGES, [...CHANGED, "an uncommitted txn is truncated"], SAFETY),
-  check(
+  search("two changes", TWO_CHANGES, [...CHANGED, "an uncommitted txn is truncated"], SAFETY),
+  search(
     "all replaced",
     ALL_REPLACED,
     ["the configuration changes", "an uncommitted configuration decides"],

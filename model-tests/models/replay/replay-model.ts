@@ -1,5 +1,5 @@
 /**
- * MC9, snapshot and replay: production's Database, TreeSnapshotter, TreeLoader and Prepare. It
+ * Snapshot and replay: production's Database, TreeSnapshotter, TreeLoader and Prepare. It
  * tries every script of a few requests, every start of the snapshot, and every distribution of txns
  * between its slices; then a crash and recovery from this snapshot at every zxid from its end on;
  * then TRUNC of uncommitted txns.

@@ -1,5 +1,5 @@
 /**
- * MC12: clients and Zab together, on whole production servers. Their state is private and cannot be
+ * Clients and Zab together, on whole production servers. Their state is private and cannot be
  * stored, so a state of this model is a schedule of faults, which is run from the start (stateless
  * search with a bound on deviations, as in CHESS, Musuvathi and Qadeer, PLDI 2007). A step adds the
  * next fault at one of the points that follow the last one.

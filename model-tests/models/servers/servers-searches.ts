@@ -1,8 +1,8 @@
 /**
- * MC12: scenes for the races that the simulator finds late or cannot make. s3 leads at first; A is
+ * Scenes for the races that the simulator finds late or cannot make. s3 leads at first; A is
  * at s1 unless stated.
  */
-import type { Check } from "../../checker/search.ts";
+import type { Search } from "../../checker/search.ts";
 import {
   crash,
   freeze,
@@ -590,7 +590,7 @@ function serversBoundsText({ stages }: ServersBounds): string {
     .join(", then ");
 }
 
-export const SERVERS_CHECKS: readonly Check[] = [
+export const SERVERS_SEARCHES: readonly Search[] = [
   ANY_FAULT,
   LEADERLESS,
   SAME_EPOCH,

@@ -1,6 +1,6 @@
 /**
  * Faulty variants of the Zab specification, each with the invariant that detects it first. Together
- * they show that no invariant is vacuous. M33–M37 are known bugs of the protocol or its
+ * they show that no invariant is vacuous. Some are known bugs of the protocol or its
  * description.
  */
 
@@ -47,7 +47,7 @@ const mutant = (
 
 export const ZAB_MUTANTS: readonly ZabMutant[] = [
   mutant(
-    "M33 PROPOSE to synced followers only",
+    "zab-tla: PROPOSE to synced followers only",
     [3, 2, 1, 0],
     { proposeTo: "ackldRecv" },
     {
@@ -59,7 +59,7 @@ export const ZAB_MUTANTS: readonly ZabMutant[] = [
     },
   ),
   mutant(
-    "M34 a redundant PROPOSE is fatal",
+    "zab-tla: a redundant PROPOSE is fatal",
     [3, 2, 1, 0],
     { redundantPropose: "error" },
     {
@@ -69,7 +69,7 @@ export const ZAB_MUTANTS: readonly ZabMutant[] = [
     },
   ),
   mutant(
-    "M35 COMMITLD carries the ack's zxid",
+    "zab-tla: COMMITLD carries the ack's zxid",
     [3, 2, 1, 0],
     { lateCommitLdCarries: "ackedZxid" },
     {
@@ -81,7 +81,7 @@ export const ZAB_MUTANTS: readonly ZabMutant[] = [
     },
   ),
   mutant(
-    "a new leader skips discovery",
+    "zab-tla: a new leader skips discovery",
     [2, 1, 1, 0],
     { newLeaderStartsIn: "synchronization" },
     {
@@ -93,7 +93,7 @@ export const ZAB_MUTANTS: readonly ZabMutant[] = [
     },
   ),
   mutant(
-    "M36 acceptedEpoch is not persisted",
+    "zab-tla: acceptedEpoch is not persisted",
     [3, 1, 2, 2],
     { acceptedEpochSurvivesRestart: false },
     {
@@ -105,7 +105,7 @@ export const ZAB_MUTANTS: readonly ZabMutant[] = [
     },
   ),
   mutant(
-    "a leader logs before what is committed",
+    "zab-tla: a leader logs before what is committed",
     [2, 2, 1, 0],
     { leaderLogs: "beforeTheLast" },
     {
@@ -115,7 +115,7 @@ export const ZAB_MUTANTS: readonly ZabMutant[] = [
     },
   ),
   mutant(
-    "M37 discovery picks the least recent history",
+    "zab-tla: discovery picks the least recent history",
     [3, 2, 1, 0],
     { initialHistory: "leastRecent" },
     {
@@ -125,7 +125,7 @@ export const ZAB_MUTANTS: readonly ZabMutant[] = [
     },
   ),
   mutant(
-    "NEWLEADER's history is no broadcast",
+    "zab-tla: NEWLEADER's history is no broadcast",
     [2, 2, 2, 0],
     { newLeaderIsBroadcast: false },
     {
@@ -137,7 +137,7 @@ export const ZAB_MUTANTS: readonly ZabMutant[] = [
     },
   ),
   mutant(
-    "M37, watched by Agreement alone",
+    "zab-tla: the least recent history, checked by Agreement alone",
     [3, 2, 1, 0],
     { initialHistory: "leastRecent" },
     {
@@ -149,7 +149,7 @@ export const ZAB_MUTANTS: readonly ZabMutant[] = [
     },
   ),
   mutant(
-    "a follower appends NEWLEADER's history",
+    "zab-tla: a follower appends NEWLEADER's history",
     [2, 2, 2, 0],
     { newLeaderHistory: "isAppended", commitLdCommits: "wholeLog" },
     {
@@ -159,7 +159,7 @@ export const ZAB_MUTANTS: readonly ZabMutant[] = [
     },
   ),
   mutant(
-    "a leader logs before what is uncommitted",
+    "zab-tla: a leader logs before what is uncommitted",
     [2, 2, 2, 0],
     { leaderLogs: "beforeUncommitted" },
     {
@@ -169,7 +169,7 @@ export const ZAB_MUTANTS: readonly ZabMutant[] = [
     },
   ),
   mutant(
-    "epochs of zxids count down",
+    "zab-tla: epochs of zxids count down",
     [2, 2, 2, 0],
     { zxidEpoch: "countsDown", followerLogs: "everyNew" },
     {
@@ -181,7 +181,7 @@ export const ZAB_MUTANTS: readonly ZabMutant[] = [
     },
   ),
   mutant(
-    "an established leader has committed nothing",
+    "zab-tla: an established leader has committed nothing",
     [2, 2, 2, 0],
     { establishedCommits: "nothing" },
     {

@@ -1,14 +1,14 @@
 import { expect, test } from "vitest";
 import { explore } from "../../checker/explorer.ts";
 import { printTrace } from "../../checker/print-trace.ts";
-import { checkNamed } from "../../suite/searches.ts";
+import { searchNamed } from "../../suite/searches.ts";
 import { ZAB_INVARIANTS } from "./zab-invariants.ts";
 import { createModel, MAX_EPOCH } from "./zab-model.ts";
 import { ZAB_MUTANTS } from "./zab-mutants.ts";
 import { permutations } from "./zab-symmetry.ts";
 
 test("with three servers and symmetry the counts are those of TLC, and every goal is reached", async () => {
-  const { load, expected } = checkNamed("zab-tla/3,2,1,0 symmetry");
+  const { load, expected } = searchNamed("zab-tla/3,2,1,0 symmetry");
   const report = explore(await load(), { symmetry: true });
   expect(report).toMatchObject({ ...expected, complete: true });
   expect(report.violations).toEqual([]);
@@ -20,7 +20,7 @@ test("every invariant detects some mutant, so none is vacuous", () => {
   expect(ZAB_INVARIANTS.map(({ name }) => name).filter((name) => !killers.has(name))).toEqual([]);
 });
 
-test("the trace of M33 is printed in 22 lines", async () => {
+test("the trace of a missed proposal is printed in 22 lines", async () => {
   const mutant = ZAB_MUTANTS[0]!;
   const model = await mutant.load();
   const [violation] = explore(model, { symmetry: true }).violations;

@@ -1,5 +1,5 @@
 /**
- * MC10, the decision table of synchronization: production's HistorySender and its plans, for every
+ * The decision table of synchronization: production's HistorySender and its plans, for every
  * leader and learner with histories of up to three epochs, for all possible contents of the
  * leader's memory and log, and while the leader commits more txns.
  *
@@ -35,7 +35,7 @@ export interface TableBounds {
   readonly commits: number;
 }
 
-export const MC10: TableBounds = { epochs: 3, txnsPerEpoch: 2, commits: 2 };
+export const TABLE_BOUNDS: TableBounds = { epochs: 3, txnsPerEpoch: 2, commits: 2 };
 
 type Zxids = readonly Zxid[];
 
@@ -89,7 +89,7 @@ export const tableBoundsText = ({ epochs, txnsPerEpoch, commits }: TableBounds):
   `${commits} commits meanwhile`;
 
 export function syncTable(
-  bounds: TableBounds = MC10,
+  bounds: TableBounds = TABLE_BOUNDS,
   parts: TableParts = PARTS,
 ): Model<TableState> {
   const planned = (name: string, plan: string) =>

@@ -1,5 +1,5 @@
 /**
- * MC1, MC2, MC3: Zab's discovery, synchronization and broadcast, with an oracle for elections.
+ * Zab's discovery, synchronization and broadcast, with an oracle for elections.
  * Every write to disk is a separate step, crashes lose unsynced data, and links can break.
  */
 
@@ -10,12 +10,12 @@ import {
   ZAB_GOALS,
   ZAB_LIVENESS,
 } from "../../../spec/invariants/zab.invariants.ts";
-import type { Check } from "../../checker/search.ts";
+import type { Search } from "../../checker/search.ts";
 import type { ZabProperties } from "./abstract.ts";
 import type { ZabBounds } from "./layout.ts";
 import { PRODUCTION, type ZabParts } from "./server/member.ts";
 import { ModelDisk } from "./server/model-disk.ts";
-import { MC10, syncTable, tableBoundsText } from "./sync-table.ts";
+import { syncTable, TABLE_BOUNDS, tableBoundsText } from "./sync-table.ts";
 import { ALL_PROPERTIES, boundsText, zabModel } from "./zab-model.ts";
 
 /** Large enough to keep every txn in memory, so that learners get DIFF whenever possible. */
@@ -37,18 +37,18 @@ export const ONE_CRASH: ZabBounds = {
 /**
  * Reaches every goal: TRUNC, DIFF and SNAP, a deposed leader, and a crash that loses unsynced txns.
  */
-const MC1_CRASH: ZabBounds = { ...ONE_CRASH, txns: 2 };
+const TWO_TXNS: ZabBounds = { ...ONE_CRASH, txns: 2 };
 /** Txns that are no longer in memory are read from the log. */
-const MC1_WINDOW: ZabBounds = { ...MC1_CRASH, committedLog: 1 };
+const SHORT_COMMITTED_LOG: ZabBounds = { ...TWO_TXNS, committedLog: 1 };
 /** Any server can be elected; discovery must notice that others have a more recent history. */
-const MC1_ANYBODY: ZabBounds = { ...MC1_CRASH, oracle: "any" };
-const MC1_TWO_CRASHES: ZabBounds = { ...ONE_CRASH, txns: 2, crashes: 2, epochs: 3 };
-export const MC1_SLICE: ZabBounds = { ...ONE_CRASH, txns: 2, breaks: 1 };
-const MC1_EPOCHS: ZabBounds = { ...MC1_SLICE, epochs: 3 };
-const MC1_ONE_TXN: ZabBounds = { ...ONE_CRASH, crashes: 2, breaks: 1, epochs: 3 };
-export const MC1: ZabBounds = { ...ONE_CRASH, txns: 2, crashes: 2, breaks: 1, epochs: 3 };
-export const MC2: ZabBounds = { ...ONE_CRASH, txns: 3, epochs: 3 };
-const MC3: ZabBounds = { ...ONE_CRASH, servers: 5 };
+const ANY_LEADER: ZabBounds = { ...TWO_TXNS, oracle: "any" };
+const TWO_CRASHES: ZabBounds = { ...ONE_CRASH, txns: 2, crashes: 2, epochs: 3 };
+export const CRASH_AND_BREAK: ZabBounds = { ...ONE_CRASH, txns: 2, breaks: 1 };
+const THREE_EPOCHS: ZabBounds = { ...CRASH_AND_BREAK, epochs: 3 };
+const ALL_FAULTS_ONE_TXN: ZabBounds = { ...ONE_CRASH, crashes: 2, breaks: 1, epochs: 3 };
+export const ALL_FAULTS: ZabBounds = { ...ONE_CRASH, txns: 2, crashes: 2, breaks: 1, epochs: 3 };
+export const THREE_TXNS: ZabBounds = { ...ONE_CRASH, txns: 3, epochs: 3 };
+const FIVE_SERVERS: ZabBounds = { ...ONE_CRASH, servers: 5 };
 
 /** After any events, all servers can be synchronized again, given one more epoch. */
 export const LIVE_CRASH: ZabBounds = { ...ONE_CRASH, epochs: 3 };
@@ -63,12 +63,12 @@ export const LIVENESS: ZabProperties = {
 const TWO_EPOCHS_COMMIT = "two epochs commit";
 
 /** `beyond`: goals that are not reachable within these bounds. */
-function check(
+function search(
   name: string,
-  length: Check["length"],
+  length: Search["length"],
   bounds: ZabBounds,
   beyond: readonly string[] = [],
-): Check {
+): Search {
   const properties = {
     ...ALL_PROPERTIES,
     sometimes: ZAB_GOALS.filter((goal) => !beyond.includes(goal.name)),
@@ -100,42 +100,47 @@ export const REPAIR_PROPERTIES: ZabProperties = {
   sometimes: [REPAIR_GOAL],
 };
 
-function repairCheck(
+function repairSearch(
   name: string,
-  length: Check["length"],
+  length: Search["length"],
   bounds: ZabBounds,
   properties = REPAIR_PROPERTIES,
-): Check {
+): Search {
   const parts: ZabParts = { ...PRODUCTION, Disk: AutoCreatingDisk };
   return {
-    ...check(name, length, bounds),
+    ...search(name, length, bounds),
     load: async () => zabModel({ bounds, parts, properties, refines: true }),
   };
 }
 
-export const ZAB_CHECKS: readonly Check[] = [
-  check("mc1/window", "quick", MC1_WINDOW),
-  check("mc1/anybody", "quick", MC1_ANYBODY),
-  check("mc1/slice", "quick", MC1_SLICE),
-  check("mc1/two crashes", "long", MC1_TWO_CRASHES),
-  check("mc1/three epochs", "long", MC1_EPOCHS),
-  check("mc1/one txn", "long", MC1_ONE_TXN, [TWO_EPOCHS_COMMIT]),
-  check("mc1/whole", "long", MC1),
-  check("mc2", "quick", MC2),
+export const ZAB_SEARCHES: readonly Search[] = [
+  search("zab/short committedLog", "quick", SHORT_COMMITTED_LOG),
+  search("zab/any leader", "quick", ANY_LEADER),
+  search("zab/crash and break", "quick", CRASH_AND_BREAK),
+  search("zab/two crashes", "long", TWO_CRASHES),
+  search("zab/three epochs", "long", THREE_EPOCHS),
+  search("zab/all faults, one txn", "long", ALL_FAULTS_ONE_TXN, [TWO_EPOCHS_COMMIT]),
+  search("zab/all faults", "long", ALL_FAULTS),
+  search("zab/three txns", "quick", THREE_TXNS),
   {
-    ...check("mc1/live crash", "quick", LIVE_CRASH),
+    ...search("zab/liveness, crash", "quick", LIVE_CRASH),
     load: async () => zabModel({ bounds: LIVE_CRASH, properties: LIVENESS }),
   },
   {
-    ...check("mc1/live break", "quick", LIVE_BREAK),
+    ...search("zab/liveness, break", "quick", LIVE_BREAK),
     load: async () => zabModel({ bounds: LIVE_BREAK, properties: LIVENESS }),
   },
-  repairCheck("repair/break", "quick", DAMAGE),
-  repairCheck("repair/crash", "quick", { ...DAMAGE, crashes: 1, breaks: 0 }),
-  repairCheck("repair/anybody", "long", { ...DAMAGE, oracle: "any" }),
-  repairCheck("repair/two damages", "quick", { ...DAMAGE, breaks: 0, wipes: 2 }),
-  repairCheck("repair/live", "quick", { ...DAMAGE, breaks: 0, epochs: 3 }, LIVENESS),
-  repairCheck("repair/crash and break", "long", { ...DAMAGE, crashes: 1 }),
-  { name: "mc10", bounds: tableBoundsText(MC10), length: "quick", load: async () => syncTable() },
-  check("mc3", "long", MC3, [TWO_EPOCHS_COMMIT]),
+  repairSearch("repair/break", "quick", DAMAGE),
+  repairSearch("repair/crash", "quick", { ...DAMAGE, crashes: 1, breaks: 0 }),
+  repairSearch("repair/any leader", "long", { ...DAMAGE, oracle: "any" }),
+  repairSearch("repair/two damages", "quick", { ...DAMAGE, breaks: 0, wipes: 2 }),
+  repairSearch("repair/liveness", "quick", { ...DAMAGE, breaks: 0, epochs: 3 }, LIVENESS),
+  repairSearch("repair/crash and break", "long", { ...DAMAGE, crashes: 1 }),
+  {
+    name: "sync-plan/all histories",
+    bounds: tableBoundsText(TABLE_BOUNDS),
+    length: "quick",
+    load: async () => syncTable(),
+  },
+  search("zab/five servers", "long", FIVE_SERVERS, [TWO_EPOCHS_COMMIT]),
 ];

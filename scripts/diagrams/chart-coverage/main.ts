@@ -22,12 +22,12 @@ const command = commandLine(
 await runTool(command, async () => {
   const charts = await measure({
     seeds: Array.from({ length: SEEDS }, (_, index) => index + 1),
-    checks: [
-      ["mc1/slice", 60_000],
+    searches: [
+      ["zab/crash and break", 60_000],
       ["repair/break", 20_000],
-      ["election/MC4 crash", 30_000],
-      ["election/MC4 observer", 30_000],
-      ["election/MC4 new epoch", 60_000],
+      ["election/crash", 30_000],
+      ["election/observer", 30_000],
+      ["election/new epoch", 60_000],
       ["servers/any fault", 400],
       ["servers/no quorum", 100],
       ["contender/one", 100_000],

@@ -24,7 +24,7 @@ import { ReplayCoverage } from "../../../model-tests/conformance/traces/chart-re
 import { checkTraces } from "../../../model-tests/conformance/traces/check.ts";
 import { TraceRecorder } from "../../../model-tests/conformance/traces/recorder.ts";
 import { formatViolation } from "../../../model-tests/conformance/traces/violation.ts";
-import { checkNamed } from "../../../model-tests/suite/searches.ts";
+import { searchNamed } from "../../../model-tests/suite/searches.ts";
 import { charts } from "../../../spec/charts.ts";
 import { initialStep, step, watchTransitions } from "../../../src/common/charts/chart-step.ts";
 import { COVERAGE_SOURCES, type CoverageSource } from "../../../src/web/viewer/atlas.ts";
@@ -32,8 +32,8 @@ import { COVERAGE_SOURCES, type CoverageSource } from "../../../src/web/viewer/a
 export interface MeasureOptions {
   /** Seeds of simulated runs. */
   readonly seeds: readonly number[];
-  /** Checks of the model checker, each with the maximum number of states. */
-  readonly checks: readonly (readonly [name: string, maxStates: number])[];
+  /** Searches of the model checker, each with the maximum number of states. */
+  readonly searches: readonly (readonly [name: string, maxStates: number])[];
   /** Rounds of a hundred walks per chart. */
   readonly walkRounds: number;
   told(line: string): void;
@@ -97,10 +97,10 @@ function tested({ told }: MeasureOptions): Fired {
   return firedOf(counts);
 }
 
-async function modelled({ checks, told }: MeasureOptions): Promise<Fired> {
+async function modelled({ searches, told }: MeasureOptions): Promise<Fired> {
   const counts: FiredCounts[] = [];
-  for (const [name, maxStates] of checks) {
-    const { load, symmetry = false } = checkNamed(name);
+  for (const [name, maxStates] of searches) {
+    const { load, symmetry = false } = searchNamed(name);
     const model = await load();
     const live = new LiveCoverage(charts.map(({ machine }) => machine));
     const { distinct, coverage, violations } = await live.during(() =>
