@@ -8,7 +8,7 @@ import { tmpdir } from "node:os";
 import { join } from "node:path";
 import { execaSync } from "execa";
 import { afterAll, beforeAll, describe, expect, test } from "vitest";
-import { dumpDatabase, dumpModel } from "../../model-tests/models/tree-world.ts";
+import { dumpDatabase, dumpModel } from "../../model-tests/models/tree-fixtures.ts";
 import { ZnodeTree } from "../../spec/models/znode-tree.ts";
 import type { SessionId, Zxid } from "../../spec/vocabulary.ts";
 import { SnapshotParser } from "../../src/server/persistence/snapshot/snapshot-reader.ts";

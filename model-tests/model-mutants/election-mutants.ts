@@ -10,7 +10,7 @@ import type { Epoch } from "../../spec/vocabulary.ts";
 import type { Mutant } from "../checker/search.ts";
 import { electionBoundsText, electionModel } from "../models/election/election-model.ts";
 import { CALM, MIXED } from "../models/election/election-searches.ts";
-import type { ElectionBounds } from "../models/election/election-world.ts";
+import type { ElectionBounds } from "../models/election/election-system.ts";
 import type { ElectionChart } from "../models/election/voter.ts";
 import { type ChartNode, changed } from "./chart-variants.ts";
 

@@ -9,7 +9,7 @@ import type { Txn } from "../../src/common/protocol/txn.ts";
 import { Database } from "../../src/server/tree/database.ts";
 import { TreeLoader, TreeSnapshotter } from "../../src/server/tree/tree-snapshotter.ts";
 import { javaSnapshot } from "./java-snapshot.ts";
-import { digestOf, dumpDatabase, performAll, steps } from "./tree-world.ts";
+import { digestOf, dumpDatabase, performAll, steps } from "./tree-fixtures.ts";
 
 // Runs hundreds of cases, possibly on a busy machine.
 vi.setConfig({ testTimeout: 120_000 });

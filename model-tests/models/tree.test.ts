@@ -20,7 +20,7 @@ import {
   perform,
   performAll,
   steps,
-} from "./tree-world.ts";
+} from "./tree-fixtures.ts";
 
 // Runs hundreds of cases, possibly on a busy machine.
 vi.setConfig({ testTimeout: 120_000 });

@@ -11,7 +11,7 @@ import {
   type ElectionState,
   voteText,
 } from "../../models/election/election-model.ts";
-import { actionOf } from "../../models/election/election-world.ts";
+import { actionOf } from "../../models/election/election-system.ts";
 import { ballotText } from "./real-ballots.ts";
 import { RealVoter } from "./real-voter.ts";
 import type { ReplayedStep, ReplayResult } from "./zab-replay.ts";

@@ -3,7 +3,7 @@ import { explore } from "../../checker/explorer.ts";
 import { verdictOf } from "../../checker/report.ts";
 import { electionModel } from "./election-model.ts";
 import { CALM, MIXED } from "./election-searches.ts";
-import { type ElectionBounds, orderOf } from "./election-world.ts";
+import { type ElectionBounds, orderOf } from "./election-system.ts";
 
 vi.setConfig({ testTimeout: 120_000 });
 

@@ -33,7 +33,7 @@ import {
   epochOfWord,
   FAULTS,
   zxidOfWord,
-} from "./election-world.ts";
+} from "./election-system.ts";
 import type { ElectionChart } from "./voter.ts";
 
 export interface ElectionGoal {

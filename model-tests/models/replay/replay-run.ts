@@ -10,7 +10,7 @@ import { OpCode } from "../../../src/common/protocol/opcodes.ts";
 import type { Txn } from "../../../src/common/protocol/txn.ts";
 import type { Database } from "../../../src/server/tree/database.ts";
 import { TreeLoader } from "../../../src/server/tree/tree-snapshotter.ts";
-import { digestOf, dumpDatabase } from "../tree-world.ts";
+import { digestOf, dumpDatabase } from "../tree-fixtures.ts";
 import type { ReplayRules, Slicer } from "./replay-rules.ts";
 import { BASE_ZXID, nextSequential, txnsOf } from "./replay-scripts.ts";
 

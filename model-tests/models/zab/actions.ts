@@ -18,9 +18,9 @@ import {
   type ZabBounds,
   ZabLayout,
 } from "./layout.ts";
+import type { LearnerEvents, ServerInfo, ZabWorld } from "./machines.ts";
 import type { PartialOrderReduction } from "./partial-order-reduction.ts";
 import { SLOTS, type Slot } from "./server/outputs.ts";
-import type { LearnerEvents, ServerInfo, ZabWorld } from "./world.ts";
 
 export class ZabActions implements ElectionSteps {
   readonly #world: ZabWorld;

@@ -1,7 +1,7 @@
 /** The interface between the Zab models and the part that elects leaders. */
 
 import type { Words } from "../../checker/model.ts";
-import type { ElectionPort, ServerInfo } from "./world.ts";
+import type { ElectionPort, ServerInfo } from "./machines.ts";
 
 export interface Elections extends ElectionPort {
   /** Emits all possible next steps of the election. */

@@ -19,11 +19,11 @@ import {
   ZabLayout,
 } from "./layout.ts";
 import { NO_LINKS } from "./links.ts";
+import { ZabWorld } from "./machines.ts";
 import { PartialOrderReduction } from "./partial-order-reduction.ts";
 import { changeTo } from "./server/configurations.ts";
 import type { ZabParts } from "./server/member.ts";
 import { diskWith, WIPED_DISK } from "./server/model-disk.ts";
-import { ZabWorld } from "./world.ts";
 
 export interface EnsembleOptions {
   readonly bounds: ZabBounds;

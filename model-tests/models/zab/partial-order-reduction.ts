@@ -23,8 +23,8 @@
 
 import { PairMemo } from "../../checker/local-machine.ts";
 import type { AbstractStates } from "./abstract.ts";
+import type { QuietSteps, ServerInfo, ZabWorld } from "./machines.ts";
 import type { ServerEvent } from "./server/server-state.ts";
-import type { QuietSteps, ServerInfo, ZabWorld } from "./world.ts";
 
 const NO = 0;
 const YES = 1;

@@ -9,8 +9,8 @@ import type { ServerId } from "../../../spec/vocabulary.ts";
 import { hashText } from "../../checker/fingerprint.ts";
 import type { Symmetry, Words } from "../../checker/model.ts";
 import type { MembershipBounds, ZabLayout } from "./layout.ts";
+import type { ZabWorld } from "./machines.ts";
 import type { ServerState } from "./server/server-state.ts";
-import type { ZabWorld } from "./world.ts";
 
 type Rename = (id: ServerId) => ServerId;
 

@@ -12,8 +12,8 @@ import {
   serverOfAction,
   type ZabLayout,
 } from "./layout.ts";
+import type { ZabWorld } from "./machines.ts";
 import type { Packet } from "./server/values.ts";
-import type { ZabWorld } from "./world.ts";
 
 const nameOf = (server: number): string => `s${server + 1}`;
 const zxidText = (zxid: Zxid): string => (zxid < 0 ? "-" : `${epochOf(zxid)}.${counterOf(zxid)}`);
