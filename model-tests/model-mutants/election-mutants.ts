@@ -24,7 +24,7 @@ interface ElectionMutant {
   readonly alone?: boolean;
 }
 
-const SMALL: ElectionBounds = { ...CALM, histories: MIXED, patient: true };
+const SMALL: ElectionBounds = { ...CALM, histories: MIXED, timersOutlastMessages: true };
 
 function mutant(name: string, { chart, bounds, alone, ...known }: ElectionMutant): Mutant {
   const all = { ...SMALL, ...bounds };
@@ -128,7 +128,7 @@ export const ELECTION_MUTANTS: readonly Mutant[] = [
       "Found by this model: " +
       "a voter changed its vote while the server waited, and the server decided nevertheless.",
     chart: guarded({ quorumLost: () => false }),
-    bounds: { patient: false },
+    bounds: { timersOutlastMessages: false },
     killer: "E2 DecidesWithQuorum",
     depth: 7,
   }),

@@ -47,7 +47,7 @@ const unwrittenByFollower = changed(peerMachine, {
 });
 
 /** Sends the promise while it is being written. */
-class ImpatientPromise extends Peer {
+class EarlyPromisePeer extends Peer {
   protected override perform(effect: Parameters<Peer["perform"]>[0]): void {
     super.perform(effect);
     if (effect.type !== "acceptedEpoch.write" || !this.chart.matches("following")) return;
@@ -116,7 +116,7 @@ export const EPOCH_MUTANTS: readonly ZabMutant[] = [
   {
     name: "zab: an epoch is accepted before it is stored",
     story: "The leader relies on it, but after a crash the old epoch is on disk.",
-    parts: { Peer: ImpatientPromise },
+    parts: { Peer: EarlyPromisePeer },
     killer: "I5 EpochDiscipline",
     depth: 4,
   },

@@ -11,7 +11,7 @@ import { txnsOf } from "../models/zab/server/values.ts";
 import type { ZabMutant } from "./zab-mutant.ts";
 
 /** Does not wait for the last writes of a role. */
-class ImpatientLog extends ModelLog {
+class UnawaitedLog extends ModelLog {
   protected override get isWritten(): boolean {
     return true;
   }
@@ -139,7 +139,7 @@ export const RECOVERY_MUTANTS: readonly ZabMutant[] = [
     name: "zab: the log still writes for a role that has ended",
     story:
       "ZOOKEEPER-4712: a late write of the old role is appended to the history of the next leader.",
-    parts: { Log: ImpatientLog },
+    parts: { Log: UnawaitedLog },
     bounds: { serving: 2 },
     killer: "I7 MemoryWithinDisk",
     depth: 4,

@@ -64,7 +64,7 @@ s3 takes LEADERINFO(2) of s1
 s3 epoch written
 s1 takes ACKEPOCH(0, 1.1) of s3
 s1 epoch written
-s1 leader loses patience
+s1 leader times out
 s3 takes DIFF(1.2) of s1
 s3 takes PROPOSAL(1.2=2) of s1
 s3 takes COMMIT(1.2) of s1

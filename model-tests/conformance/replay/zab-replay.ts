@@ -219,7 +219,7 @@ export class ZabReplay {
         return this.#gather();
       case "reconfig timer":
         return "the configuration of these servers does not change";
-      case "leader loses patience":
+      case "leader times out":
         return member.fire("peer:xstate.after.initLimit")
           ? this.#gather()
           : "its timer does not run";

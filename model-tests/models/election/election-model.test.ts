@@ -7,12 +7,17 @@ import { type ElectionBounds, orderOf } from "./election-system.ts";
 
 vi.setConfig({ testTimeout: 120_000 });
 
-const ONE_ROUND: ElectionBounds = { ...CALM, rounds: 1, spareRounds: 0, patient: true };
+const ONE_ROUND: ElectionBounds = {
+  ...CALM,
+  rounds: 1,
+  spareRounds: 0,
+  timersOutlastMessages: true,
+};
 
 test("three servers elect a leader, whatever the order of messages", () => {
   const model = electionModel({
     name: "calm",
-    bounds: { ...CALM, histories: MIXED, patient: true },
+    bounds: { ...CALM, histories: MIXED, timersOutlastMessages: true },
   });
   const report = explore(model);
   expect(verdictOf(report)).toBe("holds");

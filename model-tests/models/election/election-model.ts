@@ -29,7 +29,7 @@ import {
   type Action,
   actionOf,
   type ElectionBounds,
-  ElectionWorld,
+  ElectionSystem,
   epochOfWord,
   FAULTS,
   zxidOfWord,
@@ -39,7 +39,7 @@ import type { ElectionChart } from "./voter.ts";
 export interface ElectionGoal {
   readonly id: string;
   readonly name: string;
-  holds(world: ElectionView): boolean;
+  holds(view: ElectionView): boolean;
 }
 
 export interface ElectionModelOptions {
@@ -81,26 +81,26 @@ export interface ElectionModel extends Model<ElectionState> {
 
 export function electionModel(options: ElectionModelOptions): ElectionModel {
   const { name, bounds, chart = electionMachine, goals = [], liveness = true, only } = options;
-  const world = new ElectionWorld(bounds, chart);
-  const { size, voters } = world;
+  const system = new ElectionSystem(bounds, chart);
+  const { size, voters } = system;
   const decisionOf = (action: number): Decision | null =>
     voters.decision(actionOf(action).decision);
 
   const decode = (words: Words, reuse: ElectionState | undefined): ElectionState => {
-    const state = reuse ?? new ElectionState(world.quorum, world.width);
+    const state = reuse ?? new ElectionState(system.quorum, system.width);
     state.words.set(words);
     for (let i = 0; i < size; i++) {
-      state.servers[i] = world.server(words, i);
-      state.histories[i] = world.history(words, i);
+      state.servers[i] = system.server(words, i);
+      state.histories[i] = system.history(words, i);
     }
     return state;
   };
   return {
     elects: bounds,
     name,
-    width: world.width,
-    initial: (emit) => world.initial(emit),
-    successors: (words, emit) => world.successors(words, emit),
+    width: system.width,
+    initial: (emit) => system.initial(emit),
+    successors: (words, emit) => system.successors(words, emit),
     decode,
     properties: {
       ...electionProperties<ElectionState>({ goals, only, decisionOf }),
@@ -119,8 +119,8 @@ export function electionModel(options: ElectionModelOptions): ElectionModel {
         return { text: textOf(what), lane: what.server };
       },
       facts: factsOf,
-      charts: ({ words }) => chartsOf(world.net, words, (i) => `server ${i + 1}`),
-      channels: (state) => channelsOf(world.net, state.words),
+      charts: ({ words }) => chartsOf(system.net, words, (i) => `server ${i + 1}`),
+      channels: (state) => channelsOf(system.net, state.words),
     },
   };
 }
@@ -241,20 +241,30 @@ export function channelsOf(net: ElectionNet, words: Words): ChannelPicture[] {
 }
 
 export function electionBoundsText(bounds: ElectionBounds): string {
-  const { voters, observers, asleep, histories, start, crashes, breaks, epochs, rounds, patient } =
-    bounds;
-  const worlds = histories.reduce((product, { length }) => product * length, 1);
+  const {
+    voters,
+    observers,
+    asleep,
+    histories,
+    start,
+    crashes,
+    breaks,
+    epochs,
+    rounds,
+    timersOutlastMessages,
+  } = bounds;
+  const combinations = histories.reduce((product, { length }) => product * length, 1);
   const text = [
     `${voters} voters`,
     observers > 0 ? `${observers} observer` : "",
     asleep > 0 ? `${asleep} of them never up` : "",
-    worlds === 1 ? "1 history" : `${worlds} histories`,
+    combinations === 1 ? "1 history" : `${combinations} histories`,
     start === "apart" ? "starting in any order" : "",
     crashes > 0 ? `${crashes} crash` : "",
     breaks > 0 ? `${breaks} break` : "",
     epochs > 0 ? `${epochs} new epoch` : "",
     `<= ${rounds} rounds`,
-    patient ? "timers outlast messages" : "",
+    timersOutlastMessages ? "timers outlast messages" : "",
   ];
   return text.filter((part) => part !== "").join(", ");
 }

@@ -30,15 +30,15 @@ export const CALM: ElectionBounds = {
   epochs: 0,
   rounds: 2,
   spareRounds: 1,
-  patient: false,
+  timersOutlastMessages: false,
 };
 /**
  * The other five orders of three histories differ only by the servers' names. `APART` has them all.
  */
 const ONE_ORDER: ElectionBounds = { ...CALM, histories: MIXED };
-const CRASH: ElectionBounds = { ...ONE_ORDER, crashes: 1, patient: true };
-const BREAK: ElectionBounds = { ...ONE_ORDER, breaks: 1, patient: true };
-const APART: ElectionBounds = { ...CALM, start: "apart", patient: true };
+const CRASH: ElectionBounds = { ...ONE_ORDER, crashes: 1, timersOutlastMessages: true };
+const BREAK: ElectionBounds = { ...ONE_ORDER, breaks: 1, timersOutlastMessages: true };
+const APART: ElectionBounds = { ...CALM, start: "apart", timersOutlastMessages: true };
 const NEW_EPOCH: ElectionBounds = { ...CRASH, epochs: 1 };
 const OBSERVER: ElectionBounds = {
   ...CRASH,
@@ -52,14 +52,14 @@ const THREE_OF_FIVE: ElectionBounds = {
   voters: 5,
   asleep: 2,
   histories: [...MIXED, [[0, 0]], [[0, 0]]],
-  patient: true,
+  timersOutlastMessages: true,
 };
 const CRASH_ANY_TIME: ElectionBounds = { ...ONE_ORDER, crashes: 1 };
 const FIVE: ElectionBounds = {
   ...CALM,
   voters: 5,
   histories: [[[0, 0]], [[0, 1]], [[1, 0]], [[0, 0]], [[0, 1]]],
-  patient: true,
+  timersOutlastMessages: true,
 };
 
 const { quorum, withoutOne, again, late, laterEpoch } = ELECTION_GOALS;

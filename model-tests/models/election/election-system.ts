@@ -38,7 +38,7 @@ export interface ElectionBounds {
    * Whether timers are slower than messages: a timer fires only if no message to its server is in
    * transit.
    */
-  readonly patient: boolean;
+  readonly timersOutlastMessages: boolean;
 }
 
 export const ACTIONS = [
@@ -89,7 +89,7 @@ function historyWord(epoch: number, zxid: number): number {
 export const epochOfWord = (word: number): Epoch => (word >> 6) as Epoch;
 export const zxidOfWord = (word: number): Zxid => (word & 63) as Zxid;
 
-export class ElectionWorld {
+export class ElectionSystem {
   readonly bounds: ElectionBounds;
   readonly quorum: QuorumConfig;
   readonly net: ElectionNet;
@@ -181,7 +181,7 @@ export class ElectionWorld {
           this.#emit(before, emit, "Break", i, j, this.#break);
         }
       }
-      if (!awaited || !bounds.patient) {
+      if (!awaited || !bounds.timersOutlastMessages) {
         for (const { id, event } of this.voters.timers(net.state(before, i))) {
           const kind = id.includes("finalizeWait") ? "EndWait" : "Repeat";
           this.#emit(before, emit, kind, i, 0, (words) => net.step(words, i, event));

@@ -108,7 +108,7 @@ export function joinedModel(options: JoinedModelOptions): JoinedModel {
     sometimes: ZAB_GOALS.filter(({ name }) => goals.includes(name)),
   };
   const ensemble = new Ensemble({ bounds, parts, properties, everyTake: false, elections, width });
-  const { world, states, actions } = ensemble;
+  const { machines, states, actions } = ensemble;
   const zab = states.properties;
   const votes = electionProperties<JoinedState>({
     goals: ELECTION_VIEW_GOALS.filter(({ name }) => goals.includes(name)),
@@ -117,10 +117,10 @@ export function joinedModel(options: JoinedModelOptions): JoinedModel {
       IS_VOTE[kindOfAction(action)] ? net.voters.decision(parameterOfAction(action)) : null,
   });
   const scratch = new Int32Array(width);
-  const board = zabStoryboard(world, at);
+  const board = zabStoryboard(machines, at);
   const begin = (taken: (words: Words, action: number | null) => void): void => {
     ensemble.start(scratch);
-    elections.start(scratch, (server) => world.serverInfo(scratch[server] as number).vote);
+    elections.start(scratch, (server) => machines.serverInfo(scratch[server] as number).vote);
     taken(scratch, null);
     ensemble.bringUp(scratch, taken);
   };
@@ -142,7 +142,7 @@ export function joinedModel(options: JoinedModelOptions): JoinedModel {
       const state = ensemble.read(words, reuse ?? new JoinedState(states, at.servers));
       state.quorum = quorum;
       for (let i = 0; i < at.servers; i++) {
-        const { vote, historyEpoch } = world.serverInfo(words[i] as number);
+        const { vote, historyEpoch } = machines.serverInfo(words[i] as number);
         state.servers[i] = net.server(words, i);
         state.histories[i] = { currentEpoch: historyEpoch as Epoch, lastZxid: vote.zxid as Zxid };
       }
@@ -161,8 +161,8 @@ export function joinedModel(options: JoinedModelOptions): JoinedModel {
     isFault,
     coverage: () =>
       coverageOf([
-        world.charts.peer.coverage,
-        world.charts.handler.coverage,
+        machines.charts.peer.coverage,
+        machines.charts.handler.coverage,
         net.voters.chart.coverage,
       ]),
     storyboard: {

@@ -10,10 +10,10 @@ import type { VirtualClock } from "../../../src/testing/host/clock.ts";
 /**
  * - renumbers: begins its xids anew on each connection, as kazoo does.
  * - eager: sends its requests right behind the ConnectRequest, as Java's client does.
- * - patient: keeps a silent connection open. It doubts its session meanwhile, and believes in it
+ * - staysConnected: keeps a silent connection open. It doubts its session meanwhile, and believes in it
  *   again after any answer.
  */
-export type Habit = "renumbers" | "eager" | "patient";
+export type Habit = "renumbers" | "eager" | "staysConnected";
 
 export class ClientWire {
   heardMs = 0;
@@ -67,7 +67,7 @@ export class ClientWire {
   perform(effect: ClientIoEffect): void {
     if (
       effect.type === "timer.set" &&
-      this.#habit === "patient" &&
+      this.#habit === "staysConnected" &&
       effect.id.includes(".silence.")
     ) {
       return;

@@ -451,7 +451,7 @@ class Run implements FaultTarget {
         ),
       ),
     };
-    const world = {
+    const view = {
       log,
       changes: log,
       epochs,
@@ -462,7 +462,7 @@ class Run implements FaultTarget {
       ...failures,
     };
     for (const { name, sentence, holds } of INVARIANTS) {
-      if (!holds(world)) this.#fail(name, `expected: ${sentence}`);
+      if (!holds(view)) this.#fail(name, `expected: ${sentence}`);
     }
   }
 

@@ -167,7 +167,7 @@ export class ScriptedClient {
     const { habit, ensemble } = this.#options;
     const { phase } = this.#core;
     const doubts =
-      habit === "patient" &&
+      habit === "staysConnected" &&
       ensemble.clock.nowMs - this.wire.heardMs >= (SESSION_TIMEOUT_MS * 2) / 3;
     return doubts && phase === "connected" ? "suspended" : phase;
   }

@@ -337,7 +337,7 @@ const LATE_CONNECTION: ServersBounds = {
  */
 const LATE_CONFIRMATION: ServersBounds = {
   name: "late confirmation",
-  A: { at: 1, habit: "patient", calls: [] },
+  A: { at: 1, habit: "staysConnected", calls: [] },
   B: IDLE,
   lastsMs: 1100,
   stages: [

@@ -80,7 +80,7 @@ export class AbstractSteps {
   readonly initial = this.#states.intern([]);
   readonly #servers: ServerMachine;
   readonly #histories = new Histories();
-  readonly #world: Interpretation;
+  readonly #machines: Interpretation;
   /** By transition of a server. */
   readonly #calls: (readonly Call[])[] = [];
   readonly #next = new PairMemo();
@@ -88,7 +88,7 @@ export class AbstractSteps {
   constructor(servers: ServerMachine) {
     const { quorum } = servers.setting;
     this.#servers = servers;
-    this.#world = interpret({
+    this.#machines = interpret({
       servers: quorum.voters,
       histories: this.#histories,
       timeoutsMs: [],
@@ -117,7 +117,7 @@ export class AbstractSteps {
     this.#calls[transition] ??= [
       ...this.#callsOf(before, event, after, machine.outputs(transition)),
     ];
-    const state = new State(this.#world, cells);
+    const state = new State(this.#machines, cells);
     let failure: string | null = null;
     const wrong = (_: string, reason: string): void => {
       failure ??=

@@ -18,12 +18,12 @@ import {
   type ZabBounds,
   ZabLayout,
 } from "./layout.ts";
-import type { LearnerEvents, ServerInfo, ZabWorld } from "./machines.ts";
+import type { LearnerEvents, ServerInfo, ZabMachines } from "./machines.ts";
 import type { PartialOrderReduction } from "./partial-order-reduction.ts";
 import { SLOTS, type Slot } from "./server/outputs.ts";
 
 export class ZabActions implements ElectionSteps {
-  readonly #world: ZabWorld;
+  readonly #machines: ZabMachines;
   readonly #bounds: ZabBounds;
   readonly #at: ZabLayout;
   readonly #quiet: PartialOrderReduction | null;
@@ -56,43 +56,43 @@ export class ZabActions implements ElectionSteps {
 
   /** `quiet`: packets that learners receive at once; null: every delivery is a separate step. */
   constructor(
-    world: ZabWorld,
+    machines: ZabMachines,
     bounds: ZabBounds,
     quiet: PartialOrderReduction | null,
     elections: Elections,
   ) {
     this.#quiet = quiet;
     this.#elections = elections;
-    this.#world = world;
+    this.#machines = machines;
     this.#bounds = bounds;
     this.#at = new ZabLayout(bounds.servers);
-    this.#next = new Int32Array(world.width);
+    this.#next = new Int32Array(machines.width);
     this.#words = this.#next;
     this.#events = {
-      sync: world.serverEvent({ type: "LOG_SYNCED" }),
-      wipe: world.serverEvent({ type: bounds.repairs ? "DAMAGE" : "WIPE" }),
-      lose: world.serverEvent({ type: "APPEND_LOST" }),
-      epoch: world.serverEvent({ type: "EPOCH_WRITTEN" }),
-      truncate: world.serverEvent({ type: "TRUNCATED" }),
-      snapshot: world.serverEvent({ type: "SNAPSHOT_STEP" }),
-      quorum: world.serverEvent({ type: "QUORUM_CHECK" }),
-      limit: world.serverEvent({ type: "INIT_LIMIT" }),
-      reconfig: world.serverEvent({ type: "RECONFIG_TIMER" }),
-      connected: world.serverEvent({ type: "CONNECTED" }),
-      failed: world.serverEvent({ type: "CONNECT_FAILED" }),
-      gone: world.serverEvent({ type: "LEADER_GONE" }),
-      outvoted: world.serverEvent({ type: "OUTVOTED" }),
+      sync: machines.serverEvent({ type: "LOG_SYNCED" }),
+      wipe: machines.serverEvent({ type: bounds.repairs ? "DAMAGE" : "WIPE" }),
+      lose: machines.serverEvent({ type: "APPEND_LOST" }),
+      epoch: machines.serverEvent({ type: "EPOCH_WRITTEN" }),
+      truncate: machines.serverEvent({ type: "TRUNCATED" }),
+      snapshot: machines.serverEvent({ type: "SNAPSHOT_STEP" }),
+      quorum: machines.serverEvent({ type: "QUORUM_CHECK" }),
+      limit: machines.serverEvent({ type: "INIT_LIMIT" }),
+      reconfig: machines.serverEvent({ type: "RECONFIG_TIMER" }),
+      connected: machines.serverEvent({ type: "CONNECTED" }),
+      failed: machines.serverEvent({ type: "CONNECT_FAILED" }),
+      gone: machines.serverEvent({ type: "LEADER_GONE" }),
+      outvoted: machines.serverEvent({ type: "OUTVOTED" }),
     };
     this.#elected = Array.from({ length: bounds.servers }, (_, i) =>
-      world.serverEvent({ type: "ELECTED", leader: (i + 1) as ServerId }),
+      machines.serverEvent({ type: "ELECTED", leader: (i + 1) as ServerId }),
     );
     // A server without a history also receives the txns that exist at the start.
     const most = bounds.txns + bounds.history + (bounds.membership === undefined ? 0 : 2);
     for (let kept = 0; kept <= most; kept++) {
-      this.#crash.push(world.serverEvent({ type: "CRASH", kept }));
+      this.#crash.push(machines.serverEvent({ type: "CRASH", kept }));
     }
     for (const value of requestsOf(bounds)) {
-      this.#propose.push(world.serverEvent({ type: "PROPOSE", value }));
+      this.#propose.push(machines.serverEvent({ type: "PROPOSE", value }));
     }
   }
 
@@ -110,14 +110,14 @@ export class ZabActions implements ElectionSteps {
   }
 
   #emitState(next: Words, action: number): void {
-    if (this.#quiet !== null) this.#world.takeQuietly(next, this.#quiet);
-    this.#world.renumber(next);
+    if (this.#quiet !== null) this.#machines.takeQuietly(next, this.#quiet);
+    this.#machines.renumber(next);
     this.#elections.tidy(next, this);
     if (this.#elections.isWithin(next)) this.#emit(next, action);
   }
 
   #info(server: number): ServerInfo {
-    return this.#world.serverInfo(this.#words[server] as number);
+    return this.#machines.serverInfo(this.#words[server] as number);
   }
 
   /** A copy of the state, to be changed and emitted. */
@@ -137,26 +137,26 @@ export class ZabActions implements ElectionSteps {
    * the connection is opened at once.
    */
   #run(next: Words, server: number, event: number): void {
-    const wanted = this.#world.step(next, server, event);
+    const wanted = this.#machines.step(next, server, event);
     if (wanted !== -1 && this.#mayConnect(next, server, wanted)) {
       this.#connect(next, server, wanted);
     }
   }
 
   #mayConnect(words: Words, learner: number, leader: number): boolean {
-    const { listening } = this.#world.serverInfo(words[leader] as number);
+    const { listening } = this.#machines.serverInfo(words[leader] as number);
     return (
       listening &&
-      this.#world.linkInfo(words[this.#at.pair(learner, leader)] as number).freeSlot !== -1
+      this.#machines.linkInfo(words[this.#at.pair(learner, leader)] as number).freeSlot !== -1
     );
   }
 
   #connect(next: Words, learner: number, leader: number): void {
     const pair = this.#at.pair(learner, leader);
-    const slot = this.#world.linkInfo(next[pair] as number).freeSlot as Slot;
-    this.#world.stepLink(next, pair, this.#world.linkEvents.open[slot]);
-    this.#world.step(next, leader, this.#ofLearner(learner).accept[slot]);
-    this.#world.step(next, learner, this.#events.connected);
+    const slot = this.#machines.linkInfo(next[pair] as number).freeSlot as Slot;
+    this.#machines.stepLink(next, pair, this.#machines.linkEvents.open[slot]);
+    this.#machines.step(next, leader, this.#ofLearner(learner).accept[slot]);
+    this.#machines.step(next, learner, this.#events.connected);
   }
 
   // --- steps of the election
@@ -196,7 +196,7 @@ export class ZabActions implements ElectionSteps {
     if (info.lacksQuorum) this.#alone("quorum lost", server, this.#events.quorum);
     if (info.hasReconfigTimer) this.#alone("reconfig timer", server, this.#events.reconfig);
     if (info.mayPropose && writesIn(budget) < this.#bounds.txns) this.#ask(server, budget);
-    if (info.hasPatience) this.#patience(server, info, budget);
+    if (info.hasLeaderTimer) this.#leaderTimesOut(server, info, budget);
     if (info.connectingTo !== -1) this.#connecting(server, info.connectingTo);
     if (wipesIn(budget) > 0) this.#paid("wipe", server, this.#events.wipe, A_WIPE);
     if (info.mayLoseAppend && crashesIn(budget) > 0) {
@@ -211,7 +211,7 @@ export class ZabActions implements ElectionSteps {
 
   /** A client's next request. One that is refused may be repeated, and changes nothing. */
   #ask(server: number, budget: number): void {
-    const { machine } = this.#world.servers;
+    const { machine } = this.#machines.servers;
     const event = this.#propose[writesIn(budget)] as number;
     const local = this.#words[server] as number;
     if (machine.next(machine.step(local, event)) !== local) {
@@ -230,19 +230,19 @@ export class ZabActions implements ElectionSteps {
    * The end of a leader's initLimit. If it has no quorum of connections, this is the normal course
    * and does not count as a fault.
    */
-  #patience(server: number, { decides }: ServerInfo, budget: number): void {
+  #leaderTimesOut(server: number, { decides }: ServerInfo, budget: number): void {
     let connected = 1 << server;
     for (let other = 0; other < this.#at.servers; other++) {
       if (other === server) continue;
-      const { open } = this.#world.linkInfo(this.#words[this.#at.pair(other, server)] as number);
+      const { open } = this.#machines.linkInfo(this.#words[this.#at.pair(other, server)] as number);
       if (open[0] || open[1]) connected |= 1 << other;
     }
     if (decides.quorums[connected] !== true) {
       if (this.#elections.isQuiet(this.#words)) {
-        this.#alone("leader loses patience", server, this.#events.limit);
+        this.#alone("leader times out", server, this.#events.limit);
       }
     } else if (breaksIn(budget) > 0) {
-      this.#paid("leader loses patience", server, this.#events.limit, A_BREAK, 1);
+      this.#paid("leader times out", server, this.#events.limit, A_BREAK, 1);
     }
   }
 
@@ -260,15 +260,15 @@ export class ZabActions implements ElectionSteps {
   // --- one pair of servers
 
   #ofLearner(learner: number): LearnerEvents {
-    return this.#world.learnerEvents[learner] as LearnerEvents;
+    return this.#machines.learnerEvents[learner] as LearnerEvents;
   }
 
   #ofLinks(learner: number, leader: number): void {
     const pair = this.#at.pair(learner, leader);
-    const info = this.#world.linkInfo(this.#words[pair] as number);
+    const info = this.#machines.linkInfo(this.#words[pair] as number);
     if (info.toLearner !== -1) {
       const next = this.#fresh();
-      this.#world.stepLink(next, pair, this.#world.linkEvents.takenDown);
+      this.#machines.stepLink(next, pair, this.#machines.linkEvents.takenDown);
       this.#run(next, learner, info.toLearner);
       this.#emitState(next, actionOf("learner takes", learner, leader, info.toLearner));
     }
@@ -287,10 +287,10 @@ export class ZabActions implements ElectionSteps {
   }
 
   #leaderTakes(learner: number, leader: number, slot: Slot, packet: number): void {
-    const event = this.#world.upEvent(learner, slot, packet);
+    const event = this.#machines.upEvent(learner, slot, packet);
     const next = this.#fresh();
     const pair = this.#at.pair(learner, leader);
-    this.#world.stepLink(next, pair, this.#world.linkEvents.takenUp[slot]);
+    this.#machines.stepLink(next, pair, this.#machines.linkEvents.takenUp[slot]);
     this.#run(next, leader, event);
     this.#emitState(next, actionOf("leader takes", leader, learner, event));
   }
@@ -304,7 +304,11 @@ export class ZabActions implements ElectionSteps {
   #cut(learner: number, leader: number, slot: Slot): void {
     const next = this.#fresh();
     next[this.#at.budget] = (next[this.#at.budget] as number) - A_BREAK;
-    this.#world.stepLink(next, this.#at.pair(learner, leader), this.#world.linkEvents.cut[slot]);
+    this.#machines.stepLink(
+      next,
+      this.#at.pair(learner, leader),
+      this.#machines.linkEvents.cut[slot],
+    );
     this.#emitState(next, actionOf("cut", learner, leader, slot));
   }
 }

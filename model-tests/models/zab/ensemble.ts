@@ -19,7 +19,7 @@ import {
   ZabLayout,
 } from "./layout.ts";
 import { NO_LINKS } from "./links.ts";
-import { ZabWorld } from "./machines.ts";
+import { ZabMachines } from "./machines.ts";
 import { PartialOrderReduction } from "./partial-order-reduction.ts";
 import { changeTo } from "./server/configurations.ts";
 import type { ZabParts } from "./server/member.ts";
@@ -37,7 +37,7 @@ export interface EnsembleOptions {
 
 export class Ensemble {
   readonly at: ZabLayout;
-  readonly world: ZabWorld;
+  readonly machines: ZabMachines;
   readonly states: AbstractStates;
   readonly actions: ZabActions;
   readonly #bounds: ZabBounds;
@@ -45,18 +45,18 @@ export class Ensemble {
   constructor({ bounds, parts, properties, everyTake, elections, width }: EnsembleOptions) {
     this.#bounds = bounds;
     this.at = new ZabLayout(bounds.servers);
-    this.world = new ZabWorld(bounds, parts, this.at, elections, width);
-    const { ghosts, quorum } = this.world;
+    this.machines = new ZabMachines(bounds, parts, this.at, elections, width);
+    const { ghosts, quorum } = this.machines;
     this.states = new AbstractStates(properties, quorum, bounds.epochs, (ghost) =>
       ghosts.snapshots.get(ghost),
     );
-    const quiet = everyTake ? null : new PartialOrderReduction(this.world, this.states);
-    this.actions = new ZabActions(this.world, bounds, quiet, elections);
+    const quiet = everyTake ? null : new PartialOrderReduction(this.machines, this.states);
+    this.actions = new ZabActions(this.machines, bounds, quiet, elections);
   }
 
   /** All servers have started and look for a leader. */
   start(words: Words): void {
-    const { at, world } = this;
+    const { at, machines } = this;
     const { history: txns, membership } = this.#bounds;
     const values = membership === undefined ? [] : [changeTo(membership.voters)];
     for (let i = 0; i < txns; i++) values.push(100 + i);
@@ -75,12 +75,12 @@ export class Ensemble {
         membership?.fresh.includes(id) === true
           ? WIPED_DISK
           : { ...diskWith(log, epoch), epochMetadata };
-      words[id - 1] = world.servers.started(id as ServerId, disk);
+      words[id - 1] = machines.servers.started(id as ServerId, disk);
     }
     for (let pair = 0; pair < at.pairs; pair++) {
-      words[at.servers + pair] = world.links.snapshots.intern(NO_LINKS);
+      words[at.servers + pair] = machines.links.snapshots.intern(NO_LINKS);
     }
-    words[at.ghost] = world.ghosts.snapshots.intern(ghostWith(history, uncommitted));
+    words[at.ghost] = machines.ghosts.snapshots.intern(ghostWith(history, uncommitted));
     words[at.budget] = budgetOf(this.#bounds);
   }
 
@@ -99,9 +99,9 @@ export class Ensemble {
   }
 
   read<State extends ZabState>(words: Words, state: State): State {
-    const { at, world, states } = this;
+    const { at, machines, states } = this;
     for (let i = 0; i < at.servers; i++) {
-      state.views[i] = world.viewNumber(words[i] as number, states);
+      state.views[i] = machines.viewNumber(words[i] as number, states);
     }
     state.ghost = words[at.ghost] as number;
     state.judgement = UNKNOWN;

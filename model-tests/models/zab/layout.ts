@@ -106,7 +106,7 @@ export const ACTION_KINDS = [
   "propose",
   "quorum lost",
   "reconfig timer",
-  "leader loses patience",
+  "leader times out",
   "leader takes",
   "learner takes",
   "leader notices",
@@ -146,9 +146,7 @@ export const kindOfAction = (action: number): number => action & 31;
 /** Parameter 1 means that a leader gives up although it could continue. */
 export function isFault(action: number): boolean {
   const kind = ACTION_KINDS[kindOfAction(action)] as ActionKind;
-  return (
-    FAULTS.includes(kind) || (kind === "leader loses patience" && parameterOfAction(action) === 1)
-  );
+  return FAULTS.includes(kind) || (kind === "leader times out" && parameterOfAction(action) === 1);
 }
 export const serverOfAction = (action: number): number => (action >> 5) & 7;
 export const peerOfAction = (action: number): number => (action >> 8) & 7;

@@ -92,7 +92,7 @@ export interface ServerInfo {
   readonly mayPropose: boolean;
   readonly lacksQuorum: boolean;
   readonly hasReconfigTimer: boolean;
-  readonly hasPatience: boolean;
+  readonly hasLeaderTimer: boolean;
   readonly decides: Decides;
   /** Number of written txns that a crash may lose. */
   readonly unsynced: number;
@@ -137,7 +137,7 @@ interface Compiled {
   readonly connectTo: number;
 }
 
-export class ZabWorld {
+export class ZabMachines {
   readonly servers: ServerMachine;
   readonly links: LocalMachine<PairLinks, LinkEvent, never>;
   readonly ghosts: LocalMachine<GhostView, GhostOutput, never>;
@@ -424,7 +424,8 @@ export class ZabWorld {
       mayPropose: serving,
       lacksQuorum,
       hasReconfigTimer: state.members !== null && state.members.chart.armed.length > 0 && !stopped,
-      hasPatience: peerStates.matches(path, "leading") && state.peer.armed.length > 0 && !stopped,
+      hasLeaderTimer:
+        peerStates.matches(path, "leading") && state.peer.armed.length > 0 && !stopped,
       decides: this.#decides(context),
       unsynced: disk.writing.length + disk.gathered.length,
     };

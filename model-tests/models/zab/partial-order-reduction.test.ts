@@ -32,17 +32,17 @@ function compareSearches(
     everyTake: true,
     elections,
   });
-  const { at, world, states, actions } = ensemble;
-  const quiet = new rules(world, states);
-  const fingerprinter = new Fingerprinter(at.width, zabSymmetry(world, at));
+  const { at, machines, states, actions } = ensemble;
+  const quiet = new rules(machines, states);
+  const fingerprinter = new Fingerprinter(at.width, zabSymmetry(machines, at));
   const keyOf = (words: Words): string => {
     fingerprinter.of(words);
     return `${fingerprinter.lo}.${fingerprinter.hi}`;
   };
   const afterQuietSteps = (words: Words): Words => {
     const after = words.slice();
-    world.takeQuietly(after, quiet);
-    world.renumber(after);
+    machines.takeQuietly(after, quiet);
+    machines.renumber(after);
     return after;
   };
   const stepsOf = (words: Words): Words[] => {

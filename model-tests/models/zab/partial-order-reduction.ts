@@ -23,24 +23,24 @@
 
 import { PairMemo } from "../../checker/local-machine.ts";
 import type { AbstractStates } from "./abstract.ts";
-import type { QuietSteps, ServerInfo, ZabWorld } from "./machines.ts";
+import type { QuietSteps, ServerInfo, ZabMachines } from "./machines.ts";
 import type { ServerEvent } from "./server/server-state.ts";
 
 const NO = 0;
 const YES = 1;
 
 export class PartialOrderReduction implements QuietSteps {
-  readonly #world: ZabWorld;
+  readonly #machines: ZabMachines;
   readonly #states: AbstractStates;
   readonly #known = new PairMemo();
   readonly #oldNews = new PairMemo();
   readonly #over = new PairMemo();
   readonly #gone: number;
 
-  constructor(world: ZabWorld, states: AbstractStates) {
-    this.#world = world;
+  constructor(machines: ZabMachines, states: AbstractStates) {
+    this.#machines = machines;
     this.#states = states;
-    this.#gone = world.serverEvent({ type: "LEADER_GONE" });
+    this.#gone = machines.serverEvent({ type: "LEADER_GONE" });
   }
 
   /** Takes a server's local state and the event of receiving the packet. */
@@ -56,7 +56,7 @@ export class PartialOrderReduction implements QuietSteps {
   isOldNews(server: number, take: number): boolean {
     const known = this.#oldNews.get(server, take);
     if (known !== -1) return known === YES;
-    const { machine } = this.#world.servers;
+    const { machine } = this.#machines.servers;
     const step = machine.step(server, take);
     const isOld = machine.next(step) === server && machine.outputs(step).length === 0;
     this.#oldNews.set(server, take, isOld ? YES : NO);
@@ -69,7 +69,7 @@ export class PartialOrderReduction implements QuietSteps {
   isOver(server: number, learner: number, gone: number): boolean {
     const known = this.#over.get(server, gone);
     if (known !== -1) return known === YES;
-    const { machine } = this.#world.servers;
+    const { machine } = this.#machines.servers;
     const acked = machine.snapshots.get(server).leader?.broadcast?.ackedUpTo ?? [];
     const isOver =
       acked.every(([id]) => id !== learner + 1) &&
@@ -81,24 +81,25 @@ export class PartialOrderReduction implements QuietSteps {
 
   #looksTheSame(server: number, after: number): boolean {
     return (
-      this.#world.viewNumber(server, this.#states) === this.#world.viewNumber(after, this.#states)
+      this.#machines.viewNumber(server, this.#states) ===
+      this.#machines.viewNumber(after, this.#states)
     );
   }
 
   #judge(server: number, take: number): boolean {
-    const { machine } = this.#world.servers;
+    const { machine } = this.#machines.servers;
     if (machine.outputs(machine.step(server, take)).length > 0) return false;
     const after = this.#next(server, take);
     if (!this.#looksTheSame(server, after)) return false;
-    const before = this.#world.serverInfo(server);
-    if (JSON.stringify(before) !== JSON.stringify(this.#world.serverInfo(after))) return false;
+    const before = this.#machines.serverInfo(server);
+    if (JSON.stringify(before) !== JSON.stringify(this.#machines.serverInfo(after))) return false;
     return (
       endings(before).every((event) =>
-        this.#isForgotten(server, after, this.#world.serverEvent(event)),
+        this.#isForgotten(server, after, this.#machines.serverEvent(event)),
       ) &&
       this.#isForgotten(server, after, this.#gone) &&
       answers(before).every((event) =>
-        this.#commutes(server, after, take, this.#world.serverEvent(event)),
+        this.#commutes(server, after, take, this.#machines.serverEvent(event)),
       )
     );
   }
@@ -121,12 +122,12 @@ export class PartialOrderReduction implements QuietSteps {
   }
 
   #next(server: number, event: number): number {
-    const { machine } = this.#world.servers;
+    const { machine } = this.#machines.servers;
     return machine.next(machine.step(server, event));
   }
 
   #sameOutputs(server: number, after: number, event: number): boolean {
-    const { machine } = this.#world.servers;
+    const { machine } = this.#machines.servers;
     const outputs = (of: number): string =>
       JSON.stringify(machine.outputs(machine.step(of, event)));
     return outputs(server) === outputs(after);

@@ -9,13 +9,13 @@ import type { ServerId } from "../../../spec/vocabulary.ts";
 import { hashText } from "../../checker/fingerprint.ts";
 import type { Symmetry, Words } from "../../checker/model.ts";
 import type { MembershipBounds, ZabLayout } from "./layout.ts";
-import type { ZabWorld } from "./machines.ts";
+import type { ZabMachines } from "./machines.ts";
 import type { ServerState } from "./server/server-state.ts";
 
 type Rename = (id: ServerId) => ServerId;
 
 export function zabSymmetry(
-  world: ZabWorld,
+  machines: ZabMachines,
   at: ZabLayout,
   membership?: MembershipBounds,
 ): Symmetry {
@@ -31,7 +31,7 @@ export function zabSymmetry(
   const servers = permutations.map((): number[] => []);
   const abstractStates = permutations.map((): number[] => []);
   const signatures: number[] = [];
-  const serverPool = world.servers.machine.snapshots;
+  const serverPool = machines.servers.machine.snapshots;
 
   const renamedServer = (permutation: number, id: number): number => {
     const known = servers[permutation] as number[];
@@ -69,10 +69,10 @@ export function zabSymmetry(
       }
       into[at.ghost] = words[at.ghost] as number;
       into[at.budget] = words[at.budget] as number;
-      if (world.abstract === null) return;
+      if (machines.abstract === null) return;
       const known = abstractStates[permutation]!;
       const id = words[at.width]!;
-      known[id] ??= world.abstract.renamed(id, renames[permutation]!);
+      known[id] ??= machines.abstract.renamed(id, renames[permutation]!);
       into[at.width] = known[id];
     },
     candidates: (words: Words) => {

@@ -12,7 +12,7 @@ import {
   serverOfAction,
   type ZabLayout,
 } from "./layout.ts";
-import type { ZabWorld } from "./machines.ts";
+import type { ZabMachines } from "./machines.ts";
 import type { Packet } from "./server/values.ts";
 
 const nameOf = (server: number): string => `s${server + 1}`;
@@ -22,21 +22,21 @@ const historyText = (history: History | null): string =>
     ? "in doubt"
     : `[${history.map(([zxid, value]) => `${zxidText(zxid)}=${value}`).join(" ")}]`;
 
-export function zabStoryboard(world: ZabWorld, at: ZabLayout): Storyboard<ZabState> {
+export function zabStoryboard(machines: ZabMachines, at: ZabLayout): Storyboard<ZabState> {
   return {
     lanes: Array.from({ length: at.servers }, (_, i) => nameOf(i)),
-    describe: (action) => describe(world, at, action),
-    facts: (state) => facts(world, at, state),
+    describe: (action) => describe(machines, at, action),
+    facts: (state) => facts(machines, at, state),
     charts: ({ view, words }) =>
       view.servers.map((_, lane) => {
-        const { value } = world.servers.machine.snapshots.get(words[lane] as number).peer;
+        const { value } = machines.servers.machine.snapshots.get(words[lane] as number).peer;
         return { name: nameOf(lane), lane, chart: "peer", value };
       }),
-    channels: (state) => channels(world, at, state),
+    channels: (state) => channels(machines, at, state),
   };
 }
 
-function describe(world: ZabWorld, at: ZabLayout, action: number): ActionStory {
+function describe(machines: ZabMachines, at: ZabLayout, action: number): ActionStory {
   const kind = ACTION_KINDS[kindOfAction(action)] as (typeof ACTION_KINDS)[number];
   const lane = serverOfAction(action);
   const server = nameOf(lane);
@@ -51,7 +51,7 @@ function describe(world: ZabWorld, at: ZabLayout, action: number): ActionStory {
     }
     case "leader takes":
     case "learner takes": {
-      const event = world.servers.machine.events.get(parameter);
+      const event = machines.servers.machine.events.get(parameter);
       const packet = "packet" in event ? packetText(event.packet) : "";
       return { lane, text: `${server} takes ${packet} of ${peer}` };
     }
@@ -81,13 +81,17 @@ function describe(world: ZabWorld, at: ZabLayout, action: number): ActionStory {
   }
 }
 
-function facts(world: ZabWorld, at: ZabLayout, { view, words }: ZabState): Map<string, string> {
+function facts(
+  machines: ZabMachines,
+  at: ZabLayout,
+  { view, words }: ZabState,
+): Map<string, string> {
   const shown = new Map<string, string>();
   view.servers.forEach((server, i) => {
     const name = nameOf(i);
-    const { disk, peer } = world.servers.machine.snapshots.get(words[i] as number);
-    shown.set(name, world.charts.peer.path(world.charts.peer.parts.snapshots.intern(peer)));
-    shown.set(`${name}.learners`, learnersText(world, at, words, i));
+    const { disk, peer } = machines.servers.machine.snapshots.get(words[i] as number);
+    shown.set(name, machines.charts.peer.path(machines.charts.peer.parts.snapshots.intern(peer)));
+    shown.set(`${name}.learners`, learnersText(machines, at, words, i));
     shown.set(`${name}.accepted`, String(server.acceptedEpoch));
     shown.set(`${name}.epoch`, String(server.currentEpoch));
     shown.set(`${name}.disk`, historyText(server.durable));
@@ -101,22 +105,22 @@ function facts(world: ZabWorld, at: ZabLayout, { view, words }: ZabState): Map<s
 }
 
 /** The server's connections as it knows them. */
-function learnersText(world: ZabWorld, at: ZabLayout, words: Words, leader: number): string {
+function learnersText(machines: ZabMachines, at: ZabLayout, words: Words, leader: number): string {
   const names: string[] = [];
   for (let learner = 0; learner < at.servers; learner++) {
     if (learner === leader) continue;
-    const links = world.links.snapshots.get(words[at.pair(learner, leader)] as number);
+    const links = machines.links.snapshots.get(words[at.pair(learner, leader)] as number);
     for (const link of links) if (link?.leaderEnd === true) names.push(nameOf(learner));
   }
   return names.join(" ") || "-";
 }
 
-function channels(world: ZabWorld, at: ZabLayout, { words }: ZabState): ChannelPicture[] {
+function channels(machines: ZabMachines, at: ZabLayout, { words }: ZabState): ChannelPicture[] {
   const pictures: ChannelPicture[] = [];
   for (let learner = 0; learner < at.servers; learner++) {
     for (let leader = 0; leader < at.servers; leader++) {
       if (learner === leader) continue;
-      const links = world.links.snapshots.get(words[at.pair(learner, leader)] as number);
+      const links = machines.links.snapshots.get(words[at.pair(learner, leader)] as number);
       const up = links.flatMap((link) => link?.up ?? []);
       const down = links.flatMap((link) => link?.down ?? []);
       pictures.push({

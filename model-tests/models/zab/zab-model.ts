@@ -64,10 +64,10 @@ export function zabModel({
     width,
     elections: new Oracle(bounds),
   });
-  const { at, world, states, actions } = ensemble;
+  const { at, machines, states, actions } = ensemble;
   const scratch = new Int32Array(width);
-  const abstract = refines ? new AbstractSteps(world.servers) : null;
-  world.abstract = abstract;
+  const abstract = refines ? new AbstractSteps(machines.servers) : null;
+  machines.abstract = abstract;
   const wrongStep = ({ words }: ZabState): string | null =>
     abstract?.failure(words[at.width]!) ?? null;
   const refinement = refines
@@ -86,12 +86,12 @@ export function zabModel({
     successors: (words: Words, emit: EmitSuccessor) => actions.successors(words, emit),
     decode: (words, reuse) => ensemble.read(words, reuse ?? new ZabState(states, at.servers)),
     properties: { ...states.properties, always: [...refinement, ...states.properties.always] },
-    symmetry: zabSymmetry(world, at, bounds.membership),
+    symmetry: zabSymmetry(machines, at, bounds.membership),
     actionKinds: ORACLE_KINDS,
     kindOf: kindOfAction,
     isFault,
     coverage: () => {
-      const { peer, handler, reconfig } = world.charts;
+      const { peer, handler, reconfig } = machines.charts;
       return coverageOf([
         peer.coverage,
         handler.coverage,
@@ -99,7 +99,7 @@ export function zabModel({
       ]);
     },
     storyboard: {
-      ...zabStoryboard(world, at),
+      ...zabStoryboard(machines, at),
       history: (state) => [wrongStep(state) ?? []].flat(),
     },
   };

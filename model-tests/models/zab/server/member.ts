@@ -263,7 +263,7 @@ export class Member {
     this.#stopped = true;
   }
 
-  // --- the roles' world
+  // --- the roles' machines
 
   #services(): RoleServices<RoleParts> {
     const { members } = this;
