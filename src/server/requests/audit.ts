@@ -149,8 +149,9 @@ export class Audit {
    */
   abandon(sessions: Iterable<SessionId> = this.#submitted.keys()): void {
     for (const session of sessions) {
-      for (const write of this.#submitted.get(session) ?? [])
+      for (const write of this.#submitted.get(session) ?? []) {
         this.#logFromRequest(write, "invoked");
+      }
       this.#submitted.delete(session);
     }
   }

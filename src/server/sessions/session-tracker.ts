@@ -201,10 +201,8 @@ export class SessionTracker {
   applied(txn: Txn): void {
     if (txn.type !== OpCode.createSession && txn.type !== OpCode.closeSession) return;
 
+    // The session is gone already if it was closed twice: by its client, and by its expiry.
     const session = this.#sessions.get(txn.sessionId);
-
-    // The session may be gone if it was closed twice: by its client, and at the same time by
-    // expiry.
     if (session === undefined) return;
 
     this.#step(session, txn.type === OpCode.createSession ? "SESSION_OPENED" : "SESSION_CLOSED");
@@ -220,7 +218,6 @@ export class SessionTracker {
     if (session === undefined || touch === undefined) return false;
 
     touch(session, this.#queue, timeoutMs, nowMs);
-
     return true;
   }
 

@@ -272,8 +272,9 @@ export class ClientConnection {
 
     // If fewer bytes are left than a long answer has, that answer has been sent.
     if (this.unsentBytes < this.longAnswerBytes) this.longAnswerBytes = 0;
-    if (this.sharedList !== null && this.unsentBytes < this.sharedList.length)
+    if (this.sharedList !== null && this.unsentBytes < this.sharedList.length) {
       this.sharedList = null;
+    }
 
     this.#askForDrain(effects);
   }

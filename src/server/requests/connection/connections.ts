@@ -278,7 +278,6 @@ export class Connections {
     switch (effect.type) {
       case "connection.pause":
         this.#effects.push({ type: "socket.pause", socket });
-
         return;
 
       case "connection.resume":

@@ -47,8 +47,12 @@ export class RequestLimits {
     if (connection.reservedBytes > HIGH_WATER_BYTES) return true;
 
     // Queued work counts too: reads that wait for a write are all executed when it is applied.
-    if (account.work > MAX_WORK_PER_CONNECTION.value || queue.work > MAX_WORK_PER_CONNECTION.value)
+    if (
+      account.work > MAX_WORK_PER_CONNECTION.value ||
+      queue.work > MAX_WORK_PER_CONNECTION.value
+    ) {
       return true;
+    }
 
     const yieldsToInteractive = account.weight > 1;
     if (queue.length > MAX_QUEUED_WHILE_YIELDING && yieldsToInteractive) return true;
