@@ -7,7 +7,7 @@ import { subjectOf } from "./x509-subject.ts";
  */
 const CERTIFICATES: readonly (readonly [name: string, base64: string])[] = [
   [
-    String.raw`1.2.840.113549.1.9.1=#16056140622e63,` +
+    "1.2.840.113549.1.9.1=#16056140622e63," +
       String.raw`CN=a\=b \#c\; \<d\> \"e\" \\f é\ ,OU=eng+UID=u1,O=Org\, Inc,ST=CA,C=US`,
     "MIICXzCCAgWgAwIBAgIUNQdm8Z+6xt6rKgd9oNzjhyK+pUMwCgYIKoZIzj0EAwIwgYQxCzAJBgNVBAYTAlVTMQsw" +
       "CQYDVQQIDAJDQTERMA8GA1UECgwIT3JnLCBJbmMxHjAKBgNVBAsMA2VuZzAQBgoJkiaJk/IsZAEBDAJ1MTEfMB0G" +
