@@ -3,8 +3,8 @@ import { describe, expect, test } from "vitest";
 import type { SimServer } from "../../src/testing/host/sim-server.ts";
 import { checkTraces } from "../conformance/traces/check.ts";
 import { TraceRecorder } from "../conformance/traces/recorder.ts";
-import { epochOf, serving, untilReplaced } from "./leader-change.ts";
 import { configOf, ScenarioEnsemble } from "./scenario-ensemble.ts";
+import { epochOf, serving, untilReplaced } from "./serving-ensemble.ts";
 
 const logged = (server: SimServer, text: string): boolean =>
   server.logMessages.some(({ message }) => message.includes(text));

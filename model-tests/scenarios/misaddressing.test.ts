@@ -15,8 +15,8 @@ import { parseConfig, withMyId } from "../../src/server/config/config.ts";
 import { LeaderRole } from "../../src/server/replication/leader/leader-role.ts";
 import { EnsembleIdentity } from "../../src/server/replication/membership/ensemble-identity.ts";
 import type { SimServer } from "../../src/testing/host/sim-server.ts";
-import { epochOf, serving, untilReplaced } from "./leader-change.ts";
 import { ScenarioEnsemble } from "./scenario-ensemble.ts";
+import { epochOf, serving, untilReplaced } from "./serving-ensemble.ts";
 
 const SEED = Number(process.env["TEST_SEED"] ?? 1);
 const SEEDS = Array.from(

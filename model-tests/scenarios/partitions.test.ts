@@ -3,7 +3,7 @@
  * server with a quorum must take over.
  */
 import { describe, expect, test } from "vitest";
-import { serving, untilReplaced } from "./leader-change.ts";
+import { serving, untilReplaced } from "./serving-ensemble.ts";
 
 describe.for([
   { servers: 3, directed: true, parts: 1 },
