@@ -56,8 +56,9 @@ export const ORDINARY_ACTS = {
     for (let left = random.int(2, 4); left > 0; left--) {
       client.move(random.chance(0.4));
       ask(scene, client, random.int(0, 2));
+      // The next move may interrupt requests, so it does not matter if the wait times out.
       await (random.chance(0.7)
-        ? cluster.until(() => client.isIdle, holdMs / 4)
+        ? cluster.untilOrTimeout(() => client.isIdle, holdMs / 4)
         : sleep(random.next() * 3));
     }
   },

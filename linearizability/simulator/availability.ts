@@ -48,7 +48,7 @@ async function simulated(
   void Promise.allSettled([measurement]).then(() => {
     hasEnded = true;
   });
-  assert(await time.runUntil(() => hasEnded, 10 * FAULT_MS), "The run does not end.");
+  assert(await time.runUntilOrTimeout(() => hasEnded, 10 * FAULT_MS), "The run does not end.");
   assert.deepEqual(cluster.oracle.verdict.failures, []);
   return measurement;
 }

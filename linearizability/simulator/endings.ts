@@ -85,7 +85,7 @@ export class Endings {
         (server ? leftoversOf(server) : []).map((it) => `s${id} has ${it}`),
       );
     for (const client of this.#clients.splice(0)) client.vanish();
-    const isClean = await cluster.until(
+    const isClean = await cluster.untilOrTimeout(
       () => left().length === 0,
       this.#withinMs + cluster.oracle.config.maxSessionTimeoutMs,
       100,
@@ -117,7 +117,10 @@ export class Endings {
       if (!isDamaged || !process.server?.storage.log.logsTxns || config.tickTimeMs > 200) continue;
       const rounds = () => process.server?.view.counters.scrubRounds ?? 0;
       const before = rounds();
-      const hasEnded = await cluster.until(() => rounds() > before, 1500 * config.tickTimeMs);
+      const hasEnded = await cluster.untilOrTimeout(
+        () => rounds() > before,
+        1500 * config.tickTimeMs,
+      );
       verdict.require("DamageIsMended", hasEnded, () => `s${id} never finds its files whole`);
     }
   }
@@ -142,7 +145,10 @@ export class Endings {
 
   async #await(condition: () => boolean, otherwise: string): Promise<void> {
     const cluster = this.#cluster;
-    const holds = await cluster.until(() => condition() || this.#makeWay(), this.#withinMs);
+    const holds = await cluster.untilOrTimeout(
+      () => condition() || this.#makeWay(),
+      this.#withinMs,
+    );
     cluster.oracle.verdict.require(
       "Progress",
       holds,

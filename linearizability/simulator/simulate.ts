@@ -160,7 +160,7 @@ class Simulation {
         hasEnded = true;
       });
     const isOver = () => hasEnded || verdict.failures.length > 0;
-    await this.#time.runUntil(isOver, LONGEST_RUN_MS).catch(this.#crashed);
+    await this.#time.runUntilOrTimeout(isOver, LONGEST_RUN_MS).catch(this.#crashed);
     verdict.require("Progress", isOver(), () => `the run does not end: ${whoWaits(this.#cluster)}`);
     const { states } = this.#coverage;
     return { ...verdict, states, steps: this.#steps };
@@ -221,7 +221,8 @@ class Simulation {
       await this.#addClient(sessionMs, Random.of(seed, `client ${at}`));
     }
     if (!beginsCold) {
-      await cluster.until(() => this.#clients.every(({ isIdle }) => isIdle), sessionMs);
+      // This wait only chooses when the faults begin; the oracle judges a client that hangs.
+      await cluster.untilOrTimeout(() => this.#clients.every(({ isIdle }) => isIdle), sessionMs);
     }
     const end = new AbortController();
     void disaster?.keepBackup(longestMs, end.signal).catch(this.#crashed);
@@ -255,7 +256,8 @@ class Simulation {
   #wait({ waitMs, until }: Step): Promise<unknown> {
     const cluster = this.#cluster;
     if (until === "recovery") {
-      return cluster.until(
+      // An earlier fault may still last, so the step begins after `waitMs` even without recovery.
+      return cluster.untilOrTimeout(
         () => cluster.isQuiet && this.#clients.every(({ isIdle }) => isIdle),
         waitMs,
       );

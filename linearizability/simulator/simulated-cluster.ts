@@ -163,7 +163,7 @@ export class SimulatedCluster implements Testbed {
   }
 
   /** Returns whether the condition has come true in time. */
-  until(condition: () => boolean, withinMs: number, everyMs = 2): Promise<boolean> {
+  untilOrTimeout(condition: () => boolean, withinMs: number, everyMs = 2): Promise<boolean> {
     const { clock, woken } = this.time;
     const sinceMs = clock.nowMs;
     return new Promise((resolve) => {
@@ -324,7 +324,7 @@ export class SimulatedCluster implements Testbed {
       answer = ask();
       return answer !== undefined;
     };
-    if (await this.until(isAnswered, timeoutMs)) return answer!;
+    if (await this.untilOrTimeout(isAnswered, timeoutMs)) return answer!;
     throw new Error(`Waited ${timeoutMs} ms in vain: ${what}`);
   }
 }

@@ -42,7 +42,7 @@ export class VirtualTime implements Time {
   };
 
   /** Runs events until the condition holds. @returns false if it does not by `untilMs` */
-  async runUntil(condition: () => boolean, untilMs: number): Promise<boolean> {
+  async runUntilOrTimeout(condition: () => boolean, untilMs: number): Promise<boolean> {
     await Promise.resolve();
     for (;;) {
       // A callback that a promise callback passes to nextTick runs only when no promise callback is

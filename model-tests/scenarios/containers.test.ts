@@ -8,7 +8,7 @@ test("empty containers and expired TTL nodes are deleted on every server, and no
     config: "extendedTypesEnabled=true\nznode.container.checkIntervalMs=5000",
   });
   ensemble.start();
-  expect(await ensemble.until(() => ensemble.serving().length === 3, 10_000)).toBe(true);
+  await ensemble.until(() => ensemble.serving().length === 3, 10_000);
   const zk = ensemble.client({ timeoutMs: 20_000 });
   const nothing = Buffer.alloc(0);
   for (const path of ["/used", "/full", "/fresh"]) {
@@ -37,7 +37,7 @@ test("the check is as frequent as it is set, whatever the tick, and removes unus
     config: `${config.join("")}extendedTypesEnabled=true`,
   });
   ensemble.start();
-  expect(await ensemble.until(() => ensemble.serving().length === 3, 10_000)).toBe(true);
+  await ensemble.until(() => ensemble.serving().length === 3, 10_000);
   const zk = ensemble.client({ timeoutMs: 20_000 });
   await ensemble.get(zk.create("/unused", "", { container: true }));
   await ensemble.get(zk.create("/short", "", { ttlMs: 10 }));

@@ -20,7 +20,7 @@ test.each([
     disk,
   });
   ensemble.start();
-  expect(await ensemble.until(() => ensemble.serving().length === 3, 10_000)).toBe(true);
+  await ensemble.until(() => ensemble.serving().length === 3, 10_000);
   const server = ensemble.server(3);
   const { database } = server.server!;
   const zk = ensemble.client({ servers: "s3:2181" });
@@ -62,7 +62,7 @@ test("before a snapshot from a later leader, the last txns are doubtful, and the
     disk,
   });
   ensemble.start();
-  expect(await ensemble.until(() => ensemble.serving().length === 3, 10_000)).toBe(true);
+  await ensemble.until(() => ensemble.serving().length === 3, 10_000);
   const { member, storage } = ensemble.server(3).server!;
   const early = ensemble.client({ servers: "s3:2181", timeoutMs: 1000 });
   await ensemble.get(early.create("/a"));
@@ -71,19 +71,17 @@ test("before a snapshot from a later leader, the last txns are doubtful, and the
     ensemble.network.cut(other, "s3");
   }
   early.create("/never-committed").catch(() => {});
-  expect(
-    await ensemble.until(
-      () => member.peer.matches("looking") && ensemble.leader()?.name === "s2",
-      10_000,
-    ),
-  ).toBe(true);
+  await ensemble.until(
+    () => member.peer.matches("looking") && ensemble.leader()?.name === "s2",
+    10_000,
+  );
   const uncommitted = storage.log.durable;
   const zk = ensemble.client({ servers: "s2:2181", timeoutMs: 1000 });
   for (let count = 0; count < 20; count++) await ensemble.get(zk.setData("/a", "missed"));
   const missed = await ensemble.get(zk.setData("/a", "missed"));
   Object.defineProperty(ensemble.server(2).server!.replica, "mostLogBytes", { value: 1 });
   ensemble.network.heal();
-  expect(await ensemble.until(() => ensemble.serving().length === 3, 10_000)).toBe(true);
+  await ensemble.until(() => ensemble.serving().length === 3, 10_000);
   const logged = await ensemble.get(zk.setData("/a", "logged"));
   await ensemble.get(zk.setData("/a", "last"));
   await ensemble.run(100);

@@ -14,7 +14,7 @@ const leaders = (ensemble: ScenarioEnsemble): string[] =>
 
 /** Writes a node that the standalone server 1 acknowledges. */
 async function written(ensemble: ScenarioEnsemble, path: string): Promise<void> {
-  expect(await ensemble.until(() => ensemble.serving().length === 1, 10_000)).toBe(true);
+  await ensemble.until(() => ensemble.serving().length === 1, 10_000);
   const zk = ensemble.client({ servers: "s1:2181" });
   await ensemble.get(zk.create(path, "1"));
   await ensemble.get(zk.close());
@@ -23,7 +23,7 @@ async function written(ensemble: ScenarioEnsemble, path: string): Promise<void> 
 test("new servers and restarted old ones with the larger configuration join the present leader", async () => {
   const ensemble = new ScenarioEnsemble({ seed: 1, servers: 5, listed: 3, ...QUICK });
   ensemble.start();
-  expect(await ensemble.until(() => ensemble.serving().length === 3, 10_000)).toBe(true);
+  await ensemble.until(() => ensemble.serving().length === 3, 10_000);
   const leader = leaders(ensemble);
   expect(leader).toEqual(["s3"]);
   const zk = ensemble.client({ servers: "s2:2181", timeoutMs: 4000 });
@@ -32,19 +32,19 @@ test("new servers and restarted old ones with the larger configuration join the 
     ensemble.relist(id, NEW);
     ensemble.server(id).start();
   }
-  expect(await ensemble.until(() => ensemble.serving().length === 5, 5000)).toBe(true);
+  await ensemble.until(() => ensemble.serving().length === 5, 5000);
   expect(leaders(ensemble)).toEqual(leader);
   ensemble.server(1).crash(false);
   ensemble.relist(1, NEW);
   ensemble.server(1).start();
-  expect(await ensemble.until(() => ensemble.serving().length === 5, 5000)).toBe(true);
+  await ensemble.until(() => ensemble.serving().length === 5, 5000);
   expect(leaders(ensemble)).toEqual(leader);
   await ensemble.get(zk.create("/meanwhile", "2"));
   for (const id of [2, 3]) {
     ensemble.server(id).crash(false);
     ensemble.relist(id, NEW);
     ensemble.server(id).start();
-    expect(await ensemble.until(() => ensemble.serving().length === 5, 20_000)).toBe(true);
+    await ensemble.until(() => ensemble.serving().length === 5, 20_000);
     expect(leaders(ensemble).length).toBe(1);
   }
   const late = ensemble.client({ servers: "s4:2181", timeoutMs: 4000 });
@@ -64,7 +64,7 @@ test("new servers and restarted old ones with the larger configuration join the 
 test("a quorum of the new configuration cannot lead without a quorum of the old one, because it could lack acknowledged writes", async () => {
   const ensemble = new ScenarioEnsemble({ seed: 5, servers: 5, listed: 3, ...QUICK });
   ensemble.start();
-  expect(await ensemble.until(() => ensemble.serving().length === 3, 10_000)).toBe(true);
+  await ensemble.until(() => ensemble.serving().length === 3, 10_000);
   ensemble.server(1).crash(false);
   await ensemble.run(3000);
   const zk = ensemble.client({ servers: "s2:2181", timeoutMs: 4000 });
@@ -77,7 +77,7 @@ test("a quorum of the new configuration cannot lead without a quorum of the old 
   await ensemble.run(20_000);
   expect(ensemble.serving()).toEqual([]);
   ensemble.server(2).start();
-  expect(await ensemble.until(() => ensemble.serving().length === 4, 20_000)).toBe(true);
+  await ensemble.until(() => ensemble.serving().length === 4, 20_000);
   const late = ensemble.client({ servers: "s5:2181" });
   await ensemble.get(late.sync("/"));
   await ensemble.get(late.getData("/without-1"));
@@ -92,7 +92,7 @@ test("a standalone server becomes part of an ensemble and keeps its acknowledged
     ensemble.relist(id, [1, 2, 3]);
     ensemble.server(id).start();
   }
-  expect(await ensemble.until(() => ensemble.serving().length === 3, 10_000)).toBe(true);
+  await ensemble.until(() => ensemble.serving().length === 3, 10_000);
   expect(leaders(ensemble)).toEqual(["s1"]);
   await ensemble.get(ensemble.client({ servers: "s2:2181" }).getData("/alone"));
 });
@@ -105,30 +105,30 @@ test("a standalone server does not replace its history by that of an ensemble fo
     ensemble.relist(id, [1, 2, 3]);
     ensemble.server(id).start();
   }
-  expect(await ensemble.until(() => ensemble.serving().length === 3, 10_000)).toBe(true);
+  await ensemble.until(() => ensemble.serving().length === 3, 10_000);
   const s1 = ensemble.server(1);
   s1.crash(false);
   ensemble.relist(1, [1, 2, 3]);
   s1.start();
-  expect(await ensemble.until(() => s1.exit !== null, 10_000)).toBe(true);
+  await ensemble.until(() => s1.exit !== null, 10_000);
   expect(s1.exit?.reason).toContain("joining would lose those writes");
   ensemble.relist(1, [1]);
   s1.start();
-  expect(await ensemble.until(() => s1.server?.view.mode() === "standalone", 10_000)).toBe(true);
+  await ensemble.until(() => s1.server?.view.mode() === "standalone", 10_000);
   await ensemble.get(ensemble.client({ servers: "s1:2181" }).getData("/alone"));
 });
 
 test("a former member of three does not start as a standalone server, because it may lack acknowledged writes", async () => {
   const ensemble = new ScenarioEnsemble({ seed: 4, servers: 3, listed: 3, ...QUICK });
   ensemble.start();
-  expect(await ensemble.until(() => ensemble.serving().length === 3, 10_000)).toBe(true);
+  await ensemble.until(() => ensemble.serving().length === 3, 10_000);
   for (const server of ensemble.servers) server.crash(false);
   const s1 = ensemble.server(1);
   ensemble.relist(1, [1]);
   s1.start();
-  expect(await ensemble.until(() => s1.exit !== null, 10_000)).toBe(true);
+  await ensemble.until(() => s1.exit !== null, 10_000);
   expect(s1.exit?.reason).toContain("an ensemble of the servers 1, 2, 3");
   for (const file of ["currentEpoch", "acceptedEpoch"]) s1.disk.remove("snap", file);
   s1.start();
-  expect(await ensemble.until(() => s1.server?.view.mode() === "standalone", 10_000)).toBe(true);
+  await ensemble.until(() => s1.server?.view.mode() === "standalone", 10_000);
 });

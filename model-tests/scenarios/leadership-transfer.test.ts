@@ -24,9 +24,7 @@ async function loaded(
 ): Promise<Load> {
   const ensemble = new ScenarioEnsemble({ servers: 3, config: "preAllocSize=64", ...options });
   ensemble.start();
-  expect(
-    await ensemble.until(() => ensemble.serving().length === ensemble.servers.length, 10_000),
-  ).toBe(true);
+  await ensemble.until(() => ensemble.serving().length === ensemble.servers.length, 10_000);
   await ensemble.get(ensemble.client().create(SHARED, ""));
   let working = true;
   const load: Load = {
@@ -86,7 +84,7 @@ test("each server becomes the leader in turn, and no client of any server notice
     expect(load.answered).toBeGreaterThan(before + 20);
     // The observer may have to ask twice for the leader. If it missed an epoch, it would close its
     // connections.
-    expect(await ensemble.until(() => ensemble.serving().length === 4, 200)).toBe(true);
+    await ensemble.until(() => ensemble.serving().length === 4, 200);
   }
   await load.stop();
   expect({ violations: load.violations, lost: load.lost }).toEqual({ violations: [], lost: [] });
@@ -150,7 +148,7 @@ test.each([
       const epoch = leader.server?.member.peer.context.newEpoch;
       const successor = ensemble.servers.find((server) => server !== leader)!;
       order(leader, successor.id);
-      expect(await ensemble.until(() => due(leader), 100)).toBe(true);
+      await ensemble.until(() => due(leader), 100);
       successor.pause();
       await ensemble.run(600);
       const reason = `server ${successor.id} is not caught up: it did not acknowledge everything within 500 ms`;
@@ -185,12 +183,10 @@ test.each([3, 5])(
     const leader = ensemble.leader()!;
     const successor = ensemble.servers.find((server) => server !== leader)!;
     order(leader, successor.id);
-    expect(
-      await ensemble.until(
-        () => leader.server?.member.leaderRole?.follower(successor.id as ServerId) === undefined,
-        100,
-      ),
-    ).toBe(true);
+    await ensemble.until(
+      () => leader.server?.member.leaderRole?.follower(successor.id as ServerId) === undefined,
+      100,
+    );
     // Longer than the others wait for a better vote. An Apache server may need as long to end its
     // role.
     successor.pause();
@@ -218,12 +214,10 @@ test("a successor that does not begin the election is refused in time, and the e
   const leader = ensemble.leader()!;
   const successor = ensemble.servers.find((server) => server !== leader)!;
   order(leader, successor.id);
-  expect(
-    await ensemble.until(
-      () => leader.server?.transfer.chart.matches("running.transfer.paused.awaitingVote") === true,
-      100,
-    ),
-  ).toBe(true);
+  await ensemble.until(
+    () => leader.server?.transfer.chart.matches("running.transfer.paused.awaitingVote") === true,
+    100,
+  );
   successor.pause();
   await ensemble.run(520);
   expect(refusalOf(leader)).toBe(`server ${successor.id} did not begin an election within 500 ms`);
@@ -246,12 +240,12 @@ test("a successor that does not begin the election is refused in time, and the e
 test("the old leader counts the successor's first vote, which arrives while it still leads", async () => {
   const ensemble = new ScenarioEnsemble({ seed: 1, servers: 3 });
   ensemble.start();
-  expect(await ensemble.until(() => ensemble.serving().length === 3, 10_000)).toBe(true);
+  await ensemble.until(() => ensemble.serving().length === 3, 10_000);
   const leader = ensemble.leader()!;
   const successor = ensemble.servers.find((server) => server !== leader)!;
   const { member } = leader.server!;
   order(leader, successor.id);
-  expect(await ensemble.until(() => !member.peer.matches("leading"), 100)).toBe(true);
+  await ensemble.until(() => !member.peer.matches("leading"), 100);
   // An Apache server sends its vote only once in 200 ms.
   ensemble.network.cut(successor.name, leader.name);
   await ensemble.run(20);
@@ -273,16 +267,14 @@ test("a new election connection does not tell the successor that the old leader 
   const leader = ensemble.server(3);
   // The successor joins late, so the leader's last message to it says who leads.
   for (const id of [2, 3]) ensemble.server(id).start();
-  expect(await ensemble.until(() => ensemble.leader() === leader, 10_000)).toBe(true);
+  await ensemble.until(() => ensemble.leader() === leader, 10_000);
   successor.start();
   await ensemble.run(3000);
   order(leader, successor.id);
-  expect(
-    await ensemble.until(
-      () => leader.server!.transfer.chart.matches("running.transfer.paused.awaitingVote"),
-      100,
-    ),
-  ).toBe(true);
+  await ensemble.until(
+    () => leader.server!.transfer.chart.matches("running.transfer.paused.awaitingVote"),
+    100,
+  );
   successor.pause();
   opened.clear();
   writes = 0;
@@ -299,7 +291,7 @@ test("a leader that is stopped transfers the leadership first: no client of anot
     const leader = ensemble.leader()!;
     load.lost.length = 0;
     leader.input({ type: "STOP" });
-    expect(await ensemble.until(() => !leader.running, 100)).toBe(true);
+    await ensemble.until(() => !leader.running, 100);
     expect(leader.exit).toMatchObject({ code: 0 });
     const before = load.answered;
     await ensemble.run(30);
@@ -307,9 +299,7 @@ test("a leader that is stopped transfers the leadership first: no client of anot
     expect(load.lost.filter((name) => name !== leader.name)).toEqual([]);
     leader.start();
     // The next round counts the writes of these clients too.
-    expect(await ensemble.until(() => (leader.server?.counters.outstanding ?? 0) > 0, 10_000)).toBe(
-      true,
-    );
+    await ensemble.until(() => (leader.server?.counters.outstanding ?? 0) > 0, 10_000);
     expect(ensemble.serving().length).toBe(3);
   }
   load.lost.length = 0;
@@ -320,16 +310,16 @@ test("a leader that is stopped transfers the leadership first: no client of anot
 test("a leader that is stopped answers the requests that it has read before it disconnects its clients", async () => {
   const ensemble = new ScenarioEnsemble({ seed: 4, servers: 3 });
   ensemble.start();
-  expect(await ensemble.until(() => ensemble.serving().length === 3, 10_000)).toBe(true);
+  await ensemble.until(() => ensemble.serving().length === 3, 10_000);
   const leader = ensemble.leader()!;
   const zk = ensemble.client({ servers: `${leader.name}:2181` });
   await ensemble.get(zk.create("/node", ""));
   const writes = Array.from({ length: 50 }, () => zk.setData("/node", ""));
-  expect(await ensemble.until(() => leader.server?.counters.outstanding === 50, 100)).toBe(true);
+  await ensemble.until(() => leader.server?.counters.outstanding === 50, 100);
   leader.input({ type: "STOP" });
   const results = await ensemble.get(Promise.all(writes));
   expect(results.at(-1)?.version).toBe(50);
-  expect(await ensemble.until(() => !leader.running, 100)).toBe(true);
+  await ensemble.until(() => !leader.running, 100);
 });
 
 test("a leader stops without a successor if nobody is caught up, if all servers stop, or if it is told again", async () => {
@@ -342,7 +332,7 @@ test("a leader stops without a successor if nobody is caught up, if all servers 
     prepare(ensemble, leader);
     const fromMs = ensemble.clock.nowMs;
     leader.input({ type: "STOP" });
-    expect(await ensemble.until(() => !leader.running, 2000)).toBe(true);
+    await ensemble.until(() => !leader.running, 2000);
     expect(leader.exit).toMatchObject({ code: 0 });
     return ensemble.clock.nowMs - fromMs;
   };
@@ -364,7 +354,7 @@ test("a leader stops without a successor if nobody is caught up, if all servers 
 test("a request that cannot be executed is refused with a reason, and nothing changes", async () => {
   const ensemble = new ScenarioEnsemble({ seed: 1, servers: 3, observers: 1 });
   ensemble.start();
-  expect(await ensemble.until(() => ensemble.serving().length === 4, 10_000)).toBe(true);
+  await ensemble.until(() => ensemble.serving().length === 4, 10_000);
   const leader = ensemble.leader()!;
   const follower = ensemble.servers.find((server) => server !== leader)!;
   const refusals = [leader.id, 4, 9].map((successor) => {
@@ -393,18 +383,13 @@ test("a request that cannot be executed is refused with a reason, and nothing ch
 test("all writes that have waited for a transfer that fails take effect, in order", async () => {
   const ensemble = new ScenarioEnsemble({ seed: 1, servers: 3 });
   ensemble.start();
-  expect(await ensemble.until(() => ensemble.serving().length === 3, 10_000)).toBe(true);
+  await ensemble.until(() => ensemble.serving().length === 3, 10_000);
   const leader = ensemble.leader()!;
   const zk = ensemble.client({ servers: `${leader.name}:2181` });
   await ensemble.get(zk.create("/a"));
   const successor = ensemble.servers.find((server) => server !== leader)!;
   order(leader, successor.id);
-  expect(
-    await ensemble.until(
-      () => leader.server!.transfer.chart.matches("running.transfer.paused"),
-      100,
-    ),
-  ).toBe(true);
+  await ensemble.until(() => leader.server!.transfer.chart.matches("running.transfer.paused"), 100);
   successor.pause();
   const versions: number[] = [];
   for (let count = 0; count < 3; count++) {

@@ -12,7 +12,7 @@ import { ScenarioEnsemble } from "./scenario-ensemble.ts";
 const SEEDS = Number(process.env["SESSION_SEEDS"] ?? 24);
 const SEED = Number(process.env["TEST_SEED"] ?? 1);
 
-interface Scene {
+interface Situation {
   readonly ensemble: ScenarioEnsemble;
   /** The server of the lock's holder. */
   readonly home: SimServer;
@@ -21,7 +21,7 @@ interface Scene {
 
 interface Fault {
   readonly at: "leader" | "follower" | "observer";
-  readonly strike: (scene: Scene) => void;
+  readonly strike: (situation: Situation) => void;
   /** Whether the holder must save its session at another server. */
   readonly saved: boolean;
 }
@@ -51,7 +51,7 @@ function cutOff(
 }
 
 /** The holder reaches only its own server. */
-function confine({ ensemble, home }: Scene): void {
+function confine({ ensemble, home }: Situation): void {
   for (const other of ensemble.servers)
     if (other !== home) ensemble.network.cut("holder", other.name);
 }
@@ -97,17 +97,17 @@ const FAULTS: Readonly<Record<string, Fault>> = {
   "it is cut off with its follower": {
     at: "follower",
     saved: false,
-    strike: (scene) => {
-      confine(scene);
-      cutOff(scene.ensemble, [scene.home], "none");
+    strike: (situation) => {
+      confine(situation);
+      cutOff(situation.ensemble, [situation.home], "none");
     },
   },
   "its own packets vanish while events reach it": {
     at: "follower",
     saved: false,
-    strike: (scene) => {
-      confine(scene);
-      scene.ensemble.network.cut("holder", scene.home.name);
+    strike: (situation) => {
+      confine(situation);
+      situation.ensemble.network.cut("holder", situation.home.name);
     },
   },
 };
@@ -138,7 +138,7 @@ async function holdLock({ at, strike, saved }: Fault, seed: number): Promise<str
     },
   });
   ensemble.start();
-  expect(await ensemble.until(() => ensemble.serving().length === 6, 10_000)).toBe(true);
+  await ensemble.until(() => ensemble.serving().length === 6, 10_000);
   const leader = ensemble.leader()!;
   const home = ensemble.servers.find(({ server }) => server?.view.mode() === at)!;
   // The leader is tried next, since it may be on the wrong side too.
@@ -160,7 +160,7 @@ async function holdLock({ at, strike, saved }: Fault, seed: number): Promise<str
   strike({ ensemble, home, leader });
   const isFree = () =>
     ensemble.serving().some(({ server }) => !server?.database.sessions.has(session));
-  if (!(await ensemble.until(isFree, 3 * timeoutMs))) {
+  if (!(await ensemble.untilOrTimeout(isFree, 3 * timeoutMs))) {
     return saved ? ensemble.complaints() : ["the session never expired"];
   }
   return [

@@ -46,13 +46,17 @@ async function twoEnsembles(seed: number, settings: string) {
   const connect = ensemble.network.connect.bind(ensemble.network);
   ensemble.network.connect = (address, end) =>
     connect(detours.get(`${end.host} ${address}`) ?? address, end);
-  const restart = async (servers: readonly SimServer[]): Promise<boolean> => {
+
+  const restart = (servers: readonly SimServer[]): void => {
     for (const server of servers) server.crash(false);
     for (const server of servers) server.start();
-    return ensemble.until(() => ensemble.serving().length === 6, 20_000);
   };
-  await restart(ensemble.servers);
-  await restart(groups[1]);
+  const allServe = () => ensemble.serving().length === 6;
+  restart(ensemble.servers);
+  await ensemble.until(allServe, 20_000);
+  restart(groups[1]);
+  await ensemble.until(allServe, 20_000);
+
   for (const [at, [first]] of groups.entries()) {
     const zk = ensemble.client({ servers: `${first!.name}:2181` });
     await ensemble.get(zk.create(`/${at}`, ""));
@@ -73,7 +77,11 @@ async function twoEnsembles(seed: number, settings: string) {
     async outcome(): Promise<string> {
       const ended = ensemble.servers.filter(({ exit }) => exit !== null);
       detours.clear();
-      await restart(ensemble.servers);
+      restart(ensemble.servers);
+
+      // A server that does not serve in time is part of the outcome, which the caller judges.
+      await ensemble.untilOrTimeout(allServe, 20_000);
+
       const nodesOf = async (server: SimServer) => {
         if (ended.includes(server) || !ensemble.serving().includes(server)) return "-";
         const children = await ensemble.client({ servers: `${server.name}:2181` }).getChildren("/");
@@ -245,7 +253,10 @@ test("a server that is in no configuration changes nothing, even if it knows the
   expect(epochOf(ensemble.leader())).toBe(epoch);
   for (const id of [2, 3]) ensemble.server(id).crash(false);
   expect(
-    await ensemble.until(() => ensemble.server(1).server!.member.peer.context.leader === 99, 2000),
+    await ensemble.untilOrTimeout(
+      () => ensemble.server(1).server!.member.peer.context.leader === 99,
+      2000,
+    ),
   ).toBe(false);
 });
 
@@ -265,6 +276,6 @@ test("servers that list themselves as 0.0.0.0 keep each other's addresses, throu
     leader.crash(false);
     expect(await untilReplaced(ensemble)).toBeLessThan(1000);
     leader.start();
-    expect(await ensemble.until(() => ensemble.serving().length === 3, 2000)).toBe(true);
+    await ensemble.until(() => ensemble.serving().length === 3, 2000);
   }
 });

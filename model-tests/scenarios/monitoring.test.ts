@@ -8,7 +8,7 @@ import { ScenarioEnsemble } from "./scenario-ensemble.ts";
 async function started(): Promise<ScenarioEnsemble> {
   const ensemble = new ScenarioEnsemble({ seed: 1, servers: 3 });
   ensemble.start();
-  expect(await ensemble.until(() => ensemble.serving().length === 3, 10_000)).toBe(true);
+  await ensemble.until(() => ensemble.serving().length === 3, 10_000);
   return ensemble;
 }
 

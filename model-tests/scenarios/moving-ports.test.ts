@@ -16,7 +16,7 @@ const OPTIONS = {
 async function startScenario(seed: number, servers = 3): Promise<ScenarioEnsemble> {
   const ensemble = new ScenarioEnsemble({ seed, servers, listed: 3, ...OPTIONS });
   ensemble.start();
-  expect(await ensemble.until(() => ensemble.serving().length === 3, 10_000)).toBe(true);
+  await ensemble.until(() => ensemble.serving().length === 3, 10_000);
   return ensemble;
 }
 
@@ -48,12 +48,10 @@ test("a follower that has moved is found by the others when it leads", async () 
   ensemble.server(1).crash(false);
   ensemble.server(3).crash(false);
   ensemble.server(1).start();
-  expect(
-    await ensemble.until(
-      () => ensemble.leader()?.id === 2 && ensemble.serving().length === 2,
-      10_000,
-    ),
-  ).toBe(true);
+  await ensemble.until(
+    () => ensemble.leader()?.id === 2 && ensemble.serving().length === 2,
+    10_000,
+  );
   await ensemble.get(clientOf(ensemble, "s1:2181").create("/a", "1"));
   expect(ensemble.complaints()).toEqual([]);
 });
@@ -69,7 +67,7 @@ test("a leader that has moved keeps its followers, and others find it", async ()
   ensemble.server(2).crash(false);
   ensemble.server(2).start();
   ensemble.server(4).start();
-  expect(await ensemble.until(() => ensemble.serving().length === 4, 10_000)).toBe(true);
+  await ensemble.until(() => ensemble.serving().length === 4, 10_000);
   expect(ensemble.leader()).toBe(leader);
   expect({ lost, complaints: ensemble.complaints() }).toEqual({ lost: [], complaints: [] });
 });

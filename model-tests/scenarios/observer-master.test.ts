@@ -13,9 +13,7 @@ async function startScenario(
 ): Promise<ScenarioEnsemble> {
   const ensemble = new ScenarioEnsemble({ servers: 3, observers: 2, config: MASTERS, ...options });
   ensemble.start();
-  expect(
-    await ensemble.until(() => ensemble.serving().length === ensemble.servers.length, 10_000),
-  ).toBe(true);
+  await ensemble.until(() => ensemble.serving().length === ensemble.servers.length, 10_000);
   return ensemble;
 }
 
@@ -185,10 +183,10 @@ test("an observer returns from the leader to a follower, and its clients notice 
   other.crash(false);
   other.configure({ ...config, observerMasterPort: null });
   other.start();
-  expect(await ensemble.until(() => ensemble.serving().length === 4, 5000)).toBe(true);
+  await ensemble.until(() => ensemble.serving().length === 4, 5000);
   stopped.crash(false);
-  expect(await ensemble.until(() => masterOf(observer) === ensemble.leader()?.id, 5000)).toBe(true);
-  expect(await ensemble.until(() => ensemble.serving().includes(observer), 5000)).toBe(true);
+  await ensemble.until(() => masterOf(observer) === ensemble.leader()?.id, 5000);
+  await ensemble.until(() => ensemble.serving().includes(observer), 5000);
 
   await ensemble.get(ensemble.client({ servers: "s4:2181" }).create(SHARED, ""));
   const violations: string[] = [];
@@ -212,7 +210,7 @@ test("an observer returns from the leader to a follower, and its clients notice 
   await ensemble.run(300);
   expect(masterOf(observer)).toBe(ensemble.leader()?.id);
   stopped.start();
-  expect(await ensemble.until(() => masterOf(observer) === stopped.id, 20_000)).toBe(true);
+  await ensemble.until(() => masterOf(observer) === stopped.id, 20_000);
   expect(observersOf(ensemble.leader()!)).toEqual([]);
   const before = answered;
   await ensemble.run(300);
@@ -235,16 +233,12 @@ test("observers wait for a random time before they look for a leader again", asy
   const observers = ensemble.servers.slice(3);
   const isServing = (server: SimServer): boolean => ensemble.serving().includes(server);
   ensemble.leader()!.crash(false);
-  expect(await ensemble.until(() => !observers.some(isServing), 1000)).toBe(true);
-  expect(
-    await ensemble.until(() => ensemble.leader() !== undefined && ensemble.leader() !== null, 1000),
-  ).toBe(true);
+  await ensemble.until(() => !observers.some(isServing), 1000);
+  await ensemble.until(() => ensemble.leader() !== undefined && ensemble.leader() !== null, 1000);
   const electedMs = ensemble.clock.nowMs;
   const returned: number[] = [];
   for (const count of [1, 8]) {
-    expect(await ensemble.until(() => observers.filter(isServing).length >= count, 2000)).toBe(
-      true,
-    );
+    await ensemble.until(() => observers.filter(isServing).length >= count, 2000);
     returned.push(ensemble.clock.nowMs - electedMs);
   }
   expect(returned[1]! - returned[0]!).toBeGreaterThan(200);
@@ -260,7 +254,7 @@ test("an observer whose followers do not serve observers learns from the leader"
   observer.crash(false);
   observer.configure({ ...config, observerMasterPort: 2191 });
   observer.start();
-  expect(await ensemble.until(() => ensemble.serving().length === 4, 3000)).toBe(true);
+  await ensemble.until(() => ensemble.serving().length === 4, 3000);
   expect(masterOf(observer)).toBe(ensemble.leader()?.id);
   expect(ensemble.server(1).server?.view.observers()).toBe(null);
 });
@@ -284,7 +278,7 @@ test("an observer that was away gets the history from a follower, also as a snap
     for (let i = 0; i < many; i++)
       await ensemble.get(zk.create(`/b${many}-${i}`, Buffer.alloc(1000)));
     observer.start();
-    expect(await ensemble.until(() => ensemble.serving().length === 4, 10_000)).toBe(true);
+    await ensemble.until(() => ensemble.serving().length === 4, 10_000);
     const master = ensemble.server(masterOf(observer)!);
     expect(master).not.toBe(ensemble.leader());
     await ensemble.get(zk.sync("/"));
@@ -304,7 +298,7 @@ test("an observer hears of a reconfig from its master, and becomes a voter by it
   const { membership, peer } = ensemble.server(4).server!.member;
   expect(membership.text).toContain("server.5=s5:2888:3888:observer");
   await ensemble.get(zk.reconfig({ leaving: ["4", "5"] }));
-  expect(await ensemble.until(() => peer.matches("following.broadcast"), 10_000)).toBe(true);
+  await ensemble.until(() => peer.matches("following.broadcast"), 10_000);
   await ensemble.get(zk.reconfig({ joining: [member(4, "participant")] }));
   await ensemble.run(1000);
   expect(membership.quorum.voters).toEqual([1, 2, 3, 4]);

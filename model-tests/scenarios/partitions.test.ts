@@ -3,7 +3,13 @@
  * server with a quorum must take over.
  */
 import { describe, expect, test } from "vitest";
-import { serving, untilReplaced } from "./serving-ensemble.ts";
+import type { ScenarioEnsemble } from "./scenario-ensemble.ts";
+import { epochOf, serving } from "./serving-ensemble.ts";
+
+function getsNewLeader(ensemble: ScenarioEnsemble, withinMs: number): Promise<boolean> {
+  const epoch = epochOf(ensemble.leader());
+  return ensemble.untilOrTimeout(() => epochOf(ensemble.leader()) > epoch, withinMs);
+}
 
 describe.for([
   { servers: 3, directed: true, parts: 1 },
@@ -27,14 +33,15 @@ describe.for([
         ensemble.network.cut(`s${a}`, `s${b}`);
         if (!directed) ensemble.network.cut(`s${b}`, `s${a}`);
       }
-      const tookMs = await untilReplaced(ensemble, 4000);
-      const isReplaced = tookMs < 3999;
-      const staysMs = isReplaced ? await untilReplaced(ensemble, 2000) : 2000;
-      if (isReplaced !== (!hasQuorum(leader.id) && ids.some(hasQuorum)) || staysMs < 1999) {
+
+      const mustBeReplaced = !hasQuorum(leader.id) && ids.some(hasQuorum);
+      const isReplaced = await getsNewLeader(ensemble, 4000);
+      const isReplacedTwice = isReplaced && (await getsNewLeader(ensemble, 2000));
+      if (isReplaced !== mustBeReplaced || isReplacedTwice) {
         wrong.push(
           `leader ${leader.id}, without ` +
             `${cut.map((link) => link.join(directed ? ">" : "-")).join(" ")}: ` +
-            `${Math.round(tookMs)} ms, then ${Math.round(staysMs)}`,
+            JSON.stringify({ mustBeReplaced, isReplaced, isReplacedTwice }),
         );
       }
     }

@@ -1,7 +1,8 @@
 /**
- * Clients that write without waiting for answers, each to its own node, and read in between. The
- * n-th write sets the value n, so value and version are equal if every write happens exactly once
- * and in the order of its session. The version of a shared node must never decrease for any client.
+ * A workload for scenarios: clients that write without waiting for answers (a pipeline), each to
+ * its own node, and read in between. The n-th write sets the value n, so value and version are
+ * equal if every write happens exactly once and in the order of its session. The version of a
+ * shared node must never decrease for any client.
  */
 import type { ZooKeeper } from "../../src/client/zookeeper.ts";
 import type { ScenarioEnsemble } from "./scenario-ensemble.ts";
@@ -13,13 +14,17 @@ export interface PipelineOptions {
   readonly path: string;
   /** Maximum pause in ms between two bursts. */
   readonly pauseMs: number;
+  /** The client stops when this returns false. */
   working(): boolean;
+  /** Called with a description of each answer that violates a guarantee. */
   wrong(violation: string): void;
   /** Called when all requests of a burst were answered. */
   answered?(): void;
 }
 
-const BURST = 12;
+/** Number of requests to the client's own node that are sent at once. Every fourth is a read. */
+const BURST_SIZE = 12;
+
 /** A node that all pipelines write. */
 export const SHARED = "/shared";
 
@@ -27,38 +32,50 @@ export const SHARED = "/shared";
 export async function writeInPipelines(options: PipelineOptions): Promise<void> {
   const { ensemble, zk, path, pauseMs, working, wrong, answered = () => {} } = options;
   const own = new OwnNode(path, wrong);
+
   let sharedVersion = 0;
-  const shared = async (write: boolean): Promise<void> => {
-    const { version } = write ? await zk.setData(SHARED, path) : (await zk.getData(SHARED)).stat;
+  const accessShared = async (access: "read" | "write"): Promise<void> => {
+    const { version } =
+      access === "write" ? await zk.setData(SHARED, path) : (await zk.getData(SHARED)).stat;
     if (version < sharedVersion) {
       wrong(`${path}: ${SHARED} is at version ${version}, it has seen ${sharedVersion}`);
     }
     sharedVersion = version;
   };
+
   while (working()) {
     try {
       await own.begin(zk);
       while (working()) {
         const answers: Promise<void>[] = [];
-        for (let i = 0; i < BURST; i++) answers.push(i % 4 === 3 ? own.read(zk) : own.write(zk));
-        answers.push(shared(true), shared(false));
+        for (let i = 0; i < BURST_SIZE; i++) {
+          answers.push(i % 4 === 3 ? own.read(zk) : own.write(zk));
+        }
+        answers.push(accessShared("write"), accessShared("read"));
+
         const lost = (await Promise.allSettled(answers)).find(
           (answer) => answer.status === "rejected",
         );
         if (lost !== undefined) throw lost.reason;
         answered();
-        await new Promise<void>(
-          (wake) => void ensemble.clock.after(ensemble.random.next() * pauseMs, wake),
-        );
+
+        await new Promise<void>((wake) => {
+          ensemble.clock.after(ensemble.random.next() * pauseMs, wake);
+        });
       }
     } catch (error) {
+      // After a lost connection the client begins anew. Any other error ends its work.
       const { name } = error as Error;
       if (name === "SessionExpired" || !working()) return;
-      if (name !== "ConnectionLoss") return wrong(`${path}: ${String(error)}`);
+      if (name !== "ConnectionLoss") {
+        wrong(`${path}: ${String(error)}`);
+        return;
+      }
     }
   }
 }
 
+/** The node that only one client writes, so that the client knows what each answer must be. */
 class OwnNode {
   readonly #path: string;
   readonly #wrong: (violation: string) => void;
@@ -70,19 +87,21 @@ class OwnNode {
   }
 
   /**
-   * After a lost connection, only a prefix of the pending requests has taken effect, and none of
-   * the others ever will.
+   * Finds out how many writes have taken effect. After a lost connection, only a prefix of the
+   * pending requests has taken effect, and none of the others ever will.
    */
   async begin(zk: ZooKeeper): Promise<void> {
     await zk.sync(this.#path);
     if ((await zk.exists(this.#path)) === null) await zk.create(this.#path, "0");
+
     const { data, stat } = await zk.getData(this.#path);
     this.#check(Number(data), stat.version, Number(data));
     this.#written = stat.version;
   }
 
   async write(zk: ZooKeeper): Promise<void> {
-    const written = ++this.#written;
+    this.#written++;
+    const written = this.#written;
     const { version } = await zk.setData(this.#path, String(written));
     this.#check(written, version, written);
   }

@@ -23,7 +23,7 @@ async function cutOff(
 ) {
   const ensemble = new ScenarioEnsemble({ seed: 5, servers: 3, config });
   ensemble.start();
-  expect(await ensemble.until(() => ensemble.serving().length === 3, 30_000)).toBe(true);
+  await ensemble.until(() => ensemble.serving().length === 3, 30_000);
   const zk = ensemble.client();
   await ensemble.get(zk.create("/a", "1"));
   await ensemble.get(zk.close());
@@ -41,7 +41,7 @@ test("clients that allow read-only servers can read, their writes are refused, a
   const { ensemble, alone, others } = await cutOff();
   await ensemble.run(1500);
   expect(modeOf(alone)).toBe(null);
-  expect(await ensemble.until(() => modeOf(alone) === "read-only", 2000)).toBe(true);
+  await ensemble.until(() => modeOf(alone) === "read-only", 2000);
   const zk = ensemble.client({ readOnly: true });
   const other = ensemble.client();
   await ensemble.get(zk.connected());
@@ -57,9 +57,7 @@ test("clients that allow read-only servers can read, their writes are refused, a
   const lent = zk.sessionId;
 
   for (const server of others) server.start();
-  expect(
-    await ensemble.until(() => zk.state === "connected" && other.state === "connected", 30_000),
-  ).toBe(true);
+  await ensemble.until(() => zk.state === "connected" && other.state === "connected", 30_000);
   expect(zk.sessionId).not.toBe(lent);
   await ensemble.get(zk.create("/b", "", { ephemeral: true }));
   expect(ensemble.complaints()).toEqual([]);
@@ -75,14 +73,14 @@ test("txns that are logged but not committed are not visible, also after a resta
       const { storage, database } = alone.server!;
       return storage.log.lastAppended > database.lastProcessedZxid;
     };
-    expect(await ensemble.until(holdsMore, 1000)).toBe(true);
+    await ensemble.until(holdsMore, 1000);
   });
   for (const restarts of [false, true]) {
     if (restarts) {
       alone.crash(false);
       alone.start();
     }
-    expect(await ensemble.until(() => modeOf(alone) === "read-only", 5000)).toBe(true);
+    await ensemble.until(() => modeOf(alone) === "read-only", 5000);
     const { storage, database } = alone.server!;
     expect(storage.log.lastAppended).toBeGreaterThan(database.lastProcessedZxid);
     const zk = ensemble.client({ readOnly: true });
@@ -90,12 +88,10 @@ test("txns that are logged but not committed are not visible, also after a resta
     await ensemble.get(zk.close());
   }
   for (const server of others) server.start();
-  expect(
-    await ensemble.until(
-      () => ensemble.serving().length === 3 && modeOf(alone) !== "read-only",
-      30_000,
-    ),
-  ).toBe(true);
+  await ensemble.until(
+    () => ensemble.serving().length === 3 && modeOf(alone) !== "read-only",
+    30_000,
+  );
   expect(alone.server?.database.digest).toEqual(ensemble.leader()?.server?.database.digest);
   expect(ensemble.complaints()).toEqual([]);
 });
@@ -121,14 +117,14 @@ test("the txns of a standalone server count as committed, also after it has join
   const server = ensemble.server(1);
   ensemble.relist(1, [1]);
   server.start();
-  expect(await ensemble.until(() => modeOf(server) === "standalone", 1000)).toBe(true);
+  await ensemble.until(() => modeOf(server) === "standalone", 1000);
   const zk = ensemble.client({ servers: "s1:2181" });
   await ensemble.get(zk.create("/a"));
   await ensemble.get(zk.close());
   server.crash(false);
   ensemble.relist(1, [1, 2, 3]);
   server.start();
-  expect(await ensemble.until(() => modeOf(server) === "read-only", 5000)).toBe(true);
+  await ensemble.until(() => modeOf(server) === "read-only", 5000);
   expect(await ensemble.get(ensemble.client({ readOnly: true }).getChildren("/"))).toEqual([
     "a",
     "zookeeper",
@@ -155,11 +151,11 @@ test("sessions of the ensemble are neither served nor ended", async () => {
     await ensemble.get(session.create("/e", "", { ephemeral: true }));
   });
   const { sessionId } = session!;
-  expect(await ensemble.until(() => modeOf(alone) === "read-only", 5000)).toBe(true);
+  await ensemble.until(() => modeOf(alone) === "read-only", 5000);
   await ensemble.run(5000);
   expect(session?.state).not.toBe("readOnly");
   for (const server of others) server.start();
-  expect(await ensemble.until(() => session?.state === "connected", 30_000)).toBe(true);
+  await ensemble.until(() => session?.state === "connected", 30_000);
   expect(session?.sessionId).toBe(sessionId);
   expect(await ensemble.get(session!.exists("/e"))).not.toBe(null);
   expect(ensemble.complaints()).toEqual([]);

@@ -17,7 +17,7 @@ const member = (id: number, role = "participant"): string =>
 async function startScenario(seed: number, servers = 5): Promise<ScenarioEnsemble> {
   const ensemble = new ScenarioEnsemble({ seed, servers, listed: 3, ...OPTIONS });
   ensemble.start();
-  expect(await ensemble.until(() => ensemble.serving().length === 3, 10_000)).toBe(true);
+  await ensemble.until(() => ensemble.serving().length === 3, 10_000);
   return ensemble;
 }
 
@@ -32,7 +32,7 @@ test("a server joins, the leader leaves, and after a restart all servers have th
   expect((await ensemble.get(zk.getConfig())).data?.toString()).toMatch(/\nversion=100000000$/);
   await ensemble.get(zk.create("/a", "1"));
   ensemble.server(4).start();
-  expect(await ensemble.until(() => ensemble.serving().length === 4, 10_000)).toBe(true);
+  await ensemble.until(() => ensemble.serving().length === 4, 10_000);
 
   const joined = await ensemble.get(zk.reconfig({ joining: [member(4)] }));
   expect(joined.data?.toString()).toContain(
@@ -46,18 +46,16 @@ test("a server joins, the leader leaves, and after a restart all servers have th
 
   expect(ensemble.leader()?.name).toBe("s3");
   await ensemble.get(zk.reconfig({ leaving: ["3"] }));
-  expect(
-    await ensemble.until(
-      () => ensemble.leader() !== undefined && ensemble.leader()?.name !== "s3",
-      10_000,
-    ),
-  ).toBe(true);
-  expect(await ensemble.until(() => ensemble.serving().length === 4, 10_000)).toBe(true);
+  await ensemble.until(
+    () => ensemble.leader() !== undefined && ensemble.leader()?.name !== "s3",
+    10_000,
+  );
+  await ensemble.until(() => ensemble.serving().length === 4, 10_000);
   await ensemble.get(clientOf(ensemble, 2).create("/b", "2"));
 
   for (const server of ensemble.servers) server.crash(true);
   for (const id of [1, 4]) ensemble.server(id).start();
-  expect(await ensemble.until(() => ensemble.serving().length === 2, 10_000)).toBe(true);
+  await ensemble.until(() => ensemble.serving().length === 2, 10_000);
   for (const id of [1, 4]) expect(votersOf(ensemble, id)).toEqual([1, 2, 4]);
   const late = clientOf(ensemble, 4);
   await ensemble.get(late.sync("/"));
@@ -75,11 +73,11 @@ test("joiners that list themselves as observers can be made voters as soon as th
     tickTimeMs: 2000,
   });
   ensemble.start();
-  expect(await ensemble.until(() => ensemble.serving().length === 2, 10_000)).toBe(true);
+  await ensemble.until(() => ensemble.serving().length === 2, 10_000);
   const zk = clientOf(ensemble, 1);
   await ensemble.get(zk.create("/a", "1"));
   for (const id of [3, 4]) ensemble.server(id).start();
-  expect(await ensemble.until(() => ensemble.serving().length === 4, 10_000)).toBe(true);
+  await ensemble.until(() => ensemble.serving().length === 4, 10_000);
   await ensemble.get(zk.reconfig({ joining: [member(3), member(4)] }));
   await ensemble.run(100);
   for (const id of [1, 2, 3, 4]) expect(votersOf(ensemble, id)).toEqual([1, 2, 3, 4]);
@@ -162,7 +160,7 @@ test("a client that may not change the configuration cannot fill the leader's lo
     config: "reconfigEnabled=true",
   });
   ensemble.start();
-  expect(await ensemble.until(() => ensemble.serving().length === 3, 10_000)).toBe(true);
+  await ensemble.until(() => ensemble.serving().length === 3, 10_000);
   const refused = clientOf(ensemble, 2).reconfig({ leaving: ["1", "2"] });
   expect(await ensemble.get(refused.catch((error: Error) => error.name))).toBe("BadArguments");
   expect(
@@ -173,7 +171,7 @@ test("a client that may not change the configuration cannot fill the leader's lo
 test("a leader whose change was not committed still needs a quorum of the old configuration", async () => {
   const ensemble = new ScenarioEnsemble({ seed: 4, servers: 5, ...OPTIONS });
   ensemble.start();
-  expect(await ensemble.until(() => ensemble.serving().length === 5, 10_000)).toBe(true);
+  await ensemble.until(() => ensemble.serving().length === 5, 10_000);
   const last = ensemble.server(5);
   expect(ensemble.leader()).toBe(last);
   const zk = clientOf(ensemble, 5);
@@ -182,16 +180,16 @@ test("a leader whose change was not committed still needs a quorum of the old co
   const { broadcast } = member.primary!;
   const before = broadcast.lastProposed;
   zk.reconfig({ leaving: ["1", "2", "3"] }).catch(() => {});
-  expect(await ensemble.until(() => broadcast.lastProposed > before, 1000)).toBe(true);
+  await ensemble.until(() => broadcast.lastProposed > before, 1000);
   for (const id of [1, 2, 3, 4]) ensemble.server(id).crash(false);
-  expect(await ensemble.until(() => !member.peer.matches("leading"), 10_000)).toBe(true);
+  await ensemble.until(() => !member.peer.matches("leading"), 10_000);
   for (const id of [3, 4]) ensemble.server(id).start();
-  expect(await ensemble.until(() => member.peer.matches("leading"), 10_000)).toBe(true);
+  await ensemble.until(() => member.peer.matches("leading"), 10_000);
   ensemble.server(3).crash(false);
   expect(member.membership.text).not.toContain("server.3");
-  expect(await ensemble.until(() => ensemble.leader() !== undefined, 5000)).toBe(false);
+  expect(await ensemble.untilOrTimeout(() => ensemble.leader() !== undefined, 5000)).toBe(false);
   ensemble.server(1).start();
-  expect(await ensemble.until(() => ensemble.leader() === last, 20_000)).toBe(true);
+  await ensemble.until(() => ensemble.leader() === last, 20_000);
 });
 
 test("if the leader dies before a change is committed, the next leader either completes or discards it", {
@@ -200,15 +198,15 @@ test("if the leader dies before a change is committed, the next leader either co
   for (let seed = 10; seed < 16; seed++) {
     const ensemble = await startScenario(seed, 4);
     ensemble.server(4).start();
-    expect(await ensemble.until(() => ensemble.serving().length === 4, 10_000)).toBe(true);
+    await ensemble.until(() => ensemble.serving().length === 4, 10_000);
     const zk = clientOf(ensemble, 1);
     const asked = zk.reconfig({ joining: [member(4)], leaving: ["2"] }).catch(() => null);
     await ensemble.run(0.3 * (seed - 9));
     ensemble.server(3).crash(false);
     await ensemble.get(asked);
-    expect(await ensemble.until(() => ensemble.leader() !== undefined, 20_000)).toBe(true);
+    await ensemble.until(() => ensemble.leader() !== undefined, 20_000);
     ensemble.server(3).start();
-    expect(await ensemble.until(() => ensemble.serving().length === 4, 20_000)).toBe(true);
+    await ensemble.until(() => ensemble.serving().length === 4, 20_000);
     await ensemble.run(1000);
     const configurations = [1, 2, 3, 4].map(
       (id) => ensemble.server(id).server?.database.configText,
@@ -230,9 +228,9 @@ test("a server that hears of a change from a leader that never served does not l
   const s1 = ensemble.server(1);
   const s3 = ensemble.server(3);
   const s4 = ensemble.server(4);
-  expect(await ensemble.until(() => ensemble.serving().length === 3, 10_000)).toBe(true);
+  await ensemble.until(() => ensemble.serving().length === 3, 10_000);
   s4.start();
-  expect(await ensemble.until(() => ensemble.serving().length === 4, 10_000)).toBe(true);
+  await ensemble.until(() => ensemble.serving().length === 4, 10_000);
   expect(ensemble.leader()).toBe(s3);
 
   const zk = clientOf(ensemble, 3);
@@ -247,21 +245,17 @@ test("a server that hears of a change from a leader that never served does not l
 
   // It is elected again, but dies when only server 4 has its history.
   s3.start();
-  expect(
-    await ensemble.until(() => s3.server!.member.peer.matches("leading.synchronization"), 10_000),
-  ).toBe(true);
+  await ensemble.until(() => s3.server!.member.peer.matches("leading.synchronization"), 10_000);
   ensemble.network.cut("s3", "s2");
-  expect(
-    await ensemble.until(
-      () => s4.server!.member.peer.matches("following.synchronization.awaitingUpToDate"),
-      5000,
-    ),
-  ).toBe(true);
+  await ensemble.until(
+    () => s4.server!.member.peer.matches("following.synchronization.awaitingUpToDate"),
+    5000,
+  );
   s3.crash(false);
 
   // Servers 1 and 2 are a quorum of the old configuration, and have never heard of the change.
   s1.start();
-  expect(await ensemble.until(() => ensemble.leader() !== undefined, 10_000)).toBe(true);
+  await ensemble.until(() => ensemble.leader() !== undefined, 10_000);
   await ensemble.run(5000);
   const leading = ensemble.servers.filter(({ server }) =>
     server?.member.peer.matches("leading.broadcast"),
@@ -273,7 +267,7 @@ test("a leader that removes itself is replaced without a lost connection or writ
   for (let seed = 1; seed <= 2; seed++) {
     const ensemble = new ScenarioEnsemble({ seed, servers: 3, ...OPTIONS });
     ensemble.start();
-    expect(await ensemble.until(() => ensemble.serving().length === 3, 10_000)).toBe(true);
+    await ensemble.until(() => ensemble.serving().length === 3, 10_000);
     await ensemble.get(clientOf(ensemble, 1).create(SHARED, ""));
     const violations: string[] = [];
     let working = true;
@@ -298,7 +292,7 @@ test("a leader that removes itself is replaced without a lost connection or writ
     }
     await ensemble.run(50);
     await ensemble.get(clientOf(ensemble, 1).reconfig({ leaving: ["3"] }));
-    expect(await ensemble.until(() => ensemble.leader()?.name === "s2", 500)).toBe(true);
+    await ensemble.until(() => ensemble.leader()?.name === "s2", 500);
     const before = answered;
     await ensemble.run(100);
     expect(answered).toBeGreaterThan(before + 20);
@@ -318,7 +312,7 @@ test("if a leader removes itself and the last server crashes just then, that one
       config: `${OPTIONS.config}\nstandaloneEnabled=false`,
     });
     ensemble.start();
-    expect(await ensemble.until(() => ensemble.serving().length === 2, 10_000)).toBe(true);
+    await ensemble.until(() => ensemble.serving().length === 2, 10_000);
     const last = ensemble.server(1);
     const leader = ensemble.server(2);
     expect(ensemble.leader()).toBe(leader);
@@ -332,8 +326,7 @@ test("if a leader removes itself and the last server crashes just then, that one
     await ensemble.run(seed * 4);
     last.crash(false);
     last.start();
-    const leads = await ensemble.until(() => ensemble.leader() === last, 10_000);
-    expect({ seed, leads }).toEqual({ seed, leads: true });
+    await ensemble.until(() => ensemble.leader() === last, 10_000);
     await ensemble.get(writing);
     expect(ensemble.complaints()).toEqual([]);
   }
@@ -353,7 +346,7 @@ test.each([1, 2])(
     for (let ms = 0.5; ms < 10; ms++) {
       const ensemble = new ScenarioEnsemble({ seed: 1, servers: 2, ...IN_STEPS });
       ensemble.start();
-      expect(await ensemble.until(() => ensemble.serving().length === 2, 10_000)).toBe(true);
+      await ensemble.until(() => ensemble.serving().length === 2, 10_000);
       const zk = clientOf(ensemble, 2);
       await ensemble.get(zk.create("/a"));
       zk.reconfig({ joining: [member(demoted, "observer")] }).catch(() => null);
@@ -363,7 +356,7 @@ test.each([1, 2])(
       const serves = () =>
         ensemble.serving().length === 2 &&
         ensemble.servers.every(({ server }) => hasListedRole(server!));
-      expect(await ensemble.until(serves, 30_000), `after ${ms} ms`).toBe(true);
+      await ensemble.until(serves, 30_000, `after ${ms} ms`);
       expect(ensemble.complaints()).toEqual([]);
     }
   },
@@ -372,18 +365,16 @@ test.each([1, 2])(
 test("an observer that has missed its promotion votes for a leader that needs it", async () => {
   const ensemble = new ScenarioEnsemble({ seed: 1, servers: 2, observers: 1, ...IN_STEPS });
   ensemble.start();
-  expect(await ensemble.until(() => ensemble.serving().length === 3, 10_000)).toBe(true);
+  await ensemble.until(() => ensemble.serving().length === 3, 10_000);
   ensemble.server(3).crash(true);
   await ensemble.get(clientOf(ensemble, 2).reconfig({ joining: [member(3)] }));
   await ensemble.run(100);
   ensemble.server(2).crash(true);
   ensemble.server(3).start();
-  expect(
-    await ensemble.until(
-      () => ensemble.leader()?.id === 1 && ensemble.serving().length === 2,
-      30_000,
-    ),
-  ).toBe(true);
+  await ensemble.until(
+    () => ensemble.leader()?.id === 1 && ensemble.serving().length === 2,
+    30_000,
+  );
   expect(votersOf(ensemble, 3)).toEqual([1, 2, 3]);
   expect(ensemble.complaints()).toEqual([]);
 });
@@ -401,9 +392,9 @@ test("a server that only its own file lists as an observer follows, without a ne
 test("a voter that has missed a reconfig votes for the joiner that the others prefer", async () => {
   const ensemble = new ScenarioEnsemble({ seed: 1, servers: 4, listed: 3, ...IN_STEPS });
   ensemble.start();
-  expect(await ensemble.until(() => ensemble.serving().length === 3, 10_000)).toBe(true);
+  await ensemble.until(() => ensemble.serving().length === 3, 10_000);
   ensemble.server(4).start();
-  expect(await ensemble.until(() => ensemble.serving().length === 4, 10_000)).toBe(true);
+  await ensemble.until(() => ensemble.serving().length === 4, 10_000);
   const zk = clientOf(ensemble, 3);
   await ensemble.get(zk.create("/a"));
   await ensemble.run(100);
@@ -413,12 +404,10 @@ test("a voter that has missed a reconfig votes for the joiner that the others pr
   // server 4.
   await ensemble.run(2.5);
   ensemble.server(3).crash(true);
-  expect(
-    await ensemble.until(
-      () => ensemble.leader()?.name === "s4" && ensemble.serving().length === 3,
-      10_000,
-    ),
-  ).toBe(true);
+  await ensemble.until(
+    () => ensemble.leader()?.name === "s4" && ensemble.serving().length === 3,
+    10_000,
+  );
   expect(votersOf(ensemble, 2)).toEqual([1, 2, 3, 4]);
   expect(ensemble.complaints()).toEqual([]);
 });
@@ -432,18 +421,13 @@ test("a learner needs no quorum of the old configuration after a reconfig that c
       config: `${IN_STEPS.config}\ncommitLogCount=1`,
     });
     ensemble.start();
-    expect(await ensemble.until(() => ensemble.serving().length === 5, 10_000)).toBe(true);
+    await ensemble.until(() => ensemble.serving().length === 5, 10_000);
     const zk = clientOf(ensemble, 5);
     ensemble.server(1).crash(true);
     for (const path of ["/a", "/b", "/c"]) await ensemble.get(zk.create(path));
     Object.defineProperty(ensemble.server(5).server!.replica, "mostLogBytes", { value: 1 });
     ensemble.server(1).start();
-    expect(
-      await ensemble.until(
-        () => ensemble.server(1).server!.member.peer.matches("following"),
-        10_000,
-      ),
-    ).toBe(true);
+    await ensemble.until(() => ensemble.server(1).server!.member.peer.matches("following"), 10_000);
     await ensemble.run(ms);
     await ensemble.get(zk.reconfig({ leaving: ["2"] }));
     await ensemble.run(100);

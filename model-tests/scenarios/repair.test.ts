@@ -42,11 +42,7 @@ async function write(
 }
 
 async function allServe(ensemble: ScenarioEnsemble, withinMs = 2000): Promise<void> {
-  const isDone = await ensemble.until(
-    () => ensemble.serving().length === ensemble.servers.length,
-    withinMs,
-  );
-  expect(isDone, ensemble.complaints().join("\n")).toBe(true);
+  await ensemble.until(() => ensemble.serving().length === ensemble.servers.length, withinMs);
 }
 
 async function expectKept(ensemble: ScenarioEnsemble, paths: readonly string[]): Promise<void> {
@@ -141,7 +137,7 @@ describe.for(Object.entries(DAMAGES))("%s", ([, damage]) => {
     leader.crash(false);
     followers[0]!.crash(true);
     followers[0]!.start();
-    expect(await ensemble.until(() => ensemble.serving().length === 3, 5000)).toBe(true);
+    await ensemble.until(() => ensemble.serving().length === 3, 5000);
     await expectKept(ensemble, paths);
     expect(followers[0]!.server?.counters.repairs).toBe(0);
     expect(ensemble.complaints().filter((line) => !line.includes('"DAMAGED"'))).toEqual([]);
@@ -156,7 +152,7 @@ describe.for(Object.entries(DAMAGES))("%s", ([, damage]) => {
     damage(victim);
     const before = filesOf(victim);
     for (const server of [victim, lagging]) server.start();
-    expect(await ensemble.until(() => ensemble.serving().length > 0, 12_000)).toBe(false);
+    expect(await ensemble.untilOrTimeout(() => ensemble.serving().length > 0, 12_000)).toBe(false);
     expect(filesOf(victim)).toEqual(before);
     expect(healthOf(victim.server!.view).ready.why).toContain(
       "no vote until a quorum of intact servers",
@@ -175,7 +171,7 @@ describe.for(Object.entries(DAMAGES))("%s", ([, damage]) => {
     followers.forEach(damage);
     const before = followers.map(filesOf);
     ensemble.start();
-    expect(await ensemble.until(() => ensemble.serving().length > 0, 12_000)).toBe(false);
+    expect(await ensemble.untilOrTimeout(() => ensemble.serving().length > 0, 12_000)).toBe(false);
     expect(followers.map(filesOf)).toEqual(before);
     expect(healthOf(leader.server!.view).ready.why).toContain("Without a history and a vote");
   });
@@ -286,7 +282,7 @@ test("a leader does not send a learner a log whose damage hides the end of an ep
   const paths = await write(ensemble, 40, `${leader.name}:2181`);
   for (const server of [leader, other]) server.crash(false);
   for (const server of [leader, other]) server.start();
-  expect(await ensemble.until(() => ensemble.serving().length === 2, 5000)).toBe(true);
+  await ensemble.until(() => ensemble.serving().length === 2, 5000);
   await write(ensemble, 3, `${leader.name}:2181`);
   const { disk } = ensemble.leader()!;
   const [name, bytes] = [...disk.files("log")][0]!;
@@ -357,7 +353,7 @@ describe("a tree that differs", () => {
       corrupt(victim, paths[3]!);
       const zk = ensemble.client();
       await ensemble.get(zk.exists("/"));
-      expect(await ensemble.until(() => codes(victim).includes("DAMAGED"), 400)).toBe(true);
+      await ensemble.until(() => codes(victim).includes("DAMAGED"), 400);
       await allServe(ensemble);
       await expectKept(ensemble, paths);
       expect(ensemble.servers.filter(({ server }) => server?.counters.repairs !== 0)).toEqual([
@@ -371,10 +367,10 @@ describe("a tree that differs", () => {
     const [victim, other] = followers as [SimServer, SimServer];
     corrupt(victim, paths[3]!);
     await ensemble.get(ensemble.client({ servers: `${leader.name}:2181` }).exists("/"));
-    expect(await ensemble.until(() => codes(victim).includes("DAMAGED"), 400)).toBe(true);
+    await ensemble.until(() => codes(victim).includes("DAMAGED"), 400);
     for (const server of ensemble.servers) server.crash(true);
     for (const server of [victim, other]) server.start();
-    expect(await ensemble.until(() => ensemble.serving().length > 0, 10_000)).toBe(false);
+    expect(await ensemble.untilOrTimeout(() => ensemble.serving().length > 0, 10_000)).toBe(false);
     leader.start();
     await allServe(ensemble, 10_000);
     await expectKept(ensemble, paths);

@@ -4,7 +4,7 @@ import { ScenarioEnsemble } from "./scenario-ensemble.ts";
 test("three servers elect a leader, and a client is served before and after its death", async () => {
   const ensemble = new ScenarioEnsemble({ seed: 1, servers: 3 });
   ensemble.start();
-  expect(await ensemble.until(() => ensemble.serving().length === 3, 10_000)).toBe(true);
+  await ensemble.until(() => ensemble.serving().length === 3, 10_000);
   const zk = ensemble.client();
   await ensemble.get(zk.create("/a", Buffer.from("1")));
   const first = ensemble.leader();
@@ -20,7 +20,7 @@ test("three servers elect a leader, and a client is served before and after its 
   }
   expect(ensemble.leader()?.id).not.toBe(first?.id);
   first?.start();
-  expect(await ensemble.until(() => ensemble.serving().length === 3, 20_000)).toBe(true);
+  await ensemble.until(() => ensemble.serving().length === 3, 20_000);
   const { data } = await ensemble.get(zk.getData("/a"));
   expect(String(data)).toBe("2");
   expect(ensemble.complaints()).toEqual([]);
@@ -29,13 +29,13 @@ test("three servers elect a leader, and a client is served before and after its 
 test("a leader whose disk fails stops, and the others continue", async () => {
   const ensemble = new ScenarioEnsemble({ seed: 2, servers: 3 });
   ensemble.start();
-  expect(await ensemble.until(() => ensemble.serving().length === 3, 10_000)).toBe(true);
+  await ensemble.until(() => ensemble.serving().length === 3, 10_000);
   const first = ensemble.leader();
   if (first === undefined) throw new Error("Somebody leads.");
   first.disk.fault = (effect) => (effect.type === "disk.write" ? { code: "EIO" } : null);
   const zk = ensemble.client();
-  expect(await ensemble.until(() => first.exit !== null, 10_000)).toBe(true);
-  expect(await ensemble.until(() => ensemble.leader() !== undefined, 20_000)).toBe(true);
+  await ensemble.until(() => first.exit !== null, 10_000);
+  await ensemble.until(() => ensemble.leader() !== undefined, 20_000);
   await ensemble.get(zk.create("/a", Buffer.from("1")));
   const complaints = ensemble
     .complaints()
@@ -48,7 +48,7 @@ test("a leader whose disk fails stops, and the others continue", async () => {
 test("a client authenticates, and other clients cannot read its nodes", async () => {
   const ensemble = new ScenarioEnsemble({ seed: 2, servers: 1 });
   ensemble.start();
-  expect(await ensemble.until(() => ensemble.serving().length === 1, 10_000)).toBe(true);
+  await ensemble.until(() => ensemble.serving().length === 1, 10_000);
   const zk = ensemble.client();
   await ensemble.get(zk.addAuth("digest", Buffer.from("ben:secret")));
   await ensemble.get(

@@ -1,7 +1,9 @@
 /**
  * A whole ensemble with clients in one process and in virtual time: production servers and clients
  * with a simulated network, disks and clock. All random decisions depend on the seed, so a run can
- * be repeated.
+ * be repeated. The scenarios of this folder, the transcripts and the storage checks run on it.
+ *
+ * Time stands still unless a test advances it, with `run`, `until` or `get`.
  */
 
 import { connect } from "../../src/client/connect.ts";
@@ -16,7 +18,7 @@ import { poisonedMemory } from "../../src/testing/support/poisoned-memory.ts";
 
 export interface ScenarioOptions {
   readonly seed: number;
-  /** Number of voters. */
+  /** Number of voters. Their ids begin at 1, and the observers' ids follow. */
   readonly servers: number;
   readonly observers?: number;
   /**
@@ -32,9 +34,11 @@ export interface ScenarioOptions {
   readonly network?: {
     readonly minDelayMs: number;
     readonly maxDelayMs: number;
+    /** Whether data arrives in pieces, as TCP may deliver it. */
     readonly torn?: boolean;
   };
   readonly disk?: { readonly minDelayMs: number; readonly maxDelayMs: number };
+  /** Called for every input of every server, with the effects that the input caused. */
   readonly observed?: (server: SimServer, input: Input, effects: readonly Effect[]) => void;
   /** Receives the lines of every server's trace (model-tests/conformance/traces). */
   readonly traced?: (server: number, line: string) => void;
@@ -42,7 +46,9 @@ export interface ScenarioOptions {
 
 export interface ScenarioClientOptions {
   readonly timeoutMs?: number;
+  /** The connect string; default: all servers. */
   readonly servers?: string;
+  /** The client's host name in the simulated network; default: c1, c2, and so on. */
   readonly name?: string;
   readonly readOnly?: boolean;
   readonly observer?: ClientObserver;
@@ -50,17 +56,20 @@ export interface ScenarioClientOptions {
 
 export class ScenarioEnsemble extends SimEnsemble {
   readonly #options: ScenarioOptions;
-  #clients = 0;
+  #clientCount = 0;
 
   constructor(options: ScenarioOptions) {
     super(options.seed, options.network ?? { minDelayMs: 0.1, maxDelayMs: 1 });
     this.#options = options;
+
     const { observed, traced, disk = { minDelayMs: 0.1, maxDelayMs: 2 } } = options;
     const total = options.servers + (options.observers ?? 0);
-    const first = Array.from({ length: options.listed ?? total }, (_, i) => i + 1);
+    const initialMembers = Array.from({ length: options.listed ?? total }, (_, i) => i + 1);
     for (let id = 1; id <= total; id++) {
+      // A server that joins later lists the initial members and itself.
+      const members = initialMembers.includes(id) ? initialMembers : [...initialMembers, id];
       this.add({
-        config: configOf(id, first.includes(id) ? first : [...first, id], options),
+        config: configOf(id, members, options),
         memory: poisonedMemory(this.clock, this.random, options.network?.torn === true),
         diskDelayMs: () =>
           disk.minDelayMs + this.random.next() * (disk.maxDelayMs - disk.minDelayMs),
@@ -70,6 +79,7 @@ export class ScenarioEnsemble extends SimEnsemble {
     }
   }
 
+  /** Starts the servers of the initial configuration. */
   start(): void {
     for (const server of this.servers.slice(0, this.#options.listed)) server.start();
   }
@@ -82,9 +92,10 @@ export class ScenarioEnsemble extends SimEnsemble {
     this.server(id).configure(configOf(id, members, this.#options));
   }
 
+  /** Creates a client that tries the servers in order, and never replaces an expired session. */
   client(options: ScenarioClientOptions = {}): ZooKeeper {
-    this.#clients++;
-    const host = options.name ?? `c${this.#clients}`;
+    this.#clientCount++;
+    const host = options.name ?? `c${this.#clientCount}`;
     return connect(options.servers ?? this.connectString, {
       renewSession: false,
       localExpiry: false,
@@ -98,16 +109,34 @@ export class ScenarioEnsemble extends SimEnsemble {
 
   /** Advances virtual time, and executes promise callbacks of clients in between. */
   async run(forMs: number): Promise<void> {
-    await this.until(() => false, forMs);
+    await this.untilOrTimeout(() => false, forMs);
   }
 
-  /** @returns whether the condition became true in time */
-  async until(condition: () => boolean, withinMs: number): Promise<boolean> {
+  /**
+   * Advances virtual time until the condition holds.
+   *
+   * @param detail is added to the error, for example to tell the rounds of a loop apart
+   * @throws Error if the condition does not hold within the time
+   */
+  async until(condition: () => boolean, withinMs: number, detail?: string): Promise<void> {
+    if (await this.untilOrTimeout(condition, withinMs)) return;
+
+    const run = `seed ${this.#options.seed}${detail === undefined ? "" : `, ${detail}`}`;
+    const summary = `Waited ${withinMs} simulated ms in vain (${run}) for: ${String(condition)}`;
+    throw new Error([summary, ...this.complaints()].join("\n"));
+  }
+
+  /**
+   * Like `until`, for a test in which the condition may stay false, or must.
+   *
+   * @returns whether the condition became true in time
+   */
+  async untilOrTimeout(condition: () => boolean, withinMs: number): Promise<boolean> {
     const endMs = this.clock.nowMs + withinMs;
     for (;;) {
       if (condition()) return true;
       if (!this.clock.next(endMs)) return condition();
-      await settled();
+      await drainPromiseCallbacks();
     }
   }
 
@@ -125,7 +154,8 @@ export class ScenarioEnsemble extends SimEnsemble {
         outcome = { error };
       },
     );
-    await this.until(() => outcome !== undefined, withinMs);
+
+    await this.untilOrTimeout(() => outcome !== undefined, withinMs);
     if (outcome === undefined) throw new Error(`No answer within ${withinMs} simulated ms.`);
     if ("error" in outcome) throw outcome.error;
     return outcome.value;
@@ -149,13 +179,15 @@ export class ScenarioEnsemble extends SimEnsemble {
 }
 
 /**
- * A callback that a promise callback passes to nextTick runs only when no promise callback is left.
+ * Resolves when all pending promise callbacks have run, and all those that they queue in turn. Node
+ * runs a callback that a promise callback passes to nextTick only when no promise callback is left.
  */
-async function settled(): Promise<void> {
+async function drainPromiseCallbacks(): Promise<void> {
   await Promise.resolve();
   await new Promise((resolve) => process.nextTick(resolve));
 }
 
+/** The configuration of server `id` with these members. A single member is a standalone server. */
 export function configOf(
   id: number,
   members: readonly number[],
@@ -170,9 +202,11 @@ export function configOf(
     "standaloneEnabled=true",
     options.config ?? "",
   ];
+
   for (const other of members.length > 1 ? members : []) {
     const role = other > options.servers ? ":observer" : "";
     lines.push(`server.${other}=s${other}:2888:3888${role}`);
   }
+
   return withMyId(parseConfig(lines.join("\n"), "zoo.cfg"), String(id)).config;
 }

@@ -1,11 +1,16 @@
 /**
- * Starts a simulated ensemble with tickTime 2000, initLimit 10 and syncLimit 5, and waits for its
- * next leader.
+ * Helpers for scenarios that begin with a healthy ensemble, disturb it, and measure how soon its
+ * leader is replaced.
  */
-import { assert } from "../../src/common/assert.ts";
 import type { SimServer } from "../../src/testing/host/sim-server.ts";
 import { ScenarioEnsemble, type ScenarioOptions } from "./scenario-ensemble.ts";
 
+/**
+ * Starts a simulated ensemble and waits until all its servers serve. Its limits are those of
+ * Apache's sample configuration: tickTime 2000, initLimit 10 and syncLimit 5.
+ *
+ * @param servers the number of voters
+ */
 export async function serving(servers: number, options: Partial<ScenarioOptions> = {}) {
   const ensemble = new ScenarioEnsemble({
     seed: 1,
@@ -16,23 +21,26 @@ export async function serving(servers: number, options: Partial<ScenarioOptions>
     ...options,
   });
   ensemble.start();
-  assert(
-    await ensemble.until(() => ensemble.serving().length === ensemble.servers.length, 10_000),
-    "All servers serve.",
-  );
+  await ensemble.until(() => ensemble.serving().length === ensemble.servers.length, 10_000);
+
+  // With each seed, the test's fault falls at another point between two heartbeats.
   await ensemble.run(100 + ensemble.random.below(200));
+
   const leader = ensemble.leader() as SimServer;
-  return {
-    ensemble,
-    leader,
-    followers: ensemble.servers.filter((it) => it !== leader && it.id <= servers),
-  };
+  const followers = ensemble.servers.filter((server) => server !== leader && server.id <= servers);
+  return { ensemble, leader, followers };
 }
 
+/** The epoch in which the server leads or follows; 0 if there is no server or it is down. */
 export const epochOf = (server: SimServer | undefined): number =>
   server?.server?.member.peer.context.newEpoch ?? 0;
 
-/** Ms until a new leader is established. */
+/**
+ * Waits until a leader of a later epoch is established.
+ *
+ * @returns how long that took, in simulated ms
+ * @throws Error if there is no such leader in time
+ */
 export async function untilReplaced(
   ensemble: ScenarioEnsemble,
   withinMs = 30_000,

@@ -26,7 +26,7 @@ test.each([
 ] as const)("%s can be stopped at any moment of its start", async (_, servers, last) => {
   const ensemble = new ScenarioEnsemble({ seed: 6, servers, config: CONFIG });
   ensemble.start();
-  expect(await ensemble.until(() => ensemble.serving().length === servers, 10_000)).toBe(true);
+  await ensemble.until(() => ensemble.serving().length === servers, 10_000);
   const zk = ensemble.client({ timeoutMs: 20_000 });
   for (let i = 0; i < 12; i++) await ensemble.get(zk.create(`/n${i}`, Buffer.from(String(i))));
   const server = ensemble.server(1);
@@ -38,7 +38,7 @@ test.each([
   expect([...states]).toContain("recovering");
   expect([...states]).toContain(last);
   server.start();
-  expect(await ensemble.until(() => ensemble.serving().length === servers, 30_000)).toBe(true);
+  await ensemble.until(() => ensemble.serving().length === servers, 30_000);
   expect(await ensemble.get(zk.getChildren("/"))).toHaveLength(13);
   expect(ensemble.complaints()).toEqual([]);
 });
@@ -46,7 +46,7 @@ test.each([
 test("a disk error during a start is reported with the file, and the next start succeeds", async () => {
   const ensemble = new ScenarioEnsemble({ seed: 8, servers: 1, config: CONFIG });
   ensemble.start();
-  expect(await ensemble.until(() => ensemble.serving().length === 1, 10_000)).toBe(true);
+  await ensemble.until(() => ensemble.serving().length === 1, 10_000);
   const zk = ensemble.client({ timeoutMs: 20_000 });
   for (let i = 0; i < 12; i++) await ensemble.get(zk.create(`/n${i}`, Buffer.from(String(i))));
   const server = ensemble.server(1);
@@ -62,9 +62,7 @@ test("a disk error during a start is reported with the file, and the next start 
       return { code: "EIO" };
     };
     server.start();
-    expect(
-      await ensemble.until(() => server.exit !== null || ensemble.serving().length === 1, 10_000),
-    ).toBe(true);
+    await ensemble.until(() => server.exit !== null || ensemble.serving().length === 1, 10_000);
     server.disk.fault = null;
     if (server.exit === null && isOnlyMark) continue;
     if (server.exit === null) break;

@@ -28,26 +28,26 @@ test("a leader whose log has a gap sends a snapshot to a learner that is far beh
   });
   const [s1, s2, s3, s4] = ensemble.servers as [SimServer, SimServer, SimServer, SimServer];
   ensemble.start();
-  expect(await serving(ensemble, ensemble.servers)).toBe(true);
+  await serving(ensemble, ensemble.servers);
   const zk = ensemble.client({ servers: "s1:2181" });
   for (let i = 0; i < 3; i++) await ensemble.get(zk.create(`/a${i}`, Buffer.from("1")));
   s4.crash(true);
   for (let i = 0; i < 3; i++) await ensemble.get(zk.create(`/b${i}`, Buffer.from("1")));
   s3.crash(true);
-  expect(await ensemble.until(() => ensemble.leader() === s2, 30_000)).toBe(true);
-  expect(await serving(ensemble, [s1, s2])).toBe(true);
+  await ensemble.until(() => ensemble.leader() === s2, 30_000);
+  await serving(ensemble, [s1, s2]);
   const writer = ensemble.client({ servers: "s1:2181" });
   const big = Buffer.alloc(100_000, "x");
   for (let i = 0; i < 20; i++) await ensemble.get(writer.create(`/c${i}`, big));
   s3.start();
-  expect(await serving(ensemble, [s3])).toBe(true);
+  await serving(ensemble, [s3]);
   s2.crash(true);
-  expect(await ensemble.until(() => ensemble.leader() === s3, 30_000)).toBe(true);
+  await ensemble.until(() => ensemble.leader() === s3, 30_000);
   const last = ensemble.client({ servers: "s1:2181" });
   for (let i = 0; i < 10; i++) await ensemble.get(last.create(`/d${i}`, Buffer.from("1")));
   const { snapsSent, diffsSent } = s3.server!.counters;
   s4.start();
-  expect(await serving(ensemble, [s4])).toBe(true);
+  await serving(ensemble, [s4]);
   expect(s3.server?.counters).toMatchObject({ snapsSent: snapsSent + 1, diffsSent });
   expect(s4.server?.database.digest).toEqual(s3.server?.database.digest);
   expect(ensemble.complaints()).toEqual([]);
@@ -63,25 +63,25 @@ test("a leader that received a snapshot itself does not send txns across the gap
   });
   const [s1, s2, s3, s4] = ensemble.servers as [SimServer, SimServer, SimServer, SimServer];
   ensemble.start();
-  expect(await serving(ensemble, ensemble.servers)).toBe(true);
+  await serving(ensemble, ensemble.servers);
   const zk = ensemble.client({ servers: "s1:2181" });
   for (let i = 0; i < 3; i++) await ensemble.get(zk.create(`/a${i}`, Buffer.from("1")));
   s4.crash(true);
   s3.crash(true);
-  expect(await ensemble.until(() => ensemble.leader() === s2, 30_000)).toBe(true);
-  expect(await serving(ensemble, [s1, s2])).toBe(true);
+  await ensemble.until(() => ensemble.leader() === s2, 30_000);
+  await serving(ensemble, [s1, s2]);
   const writer = ensemble.client({ servers: "s1:2181" });
   const big = Buffer.alloc(100_000, "x");
   for (let i = 0; i < 20; i++) await ensemble.get(writer.create(`/b${i}`, big));
   s3.start();
-  expect(await serving(ensemble, [s3])).toBe(true);
+  await serving(ensemble, [s3]);
   expect(s2.server?.counters.snapsSent).toBe(1);
   s2.crash(true);
-  expect(await ensemble.until(() => ensemble.leader() === s3, 30_000)).toBe(true);
+  await ensemble.until(() => ensemble.leader() === s3, 30_000);
   const last = ensemble.client({ servers: "s1:2181" });
   await ensemble.get(last.create("/c", Buffer.from("1")));
   s4.start();
-  expect(await serving(ensemble, [s4])).toBe(true);
+  await serving(ensemble, [s4]);
   expect(s4.server?.database.digest).toEqual(s3.server?.database.digest);
   expect(ensemble.complaints()).toEqual([]);
 });
@@ -89,7 +89,7 @@ test("a leader that received a snapshot itself does not send txns across the gap
 test("txns that only a deposed leader had logged do not return if it loses the next leader while it truncates its log", async () => {
   const ensemble = new ScenarioEnsemble({ seed: 13, servers: 3, config: "preAllocSize=64" });
   ensemble.start();
-  expect(await serving(ensemble, ensemble.servers)).toBe(true);
+  await serving(ensemble, ensemble.servers);
   const deposed = ensemble.leader()!;
   const others = ensemble.servers.filter((server) => server !== deposed);
   const zk = ensemble.client({ servers: `${deposed.name}:2181` });
@@ -102,14 +102,14 @@ test("txns that only a deposed leader had logged do not return if it loses the n
   const hasIt = () =>
     deposed.server!.storage.log.lastAppended > deposed.server!.database.lastProcessedZxid;
   const peer = () => deposed.server!.member.peer;
-  expect(await ensemble.until(() => hasIt() && peer().matches("looking"), 60_000)).toBe(true);
-  expect(await serving(ensemble, others, 60_000)).toBe(true);
+  await ensemble.until(() => hasIt() && peer().matches("looking"), 60_000);
+  await serving(ensemble, others, 60_000);
   ensemble.network.heal();
-  expect(await ensemble.until(() => peer().state.includes(".truncating"), 120_000)).toBe(true);
+  await ensemble.until(() => peer().state.includes(".truncating"), 120_000);
   for (const other of others) ensemble.network.reset(deposed.name, other.name);
-  expect(await ensemble.until(() => peer().matches("looking"), 30_000)).toBe(true);
+  await ensemble.until(() => peer().matches("looking"), 30_000);
   expect(hasIt()).toBe(false);
-  expect(await serving(ensemble, ensemble.servers)).toBe(true);
+  await serving(ensemble, ensemble.servers);
   expect(deposed.server?.database.digest).toEqual(ensemble.leader()?.server?.database.digest);
 });
 
@@ -117,7 +117,7 @@ test("txns that only a deposed leader had logged do not return if it loses the n
 test("a snapshot taken while the tree changes causes no digest mismatch", async () => {
   const ensemble = new ScenarioEnsemble({ seed: 5, servers: 3, config: "preAllocSize=64" });
   ensemble.start();
-  expect(await serving(ensemble, ensemble.servers)).toBe(true);
+  await serving(ensemble, ensemble.servers);
   const zk = ensemble.client({ servers: "s3:2181" });
   const value = Buffer.alloc(6000, "x");
   for (let i = 0; i < 2000; i += 200) {
@@ -134,7 +134,7 @@ test("a snapshot taken while the tree changes causes no digest mismatch", async 
   };
   const workers = Array.from({ length: 8 }, work);
   follower.start();
-  expect(await serving(ensemble, [follower])).toBe(true);
+  await serving(ensemble, [follower]);
   await ensemble.run(100);
   working = false;
   await ensemble.get(Promise.all(workers));
@@ -168,11 +168,11 @@ test("syncEnabled=false: an observer does not change its disk, and is synchroniz
   const write = async (path: string) => {
     // Writes through the observer, which must answer its own clients.
     await ensemble.get(ensemble.client({ servers: "s4:2181" }).create(path, Buffer.alloc(1000)));
-    expect(await ensemble.until(isCurrent, 10_000)).toBe(true);
+    await ensemble.until(isCurrent, 10_000);
     expect(observer.server?.database.digest).toEqual(ensemble.leader()?.server?.database.digest);
   };
   ensemble.start();
-  expect(await serving(ensemble, ensemble.servers)).toBe(true);
+  await serving(ensemble, ensemble.servers);
   await write("/logged");
   // The observer answers before its log is synced, and the next start would remove a torn record.
   await ensemble.run(100);
@@ -181,24 +181,24 @@ test("syncEnabled=false: an observer does not change its disk, and is synchroniz
   const before = content();
   for (let start = 1; start <= 2; start++) {
     observer.start();
-    expect(await serving(ensemble, [observer])).toBe(true);
+    await serving(ensemble, [observer]);
     await write(`/start${start}`);
     // The history in the observer's memory is sufficient for the next leader to send only the
     // missing txns.
     ensemble.leader()!.crash(true);
-    expect(await ensemble.until(() => ensemble.leader() !== undefined, 30_000)).toBe(true);
-    expect(await serving(ensemble, [observer])).toBe(true);
+    await ensemble.until(() => ensemble.leader() !== undefined, 30_000);
+    await serving(ensemble, [observer]);
     expect(ensemble.leader()?.server?.counters.snapsSent).toBe(0);
     await write(`/leader${start}`);
     for (const server of ensemble.servers) if (!server.running) server.start();
-    expect(await serving(ensemble, ensemble.servers)).toBe(true);
+    await serving(ensemble, ensemble.servers);
     observer.crash(true);
     expect(content()).toEqual(before);
   }
   // Without anything on the disk, the whole tree is sent.
   wipe(observer);
   observer.start();
-  expect(await serving(ensemble, [observer])).toBe(true);
+  await serving(ensemble, [observer]);
   await write("/wiped");
   expect([...observer.disk.files("log").keys()]).toEqual([]);
   expect(checkTraces(recorder.sources()).violation).toBeNull();
@@ -228,14 +228,12 @@ test("if a server does not answer at one address, the next one is tried", async 
     for (const { id } of ensemble.servers) ensemble.network.cut(server.name, `lost${id}`);
   }
   ensemble.start();
-  expect(await serving(ensemble, ensemble.servers, 5000)).toBe(true);
+  await serving(ensemble, ensemble.servers, 5000);
   ensemble.leader()!.crash(true);
-  expect(
-    await ensemble.until(
-      () => ensemble.leader() !== undefined && ensemble.serving().length === 2,
-      5000,
-    ),
-  ).toBe(true);
+  await ensemble.until(
+    () => ensemble.leader() !== undefined && ensemble.serving().length === 2,
+    5000,
+  );
   await ensemble.get(ensemble.client().create("/a"));
   expect(ensemble.complaints()).toEqual([]);
 });
@@ -248,9 +246,9 @@ test("a follower whose leader does not answer connections starts a new election 
   ensemble.start();
   const follower = ensemble.server(1);
   const following = () => follower.server?.member.peer.matches("following") === true;
-  expect(await ensemble.until(following, 10_000)).toBe(true);
+  await ensemble.until(following, 10_000);
   const sinceMs = ensemble.clock.nowMs;
-  expect(await ensemble.until(() => !following(), 300_000)).toBe(true);
+  await ensemble.until(() => !following(), 300_000);
   expect(ensemble.clock.nowMs - sinceMs).toBeLessThan(6 * 2000);
 });
 
@@ -265,7 +263,7 @@ test("a server that lost its disk gets no vote by receiving a snapshot", async (
   const [s1, s2, s3] = ensemble.servers as [SimServer, SimServer, SimServer];
   for (const server of ensemble.servers) server.disk.put("data", "initialize", Buffer.alloc(0));
   ensemble.start();
-  expect(await serving(ensemble, ensemble.servers)).toBe(true);
+  await serving(ensemble, ensemble.servers);
   const zk = ensemble.client({ servers: "s1:2181" });
   for (let i = 0; i < 3; i++) await ensemble.get(zk.create(`/a${i}`, Buffer.from("1")));
   s2.crash(true);
@@ -273,7 +271,7 @@ test("a server that lost its disk gets no vote by receiving a snapshot", async (
   s2.start();
   const snapshotThere = () =>
     [...s2.disk.files("snap").keys()].some((name) => /^snapshot\.[0-9a-f]+$/.test(name));
-  expect(await ensemble.until(snapshotThere, 30_000)).toBe(true);
+  await ensemble.until(snapshotThere, 30_000);
   expect(String(s2.disk.files("snap").get("currentEpoch"))).toBe("-1");
   for (const server of ensemble.servers) server.crash(true);
   // With its vote, these two would be a quorum.
@@ -282,11 +280,11 @@ test("a server that lost its disk gets no vote by receiving a snapshot", async (
   await ensemble.run(30_000);
   expect(ensemble.leader()).toBeUndefined();
   s3.start();
-  expect(await serving(ensemble, ensemble.servers)).toBe(true);
+  await serving(ensemble, ensemble.servers);
   for (const server of ensemble.servers) server.crash(true);
   s1.start();
   s2.start();
-  expect(await serving(ensemble, [s1, s2])).toBe(true);
+  await serving(ensemble, [s1, s2]);
   expect(s2.server?.database.digest).toEqual(s1.server?.database.digest);
   expect(ensemble.complaints()).toEqual([]);
 });
@@ -306,7 +304,7 @@ test.each([false, true])(
       disk,
     });
     ensemble.start();
-    expect(await ensemble.until(() => ensemble.serving().length === 3, 10_000)).toBe(true);
+    await ensemble.until(() => ensemble.serving().length === 3, 10_000);
     const { database, member } = ensemble.server(3).server!;
     const zk = ensemble.client({ servers: "s3:2181", timeoutMs: 1000 });
     const paths = Array.from({ length: 600 }, (_, at) => `/n${at}`);
@@ -327,20 +325,18 @@ test.each([false, true])(
     isolate();
     const written = paths.reduce((all, path) => all.setData(path, "uncommitted"), zk.transaction());
     written.commit().catch(() => {});
-    expect(
-      await ensemble.until(
-        () => member.peer.matches("looking") && ensemble.leader()?.name === "s2",
-        10_000,
-      ),
-    ).toBe(true);
+    await ensemble.until(
+      () => member.peer.matches("looking") && ensemble.leader()?.name === "s2",
+      10_000,
+    );
     // It applies its whole log when it has found the new leader, but reaches that leader only after
     // the snapshot.
     ensemble.network.heal();
-    expect(await ensemble.until(() => member.peer.matches("following"), 10_000)).toBe(true);
+    await ensemble.until(() => member.peer.matches("following"), 10_000);
     isolate();
     await ensemble.run(1000);
     ensemble.network.heal();
-    expect(await ensemble.until(() => ensemble.serving().length === 3, 20_000)).toBe(true);
+    await ensemble.until(() => ensemble.serving().length === 3, 20_000);
     expect(
       paths.filter((path) => String(database.tree.data(database.tree.get(path)!)) !== "old"),
     ).toEqual([]);
@@ -358,7 +354,7 @@ test("after a truncation, no snapshot begins before the epoch is established", a
     disk,
   });
   ensemble.start();
-  expect(await serving(ensemble, ensemble.servers)).toBe(true);
+  await serving(ensemble, ensemble.servers);
   const { member } = ensemble.server(3).server!;
   const early = ensemble.client({ servers: "s3:2181", timeoutMs: 1000 });
   await ensemble.get(early.create("/a"));
@@ -370,24 +366,20 @@ test("after a truncation, no snapshot begins before the epoch is established", a
     ensemble.network.cut(other, "s3");
   }
   early.create("/truncated").catch(() => {});
-  expect(
-    await ensemble.until(
-      () => member.peer.matches("looking") && ensemble.leader()?.name === "s2",
-      10_000,
-    ),
-  ).toBe(true);
+  await ensemble.until(
+    () => member.peer.matches("looking") && ensemble.leader()?.name === "s2",
+    10_000,
+  );
   const zk = ensemble.client({ servers: "s2:2181", timeoutMs: 1000 });
   for (let count = 0; count < 20; count++) await ensemble.get(zk.setData("/a", ""));
   ensemble.network.heal();
-  expect(
-    await ensemble.until(
-      () => member.peer.matches("following.synchronization.awaitingUpToDate"),
-      10_000,
-    ),
-  ).toBe(true);
+  await ensemble.until(
+    () => member.peer.matches("following.synchronization.awaitingUpToDate"),
+    10_000,
+  );
   const { database } = ensemble.server(3).server!;
   expect(database.exact).toBe(false);
-  expect(await serving(ensemble, ensemble.servers)).toBe(true);
+  await serving(ensemble, ensemble.servers);
   expect(database.exact).toBe(true);
 });
 
@@ -410,12 +402,7 @@ test.for([
     const start = (...servers: SimServer[]) => servers.map((server) => server.start());
     const crash = (...servers: SimServer[]) => servers.map((server) => server.crash(true));
     const reaches = async ({ server }: SimServer, ...states: PeerStateName[]) =>
-      expect(
-        await ensemble.until(
-          () => states.some((state) => server!.member.peer.matches(state)),
-          5000,
-        ),
-      ).toBe(true);
+      await ensemble.until(() => states.some((state) => server!.member.peer.matches(state)), 5000);
     start(s2, s3, s4, s5);
     const zk = ensemble.client({ servers: "s5:2181" });
     await reaches(s5, "leading.broadcast");

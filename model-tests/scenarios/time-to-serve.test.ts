@@ -23,11 +23,10 @@ test("an ensemble whose servers start one by one serves shortly after the last s
       await ensemble.run(ensemble.random.next() * 60);
       server.start();
     }
-    if (
-      !(await ensemble.until(() => ensemble.serving().length === ensemble.servers.length, SOON_MS))
-    ) {
-      late.push(`seed ${seed}`);
-    }
+
+    const allServe = () => ensemble.serving().length === ensemble.servers.length;
+    const isInTime = await ensemble.untilOrTimeout(allServe, SOON_MS);
+    if (!isInTime) late.push(`seed ${seed}`);
   }
   expect(late).toEqual([]);
 });
@@ -37,11 +36,11 @@ test("a follower reconnects at once when its connections to the leader break", a
   for (let seed = 1; seed <= 20; seed++) {
     const ensemble = new ScenarioEnsemble({ seed, servers: 3 });
     ensemble.start();
-    expect(await ensemble.until(() => ensemble.serving().length === 3, 10_000)).toBe(true);
+    await ensemble.until(() => ensemble.serving().length === 3, 10_000);
     const brokenMs = ensemble.clock.nowMs;
     ensemble.network.reset("s1", "s3");
-    expect(await ensemble.until(() => ensemble.serving().length < 3, 100)).toBe(true);
-    expect(await ensemble.until(() => ensemble.serving().length === 3, 10_000)).toBe(true);
+    await ensemble.until(() => ensemble.serving().length < 3, 100);
+    await ensemble.until(() => ensemble.serving().length === 3, 10_000);
     tookMs.push(Math.round(ensemble.clock.nowMs - brokenMs));
   }
   expect(Math.max(...tookMs), tookMs.join(" ")).toBeLessThan(60);

@@ -65,7 +65,7 @@ test("the work of three servers is what docs/evidence/work-counts.md says", asyn
   const runtime = sim.clientRuntime({ host: () => "client", living, told });
   const clientOf = (id: number) =>
     connect(`s${id}:${CLIENT_PORT}`, { runtime, sessionTimeoutMs: 600_000 });
-  const waitUntil = (atMs: number) => clock.until(() => false, atMs - clock.nowMs);
+  const waitUntil = (atMs: number) => clock.untilOrTimeout(() => false, atMs - clock.nowMs);
   const steps = () => sim.servers.map(({ server }) => server!.counters.chartSteps);
   const rows = [["work", "server", ...COLUMNS]];
   /** Begins just after a beat and a tick, so that a short window has none of them. */

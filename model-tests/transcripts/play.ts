@@ -139,7 +139,7 @@ class Player {
   async #untilServing(servers: readonly SimServer[]): Promise<void> {
     const serving = (): boolean =>
       servers.every(({ server }) => server !== null && server.view.mode() !== null);
-    if (!(await this.ensemble.until(serving, SERVING_WITHIN_MS))) {
+    if (!(await this.ensemble.untilOrTimeout(serving, SERVING_WITHIN_MS))) {
       this.#recorder.line("not everybody serves");
     }
     // Allows time for the effects of the last synchronization packets.

@@ -194,7 +194,7 @@ export class TestEnsemble implements AsyncDisposable {
     this.connectString = addresses.join(",");
     this.#internalAddress = hosts.map((host) => `${host}:${CLIENT_PORT}`).join(",");
     for (const server of this.#sim.servers) server.start();
-    if (!clock.untilNow(() => this.#allServe(), READY_WITHIN_MS)) {
+    if (!clock.untilOrTimeoutSync(() => this.#allServe(), READY_WITHIN_MS)) {
       throw new Error(`No leader. ${this.#complaints()}`);
     }
     if (options.clock === "running") this.#stopClock = everyMoment((ms) => this.advance(ms));
@@ -223,13 +223,15 @@ export class TestEnsemble implements AsyncDisposable {
     await heir.connected().catch(fallbackOn([SessionExpired], null));
     await heir.close();
     if (typeof session === "bigint") return;
-    // The client is notified when it reconnects, unless it is isolated.
-    await this.#clock.until(
+
+    // The client learns of the expiry when it reconnects. A client that the test has isolated, or
+    // that does not renew its session, never gets that far, so a timeout is no error here.
+    await this.#clock.untilOrTimeout(
       () => session.sessionId !== id || session.ended.aborted,
       RECONNECTED_WITHIN_MS,
     );
     if (session.sessionId !== id) {
-      await this.#clock.until(() => session.core.isServing, RECONNECTED_WITHIN_MS);
+      await this.#clock.untilOrTimeout(() => session.core.isServing, RECONNECTED_WITHIN_MS);
     }
   }
 
@@ -267,7 +269,7 @@ export class TestEnsemble implements AsyncDisposable {
   async advance(duration: Duration): Promise<void> {
     const ms = milliseconds(duration);
     const atMs = this.#clock.nowMs + ms;
-    await this.#clock.until(() => this.#clock.nowMs >= atMs, ms);
+    await this.#clock.untilOrTimeout(() => this.#clock.nowMs >= atMs, ms);
   }
 
   // ---- servers
@@ -282,7 +284,7 @@ export class TestEnsemble implements AsyncDisposable {
    * @throws Error if that takes too long
    */
   async ready(): Promise<void> {
-    if (await this.#clock.until(() => this.#settled(), READY_WITHIN_MS)) return;
+    if (await this.#clock.untilOrTimeout(() => this.#settled(), READY_WITHIN_MS)) return;
     throw new Error(
       `No leader within ${READY_WITHIN_MS / 1000} s of the ensemble's time. ${this.#complaints()}`,
     );

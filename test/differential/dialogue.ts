@@ -245,7 +245,8 @@ export class Pair {
   /** Checks that either both or none of the connections are closed, and returns which. */
   async closes(): Promise<boolean> {
     const { closed } = this.#own;
-    if (closed) await this.#apache.until(() => false, PATIENCE_MS);
+    // If Apache's connection stays open, the wait gives up and the comparison fails.
+    if (closed) await this.#apache.untilOrGiveUp(() => false, PATIENCE_MS);
     expect(closed ? "closed" : "open").toBe(this.#apache.closed ? "closed" : "open");
     return closed;
   }
@@ -258,7 +259,9 @@ export class Pair {
       ours.push(...more);
       if (!this.#own.closed) this.#own.server.endTurn();
     }
-    await this.#apache.until(
+
+    // If Apache sends fewer frames, the wait gives up and the caller shows the difference.
+    await this.#apache.untilOrGiveUp(
       () => theirs.push(...this.#apache.frames()) >= ours.length,
       PATIENCE_MS,
     );

@@ -18,14 +18,14 @@ beforeAll(async () => {
   });
   ensemble.start();
   const zk = ensemble.client();
-  expect(await ensemble.until(() => ensemble.serving().length === 3, 10_000)).toBe(true);
+  await ensemble.until(() => ensemble.serving().length === 3, 10_000);
   for (let i = 0; i < 20; i++) await ensemble.get(zk.create(`/n${i}`));
   await ensemble.get(zk.close());
   await ensemble.run(1000);
   recorded = recorder.sources();
 }, 60_000);
 
-interface Scene {
+interface Traces {
   readonly leader: Tampered;
   readonly follower: Tampered;
   readonly other: Tampered;
@@ -33,7 +33,7 @@ interface Scene {
   readonly zxid: number;
 }
 
-function scene(): Scene {
+function freshTraces(): Traces {
   const traces = recorded.map((source) => new Tampered(source));
   const leads = (trace: Tampered) =>
     trace.lines.some((line) => line[1] === "step" && line[5] === "leading.broadcast");
@@ -43,7 +43,7 @@ function scene(): Scene {
 }
 
 function verdict(
-  { leader, follower, other }: Scene,
+  { leader, follower, other }: Traces,
   ...more: readonly TraceSource[]
 ): Violation | null {
   return checkTraces([leader.source(), follower.source(), other.source(), ...more]).violation;
@@ -51,14 +51,14 @@ function verdict(
 
 test("unchanged traces are accepted, and reading and writing them changes nothing", () => {
   expect(checkTraces(recorded)).toMatchObject({ servers: 3, lives: 3, violation: null });
-  expect(verdict(scene())).toBeNull();
+  expect(verdict(freshTraces())).toBeNull();
 });
 
 /** Description of the change, the rule that must detect it, and the change itself. */
 type Tampering = readonly [
   story: string,
   rule: Rule,
-  tamper: (scene: Scene) => readonly TraceSource[] | undefined,
+  tamper: (traces: Traces) => readonly TraceSource[] | undefined,
 ];
 
 const TAMPERINGS: readonly Tampering[] = [
@@ -344,7 +344,7 @@ describe("changed traces are refused", () => {
   test.each(TAMPERINGS.map(([story, rule, tamper]) => ({ story, rule, tamper })))(
     "$story: $rule",
     ({ rule, tamper }) => {
-      const tampered = scene();
+      const tampered = freshTraces();
       const more = tamper(tampered) ?? [];
       const violation = verdict(tampered, ...more);
       expect(violation).toMatchObject({ rule });

@@ -173,7 +173,7 @@ class Run implements FaultTarget {
     try {
       this.#setUp();
       for (const [fault, points] of schedule) {
-        if (!this.#until(() => this.#pointsMs.length > points)) break;
+        if (!this.#untilOrGiveUp(() => this.#pointsMs.length > points)) break;
         this.#inject(fault);
       }
       this.#recover();
@@ -251,7 +251,8 @@ class Run implements FaultTarget {
   }
 
   #await(condition: () => boolean): void {
-    if (!this.#until(condition)) this.#fail(RECOVERS, "the servers or clients have not started");
+    if (!this.#untilOrGiveUp(condition))
+      this.#fail(RECOVERS, "the servers or clients have not started");
   }
 
   get #observer() {
@@ -330,11 +331,11 @@ class Run implements FaultTarget {
     const isSynced = ({ phase, syncs }: ScriptedClient): boolean =>
       phase === "expired" || (syncs.at(-1)?.known ?? 0) >= (this.#ghost.log.at(-1)?.zxid ?? 0);
     do {
-      if (!this.#until(isCalm)) {
+      if (!this.#untilOrGiveUp(isCalm)) {
         return this.#fail(RECOVERS, "the servers or clients have not recovered");
       }
       for (const client of this.#clients) client.run(["sync"]);
-    } while (!this.#until(isCalm) || !this.#clients.every(isSynced));
+    } while (!this.#untilOrGiveUp(isCalm) || !this.#clients.every(isSynced));
     for (const client of this.#clients) client.settled = client.phase === "connected";
     this.#check();
     if (this.#setting.leader === "stays" && this.#ghost.epochs.length > 1) {
@@ -344,7 +345,7 @@ class Run implements FaultTarget {
   }
 
   /** @returns false if an invariant was violated or the time for recovery is over */
-  #until(condition: () => boolean): boolean {
+  #untilOrGiveUp(condition: () => boolean): boolean {
     while (this.#violated.length === 0) {
       if (condition()) return true;
       if (!this.ensemble.clock.next(this.#healedMs + RECOVERY_MS)) break;

@@ -69,7 +69,7 @@ export class AutoAdvancingClock extends VirtualClock {
   }
 
   /** Advances time until the condition holds, at most by `withinMs`. @returns whether it holds */
-  async until(fulfilled: () => boolean, withinMs: number): Promise<boolean> {
+  async untilOrTimeout(fulfilled: () => boolean, withinMs: number): Promise<boolean> {
     await new Promise<void>((resolve, reject) => {
       const settle = (error?: unknown) => (error === undefined ? resolve() : reject(error));
       this.#wishes.add({ fulfilled, untilMs: this.nowMs + withinMs, settle });
@@ -79,7 +79,7 @@ export class AutoAdvancingClock extends VirtualClock {
   }
 
   /** The same within the present turn of the event loop, for use before there are clients. */
-  untilNow(fulfilled: () => boolean, withinMs: number): boolean {
+  untilOrTimeoutSync(fulfilled: () => boolean, withinMs: number): boolean {
     const untilMs = this.nowMs + withinMs;
     this.#passing = true;
     try {

@@ -65,7 +65,7 @@ export class TcpClient extends RawClient {
   /** Returns whether the server has granted the session. */
   async openSession(fields: ConnectFields = {}, patienceMs?: number): Promise<boolean> {
     this.connect(fields);
-    await this.until(() => {
+    await this.untilOrGiveUp(() => {
       const greeting = this.greeting();
       // Copied, because a view would keep the whole chunk in memory.
       if (greeting !== null && greeting.timeOut > 0) {
@@ -76,8 +76,11 @@ export class TcpClient extends RawClient {
     return this.passwd !== null;
   }
 
-  /** Resolves when the condition holds, the connection is closed, or the time is over. */
-  until(condition: () => boolean, patienceMs?: number): Promise<void> {
+  /**
+   * Waits until the condition holds, and gives up without an error when the connection is closed or
+   * the time is over. Tests provoke both on purpose, so the caller looks at what has arrived.
+   */
+  untilOrGiveUp(condition: () => boolean, patienceMs?: number): Promise<void> {
     return new Promise((resolve) => {
       const end = (): void => {
         clearTimeout(timer);
@@ -96,7 +99,7 @@ export class TcpClient extends RawClient {
   /** Waits until at most `left` requests of `pipeline` and `repeat` are unanswered. */
   answered(left = 0): Promise<void> {
     const count = this.nextXid - 1 - left;
-    return this.until(() => this.#answered >= count);
+    return this.untilOrGiveUp(() => this.#answered >= count);
   }
 
   /** Sends requests and waits for their answers. */
@@ -112,7 +115,7 @@ export class TcpClient extends RawClient {
   close(): Promise<void> {
     this.onLost = () => {};
     this.socket.end(request(0, OpCode.closeSession));
-    return this.until(() => false);
+    return this.untilOrGiveUp(() => false);
   }
 
   /** Ends only the connection. */
@@ -144,7 +147,7 @@ export async function exchange(
 ): Promise<Buffer | null> {
   const client = new TcpClient(port);
   for (const chunk of chunks) client.send(chunk);
-  await client.until(() => false, patienceMs);
+  await client.untilOrGiveUp(() => false, patienceMs);
   client.drop();
   return client.closed ? Buffer.concat(client.received) : null;
 }
