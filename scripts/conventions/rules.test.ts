@@ -132,6 +132,8 @@ const LINE_TRICKS = [
   "let [a, b] = [0, 0]; f(a++, b++);",
   "export const [a, b] = [f(), g()] as const;",
   "f({ ...{ a, b }, c });",
+  "a && f();",
+  "a ? f() : g();",
   "f([...[a, b], c]);",
   "f(() => { return void g(); });",
 ];
@@ -162,7 +164,6 @@ const CODE: readonly Case[] = [
   ["test/declarations.ts", "const a = 0, b = 0; f(a, b);", "lint/style/useSingleVarDeclarator"],
   ["test/assignments.ts", "a = b = 0;", "lint/style/noMultiAssign"],
   ["test/conditionals.ts", "f(a ? 1 : b ? 2 : 3);", "lint/style/noNestedTernary"],
-  ["test/statement.ts", "a && f();", "lint/suspicious/noUnusedExpressions"],
   ["spec/skip.test.ts", 'test.skip("x", () => {});', "lint/suspicious/noSkippedTests"],
   ["spec/only.test.ts", 'describe.only("x", () => {});', "lint/suspicious/noFocusedTests"],
   ["spec/bare.ts", 'import "./x";', "lint/correctness/useImportExtensions"],
