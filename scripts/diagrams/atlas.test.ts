@@ -27,7 +27,8 @@ describe.for(atlas.charts)("$id", (chart) => {
     for (const { path, description, place } of chart.states.filter(
       (it) => !/^[^\n]*\{ \.\.\./.test(textAt(it.place)),
     )) {
-      expect(textAt(place), path).toContain(description);
+      // A long description is written as several strings that are joined by `+`.
+      expect(textAt(place).replaceAll(/" \+\s+"/g, ""), path).toContain(description);
     }
     for (const [name, place] of Object.entries(chart.guards)) {
       expect(textAt(place)).toMatch(new RegExp(`^ *${name}\\b`, "m"));
