@@ -284,7 +284,7 @@ export class SimulatedCluster implements Testbed {
     this.oracle.started(machine.id, server, machine.process.disk);
     started?.(machine.id, server);
     if (this.#options.prefersSnapshots) {
-      Object.defineProperty(server.replica, "mostLogBytes", { value: 1 });
+      Object.defineProperty(server.replica, "maxLogBytes", { value: 1 });
     }
     server.database.sliceBytes = this.#options.sliceBytes ?? server.database.sliceBytes;
     recorder.server({ server: machine.id, state: "started" });

@@ -8,6 +8,7 @@ import type { StateOf } from "../../spec/chart-states.ts";
 import { reconfigMachine } from "../../spec/ensemble/reconfig.machine.ts";
 import { peerMachine } from "../../spec/peer/peer.machine.ts";
 import type { QuorumConfig } from "../../spec/quorum.ts";
+import type { ServerId } from "../../spec/vocabulary.ts";
 import { parseMembership } from "../../src/server/config/ensemble/membership.ts";
 import { Primary } from "../../src/server/replication/leader/primary.ts";
 import { EnsembleMembership } from "../../src/server/replication/membership/ensemble-membership.ts";
@@ -45,7 +46,7 @@ class NewConfigurationOnly extends LiveReconfiguration {
   }
 
   override proposed(configuration: string): void {
-    this.#membership.activate(configuration, true);
+    this.#membership.activate(configuration, { isCommitted: true });
   }
 }
 
@@ -64,7 +65,7 @@ class Secretive extends Primary {
 
 /** Nobody remembers which configuration decided the present epoch. */
 class Forgetful extends JointConfiguration {
-  override besides(): readonly QuorumConfig[] {
+  override otherThan(): readonly QuorumConfig[] {
     return [];
   }
 }
@@ -82,17 +83,16 @@ class NeverUndone extends EnsembleMembership {
 
 /** A server does not apply the change that removes it. */
 class StaysMember extends LiveReconfiguration {
+  readonly #self: ServerId;
+
   constructor(options: LiveReconfigurationOptions) {
     super(options);
-    const { replica, config } = options;
-    const { reconfigured } = replica;
-    replica.reconfigured = (configuration) => {
-      if (
-        parseMembership(configuration)?.servers.some(({ id }) => id === config.serverId) === true
-      ) {
-        reconfigured(configuration);
-      }
-    };
+    this.#self = options.config.serverId;
+  }
+
+  override applied(configuration: string): void {
+    const isListed = parseMembership(configuration)?.servers.some(({ id }) => id === this.#self);
+    if (isListed) super.applied(configuration);
   }
 }
 
@@ -102,7 +102,7 @@ class StaysMember extends LiveReconfiguration {
  */
 class Hasty extends EnsembleMembership {
   override activate(text: string): string | null {
-    return super.activate(text, true);
+    return super.activate(text, { isCommitted: true });
   }
 }
 
@@ -115,8 +115,8 @@ class Overtaking extends ModelDisk {
 
 /** The version of the configuration is lost when it changes. */
 class Unversioned extends EnsembleMembership {
-  override activate(text: string, committed: boolean): string | null {
-    return super.activate(text.replace(/version=.*/, "version=0"), committed);
+  override activate(text: string, options: { readonly isCommitted: boolean }): string | null {
+    return super.activate(text.replace(/version=.*/, "version=0"), options);
   }
 }
 

@@ -79,7 +79,7 @@ test("before a snapshot from a later leader, the last txns are doubtful, and the
   const zk = ensemble.client({ servers: "s2:2181", timeoutMs: 1000 });
   for (let count = 0; count < 20; count++) await ensemble.get(zk.setData("/a", "missed"));
   const missed = await ensemble.get(zk.setData("/a", "missed"));
-  Object.defineProperty(ensemble.server(2).server!.replica, "mostLogBytes", { value: 1 });
+  Object.defineProperty(ensemble.server(2).server!.replica, "maxLogBytes", { value: 1 });
   ensemble.network.heal();
   await ensemble.until(() => ensemble.serving().length === 3, 10_000);
   const logged = await ensemble.get(zk.setData("/a", "logged"));

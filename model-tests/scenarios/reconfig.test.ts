@@ -425,7 +425,7 @@ test("a learner needs no quorum of the old configuration after a reconfig that c
     const zk = clientOf(ensemble, 5);
     ensemble.server(1).crash(true);
     for (const path of ["/a", "/b", "/c"]) await ensemble.get(zk.create(path));
-    Object.defineProperty(ensemble.server(5).server!.replica, "mostLogBytes", { value: 1 });
+    Object.defineProperty(ensemble.server(5).server!.replica, "maxLogBytes", { value: 1 });
     ensemble.server(1).start();
     await ensemble.until(() => ensemble.server(1).server!.member.peer.matches("following"), 10_000);
     await ensemble.run(ms);

@@ -1,6 +1,11 @@
-/** The view and the actions of a server for operator commands, evaluated on request. */
+/**
+ * Lets the operator's commands (four-letter words, the admin server, metrics) look into a running
+ * server. These commands are written against the interfaces in admin/view.ts, which this file
+ * implements. Nearly everything is a function that is evaluated on request, so that a view costs
+ * nothing while nobody asks.
+ */
 import { makeZxid, type SessionId, type Zxid } from "../../spec/vocabulary.ts";
-import type { ChartTrace } from "../common/charts/chart-trace.ts";
+import type { ChartTrace, ChartWatcher } from "../common/charts/chart-trace.ts";
 import type { Cryptography } from "../common/io/cryptography.ts";
 import type { Environment } from "../common/io/environment.ts";
 import type { ServerCounters } from "../common/telemetry/counters.ts";
@@ -42,13 +47,15 @@ interface ServerOptions {
   readonly host: HostFacts;
 }
 
-/** ZooTrace's default. */
+/** The default of ZooTrace's mask, which the commands `gtmk` and `stmk` get and set. */
 const DEFAULT_TRACE_MASK = 306n;
 
+/** What an operator can see of this server, and do to it. */
 export function operatedServer(server: Server, options: ServerOptions): OperatedServer {
   const { host, environment, cryptography } = options;
   const authentication = new Authentication(server.config, cryptography, environment);
   let traceMask = DEFAULT_TRACE_MASK;
+
   return {
     view: {
       ...viewOf(server, host, environment, () => traceMask),
@@ -74,38 +81,29 @@ function viewOf(
   traceMask: () => bigint,
 ): Omit<ServerView, "authentication"> {
   const { config, counters, database, service, member } = server;
-  const peer = member.peer;
+  const { peer } = member;
+
+  // A leader has its primary, which orders the writes, once its epoch is established.
+  const isEstablishedLeader = (): boolean => member.leaderRole?.primary != null;
+
   return {
     config,
     counters,
     host,
+    traceMask,
+    monotonicMs: () => environment.monotonicMs(),
+    wallMs: () => environment.wallMs(),
+
+    // Health.
     mode: () => servingMode(server),
     peerState: () => peerState(peer),
     diskIsFull: () => server.storage.health.diskIsFull,
     damage: () => server.storage.health.damage,
-    troubles: () => [
-      ...server.storage.health.troubles,
-      ...member.identity.troubles,
-      ...(peer.hasTag("established") && server.database.lineage.hasDissent
-        ? ["Its tree differs from its leader's."]
-        : []),
-    ],
-    suspicion: () => {
-      const { chart, withoutHistory } = member.suspicion;
-      return {
-        isDiskStalled: chart.hasTag("diskStalled"),
-        hasDiskFailed: chart.matches("disk.failed"),
-        doubtsLeader: chart.hasTag("suspectsLeader"),
-        isConstrained: chart.matches("leader.leaderless.constrained"),
-        withoutHistory,
-      };
-    },
-    charts: () => [
-      { name: "peer", state: peer.state },
-      ...(member.election === null
-        ? []
-        : [{ name: "election", state: member.election.chart.state }]),
-    ],
+    troubles: () => troublesOf(server),
+    suspicion: () => suspicionOf(member),
+
+    // The statecharts, and the messages between servers.
+    charts: () => chartStates(member),
     peerChart: () => ({
       state: peer.state,
       description: peer.description,
@@ -113,26 +111,13 @@ function viewOf(
       done: peer.done,
     }),
     chartSteps: () => ({ written: server.trace.written, lines: server.trace.steps() }),
-    watchCharts: (stepped) => {
-      server.trace.watchers.add(stepped);
-      const charts = [
-        { name: "peer", chart: peer },
-        { name: "suspicion", chart: member.suspicion.chart },
-        { name: "transfer", chart: server.transfer.chart },
-        ...(member.election === null ? [] : [{ name: "election", chart: member.election.chart }]),
-        ...(member.learnerMaster?.charts() ?? []),
-      ];
-      return {
-        running: charts.map(({ name, chart }) => ({ name, state: chart.state, content: chart })),
-        end: () => void server.trace.watchers.delete(stepped),
-      };
-    },
+    watchCharts: (stepped) => watchCharts(server, stepped),
     messages: (after) => server.messages.since(after),
-    monotonicMs: () => environment.monotonicMs(),
-    wallMs: () => environment.wallMs(),
+
+    // The tree. A leader shows the first zxid of its epoch until it has committed a txn.
     lastProcessedZxid: () => database.lastProcessedZxid,
     shownZxid: () => {
-      const epoch = member.leaderRole?.primary == null ? 0 : peer.context.currentEpoch;
+      const epoch = isEstablishedLeader() ? peer.context.currentEpoch : 0;
       return Math.max(database.lastProcessedZxid, makeZxid(epoch, 0)) as Zxid;
     },
     nodeCount: () => database.nodeCount,
@@ -144,6 +129,9 @@ function viewOf(
         yield [owner, ephemeralPaths(server, owner)] as const;
       }
     },
+
+    // Clients.
+    clientAddress: () => member.ports.clientAddress,
     connections: () => service.connections(),
     connectionCount: () => service.connectionCount,
     clientMemory: {
@@ -154,21 +142,74 @@ function viewOf(
     },
     sessions: sessionsView(server),
     watches: watchesView(server),
+
+    // The ensemble.
     ensembleConfigText: () => member.configText,
     quorumSize: () => (config.standalone ? 0 : member.quorum.voters.length),
-    leader: () => member.leaderRole?.view() ?? null,
-    observers: () =>
-      member.learnerMaster?.views().filter(({ kind }) => kind === "observer") ?? null,
     members: () => (config.standalone ? [] : member.membership.current.servers),
     unreachable: () => member.unreachable(),
-    leaderId: () => (member.leaderRole?.primary == null ? peer.context.leader : config.serverId),
+    leader: () => member.leaderRole?.view() ?? null,
+    leaderId: () => (isEstablishedLeader() ? config.serverId : peer.context.leader),
     leadershipTransfer: () => ({
       ...server.transfer.chart.context,
       isUnderWay: server.transfer.isUnderWay,
     }),
-    clientAddress: () => member.ports.clientAddress,
-    traceMask,
+    observers: () =>
+      member.learnerMaster?.views().filter(({ kind }) => kind === "observer") ?? null,
     observedServerId: () => (peer.matches("observing") ? member.learnsFrom : null),
+  };
+}
+
+/** Problems that do not keep the server from serving, as sentences. */
+function troublesOf({ storage, member, database }: Server): string[] {
+  const troubles = [...storage.health.troubles, ...member.identity.troubles];
+  if (member.peer.hasTag("established") && database.lineage.hasDissent) {
+    troubles.push("Its tree differs from its leader's.");
+  }
+  return troubles;
+}
+
+/** What the failure detection thinks of this server's disk and its leader. */
+function suspicionOf({ suspicion }: EnsembleMember): ReturnType<ServerView["suspicion"]> {
+  const { chart, withoutHistory } = suspicion;
+  return {
+    isDiskStalled: chart.hasTag("diskStalled"),
+    hasDiskFailed: chart.matches("disk.failed"),
+    doubtsLeader: chart.hasTag("suspectsLeader"),
+    isConstrained: chart.matches("leader.leaderless.constrained"),
+    withoutHistory,
+  };
+}
+
+/** The states of the peer chart and, except on a standalone server, of the election chart. */
+function chartStates({ peer, election }: EnsembleMember): ReturnType<ServerView["charts"]> {
+  const states: { name: string; state: string }[] = [{ name: "peer", state: peer.state }];
+  if (election !== null) states.push({ name: "election", state: election.chart.state });
+  return states;
+}
+
+/**
+ * Returns the running charts, and calls `stepped` for each of their steps until `end` is called.
+ */
+function watchCharts(
+  { member, transfer, trace }: Server,
+  stepped: ChartWatcher,
+): ReturnType<ServerView["watchCharts"]> {
+  trace.watchers.add(stepped);
+
+  const charts = [
+    { name: "peer", chart: member.peer },
+    { name: "suspicion", chart: member.suspicion.chart },
+    { name: "transfer", chart: transfer.chart },
+    ...(member.election === null ? [] : [{ name: "election", chart: member.election.chart }]),
+    ...(member.learnerMaster?.charts() ?? []),
+  ];
+
+  return {
+    running: charts.map(({ name, chart }) => ({ name, state: chart.state, content: chart })),
+    end: () => {
+      trace.watchers.delete(stepped);
+    },
   };
 }
 
@@ -187,7 +228,7 @@ function servingMode(server: Server): ServingMode | null {
   return null;
 }
 
-/** QuorumPeer's `leading - broadcast`; LOOKING has no phases. */
+/** The state in the words of QuorumPeer, such as `leading - broadcast`. LOOKING has no phases. */
 function peerState(peer: PeerChart): string {
   for (const role of ["leading", "following", "observing"] as const) {
     for (const phase of ["discovery", "synchronization", "broadcast"] as const) {
@@ -202,27 +243,32 @@ function sessionsView(server: Server): SessionsView {
     all: () => server.database.sessions as Iterable<readonly [SessionId, number]>,
     count: () => server.database.sessions.size,
     localCount: () => server.service.localSessionCount,
-    buckets: () => {
-      const { primary } = server.member;
-      if (primary === null) return null;
-      const buckets = new Map<number, SessionId[]>();
-      for (const session of primary.tracker.views()) {
-        const bucket = buckets.get(session.deadlineMs);
-        if (bucket === undefined) {
-          buckets.set(session.deadlineMs, [session.id]);
-        } else {
-          bucket.push(session.id);
-        }
-      }
-      return [...buckets]
-        .sort((a, b) => a[0] - b[0])
-        .map(([expiresAtMs, sessions]) => ({ expiresAtMs, sessions }));
-    },
+    buckets: () => expiryBuckets(server.member),
   };
+}
+
+/** The sessions by the time of their expiry; null unless this server is the one to expire them. */
+function expiryBuckets({ primary }: EnsembleMember): ReturnType<SessionsView["buckets"]> {
+  if (primary === null) return null;
+
+  const buckets = new Map<number, SessionId[]>();
+  for (const session of primary.tracker.views()) {
+    const bucket = buckets.get(session.deadlineMs);
+    if (bucket === undefined) {
+      buckets.set(session.deadlineMs, [session.id]);
+    } else {
+      bucket.push(session.id);
+    }
+  }
+
+  return [...buckets]
+    .map(([expiresAtMs, sessions]) => ({ expiresAtMs, sessions }))
+    .sort((a, b) => a.expiresAtMs - b.expiresAtMs);
 }
 
 function watchesView(server: Server): WatchesView {
   const { watches } = server.service;
+
   return {
     watchCount: () => watches.watchCount,
     dataWatchCount: () => watches.dataWatchCount,
@@ -230,10 +276,11 @@ function watchesView(server: Server): WatchesView {
     dataWatchedPaths: () => watches.countWithDataWatches("paths"),
     dataWatchesByPath: function* () {
       // Paths that are watched meanwhile are added at the end, so the list of a busy server might
-      // never end.
-      let left = watches.countWithDataWatches("paths");
+      // never end. It is cut at the length that it has now.
+      let remaining = watches.countWithDataWatches("paths");
       for (const [path, watchers] of watches.dataWatchersByPath()) {
-        if (left-- === 0) return;
+        if (remaining === 0) return;
+        remaining--;
         yield [path, watchers.map((watcher: ConnectionView) => watcher.sessionId)] as const;
       }
     },

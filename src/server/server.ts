@@ -1,9 +1,12 @@
 /**
  * One server without its I/O: a deterministic object that takes inputs from the operating system
- * and returns effects. Production, simulator and tests use this same class.
+ * (received bytes, a completed write, a timer) and returns effects (bytes to send, a file to
+ * write). Production, simulator and tests use this same class. It creates the server's layers, and
+ * routes each input to the one that it concerns.
  *
- * The path of a request: SOCKET_DATA → client service → (role) → log and learners, collected until
- * TURN_ENDED; LOG_APPENDED or ACK → commit → tree, watches, reply.
+ * Output is collected during a "turn" of the host's event loop, and leaves at the input TURN_ENDED.
+ * A write takes this path: SOCKET_DATA → client service → role (leader, learner or standalone) →
+ * log and learners; then DISK_DONE or a learner's ACK → commit → tree, watches, reply.
  */
 
 import { peerStates } from "../../spec/peer/peer.machine.ts";
@@ -47,22 +50,32 @@ export interface ServerOptions {
   readonly config: ServerConfig;
   readonly environment: Environment;
   readonly cryptography: Cryptography;
+
+  /** Facts about the process and its machine, for monitoring commands. */
   readonly host: HostFacts;
+
+  /** Set if the host has found that this server's log is missing. */
   readonly lostLog?: LostLog | undefined;
+
   /** Receives audit events (`audit.enable`). */
   readonly audited?: (event: AuditEvent) => void;
+
   /**
    * Called with each configuration that takes effect (`reconfigEnabled`), in the format of
    * /zookeeper/config.
    */
   readonly membershipChanged?: (configuration: string) => void;
-  /** Default: the configuration in the files was never edited. */
+
+  /** Whether the list of servers in the files was edited since the last run. By default not. */
   readonly configurationHistory?: ConfigurationHistory;
+
   /** Called with the lines of the trace (tracer.ts), complete and in order. */
   readonly traced?: (line: string) => void;
 }
 
 type SocketAccepted = Extract<SocketInput, { type: "SOCKET_ACCEPTED" }>;
+
+/** Whom a socket connects this server with. "election": another server's election port. */
 type SocketOwner = "client" | "election" | "leader" | "learner";
 
 /** Number of chart steps kept for assertion failures and operators. */
@@ -73,45 +86,74 @@ const MESSAGE_CAPACITY = 500;
 
 const MS_PER_HOUR = 3_600_000;
 
-/** Quantiles cover five to ten minutes; in Apache's exporter, ten. */
+/**
+ * The quantiles in the metrics cover one to two of these windows, so five to ten minutes; in
+ * Apache's exporter, ten.
+ */
 const QUANTILE_WINDOW_MS = 300_000;
 
 export class Server implements OperatedServer {
   readonly config: ServerConfig;
   readonly counters: ServerCounters;
+
+  /** The tree of znodes, with the list of sessions. */
   readonly database: Database;
+
+  /** Talks to clients. */
   readonly service: ClientService;
+
+  /** Talks to other servers: elections, and Zab's roles. */
   readonly member: EnsembleMember;
+
   readonly transfer: LeadershipTransfer;
   readonly replica: Replica;
   readonly storage: Storage;
+
+  /** The latest steps of the statecharts, and the latest messages of elections and handshakes. */
   readonly trace: ChartTrace;
   readonly messages: MessageLog;
-  /** Monotonic time in ms at which the peer chart entered its state. */
-  peerSinceMs: number;
+
+  /** What the commands of an operator can see and do. */
   readonly view: ServerView;
   readonly acts: ServerActions;
+
+  /** Monotonic time in ms at which the peer chart entered its state. */
+  peerSinceMs: number;
+
   readonly #tracer: Tracer | null;
   readonly #audit: Audit | null;
   readonly #clock: StepClock;
   readonly #owners = new Map<SocketId, SocketOwner>();
+
   readonly #timers = new Timers((id, delayMs) => {
     this.#effects.push(
       delayMs === null ? { type: "timer.clear", id } : { type: "timer.set", id, delayMs },
     );
   });
+
+  /** The list of effects of the input that is being processed. */
   #effects: Effects = [];
+
+  /** The sockets that this server opens have even ids; the host gives odd ones to accepted ones. */
   #nextSocket = 2;
-  /** When the timer for member.tick fired; null if it did not fire in this turn. */
+
+  /** When the timer for the half tick fired; null if it did not fire in this turn. */
   #tickedMs: number | null = null;
+
+  /** Whether the timer for the beat, at which heartbeats are checked, has fired in this turn. */
   #isBeatDue = false;
+
+  /** Monotonic time in ms at which the next window of the quantiles begins. */
   #rotateAtMs = 0;
 
   constructor(options: ServerOptions) {
     const { config } = options;
     const environment = new StepClock(options.environment);
-    this.#clock = environment;
+    const timers = this.#timers;
     this.config = config;
+    this.#clock = environment;
+
+    // Telemetry, which all layers report to.
     this.counters = new ServerCounters(environment.monotonicMs());
     this.peerSinceMs = environment.monotonicMs();
     this.trace = new ChartTrace(TRACE_CAPACITY, () => environment.monotonicMs());
@@ -119,35 +161,19 @@ export class Server implements OperatedServer {
     const tracer = options.traced === undefined ? null : new Tracer(options.traced);
     this.#tracer = tracer;
     if (tracer !== null) this.trace.sink = (...step) => tracer.step(...step);
-    const stepped: ChartStepListener = (chart, from, event, to, content) => {
-      this.counters.chartSteps++;
-      if (chart === "peer" && from !== to) {
-        this.peerSinceMs = environment.monotonicMs();
-        if (peerStates.hasTag(from, "established")) {
-          logger({ level: "info", ...endOfRole(from, event, this.member) });
-        }
-      }
-      this.trace.record(chart, from, event, to, content);
-    };
+    this.#audit =
+      options.audited === undefined ? null : new Audit(options.audited, userOf(options.host));
+
+    const logger = this.#log;
+    const stepped = this.#chartStepped;
+    const unexpected = this.#unexpectedEvent;
+    const charts = new ChartRunners({ timers, unexpected, stepped });
+
+    // The tree, and the clients that read it.
     this.database = new Database({
       digest: config.digestEnabled,
       extendedTypes: config.extendedTypesEnabled,
     });
-    const logger: Logger = (line) =>
-      void this.#effects.push({ type: "logger.write", logMessage: line });
-    this.#audit =
-      options.audited === undefined ? null : new Audit(options.audited, userOf(options.host));
-    const timers = this.#timers;
-    const unexpected = (chart: string, state: string, event: string): void => {
-      this.counters.unexpectedEvents++;
-      tracer?.unexpected(chart, state, event);
-      logger({
-        level: "warn",
-        message: "an event that its chart does not expect",
-        data: { chart, state, event },
-      });
-    };
-    const charts = new ChartRunners({ timers, unexpected, stepped });
     let words: FourLetterWords | undefined;
     this.service = new ClientService({
       charts,
@@ -163,6 +189,8 @@ export class Server implements OperatedServer {
         return words.pieces(word, rest);
       },
     });
+
+    // The disk. Damaged files may be replaced only if the other servers are a quorum without them.
     const committedLog = new CommittedLog(config.commitLogCount, config.learnerMemoryBytes);
     this.storage = new Storage({
       database: this.database,
@@ -183,6 +211,8 @@ export class Server implements OperatedServer {
       tracer,
       counters: this.counters,
     });
+
+    // Replication.
     this.replica = new Replica({
       database: this.database,
       storage: this.storage,
@@ -192,6 +222,7 @@ export class Server implements OperatedServer {
       counters: this.counters,
       environment,
       tracer,
+      reconfigured: (configuration) => this.member.reconfigApplied(configuration),
     });
     const shared = {
       config,
@@ -222,58 +253,62 @@ export class Server implements OperatedServer {
       stop: () => this.#stop(this.#effects),
     });
     this.storage.listener = this.member.storageListener;
+
     const { view, acts } = operatedServer(this, options);
     this.view = view;
     this.acts = acts;
   }
 
+  readonly #log: Logger = (logMessage) => {
+    this.#effects.push({ type: "logger.write", logMessage });
+  };
+
+  /** Records each step of each chart, and logs when this server stops leading or following. */
+  readonly #chartStepped: ChartStepListener = (chart, from, event, to, content) => {
+    this.counters.chartSteps++;
+
+    if (chart === "peer" && from !== to) {
+      this.peerSinceMs = this.#clock.monotonicMs();
+      if (peerStates.hasTag(from, "established")) {
+        this.#log({ level: "info", ...endOfRole(from, event, this.member) });
+      }
+    }
+
+    this.trace.record(chart, from, event, to, content);
+  };
+
+  readonly #unexpectedEvent = (chart: string, state: string, event: string): void => {
+    this.counters.unexpectedEvents++;
+    this.#tracer?.unexpected(chart, state, event);
+    this.#log({
+      level: "warn",
+      message: "an event that its chart does not expect",
+      data: { chart, state, event },
+    });
+  };
+
   /** Processes one input. Effects are appended to `effects` and must be performed in order. */
   step(input: Input, effects: Effects): void {
     this.#effects = effects;
     this.#clock.beginStep();
+
     switch (input.type) {
-      case "SOCKET_DATA": {
-        const owner = this.#owners.get(input.socket);
-        if (owner === "client") {
-          this.service.data(input.socket, input.chunk, effects);
-        } else if (owner !== undefined) {
-          this.member.data(input.socket, owner, input.chunk);
-        }
-        return;
-      }
+      case "SOCKET_DATA":
+        return this.#data(input.socket, input.chunk, effects);
       case "TURN_ENDED":
         return this.#endTurn(effects);
       case "DISK_DONE":
-        if (this.#tracer !== null) this.#tracer.diskAnswered(input.id);
-        return this.storage.disk.input(input);
+        return this.#diskDone(input);
       case "DISK_FAILED":
         return this.storage.disk.input(input);
       case "SOCKET_ACCEPTED":
         return this.#accepted(input, effects);
-      case "SOCKET_CONNECTED": {
-        const owner = this.#owners.get(input.socket);
-        if (owner === "election" || owner === "leader") this.member.connected(input.socket, owner);
-        return;
-      }
-      case "SOCKET_DRAINED": {
-        const owner = this.#owners.get(input.socket);
-        if (owner === "client") {
-          this.service.drained(input.socket, effects);
-        } else if (owner === "leader" || owner === "learner") {
-          this.member.drained(input.socket, owner, effects);
-        }
-        return;
-      }
-      case "SOCKET_CLOSED": {
-        const owner = this.#owners.get(input.socket);
-        this.#owners.delete(input.socket);
-        if (owner === "client") {
-          this.service.closed(input.socket, effects);
-        } else if (owner !== undefined) {
-          this.member.closed(input.socket, owner, input.error);
-        }
-        return;
-      }
+      case "SOCKET_CONNECTED":
+        return this.#connected(input.socket);
+      case "SOCKET_DRAINED":
+        return this.#drained(input.socket, effects);
+      case "SOCKET_CLOSED":
+        return this.#closed(input.socket, input.error, effects);
       case "TIMER":
         return this.#timers.fire(input.id);
       case "STARTED":
@@ -283,8 +318,7 @@ export class Server implements OperatedServer {
       case "LISTEN_FAILED":
         return this.#listenFailed(input.port, input.error, effects);
       case "SNAPSHOT_ORDERED":
-        if (this.view.mode() !== null) this.storage.snapshots.request();
-        return;
+        return this.#snapshotOrdered();
       case "TRANSFER_ORDERED":
         return this.transfer.order(input.successor);
       case "STOP":
@@ -293,23 +327,10 @@ export class Server implements OperatedServer {
   }
 
   #start(effects: Effects): void {
-    const { serverId: self, standalone, peerType: kind, forceSync } = this.config;
-    if (this.#tracer !== null) {
-      const beganMs = Math.round(this.#clock.wallMs() - this.#clock.monotonicMs());
-      const { quorum } = this.member;
-      const memoryOnly = this.storage.log.logsTxns ? {} : { logsTxns: false };
-      this.#tracer.started({
-        format: TRACE_FORMAT,
-        self,
-        standalone,
-        kind,
-        quorum,
-        forceSync,
-        beganMs,
-        ...memoryOnly,
-      });
-    }
+    if (this.#tracer !== null) this.#startTrace(this.#tracer);
     this.#startTimers();
+
+    // Monitoring commands are answered on the client ports before there is a leader.
     const { secureClientPort, secureClientPortAddress } = this.config;
     this.member.ports.open("client");
     if (secureClientPort !== null) {
@@ -320,60 +341,135 @@ export class Server implements OperatedServer {
         number: secureClientPort,
       });
     }
+
     this.service.chart.start();
     this.transfer.chart.start();
     this.member.start();
     this.#audit?.logServerEvent("serverStart", "success");
   }
 
+  /** Writes the first line of the trace, which describes this server. */
+  #startTrace(tracer: Tracer): void {
+    const { serverId: self, standalone, peerType: kind, forceSync } = this.config;
+    const beganMs = Math.round(this.#clock.wallMs() - this.#clock.monotonicMs());
+    const memoryOnly = this.storage.log.logsTxns ? {} : { logsTxns: false };
+
+    tracer.started({
+      format: TRACE_FORMAT,
+      self,
+      standalone,
+      kind,
+      quorum: this.member.quorum,
+      forceSync,
+      beganMs,
+      ...memoryOnly,
+    });
+  }
+
+  /** All inputs of this turn have been processed: sends and writes what they have produced. */
   #endTurn(effects: Effects): void {
+    // Time limits are checked only now, after all data that has arrived was read. A peer must not
+    // count as silent if its message was waiting in a buffer because this process was busy.
     if (this.#tickedMs !== null) this.#tick(this.#tickedMs);
     if (this.#isBeatDue) {
       this.member.suspicion.beat();
       this.storage.log.catchUpMark();
     }
     this.#isBeatDue = false;
+
+    // Both may still propose txns, so they come before the links and the log.
     this.service.flush(effects);
     this.transfer.progress();
+
     // Proposals are sent to learners before they are passed to this server's disk, so that all
-    // disks write at the same time.
+    // disks write at the same time. All txns of this turn share one fsync.
     if (this.member.election !== null) this.member.flush(effects);
     this.storage.log.flush();
+
     if (this.#tracer !== null) traceWrites(this.#tracer, effects);
     this.#clock.turnEnded();
   }
 
+  /** Does the periodic work of a half tick, as of the time at which its timer fired. */
   #tick(atMs: number): void {
     this.#tickedMs = null;
     this.#clock.setMonotonicMs(atMs);
+
     this.member.tick();
     this.service.leases.tick();
     if (this.member.peer.hasTag("serving")) this.storage.scrubber.step();
+
+    // The rest of the turn sees the real time again.
     this.#clock.beginStep();
+  }
+
+  #diskDone(input: Extract<Input, { type: "DISK_DONE" }>): void {
+    if (this.#tracer !== null) this.#tracer.diskAnswered(input.id);
+    this.storage.disk.input(input);
+  }
+
+  /** A server that does not serve may have an incomplete tree, and ignores the order. */
+  #snapshotOrdered(): void {
+    if (this.view.mode() !== null) this.storage.snapshots.request();
   }
 
   #accepted({ socket, port, remote, tls }: SocketAccepted, effects: Effects): void {
     if (port === "client" || port === "secureClient") {
       this.#owners.set(socket, "client");
       this.service.accepted(socket, remote, tls, effects);
-      return;
+    } else {
+      this.#owners.set(socket, port === "election" ? "election" : "learner");
+      this.member.accepted(socket, port, remote);
     }
-    this.#owners.set(socket, port === "election" ? "election" : "learner");
-    this.member.accepted(socket, port, remote);
+  }
+
+  #connected(socket: SocketId): void {
+    const owner = this.#owners.get(socket);
+    if (owner === "election" || owner === "leader") this.member.connected(socket, owner);
+  }
+
+  #data(socket: SocketId, chunk: Buffer, effects: Effects): void {
+    const owner = this.#owners.get(socket);
+    if (owner === "client") {
+      this.service.data(socket, chunk, effects);
+    } else if (owner !== undefined) {
+      this.member.data(socket, owner, chunk);
+    }
+  }
+
+  #drained(socket: SocketId, effects: Effects): void {
+    const owner = this.#owners.get(socket);
+    if (owner === "client") {
+      this.service.drained(socket, effects);
+    } else if (owner === "leader" || owner === "learner") {
+      this.member.drained(socket, owner, effects);
+    }
+  }
+
+  #closed(socket: SocketId, error: string | undefined, effects: Effects): void {
+    const owner = this.#owners.get(socket);
+    this.#owners.delete(socket);
+
+    if (owner === "client") {
+      this.service.closed(socket, effects);
+    } else if (owner !== undefined) {
+      this.member.closed(socket, owner, error);
+    }
   }
 
   #startTimers(): void {
     const { tickTimeMs, containerCheckIntervalMs, purgeIntervalHours } = this.config;
     const timers = this.#timers;
+
+    // These two timers only leave a mark. Their work is done at the end of the turn.
     timers.repeat("tick", tickTimeMs / 2, () => {
       this.#rotateCounters();
-      // Data that has already arrived is read first: a peer must not count as silent if its ping is
-      // waiting in a buffer because this process was busy.
       this.#tickedMs = this.#clock.monotonicMs();
     });
     timers.repeat("beat", beatMsOf(this.config), () => {
       this.#isBeatDue = true;
     });
+
     timers.repeat("containers", containerCheckIntervalMs, () =>
       this.member.primary?.checkContainers(),
     );
@@ -385,26 +481,38 @@ export class Server implements OperatedServer {
   #rotateCounters(): void {
     const nowMs = this.#clock.monotonicMs();
     if (nowMs < this.#rotateAtMs) return;
+
     this.#rotateAtMs = nowMs + QUANTILE_WINDOW_MS;
     this.counters.rotate();
   }
 
+  /** A port could not be opened. That ends the process if the server cannot work without it. */
   #listenFailed(port: ListenPort, error: string, effects: Effects): void {
-    if (port !== "secureClient" && this.member.ports.failed(port, error)) return;
-    if (port === "quorum") return this.member.listenFailed(error);
-    const { clientPort, secureClientPort, observerMasterPort } = this.config;
-    if (port === "observerMaster") {
-      const message = `cannot serve observers on the observerMasterPort ${observerMasterPort}: ${error}`;
-      effects.push({ type: "logger.write", logMessage: { level: "warn", message } });
+    // A port that a reconfig has moved goes back to its former address.
+    const wasMoved = port !== "secureClient" && this.member.ports.failed(port, error);
+    if (wasMoved) return;
+
+    // Without the quorum port, this server can still follow.
+    if (port === "quorum") {
+      this.member.listenFailed(error);
       return;
     }
-    const number = {
+
+    // Observers can learn from other servers.
+    const { clientPort, secureClientPort, observerMasterPort } = this.config;
+    if (port === "observerMaster") {
+      const problem = `cannot serve observers on the observerMasterPort ${observerMasterPort}`;
+      this.#log({ level: "warn", message: `${problem}: ${error}` });
+      return;
+    }
+
+    const numbers = {
       client: clientPort,
       secureClient: secureClientPort,
       election: this.#ownElectionPort(),
-    }[port];
-    const reason = `cannot listen on the ${port} port ${number}: ${error}`;
-    effects.push({ type: "logger.write", logMessage: { level: "error", message: reason } });
+    };
+    const reason = `cannot listen on the ${port} port ${numbers[port]}: ${error}`;
+    this.#log({ level: "error", message: reason });
     effects.push({ type: "process.exit", code: 1, reason });
   }
 
@@ -412,18 +520,20 @@ export class Server implements OperatedServer {
     return this.config.servers.find((server) => server.id === this.config.serverId)?.electionPort;
   }
 
-  /**
-   * All acknowledged data is already durable, so nothing needs to be saved. Clients see their
-   * connection close.
-   */
+  /** Ends the process. All acknowledged data is already durable, so nothing needs to be saved. */
   #stop(effects: Effects): void {
     this.#audit?.logServerEvent("serverStop", "invoked");
+
+    // Writes that end from now on must not lead to acks or commits.
     this.storage.listener = { appended: () => {}, fact: () => {} };
     this.#tracer?.ended();
+
+    // A last turn closes the clients' connections, and records how far the log is committed.
     this.#isBeatDue = false;
     this.storage.log.catchUpMark();
     this.service.close(effects);
     this.#endTurn(effects);
+
     this.storage.close();
     effects.push({ type: "process.exit", code: 0, reason: "stopped" });
   }
@@ -432,12 +542,13 @@ export class Server implements OperatedServer {
     const socket = this.#nextSocket;
     this.#nextSocket += 2;
     assert(!this.#owners.has(socket), "Socket ids are never reused.");
+
     this.#owners.set(socket, owner);
     return socket;
   }
 }
 
-/** Message for the operator when a server stops leading or following. */
+/** The log message for a server that leaves the state `from`, in which it has led or followed. */
 function endOfRole(
   from: string,
   event: { readonly type: string },
@@ -447,21 +558,26 @@ function endOfRole(
   if (peerStates.matches(from, "leading")) {
     return { message: "leading no longer", data: { reason } };
   }
+
   if (peerStates.matches(from, "observing") && observed.changesTo !== null) {
     return {
       message: "changing from the leader to a follower that accepts observers",
       data: { follower: observed.changesTo },
     };
   }
+
   // An observer can lose the follower that it learns from, while the leader continues.
   if (peerStates.matches(from, "observing") && learnsFrom !== peer.context.leader) {
     return { message: "the observer master is lost", data: { master: learnsFrom, reason } };
   }
+
   return { message: "the leader is lost", data: { reason } };
 }
 
 /** Name of the user that runs this server. */
 function userOf(host: HostFacts): string {
-  for (const [key, value] of host.environment()) if (key === "user.name") return value;
+  for (const [key, value] of host.environment()) {
+    if (key === "user.name") return value;
+  }
   return "";
 }

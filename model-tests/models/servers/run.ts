@@ -195,7 +195,7 @@ class Run implements FaultTarget {
     this.#refinement.watch(machine.server!, machine.disk);
     this.#servers[id - 1]!.servedMs = Number.POSITIVE_INFINITY;
     if (this.#setting.snapshots) {
-      Object.defineProperty(machine.server!.replica, "mostLogBytes", { value: 1 });
+      Object.defineProperty(machine.server!.replica, "maxLogBytes", { value: 1 });
     }
   }
 

@@ -145,7 +145,7 @@ function proved(state: SyncState, moves: string, needsProof: NeedsProof): SyncSt
     if (move === "w") committed++;
     if (move === "s") {
       if (needsProof) {
-        proof.await(committed as Zxid, committed as Zxid, () => completed++);
+        proof.awaitSync(committed as Zxid, committed as Zxid, () => completed++);
       } else {
         completed++;
       }
@@ -153,7 +153,7 @@ function proved(state: SyncState, moves: string, needsProof: NeedsProof): SyncSt
     }
     const link = links["ab".indexOf(move)];
     if (link !== undefined) link.pingsAnswered++;
-    proof.progress(committed as Zxid);
+    proof.advance(committed as Zxid);
   }
   const answered = [...state.answered];
   while (answered.length < completed) {

@@ -337,8 +337,8 @@ class LeaderSide {
         ended = true;
       },
       broken: () => {},
-      later: () => {},
-      told: (kind) => {
+      scheduleMore: () => {},
+      planChosen: (kind) => {
         this.plan += kind;
       },
     });
@@ -348,7 +348,7 @@ class LeaderSide {
       while (reading.paused) {
         this.#commitMore();
         link.congested = false;
-        sender.more();
+        sender.sendMore();
       }
     }
     if (!ended) return { packets, ended };

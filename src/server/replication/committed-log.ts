@@ -10,33 +10,38 @@ import { EntryMemory } from "./entry-memory.ts";
 
 export interface CommittedTxn {
   readonly zxid: Zxid;
+
   /** Header, record and digest, as in the log and in PROPOSAL. */
   readonly entry: Buffer;
 }
 
-/** The value of ZKDatabase.DEFAULT_COMMIT_LOG_COUNT. */
+/** The default number of txns in the list, as in ZKDatabase.DEFAULT_COMMIT_LOG_COUNT. */
 const COMMIT_LOG_COUNT = 500;
 
 /**
- * Five hundred large txns would be half a gigabyte. A learner that is further behind gets them from
- * the log's files.
+ * Maximum size of the list: five hundred large txns would be half a gigabyte. A learner that is
+ * further behind gets its txns from the log's files.
  */
 const MAX_BYTES = 64 * 2 ** 20;
 
 export class CommittedLog {
   /** Memory for entries until they are removed from this list. */
   readonly memory = new EntryMemory();
-  readonly #limit: number;
-  readonly #mostBytes: number;
-  /** Two arrays, so that adding a txn creates no object. */
+
+  readonly #maxCount: number;
+  readonly #maxBytes: number;
+
+  /** The list, as two parallel arrays, so that adding a txn creates no object. */
   #zxids: Zxid[] = [];
   #entries: Buffer[] = [];
+
   /**
    * Size in bytes of the entries in the list, and of the removed entries that have not been
    * compacted away yet.
    */
   #bytes = 0;
-  #forgottenBytes = 0;
+  #removedBytes = 0;
+
   /**
    * Txns before this index have been removed; the arrays are compacted now and then instead of
    * shifted each time.
@@ -44,37 +49,46 @@ export class CommittedLog {
   #start = 0;
 
   constructor(limit = COMMIT_LOG_COUNT, learnerMemoryBytes = Number.POSITIVE_INFINITY) {
-    this.#limit = limit;
-    // A learner may get the whole list at once. If that exceeded its limit, it would be
-    // disconnected at each attempt.
-    this.#mostBytes = Math.min(MAX_BYTES, learnerMemoryBytes / 4);
+    this.#maxCount = limit;
+
+    // A learner may get the whole list at once. If that exceeded the memory that one learner may
+    // use, the learner would be disconnected at each attempt.
+    this.#maxBytes = Math.min(MAX_BYTES, learnerMemoryBytes / 4);
   }
 
+  /** Adds an applied txn, and removes the oldest ones if the list has become too long. */
   add(zxid: Zxid, entry: Buffer): void {
     const zxids = this.#zxids;
     assert(
       zxids.length === 0 || zxid > (zxids[zxids.length - 1] as Zxid),
       "The committed log only grows.",
     );
+
     zxids.push(zxid);
     this.#entries.push(entry);
     this.#bytes += entry.length;
-    while (
-      zxids.length - this.#start > this.#limit ||
-      (this.#bytes > this.#mostBytes && zxids.length - this.#start > 1)
-    ) {
+
+    while (this.#isOverLimit) {
       const { length } = this.#entries[this.#start] as Buffer;
       this.#bytes -= length;
-      this.#forgottenBytes += length;
+      this.#removedBytes += length;
       this.memory.forget(zxids[this.#start] as Zxid);
       this.#start++;
     }
-    if (this.#start > this.#limit || this.#forgottenBytes > MAX_BYTES / 4) {
-      this.#forgottenBytes = 0;
+
+    // The arrays still refer to the removed entries, which keeps large ones from being collected.
+    if (this.#start > this.#maxCount || this.#removedBytes > MAX_BYTES / 4) {
+      this.#removedBytes = 0;
       this.#zxids = zxids.slice(this.#start);
       this.#entries = this.#entries.slice(this.#start);
       this.#start = 0;
     }
+  }
+
+  /** Whether the oldest txn must be removed. The newest one stays, however large it is. */
+  get #isOverLimit(): boolean {
+    const count = this.#zxids.length - this.#start;
+    return count > this.#maxCount || (this.#bytes > this.#maxBytes && count > 1);
   }
 
   /** Called when the tree was replaced: the earlier txns do not lead to the new tree. */
@@ -84,9 +98,10 @@ export class CommittedLog {
     this.#entries = [];
     this.#start = 0;
     this.#bytes = 0;
-    this.#forgottenBytes = 0;
+    this.#removedBytes = 0;
   }
 
+  /** The zxids in the list, oldest first. */
   zxids(): Zxid[] {
     return this.#zxids.slice(this.#start);
   }
@@ -101,9 +116,10 @@ export class CommittedLog {
     // The arrays may be compacted when txns are committed during the iteration.
     const zxids = this.#zxids;
     const entries = this.#entries;
+
     for (let i = this.#start; i < zxids.length; i++) {
-      const own = zxids[i] as Zxid;
-      if (own > zxid) yield { zxid: own, entry: entries[i] as Buffer };
+      const candidate = zxids[i] as Zxid;
+      if (candidate > zxid) yield { zxid: candidate, entry: entries[i] as Buffer };
     }
   }
 }

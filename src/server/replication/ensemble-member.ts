@@ -1,6 +1,11 @@
 /**
- * Implements `RoleServices` for the peer's roles with the server's storage, tree, clients, timers
- * and connections to other servers. Passes received data and the passing of time to the roles.
+ * The replication layer as the rest of the server sees it. This class creates its parts and wires
+ * them together: the `Peer`, which runs Zab's roles, the election, the membership, and the failure
+ * detection. It routes the events of sockets and the passing of time to them. And it gives the
+ * roles their `RoleServices`, made of the server's storage, tree, clients and connections.
+ *
+ * The sockets between servers have one of three "owners": "election" for votes and heartbeats,
+ * "leader" for a learner's connection to its leader, and "learner" for the other end of that.
  */
 import { canLead, type QuorumConfig } from "../../../spec/quorum.ts";
 import type { Epoch, ServerId, Zxid } from "../../../spec/vocabulary.ts";
@@ -53,75 +58,92 @@ export interface EnsembleMemberOptions {
   readonly environment: Environment;
   readonly counters: ServerCounters;
   readonly logger: Logger;
-  /** The effects array of the present step. */
-  effects(): Effects;
   readonly timers: Timers;
-  newSocket(owner: "election" | "leader"): number;
-  /** Called when a new configuration takes effect (`reconfigEnabled`). */
-  membershipChanged(configuration: string): void;
-  readonly configurationHistory: ConfigurationHistory | undefined;
-  unexpected(chart: string, state: string, event: string): void;
-  readonly voted: ElectionPortOptions["voted"];
-  /** Called for every chart step, for the trace. */
-  readonly stepped: ChartStepListener;
   readonly tracer: Tracer | null;
   readonly messages: MessageLog;
+  readonly configurationHistory: ConfigurationHistory | undefined;
+
+  /** The list of effects of the input that is being processed. */
+  effects(): Effects;
+
+  /** Returns the id for a socket that this server is about to open. */
+  newSocket(owner: "election" | "leader"): number;
+
+  /** Called when a new configuration takes effect (`reconfigEnabled`). */
+  membershipChanged(configuration: string): void;
+
+  /** Called for the vote of a LOOKING server, before it is counted. */
+  readonly voted: ElectionPortOptions["voted"];
+
+  /** Called for every step of a chart, for the trace. */
+  readonly stepped: ChartStepListener;
+
+  /** Called for an event that a chart does not expect in its state. */
+  unexpected(chart: string, state: string, event: string): void;
 }
 
-/** At least a tick (QuorumPeer.run). */
+/** How long a server looks for a leader before it serves read-only, or a tick (QuorumPeer.run). */
 const READ_ONLY_AFTER_MS = 2000;
 
 export class EnsembleMember {
   /** null on a standalone server. */
   readonly election: ElectionRole | null;
+
   readonly membership: EnsembleMembership;
   readonly identity: EnsembleIdentity;
   readonly roles: Peer["roles"];
-  /** All except the one for clients with TLS, which a reconfig cannot move. */
+  readonly observed: ObservedServer;
+  readonly suspicion: Suspicion;
+
+  /** All listening ports except the one for clients with TLS, which a reconfig cannot move. */
   readonly ports: OwnPorts;
+
+  /** The server that this learner has connected to: its leader, or for an observer a follower. */
+  learnsFrom: ServerId | null = null;
+
   readonly #options: EnsembleMemberOptions;
   readonly #electionPort: ElectionPort;
   readonly #earlyLearners: EarlyLearners;
   readonly #peer: Peer;
   readonly #reconfiguration: LiveReconfiguration;
-  readonly observed: ObservedServer;
-  readonly suspicion: Suspicion;
-  /**
-   * The server that this learner has connected to: its leader, or for an observer perhaps a
-   * follower.
-   */
-  learnsFrom: ServerId | null = null;
-  #ticks = 0;
+  #halfTicks = 0;
 
   constructor(options: EnsembleMemberOptions) {
     this.#options = options;
     const { config } = options;
     const charts = new ChartRunners(options);
+
+    // The parts refer to each other in circles, so some get functions for those created later.
     this.membership = new EnsembleMembership(
       membershipOf(config),
-      (quorum) => this.#reconfiguration.decidedBy(quorum),
+      (quorum) => this.#reconfiguration.changeQuorum(quorum),
       () => this.#reconfiguration.next,
     );
     if (options.configurationHistory !== undefined) {
       this.membership.remember(options.configurationHistory);
     }
+
     this.identity = new EnsembleIdentity({
       ...options,
       storage: options.storage.epochs,
       membership: this.membership,
     });
+
     this.ports = new OwnPorts({ ...options, membership: this.membership });
     this.#earlyLearners = new EarlyLearners({ ...options, ports: this.ports });
+
     this.#reconfiguration = new LiveReconfiguration({
       ...options,
       storage: options.storage.epochs,
+      database: options.replica.database,
       charts,
       membership: this.membership,
       ports: this.ports,
       peer: () => this.#peer,
       uncommittedConfiguration: () => lastConfigurationIn(this.#peer.uncommitted),
-      quorumChanged: (quorum) => this.election?.chart.send({ type: "MEMBERSHIP_CHANGED", quorum }),
+      quorumChanged: (quorum) => this.election?.changeQuorum(quorum),
     });
+
     this.#electionPort = new ElectionPort({
       ...options,
       membership: this.membership,
@@ -129,29 +151,15 @@ export class EnsembleMember {
       newSocket: () => options.newSocket("election"),
       role: () => required(this.election, "A standalone server has no election port."),
       beatMs: beatMsOf(config),
-      met: (peer) => this.suspicion.tell(peer),
+      peerAppeared: (peer) => this.suspicion.sendHeartbeat(peer),
     });
-    this.observed = new ObservedServer({
-      ...options,
-      voters: () => this.quorum.voters,
-      reaches: (id) => this.reaches(id),
-      charts,
-      leader: () => this.peer.context.leader,
-      look: (zxid, currentEpoch) => this.election?.look(zxid, currentEpoch),
-      connect: (follower) => this.#connect(follower, config.observerMasterPort),
-      introduction: () => ({
-        acceptedEpoch: this.peer.context.acceptedEpoch,
-        configVersion: this.membership.current.version,
-      }),
-      clients: options.service,
-      leave: (reason) => this.roles.learner?.connection.lost(reason),
-      nowMs: () => options.environment.monotonicMs(),
-      random: () => options.environment.random(),
-    });
+    this.observed = this.#createObservedServer(charts);
+
     const services = this.#services();
     this.election = config.standalone ? null : new ElectionRole(services);
     this.#peer = new Peer(services);
     this.roles = this.#peer.roles;
+
     this.suspicion = new Suspicion({
       ...options,
       storage: options.storage.health,
@@ -165,7 +173,29 @@ export class EnsembleMember {
     });
   }
 
-  /** The peer chart. */
+  #createObservedServer(charts: ChartRunners): ObservedServer {
+    const { config, service, environment } = this.#options;
+
+    return new ObservedServer({
+      ...this.#options,
+      charts,
+      voters: () => this.quorum.voters,
+      reaches: (id) => this.reaches(id),
+      leader: () => this.peer.context.leader,
+      look: (zxid, currentEpoch) => this.election?.look(zxid, currentEpoch),
+      connect: (follower) => this.#connect(follower, config.observerMasterPort),
+      introduction: () => ({
+        acceptedEpoch: this.peer.context.acceptedEpoch,
+        configVersion: this.membership.current.version,
+      }),
+      clients: service,
+      leave: (reason) => this.#peer.leaveLeader(reason),
+      nowMs: () => environment.monotonicMs(),
+      random: () => environment.random(),
+    });
+  }
+
+  /** The peer chart, which knows this server's phase: looking, leading, following, and so on. */
   get peer(): PeerChart {
     return this.#peer.chart;
   }
@@ -181,12 +211,12 @@ export class EnsembleMember {
     return this.#options.config.standalone ? "" : this.membership.text;
   }
 
-  /** Whether there is a connection to this server's election port that has not fallen silent. */
+  /** Whether there is a connection to that server's election port that has not fallen silent. */
   reaches(id: ServerId): boolean {
     return this.#electionPort.reaches(id);
   }
 
-  /** A new election connection to this server will not begin with an old answer. */
+  /** A new election connection to that server will not begin with this server's last answer. */
   forgetAnswerTo(id: ServerId): void {
     this.#electionPort.channels.forget(id);
   }
@@ -195,11 +225,13 @@ export class EnsembleMember {
   unreachable(): readonly ServerSpec[] {
     const { standalone, serverId } = this.#options.config;
     if (standalone) return [];
+
     return this.membership.current.servers.filter(
       ({ id, kind }) => kind === "participant" && id !== serverId && !this.reaches(id),
     );
   }
 
+  /** The object that orders writes, if this server is standalone or leads an established epoch. */
   get primary(): Primary | null {
     return this.roles.standalone ?? this.roles.leader?.primary ?? null;
   }
@@ -213,6 +245,11 @@ export class EnsembleMember {
     return this.roles.leader ?? this.roles.learner?.observers ?? null;
   }
 
+  /** Receives the reports of the storage. */
+  get storageListener(): StorageListener {
+    return this.#peer;
+  }
+
   start(): void {
     if (this.election !== null) {
       this.election.chart.start();
@@ -220,25 +257,31 @@ export class EnsembleMember {
     }
     this.suspicion.chart.start();
     this.#reconfiguration.start();
+
+    // The peer comes last, because its recovery leads to events for the other charts.
     this.peer.start();
   }
 
+  /** Called every half tick: sends pings, and checks time limits. */
   tick(): void {
     const { standalone, leader, learner } = this.roles;
-    this.#ticks++;
+    this.#halfTicks++;
+
     this.#electionPort.channels.tick();
     learner?.tick();
-    leader?.tick(this.#ticks % 2 === 0);
+    leader?.tick({ isFullTick: this.#halfTicks % 2 === 0 });
     standalone?.tick();
     this.#peer.tick();
   }
 
-  get storageListener(): StorageListener {
-    return this.#peer;
+  /** The txn of a reconfig to this configuration was applied to the tree. */
+  reconfigApplied(configuration: string): void {
+    this.#reconfiguration.applied(configuration);
   }
 
   // --- sockets
 
+  /** Another server has connected to one of this server's ports. */
   accepted(
     socket: number,
     port: ListenPort,
@@ -247,23 +290,39 @@ export class EnsembleMember {
     const from = `${bracketed(remote.host)}:${remote.port}`;
     if (port === "election") {
       this.#electionPort.channels.accepted(socket, from);
-    } else if (this.learnerMaster !== null) {
-      const master = this.learnerMaster;
+      return;
+    }
+
+    const master = this.learnerMaster;
+    if (master !== null) {
       const link = this.#link(socket, `learner.${socket}`, () => master.handler(socket)?.sid ?? -1);
       master.accepted(link, from);
-    } else if (port !== "quorum" || !this.#earlyLearners.accepted(socket, remote)) {
-      this.#options.effects().push({ type: "socket.destroy", socket });
+      return;
     }
+
+    // A learner may know before this server does that this server is elected.
+    const mayWait = port === "quorum" && this.#earlyLearners.accepted(socket, remote);
+    if (!mayWait) this.#options.effects().push({ type: "socket.destroy", socket });
   }
 
+  /** A connection that this server has opened is ready. */
   connected(socket: number, owner: "election" | "leader"): void {
-    if (owner === "election") return this.#electionPort.channels.connected(socket);
+    if (owner === "election") {
+      this.#electionPort.channels.connected(socket);
+      return;
+    }
+
     const link = this.#linkToLeader(socket);
-    if (link === null) return this.observed.connected(socket);
-    link.lastHeardMs = this.#options.environment.monotonicMs();
+    if (link === null) {
+      this.observed.connected(socket);
+      return;
+    }
+
+    link.markActive(this.#options.environment.monotonicMs());
     this.peer.send({ type: "LEADER_CONNECTED" });
   }
 
+  /** Bytes have arrived. `chunk` is valid only during this call. */
   data(socket: number, owner: "election" | "leader" | "learner", chunk: Buffer): void {
     if (owner === "election") {
       this.#electionPort.channels.data(socket, chunk);
@@ -281,13 +340,19 @@ export class EnsembleMember {
     }
   }
 
+  /** The socket has sent what it was given, so a history transfer may continue. */
   drained(socket: number, owner: "leader" | "learner", effects: Effects): void {
-    const link =
-      owner === "learner" ? this.learnerMaster?.handler(socket)?.link : this.#linkToLeader(socket);
-    link?.drained(effects);
-    if (owner === "learner") this.learnerMaster?.drained(socket);
+    if (owner === "leader") {
+      this.#linkToLeader(socket)?.drained(effects);
+      return;
+    }
+
+    const master = this.learnerMaster;
+    master?.handler(socket)?.link.drained(effects);
+    master?.drained(socket);
   }
 
+  /** A connection has ended, or could not be opened. */
   closed(
     socket: number,
     owner: "election" | "leader" | "learner",
@@ -299,58 +364,74 @@ export class EnsembleMember {
       this.#earlyLearners.closed(socket);
       this.learnerMaster?.handler(socket)?.closed(error ?? "the learner closed its connection");
     } else if (this.#linkToLeader(socket) !== null) {
-      const { learnsFrom } = this;
-      const other = learnsFrom === this.peer.context.leader ? "the leader" : `server ${learnsFrom}`;
-      const wasOpen = this.#peer.leaderClosed(error ?? `${other} closed the connection`);
-      if (!wasOpen && learnsFrom !== null) this.membership.addresses.failed(learnsFrom);
+      this.#leaderClosed(error);
     } else {
       this.observed.closed(socket);
     }
   }
 
+  #leaderClosed(error: string | undefined): void {
+    const { learnsFrom } = this;
+    const other = learnsFrom === this.peer.context.leader ? "the leader" : `server ${learnsFrom}`;
+    const wasOpen = this.#peer.leaderClosed(error ?? `${other} closed the connection`);
+
+    // The next attempt uses that server's next address, if it has several.
+    if (!wasOpen && learnsFrom !== null) this.membership.addresses.failed(learnsFrom);
+  }
+
+  /** The quorum port could not be opened. */
   listenFailed(message: string): void {
-    // The server tries again if it is elected.
-    if (this.roles.leader === null) return this.#earlyLearners.close();
+    // It was opened in advance, during an election. The server tries again if it is elected.
+    if (this.roles.leader === null) {
+      this.#earlyLearners.close();
+      return;
+    }
+
     const { config, logger } = this.#options;
-    const number = config.servers.find((server) => server.id === config.serverId)?.quorumPort;
-    logger({ level: "warn", message: `cannot lead without the quorum port ${number}: ${message}` });
+    const port = config.servers.find((server) => server.id === config.serverId)?.quorumPort;
+    logger({ level: "warn", message: `cannot lead without the quorum port ${port}: ${message}` });
     this.peer.send({ type: "LISTEN_FAILED", message });
   }
 
-  /** Sends what the roles have written to other servers in this turn. */
+  /** Sends what the roles have written to other servers in this turn of the event loop. */
   flush(effects: Effects): void {
     this.observed.chart.hot.TURN_ENDED?.();
+
     const { leader, learner } = this.roles;
-    if (leader !== null) leader.flush(effects);
-    if (learner === null) return;
-    learner.connection.link.flush(effects);
-    if (learner.observers !== null) learner.observers.flush(effects);
+    leader?.flush(effects);
+    learner?.connection.link.flush(effects);
+    learner?.observers?.flush(effects);
   }
 
-  /** null if the socket belongs to an earlier attempt. */
+  /**
+   * null if the socket belongs to an earlier attempt, or to an observer's search for a follower to
+   * learn from.
+   */
   #linkToLeader(socket: number): PacketLink | null {
     const link = this.roles.learner?.connection.link;
     return link?.socket === socket ? link : null;
   }
 
-  /** `peer`: id of the other server; negative until it is known. */
+  /**
+   * Creates the link for a socket. Its handshake is recorded for the operator.
+   * @param name the link's name in the trace
+   * @param peer returns the id of the other server; negative until that is known
+   */
   #link(socket: number, name: string, peer: () => number): PacketLink {
     const { environment, tracer, messages } = this.#options;
-    const traced = tracer?.link(name) ?? null;
+    const trace = tracer?.link(name) ?? null;
     const link = new PacketLink(socket, environment.monotonicMs());
-    link.traced = messages.traceUntilUpToDate(peer, traced, () => {
-      link.traced = traced;
-    });
+    link.traceTo(messages.traceUntilUpToDate(peer, trace, () => link.traceTo(trace)));
     return link;
   }
 
-  // --- the roles' world
+  // --- the services for the roles
 
   #services(): RoleServices<typeof ROLE_PARTS> & ElectionServices {
     const { config, storage, replica, environment, counters, logger, tracer, effects } =
       this.#options;
-    const { tickTimeMs, initLimitTicks, syncLimitTicks } = config;
     const member = this;
+
     return {
       self: config.serverId,
       get kind() {
@@ -358,16 +439,7 @@ export class EnsembleMember {
       },
       standalone: config.standalone,
       servesObservers: config.observerMasterPort !== null,
-      limits: {
-        tickTimeMs,
-        initLimitMs: initLimitTicks * tickTimeMs,
-        syncLimitMs: syncLimitTicks * tickTimeMs,
-        maxPacketBytes: maxLearnerPacketBytes(config),
-        learnerMemoryBytes: config.learnerMemoryBytes,
-        readOnlyAfterMs: config.readOnlyModeEnabled
-          ? Math.max(READ_ONLY_AFTER_MS, tickTimeMs)
-          : null,
-      },
+      limits: limitsOf(config),
       get quorum() {
         return member.quorum;
       },
@@ -382,24 +454,11 @@ export class EnsembleMember {
       links: this.#links(),
       clients: this.#clients(),
       election: {
-        look: (zxid: Zxid, currentEpoch: Epoch) => {
-          if (canLead(this.quorum, config.serverId)) this.#earlyLearners.open();
-          (this.#reconfiguration.kind === "observer" ? this.observed : this.election)?.look(
-            zxid,
-            currentEpoch,
-          );
-        },
+        look: (zxid: Zxid, currentEpoch: Epoch) => this.#look(zxid, currentEpoch),
         established: (epoch: Epoch) => this.election?.established(epoch),
       },
       notifications: this.#electionPort,
-      elected: (leader) => {
-        counters.elections++;
-        if (leader !== config.serverId) this.#earlyLearners.close();
-        // Only with reconfigEnabled does every observer keep a log, and return to its role
-        // afterwards.
-        const countsOnSelf = config.reconfigEnabled && this.#electionPort.countsOnSelf(leader);
-        this.peer.send({ type: "ELECTED", leader, ...(countsOnSelf && { countsOnSelf }) });
-      },
+      elected: (leader) => this.#elected(leader),
       outvoted: () => this.#peer.outvoted(),
       isBetweenRoles: () => !this.peer.matches("leading") && !this.peer.matches("looking"),
       charts: new ChartRunners({
@@ -426,22 +485,53 @@ export class EnsembleMember {
     };
   }
 
+  /** Begins an election. */
+  #look(zxid: Zxid, currentEpoch: Epoch): void {
+    // If this server wins, its learners may connect before it has counted their votes.
+    if (canLead(this.quorum, this.#options.config.serverId)) this.#earlyLearners.open();
+
+    // An observer may wait first, so that many of them do not burden the voters at once.
+    if (this.#reconfiguration.kind === "observer") {
+      this.observed.look(zxid, currentEpoch);
+    } else {
+      this.election?.look(zxid, currentEpoch);
+    }
+  }
+
+  /** The election has ended. */
+  #elected(leader: ServerId): void {
+    const { config, counters } = this.#options;
+    counters.elections++;
+    if (leader !== config.serverId) this.#earlyLearners.close();
+
+    // The leader may need a quorum of a configuration in which this observer is a voter. Then the
+    // observer must follow, or that quorum might never be complete. Only with reconfigEnabled does
+    // every observer keep a log, and return to its role afterwards.
+    const countsOnSelf = config.reconfigEnabled && this.#electionPort.countsOnSelf(leader);
+    this.peer.send({ type: "ELECTED", leader, ...(countsOnSelf && { countsOnSelf }) });
+  }
+
   /**
-   * `port`: null: the one for a leader's learners. Returns null if the server's address is unknown.
+   * Opens a learner's connection to a leader or to an observer master.
+   * @param port null for the server's quorum port
+   * @returns the socket; null if the server's address is unknown
    */
   #connect(to: ServerId, port: number | null): number | null {
     const { config, effects, newSocket } = this.#options;
     const address = this.membership.addresses.of(to);
-    const at = port ?? address?.quorumPort ?? null;
-    if (address === null || at === null) return null;
+    const portNumber = port ?? address?.quorumPort ?? null;
+    if (address === null || portNumber === null) return null;
+
     const socket = newSocket("leader");
-    const mostMs = connectTimeoutMs(config, address.others.length);
-    const timeoutMs = Math.min(mostMs, config.connectToLearnerMasterLimitTicks * config.tickTimeMs);
+    const timeoutMs = Math.min(
+      connectTimeoutMs(config, address.others.length),
+      config.connectToLearnerMasterLimitTicks * config.tickTimeMs,
+    );
     effects().push({
       type: "socket.connect",
       socket,
       host: address.host,
-      port: at,
+      port: portNumber,
       to: "quorum",
       timeoutMs,
     });
@@ -450,23 +540,36 @@ export class EnsembleMember {
 
   #links(): RoleLinks {
     const { config, effects } = this.#options;
+
     return {
       connect: (leader: ServerId) => {
         const master = this.peer.matches("observing") ? this.observed.choose(leader) : leader;
+        const isLeader = master === leader;
         this.learnsFrom = master;
-        const socket = this.#connect(master, master === leader ? null : config.observerMasterPort);
+
+        const socket = this.#connect(master, isLeader ? null : config.observerMasterPort);
         if (socket === null) return null;
-        return this.#link(socket, master === leader ? "leader" : `master.${master}`, () => master);
+        return this.#link(socket, isLeader ? "leader" : `master.${master}`, () => master);
       },
-      close: ({ socket }) => void effects().push({ type: "socket.destroy", socket }),
+
+      close: ({ socket }) => {
+        effects().push({ type: "socket.destroy", socket });
+      },
+
       listen: (port) => {
         const early = port === "quorum" ? this.#earlyLearners.take() : null;
-        if (early === null) return this.ports.open(port);
+        if (early === null) {
+          this.ports.open(port);
+          return;
+        }
+
+        // The port has been open since the election. Its learners are treated as if they came now.
         for (const { socket, remote, received } of early) {
           this.accepted(socket, port, remote);
           this.data(socket, "learner", received);
         }
       },
+
       unlisten: (port) => this.ports.close(port),
     };
   }
@@ -474,12 +577,12 @@ export class EnsembleMember {
   #clients(): RoleClients {
     const { config, replica, service, environment, counters, logger, unexpected, effects } =
       this.#options;
-    const { serverId: self, tickTimeMs } = config;
-    const times = { tickTimeMs, containers: config };
     const reconfig = this.#reconfiguration;
-    const given = {
-      self,
-      ...times,
+
+    const primaryOptions: PrimaryOptions = {
+      self: config.serverId,
+      tickTimeMs: config.tickTimeMs,
+      containers: config,
       replica,
       service,
       environment,
@@ -487,34 +590,49 @@ export class EnsembleMember {
       logger,
       unexpected,
       reconfig,
+      prepare: (tracker) =>
+        new Prepare(
+          replica.database,
+          tracker,
+          config,
+          environment,
+          replica.committedLog.memory,
+          reconfig.reconfigure,
+        ),
     };
-    const prepare: PrimaryOptions["prepare"] = (tracker) =>
-      new Prepare(
-        replica.database,
-        tracker,
-        config,
-        environment,
-        replica.committedLog.memory,
-        reconfig.reconfigure,
-      );
+
     return {
       open: (upstream, epoch, proposedUpTo) => service.open(upstream, epoch, proposedUpTo),
       suspend: (keepMs) => service.suspend(keepMs),
-      openReadOnly: () => service.openReadOnly(self),
+      openReadOnly: () => service.openReadOnly(config.serverId),
       close: () => service.close(effects()),
       synced: () => service.synced(),
       revalidated: (sessionId, valid) => service.revalidated(sessionId, valid),
       renewed: () => service.renewed(),
-      primary: (broadcast, leadership) => new Primary({ ...given, prepare }, broadcast, leadership),
+      primary: (broadcast, leadership) => new Primary(primaryOptions, broadcast, leadership),
     };
   }
+}
+
+function limitsOf(config: ServerConfig): RoleServices["limits"] {
+  const { tickTimeMs, initLimitTicks, syncLimitTicks, readOnlyModeEnabled } = config;
+  return {
+    tickTimeMs,
+    initLimitMs: initLimitTicks * tickTimeMs,
+    syncLimitMs: syncLimitTicks * tickTimeMs,
+    maxPacketBytes: maxLearnerPacketBytes(config),
+    learnerMemoryBytes: config.learnerMemoryBytes,
+    readOnlyAfterMs: readOnlyModeEnabled ? Math.max(READ_ONLY_AFTER_MS, tickTimeMs) : null,
+  };
 }
 
 /** The configuration in the last reconfig among these txns, or null. */
 function lastConfigurationIn(txns: readonly LoggedTxn[]): string | null {
   const change = txns.findLast(({ entry }) => typeOfEntry(entry) === OpCode.reconfig);
-  const body = change === undefined ? null : decodeTxn(change.entry).body;
-  return body?.type === OpCode.reconfig ? (body.data?.toString("utf8") ?? null) : null;
+  if (change === undefined) return null;
+
+  const { body } = decodeTxn(change.entry);
+  return body.type === OpCode.reconfig ? (body.data?.toString("utf8") ?? null) : null;
 }
 
 /** Full paths for the names that storage uses in its failures: `snap/…`, `log/…` and `data/…`. */

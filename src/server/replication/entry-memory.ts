@@ -1,37 +1,49 @@
 /**
- * Memory for log entries from their proposal until the committed log removes them. Entries are
- * added and removed in the order of their zxids, so a slab can be reused as soon as its last entry
- * is removed. Allocating memory for each entry would cause frequent full garbage collections.
+ * Memory for log entries (serialized txns), from their proposal until the committed log removes
+ * them. Allocating a buffer for each entry would cause frequent full garbage collections, so
+ * entries are copied into large buffers, called slabs. Entries are added and removed in the order
+ * of their zxids, so a slab can be reused as soon as its last entry is removed.
  */
 import { NO_ZXID, type Zxid } from "../../../spec/vocabulary.ts";
 import { unpooledCopy } from "../../common/io/slab.ts";
 import { threshold } from "../../common/threshold.ts";
 
 const SLAB_BYTES = threshold("entry slab", 64 * 1024, 1000);
-/** 4 MB in total. */
-const SLABS_KEPT = 64;
+
+/** Maximum number of free slabs that are kept for reuse: 4 MB in total. */
+const MAX_FREE_SLABS = 64;
+
+/** A slab has room for at least this many entries. Longer ones would waste too much of its end. */
+const MIN_ENTRIES_PER_SLAB = 8;
+
+/** The list of full slabs is compacted only after this many have been released. */
+const COMPACT_AFTER_SLABS = 64;
 
 interface FullSlab {
   readonly memory: Buffer;
+
   /** The highest zxid of its entries. */
   readonly last: Zxid;
 }
 
 export class EntryMemory {
+  /** The slab that is being filled, the bytes used in it, and the highest zxid so far. */
   #memory: Buffer = Buffer.alloc(0);
   #used = 0;
   #last: Zxid = NO_ZXID;
-  /** Oldest first, starting at `#oldest`. */
+
+  /** The slabs whose entries are still needed, oldest first, starting at the index `#oldest`. */
   #full: FullSlab[] = [];
   #oldest = 0;
+
   readonly #free: Buffer[] = [];
 
   /** Returns a copy of `entry` that is valid until `forget` reaches its zxid. */
   keep(zxid: Zxid, entry: Buffer): Buffer {
     const size = entry.length;
-    // Longer entries have their own memory, since they would waste the rest of too many slabs.
-    if (size * 8 > SLAB_BYTES.value) return unpooledCopy(entry);
-    if (this.#memory.length - this.#used < size) this.#next();
+    if (size * MIN_ENTRIES_PER_SLAB > SLAB_BYTES.value) return unpooledCopy(entry);
+    if (this.#memory.length - this.#used < size) this.#startSlab();
+
     const at = this.#used;
     this.#memory.set(entry, at);
     this.#used = at + size;
@@ -41,15 +53,15 @@ export class EntryMemory {
 
   /** Releases the memory of all entries up to this one. */
   forget(upTo: Zxid): void {
-    for (
-      let full = this.#full[this.#oldest];
-      full !== undefined && full.last <= upTo;
-      full = this.#full[this.#oldest]
-    ) {
+    while (this.#oldest < this.#full.length) {
+      const slab = this.#full[this.#oldest] as FullSlab;
+      if (slab.last > upTo) break;
+
       this.#oldest++;
-      if (this.#free.length < SLABS_KEPT) this.#free.push(full.memory);
+      if (this.#free.length < MAX_FREE_SLABS) this.#free.push(slab.memory);
     }
-    if (this.#oldest > 64 && this.#oldest * 2 > this.#full.length) {
+
+    if (this.#oldest > COMPACT_AFTER_SLABS && this.#oldest * 2 > this.#full.length) {
       this.#full = this.#full.slice(this.#oldest);
       this.#oldest = 0;
     }
@@ -67,7 +79,7 @@ export class EntryMemory {
     this.#last = NO_ZXID;
   }
 
-  #next(): void {
+  #startSlab(): void {
     if (this.#memory.length > 0) this.#full.push({ memory: this.#memory, last: this.#last });
     this.#memory = this.#free.pop() ?? Buffer.allocUnsafeSlow(SLAB_BYTES.value);
     this.#used = 0;

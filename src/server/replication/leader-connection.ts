@@ -1,6 +1,11 @@
 /**
- * A learner's end of the connection to its leader: sends and receives packets, and the raw stream
- * of a snapshot (Learner.java).
+ * A learner's end of the connection to its leader (Learner.java). It writes the learner's packets,
+ * and decodes those of the leader. Packets of the handshake become events for the peer chart, which
+ * knows the phase. The frequent "hot" ones, such as PROPOSAL and COMMIT, are passed to the role.
+ * After a SNAP packet, the stream carries a raw snapshot, which is passed to a sink.
+ *
+ * A Zoetrope leader adds data to some packets, which Apache's learners ignore. The connection keeps
+ * what it has learned from that data in public fields.
  */
 
 import type { Identity } from "../../../spec/ensemble/identity.ts";
@@ -29,22 +34,33 @@ import {
 import { LearnerInfo } from "../../common/protocol/records.ts";
 import type { PacketLink } from "./packet-link.ts";
 
-/** Packets that a role's core handles if the peer chart allows it. */
+/** The frequent packets, which the role handles without a step of the peer chart. */
 export type HotPacket = "PROPOSAL" | "COMMIT" | "INFORM" | "PING" | "SYNC" | "REVALIDATE";
 
 export interface LeaderConnectionOptions {
   readonly self: ServerId;
+
+  /** Sends an event to the peer chart. */
   event(event: PeerEvent): void;
-  /** The leader's configuration, as contained in NEWLEADER. */
+
+  /** Called with the leader's configuration, as contained in NEWLEADER. */
   leadersConfiguration(text: string): void;
+
+  /** `packet` is valid only during the call. */
   hot(type: HotPacket, packet: QuorumPacket): void;
+
+  /** Monotonic time in ms. */
   nowMs(): number;
 }
 
 /** Receives the raw bytes of a snapshot (TreeLoader in src/server/tree). */
 export interface SnapshotSink {
   push(chunk: Buffer): void;
+
+  /** Whether the whole snapshot has been read. */
   readonly done: boolean;
+
+  /** The bytes that were pushed after the end of the snapshot. */
   rest(): Buffer;
 }
 
@@ -57,6 +73,7 @@ const HOT: Readonly<Record<number, HotPacket>> = {
   [PacketType.REVALIDATE]: "REVALIDATE",
 };
 
+/** The packets that bring txns into this server's history. */
 const WITH_TXNS: readonly number[] = [
   PacketType.SNAP,
   PacketType.PROPOSAL,
@@ -64,61 +81,89 @@ const WITH_TXNS: readonly number[] = [
   PacketType.INFORMANDACTIVATE,
 ];
 
+/** Server ids and zxids in the data of packets are Java longs. */
+const LONG_BYTES = 8;
+
+/** The signature after a snapshot is a string with its length before it. */
+const LENGTH_BYTES = 4;
+const SIGNATURE_BYTES = LENGTH_BYTES + SNAP_SIGNATURE.length;
+
 export class LeaderConnection {
   readonly link: PacketLink;
-  readonly #options: LeaderConnectionOptions;
-  #snapshot: { readonly sink: SnapshotSink; readonly zxid: Zxid; trailer: Buffer } | null = null;
-  #lost = false;
+
+  /** The server that will lead after the last reconfig, as named in COMMITANDACTIVATE. */
+  designatedLeader: ServerId | null = null;
+
   /**
-   * The first zxid after the leader's epoch. This server may lead that one, and must not have its
-   * zxids before.
+   * Whether the leader records it as a txn when a session moves to a new connection. Zoetrope's
+   * leaders do, and say so in UPTODATE.
+   */
+  recordsMoves = false;
+
+  /** Whether the leader answers a REVALIDATE that only asks whether a session lives. */
+  checksSessions = false;
+
+  /** The id of the ensemble, as proposed in NEWLEADER and then decided in UPTODATE. */
+  identity: Identity | null = null;
+
+  /** Set if TRUNC or SNAP says that the leader has none of this server's txns after this one. */
+  lastShared: Zxid | null = null;
+
+  /** Where the epochs in the leader's snapshot ended, as sent with SNAP (tree/lineage.ts). */
+  epochEnds: Buffer | null = null;
+
+  readonly #options: LeaderConnectionOptions;
+
+  /** Set while a snapshot arrives. `trailer`: the bytes after its end so far. */
+  #snapshot: { readonly sink: SnapshotSink; readonly zxid: Zxid; trailer: Buffer } | null = null;
+
+  #isLost = false;
+
+  /**
+   * The first zxid after the leader's epoch. Txns from there on are refused: this server may lead
+   * that epoch, and would then use their zxids a second time.
    */
   #nextEpochsZxid = Number.POSITIVE_INFINITY;
-  /** The leader under the configuration of the last reconfig, as named by the present one. */
-  designatedLeader: ServerId | null = null;
-  /** Whether the leader records moves of sessions as txns, as UPTODATE says. */
-  recordsMoves = false;
-  /** Whether the leader knows SESSION_CHECK_ZXID. */
-  checksSessions = false;
-  /** The id of the ensemble, as NEWLEADER and then UPTODATE name it. */
-  identity: Identity | null = null;
-  /** Set if the leader says that it has none of this server's txns after this one. */
-  lastShared: Zxid | null = null;
-  /** What has come with SNAP; see Lineage. */
-  epochEnds: Buffer | null = null;
 
   constructor(link: PacketLink, options: LeaderConnectionOptions) {
     this.link = link;
     this.#options = options;
   }
 
-  /** `chunk` is valid only during this call. */
+  /** Handles bytes from the leader. `chunk` is valid only during this call. */
   data(chunk: Buffer): void {
-    if (this.#lost) return;
-    this.link.lastHeardMs = this.#options.nowMs();
+    if (this.#isLost) return;
+    this.link.markActive(this.#options.nowMs());
+
     try {
-      if (this.#snapshot !== null) {
-        const rest = this.#snapshotBytes(Buffer.from(chunk));
-        if (rest === null) return;
-        this.link.incoming.push(rest);
-      } else {
-        this.link.incoming.push(chunk);
-      }
-      for (;;) {
-        const packet = this.link.incoming.next();
-        if (packet === null) return this.link.incoming.copyUnread();
-        this.packet(packet);
-        if (this.#lost) return;
-        if (this.#snapshot !== null) {
-          const rest = this.#snapshotBytes(Buffer.from(this.link.incoming.takeRest()));
-          if (rest === null) return;
-          this.link.incoming.push(rest);
-        }
-      }
+      this.#decode(chunk);
     } catch (error) {
       if (!(error instanceof JuteError) && !(error instanceof OperatingError)) throw error;
       this.lost(`the leader sent an unreadable packet: ${error.message}`);
     }
+  }
+
+  #decode(chunk: Buffer): void {
+    const { incoming } = this.link;
+
+    const packetBytes = this.#snapshot === null ? chunk : this.#consumeSnapshot(Buffer.from(chunk));
+    if (packetBytes === null) return;
+    incoming.push(packetBytes);
+
+    for (let packet = incoming.next(); packet !== null; packet = incoming.next()) {
+      this.packet(packet);
+      if (this.#isLost) return;
+
+      // The packet was a SNAP, so the bytes behind it are not packets until the snapshot ends.
+      if (this.#snapshot !== null) {
+        const rest = this.#consumeSnapshot(Buffer.from(incoming.takeRest()));
+        if (rest === null) return;
+        incoming.push(rest);
+      }
+    }
+
+    // The chunk may end within a packet, whose beginning must outlive this call.
+    incoming.copyUnread();
   }
 
   /** From the next byte on, the stream is a snapshot. */
@@ -126,17 +171,22 @@ export class LeaderConnection {
     this.#snapshot = { sink, zxid, trailer: Buffer.alloc(0) };
   }
 
+  /** Gives up this leader: tells the peer chart, which ends the role. Later calls do nothing. */
   lost(reason: string): void {
-    if (this.#lost) return;
-    this.#lost = true;
+    if (this.#isLost) return;
+    this.#isLost = true;
     this.#options.event({ type: "LEADER_LOST", reason });
   }
 
   /** The role has ended; data that arrives later is ignored. */
   detach(): void {
-    this.#lost = true;
+    this.#isLost = true;
   }
 
+  /**
+   * Sends the first packet. The leader chooses an epoch above the `acceptedEpoch` of a quorum.
+   * @param identity what this server has stored of its ensemble's id; left out, nothing is said
+   */
   introduce(
     packet: "FOLLOWERINFO" | "OBSERVERINFO",
     acceptedEpoch: Epoch,
@@ -150,80 +200,132 @@ export class LeaderConnection {
       configVersion,
     });
     if (identity !== undefined) writer.raw(Buffer.from(identityLine(identity)));
+
     this.link.send(PacketType[packet], makeZxid(acceptedEpoch, 0), writer.take());
   }
 
+  /**
+   * Promises to follow no leader of an earlier epoch, and tells how far this server's history goes.
+   * @param currentEpoch -1 if this server had accepted the leader's epoch before
+   */
   ackEpoch(currentEpoch: number, lastZxid: Zxid): void {
     const data = Buffer.alloc(4);
     data.writeInt32BE(currentEpoch);
     this.link.send(PacketType.ACKEPOCH, lastZxid, data);
   }
 
+  /** Acknowledges a proposal that is durable, or NEWLEADER with the first zxid of its epoch. */
   ack(zxid: Zxid): void {
     this.link.send(PacketType.ACK, zxid);
   }
 
+  /** Forwards a client's write or sync. `zxid`: the last txn applied here, or -1. */
   request(request: ForwardedRequest, authInfo: readonly Id[] | null, zxid = -1): void {
     this.link.sendRequest(request, authInfo, zxid);
   }
 
+  /** Handles one packet of the leader, which is valid only during this call. */
   packet(packet: QuorumPacket): void {
     const { traced } = this.link;
     if (traced !== null) traced.received(packetName(packet.type), packet.zxid);
+
     if (packet.zxid >= this.#nextEpochsZxid && WITH_TXNS.includes(packet.type)) {
-      return this.lost(`the leader sent ${packetName(packet.type)} with a zxid of a later epoch`);
+      this.lost(`the leader sent ${packetName(packet.type)} with a zxid of a later epoch`);
+      return;
     }
+
     const hot = HOT[packet.type];
-    if (hot !== undefined) return this.#options.hot(hot, packet);
-    if (packet.type === PacketType.INFORMANDACTIVATE) {
-      // The data starts with the id of the leader under the new configuration. It is ignored,
-      // because a normal election elects that server too.
-      return this.#options.hot("INFORM", { ...packet, data: packet.data?.subarray(8) ?? null });
+    if (hot !== undefined) {
+      this.#options.hot(hot, packet);
+    } else {
+      this.#handleRarePacket(packet);
     }
+  }
+
+  #handleRarePacket(packet: QuorumPacket): void {
+    const { zxid, data } = packet;
+
     switch (packet.type) {
-      case PacketType.COMMITANDACTIVATE:
-        if (packet.data?.length === 8) {
-          this.designatedLeader = Number(packet.data.readBigInt64BE()) as ServerId;
-        }
-        return this.#options.hot("COMMIT", packet);
       case PacketType.LEADERINFO:
-        this.#nextEpochsZxid = Math.min(this.#nextEpochsZxid, (epochOf(packet.zxid) + 1) * 2 ** 32);
-        return this.#options.event({ type: "LEADERINFO", epoch: epochOf(packet.zxid) });
+        this.#nextEpochsZxid = Math.min(this.#nextEpochsZxid, (epochOf(zxid) + 1) * 2 ** 32);
+        this.#options.event({ type: "LEADERINFO", epoch: epochOf(zxid) });
+        return;
+
       case PacketType.DIFF:
-        return this.#options.event({ type: "DIFF", zxid: packet.zxid });
+        this.#options.event({ type: "DIFF", zxid });
+        return;
+
       case PacketType.TRUNC:
-      case PacketType.SNAP: {
-        const type = packet.type === PacketType.TRUNC ? "TRUNC" : "SNAP";
-        if (packet.zxid < 0) {
-          return this.lost(`the leader sent ${type} with the zxid ${packet.zxid}`);
-        }
-        if (packet.data !== null && packet.data.length >= 8) this.#toldOfHistory(packet.data);
-        return this.#options.event({ type, zxid: packet.zxid });
-      }
+        this.#replaceHistory("TRUNC", packet);
+        return;
+
+      case PacketType.SNAP:
+        this.#replaceHistory("SNAP", packet);
+        return;
+
       case PacketType.NEWLEADER:
-        this.identity = identityIn(String(packet.data)) ?? null;
-        if (packet.data !== null) this.#options.leadersConfiguration(packet.data.toString("utf8"));
-        return this.#options.event({ type: "NEWLEADER", epoch: epochOf(packet.zxid) });
-      case PacketType.UPTODATE:
-        this.recordsMoves = packet.data?.indexOf(RECORDS_MOVES) === 0;
-        this.checksSessions = identityIn(String(packet.data)) !== undefined;
-        this.identity = identityIn(String(packet.data)) ?? null;
-        return this.#options.event({ type: "UPTODATE" });
+        // The chart reacts by writing currentEpoch, which stores the id and the configuration too.
+        // So both are taken first.
+        this.identity = identityIn(String(data)) ?? null;
+        if (data !== null) this.#options.leadersConfiguration(data.toString("utf8"));
+        this.#options.event({ type: "NEWLEADER", epoch: epochOf(zxid) });
+        return;
+
+      case PacketType.UPTODATE: {
+        // Apache's leaders send no data here.
+        const identity = identityIn(String(data));
+        this.recordsMoves = data?.indexOf(RECORDS_MOVES) === 0;
+        this.checksSessions = identity !== undefined;
+        this.identity = identity ?? null;
+        this.#options.event({ type: "UPTODATE" });
+        return;
+      }
+
+      case PacketType.COMMITANDACTIVATE:
+        // The commit of a reconfig. The id of the next leader is kept only to pass it on to
+        // observers: a normal election finds the leader.
+        if (data?.length === LONG_BYTES) {
+          this.designatedLeader = Number(data.readBigInt64BE()) as ServerId;
+        }
+        this.#options.hot("COMMIT", packet);
+        return;
+
+      case PacketType.INFORMANDACTIVATE:
+        // The same for an observer: the id of the next leader, which is skipped, then the txn.
+        this.#options.hot("INFORM", { ...packet, data: data?.subarray(LONG_BYTES) ?? null });
+        return;
+
       default:
         this.lost(`the leader sent ${packetName(packet.type)}, which this server does not know`);
     }
   }
 
-  #toldOfHistory(data: Buffer): void {
-    const lastShared = Number(data.readBigInt64BE()) as Zxid;
-    if (lastShared >= 0) this.lastShared = lastShared;
-    if (data.length > 8) this.epochEnds = Buffer.from(data.subarray(8));
+  /** The leader wants to remove txns from this server's history, or to replace all of it. */
+  #replaceHistory(type: "TRUNC" | "SNAP", { zxid, data }: QuorumPacket): void {
+    if (zxid < 0) {
+      this.lost(`the leader sent ${type} with the zxid ${zxid}`);
+      return;
+    }
+
+    // A Zoetrope leader may add `lastShared` (or -1), followed by `epochEnds`.
+    if (data !== null && data.length >= LONG_BYTES) {
+      const lastShared = Number(data.readBigInt64BE()) as Zxid;
+      if (lastShared >= 0) this.lastShared = lastShared;
+      if (data.length > LONG_BYTES) this.epochEnds = Buffer.from(data.subarray(LONG_BYTES));
+    }
+
+    this.#options.event({ type, zxid });
   }
 
-  /** @returns the bytes after the snapshot and its signature, or null if more data is needed */
-  #snapshotBytes(chunk: Buffer): Buffer | null {
+  /**
+   * Passes bytes to the snapshot that is arriving.
+   * @returns the bytes after the snapshot and its signature; null if more data is needed, or if the
+   * signature is wrong
+   */
+  #consumeSnapshot(chunk: Buffer): Buffer | null {
     const snapshot = this.#snapshot;
     if (snapshot === null) return chunk;
+
     if (!snapshot.sink.done) {
       snapshot.sink.push(chunk);
       if (!snapshot.sink.done) return null;
@@ -231,17 +333,20 @@ export class LeaderConnection {
     } else {
       snapshot.trailer = Buffer.concat([snapshot.trailer, chunk]);
     }
-    const signed = 4 + SNAP_SIGNATURE.length;
-    if (snapshot.trailer.length < signed) return null;
-    if (
-      snapshot.trailer.readInt32BE(0) !== SNAP_SIGNATURE.length ||
-      snapshot.trailer.toString("latin1", 4, signed) !== SNAP_SIGNATURE
-    ) {
+
+    // The signature shows that both sides agree on where the snapshot ends.
+    const { trailer } = snapshot;
+    if (trailer.length < SIGNATURE_BYTES) return null;
+    const isSigned =
+      trailer.readInt32BE(0) === SNAP_SIGNATURE.length &&
+      trailer.toString("latin1", LENGTH_BYTES, SIGNATURE_BYTES) === SNAP_SIGNATURE;
+    if (!isSigned) {
       this.lost("the leader's snapshot does not end with its signature");
       return null;
     }
+
     this.#snapshot = null;
     this.#options.event({ type: "SNAPSHOT_RECEIVED", zxid: snapshot.zxid });
-    return snapshot.trailer.subarray(signed);
+    return trailer.subarray(SIGNATURE_BYTES);
   }
 }

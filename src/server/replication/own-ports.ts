@@ -1,5 +1,6 @@
 /**
- * This server's listening ports. A reconfig can change their addresses while the server runs
+ * Opens and closes this server's listening ports, at the addresses that the current configuration
+ * gives them. A reconfig can change these addresses while the server runs
  * (QuorumPeer.processReconfig): the port is then opened at the new address. Existing connections
  * stay.
  */
@@ -17,6 +18,8 @@ import type { EnsembleMembership } from "./membership/ensemble-membership.ts";
 import type { LearnerPort } from "./role-services.ts";
 
 export type OwnPort = "client" | "election" | LearnerPort;
+
+/** The effect that opens a port at one address. */
 type Listen = Extract<Effect, { type: "listen" }>;
 
 export interface OwnPortsOptions {
@@ -28,8 +31,10 @@ export interface OwnPortsOptions {
 
 interface OpenPort {
   readonly at: readonly Listen[];
+
   /**
-   * Where it was open before a reconfig moved it; none: it cannot go back. null: it was not moved.
+   * Where the port was open before a reconfig moved it; null if it was not moved. The list is empty
+   * if there is no address to go back to.
    */
   readonly before: readonly Listen[] | null;
 }
@@ -37,6 +42,7 @@ interface OpenPort {
 export class OwnPorts {
   readonly #options: OwnPortsOptions;
   readonly #open = new Map<OwnPort, OpenPort>();
+
   /** This server's line in the latest configuration that has one. */
   #own: ServerSpec | undefined;
 
@@ -45,7 +51,7 @@ export class OwnPorts {
   }
 
   open(port: OwnPort): void {
-    this.#listen(port, this.#wanted(port), null);
+    this.#listen(port, this.#addressesOf(port), null);
   }
 
   close(port: OwnPort): void {
@@ -56,8 +62,9 @@ export class OwnPorts {
   /** The configuration has changed: moves the ports that have another address in it. */
   update(): void {
     for (const [port, { at }] of [...this.#open]) {
-      const wanted = this.#wanted(port);
+      const wanted = this.#addressesOf(port);
       if (JSON.stringify(wanted) === JSON.stringify(at)) continue;
+
       this.#options.logger({
         level: "info",
         message: `the ${port} port moves to ${textOf(wanted)}`,
@@ -74,6 +81,7 @@ export class OwnPorts {
   failed(port: OwnPort, error: string): boolean {
     const { at, before } = this.#open.get(port) ?? { at: [], before: null };
     if (before === null) return false;
+
     const message = `cannot open the ${port} port at its new address ${textOf(at)}: ${error}`;
     if (before.length === 0) {
       this.#options.logger({ level: "error", message });
@@ -84,10 +92,11 @@ export class OwnPorts {
       });
       this.#move(port, before, []);
     }
+
     return true;
   }
 
-  /** null if clients cannot connect without TLS. */
+  /** Where clients can connect without TLS; null if they cannot. */
   get clientAddress(): { readonly host: string | null; readonly port: number } | null {
     const [at] = this.#open.get("client")?.at ?? [];
     return at === undefined ? null : { host: at.host, port: at.number };
@@ -103,41 +112,45 @@ export class OwnPorts {
     this.#options.effects().push(...at);
   }
 
-  #wanted(port: OwnPort): Listen[] {
+  /** The addresses at which this port should be open. */
+  #addressesOf(port: OwnPort): Listen[] {
     const { config, membership } = this.#options;
+
+    // A server that a reconfig has removed keeps its last addresses.
     this.#own = membership.current.servers.find(({ id }) => id === config.serverId) ?? this.#own;
     const own = this.#own;
+
     if (port === "client") {
+      // If the server's line has no client address, the setting clientPort applies.
       const { clientPort, clientPortAddress } = config;
-      // A line without a client address leaves it to clientPort.
-      const at =
-        own?.client ?? (clientPort === null ? null : { host: clientPortAddress, port: clientPort });
+      const configured = clientPort === null ? null : { host: clientPortAddress, port: clientPort };
+      const at = own?.client ?? configured;
       return at === null ? [] : [{ type: "listen", port, host: at.host, number: at.port }];
     }
     if (own === undefined) return [];
-    const numberOf = ({ electionPort, quorumPort }: Endpoint): number =>
-      ({
-        election: electionPort,
-        quorum: quorumPort,
-        observerMaster: config.observerMasterPort ?? 0,
-      })[port];
+
     const endpoints = endpointsOf(withOwnWildcard(own, config));
-    if (!config.quorumListenOnAllIps) {
-      return endpoints.map((endpoint) => ({
-        type: "listen",
-        port,
-        host: endpoint.host,
-        number: numberOf(endpoint),
-      }));
+    const numberOf = ({ electionPort, quorumPort }: Endpoint): number => {
+      if (port === "election") return electionPort;
+      if (port === "quorum") return quorumPort;
+      return config.observerMasterPort ?? 0;
+    };
+
+    // On all interfaces, each port number can be opened only once.
+    if (config.quorumListenOnAllIps) {
+      const numbers = [...new Set(endpoints.map(numberOf))];
+      return numbers.map((number) => ({ type: "listen", port, host: null, number }));
     }
-    return [...new Set(endpoints.map(numberOf))].map((number) => ({
+
+    return endpoints.map((endpoint) => ({
       type: "listen",
       port,
-      host: null,
-      number,
+      host: endpoint.host,
+      number: numberOf(endpoint),
     }));
   }
 }
 
-const textOf = (listens: readonly Listen[]): string =>
-  listens.map(({ host, number }) => `${bracketed(host ?? "0.0.0.0")}:${number}`).join(", ");
+function textOf(listens: readonly Listen[]): string {
+  return listens.map(({ host, number }) => `${bracketed(host ?? "0.0.0.0")}:${number}`).join(", ");
+}

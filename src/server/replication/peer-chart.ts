@@ -1,15 +1,23 @@
-/** The running peer chart, as the roles see it. */
+/**
+ * The type of the running peer chart (spec/peer), which knows the phase of a server: election,
+ * discovery, synchronization or broadcast. Roles ask the chart for the phase and send it events.
+ *
+ * Frequent events that leave the phase as it is are "hot": they skip the statechart interpreter.
+ * `chart.hot.COMMIT` is the function that handles a COMMIT in the current state, or undefined if
+ * that state has none.
+ */
 import type { peerMachine } from "../../../spec/peer/peer.machine.ts";
 import type { Zxid } from "../../../spec/vocabulary.ts";
 import type { RunningChart } from "../../common/charts/chart-runners.ts";
 import type { QuorumPacket } from "../../common/protocol/quorum/quorum-packet.ts";
 import type { LearnerFunctions } from "./leader/learner-handler.ts";
 
-/** Signature of the handlers by hot event. Packets are valid only during the call. */
+/** The signature of the function for each hot event. Packets are valid only during the call. */
 export interface PeerFunctions extends LearnerFunctions {
   /** Everything up to this zxid is durable in this server's log. */
   LOG_APPENDED(upTo: Zxid): void;
-  // From the leader.
+
+  // The packets that a learner receives from its leader.
   PROPOSAL(packet: QuorumPacket): void;
   COMMIT(packet: QuorumPacket): void;
   INFORM(packet: QuorumPacket): void;

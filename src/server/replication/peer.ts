@@ -1,22 +1,30 @@
 /**
- * One server's part in its ensemble: runs the peer chart and performs its effects with the roles
- * and the disk. It has no phase of its own: a role exists between the chart's effects that open and
- * close it. Production and the model checker use this same class, each with its own `RoleServices`.
+ * One server's part in Zab (QuorumPeer.java). It runs the peer chart (spec/peer), which goes from
+ * recovery through election, discovery and synchronization to broadcast, and back to the election.
+ *
+ * The chart decides, and this class performs the chart's effects: it writes the epoch files, and
+ * creates and ends the server's role as a leader, a learner (follower or observer) or a standalone
+ * server. It has no phase of its own. Production and the model checker use this same class, each
+ * with its own `RoleServices`.
  */
 
 import { refusalToReplace } from "../../../spec/ensemble/committed-txns.ts";
 import { type PeerHot, peerMachine } from "../../../spec/peer/peer.machine.ts";
 import type { PeerEffect } from "../../../spec/peer/setup.ts";
+import type { QuorumConfig } from "../../../spec/quorum.ts";
 import {
+  type Epoch,
   formatZxid,
+  type LearnerKind,
   makeZxid,
   NO_EPOCH,
   NO_ZXID,
   type ServerId,
   type Zxid,
 } from "../../../spec/vocabulary.ts";
-import { assert, required } from "../../common/assert.ts";
+import { assert, required, unreachable } from "../../common/assert.ts";
 import type { HandlersOf } from "../../common/charts/hot-handlers.ts";
+import type { QuorumPacket } from "../../common/protocol/quorum/quorum-packet.ts";
 import type { LoggedTxn, RareFact } from "../persistence/storage-facts.ts";
 import { HistorySender } from "./leader/history-sender.ts";
 import { LeaderBroadcast } from "./leader/leader-broadcast.ts";
@@ -26,11 +34,11 @@ import type { Primary } from "./leader/primary.ts";
 import { LearnerBroadcast } from "./learner/learner-broadcast.ts";
 import { LearnerHistory } from "./learner/learner-history.ts";
 import { LearnerRole } from "./learner/learner-role.ts";
+import type { ReconfigurablePeer } from "./membership/live-reconfiguration.ts";
 import type { PeerChart, PeerFunctions } from "./peer-chart.ts";
 import type { RoleServices } from "./role-services.ts";
 
-// The classes that roles create. The model checker's mutants replace one of them.
-
+/** The classes that roles create. The model checker's mutants replace one of them. */
 export const ROLE_PARTS = {
   HistorySender,
   LeaderBroadcast,
@@ -46,33 +54,38 @@ export type RoleParts = typeof ROLE_PARTS;
 type Recovered = Extract<RareFact, { type: "RECOVERED" }>;
 
 const LAST_OF_EPOCH_0 = makeZxid(0, 0xffffffff);
+
 /**
  * How long clients stay connected to a server without a leader. An election among servers that
  * reach each other takes much less. An observer may then need another second to find a master.
  */
 const KEEP_CLIENTS_MS = { participant: 1000, observer: 2000 } as const;
 
-export class Peer {
+export class Peer implements ReconfigurablePeer {
   readonly chart: PeerChart;
   readonly roles: Roles = { standalone: null, leader: null, learner: null };
   readonly services: RoleServices<RoleParts>;
+
   /**
-   * Txns that the last role has logged but not committed. They are applied when the next role
-   * begins.
+   * Txns that the last role has logged but not committed. They are applied only when the next role
+   * begins, because clients may read the tree until then.
    */
   uncommitted: readonly LoggedTxn[] = [];
+
   /**
-   * The last zxid that is known to be committed. Txns of epoch 0 come from a standalone server,
-   * which needs no quorum.
+   * The last zxid that was known to be committed when the last role ended, or at recovery. Txns of
+   * epoch 0 come from a standalone server, which needs no quorum.
    */
-  #committed: Zxid = LAST_OF_EPOCH_0;
-  #doubtTold = false;
+  #lastCommitted: Zxid = LAST_OF_EPOCH_0;
+
+  /** Whether the log has already said why read-only clients are not served. */
+  #hasLoggedNoReadOnly = false;
+
+  /** Monotonic time in ms at which the last election began. */
   #electionStartedMs = 0;
-  /**
-   * Time at which this server began to connect to its leader, whose first packet must arrive within
-   * initLimit.
-   */
-  #leaderSoughtMs = 0;
+
+  /** Monotonic time in ms of the first attempt to connect to the elected leader. */
+  #firstConnectMs = 0;
 
   constructor(services: RoleServices<RoleParts>) {
     this.services = services;
@@ -85,32 +98,43 @@ export class Peer {
     });
   }
 
+  // --- reports of the disk and the network
+
   /** Everything up to this zxid is durable in this server's log. */
   appended(upTo: Zxid): void {
     const { chart } = this;
-    if (chart.hot.LOG_APPENDED !== undefined) return chart.hot.LOG_APPENDED(upTo);
+    if (chart.hot.LOG_APPENDED !== undefined) {
+      chart.hot.LOG_APPENDED(upTo);
+      return;
+    }
+
+    // No role waits for this write, but the next election may.
     chart.send({ type: "LOG_APPENDED", upTo });
     this.#settleIfQuiet();
   }
 
-  /** Passes any other fact reported by the storage to the chart. */
+  /** The storage reports that another operation has ended: passes this fact to the chart. */
   fact(fact: RareFact): void {
-    const { chart } = this;
+    const { chart, services } = this;
+
     switch (fact.type) {
       case "RECOVERED":
         this.#recovered(fact);
         break;
+
       case "EPOCH_WRITTEN": {
-        const { epoch } = fact;
         const type =
           fact.kind === "acceptedEpoch" ? "ACCEPTED_EPOCH_WRITTEN" : "CURRENT_EPOCH_WRITTEN";
-        chart.send({ type, epoch });
+        chart.send({ type, epoch: fact.epoch });
         break;
       }
+
       case "SNAPSHOT_TAKEN":
-        if (this.services.log.logsTxns) this.services.counters.snapshots++;
+        // The chart waits only for the snapshot of a tree that the leader has sent.
+        if (services.log.logsTxns) services.counters.snapshots++;
         if (fact.reason === "received") chart.send({ type: "SNAPSHOT_TAKEN", zxid: fact.zxid });
         break;
+
       case "STORAGE_FAILED": {
         const { code, file, offset, advice } = fact;
         const message = advice === undefined ? fact.message : `${fact.message} ${advice}`;
@@ -122,55 +146,28 @@ export class Peer {
         return;
       }
     }
+
     this.#settleIfQuiet();
   }
 
   /**
-   * The connection to the leader has ended, or could not be opened.
-   * @returns whether it had been open
+   * The connection to the leader has ended, or could not be opened. Only a failed attempt is
+   * repeated, because the leader may not have been listening yet.
+   * @returns whether the connection had been open
    */
   leaderClosed(reason: string): boolean {
-    const connecting = this.chart.hasTag("dialing");
-    if (connecting) {
+    if (this.chart.hasTag("dialing")) {
       this.chart.send({ type: "LEADER_CONNECT_FAILED" });
-    } else {
-      learnerOf(this.roles).connection.lost(reason);
+      return false;
     }
-    return !connecting;
-  }
 
-  /**
-   * Called every half tick. Lets read-only clients connect if there has been no leader for
-   * `readOnlyAfterMs`.
-   */
-  tick(): void {
-    const { chart, services } = this;
-    const { readOnlyAfterMs } = services.limits;
-    if (chart.hasTag("established"))
-      return services.log.markCommitted(services.state.lastProcessed);
-    if (readOnlyAfterMs === null || !chart.matches("looking.voting")) return;
-    if (services.nowMs() - this.#electionStartedMs < readOnlyAfterMs) return;
-    // A server that has lost its history would show an empty tree.
-    const hasHistory = chart.context.currentEpoch !== NO_EPOCH;
-    if (hasHistory && services.state.lastProcessed <= this.#committed) {
-      return chart.send({ type: "LEADER_MISSED" });
-    }
-    if (this.#doubtTold) return;
-    this.#doubtTold = true;
-    const reason = hasHistory
-      ? "this server's last txns may not be committed"
-      : "this server has lost its history";
-    const message = `read-only clients are not served yet: ${reason}`;
-    services.logger({
-      level: "warn",
-      message,
-      data: { last: formatZxid(services.state.lastProcessed) },
-    });
+    learnerOf(this.roles).connection.lost(reason);
+    return true;
   }
 
   /**
    * The leader that this server has elected will not be established, because it or a quorum votes
-   * for another one.
+   * for another one. The role ends now, instead of waiting for initLimit.
    */
   outvoted(): void {
     const { chart, roles } = this;
@@ -181,159 +178,249 @@ export class Peer {
     }
   }
 
+  /** Called every half tick. */
+  tick(): void {
+    const { log, state } = this.services;
+    if (this.chart.hasTag("established")) {
+      // The initial history of an epoch is committed too, even if no new txn follows it.
+      log.markCommitted(state.lastProcessed);
+    } else {
+      this.#serveReadOnlyIfDue();
+    }
+  }
+
+  /** Lets read-only clients connect if there has been no leader for `readOnlyAfterMs`. */
+  #serveReadOnlyIfDue(): void {
+    const { chart, services } = this;
+    const { readOnlyAfterMs } = services.limits;
+    if (readOnlyAfterMs === null || !chart.matches("looking.voting")) return;
+    if (services.nowMs() - this.#electionStartedMs < readOnlyAfterMs) return;
+
+    // Clients must not read txns that a later leader may truncate, nor the empty tree of a server
+    // that has lost its history.
+    const hasHistory = chart.context.currentEpoch !== NO_EPOCH;
+    const isTreeCommitted = services.state.lastProcessed <= this.#lastCommitted;
+    if (hasHistory && isTreeCommitted) {
+      chart.send({ type: "LEADER_MISSED" });
+      return;
+    }
+
+    if (this.#hasLoggedNoReadOnly) return;
+    this.#hasLoggedNoReadOnly = true;
+
+    const reason = hasHistory
+      ? "this server's last txns may not be committed"
+      : "this server has lost its history";
+    services.logger({
+      level: "warn",
+      message: `read-only clients are not served yet: ${reason}`,
+      data: { last: formatZxid(services.state.lastProcessed) },
+    });
+  }
+
+  // --- for changes of the members; see `ReconfigurablePeer`
+
+  get role(): ReconfigurablePeer["role"] {
+    if (this.chart.matches("leading")) return "leader";
+    return this.chart.matches("observing") ? "observer" : "follower";
+  }
+
+  get newEpoch(): Epoch {
+    return this.chart.context.newEpoch;
+  }
+
+  get currentEpoch(): Epoch {
+    return this.chart.context.currentEpoch;
+  }
+
+  get isSynchronizing(): boolean {
+    const { learner } = this.roles;
+    return learner !== null && learner.history !== null;
+  }
+
+  get hasUncommittedTxns(): boolean {
+    return this.uncommitted.length > 0;
+  }
+
+  isFollowedBy(quorum: QuorumConfig): boolean {
+    return this.roles.leader?.isFollowedBy(quorum) ?? false;
+  }
+
+  /** The leader counts acks by this rule, and the chart the learners of a new epoch. */
+  changeMembership(quorum: QuorumConfig, kind: LearnerKind): void {
+    this.roles.leader?.changeQuorum(quorum);
+    this.chart.send({ type: "MEMBERSHIP_CHANGED", quorum, kind });
+  }
+
+  stepDown(successor: ServerId): void {
+    this.chart.send({ type: "LEADERSHIP_TRANSFERRED", successor });
+  }
+
+  leaveLeader(reason: string): void {
+    this.roles.learner?.connection.lost(reason);
+  }
+
+  // --- the effects of the peer chart
+
   protected perform(effect: PeerEffect): void {
     const { services, roles } = this;
-    const { log, storage, state, links, election, clients, membership } = services;
+
     switch (effect.type) {
+      // Recovery.
       case "storage.recover":
-        state.committedLog.clear();
-        return storage.recover();
+        return this.#recover();
       case "storage.distrust":
-        clients.close();
-        this.uncommitted = [];
-        return storage.distrust(effect.zxid);
+        return this.#distrustTree(effect.zxid);
       case "storage.repair":
-        return storage.repair();
-      case "acceptedEpoch.write":
-        return storage.epochs.writeEpoch("acceptedEpoch", effect.epoch);
-      case "currentEpoch.write":
-        if (roles.leader === null) {
-          services.identity?.told(learnerOf(roles).connection.identity);
-        } else {
-          services.identity?.propose(
-            effect.epoch,
-            roles.leader.identitiesOf(this.chart.context.epochAcked),
-          );
-        }
-        return storage.epochs.writeEpoch(
-          "currentEpoch",
-          effect.epoch,
-          membership.epochMetadataFor(roles.leader ? "leader" : "learner"),
-        );
-      case "log.truncate":
-        if (this.#keepsHistory(effect.zxid)) return;
-        services.logger({
-          level: "warn",
-          message: "truncating the log",
-          data: { to: formatZxid(effect.zxid) },
-        });
-        state.committedLog.clear();
-        // The new tree may not contain what clients have read, or the nodes they watch.
-        clients.close();
-        return storage.truncate(effect.zxid, { observes: this.chart.matches("observing") });
-      case "snapshot.receive":
-        if (this.#keepsHistory(effect.zxid)) return;
-        state.committedLog.clear();
-        // It is unknown which of the clients' writes are in the snapshot.
-        clients.close();
-        return learnerOf(roles).receiveSnapshot(effect.zxid);
-      case "snapshot.take":
-        state.received(effect.zxid, learnerOf(roles).connection.epochEnds);
-        services.treeReplaced();
-        return storage.snapshots.storeReceivedTree();
-      case "election.start":
-        assert(roles.leader === null && roles.learner === null, "A server that votes has no role.");
-        this.#electionStartedMs = services.nowMs();
-        return election.look(effect.zxid, effect.currentEpoch);
+        return services.storage.repair();
+      case "server.exit":
+        return services.exit(effect.code, effect.reason);
+
+      // Between two roles.
       case "role.settle":
-        membership.roleEnded();
-        log.flush();
-        return this.#settleIfQuiet();
+        return this.#settle();
+      case "election.start":
+        return this.#startElection(effect.zxid, effect.currentEpoch);
+      case "readOnly.open":
+        return this.#openReadOnly();
+      case "readOnly.close":
+        return services.clients.close();
       case "uncommitted.apply":
         return this.applyUncommitted();
-      case "readOnly.open":
-        this.#told("serving read-only clients", {});
-        // These clients have sessions of the ensemble and may have unanswered writes.
-        clients.close();
-        return clients.openReadOnly();
-      case "readOnly.close":
-        return clients.close();
-      case "leader.connect":
-        return this.#connectToLeader(effect.leader);
-      case "leader.disconnect":
-        return this.#disconnect();
-      case "packet.send":
-        return this.sendToLeader(effect);
-      case "history.open":
-        return learnerOf(roles).openHistory(effect.after);
-      case "history.log":
-        return learnerOf(roles).logHistory();
-      case "learner.open":
-        services.counters[
-          this.chart.matches("observing") ? "observerSyncMs" : "followerSyncMs"
-        ].add(Math.round(services.nowMs() - this.#leaderSoughtMs));
-        this.#told("serving", { leader: this.chart.context.leader, epoch: effect.epoch });
-        membership.established(effect.epoch);
-        services.identity?.told(learnerOf(roles).connection.identity);
-        election.established(effect.epoch);
-        return learnerOf(roles).open();
-      case "learner.close":
-        // If moves are not in the history, this server cannot know which of its clients have left
-        // for another server.
-        if (learnerOf(roles).connection.recordsMoves) {
-          this.#keepClients();
-        } else {
-          clients.close();
-        }
-        this.uncommitted = learnerOf(roles).close();
-        this.#committed = state.lastProcessed;
-        return;
+
+      // Leaders and learners.
+      case "acceptedEpoch.write":
+        return services.storage.epochs.writeEpoch("acceptedEpoch", effect.epoch);
+      case "currentEpoch.write":
+        return this.#writeCurrentEpoch(effect.epoch);
+
+      // A leader.
       case "learners.listen":
-        assert(this.uncommitted.length === 0, "A leader has applied its whole log.");
-        roles.leader = new services.parts.LeaderRole(services, this.chart);
-        return links.listen("quorum");
-      case "learners.close":
-        links.unlisten("quorum");
-        leaderOf(roles).closeLearners("the leader steps down");
-        roles.leader = null;
-        return;
+        return this.#startLeading();
       case "learners.announceEpoch":
         return leaderOf(roles).announceEpoch(effect.epoch);
       case "learners.synchronize":
         return leaderOf(roles).synchronize();
       case "broadcast.open":
-        this.#told("leading", { epoch: effect.epoch });
-        membership.established(effect.epoch);
-        services.identity?.established(
-          effect.epoch,
-          leaderOf(roles).identitiesOf(this.chart.context.synced),
-        );
-        election.established(effect.epoch);
-        return leaderOf(roles).open(effect.epoch);
+        return this.#openLeader(effect.epoch);
       case "broadcast.close":
-        // Without a quorum, clients are disconnected, because other servers may have one.
-        if (effect.followed) {
-          this.#keepClients();
-        } else {
-          clients.close();
-        }
-        this.uncommitted = leaderOf(roles).close();
-        this.#committed = state.lastProcessed;
-        return;
+        return this.#closeLeader({ keepsClients: effect.followed });
+      case "learners.close":
+        return this.#stopLeading();
+
+      // A learner.
+      case "leader.connect":
+        return this.#connectToLeader(effect.leader);
+      case "packet.send":
+        return this.sendToLeader(effect);
+      case "log.truncate":
+        return this.#truncate(effect.zxid);
+      case "snapshot.receive":
+        return this.#receiveSnapshot(effect.zxid);
+      case "snapshot.take":
+        return this.#storeSnapshot(effect.zxid);
+      case "history.open":
+        return learnerOf(roles).openHistory(effect.after);
+      case "history.log":
+        return learnerOf(roles).logHistory();
+      case "learner.open":
+        return this.#openLearner(effect.epoch);
+      case "learner.close":
+        return this.#closeLearner();
+      case "leader.disconnect":
+        return this.#disconnect();
+
+      // A standalone server.
       case "standalone.open":
         return this.#openStandalone();
       case "standalone.close":
-        clients.close();
-        roles.standalone = null;
-        return;
-      case "server.exit":
-        return services.exit(effect.code, effect.reason);
+        return this.#closeStandalone();
+
       default:
-        effect satisfies never;
+        unreachable(effect, "The chart asks for something unknown");
     }
   }
 
-  // --- the end of a role
+  // --- recovery
 
-  #keepClients(): void {
-    const { services } = this;
-    services.clients.suspend(KEEP_CLIENTS_MS[services.kind]);
+  #recover(): void {
+    // Recovery fills the committed log again, with the txns that it replays.
+    const { state, storage } = this.services;
+    state.committedLog.clear();
+    storage.recover();
   }
 
-  /** Memory and disk contain the same txns, so this server may take part in elections again. */
+  /** A quorum has another tree than this server after this txn, so nothing here can be trusted. */
+  #distrustTree(zxid: Zxid): void {
+    const { clients, storage } = this.services;
+    clients.close();
+    this.uncommitted = [];
+    storage.distrust(zxid);
+  }
+
+  /** The tree was loaded from the disk: at the start, after a repair, or after a truncation. */
+  #recovered(recovered: Recovered): void {
+    const { chart, services } = this;
+    const { lastZxid, acceptedEpoch, currentEpoch, truncatedTo, commits, damaged } = recovered;
+
+    // If the disk shows how far the log is committed, the tree ends there, and the rest waits.
+    if (commits !== undefined) {
+      this.uncommitted = commits.beyond;
+      this.#lastCommitted = Math.max(this.#lastCommitted, commits.upTo) as Zxid;
+    }
+
+    // Txns from damaged files must never be passed on to a learner.
+    if (damaged) services.state.committedLog.clear();
+
+    // The configurations on the disk decide whose votes count, so they are taken before any vote.
+    services.treeReplaced();
+    const refusal = services.membership.recovered(recovered.epochMetadata ?? null);
+    if (refusal !== null) {
+      chart.send({ type: "STORAGE_FAILED", code: "OTHER_ENSEMBLE", message: refusal });
+      return;
+    }
+
+    if (truncatedTo === null) {
+      chart.send({
+        type: "RECOVERED",
+        lastZxid,
+        acceptedEpoch,
+        currentEpoch,
+        ...(damaged && { damaged }),
+      });
+    } else if (lastZxid === truncatedTo) {
+      chart.send({ type: "LOG_TRUNCATED", lastZxid, currentEpoch });
+    } else {
+      // The leader's TRUNC has named a txn that this server never had, so the txns that follow
+      // would leave a gap. This server connects again, and gets a better plan for its true last
+      // zxid.
+      this.leaveLeader(
+        `asked to truncate to ${formatZxid(truncatedTo)}, ` +
+          `but the log ends at ${formatZxid(lastZxid)}`,
+      );
+    }
+  }
+
+  // --- between two roles
+
+  /**
+   * The role has ended. Before this server votes, its disk must finish all writes: a vote must not
+   * name a txn that a crash could still lose, nor omit one that is about to become durable.
+   */
+  #settle(): void {
+    const { membership, log } = this.services;
+    membership.roleEnded();
+    log.flush();
+    this.#settleIfQuiet();
+  }
+
+  /** Lets the election begin if it waits for the disk, and the disk has nothing left to do. */
   #settleIfQuiet(): void {
     const { chart, services } = this;
     if (!services.storage.isQuiet || !chart.matches("settling")) return;
+
+    // The vote includes the uncommitted txns. This server may have acknowledged them, and the last
+    // leader may have committed them on that promise.
     const lastLogged = this.uncommitted.at(-1)?.zxid ?? NO_ZXID;
     chart.send({
       type: "SETTLED",
@@ -341,138 +428,300 @@ export class Peer {
     });
   }
 
+  #startElection(zxid: Zxid, currentEpoch: Epoch): void {
+    const { services, roles } = this;
+    assert(roles.leader === null && roles.learner === null, "A server that votes has no role.");
+
+    this.#electionStartedMs = services.nowMs();
+    services.election.look(zxid, currentEpoch);
+  }
+
+  #openReadOnly(): void {
+    const { clients } = this.services;
+    this.#logServing("serving read-only clients", {});
+
+    // The clients of the last role have sessions of the ensemble, and may have unanswered writes.
+    clients.close();
+    clients.openReadOnly();
+  }
+
   /**
-   * Logged txns are part of this server's history, just as after a restart that replays the log
-   * (ZOOKEEPER-2845).
+   * The election has ended. The logged txns are part of the history with which this server has
+   * voted, so its tree must have them too, just as after a restart that replays the log
+   * (ZOOKEEPER-2845). The next leader either commits them, or has them truncated.
    */
   protected applyUncommitted(): void {
     const { state } = this.services;
-    state.exact(false);
+    state.setExact(false);
+
     for (const { zxid, entry } of this.uncommitted) {
       if (zxid > state.lastProcessed) state.deliver(zxid, entry);
     }
     this.uncommitted = [];
   }
 
-  /** Stops the server if a TRUNC or SNAP with this zxid would destroy acknowledged writes. */
-  #keepsHistory(zxid: Zxid): boolean {
+  // --- leaders and learners
+
+  /**
+   * Records that this server has the initial history of the epoch. The ensemble's id and the
+   * deciding configurations are stored in the same step, so that a quorum that has the epoch has
+   * them too.
+   */
+  #writeCurrentEpoch(epoch: Epoch): void {
+    const { identity, membership, storage } = this.services;
+    const { leader } = this.roles;
+
+    if (leader === null) {
+      identity?.store(learnerOf(this.roles).connection.identity);
+    } else {
+      identity?.propose(epoch, leader.identitiesOf(this.chart.context.epochAcked));
+    }
+
+    const epochMetadata = membership.epochMetadataFor(leader === null ? "learner" : "leader");
+    storage.epochs.writeEpoch("currentEpoch", epoch, epochMetadata);
+  }
+
+  /**
+   * A role stops serving. Its clients may wait for the next leader, or must find another server.
+   */
+  #releaseClients({ keepsClients }: { readonly keepsClients: boolean }): void {
+    const { clients, kind } = this.services;
+    if (keepsClients) {
+      clients.suspend(KEEP_CLIENTS_MS[kind]);
+    } else {
+      clients.close();
+    }
+  }
+
+  /** Logs that this server begins to serve, and measures how long it has not. */
+  #logServing(message: string, data: { readonly [name: string]: number | null }): void {
+    const { counters, logger, nowMs, self } = this.services;
+    const tookMs = Math.round(nowMs() - this.#electionStartedMs);
+    counters.electionMs.add(tookMs);
+    logger({ level: "info", message, data: { server: self, ...data, tookMs } });
+  }
+
+  // --- a leader
+
+  #startLeading(): void {
+    const { services, roles } = this;
+
+    // Learners are synchronized from the tree, so it must show all that this server has voted with.
+    assert(this.uncommitted.length === 0, "A leader has applied its whole log.");
+
+    // The role comes first, because the connections of learners may already be waiting.
+    roles.leader = new services.parts.LeaderRole(services, this.chart);
+    services.links.listen("quorum");
+  }
+
+  /** A quorum has stored this leader's epoch and history. */
+  #openLeader(epoch: Epoch): void {
+    const { membership, identity, election } = this.services;
+    const leader = leaderOf(this.roles);
+    this.#logServing("leading", { epoch });
+
+    // That quorum has also decided the configuration and the id. Both are settled before the role
+    // opens: the broadcast starts with the new quorum rule, and UPTODATE names the id.
+    membership.established(epoch);
+    identity?.established(epoch, leader.identitiesOf(this.chart.context.synced));
+
+    // Servers that are still looking for a leader must be answered with the new epoch.
+    election.established(epoch);
+
+    leader.open(epoch);
+  }
+
+  /**
+   * Ends the broadcast. A leader keeps its clients only if it steps down with a quorum behind it.
+   * If it has lost its quorum, the other servers may have one, and the clients should go there.
+   */
+  #closeLeader(options: { readonly keepsClients: boolean }): void {
+    this.#releaseClients(options);
+    this.uncommitted = leaderOf(this.roles).close();
+    this.#lastCommitted = this.services.state.lastProcessed;
+  }
+
+  /** Closes the connections of the learners, so that they begin an election at once. */
+  #stopLeading(): void {
+    this.services.links.unlisten("quorum");
+    leaderOf(this.roles).closeLearners("the leader steps down");
+    this.roles.leader = null;
+  }
+
+  // --- a learner
+
+  #connectToLeader(leader: ServerId): void {
+    const { services, chart, roles } = this;
+
+    // The leader may be known only from other servers' configurations, without its address.
+    const link = services.links.connect(leader);
+    if (link === null) {
+      chart.send({ type: "LEADER_CONNECT_FAILED" });
+      return;
+    }
+
+    // The time limit (initLimit) counts from the first attempt: a host that does not answer must
+    // not delay the next election, however many attempts there are.
+    if (chart.context.connectAttempts === 0) this.#firstConnectMs = services.nowMs();
+    link.markActive(this.#firstConnectMs);
+
+    roles.learner = new services.parts.LearnerRole(link, services, chart);
+  }
+
+  /** Sends a packet of the handshake. */
+  protected sendToLeader(effect: Extract<PeerEffect, { type: "packet.send" }>): void {
+    const learner = learnerOf(this.roles);
+
+    switch (effect.packet) {
+      case "FOLLOWERINFO":
+      case "OBSERVERINFO": {
+        const configVersion = 0;
+        const identity = this.services.identity?.stored;
+        learner.connection.introduce(effect.packet, effect.epoch, configVersion, identity);
+        return;
+      }
+
+      case "ACKEPOCH":
+        learner.connection.ackEpoch(effect.epoch, effect.zxid);
+        return;
+
+      case "ACK":
+        learner.acknowledgeNewLeader(effect.epoch);
+        return;
+    }
+  }
+
+  /** TRUNC: removes the txns after `zxid`, which the leader lacks, and loads the tree again. */
+  #truncate(zxid: Zxid): void {
+    const { logger, state, clients, storage } = this.services;
+    if (this.#refusesToReplaceHistory(zxid)) return;
+
+    logger({ level: "warn", message: "truncating the log", data: { to: formatZxid(zxid) } });
+
+    // If this server led later, it would send the removed txns to its learners as committed.
+    state.committedLog.clear();
+
+    // The new tree may not contain what clients have read, or the nodes that they watch.
+    clients.close();
+
+    storage.truncate(zxid, { observes: this.chart.matches("observing") });
+  }
+
+  /** SNAP: the leader's tree, as of `zxid`, replaces this server's. */
+  #receiveSnapshot(zxid: Zxid): void {
+    const { state, clients } = this.services;
+    if (this.#refusesToReplaceHistory(zxid)) return;
+
+    // The recent txns do not lead to the new tree, so a DIFF made of them would have a gap.
+    state.committedLog.clear();
+
+    // It is unknown which of the clients' writes are in the snapshot, so they cannot be answered.
+    clients.close();
+
+    learnerOf(this.roles).receiveSnapshot(zxid);
+  }
+
+  /**
+   * The leader's tree has arrived. It must be on the disk before later txns are logged, or a crash
+   * would leave a log with a gap (ZOOKEEPER-3642).
+   */
+  #storeSnapshot(zxid: Zxid): void {
+    const { services } = this;
+    services.state.received(zxid, learnerOf(this.roles).connection.epochEnds);
+    services.treeReplaced();
+    services.storage.snapshots.storeReceivedTree();
+  }
+
+  /**
+   * Stops the server if a TRUNC or SNAP with this zxid would destroy acknowledged writes. Zab never
+   * asks for that, so other servers must have lost data, and this one may have the last copy.
+   * @returns whether the server is stopped
+   */
+  #refusesToReplaceHistory(zxid: Zxid): boolean {
     const { chart, services, roles } = this;
-    const { lastShared } = learnerOf(roles).connection;
     const replacement = {
       committed: services.log.committed,
       zxid,
       epoch: chart.context.newEpoch,
       isObserver: chart.matches("observing"),
-      lastShared,
+      lastShared: learnerOf(roles).connection.lastShared,
     };
+
     const message = services.membership.refusalToJoin ?? refusalToReplace(replacement);
-    if (message !== null) chart.send({ type: "STORAGE_FAILED", code: "HISTORY_AT_STAKE", message });
-    return message !== null;
+    if (message === null) return false;
+
+    chart.send({ type: "STORAGE_FAILED", code: "HISTORY_AT_STAKE", message });
+    return true;
   }
 
-  #recovered({
-    lastZxid,
-    acceptedEpoch,
-    currentEpoch,
-    truncatedTo,
-    epochMetadata,
-    commits,
-    damaged,
-  }: Recovered): void {
-    const { chart, services, roles } = this;
-    if (commits !== undefined) {
-      this.uncommitted = commits.beyond;
-      this.#committed = Math.max(this.#committed, commits.upTo) as Zxid;
-    }
-    if (damaged) services.state.committedLog.clear();
-    services.treeReplaced();
-    const refusal = services.membership.recovered(epochMetadata ?? null);
-    if (refusal !== null) {
-      return chart.send({ type: "STORAGE_FAILED", code: "OTHER_ENSEMBLE", message: refusal });
-    }
-    if (truncatedTo === null) {
-      return chart.send({
-        type: "RECOVERED",
-        lastZxid,
-        acceptedEpoch,
-        currentEpoch,
-        ...(damaged && { damaged }),
-      });
-    }
-    if (lastZxid === truncatedTo) {
-      return chart.send({ type: "LOG_TRUNCATED", lastZxid, currentEpoch });
-    }
-    // The leader refers to a txn that this server never had. Reporting the true last zxid leads to
-    // a better plan.
-    const reason =
-      `asked to truncate to ${formatZxid(truncatedTo)}, ` +
-      `but the log ends at ${formatZxid(lastZxid)}`;
-    // The role may have ended while the log was truncated.
-    roles.learner?.connection.lost(reason);
-  }
-
-  // --- a learner's connection
-
-  #connectToLeader(leader: ServerId): void {
+  /** UPTODATE: a quorum has the leader's epoch and history. */
+  #openLearner(epoch: Epoch): void {
     const { services, chart, roles } = this;
-    const link = services.links.connect(leader);
-    // That leader is only in other servers' configurations, which do not contain its address.
-    if (link === null) return chart.send({ type: "LEADER_CONNECT_FAILED" });
-    if (chart.context.connectAttempts === 0) this.#leaderSoughtMs = services.nowMs();
-    // The time limit counts from the election: a host that does not answer connection attempts must
-    // not delay the next election, however many attempts there are.
-    link.lastHeardMs = this.#leaderSoughtMs;
-    roles.learner = new services.parts.LearnerRole(link, services, chart);
+    const { counters, membership, identity, election } = services;
+
+    const syncMs = chart.matches("observing") ? counters.observerSyncMs : counters.followerSyncMs;
+    syncMs.add(Math.round(services.nowMs() - this.#firstConnectMs));
+    this.#logServing("serving", { leader: chart.context.leader, epoch });
+
+    // That quorum has also decided the leader's configuration, and the id that UPTODATE names.
+    membership.established(epoch);
+    identity?.store(learnerOf(roles).connection.identity);
+
+    // Servers that are still looking for a leader must be answered with the new epoch.
+    election.established(epoch);
+
+    learnerOf(roles).open();
+  }
+
+  #closeLearner(): void {
+    const learner = learnerOf(this.roles);
+
+    // Apache's leader does not record in the history that a session has moved. This server then
+    // cannot know which of its clients have left for another server, and must not submit their
+    // writes again.
+    this.#releaseClients({ keepsClients: learner.connection.recordsMoves });
+
+    this.uncommitted = learner.close();
+    this.#lastCommitted = this.services.state.lastProcessed;
   }
 
   #disconnect(): void {
     const { roles, services } = this;
     if (roles.learner === null) return;
+
+    // Packets that have already arrived must not reach the next role.
     const { connection } = roles.learner;
     connection.detach();
     services.links.close(connection.link);
     roles.learner = null;
   }
 
-  protected sendToLeader(effect: Extract<PeerEffect, { type: "packet.send" }>): void {
-    const learner = learnerOf(this.roles);
-    switch (effect.packet) {
-      case "FOLLOWERINFO":
-      case "OBSERVERINFO":
-        return learner.connection.introduce(
-          effect.packet,
-          effect.epoch,
-          0,
-          this.services.identity?.stored,
-        );
-      case "ACKEPOCH":
-        return learner.connection.ackEpoch(effect.epoch, effect.zxid);
-      case "ACK":
-        return learner.acknowledgeNewLeader(effect.epoch);
-    }
-  }
+  // --- a standalone server
 
-  // --- a server alone
-
+  /** A standalone server works like a leader without learners: its own log is the quorum. */
   #openStandalone(): void {
     const { parts, self, quorum, log, state, clients } = this.services;
-    state.exact(true);
+    state.setExact(true);
+
     const broadcast = new parts.LeaderBroadcast(self, quorum, state.lastProcessed, {
       log,
       deliver: (proposal) => primary.deliver(proposal),
     });
-    const nobody = { voters: () => [], ping: () => {}, exhausted: () => {} };
-    const primary = clients.primary(broadcast, { mode: "standalone", ...nobody });
+    const primary = clients.primary(broadcast, {
+      mode: "standalone",
+      voters: () => [],
+      ping: () => {},
+      exhausted: () => {},
+    });
     this.roles.standalone = primary;
+
     clients.open(primary, this.chart.context.currentEpoch);
     primary.closeLostSessions();
   }
 
-  #told(what: string, data: { readonly [name: string]: ServerId | Zxid | number | null }): void {
-    const { counters, logger, nowMs, self } = this.services;
-    const tookMs = Math.round(nowMs() - this.#electionStartedMs);
-    counters.electionMs.add(tookMs);
-    logger({ level: "info", message: what, data: { server: self, ...data, tookMs } });
+  #closeStandalone(): void {
+    this.services.clients.close();
+    this.roles.standalone = null;
   }
 }
 
@@ -483,37 +732,50 @@ export interface Roles {
   learner: LearnerRole | null;
 }
 
-const leaderOf = ({ leader }: Roles): LeaderRole =>
-  required(leader, "The peer chart has opened the leader's role.");
-const learnerOf = ({ learner }: Roles): LearnerRole =>
-  required(learner, "The peer chart has opened a learner's role.");
+function standaloneOf({ standalone }: Roles): Primary {
+  return required(standalone, "The peer chart has opened the standalone role.");
+}
 
-/** A state names the handlers of a role only while that role exists. */
+function leaderOf({ leader }: Roles): LeaderRole {
+  return required(leader, "The peer chart has opened the leader's role.");
+}
+
+function learnerOf({ learner }: Roles): LearnerRole {
+  return required(learner, "The peer chart has opened a learner's role.");
+}
+
+/**
+ * The functions for the chart's hot events: frequent ones that leave the phase as it is, and skip
+ * the interpreter. A state of the chart names the functions of a role only while that role exists.
+ */
 function peerHandlers(roles: Roles): HandlersOf<PeerHot, PeerFunctions> {
+  const history = (): LearnerHistory => learnerOf(roles).synchronizing;
+  const broadcast = (): LearnerBroadcast => learnerOf(roles).serving;
+  const entryOf = (packet: QuorumPacket): Buffer => learnerOf(roles).entryOf(packet);
+
   return {
-    "standalone.appended": (upTo) =>
-      required(
-        roles.standalone,
-        "The peer chart has opened the standalone role.",
-      ).broadcast.commitUpTo(upTo),
+    "standalone.appended": (upTo) => standaloneOf(roles).broadcast.commitUpTo(upTo),
+
+    // A leader in the broadcast phase. A follower may have acknowledged proposals before it was
+    // caught up, and does not repeat these acks, so they are counted at that moment.
     "leader.appended": (upTo) => leaderOf(roles).serving.broadcast.appended(upTo),
     "leader.ack": (learner, zxid) => leaderOf(roles).ack(learner, zxid),
     "leader.caughtUp": (learner) => leaderOf(roles).ack(learner, learner.highestAck),
     "leader.request": (learner, packet) => leaderOf(roles).request(learner, packet),
-    "leader.ping": (_, packet) => leaderOf(roles).touched(packet),
+    "leader.ping": (_, packet) => leaderOf(roles).pingReceived(packet),
     "leader.revalidate": (learner, packet) => leaderOf(roles).revalidate(learner, packet),
-    "history.appended": (upTo) => learnerOf(roles).synchronizing.appended(upTo),
-    "history.proposal": (packet) =>
-      learnerOf(roles).synchronizing.proposal(packet.zxid, learnerOf(roles).entryOf(packet)),
-    "history.commit": (packet) => learnerOf(roles).synchronizing.commit(packet.zxid),
-    "history.inform": (packet) =>
-      learnerOf(roles).synchronizing.inform(packet.zxid, learnerOf(roles).entryOf(packet)),
-    "learner.appended": (upTo) => learnerOf(roles).serving.appended(upTo),
-    "learner.proposal": (packet) =>
-      learnerOf(roles).serving.proposal(packet.zxid, learnerOf(roles).entryOf(packet)),
-    "learner.commit": (packet) => learnerOf(roles).serving.commit(packet.zxid),
-    "learner.inform": (packet) =>
-      learnerOf(roles).serving.inform(packet.zxid, learnerOf(roles).entryOf(packet)),
+
+    // A learner that is being synchronized.
+    "history.appended": (upTo) => history().appended(upTo),
+    "history.proposal": (packet) => history().proposal(packet.zxid, entryOf(packet)),
+    "history.commit": (packet) => history().commit(packet.zxid),
+    "history.inform": (packet) => history().inform(packet.zxid, entryOf(packet)),
+
+    // A learner in the broadcast phase.
+    "learner.appended": (upTo) => broadcast().appended(upTo),
+    "learner.proposal": (packet) => broadcast().proposal(packet.zxid, entryOf(packet)),
+    "learner.commit": (packet) => broadcast().commit(packet.zxid),
+    "learner.inform": (packet) => broadcast().inform(packet.zxid, entryOf(packet)),
     "learner.ping": (packet) => learnerOf(roles).pinged(packet),
     "learner.sync": () => learnerOf(roles).synced(),
     "learner.revalidate": (packet) => learnerOf(roles).revalidated(packet),

@@ -1,7 +1,8 @@
 /**
- * Detects impossible numbers. Any process that can connect to the ports between servers can send
- * any epoch, round or zxid; if such a number were written to disk, it could disable the ensemble
- * for good. Each function returns the problem as a clause for the operator's log, or null.
+ * Detects impossible numbers in the messages of other servers; the election port and the leader
+ * refuse such messages. Any process that can connect to the ports between servers can send any
+ * epoch, round or zxid; if such a number were written to disk, it could disable the ensemble for
+ * good. Each function returns the problem as a clause for the operator's log, or null.
  */
 import { MAX_ROUND } from "../../../spec/election/election.machine.ts";
 import {
@@ -14,36 +15,46 @@ import {
 } from "../../../spec/vocabulary.ts";
 
 /**
- * A failed epoch takes its server about 100 ms, so this limit corresponds to a quarter of an hour
- * of failed epochs that the leader does not know of.
+ * How far a voter's acceptedEpoch may be ahead of its leader's. A failed epoch takes its server
+ * about 100 ms, so this limit corresponds to a quarter of an hour of failed epochs that the leader
+ * does not know of.
  */
 export const MAX_EPOCHS_AHEAD = 10_000;
 
 /** A server without a vote may have learned of epochs that failed, one for each failed leader. */
 const MAX_EPOCHS_AHEAD_WITHOUT_VOTE = 16;
 
+/** Checks the round and the epoch in a vote. */
 export function implausibleVote({ electionEpoch, peerEpoch }: Vote): string | null {
   if (electionEpoch > MAX_ROUND) return `no election can have reached round ${electionEpoch}`;
   if (peerEpoch > MAX_EPOCH) return `no ensemble can have reached epoch ${peerEpoch}`;
   return null;
 }
 
-/** For a learner that introduces itself to a leader whose own acceptedEpoch is `ours`. */
+/**
+ * Checks the acceptedEpoch with which a learner introduces itself to a leader, whose own is `ours`.
+ * The leader's next epoch will be larger than `theirs`, so a forged number could use up all epochs.
+ */
 export function implausibleAcceptedEpoch(
   theirs: Epoch,
   ours: Epoch,
-  voter: boolean,
+  { isVoter }: { readonly isVoter: boolean },
 ): string | null {
   if (theirs < 0) return `${theirs} is no epoch`;
-  const ahead = voter ? MAX_EPOCHS_AHEAD : MAX_EPOCHS_AHEAD_WITHOUT_VOTE;
-  if (theirs <= ours + ahead) return null;
+
+  const maxAhead = isVoter ? MAX_EPOCHS_AHEAD : MAX_EPOCHS_AHEAD_WITHOUT_VOTE;
+  if (theirs <= ours + maxAhead) return null;
+
   return (
-    `it names epoch ${theirs}${voter ? "" : " without having a vote"}, ` +
+    `it names epoch ${theirs}${isVoter ? "" : " without having a vote"}, ` +
     `and this ensemble is at ${ours}`
   );
 }
 
-/** A learner cannot have been in a later epoch than the one it promises, nor have txns of one. */
+/**
+ * Checks an ACKEPOCH. A learner cannot have been in a later epoch than the one that it promises,
+ * nor have txns of one.
+ */
 export function implausibleHistory(
   currentEpoch: number,
   lastZxid: Zxid,

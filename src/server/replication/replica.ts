@@ -1,6 +1,9 @@
 /**
- * This server's copy of the replicated state. Every committed txn passes through it to the tree,
- * the committed log and the clients. The roles decide when a txn is committed.
+ * This server's copy of the replicated state. The roles (leader, learner, standalone) decide when a
+ * txn is committed, and then deliver it here. The replica applies the txn to the tree, keeps it in
+ * the committed log for learners that are behind, and has its client answered.
+ *
+ * An "entry" is a txn in serialized form, as in the log and in a PROPOSAL.
  */
 import type { OwnComparison } from "../../../spec/suspicion/divergence.ts";
 import { formatZxid, type Zxid } from "../../../spec/vocabulary.ts";
@@ -20,32 +23,48 @@ import type { CommittedLog } from "./committed-log.ts";
 import type { SnapshotSlices } from "./leader/history-sender.ts";
 import type { SnapshotSink } from "./leader-connection.ts";
 
-/** The replicated tree, and the committed txns that are kept for learners. */
+/** What the roles need from the replica. The model checker implements it with plain data. */
 export interface RoleState {
   readonly committedLog: CommittedLog;
+
+  /** The zxid of the last txn in the tree. */
   readonly lastProcessed: Zxid;
+
   /** Log size in bytes above which a learner gets a snapshot instead of txns from the log. */
-  readonly mostLogBytes: number;
+  readonly maxLogBytes: number;
+
   /**
    * Copies an entry that is valid only during the call; the copy is valid until the committed log
    * removes the txn.
    * @throws JuteError if it is not a txn with this zxid
    */
   keep(zxid: Zxid, entry: Buffer): Buffer;
+
   /** Applies a committed txn and answers its client. Called in zxid order, once for each txn. */
   deliver(zxid: Zxid, entry: Buffer): void;
+
   /**
-   * False until an epoch is established: the tree may contain later txns too, and those that are
-   * applied may be lost.
+   * Says whether the tree is exactly the result of the committed txns up to `lastProcessed`. It is
+   * not until an epoch is established: a tree from a snapshot may contain parts of later txns, and
+   * txns that are applied before then may still be truncated.
    */
-  exact(exact: boolean): void;
-  /** The last txn before `zxid` if this history is known to lack that one; otherwise `zxid`. */
+  setExact(setExact: boolean): void;
+
+  /**
+   * `zxid`, unless this server's history is known to lack that txn; then the last txn before it.
+   */
   lastUpTo(zxid: Zxid): Zxid;
-  /** The tree as a stream for a learner. */
+
+  /** The tree as a stream for a learner (SNAP). */
   slices(): SnapshotSlices;
+
   /** Prepares to receive a leader's stream; the tree is empty from now on. */
   receive(zxid: Zxid): SnapshotSink;
-  /** The stream has ended: the tree is the leader's as of this txn. */
+
+  /**
+   * The stream has ended: the tree is the leader's as of this txn.
+   * @param epochEnds where the leader's earlier epochs ended (tree/lineage.ts), if it has sent that
+   */
   received(zxid: Zxid, epochEnds: Buffer | null): void;
 }
 
@@ -58,6 +77,9 @@ export interface ReplicaOptions {
   readonly environment: Pick<Environment, "wallMs">;
   readonly logger: Logger;
   readonly tracer: Tracer | null;
+
+  /** Called when a txn that changes the members of the ensemble was applied, with their list. */
+  reconfigured(configuration: string): void;
 }
 
 /**
@@ -66,7 +88,13 @@ export interface ReplicaOptions {
  */
 const SNAPSHOT_SIZE_FACTOR = 0.33;
 
-/** A power of two. If more txns wait for their commit, some are decoded twice. */
+/** A range of the log up to this size is always sent instead of a snapshot. */
+const MIN_LOG_BYTES = 2 ** 20;
+
+/**
+ * Size of the cache of decoded txns, a power of two. If more txns wait for their commit, some are
+ * decoded twice.
+ */
 const DECODED_TXNS = threshold("decoded txns", 4096, 2);
 
 export class Replica implements RoleState {
@@ -78,13 +106,14 @@ export class Replica implements RoleState {
   readonly #environment: Pick<Environment, "wallMs">;
   readonly #logger: Logger;
   readonly #tracer: Tracer | null;
-  /** Received txns that wait for their commit, by the low bits of their zxids. */
+  readonly #reconfigured: ReplicaOptions["reconfigured"];
+
+  /** Received txns that wait for their commit, indexed by the low bits of their zxids. */
   readonly #decoded = new Array<{ readonly entry: Buffer; readonly txn: Txn } | null>(
     DECODED_TXNS.value,
   ).fill(null);
-  #digestMismatchTold = false;
-  /** Called for a txn that changes the members of the ensemble. */
-  reconfigured: (configuration: string) => void = () => {};
+
+  #hasLoggedMismatch = false;
 
   constructor(options: ReplicaOptions) {
     this.database = options.database;
@@ -95,19 +124,20 @@ export class Replica implements RoleState {
     this.#environment = options.environment;
     this.#logger = options.logger;
     this.#tracer = options.tracer;
+    this.#reconfigured = options.reconfigured;
   }
 
   get lastProcessed(): Zxid {
     return this.database.lastProcessedZxid;
   }
 
-  get mostLogBytes(): number {
-    return Math.max(1 << 20, this.database.approximateDataSize * SNAPSHOT_SIZE_FACTOR);
+  get maxLogBytes(): number {
+    return Math.max(MIN_LOG_BYTES, this.database.approximateDataSize * SNAPSHOT_SIZE_FACTOR);
   }
 
   /**
-   * The entry is decoded now: once logged, one that cannot be read would keep this server from
-   * starting.
+   * Copies an entry that the leader has sent. The entry is decoded now, and not only at its commit:
+   * once it is logged, an entry that cannot be read would keep this server from starting.
    */
   keep(zxid: Zxid, received: Buffer): Buffer {
     const entry = this.committedLog.memory.keep(zxid, received);
@@ -119,18 +149,19 @@ export class Replica implements RoleState {
         0,
       );
     }
+
     this.#counters.proposalMs.add(Math.max(0, this.#environment.wallMs() - txn.time));
     this.#decoded[zxid & (DECODED_TXNS.value - 1)] = { entry, txn };
     return entry;
   }
 
-  exact(exact: boolean): void {
+  setExact(exact: boolean): void {
     this.database.exact = exact;
     this.database.lineage.forgetDissent();
     if (!exact) this.#decoded.fill(null);
   }
 
-  /** How the tree compares with the digests in its txns. */
+  /** How the digest of this tree compares with the leader's digests, which the txns carry. */
   get comparison(): OwnComparison {
     return this.database.lineage.comparison;
   }
@@ -152,47 +183,61 @@ export class Replica implements RoleState {
     this.database.lastProcessedZxid = zxid;
   }
 
+  /** Applies a committed txn that is given as an entry, as on a learner. */
   deliver(zxid: Zxid, entry: Buffer): void {
-    const decoded = this.#decoded[zxid & (DECODED_TXNS.value - 1)];
-    this.#decoded[zxid & (DECODED_TXNS.value - 1)] = null;
+    const slot = zxid & (DECODED_TXNS.value - 1);
+    const decoded = this.#decoded[slot];
+    this.#decoded[slot] = null;
+
+    // A later txn may have taken the slot, or the entry may come from this server's own log.
     const txn = decoded?.entry === entry ? decoded.txn : decodeTxn(entry);
     assert(txn.zxid === zxid, "An entry is the txn it is announced as.");
+
     this.#counters.commitsReceived++;
     this.deliverTxn(txn, entry);
   }
 
-  /** Applies a committed txn. Watches fire before any reply. */
+  /** Applies a committed txn and answers its client. Watches fire before any reply. */
   deliverTxn(txn: Txn, entry: Buffer): void {
     const { database } = this;
+    const { body } = txn;
     assert(txn.zxid > database.lastProcessedZxid, "Commits come in zxid order, each once.");
     if (this.#tracer !== null) this.#tracer.applied(txn.zxid);
+
+    // Tree and committed log change together: a gap in the list would be passed on to learners.
     const result = database.apply(txn);
     this.committedLog.add(txn.zxid, entry);
-    const { body } = txn;
-    if (body.type === OpCode.reconfig) this.reconfigured(body.data?.toString("utf8") ?? "");
+    if (body.type === OpCode.reconfig) this.#reconfigured(body.data?.toString("utf8") ?? "");
+
     this.#counters.txnsApplied++;
     countWrites(this.#counters.writeSizes, body);
     this.#counters.propagationMs.add(Math.max(0, this.#environment.wallMs() - txn.time));
+
+    // Only in an established epoch is an applied txn sure to be committed. The storage records
+    // that, so that this server can refuse a leader that would truncate the txn.
     if (database.exact) this.#storage.log.markCommitted(txn.zxid);
     if (txn.digest !== null && database.lineage.hasDissent) this.#reportMismatch(txn);
+
     this.#service.committed(txn, result);
-    // The txn may be truncated later, but nothing could remove its parts from a snapshot with an
-    // earlier zxid.
-    if (!database.exact) {
-      this.#storage.snapshots.postpone();
-    } else {
+
+    // A running snapshot may pick up the changes of this txn. If the txn can still be truncated,
+    // that must not happen: nothing could remove its changes from the snapshot.
+    if (database.exact) {
       this.#storage.snapshots.takeIfDue();
+    } else {
+      this.#storage.snapshots.postpone();
     }
   }
 
   /**
-   * A mismatch alone is only reported, once: the leader may be the one that is wrong
-   * (spec/suspicion/divergence.ts).
+   * A digest that differs from the leader's is only logged, once, because the leader may be the one
+   * that is wrong. It takes a quorum to decide that (spec/suspicion/divergence.ts).
    */
   #reportMismatch({ zxid, type }: Txn): void {
     this.#counters.digestMismatches++;
-    if (this.#digestMismatchTold) return;
-    this.#digestMismatchTold = true;
+    if (this.#hasLoggedMismatch) return;
+
+    this.#hasLoggedMismatch = true;
     this.#logger({
       level: "error",
       message: "the tree differs from its leader's: digest mismatch",
@@ -201,7 +246,7 @@ export class Replica implements RoleState {
   }
 }
 
-/** Path and data of each node that is created, changed or deleted. */
+/** Adds the size of path and data of each node that a txn writes to the metrics. */
 function countWrites(sizes: NamespaceSizes, body: TxnBody): void {
   if (body.type === OpCode.multi) {
     for (const part of body.txns) countWrites(sizes, part);

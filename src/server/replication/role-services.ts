@@ -1,7 +1,8 @@
 /**
- * Everything that a server's roles need from their environment. `EnsembleMember` implements it with
- * storage, tree, clients and sockets; the model checker with plain data (model-tests/models/zab),
- * so that the exhaustive search executes the same roles.
+ * Everything that a server's roles (leader, learner, standalone) need from their environment.
+ * `EnsembleMember` implements these interfaces with the real storage, tree, clients and sockets.
+ * The model checker implements them with plain data (model-tests/models/zab), so that its
+ * exhaustive search executes the same roles as production.
  */
 
 import type { Identity, Promises } from "../../../spec/ensemble/identity.ts";
@@ -32,68 +33,89 @@ import type { RoleState } from "./replica.ts";
 /** `Parts`: the classes that a role creates. The model checker's mutants replace one of them. */
 export interface RoleServices<Parts = unknown> {
   readonly self: ServerId;
+
+  /** Whether this server votes or observes in its next role. */
   readonly kind: LearnerKind;
+
+  /** Whether this is the only server, which needs no elections. */
   readonly standalone: boolean;
+
   /** Whether observers may learn from this server while it follows (`observerMasterPort`). */
   readonly servesObservers: boolean;
+
   readonly limits: RoleLimits;
+
   /**
-   * The quorum rule, and the text of NEWLEADER. Both must be read each time, since they can change
-   * during a role.
+   * The quorum rule, and the text of the configuration for NEWLEADER. Both must be read each time,
+   * since they can change during a role.
    */
   readonly quorum: QuorumConfig;
   readonly configText: string;
+
   readonly membership: RoleMembership;
+
   /** null: the server behaves like one of Apache's, which knows no id of its ensemble. */
   readonly identity: RoleIdentity | null;
+
   readonly log: RoleLog;
   readonly storage: RoleStorage;
   readonly state: RoleState;
   readonly links: RoleLinks;
   readonly clients: RoleClients;
   readonly election: RoleElection;
+
+  /** Runs statecharts, and has their timers. */
   readonly charts: Charts;
+
   readonly parts: Parts;
   readonly counters: ServerCounters;
   readonly logger: Logger;
   readonly tracer: Tracer | null;
+
   /** Monotonic time in ms. */
   nowMs(): number;
+
   /**
-   * Recovery or a leader's snapshot has replaced the tree: nodes that were not created by a txn
-   * must be written again.
+   * Recovery or a leader's snapshot has replaced the tree. What was not written by a txn, such as
+   * the configuration in /zookeeper/config, must be written again.
    */
   treeReplaced(): void;
+
   /** Ends the server's process. */
   exit(code: number, reason: string): void;
 }
 
 /**
- * The configurations that have decided epochs: see
- * src/server/replication/membership/joint-configuration.ts.
+ * Keeps track of the configurations (lists of servers) whose quorums an epoch needs. They are
+ * stored as "epoch metadata" in the second line of the file `currentEpoch`; see
+ * membership/joint-configuration.ts.
  */
 export interface RoleMembership {
   /**
-   * Version of the present configuration: zxid of the txn that established it, 0 for a
+   * Version of the current configuration: the zxid at which it was established, or 0 for a
    * configuration from a file.
    */
   readonly version: number;
+
+  /** Why a leader must not replace this server's history, or null. */
+  readonly refusalToJoin: string | null;
+
   /**
-   * `epochMetadata`: the second line of `currentEpoch`.
+   * The disk has been read.
    * @returns why this server must not continue with this directory, or null
    */
   recovered(epochMetadata: string | null): string | null;
-  /**
-   * The new epoch metadata for `currentEpoch`, when this server leads or has its leader's whole
-   * history.
-   */
+
+  /** The epoch metadata to store when this server leads, or has its leader's whole history. */
   epochMetadataFor(role: "leader" | "learner"): string | null;
-  /** Called at NEWLEADER, whose text contains the configuration that decides its epoch. */
+
+  /** Called at NEWLEADER, whose text contains the configurations that decide its epoch. */
   follows(newLeaderText: string): void;
+
+  /** The role begins to serve: a quorum has the epoch. */
   established(epoch: Epoch): void;
+
   roleEnded(): void;
-  /** Why a leader must not replace this server's history, or null. */
-  readonly refusalToJoin: string | null;
 }
 
 /** For ensembles whose configuration never changes and is the same on all servers. */
@@ -107,40 +129,56 @@ export const FIXED_MEMBERSHIP: RoleMembership = {
   refusalToJoin: null,
 };
 
-/** The id of the ensemble: see spec/ensemble/identity.ts. */
+/**
+ * The random id by which the servers of one ensemble know each other. A leader proposes it with
+ * NEWLEADER, and it is decided once a quorum has stored it; see spec/ensemble/identity.ts.
+ * `followers`: what each of them has stored.
+ */
 export interface RoleIdentity {
+  /** The proposed or decided id that this server has stored; null if there is none. */
   readonly stored: Identity | null;
+
   /** Whether the write of `stored` has ended. */
   readonly isDurable: boolean;
+
   /** What the learners of this epoch are told: the decision, or this epoch's proposal. */
-  of(epoch: Epoch): Identity | null;
+  forEpoch(epoch: Epoch): Identity | null;
+
   /** This server leads, and these `followers` have accepted its epoch. */
   propose(epoch: Epoch, followers: Promises): void;
+
   /** This server leads, and these `followers` have acknowledged NEWLEADER. */
   established(epoch: Epoch, followers: Promises): void;
+
   /**
    * This server leads these `followers`. If its election has decided no id, that is tried again.
    */
-  catchUp(epoch: Epoch, followers: Promises): void;
+  retryAgreement(epoch: Epoch, followers: Promises): void;
+
   /** Stores what the leader has sent. */
-  told(identity: Identity | null): void;
+  store(identity: Identity | null): void;
+
   /**
-   * Whether that server belongs to another ensemble, which is reported. `ours`: by default the
-   * decided id.
+   * Whether the server with the decided id `theirs` belongs to another ensemble, which is logged.
+   * @param ours by default this server's decided id
    */
   refuses(sid: ServerId, address: string, theirs: string | null, ours?: string | null): boolean;
 }
 
 interface RoleLimits {
   readonly tickTimeMs: number;
+
   /** Time limits before a learner is synchronized, and afterwards. */
   readonly initLimitMs: number;
   readonly syncLimitMs: number;
+
   /** Maximum size of a client's request forwarded by a synchronized learner. */
   readonly maxPacketBytes: number;
+
   /** Maximum number of bytes that wait for one learner. */
   readonly learnerMemoryBytes: number;
-  /** A server that has found no leader for so long serves read-only clients; null: it does not. */
+
+  /** A server that has found no leader for this time serves read-only clients; null: never. */
   readonly readOnlyAfterMs: number | null;
 }
 
@@ -157,57 +195,72 @@ export interface RoleStorage
   readonly snapshots: Pick<Snapshots, "storeReceivedTree">;
 }
 
+/** The port for a leader's learners, or the one for a follower's observers. */
 export type LearnerPort = "quorum" | "observerMaster";
 
+/** The connections between a leader and its learners. */
 export interface RoleLinks {
   /**
    * Opens a connection to the leader, or to a follower that serves observers in its place; null if
    * the address is unknown.
    */
   connect(leader: ServerId): PacketLink | null;
+
   close(link: PacketLink): void;
-  /** Opens the port for a leader's learners, or the one for a follower's observers. */
   listen(port: LearnerPort): void;
   unlisten(port: LearnerPort): void;
 }
 
+/** The part of the server that talks to clients. */
 export interface RoleClients {
   /**
-   * From now on, requests of this server's clients are passed to `upstream`. Everything applied so
-   * far is committed. `proposedUpTo`: the last txn that is known and not applied yet, if there is
-   * one.
+   * From now on, the clients' requests are passed to `upstream`. Everything applied so far is
+   * committed.
+   * @param proposedUpTo the last txn that is known and not applied yet, if there is one
    */
   open(upstream: Upstream, epoch: Epoch, proposedUpTo?: Zxid): void;
-  /** Clients that allow read-only servers read this server's tree; no client can write. */
+
+  /** Clients that allow read-only servers may read this server's tree; no client can write. */
   openReadOnly(): void;
-  /**
-   * The role ends: clients keep their connections until the next `open`, at most for so many ms.
-   */
+
+  /** The role ends. Clients stay connected until the next `open`, but for at most `keepMs`. */
   suspend(keepMs: number): void;
+
   /** Disconnects all clients. */
   close(): void;
+
+  /** The leader has answered the oldest sync. */
   synced(): void;
+
+  /** The leader has answered whether a client may resume this session. */
   revalidated(sessionId: SessionId, valid: boolean): void;
+
+  /** The leader has confirmed the oldest report of active sessions. */
   renewed(): void;
+
   /** Creates the object that turns requests into txns and has them broadcast. */
   primary(broadcast: LeaderBroadcast, leadership: Leadership): Primary;
 }
 
 /** This server's part in elections. */
 export interface RoleElection {
-  /** The server has no leader; its own history is the content of its vote. */
+  /** The server has no leader: begins an election, with this history in its vote. */
   look(zxid: Zxid, currentEpoch: Epoch): void;
+
   /** The server serves in this epoch. */
   established(epoch: Epoch): void;
 }
 
-/** Additional functions that elections need. They do not exist in models with an oracle. */
+/** What `ElectionRole` needs. Models in which an oracle chooses the leader do not provide it. */
 export interface ElectionServices extends Pick<RoleServices, "self" | "quorum" | "charts"> {
   readonly notifications: RoleNotifications;
+
   /** This server has elected a leader, which may be itself. */
   elected(leader: ServerId): void;
+
   /** The elected leader will not be established, so this server must start a new election. */
   outvoted(): void;
+
   /**
    * Whether the role from the last election has ended, and the next election waits for the disk.
    */
@@ -215,11 +268,12 @@ export interface ElectionServices extends Pick<RoleServices, "self" | "quorum" |
 }
 
 /**
- * Notifications between servers in elections. Only the latest one to each server matters and
- * replaces earlier ones.
+ * Sends votes to other servers. A vote replaces all earlier ones, so only the latest one for each
+ * server is sure to be sent.
  */
 export interface RoleNotifications {
-  /** Opens a channel if there is none. */
+  /** Opens a connection to the server's election port, if there is none that works. */
   connect(to: ServerId): void;
+
   send(to: ServerId, state: PeerState, vote: Vote): void;
 }

@@ -56,6 +56,7 @@ export class TestRoleServices {
         tracer: null,
         storage: null as never,
         service: null as never,
+        reconfigured: nothing,
       }),
       links: {
         connect: () => null,

@@ -61,11 +61,11 @@ export class IsolatedElectionRole {
         socket += 2;
         return socket;
       },
-      voted: (_, deliver) => deliver(false),
+      voted: (_, deliver) => deliver({ inAnyRound: false }),
       identity: { id: null, refuses: () => false },
       role: () => this.role,
       beatMs: 100,
-      met: () => {},
+      peerAppeared: () => {},
     });
     this.role = new ElectionRole({
       self: config.serverId,

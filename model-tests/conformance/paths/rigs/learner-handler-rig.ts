@@ -216,7 +216,7 @@ export class LearnerHandlerRig extends RecordingRig {
       }
       case "LEARNER_SILENT":
         this.#test.nowMs += HANDLER_INIT_LIMIT_MS + 1;
-        role.tick(false);
+        role.tick({ isFullTick: false });
         return null;
       case "LINK_CLOSED":
         role.handler(SOCKET)?.closed(event.reason);

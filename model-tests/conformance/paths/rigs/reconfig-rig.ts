@@ -19,17 +19,19 @@ import {
   parseMembership,
 } from "../../../../src/server/config/ensemble/membership.ts";
 import { EnsembleMembership } from "../../../../src/server/replication/membership/ensemble-membership.ts";
-import { LiveReconfiguration } from "../../../../src/server/replication/membership/live-reconfiguration.ts";
-import type { Peer } from "../../../../src/server/replication/peer.ts";
+import {
+  LiveReconfiguration,
+  type ReconfigurablePeer,
+} from "../../../../src/server/replication/membership/live-reconfiguration.ts";
 import { listedIn } from "../pair-graph.ts";
 import { type ChartEffect, RecordingRig, type Reference } from "../replay.ts";
 
 export const RECONFIG_INPUT = { self: 1 as ServerId };
 
 const EPOCH = 1 as Epoch;
-const ROLES = { leader: "leading", follower: "following", observer: "observing" } as const;
+const ROLES = ["leader", "follower", "observer"];
 const NEXT = [{ next: { voters: [1, 2, 3] } }, { next: { voters: [2, 3] } }];
-const PLACES = Object.keys(ROLES).flatMap((role) =>
+const PLACES = ROLES.flatMap((role) =>
   ["participant", "observer", null].map((listed) => ({ role, listed })),
 );
 
@@ -52,12 +54,8 @@ export class ReconfigRig extends RecordingRig {
   readonly timers = "reconfig";
   readonly #membership: EnsembleMembership;
   readonly #live: LiveReconfiguration;
-  readonly #replica = {
-    database: { configText: null, setConfigText: nothing },
-    reconfigured: (_: string) => {},
-  };
   #uncommittedConfiguration: string | null = null;
-  #role = "";
+  #role: ReconfigurablePeer["role"] = "follower";
   #counter = 0;
   /** The last MEMBERSHIP_CHANGED that the peer chart got. */
   #told: { readonly quorum: QuorumConfig; readonly kind?: LearnerKind } = {
@@ -67,27 +65,25 @@ export class ReconfigRig extends RecordingRig {
   constructor() {
     super();
     const out = (text: string): void => void this.outputs.push(`out ${text}`);
-    const peer = {
-      chart: {
-        context: { currentEpoch: EPOCH },
-        matches: (state: string) => state === this.#role,
-        send: (event: { type: string; quorum: QuorumConfig; successor: ServerId }) => {
-          if (event.type === "MEMBERSHIP_CHANGED") {
-            this.#told = event;
-          } else {
-            out(`${event.type} to ${event.successor}`);
-          }
-        },
+    const rig = this;
+    const peer: ReconfigurablePeer = {
+      get role() {
+        return rig.#role;
       },
-      roles: {
-        leader: { isFollowedBy: () => true },
-        learner: { connection: { lost: () => out(`leave as ${this.#told.kind}`) } },
+      newEpoch: EPOCH,
+      currentEpoch: EPOCH,
+      isSynchronizing: false,
+      hasUncommittedTxns: false,
+      isFollowedBy: () => true,
+      changeMembership: (quorum, kind) => {
+        this.#told = { quorum, kind };
       },
-      uncommitted: [],
+      stepDown: (successor) => out(`LEADERSHIP_TRANSFERRED to ${successor}`),
+      leaveLeader: () => out(`leave as ${this.#told.kind}`),
     };
     this.#membership = new EnsembleMembership(
       parseMembership(this.#configuration("participant"))!,
-      (quorum) => this.#live.decidedBy(quorum),
+      (quorum) => this.#live.changeQuorum(quorum),
       () => this.#live.next,
     );
     this.#live = new LiveReconfiguration({
@@ -102,13 +98,13 @@ export class ReconfigRig extends RecordingRig {
         dataDir: "",
       },
       storage: { writeEpochMetadata: nothing },
-      replica: this.#replica,
+      database: { configText: null, setConfigText: nothing },
       environment: { wallMs: () => 0 },
       logger: nothing,
       membership: this.#membership,
       membershipChanged: nothing,
       ports: { update: nothing },
-      peer: () => peer as unknown as Peer,
+      peer: () => peer,
       uncommittedConfiguration: () => this.#uncommittedConfiguration,
       quorumChanged: nothing,
       charts: new ChartRunners({
@@ -163,10 +159,10 @@ export class ReconfigRig extends RecordingRig {
           ? live.forRoles.recovered(null)
           : live.forRoles.roleEnded());
       case "APPLIED":
-        this.#role = ROLES[event.role];
-        return this.#replica.reconfigured(this.#configuration(event.listed));
+        this.#role = event.role;
+        return live.applied(this.#configuration(event.listed));
       case "ESTABLISHED":
-        this.#role = ROLES[event.role];
+        this.#role = event.role;
         live.forRoles.follows(this.#configuration(event.listed));
         return live.forRoles.established(EPOCH);
     }

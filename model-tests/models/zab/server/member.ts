@@ -191,7 +191,7 @@ export class Member {
       case "FROM_LEARNER": {
         const handler = roles.leader?.handler(socketOf(event.from, event.slot));
         handler?.packet(fromLearner(event.packet, event.from));
-        return handler?.tellAcked();
+        return handler?.flushAcks();
       }
       case "LOG_SYNCED":
         return this.log.synced(this.log.disk.logSynced());
@@ -207,7 +207,7 @@ export class Member {
         // As if a learner had forwarded the request.
         return chart.hot.REQUEST?.(FORWARDER, requestOf(event.value));
       case "QUORUM_CHECK":
-        return roles.leader?.tick(true);
+        return roles.leader?.tick({ isFullTick: true });
       case "INIT_LIMIT":
         return this.#fireTimerOf("peer");
       case "RECONFIG_TIMER":

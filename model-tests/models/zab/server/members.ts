@@ -10,10 +10,7 @@ import type {
   MembershipState,
 } from "../../../../src/server/replication/membership/ensemble-membership.ts";
 import type { JointConfiguration } from "../../../../src/server/replication/membership/joint-configuration.ts";
-import type {
-  LiveReconfiguration,
-  LiveReconfigurationOptions,
-} from "../../../../src/server/replication/membership/live-reconfiguration.ts";
+import type { LiveReconfiguration } from "../../../../src/server/replication/membership/live-reconfiguration.ts";
 import type { Peer } from "../../../../src/server/replication/peer.ts";
 import {
   FIXED_MEMBERSHIP,
@@ -96,13 +93,12 @@ export class ChangingMembers implements Members {
   readonly #member: MemberView;
   readonly #configurations: EnsembleMembership;
   readonly #live: LiveReconfiguration;
-  readonly #replica: LiveReconfigurationOptions["replica"];
 
   constructor(member: MemberView, { quorum, parts }: MembersSetting, state: MembersState | null) {
     this.#member = member;
     this.#configurations = new parts.EnsembleMembership(
       configurationOf(quorum.voters, 0),
-      (decides) => this.#live.decidedBy(decides),
+      (decides) => this.#live.changeQuorum(decides),
       () => this.#live.next,
       new parts.JointConfiguration(),
     );
@@ -115,7 +111,6 @@ export class ChangingMembers implements Members {
       // Every configuration that serves comes from a txn, so there is nothing to add to the tree.
       setConfigText: nothing,
     };
-    this.#replica = { database, reconfigured: nothing };
     this.#live = new parts.LiveReconfiguration({
       config: {
         serverId: member.self,
@@ -131,7 +126,7 @@ export class ChangingMembers implements Members {
         writeEpochMetadata: (epoch, epochMetadata) =>
           member.log.writeEpochMetadata(epoch, epochMetadata),
       },
-      replica: this.#replica,
+      database,
       environment: { wallMs: () => 0 },
       logger: nothing,
       membership: this.#configurations,
@@ -180,6 +175,6 @@ export class ChangingMembers implements Members {
   }
 
   changed(txn: Txn): void {
-    this.#replica.reconfigured(textOfChange(txn));
+    this.#live.applied(textOfChange(txn));
   }
 }

@@ -14,7 +14,7 @@ import { type DownPacket, treeOf, txnOf, type UpPacket } from "./values.ts";
 /** Common base of all links in the model; they have no delays. */
 abstract class ModelLink {
   readonly socket: number;
-  lastHeardMs = 0;
+  readonly lastActivityMs = 0;
   readonly congested = false;
   readonly traced = null;
   /** Packets always arrive complete. */
@@ -26,6 +26,9 @@ abstract class ModelLink {
 
   abstract send(type: number, zxid: Zxid, data?: Buffer | null): void;
   abstract get closing(): object;
+
+  /** The model measures no time. */
+  markActive(): void {}
 
   /** With the type that the roles expect. */
   get asPacketLink(): PacketLink {

@@ -27,7 +27,7 @@ const NO_SINK: SnapshotSink = { push: () => {}, done: false, rest: () => Buffer.
 
 export class ModelState implements RoleState {
   readonly committedLog: CommittedLog;
-  readonly mostLogBytes = 0;
+  readonly maxLogBytes = 0;
   protected readonly charts: StoredCharts;
   /** Called for each txn after it was applied. */
   applied: (txn: Txn) => void = () => {};
@@ -63,7 +63,7 @@ export class ModelState implements RoleState {
     return entry;
   }
 
-  exact(): void {}
+  setExact(): void {}
 
   lastUpTo(zxid: Zxid): Zxid {
     return zxid;

@@ -12,8 +12,8 @@ test("a line with very many blanks is parsed without backtracking", () => {
 
 test("the number of addresses learned from peers is limited", () => {
   const book = new AddressBook(() => parseMembership("server.1=a:1:2")!);
-  for (let id = 2; id <= 2000; id++) book.heard(parseMembership(`server.${id}=b:1:2`)!);
-  book.heard(parseMembership("server.2=moved:1:2")!);
+  for (let id = 2; id <= 2000; id++) book.addConfiguration(parseMembership(`server.${id}=b:1:2`)!);
+  book.addConfiguration(parseMembership("server.2=moved:1:2")!);
   expect([1, 2, 2000].map((id) => book.of(id as ServerId)?.host)).toEqual([
     "a",
     "moved",

@@ -15,6 +15,7 @@ function channels(self: number) {
   const written: number[] = [];
   const clock = { ms: 0 };
   let socket = 100;
+
   const it = new ElectionChannels({
     self: self as ServerId,
     addressOf: (id) => (id <= 3 ? { host: `s${id}`, electionPort: 3888, others: [] } : null),
@@ -37,6 +38,7 @@ function channels(self: number) {
     up: (peer) => done.push(`up ${peer}`),
     down: (peer) => done.push(`down ${peer}`),
   });
+
   return { it, done, written, clock };
 }
 

@@ -1,7 +1,13 @@
 /**
- * One connection per pair of servers for election messages, opened by the server with the larger id
- * and kept open (QuorumCnxManager; reference "Election port"). Only the latest message is sent,
- * since it replaces all earlier ones.
+ * The connections that carry votes and heartbeats between servers (QuorumCnxManager.java).
+ * `ElectionPort` gives this class its sockets, and receives the decoded messages.
+ *
+ * Two servers keep one connection, their "channel". So that they do not open two at the same time,
+ * only the one that the server with the larger id has opened is kept. A server with a smaller id
+ * connects, introduces itself and closes again, which makes the other one connect back.
+ *
+ * A vote replaces all earlier ones. So there is no queue: only the latest notification for each
+ * peer is kept, and it is sent again on each new channel.
  */
 import type { ServerId } from "../../../../spec/vocabulary.ts";
 import type { Logger } from "../../../common/io/environment.ts";
@@ -11,6 +17,7 @@ import { type Heartbeat, writeHeartbeat } from "../../../common/protocol/quorum/
 import type { Sender } from "../../../common/protocol/quorum/identity.ts";
 import {
   ElectionDecoder,
+  type ElectionMessage,
   type InitialMessage,
   type Notification,
   writeInitialMessage,
@@ -22,111 +29,153 @@ import { bracketed } from "../../config/ensemble/server-address.ts";
 interface ElectionAddress {
   readonly host: string;
   readonly electionPort: number;
+
   /** Further addresses, tried in this order if it cannot be reached there. */
   readonly others: readonly Pick<ElectionAddress, "host" | "electionPort">[];
 }
 
 export interface ElectionChannelsOptions {
   readonly self: ServerId;
-  /** null if the server's address is unknown. */
-  addressOf(id: ServerId): ElectionAddress | null;
-  /**
-   * Called for a server that is in no configuration and may join a running ensemble.
-   * @returns whether one of the
-   * addresses can be used
-   */
-  introduced(id: ServerId, addresses: readonly string[]): boolean;
   readonly logger: Logger;
+
   /**
    * Time limit in ms for the introduction of a connecting server (QuorumCnxManager.setSockOpts:
    * tickTime * syncLimit).
    */
   readonly introductionLimitMs: number;
+
+  /** Monotonic time in ms. */
   nowMs(): number;
-  connect(address: ElectionAddress): number;
+
+  /** null if the server's address is unknown. */
+  addressOf(id: ServerId): ElectionAddress | null;
+
+  /**
+   * Called with the addresses that a connecting server names. It may be in no configuration yet,
+   * and about to join a running ensemble.
+   * @returns whether one of the addresses can be used
+   */
+  introduced(id: ServerId, addresses: readonly string[]): boolean;
+
   /**
    * Called when the server could not be reached at its address. From then on, `addressOf` may give
    * another one.
    */
   failed(id: ServerId): void;
+
+  /** Begins to open a connection, and returns its socket. */
+  connect(address: ElectionAddress): number;
+
   write(socket: number, bytes: Buffer): void;
+
   /** Sends what was written, then closes. */
   close(socket: number): void;
+
+  /** Closes at once. */
   destroy(socket: number): void;
+
   /** Whether the sender belongs to another ensemble. */
   isForeign(sender: Sender, address: string): boolean;
-  /** @returns an error, or null */
+
+  /**
+   * A notification has arrived.
+   * @returns why it is invalid, which closes the channel; or null
+   */
   notified(from: ServerId, notification: Notification): string | null;
+
+  /** A heartbeat has arrived. */
   heartbeat(from: ServerId, heartbeat: Heartbeat): void;
-  /** What a new channel begins with instead of the latest message, if that is outdated. */
+
+  /** What a new channel begins with instead of the latest notification, if that is outdated. */
   greeting(): Notification | null;
+
+  /** There is a new channel to the peer. */
   up(peer: ServerId): void;
-  /** The peer does not listen, or the connection broke. */
+
+  /** The peer does not listen, or its channel has ended. */
   down(peer: ServerId): void;
 }
 
-type Side =
-  /**
-   * A connection opened by this server. If `peer` has a smaller id, it is used; otherwise it only
-   * makes `peer` connect back.
-   */
-  | {
-      readonly kind: "outgoing";
-      readonly peer: ServerId;
-      readonly keep: boolean;
-      /** How many other addresses may be tried if this one fails. */
-      readonly untried: number;
-      readonly address: string;
-      readonly decoder: ElectionDecoder;
-    }
-  /** An accepted connection; `peer` is known after its initial message. */
-  | {
-      readonly kind: "incoming";
-      peer: ServerId | null;
-      readonly sinceMs: number;
-      readonly address: string;
-      readonly decoder: ElectionDecoder;
-    };
+/** A connection that this server has opened. */
+interface OutgoingConnection {
+  readonly kind: "outgoing";
+  readonly peer: ServerId;
+  readonly address: string;
+  readonly decoder: ElectionDecoder;
+
+  /** Whether it becomes the channel. If not, it only makes the peer connect back. */
+  readonly keep: boolean;
+
+  /** How many other addresses may be tried if this one fails. */
+  readonly untried: number;
+}
+
+/** A connection that this server has accepted. */
+interface IncomingConnection {
+  readonly kind: "incoming";
+
+  /** null until the peer has introduced itself. */
+  peer: ServerId | null;
+  readonly address: string;
+  readonly decoder: ElectionDecoder;
+
+  /** Monotonic time in ms at which it was accepted. */
+  readonly sinceMs: number;
+}
+
+type Connection = OutgoingConnection | IncomingConnection;
 
 /**
- * Maximum number of messages per second from a peer. An election takes a few dozen messages of each
- * server. Each is answered, even if the peer does not read the answers.
+ * Maximum number of messages per second from a peer; an election takes a few dozen. Each message is
+ * answered, so a peer that sends without reading could otherwise fill this server's memory.
  */
-const MESSAGES_PER_SECOND = 1000;
+const MAX_MESSAGES_PER_SECOND = 1000;
+const COUNTING_WINDOW_MS = 1000;
+
 /** A long configuration counts as several messages, because it has to be parsed. */
-const LIST_CHARACTERS_PER_MESSAGE = 512;
+const CONFIG_CHARACTERS_PER_MESSAGE = 512;
 
 /**
- * A peer may close each channel as soon as it is open: it rejects this server's certificate, or
- * another server has the same id. Further channels are then opened by the next notifications.
+ * A broken channel is opened again at once only one time in this interval. A peer may close each
+ * channel as soon as it is open: it rejects this server's certificate, or another server has the
+ * same id. Further channels are then opened by the next notifications.
  */
 const REOPEN_INTERVAL_MS = 1000;
 
 /**
- * A channel on which a vote has had no answer for so long may have been forgotten by a firewall, or
- * by its peer.
+ * A channel is replaced if a vote on it has had no answer for this time. A firewall, or the peer's
+ * machine, may have forgotten the connection.
  */
 const ANSWER_LIMIT_MS = 1000;
 
 export class ElectionChannels {
   readonly #self: ServerId;
   readonly #options: ElectionChannelsOptions;
-  readonly #sockets = new Map<number, Side>();
-  /** Established channels. */
+  readonly #writer = new JuteWriter();
+
+  /** All connections, by socket. */
+  readonly #sockets = new Map<number, Connection>();
+
+  /** By peer: the socket of its channel, and that of a connection that is being opened to it. */
   readonly #channels = new Map<ServerId, number>();
   readonly #connecting = new Map<ServerId, number>();
-  /** The latest message for each peer, sent again whenever a channel to it is opened. */
+
+  /** The latest notification for each peer, sent again whenever a channel to it is opened. */
   readonly #latest = new Map<ServerId, Buffer>();
-  readonly #writer = new JuteWriter();
-  #lastBeat: { readonly heartbeat: Heartbeat; readonly bytes: Buffer } | null = null;
+
+  /** The last heartbeat with its encoding. Most are the same for all peers and for many beats. */
+  #lastHeartbeat: { readonly heartbeat: Heartbeat; readonly bytes: Buffer } | null = null;
+
   /** Number of messages from each peer since `#countedFromMs`. */
   readonly #counts = new Map<ServerId, number>();
   #countedFromMs = 0;
-  /** When a broken channel was last opened again at once. */
+
+  /** By peer: when its broken channel was last opened again at once. */
   readonly #reopenedMs = new Map<ServerId, number>();
 
   /** By socket: when a vote was sent after which nothing has arrived. */
   readonly #unansweredMs = new Map<number, number>();
+
   /**
    * By peer: when its channel was last replaced, and for how long the new one is kept although
    * nothing arrives.
@@ -138,27 +187,35 @@ export class ElectionChannels {
     this.#options = options;
   }
 
+  /** Sends a notification now, or as soon as there is a channel. */
   send(to: ServerId, notification: Notification): void {
     writeNotification(this.#writer, notification);
     const bytes = this.#writer.take();
     this.#latest.set(to, bytes);
+
     const socket = this.#channels.get(to);
-    if (socket === undefined) return this.#call(to);
+    if (socket === undefined) {
+      this.#dial(to);
+      return;
+    }
     this.#options.write(socket, bytes);
+
+    // The vote of a LOOKING server expects an answer, so silence shows that the channel is broken.
     if (notification.state === "LOOKING" && !this.#unansweredMs.has(socket)) {
       this.#unansweredMs.set(socket, this.#options.nowMs());
     }
   }
 
-  /** Does nothing without a channel. The same object is encoded only once. */
-  beat(to: ServerId, heartbeat: Heartbeat): void {
+  /** Sends a heartbeat. Does nothing without a channel. */
+  sendHeartbeat(to: ServerId, heartbeat: Heartbeat): void {
     const socket = this.#channels.get(to);
     if (socket === undefined) return;
-    if (this.#lastBeat?.heartbeat !== heartbeat) {
+
+    if (this.#lastHeartbeat?.heartbeat !== heartbeat) {
       writeHeartbeat(this.#writer, heartbeat);
-      this.#lastBeat = { heartbeat, bytes: this.#writer.take() };
+      this.#lastHeartbeat = { heartbeat, bytes: this.#writer.take() };
     }
-    this.#options.write(socket, this.#lastBeat.bytes);
+    this.#options.write(socket, this.#lastHeartbeat.bytes);
   }
 
   /** The servers to which there is a channel. */
@@ -166,11 +223,12 @@ export class ElectionChannels {
     return [...this.#channels.keys()];
   }
 
-  /** The latest message for this peer will not be sent again. */
+  /** The latest notification for this peer will not be sent again. */
   forget(peer: ServerId): void {
     this.#latest.delete(peer);
   }
 
+  /** Whether there is a channel to this peer. */
   reaches(peer: ServerId): boolean {
     return this.#channels.has(peer);
   }
@@ -178,24 +236,32 @@ export class ElectionChannels {
   /** Opens a channel if there is none, or none that answers. */
   connect(to: ServerId): void {
     const socket = this.#channels.get(to);
-    const sinceMs =
-      socket === undefined ? Number.NEGATIVE_INFINITY : this.#unansweredMs.get(socket);
-    if (sinceMs !== undefined && this.#options.nowMs() - sinceMs >= ANSWER_LIMIT_MS) this.renew(to);
+    if (socket === undefined) {
+      this.renew(to);
+      return;
+    }
+
+    const unansweredMs = this.#unansweredMs.get(socket);
+    if (unansweredMs !== undefined && this.#options.nowMs() - unansweredMs >= ANSWER_LIMIT_MS) {
+      this.renew(to);
+    }
   }
 
   /**
-   * Opens a new channel. The present one, if any, is used until then. It may only be slow, so each
-   * gets more time.
+   * Opens a new channel. The current one, if any, is used until then. The network may only be slow,
+   * so a channel that has itself replaced another one first gets some time to deliver.
    */
   renew(to: ServerId): void {
     const { atMs = 0, keptMs = 0 } = this.#replacements.get(to) ?? {};
-    if (!this.#channels.has(to) || this.#options.nowMs() >= atMs + keptMs) this.#call(to);
+    if (!this.#channels.has(to) || this.#options.nowMs() >= atMs + keptMs) this.#dial(to);
   }
 
-  #call(to: ServerId, untried?: number): void {
+  /** Begins to connect. `untried`: how many other addresses are left; by default all. */
+  #dial(to: ServerId, untried?: number): void {
     if (to === this.#self || this.#connecting.has(to)) return;
     const address = this.#options.addressOf(to);
     if (address === null) return;
+
     const socket = this.#options.connect(address);
     this.#connecting.set(to, socket);
     this.#sockets.set(socket, {
@@ -208,7 +274,7 @@ export class ElectionChannels {
     });
   }
 
-  /** `address`: the other end's, for reports. */
+  /** Takes a connection to the election port. `address`: the other end's, for log messages. */
   accepted(socket: number, address: string): void {
     const sinceMs = this.#options.nowMs();
     const decoder = new ElectionDecoder("acceptor");
@@ -220,16 +286,45 @@ export class ElectionChannels {
    */
   tick(): void {
     const latestMs = this.#options.nowMs() - this.#options.introductionLimitMs;
-    for (const [socket, side] of this.#sockets) {
-      if (side.kind === "incoming" && side.peer === null && side.sinceMs < latestMs) {
+    for (const [socket, connection] of this.#sockets) {
+      if (
+        connection.kind === "incoming" &&
+        connection.peer === null &&
+        connection.sinceMs < latestMs
+      ) {
         this.#drop(socket);
       }
     }
   }
 
+  /** A connection that this server has opened is ready. */
   connected(socket: number): void {
-    const side = this.#sockets.get(socket);
-    if (side === undefined || side.kind !== "outgoing") return;
+    const connection = this.#sockets.get(socket);
+    if (connection === undefined || connection.kind !== "outgoing") return;
+
+    this.#introduceSelf(socket);
+    this.#connecting.delete(connection.peer);
+
+    // Each replacement in a row gets twice the time. Otherwise, on a slow network, every channel
+    // would be replaced before its first answer arrives.
+    if (this.#channels.has(connection.peer)) {
+      const doubledMs =
+        2 * (this.#replacements.get(connection.peer)?.keptMs ?? ANSWER_LIMIT_MS / 2);
+      const keptMs = Math.min(doubledMs, this.#options.introductionLimitMs);
+      this.#replacements.set(connection.peer, { atMs: this.#options.nowMs(), keptMs });
+    }
+
+    if (connection.keep) {
+      this.#establish(connection.peer, socket);
+    } else {
+      // The peer has the larger id, and connects back when it has read the introduction.
+      this.#sockets.delete(socket);
+      this.#options.close(socket);
+    }
+  }
+
+  /** Sends this server's id and addresses. The peer's configuration may lack them. */
+  #introduceSelf(socket: number): void {
     const own = this.#options.addressOf(this.#self) ?? {
       host: "localhost",
       electionPort: 0,
@@ -240,81 +335,102 @@ export class ElectionChannels {
       addresses: [own, ...own.others].map(textOf),
     });
     this.#options.write(socket, this.#writer.take());
-    this.#connecting.delete(side.peer);
-    if (this.#channels.has(side.peer)) {
-      const doubledMs = 2 * (this.#replacements.get(side.peer)?.keptMs ?? ANSWER_LIMIT_MS / 2);
-      const keptMs = Math.min(doubledMs, this.#options.introductionLimitMs);
-      this.#replacements.set(side.peer, { atMs: this.#options.nowMs(), keptMs });
-    }
-    if (side.keep) {
-      this.#establish(side.peer, socket);
-    } else {
-      this.#sockets.delete(socket);
-      this.#options.close(socket);
-    }
   }
 
-  /** `chunk` is valid only during this call. */
+  /** Handles bytes from a peer. `chunk` is valid only during this call. */
   data(socket: number, chunk: Buffer): void {
-    const side = this.#sockets.get(socket);
-    if (side === undefined) return;
-    side.decoder.push(chunk);
+    const connection = this.#sockets.get(socket);
+    if (connection === undefined) return;
+    connection.decoder.push(chunk);
+
+    // Any bytes show that the connection works, so it need not be replaced.
     this.#unansweredMs.delete(socket);
-    if (side.peer !== null && this.#channels.get(side.peer) === socket) {
-      this.#replacements.delete(side.peer);
+    if (connection.peer !== null && this.#channels.get(connection.peer) === socket) {
+      this.#replacements.delete(connection.peer);
     }
+
     try {
-      for (let message = side.decoder.next(); message !== null; message = side.decoder.next()) {
-        if (message.type === "INITIAL_MESSAGE") {
-          if (!this.#introduced(socket, side, message.initial)) return;
-        } else if (message.type === "MALFORMED") {
-          if (side.peer !== null) this.#count(side.peer, 1);
-          this.#options.logger({
-            level: "warn",
-            message: "an invalid election message was ignored",
-            data: { from: side.peer, address: side.address, reason: message.error.message },
-          });
-        } else if (
-          this.#isMisaddressed(
-            side,
-            message.type === "HEARTBEAT" ? message.heartbeat : message.notification,
-          )
-        ) {
-          // The server learns from the last vote why it is refused.
-          this.#options.close(socket);
-          return this.closed(socket);
-        } else if (message.type === "HEARTBEAT") {
-          // These are not counted: they are not answered, and a server that was paused reads
-          // hundreds at once.
-          if (side.peer !== null) this.#options.heartbeat(side.peer, message.heartbeat);
-        } else if (side.peer !== null) {
-          this.#count(
-            side.peer,
-            1 +
-              Math.floor((message.notification.config?.length ?? 0) / LIST_CHARACTERS_PER_MESSAGE),
-          );
-          const wrong = this.#options.notified(side.peer, message.notification);
-          if (wrong !== null) throw new JuteError("OUT_OF_RANGE", wrong, 0);
-        }
+      for (
+        let message = connection.decoder.next();
+        message !== null;
+        message = connection.decoder.next()
+      ) {
+        const staysOpen = this.#receive(socket, connection, message);
+        if (!staysOpen) return;
       }
     } catch (error) {
       if (!(error instanceof JuteError)) throw error;
+
       this.#options.logger({
         level: "warn",
         message: "a peer sent invalid data on the election port; its connection is closed",
-        data: { from: side.peer, address: side.address, reason: error.message },
+        data: { from: connection.peer, address: connection.address, reason: error.message },
       });
       this.#options.destroy(socket);
       this.closed(socket);
     } finally {
-      side.decoder.copyUnread();
+      connection.decoder.copyUnread();
     }
   }
 
-  #isMisaddressed({ peer, address }: Side, { sender }: { readonly sender?: Sender }): boolean {
+  /**
+   * Handles one message.
+   * @returns whether the connection stays open
+   * @throws JuteError if the message is impossible, or the peer sends too many
+   */
+  #receive(socket: number, connection: Connection, message: ElectionMessage): boolean {
+    if (message.type === "INITIAL_MESSAGE")
+      return this.#introduced(socket, connection, message.initial);
+
+    const { peer, address } = connection;
+    if (message.type === "MALFORMED") {
+      if (peer !== null) this.#count(peer, 1);
+      this.#options.logger({
+        level: "warn",
+        message: "an invalid election message was ignored",
+        data: { from: peer, address, reason: message.error.message },
+      });
+      return true;
+    }
+
+    // What was written is still sent, so that the other server learns from this server's last vote
+    // why it is refused.
+    const content = message.type === "HEARTBEAT" ? message.heartbeat : message.notification;
+    if (this.#isMisaddressed(connection, content)) {
+      this.#options.close(socket);
+      this.closed(socket);
+      return false;
+    }
+    if (peer === null) return true;
+
+    // Heartbeats are not counted: they are not answered, and a server that was paused reads
+    // hundreds at once.
+    if (message.type === "HEARTBEAT") {
+      this.#options.heartbeat(peer, message.heartbeat);
+      return true;
+    }
+
+    const configLength = message.notification.config?.length ?? 0;
+    this.#count(peer, 1 + Math.floor(configLength / CONFIG_CHARACTERS_PER_MESSAGE));
+
+    const problem = this.#options.notified(peer, message.notification);
+    if (problem !== null) throw new JuteError("OUT_OF_RANGE", problem, 0);
+    return true;
+  }
+
+  /**
+   * Whether the sender is not the server that the connection was meant for. Its vote must not
+   * count: it may belong to another ensemble, or be counted under two ids.
+   */
+  #isMisaddressed(
+    { peer, address }: Connection,
+    { sender }: { readonly sender?: Sender },
+  ): boolean {
+    // Apache's servers do not name themselves.
     if (sender === undefined) return false;
     if (this.#options.isForeign(sender, address)) return true;
     if (sender.sid === peer) return false;
+
     const message = "the address of a server leads to another one; correct the list of servers";
     this.#options.logger({
       level: "warn",
@@ -324,109 +440,134 @@ export class ElectionChannels {
     return true;
   }
 
+  /** Counts messages of a peer, and throws a JuteError if it sends too many. */
   #count(peer: ServerId, messages: number): void {
     const nowMs = this.#options.nowMs();
-    if (nowMs - this.#countedFromMs >= 1000) {
+    if (nowMs - this.#countedFromMs >= COUNTING_WINDOW_MS) {
       this.#countedFromMs = nowMs;
       this.#counts.clear();
     }
+
     const count = (this.#counts.get(peer) ?? 0) + messages;
     this.#counts.set(peer, count);
-    if (count > MESSAGES_PER_SECOND) {
+    if (count > MAX_MESSAGES_PER_SECOND) {
       throw new JuteError("OUT_OF_RANGE", `${count} messages within a second`, count);
     }
   }
 
+  /** A connection has ended, or could not be opened. */
   closed(socket: number): void {
-    const side = this.#sockets.get(socket);
-    if (side === undefined) return;
+    const connection = this.#sockets.get(socket);
+    if (connection === undefined) return;
+
     this.#forget(socket);
-    const { peer } = side;
+    const { peer } = connection;
     if (peer === null) return;
-    if (this.#connecting.get(peer) === socket) {
-      this.#connecting.delete(peer);
-      this.#options.failed(peer);
-      if (this.#channels.has(peer)) return;
-      if (side.kind === "outgoing" && side.untried > 0) return this.#call(peer, side.untried - 1);
+
+    if (this.#connecting.get(peer) === socket) this.#connectFailed(peer, connection);
+    if (this.#channels.get(peer) === socket) this.#channelEnded(peer);
+  }
+
+  #connectFailed(peer: ServerId, connection: Connection): void {
+    this.#connecting.delete(peer);
+    this.#options.failed(peer);
+    if (this.#channels.has(peer)) return;
+
+    // The peer counts as down only when none of its addresses is left.
+    if (connection.kind === "outgoing" && connection.untried > 0) {
+      this.#dial(peer, connection.untried - 1);
+    } else {
       this.#options.down(peer);
-    }
-    if (this.#channels.get(peer) === socket) {
-      this.#channels.delete(peer);
-      this.#options.down(peer);
-      // If only the network failed, the last message may be lost, so the new channel sends it
-      // again.
-      if (this.#self > peer && this.#mayReopen(peer)) this.#call(peer);
     }
   }
 
-  #mayReopen(peer: ServerId): boolean {
+  #channelEnded(peer: ServerId): void {
+    this.#channels.delete(peer);
+    this.#options.down(peer);
+
+    // If only the network failed, the last notification may be lost. A new channel sends it again.
+    if (this.#self > peer) this.#reopen(peer);
+  }
+
+  #reopen(peer: ServerId): void {
     const nowMs = this.#options.nowMs();
-    if (nowMs - (this.#reopenedMs.get(peer) ?? Number.NEGATIVE_INFINITY) < REOPEN_INTERVAL_MS) {
-      return false;
-    }
+    const lastMs = this.#reopenedMs.get(peer) ?? Number.NEGATIVE_INFINITY;
+    if (nowMs - lastMs < REOPEN_INTERVAL_MS) return;
+
     this.#reopenedMs.set(peer, nowMs);
-    return true;
+    this.#dial(peer);
   }
 
-  /** @returns whether the connection stays open */
-  #introduced(socket: number, side: Side, { sid, addresses }: InitialMessage): boolean {
-    if (side.kind !== "incoming") return true;
+  /**
+   * The peer of an accepted connection has named its id and addresses.
+   * @returns whether the connection stays open
+   */
+  #introduced(socket: number, connection: Connection, { sid, addresses }: InitialMessage): boolean {
+    if (connection.kind !== "incoming") return true;
+
     const refusal = this.#refusal(sid, addresses);
     if (refusal !== null) {
       this.#options.logger({
         level: "warn",
         message: "a server was refused on the election port",
-        data: { sid, address: side.address, reason: refusal },
+        data: { sid, address: connection.address, reason: refusal },
       });
       this.#drop(socket);
       return false;
     }
+
     if (sid < this.#self) {
       // The peer has a smaller id and only wants this server to connect. It has lost the previous
       // connection, or connected before it arrived. The new connection replaces the old one when it
       // is established, so that the peer is reachable throughout.
       this.#drop(socket);
-      this.#call(sid);
+      this.#dial(sid);
       return false;
     }
-    side.peer = sid;
+
+    connection.peer = sid;
     this.#establish(sid, socket);
     return true;
   }
 
+  /** Why a server that introduces itself like this is refused, or null. */
   #refusal(sid: ServerId, addresses: readonly string[]): string | null {
     if (sid === this.#self) return "it claims to be this server";
     if (sid < 0) return "server numbers are not negative";
+
     if (this.#options.introduced(sid, addresses) || this.#options.addressOf(sid) !== null) {
       return null;
     }
+
     return (
       "it is not in the configuration and did not send its address, " +
       "or there are too many such servers"
     );
   }
 
+  /** Makes this connection the channel to the peer. */
   #establish(peer: ServerId, socket: number): void {
     const old = this.#channels.get(peer);
     this.#channels.set(peer, socket);
-    // The accepting side closes the older connection. If this side did, the peer could notice the
-    // end before it receives the new introduction. But it does close the one before that, which a
-    // silent peer would never close.
-    if (old !== undefined && old !== socket && peer > this.#self) this.#drop(old);
-    for (const [other, side] of this.#sockets) {
-      if (
-        side.kind === "outgoing" &&
-        side.peer === peer &&
-        side.keep &&
-        other !== old &&
-        other !== socket
-      ) {
-        this.#drop(other);
-      }
+
+    // The accepting side closes the older connection. If the opening side did, the peer could
+    // notice the end before it receives the new introduction, and take this server for down.
+    const isAcceptor = peer > this.#self;
+    if (old !== undefined && old !== socket && isAcceptor) this.#drop(old);
+
+    // But a silent peer closes nothing. So the opening side closes the connections before that one.
+    for (const [other, connection] of this.#sockets) {
+      const wasChannel =
+        connection.kind === "outgoing" && connection.peer === peer && connection.keep;
+      if (wasChannel && other !== old && other !== socket) this.#drop(other);
     }
+
     this.#options.up(peer);
+
+    // The peer may have missed the latest notification, or have restarted since.
     const latest = this.#latest.get(peer);
     if (latest === undefined) return;
+
     const greeting = this.#options.greeting();
     if (greeting === null) {
       this.#options.write(socket, latest);

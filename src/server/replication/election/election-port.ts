@@ -1,6 +1,11 @@
 /**
- * This server's election port: manages channels over its sockets, and checks notifications before
- * they count.
+ * Connects the election to the network. `ElectionChannels` keeps one connection (a "channel") to
+ * each peer, and `ElectionRole` counts the votes. This class stands between them: it checks
+ * incoming notifications before they count, and adds this server's configuration and id to outgoing
+ * ones.
+ *
+ * The channels also carry heartbeats, one per "beat" (100 ms by default). A `FailureDetector` for
+ * each peer watches them, so that a peer with an open but silent channel counts as unreachable.
  */
 import type { PeerState, ServerId, Vote } from "../../../../spec/vocabulary.ts";
 import type { Environment, Logger } from "../../../common/io/environment.ts";
@@ -24,9 +29,11 @@ import { ElectionChannels } from "./election-channels.ts";
 import type { ElectionRole } from "./election-role.ts";
 
 /**
- * `isInAnyRound`: whether the vote of an Apache server counts even if it names an earlier round.
+ * Passes a vote that has arrived to the election.
+ * @param options.inAnyRound whether the vote of an Apache server counts even if it names an earlier
+ * round
  */
-export type DeliverVote = (isInAnyRound: boolean) => void;
+export type DeliverVote = (options: { readonly inAnyRound: boolean }) => void;
 
 export interface ElectionPortOptions {
   readonly config: ServerConfig;
@@ -38,25 +45,36 @@ export interface ElectionPortOptions {
   newSocket(): number;
   readonly tracer: Tracer | null;
   readonly messages: MessageLog;
+
   /** The receiver of notifications. */
   role(): ElectionRole;
-  /** Called for the vote of a LOOKING server, which reaches the role when `deliver` is called. */
+
+  /**
+   * Called for the vote of a LOOKING server, which reaches the role when `deliver` is called. A
+   * transfer of the leadership delays the vote of its successor in this way.
+   */
   voted(from: ServerId, deliver: DeliverVote): void;
+
   /** The interval of heartbeats in ms. */
   readonly beatMs: number;
+
   /**
-   * Called when a server that sends heartbeats is heard for the first time, or again. It should get
-   * one at once.
+   * Called when a server that sends heartbeats appears, or comes back from a silence. It should get
+   * a heartbeat at once.
    */
-  met(peer: ServerId): void;
+  peerAppeared(peer: ServerId): void;
 }
 
-/** A silent voter is called again after so many beats. */
-const RENEWAL_BEATS = 5;
-/** So is a voter that has never sent a heartbeat and has no channel. */
-const STRANGER_BEATS = 50;
+/** This server connects again to a silent voter at intervals of this many beats. */
+const RECONNECT_SILENT_BEATS = 5;
 
-/** `others`: how many other addresses the server has. */
+/** The same for a voter that has never sent a heartbeat and has no channel. */
+const RECONNECT_UNKNOWN_BEATS = 50;
+
+/**
+ * Time limit for opening a connection to another server. It is shorter if there are `others`,
+ * further addresses of that server to try.
+ */
 export function connectTimeoutMs(config: ServerConfig, others: number): number {
   const { cnxTimeoutMs, addressCheckEnabled, addressCheckTimeoutMs } = config;
   return others > 0 && addressCheckEnabled
@@ -66,13 +84,17 @@ export function connectTimeoutMs(config: ServerConfig, others: number): number {
 
 export class ElectionPort implements RoleNotifications {
   readonly channels: ElectionChannels;
-  /** For the servers that have asked for heartbeats. */
+
+  /** One for each server that has asked for heartbeats. Apache's servers do not. */
   readonly detectors = new Map<ServerId, FailureDetector>();
+
   readonly #options: ElectionPortOptions;
-  /** The servers that the election chart takes for reachable. */
-  readonly #up = new Set<ServerId>();
-  #beats = 0;
   readonly #configurations: PeerConfigurations;
+
+  /** The servers that the election chart takes for reachable. */
+  readonly #reachable = new Set<ServerId>();
+
+  #beats = 0;
 
   constructor(options: ElectionPortOptions) {
     this.#options = options;
@@ -80,6 +102,7 @@ export class ElectionPort implements RoleNotifications {
     this.channels = this.#openChannels();
   }
 
+  /** Whether this server sends and watches heartbeats. */
   get hasHeartbeats(): boolean {
     const { suspectAfterMs, standalone } = this.#options.config;
     return suspectAfterMs > 0 && !standalone;
@@ -91,38 +114,49 @@ export class ElectionPort implements RoleNotifications {
   }
 
   /**
-   * Counts a beat, and replaces the channels to silent `voters`. Most beats do not ask for these.
+   * Counts a beat, and replaces the channels to silent voters.
+   * @param voters returns the servers to stay connected to; a function, because most beats do not
+   * need them
    */
   beat(voters: () => readonly ServerId[]): void {
     this.#beats++;
-    const needed = (peer: ServerId): boolean => voters().includes(peer);
-    if (this.#beats % STRANGER_BEATS === 0) {
+
+    // Without an election, nothing else would connect to a voter that was down at the last one.
+    if (this.#beats % RECONNECT_UNKNOWN_BEATS === 0) {
       for (const peer of voters()) {
         if (!this.detectors.has(peer) && !this.channels.reaches(peer)) this.channels.renew(peer);
       }
     }
+
     for (const [peer, detector] of this.detectors) {
       detector.beat();
-      this.#tellReach(peer);
+      this.#updateReachability(peer);
       if (!detector.isSilent) continue;
-      // Of a voter and an observer, only the observer calls.
-      if (needed(peer) && detector.quietBeats % RENEWAL_BEATS === 1) {
-        this.channels.renew(peer);
-      } else if (!needed(peer) && !this.channels.reaches(peer)) {
+
+      // A silent channel may be broken without being closed. Only those to voters are replaced: an
+      // observer that comes back connects by itself, so it can be forgotten until then.
+      if (voters().includes(peer)) {
+        if (detector.quietBeats % RECONNECT_SILENT_BEATS === 1) this.channels.renew(peer);
+      } else if (!this.channels.reaches(peer)) {
         this.detectors.delete(peer);
       }
     }
   }
 
-  /** `heartbeat`: the one for a peer that this server hears. */
-  tell(peer: ServerId, heartbeat: Heartbeat): void {
-    this.channels.beat(peer, this.reaches(peer) ? heartbeat : { ...heartbeat, hearsUs: false });
+  /** Sends a heartbeat, which also tells the peer whether its own messages arrive here. */
+  sendHeartbeat(peer: ServerId, heartbeat: Heartbeat): void {
+    this.channels.sendHeartbeat(
+      peer,
+      this.reaches(peer) ? heartbeat : { ...heartbeat, hearsUs: false },
+    );
   }
 
+  /** Opens a channel if there is none, or none that answers. */
   connect(to: ServerId): void {
     this.channels.connect(to);
   }
 
+  /** Sends this server's vote. */
   send(to: ServerId, state: PeerState, vote: Vote): void {
     const { tracer, messages } = this.#options;
     tracer?.voted(to, state, vote);
@@ -132,20 +166,19 @@ export class ElectionPort implements RoleNotifications {
 
   #notification(state: PeerState, vote: Vote): Notification {
     const { membership, config, identity } = this.#options;
-    const beats = this.hasHeartbeats && { wantsHeartbeats: true as const };
-    const ours = { ...beats, sender: { sid: config.serverId, ensemble: identity.id } };
     return {
       state,
       vote,
       version: NOTIFICATION_VERSION,
       config: membership.newLeaderText,
-      ...ours,
+      ...(this.hasHeartbeats && { wantsHeartbeats: true }),
+      sender: { sid: config.serverId, ensemble: identity.id },
     };
   }
 
   /**
-   * Whether this server votes in a configuration that the peer has sent and that differs from the
-   * own one.
+   * Whether the peer has sent a configuration that differs from this server's, and in which this
+   * server votes. If that peer leads, it may need this server for its quorum.
    */
   countsOnSelf(peer: ServerId): boolean {
     return this.#configurations.votersOf(peer).includes(this.#options.config.serverId);
@@ -153,10 +186,11 @@ export class ElectionPort implements RoleNotifications {
 
   #openChannels(): ElectionChannels {
     const { config, membership, environment, logger, effects, newSocket } = this.#options;
+
     return new ElectionChannels({
       self: config.serverId,
       addressOf: (id) => membership.addresses.of(id),
-      introduced: (id, addresses) => membership.addresses.introduced(id, addresses),
+      introduced: (id, addresses) => membership.addresses.addIntroduction(id, addresses),
       logger,
       introductionLimitMs: config.tickTimeMs * config.syncLimitTicks,
       nowMs: () => environment.monotonicMs(),
@@ -167,89 +201,116 @@ export class ElectionPort implements RoleNotifications {
         effects().push({ type: "socket.connect", socket, host, port, to: "election", timeoutMs });
         return socket;
       },
-      write: (socket, bytes) => void effects().push({ type: "socket.write", socket, bytes }),
-      close: (socket) => void effects().push({ type: "socket.close", socket }),
-      destroy: (socket) => void effects().push({ type: "socket.destroy", socket }),
+      write: (socket, bytes) => {
+        effects().push({ type: "socket.write", socket, bytes });
+      },
+      close: (socket) => {
+        effects().push({ type: "socket.close", socket });
+      },
+      destroy: (socket) => {
+        effects().push({ type: "socket.destroy", socket });
+      },
       isForeign: ({ sid, ensemble }, address) =>
         this.#options.identity.refuses(sid, address, ensemble),
       notified: (from, notification) => this.#notified(from, notification),
-      heartbeat: (from, heartbeat) => this.#heard(from, heartbeat),
+      heartbeat: (from, heartbeat) => this.#recordSignOfLife(from, heartbeat),
       greeting: () => {
         const { greeting } = this.#options.role();
         return greeting && this.#notification(greeting.state, greeting.vote);
       },
       up: (peer) => {
-        if (this.reaches(peer)) this.#up.delete(peer);
-        this.#tellReach(peer);
+        // The chart is told of every new channel, even if it takes the peer for reachable already.
+        if (this.reaches(peer)) this.#reachable.delete(peer);
+        this.#updateReachability(peer);
       },
       down: (peer) => {
         this.detectors.get(peer)?.disconnected();
-        this.#up.delete(peer);
-        this.#options.role().chart.send({ type: "CHANNEL_DOWN", peer });
+        this.#reachable.delete(peer);
+        this.#options.role().reachabilityChanged(peer, { isReachable: false });
       },
     });
   }
 
-  #notified(
-    from: ServerId,
-    { vote, state, config, wantsHeartbeats, sender }: Notification,
-  ): string | null {
-    const implausible = implausibleVote(vote);
-    if (implausible !== null) return implausible;
+  /**
+   * Checks a notification, and passes its vote to the election.
+   * @returns why the notification is invalid and its channel must be closed, or null
+   */
+  #notified(from: ServerId, notification: Notification): string | null {
+    const { vote, state, config, wantsHeartbeats, sender } = notification;
+
+    // The election would adopt an impossible round or epoch, and spread it to all servers.
+    const problem = implausibleVote(vote);
+    if (problem !== null) return problem;
+
+    // The peer may have been restarted as a server without heartbeats, whose silence means nothing.
     if (wantsHeartbeats) {
-      this.#heard(from, null);
+      this.#recordSignOfLife(from, null);
     } else {
       this.detectors.delete(from);
     }
-    this.#tellReach(from);
-    this.#options.messages.record("received", from, notificationText(state, vote.leader), vote.zxid);
+    this.#updateReachability(from);
+    this.#options.messages.record(
+      "received",
+      from,
+      notificationText(state, vote.leader),
+      vote.zxid,
+    );
+
     // A server that no member lists may ask for the leader, but cannot name one.
     if (state !== "LOOKING" && !this.#options.membership.knows(from)) return null;
-    const quorum = this.#configurations.heard(from, config);
+
+    const quorum = this.#configurations.record(from, config);
     const role = this.#options.role();
     if (state !== "LOOKING") {
-      role.heard(from, vote, state, quorum);
-    } else {
-      this.#options.voted(from, (isInAnyRound) => {
-        const electionEpoch =
-          isInAnyRound && sender === undefined
-            ? Math.max(vote.electionEpoch, role.chart.context.round)
-            : vote.electionEpoch;
-        role.heard(from, { ...vote, electionEpoch }, state, quorum);
-      });
+      role.receiveVote(from, vote, state, quorum);
+      return null;
     }
+
+    // Only Apache's servers do not name themselves in a notification.
+    const isApache = sender === undefined;
+    this.#options.voted(from, ({ inAnyRound }) => {
+      const electionEpoch =
+        inAnyRound && isApache
+          ? Math.max(vote.electionEpoch, role.chart.context.round)
+          : vote.electionEpoch;
+      role.receiveVote(from, { ...vote, electionEpoch }, state, quorum);
+    });
     return null;
   }
 
-  #heard(from: ServerId, heartbeat: Heartbeat | null): void {
+  /** A peer that takes part in heartbeats has sent one, or (null) a notification. */
+  #recordSignOfLife(from: ServerId, heartbeat: Heartbeat | null): void {
     if (!this.hasHeartbeats) return;
-    // Its history may become a vote of this server.
-    const vote = heartbeat && {
-      leader: from,
-      zxid: heartbeat.zxid,
-      peerEpoch: heartbeat.currentEpoch,
-      electionEpoch: 0,
-    };
-    if (vote !== null && implausibleVote(vote) !== null) return;
+
+    // Heartbeats can decide an election, so the history in them must be as plausible as a vote.
+    if (heartbeat !== null) {
+      const { zxid, currentEpoch } = heartbeat;
+      const vote = { leader: from, zxid, peerEpoch: currentEpoch, electionEpoch: 0 };
+      if (implausibleVote(vote) !== null) return;
+    }
+
     const { beatMs, config } = this.#options;
     const known = this.detectors.get(from);
+    const isNew = known === undefined || known.isSilent;
     const detector =
       known ?? new FailureDetector(beatMs, config.syncLimitTicks * config.tickTimeMs);
-    const isNew = known === undefined || known.isSilent;
     this.detectors.set(from, detector);
-    detector.heard(heartbeat);
-    this.#tellReach(from);
-    if (isNew) this.#options.met(from);
+    detector.received(heartbeat);
+
+    this.#updateReachability(from);
+    if (isNew) this.#options.peerAppeared(from);
   }
 
-  #tellReach(peer: ServerId): void {
-    const isUp = this.reaches(peer);
-    if (isUp === this.#up.has(peer)) return;
-    if (isUp) {
-      this.#up.add(peer);
+  /** Tells the election whether the peer is reachable, if that has changed. */
+  #updateReachability(peer: ServerId): void {
+    const isReachable = this.reaches(peer);
+    if (isReachable === this.#reachable.has(peer)) return;
+
+    if (isReachable) {
+      this.#reachable.add(peer);
     } else {
-      this.#up.delete(peer);
+      this.#reachable.delete(peer);
     }
-    this.#options.role().chart.send({ type: isUp ? "CHANNEL_UP" : "CHANNEL_DOWN", peer });
+    this.#options.role().reachabilityChanged(peer, { isReachable });
   }
 }

@@ -1,7 +1,8 @@
 /**
- * This server's part in elections: runs the election chart and sends its messages. It exists from
- * the start to the end of the process, because a server that has a leader still answers servers
- * that are looking for one. Production and the model checker use this same class.
+ * This server's part in fast leader election (FastLeaderElection.java): runs the election chart
+ * (spec/election), which counts the votes, and sends the chart's notifications. It exists from the
+ * start to the end of the process, because a server that has a leader still answers servers that
+ * are looking for one. Production and the model checker use this same class.
  */
 import {
   type ElectionEffect,
@@ -9,6 +10,7 @@ import {
 } from "../../../../spec/election/election.machine.ts";
 import { isVoter, type QuorumConfig, votersOf } from "../../../../spec/quorum.ts";
 import type { Epoch, PeerState, ServerId, Vote, Zxid } from "../../../../spec/vocabulary.ts";
+import { unreachable } from "../../../common/assert.ts";
 import type { RunningChart } from "../../../common/charts/chart-runners.ts";
 import type { ElectionServices, RoleElection } from "../role-services.ts";
 
@@ -29,27 +31,36 @@ export class ElectionRole implements RoleElection {
     );
   }
 
+  /** Begins an election, with a vote for this server and its history. */
   look(zxid: Zxid, currentEpoch: Epoch): void {
     this.chart.send({ type: "LOOK", zxid, currentEpoch });
   }
 
-  /** Later votes must contain the newly established epoch. */
+  /**
+   * This server serves in this epoch. Its answers must name the epoch from now on, so that a server
+   * that joins later finds a quorum of equal votes.
+   */
   established(epoch: Epoch): void {
     this.chart.send({ type: "EPOCH_ESTABLISHED", epoch });
   }
 
   /**
-   * What a new channel begins with once the leader is established. With this server's last vote, a
-   * newcomer would elect that leader on one peer's word.
+   * The first notification on a new channel while the leader is established; otherwise null. The
+   * channel would else repeat this server's last LOOKING vote, and a newcomer would elect that
+   * leader on the word of one peer.
    */
   get greeting(): { readonly state: PeerState; readonly vote: Vote } | null {
     if (!this.chart.matches("settled.established")) return null;
+
     const vote = this.chart.context.proposal;
     return { state: this.#settledState(vote), vote };
   }
 
-  /** `quorum`: the quorum rule of the sender's configuration; null if it is the same as ours. */
-  heard(from: ServerId, vote: Vote, state: PeerState, quorum: QuorumConfig | null): void {
+  /**
+   * Counts the vote of another server.
+   * @param quorum the quorum rule of the sender's configuration; null if it is the same as ours
+   */
+  receiveVote(from: ServerId, vote: Vote, state: PeerState, quorum: QuorumConfig | null): void {
     this.chart.send({
       type: "NOTIFICATION",
       from,
@@ -59,36 +70,55 @@ export class ElectionRole implements RoleElection {
     });
   }
 
+  /** Tells the chart whether a peer can be reached, so that it need not wait for a dead one. */
+  reachabilityChanged(peer: ServerId, { isReachable }: { readonly isReachable: boolean }): void {
+    this.chart.send({ type: isReachable ? "CHANNEL_UP" : "CHANNEL_DOWN", peer });
+  }
+
+  /** The quorum rule has changed, by which votes are counted. */
+  changeQuorum(quorum: QuorumConfig): void {
+    this.chart.send({ type: "MEMBERSHIP_CHANGED", quorum });
+  }
+
   #perform(effect: ElectionEffect): void {
     const { self, quorum, notifications, elected, outvoted } = this.#services;
+
     switch (effect.type) {
       case "channels.connect":
         for (const id of votersOf(quorum)) notifications.connect(id);
         return;
+
       case "notification.broadcast":
         for (const id of effect.to ?? votersOf(quorum)) {
           if (id !== self) notifications.send(id, "LOOKING", effect.vote);
         }
         return;
-      case "notification.answer":
-        return notifications.send(
-          effect.to,
-          effect.settled ? this.#settledState(effect.vote) : "LOOKING",
-          effect.vote,
-        );
+
+      case "notification.answer": {
+        const state = effect.settled ? this.#settledState(effect.vote) : "LOOKING";
+        notifications.send(effect.to, state, effect.vote);
+        return;
+      }
+
       case "election.decided":
-        return elected(effect.vote.leader);
+        elected(effect.vote.leader);
+        return;
+
       case "election.outvoted":
-        return outvoted();
+        outvoted();
+        return;
+
       default:
-        effect satisfies never;
+        unreachable(effect, "The chart asks for something unknown");
     }
   }
 
+  /** The state that this server names in its answers once it has decided for this vote. */
   #settledState(vote: Vote): PeerState {
     const { self, quorum } = this.#services;
-    // Others would join a leader that has stepped down again and again, for as long as its disk
-    // hangs.
+
+    // A leader that has stepped down votes again only when its disk is idle. If it went on saying
+    // LEADING, others would try to join it again and again, for as long as that disk hangs.
     if (vote.leader === self && !this.#services.isBetweenRoles?.()) return "LEADING";
     return isVoter(quorum, self) ? "FOLLOWING" : "OBSERVING";
   }

@@ -23,8 +23,8 @@ function toldAbout(readLog: "missing" | "foreign" | "whole" | "lost"): string[] 
     forward: () => {},
     sent: () => {},
     broken: () => told.push("broken"),
-    later: () => {},
-    told: (plan, upTo) => told.push(`${plan} ${upTo}`),
+    scheduleMore: () => {},
+    planChosen: (plan, upTo) => told.push(`${plan} ${upTo}`),
   });
   sender.start(7 as Zxid);
   return told;
@@ -52,6 +52,7 @@ function sentWhile(more: number): number[] {
   const committedLog = new CommittedLog(2);
   let last = 9;
   const commit = (): void => committedLog.add(++last as Zxid, Buffer.alloc(0));
+
   const sender = new HistorySender(
     {
       congested: false,
@@ -72,10 +73,11 @@ function sentWhile(more: number): number[] {
       forward: () => {},
       sent: () => {},
       broken: () => {},
-      later: () => {},
-      told: () => {},
+      scheduleMore: () => {},
+      planChosen: () => {},
     },
   );
+
   sender.start(7 as Zxid);
   return sent;
 }

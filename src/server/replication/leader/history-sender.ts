@@ -1,8 +1,16 @@
 /**
- * Synchronizes one learner's history with the leader's: DIFF, TRUNC or SNAP, as decided by
- * `spec/ensemble/sync-plan.ts`. The end of the transferred history and the registration for live
- * packets are determined in the same step, so no txn can be committed in between (ZOOKEEPER-3104,
- * -3589). Source: LearnerHandler.syncFollower, queueCommittedProposals.
+ * Sends one learner what it lacks of its leader's history: the first step of Zab's synchronization
+ * phase (LearnerHandler.syncFollower, queueCommittedProposals). `spec/ensemble/sync-plan.ts`
+ * chooses one of four plans from the learner's last zxid:
+ *
+ * - DIFF: send the missing txns from the committed log, the list of recent txns in memory.
+ * - TRUNC: have the learner remove txns that the leader does not have.
+ * - LOG: like DIFF, but the learner is so far behind that txns are read from the log on disk.
+ * - SNAP: send the whole tree.
+ *
+ * The leader goes on committing meanwhile. So the end of the transferred history is fixed at the
+ * very moment at which the learner is registered for "live packets", the new proposals and commits.
+ * Otherwise a txn could be committed in between, and be missing in both (ZOOKEEPER-3104, -3589).
  */
 import {
   planSync,
@@ -21,9 +29,12 @@ export type HistoryLink = Pick<PacketLink, "sendBulk" | "sendRaw" | "hold" | "co
 
 /** The tree as a stream in slices (TreeSnapshotter in src/server/tree). */
 export interface SnapshotSlices {
-  /** See Lineage. */
+  /** Where the earlier epochs of this history ended (tree/lineage.ts). */
   readonly epochEnds?: Buffer;
+
+  /** The next slice, with about this many nodes; null at the end of the tree. */
   next(budgetNodes: number): Buffer | null;
+
   close(): void;
 }
 
@@ -35,53 +46,73 @@ export interface LogStretch {
 
 export interface HistorySenderOptions {
   readonly committedLog: CommittedLog;
+
+  /** The last txn in the leader's tree. */
   lastProcessed(): Zxid;
+
   /** Set if the ensemble is known to have none of the learner's txns after this one. */
   readonly lastShared?: Zxid | undefined;
+
+  /** The acceptedEpoch with which the learner has connected; undefined for Apache's learners. */
   readonly learnerAcceptedEpoch?: SyncHistory["learnerAcceptedEpoch"];
+
   /**
    * Reads the txn log from the newest entry not above `from`, oldest first; calls `end(false)` if
    * it is not usable. Entries are sent to the learner as committed, so none may be returned before
-   * the whole range is known to be complete.
+   * the whole range is known to be complete. Reading pauses when `entry` returns false.
    */
   readLog(
     from: Zxid,
     to: Zxid,
     visitor: { entry(zxid: Zxid, entry: Buffer): boolean; end(complete: boolean): void },
   ): LogStretch;
+
   openSnapshot(): SnapshotSlices;
+
   /** Registers the learner for live packets, starting with the proposals in progress. */
   forward(): void;
+
+  /** The whole history was written to the link. */
   sent(): void;
+
+  /** The transfer cannot be completed, so the connection must be closed. */
   broken(reason: string): void;
-  /** Asks for a call of `more` in a later turn. */
-  later(): void;
-  told(plan: SyncPlan["kind"], upTo: Zxid): void;
+
+  /** Asks for a call of `sendMore` in a later turn of the event loop. */
+  scheduleMore(): void;
+
+  /** For the log and the metrics: how the learner is synchronized, and up to which txn. */
+  planChosen(plan: SyncPlan["kind"], upTo: Zxid): void;
 }
 
-/** About 1 ms of work. */
+/** Number of nodes in a slice of a snapshot: about 1 ms of work, during which clients wait. */
 const SLICE_NODES = threshold("sent nodes", 1000, 2);
 
+/** What follows a snapshot in ZooKeeper's protocol: a string, with its length before it. */
 const SIGNATURE = Buffer.from("\0\0\0\nBenWasHere", "latin1");
 
 export class HistorySender {
   readonly #link: HistoryLink;
   readonly #options: HistorySenderOptions;
+
+  /** Where a transfer that takes several turns reads from. At most one of the two is set. */
   #snapshot: SnapshotSlices | null = null;
   #log: LogStretch | null = null;
-  #done = false;
+
+  #isDone = false;
 
   constructor(link: HistoryLink, options: HistorySenderOptions) {
     this.#link = link;
     this.#options = options;
   }
 
+  /** Begins the transfer for a learner whose history ends with this zxid. */
   start(learnerZxid: Zxid): void {
     const plan = this.plan(learnerZxid);
     if (plan.kind === "LOG") {
       this.#startFromLog(learnerZxid);
     } else {
-      this.#follow(plan);
+      this.#execute(plan);
     }
   }
 
@@ -95,16 +126,20 @@ export class HistorySender {
     });
   }
 
-  /** Called when the link has drained or in a later turn. */
-  more(): void {
-    if (this.#done) return;
-    if (this.#link.congested) return; // will be called again when the link has drained
+  /** Continues the transfer. Called when the link has drained, or in a later turn. */
+  sendMore(): void {
+    if (this.#isDone) return;
+
+    // A slow learner must not fill the memory. This is called again when the link has drained.
+    if (this.#link.congested) return;
+
     if (this.#log !== null) this.#log.resume();
-    if (this.#snapshot !== null) this.#slice(this.#snapshot);
+    if (this.#snapshot !== null) this.#sendSlice(this.#snapshot);
   }
 
+  /** Gives up the transfer, and releases what it reads from. */
   cancel(): void {
-    this.#done = true;
+    this.#isDone = true;
     this.#log?.cancel();
     this.#snapshot?.close();
     this.#log = null;
@@ -112,129 +147,168 @@ export class HistorySender {
   }
 
   /**
-   * The data of TRUNC and SNAP, which Apache's learners ignore: long `lastShared` or -1, then the
-   * snapshot's `epochEnds`.
+   * The data of TRUNC and SNAP, which Apache's learners ignore: `lastShared` as a long or -1, then
+   * the snapshot's `epochEnds`. A Zoetrope learner uses it to refuse the loss of committed txns.
    */
-  #data(epochEnds: Buffer = Buffer.alloc(0)): Buffer | null {
+  #historyData(epochEnds: Buffer = Buffer.alloc(0)): Buffer | null {
     const { lastShared = NO_ZXID } = this.#options;
     if (lastShared === NO_ZXID && epochEnds.length === 0) return null;
+
     const data = Buffer.concat([Buffer.alloc(8), epochEnds]);
     data.writeBigInt64BE(BigInt(lastShared));
     return data;
   }
 
-  #follow(plan: SyncPlan): void {
+  #execute(plan: SyncPlan): void {
     switch (plan.kind) {
       case "DIFF":
-        this.#options.told("DIFF", plan.upTo);
+        this.#options.planChosen("DIFF", plan.upTo);
         this.#link.sendBulk(PacketType.DIFF, plan.upTo);
-        return this.#rest(plan.after);
+        this.#sendRecentTxns(plan.after);
+        return;
+
       case "TRUNC":
-        this.#options.told("TRUNC", plan.upTo);
-        this.#link.sendBulk(PacketType.TRUNC, plan.to, this.#data());
-        return this.#rest(plan.to);
+        this.#options.planChosen("TRUNC", plan.upTo);
+        this.#link.sendBulk(PacketType.TRUNC, plan.to, this.#historyData());
+        this.#sendRecentTxns(plan.to);
+        return;
+
       default:
-        return this.#startSnapshot();
+        this.#startSnapshot();
     }
   }
 
-  /** Sends the committed txns after `zxid`, then live packets. */
-  #rest(zxid: Zxid): void {
-    for (const txn of this.#options.committedLog.after(zxid)) this.#txn(txn.zxid, txn.entry);
+  /**
+   * Sends the txns after `zxid` from the committed log, and registers the learner for live packets.
+   * Nothing can be committed in between, because this is one synchronous call.
+   */
+  #sendRecentTxns(zxid: Zxid): void {
+    for (const txn of this.#options.committedLog.after(zxid)) this.#sendTxn(txn.zxid, txn.entry);
     this.#options.forward();
     this.#finish();
   }
 
-  #txn(zxid: Zxid, entry: Buffer): void {
+  /** A committed txn is sent like a new one: as a proposal and its commit. */
+  #sendTxn(zxid: Zxid, entry: Buffer): void {
     this.#link.sendBulk(PacketType.PROPOSAL, zxid, entry);
     this.#link.sendBulk(PacketType.COMMIT, zxid);
   }
 
   #startSnapshot(): void {
     const zxid = this.#options.lastProcessed();
-    this.#options.told("SNAP", zxid);
+    this.#options.planChosen("SNAP", zxid);
+
     this.#snapshot = this.#options.openSnapshot();
-    this.#link.sendBulk(PacketType.SNAP, zxid, this.#data(this.#snapshot.epochEnds));
-    // Later txns are sent after the stream. The tree may already contain some of them, but applying
-    // them twice is harmless.
+    this.#link.sendBulk(PacketType.SNAP, zxid, this.#historyData(this.#snapshot.epochEnds));
+
+    // The tree changes while it is sent. So the learner gets all txns after `zxid` as live packets,
+    // which are held back until the stream has ended. The snapshot may already contain some of
+    // these txns, but applying them twice is harmless.
     this.#link.hold();
     this.#options.forward();
-    this.#slice(this.#snapshot);
+
+    this.#sendSlice(this.#snapshot);
   }
 
-  #slice(snapshot: SnapshotSlices): void {
+  /** Sends one slice per turn, so that the leader serves its clients in between. */
+  #sendSlice(snapshot: SnapshotSlices): void {
     const bytes = snapshot.next(SLICE_NODES.value);
     if (bytes !== null) {
       this.#link.sendRaw(bytes);
-      this.#options.later();
+      this.#options.scheduleMore();
       return;
     }
+
     this.#snapshot = null;
     this.#link.sendRaw(SIGNATURE);
     this.#finish();
   }
 
   /**
-   * The learner is too far behind for the committed log in memory. Txns are committed while the log
-   * file is read, so this window moves; reading ends where the window starts at that time.
+   * Sends a DIFF from the log on disk, because the committed log in memory does not reach back to
+   * the learner's last txn. Falls back to a snapshot if the log does not either.
    */
   #startFromLog(learnerZxid: Zxid): void {
-    let decided = false;
+    const to = this.#options.lastProcessed();
+    let isDiffSent = false;
     let previous: Zxid | null = null;
     let sentUpTo = learnerZxid;
-    const to = this.#options.lastProcessed();
+
     this.#log = this.#options.readLog(learnerZxid, to, {
       entry: (zxid, entry) => {
-        if (!decided && zxid <= learnerZxid) {
-          previous = zxid;
-          return true;
-        }
-        if (!decided) {
+        if (!isDiffSent) {
+          if (zxid <= learnerZxid) {
+            previous = zxid;
+            return true;
+          }
+
+          // This is the first txn that the learner lacks. A DIFF is right only if the learner's
+          // last txn is the one before it; otherwise the two histories have diverged.
           const plan = previous === null ? null : planWithin(learnerZxid, [previous, zxid], to);
           if (plan?.kind !== "DIFF") {
             this.#giveUpLog();
             return false;
           }
-          decided = true;
-          this.#options.told(plan.kind, to);
+
+          isDiffSent = true;
+          this.#options.planChosen(plan.kind, to);
           this.#link.sendBulk(PacketType.DIFF, to);
         }
-        this.#txn(zxid, entry);
+
+        this.#sendTxn(zxid, entry);
         sentUpTo = zxid;
         return !this.#link.congested;
       },
-      end: (complete) => {
+
+      end: (isComplete) => {
         this.#log = null;
-        const first = this.#options.committedLog.first;
-        if (!complete || !decided) return decided ? this.#broken() : this.#startSnapshot();
-        // More txns than the window holds were committed while the log was read, so reading
-        // continues.
-        if (first !== undefined && first > sentUpTo + 1) return this.#continueLog(sentUpTo);
-        return this.#rest(sentUpTo);
+        if (!isDiffSent) {
+          this.#startSnapshot();
+        } else if (!isComplete) {
+          this.#abort();
+        } else if (this.#isBeforeCommittedLog(sentUpTo)) {
+          this.#continueLog(sentUpTo);
+        } else {
+          this.#sendRecentTxns(sentUpTo);
+        }
       },
     });
   }
 
+  /**
+   * Reads on in the log. This is needed if more txns were committed during the last read than the
+   * committed log holds, so that it has dropped some that the learner lacks.
+   */
   #continueLog(from: Zxid): void {
     let sentUpTo = from;
+
     this.#log = this.#options.readLog(from, this.#options.lastProcessed(), {
       entry: (zxid, entry) => {
         if (zxid > sentUpTo) {
-          this.#txn(zxid, entry);
+          this.#sendTxn(zxid, entry);
           sentUpTo = zxid;
         }
         return !this.#link.congested;
       },
-      end: (complete) => {
+
+      end: (isComplete) => {
         this.#log = null;
-        const first = this.#options.committedLog.first;
-        if (!complete) return this.#broken();
-        if (first !== undefined && first > sentUpTo + 1 && sentUpTo > from) {
-          return this.#continueLog(sentUpTo);
+        const hasAdvanced = sentUpTo > from;
+        if (!isComplete) {
+          this.#abort();
+        } else if (this.#isBeforeCommittedLog(sentUpTo) && hasAdvanced) {
+          this.#continueLog(sentUpTo);
+        } else {
+          this.#sendRecentTxns(sentUpTo);
         }
-        return this.#rest(sentUpTo);
       },
     });
+  }
+
+  /** Whether there may be txns between this one and the oldest one in the committed log. */
+  #isBeforeCommittedLog(zxid: Zxid): boolean {
+    const { first } = this.#options.committedLog;
+    return first !== undefined && first > zxid + 1;
   }
 
   /** Nothing was sent yet, so a snapshot can still be used. */
@@ -245,13 +319,13 @@ export class HistorySender {
   }
 
   /** A part of the history was already sent, so only a new connection can start over. */
-  #broken(): void {
+  #abort(): void {
     this.cancel();
     this.#options.broken("the txn log ended before the history did");
   }
 
   #finish(): void {
-    this.#done = true;
+    this.#isDone = true;
     this.#options.sent();
   }
 }

@@ -1,7 +1,10 @@
 /**
  * The leader's bookkeeping in Zab's broadcast phase: sends proposals, collects acks, and commits in
- * zxid order without gaps (Leader.propose, processAck, tryToCommit). It exists from
- * `broadcast.open` to `broadcast.close`, for one epoch.
+ * zxid order without gaps (Leader.propose, processAck, tryToCommit). It exists for one epoch, while
+ * the leader serves. A standalone server uses it too, without learners.
+ *
+ * `Primary` creates the proposals, and gets them back once they are committed. Acks are not counted
+ * per proposal: connections are FIFO, so it is enough to know how far each voter has come.
  */
 import { commitPoint, isVoter, type QuorumConfig } from "../../../../spec/quorum.ts";
 import {
@@ -22,12 +25,18 @@ import { makeTxn, type Txn } from "../../../common/protocol/txn.ts";
 export interface Proposal {
   readonly zxid: Zxid;
   readonly txn: Txn;
+
+  /** The serialized txn, as it is logged and sent. */
   readonly entry: Buffer;
+
   /** Monotonic time in ms, used to detect learners that no longer acknowledge. */
   readonly proposedAtMs: number;
 }
 
-/** Replaces a committed proposal, whose memory is released at once: its txn may be large. */
+/** Committed proposals are removed from the front of the array only after this many. */
+const COMPACT_AFTER = 1024;
+
+/** Takes the place of a committed proposal until then, so that a large txn is released at once. */
 const COMMITTED: Proposal = {
   zxid: NO_ZXID,
   txn: makeTxn(0n as SessionId, 0, NO_ZXID, 0, { type: OpCode.error, err: 0 }, null),
@@ -56,6 +65,7 @@ export interface LeaderBroadcastState {
 export interface LeaderBroadcastOptions {
   /** The leader's own log, which answers with `appended`. */
   readonly log: { append(zxid: Zxid, entry: Buffer): void };
+
   /**
    * The txn is committed: apply it, add it to the committed log, answer the client. Called in zxid
    * order.
@@ -65,29 +75,29 @@ export interface LeaderBroadcastOptions {
 
 export class LeaderBroadcast {
   readonly #self: ServerId;
-  /** The present quorum rule; changed by a reconfig. */
-  quorum: QuorumConfig;
   readonly #options: LeaderBroadcastOptions;
-  /** Replaced instead of modified, because it is iterated for every proposal and every commit. */
+  #quorum: QuorumConfig;
+
+  /** The learners that get proposals and commits; an array, since it is iterated for each txn. */
   #links: readonly ForwardingLink[] = [];
-  /**
-   * The last zxid that each voter has acknowledged on its present connection. Acks of a broken
-   * connection are removed, because the learner may be told to truncate txns that it acknowledged
-   * and that are not committed.
-   */
+
+  /** The last zxid that each voter has acknowledged on its current connection. */
   readonly #ackedUpTo = new Map<ServerId, Zxid>();
+
+  /** The proposals that are not committed, oldest first, starting at the index `#oldest`. */
   #outstanding: Proposal[] = [];
-  /** Index of the oldest outstanding proposal; the array is compacted occasionally. */
   #oldest = 0;
+
   #lastProposed: Zxid;
+  #lastCommitted: Zxid;
+
   /**
    * The last zxid of this epoch, after which the counter would overflow into the epoch
    * (ZOOKEEPER-1277).
    */
   #lastOfEpoch: Zxid;
-  #lastCommitted: Zxid;
 
-  /** `lastZxid`: the next zxid follows it; for a leader, the start of the epoch. */
+  /** @param lastZxid the first proposal follows this zxid; for a leader, the start of its epoch */
   constructor(
     self: ServerId,
     quorum: QuorumConfig,
@@ -95,7 +105,7 @@ export class LeaderBroadcast {
     options: LeaderBroadcastOptions,
   ) {
     this.#self = self;
-    this.quorum = quorum;
+    this.#quorum = quorum;
     this.#options = options;
     this.#lastProposed = lastZxid;
     this.#lastOfEpoch = makeZxid(epochOf(lastZxid), MAX_COUNTER - 1);
@@ -121,6 +131,20 @@ export class LeaderBroadcast {
     this.#lastCommitted = state.lastCommitted;
   }
 
+  /** The rule for which acks commit a proposal. */
+  get quorum(): QuorumConfig {
+    return this.#quorum;
+  }
+
+  /**
+   * Changes the quorum rule, when a reconfig is proposed and again when it is applied. The acks so
+   * far stay valid. Nothing is committed here: the rule can become weaker only within `commitUpTo`,
+   * which then counts the acks again.
+   */
+  changeQuorum(quorum: QuorumConfig): void {
+    this.#quorum = quorum;
+  }
+
   get lastProposed(): Zxid {
     return this.#lastProposed;
   }
@@ -129,6 +153,7 @@ export class LeaderBroadcast {
     return this.#lastCommitted;
   }
 
+  /** The number of proposals that are not committed. */
   get outstandingCount(): number {
     return this.#outstanding.length - this.#oldest;
   }
@@ -138,6 +163,7 @@ export class LeaderBroadcast {
     return this.#lastProposed >= this.#lastOfEpoch;
   }
 
+  /** The zxid that the next proposal must have. */
   nextZxid(): Zxid {
     assert(!this.exhausted, "The zxid counter never runs into the epoch.");
     return (this.#lastProposed + 1) as Zxid;
@@ -150,16 +176,23 @@ export class LeaderBroadcast {
     this.#lastOfEpoch = makeZxid(epoch, MAX_COUNTER - 1);
   }
 
-  /** `except`: a learner that already has this proposal. */
+  /**
+   * Sends a proposal to the followers and to the leader's own log, which write it at the same time.
+   * @param except a follower that already has this proposal
+   */
   propose(proposal: Proposal, except: ForwardingLink | null = null): void {
     assert(proposal.zxid === this.#lastProposed + 1, "Proposals follow each other without gaps.");
     this.#lastProposed = proposal.zxid;
     this.#outstanding.push(proposal);
+
+    // Observers have no vote, so they get the txn only with its commit.
     for (const link of this.#links) {
       if (link.kind === "participant" && link !== except) {
         link.send(PacketType.PROPOSAL, proposal.zxid, proposal.entry);
       }
     }
+
+    // The leader's own ack counts only once the txn is durable, like that of any other voter.
     this.#options.log.append(proposal.zxid, proposal.entry);
   }
 
@@ -168,23 +201,26 @@ export class LeaderBroadcast {
     this.ack(this.#self, upTo);
   }
 
-  /**
-   * Channels are FIFO, so an ack covers all earlier zxids. Late and duplicate acks have no effect.
-   */
+  /** A server has logged everything up to this zxid. Commits what a quorum has logged. */
   ack(from: ServerId, zxid: Zxid): void {
-    if (!isVoter(this.quorum, from) || zxid > this.#lastProposed) return;
+    // An ack for a zxid that was never proposed would count for proposals that are made later.
+    if (!isVoter(this.#quorum, from) || zxid > this.#lastProposed) return;
+
+    // Connections are FIFO, so an ack covers all earlier zxids. A late duplicate adds nothing.
     const before = this.#ackedUpTo.get(from) ?? NO_ZXID;
     if (zxid <= before) return;
+
     this.#ackedUpTo.set(from, zxid);
-    this.commitUpTo(commitPoint(this.quorum, (id) => this.#ackedUpTo.get(id)));
+    this.commitUpTo(this.#commitPoint());
   }
 
   /** Number of outstanding proposals that this learner has not acknowledged. */
   unackedCount(from: ServerId): number {
     const acked = this.#ackedUpTo.get(from) ?? NO_ZXID;
     let count = 0;
-    for (let i = this.#outstanding.length - 1; i >= this.#oldest; i--, count++) {
+    for (let i = this.#outstanding.length - 1; i >= this.#oldest; i--) {
       if ((this.#outstanding[i] as Proposal).zxid <= acked) break;
+      count++;
     }
     return count;
   }
@@ -200,22 +236,28 @@ export class LeaderBroadcast {
   }
 
   /**
-   * Registers the learner for all proposals and commits, after sending it the proposals in
-   * progress. Nothing may happen between the end of its history transfer and this call.
+   * Registers the learner for all future proposals and commits. Nothing may be committed between
+   * the end of its history transfer and this call, or the learner would miss a txn.
    */
   forward(link: ForwardingLink): void {
     if (!this.#links.includes(link)) this.#links = [...this.#links, link];
     if (link.kind === "observer") return;
+
+    // The transferred history has only committed txns. The follower needs the outstanding ones too:
+    // it will get their COMMIT, and its ack may be needed for a quorum.
     for (let i = this.#oldest; i < this.#outstanding.length; i++) {
       const { zxid, entry } = this.#outstanding[i] as Proposal;
       link.send(PacketType.PROPOSAL, zxid, entry);
     }
   }
 
-  /** The learner's connection has ended, which invalidates its acks. */
+  /** The learner's connection has ended. */
   forget(link: ForwardingLink): void {
     if (!this.#links.includes(link)) return;
     this.#links = this.#links.filter((other) => other !== link);
+
+    // When the learner returns, it may be told to truncate txns that it has acknowledged and that
+    // are not committed. So its acks no longer prove that it has them.
     this.#ackedUpTo.delete(link.sid);
   }
 
@@ -230,61 +272,83 @@ export class LeaderBroadcast {
     return rest;
   }
 
-  /** Sends a COMMIT or INFORM that names the leader under the new configuration. */
-  #activate(link: ForwardingLink, { zxid, entry }: Proposal): void {
-    const leader = Buffer.alloc(8);
-    leader.writeBigInt64BE(BigInt(this.#successor(zxid)));
-    if (link.kind === "participant") {
-      link.send(PacketType.COMMITANDACTIVATE, zxid, leader);
-    } else {
-      link.send(PacketType.INFORMANDACTIVATE, zxid, Buffer.concat([leader, entry]));
-    }
-  }
-
-  /**
-   * The leader after the reconfig: this server if it still votes, otherwise a voter that has the
-   * txn.
-   */
-  #successor(zxid: Zxid): ServerId {
-    const next = this.quorum.also?.at(-1);
-    if (next === undefined || isVoter(next, this.#self)) return this.#self;
-    return next.voters.find((id) => (this.#ackedUpTo.get(id) ?? NO_ZXID) >= zxid) ?? this.#self;
-  }
-
   /**
    * Commits everything up to this zxid, because a quorum has logged it (on a standalone server, its
    * own log).
    */
   commitUpTo(reached: Zxid): void {
-    let activated = false;
+    let hasCommittedReconfig = false;
+
     while (this.#oldest < this.#outstanding.length) {
       const proposal = this.#outstanding[this.#oldest] as Proposal;
       if (proposal.zxid > reached) break;
       assert(proposal.zxid > this.#lastCommitted, "Proposals are committed in order, each once.");
-      this.#outstanding[this.#oldest++] = COMMITTED;
+
+      // The bookkeeping comes first, because `deliver` may lead to new proposals.
+      this.#outstanding[this.#oldest] = COMMITTED;
+      this.#oldest++;
       this.#lastCommitted = proposal.zxid;
-      const reconfig = proposal.txn.type === OpCode.reconfig;
-      if (reconfig) activated = true;
-      for (const link of this.#links) {
-        if (reconfig) {
-          this.#activate(link, proposal);
-          continue;
-        }
-        // A follower already has the proposal; an observer receives it with the commit.
-        if (link.kind === "participant") {
-          link.send(PacketType.COMMIT, proposal.zxid, null);
-        } else {
-          link.send(PacketType.INFORM, proposal.zxid, proposal.entry);
-        }
+
+      // The learners are told before the txn is delivered, so that its COMMIT precedes the answer
+      // to a sync that has waited for it.
+      if (proposal.txn.type === OpCode.reconfig) {
+        hasCommittedReconfig = true;
+        this.#sendReconfigCommit(proposal);
+      } else {
+        this.#sendCommit(proposal);
       }
       this.#options.deliver(proposal);
     }
-    // The following txns only need a quorum of the new configuration, which may have acknowledged
-    // them already.
-    if (activated) this.commitUpTo(commitPoint(this.quorum, (id) => this.#ackedUpTo.get(id)));
-    if (this.#oldest > 1024 && this.#oldest * 2 > this.#outstanding.length) {
+
+    // The txns after a reconfig need only a quorum of the new configuration. That quorum may have
+    // acknowledged them already, and then no further ack would come to commit them.
+    if (hasCommittedReconfig) this.commitUpTo(this.#commitPoint());
+
+    if (this.#oldest > COMPACT_AFTER && this.#oldest * 2 > this.#outstanding.length) {
       this.#outstanding = this.#outstanding.slice(this.#oldest);
       this.#oldest = 0;
     }
+  }
+
+  /** The highest zxid that a quorum has acknowledged. */
+  #commitPoint(): Zxid {
+    return commitPoint(this.#quorum, (id) => this.#ackedUpTo.get(id));
+  }
+
+  /** A follower already has the proposal; an observer receives the txn with the commit. */
+  #sendCommit({ zxid, entry }: Proposal): void {
+    for (const link of this.#links) {
+      if (link.kind === "participant") {
+        link.send(PacketType.COMMIT, zxid, null);
+      } else {
+        link.send(PacketType.INFORM, zxid, entry);
+      }
+    }
+  }
+
+  /** The commit of a reconfig has its own packets, which name the leader of the new members. */
+  #sendReconfigCommit({ zxid, entry }: Proposal): void {
+    const leader = Buffer.alloc(8);
+    leader.writeBigInt64BE(BigInt(this.#successor(zxid)));
+
+    for (const link of this.#links) {
+      if (link.kind === "participant") {
+        link.send(PacketType.COMMITANDACTIVATE, zxid, leader);
+      } else {
+        link.send(PacketType.INFORMANDACTIVATE, zxid, Buffer.concat([leader, entry]));
+      }
+    }
+  }
+
+  /**
+   * The leader after the reconfig with this zxid: this server if it still votes, otherwise a voter
+   * that has the txn.
+   */
+  #successor(zxid: Zxid): ServerId {
+    // During a reconfig, the new configuration is the last one in the quorum rule.
+    const next = this.#quorum.also?.at(-1);
+    if (next === undefined || isVoter(next, this.#self)) return this.#self;
+
+    return next.voters.find((id) => (this.#ackedUpTo.get(id) ?? NO_ZXID) >= zxid) ?? this.#self;
   }
 }

@@ -49,15 +49,19 @@ function sendingSnapshot() {
     },
   });
   test.database.lastProcessedZxid = 5 as Zxid;
+
   const role = new LeaderRole(test.services, restingPeer("leading.discovery"));
   const hear = (socket: number, bytes: Buffer): void => role.handler(socket)?.data(bytes);
+
   role.accepted(test.link(SOCKET), FROM);
   hear(SOCKET, introduction());
   role.announceEpoch(1 as Epoch);
   hear(SOCKET, packet(PacketType.ACKEPOCH, 0, Buffer.alloc(4)));
   role.synchronize();
+
   const effects: Effects = [];
   role.flush(effects);
+
   return {
     role,
     effects,
@@ -78,7 +82,7 @@ test("a learner that is receiving a long snapshot is not disconnected, although 
   for (let i = 0; i < 3; i++) {
     passes(INIT_LIMIT_MS * 0.8);
     role.drained(SOCKET);
-    role.tick(false);
+    role.tick({ isFullTick: false });
   }
   expect(closed).toEqual([]);
 });
@@ -99,7 +103,7 @@ test("a learner that does not read is disconnected when too many bytes wait for 
 test("a learner that neither sends nor reads is disconnected after initLimit", () => {
   const { role, closed, passes } = sendingSnapshot();
   passes(INIT_LIMIT_MS + 1);
-  role.tick(false);
+  role.tick({ isFullTick: false });
   expect(closed).toEqual([SOCKET]);
 });
 

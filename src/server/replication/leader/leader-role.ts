@@ -1,9 +1,14 @@
 /**
- * A leader's work with its learners from its election to the end of its epoch, including the
- * broadcast phase (Leader.java, LeaderZooKeeperServer). Only the peer chart knows the phase.
+ * A leader's work with its learners, from its election to the end of its epoch (Leader.java,
+ * LeaderZooKeeperServer). `Peer` creates it when this server is elected.
+ *
+ * The role does not know its phase: the peer chart (spec/peer/leading.states.ts) counts the quorums
+ * of discovery and synchronization. The role reports to that chart what each learner has done, and
+ * passes the chart's decisions on to the learners' handlers. In the broadcast phase it also has a
+ * `Primary`, which turns requests into txns, and a `LeaderBroadcast`, which commits them.
  */
 
-import type { Promises } from "../../../../spec/ensemble/identity.ts";
+import type { Identity, Promises } from "../../../../spec/ensemble/identity.ts";
 import type { PeerEvent } from "../../../../spec/peer/setup.ts";
 import { isQuorum, isVoter, type QuorumConfig, votersOf } from "../../../../spec/quorum.ts";
 import {
@@ -28,7 +33,7 @@ import type { LoggedTxn } from "../../persistence/storage-facts.ts";
 import type { PeerFunctions } from "../peer-chart.ts";
 import type { LeaderBroadcast, LeaderBroadcastState } from "./leader-broadcast.ts";
 import type { LeaderView, SyncedLearnerView } from "./leader-view.ts";
-import type { HandlersLeader, LearnerHandler } from "./learner-handler.ts";
+import type { LearnerHandler, LearnerHandlerOwner } from "./learner-handler.ts";
 import { type Learner, LearnerMaster, type MasterParts } from "./learner-master.ts";
 import type { Primary } from "./primary.ts";
 
@@ -42,15 +47,19 @@ export interface LeaderState {
   readonly broadcast: LeaderBroadcastState | null;
 }
 
+/** The id and the timeout of a session in a learner's PING. */
+const SESSION_BYTES = 12;
+
 export class LeaderRole extends LearnerMaster<
   MasterParts & { readonly LeaderBroadcast: typeof LeaderBroadcast }
 > {
+  /** A Zoetrope leader records it as a txn when a session moves to a new connection. */
   readonly recordsMoves = true;
+
+  /** Reused for all forwarded requests. */
   readonly #reader = new JuteReader(Buffer.alloc(0));
-  /**
-   * Exist while the chart is in the broadcast phase: the bookkeeping of proposals, and the primary
-   * that creates them from requests.
-   */
+
+  /** Both exist only in the broadcast phase. */
   broadcast: LeaderBroadcast | null = null;
   primary: Primary | null = null;
 
@@ -70,12 +79,13 @@ export class LeaderRole extends LearnerMaster<
   /** Restores `state`; the learners' charts are already running. */
   resume({ learners, broadcast }: LeaderState): void {
     for (const { link, from, highestAck, forwarded } of learners) {
-      const handler = this.add(link, from, forwarded);
+      const handler = this.add(link, from, { forwarded });
       handler.highestAck = highestAck;
     }
     if (broadcast === null) return;
+
     const forwarded = this.learners().filter((learner) => learner.forwarded);
-    const resumed = this.#prepare(broadcast.lastProposed);
+    const resumed = this.#createBroadcast(broadcast.lastProposed);
     resumed.resume(
       broadcast,
       forwarded.map(({ handler }) => handler),
@@ -84,32 +94,49 @@ export class LeaderRole extends LearnerMaster<
 
   // --- what the peer chart asks for
 
+  /** A quorum has named its accepted epochs, and this one is larger: the learners may accept it. */
   announceEpoch(epoch: Epoch): void {
     for (const { handler } of this.learners()) {
       handler.chart.send({ type: "EPOCH_ANNOUNCED", epoch });
     }
   }
 
+  /**
+   * A quorum has accepted the epoch, and none of it has a more recent history. So this server's
+   * history has all committed txns, and may now replace those of the learners.
+   */
   synchronize(): void {
     for (const { handler } of this.learners()) handler.chart.send({ type: "SYNCHRONIZE" });
   }
 
-  /** The epoch is established: start serving. */
+  /** A quorum has stored the leader's history, so the epoch is established: starts serving. */
   open(epoch: Epoch): void {
     const { state, clients } = this.services;
     assert(this.primary === null, "An epoch is established once.");
-    state.exact(true);
-    const broadcast = this.#prepare(makeZxid(epoch, 0));
+
+    // Everything in the tree is committed now, also the txns that earlier leaders left unfinished.
+    state.setExact(true);
+    const broadcast = this.#createBroadcast(makeZxid(epoch, 0));
+
+    // There was no broadcast to register with when these learners were sent their history. They
+    // must be registered before the first proposal, or they would miss it.
     for (const learner of this.learners()) {
       if (learner.forwarded) broadcast.forward(learner.handler);
     }
+
+    // The learners have waited for UPTODATE, so that their clients saw nothing uncommitted.
     for (const { handler } of this.learners()) handler.chart.send({ type: "SERVING" });
+
+    // Only now can txns be proposed, for clients and for sessions that must be closed.
     const primary = this.serving;
     clients.open(primary, epoch);
     primary.closeLostSessions();
   }
 
-  /** @returns txns that are logged here and not committed */
+  /**
+   * Ends the broadcast phase.
+   * @returns the txns that are logged here and not committed
+   */
   close(): LoggedTxn[] {
     const uncommitted = this.serving.broadcast.takeUncommitted();
     this.broadcast = null;
@@ -117,29 +144,51 @@ export class LeaderRole extends LearnerMaster<
     return uncommitted;
   }
 
+  /**
+   * From now on, commits need this quorum. Before the broadcast phase there is nothing to change,
+   * because the broadcast is created with the rule of that time.
+   */
+  changeQuorum(quorum: QuorumConfig): void {
+    this.broadcast?.changeQuorum(quorum);
+  }
+
   // --- time
 
   /** Called every half tick: sends pings, checks for silent learners, and expires sessions. */
-  tick(fullTick: boolean): void {
-    const now = this.services.nowMs();
-    // A follower that acknowledges nothing, perhaps because of a full disk, is disconnected if a
-    // voter is absent, which could take its place. If all follow it stays, since a new leader would
-    // find the same disks, and reads would stop too.
-    const present = this.#present();
-    const everybodyFollows = votersOf(this.services.quorum).every((id) => present.has(id));
-    this.attend((handler) => {
-      if (!handler.streaming || handler.kind === "observer" || everybodyFollows) return false;
-      const unackedMs = this.broadcast?.unackedSince(handler.sid) ?? null;
-      return unackedMs !== null && now - unackedMs > this.services.limits.syncLimitMs;
-    });
+  tick({ isFullTick }: { readonly isFullTick: boolean }): void {
+    this.#checkLiveness();
     if (this.primary === null) return;
+
+    // The epoch may have been established without enough servers that can agree on an id.
     const voters = this.followers().filter((id) => isVoter(this.services.quorum, id));
-    this.services.identity?.catchUp(this.chart.context.newEpoch, this.identitiesOf(voters));
-    if (fullTick && !this.hasQuorum) {
-      this.#peer({ type: "QUORUM_LOST" });
+    this.services.identity?.retryAgreement(this.chart.context.newEpoch, this.identitiesOf(voters));
+
+    // Without a quorum nothing can be committed, and the other servers may have a new leader. This
+    // one steps down, so that it and its clients can find that leader.
+    if (isFullTick && !this.hasQuorum) {
+      this.#sendToPeer({ type: "QUORUM_LOST" });
     } else {
       this.primary.tick();
     }
+  }
+
+  /** Pings the learners, and disconnects those that are silent or do not acknowledge. */
+  #checkLiveness(): void {
+    const { quorum, limits } = this.services;
+    const now = this.services.nowMs();
+
+    // A follower may answer pings but acknowledge nothing, perhaps because of a full disk. It is
+    // disconnected if a voter is absent, which could take its place. If all voters follow, it
+    // stays: a new leader would find the same disks, and reads would stop too.
+    const present = this.#presentIds();
+    const everybodyFollows = votersOf(quorum).every((id) => present.has(id));
+
+    this.checkLearners((handler) => {
+      if (!handler.streaming || handler.kind === "observer" || everybodyFollows) return false;
+
+      const unackedSinceMs = this.broadcast?.unackedSince(handler.sid) ?? null;
+      return unackedSinceMs !== null && now - unackedSinceMs > limits.syncLimitMs;
+    });
   }
 
   /** Whether a quorum of synchronized voters follows, including this server. */
@@ -147,33 +196,45 @@ export class LeaderRole extends LearnerMaster<
     return this.isFollowedBy(this.services.quorum);
   }
 
+  /** Whether this server and its synchronized followers, except `without`, are such a quorum. */
   isFollowedBy(quorum: QuorumConfig, without?: ServerId): boolean {
-    const present = this.#present();
+    const present = this.#presentIds();
     return isQuorum(quorum, (id) => id !== without && present.has(id));
   }
 
   /** The ids of the synchronized followers. */
   followers(): ServerId[] {
-    return this.#synced().map(({ sid }) => sid);
+    return this.#syncedFollowers().map(({ sid }) => sid);
   }
 
-  /** What these learners have told of the ensemble's id. */
+  /** What these learners have stored of the ensemble's id. Apache's learners are left out. */
   identitiesOf(ids: readonly ServerId[]): Promises {
-    const told = this.learners().flatMap(({ handler: { sid, identity } }) =>
-      ids.includes(sid) && identity !== undefined ? [[sid, identity] as const] : [],
-    );
-    return new Map(told);
+    const identities = new Map<ServerId, Identity | null>();
+    for (const { handler } of this.learners()) {
+      const { sid, identity } = handler;
+      if (ids.includes(sid) && identity !== undefined) identities.set(sid, identity);
+    }
+    return identities;
   }
 
-  /** A round of pings that has begun without this learner may need its answer. */
+  /**
+   * The learner has been sent UPTODATE. If a round of pings is confirming the leadership, it has
+   * begun without this learner, and may need its answer for a quorum.
+   */
   served(handler: LearnerHandler): void {
     if (this.primary?.proof.isInRound) this.ping(handler);
   }
 
-  /** Pings the synchronized learners that expect it more often than every half tick. */
-  pingLearners(expects: (sid: ServerId) => boolean): void {
+  /**
+   * Pings those synchronized learners that expect it more often than every half tick: the ones that
+   * watch their leader with heartbeats.
+   */
+  pingLearners(expectsPing: (sid: ServerId) => boolean): void {
     if (this.broadcast === null) return;
-    for (const handler of this.streaming()) if (expects(handler.sid)) this.ping(handler);
+
+    for (const handler of this.streaming()) {
+      if (expectsPing(handler.sid)) this.ping(handler);
+    }
   }
 
   /** The synchronized follower with this id. */
@@ -183,15 +244,17 @@ export class LeaderRole extends LearnerMaster<
     );
   }
 
-  /** The synchronized voters and this server. */
-  #present(): ReadonlySet<ServerId> {
+  /** The ids of this server and of its synchronized followers. */
+  #presentIds(): ReadonlySet<ServerId> {
     const present = new Set<ServerId>([this.services.self]);
-    for (const handler of this.#synced()) present.add(handler.sid);
+    for (const handler of this.#syncedFollowers()) present.add(handler.sid);
     return present;
   }
 
+  /** What the operator sees of this leader; null before the broadcast phase. */
   view(): LeaderView | null {
     if (this.primary === null) return null;
+
     let syncedFollowers = 0;
     let syncedNonVotingFollowers = 0;
     let syncedObservers = 0;
@@ -204,6 +267,7 @@ export class LeaderRole extends LearnerMaster<
         syncedNonVotingFollowers++;
       }
     }
+
     return {
       learners: this.learners().length,
       syncedFollowers,
@@ -224,15 +288,16 @@ export class LeaderRole extends LearnerMaster<
     if (broadcast === undefined || kind === "observer") {
       return { unackedTxns: 0, unackedSinceMs: null };
     }
+
     return {
       unackedTxns: broadcast.unackedCount(sid),
       unackedSinceMs: broadcast.unackedSince(sid),
     };
   }
 
-  // --- what the learners' handlers tell and ask
+  // --- what the learners' handlers report and ask; see `LearnerHandlerOwner`
 
-  get progress(): HandlersLeader["progress"] {
+  get progress(): LearnerHandlerOwner["progress"] {
     const { chart } = this;
     return {
       epochAnnounced: chart.hasTag("epochAnnounced") ? chart.context.newEpoch : null,
@@ -246,7 +311,7 @@ export class LeaderRole extends LearnerMaster<
   }
 
   joined(handler: LearnerHandler, acceptedEpoch: Epoch): void {
-    this.#peer({
+    this.#sendToPeer({
       type: "LEARNER_JOINED",
       from: handler.sid,
       voter: this.#isVoter(handler),
@@ -255,7 +320,7 @@ export class LeaderRole extends LearnerMaster<
   }
 
   epochAcked(handler: LearnerHandler, currentEpoch: number, lastZxid: Zxid): void {
-    this.#peer({
+    this.#sendToPeer({
       type: "EPOCH_ACKED",
       from: handler.sid,
       voter: this.#isVoter(handler),
@@ -265,33 +330,41 @@ export class LeaderRole extends LearnerMaster<
   }
 
   newLeaderAcked(handler: LearnerHandler): void {
-    this.#peer({ type: "NEWLEADER_ACKED", from: handler.sid, voter: this.#isVoter(handler) });
+    this.#sendToPeer({ type: "NEWLEADER_ACKED", from: handler.sid, voter: this.#isVoter(handler) });
   }
 
   override left(handler: LearnerHandler, reason: string): void {
     super.left(handler, reason);
+
+    // The learner's acks must no longer count: when it returns, it may have to truncate those txns.
     this.broadcast?.forget(handler);
-    this.#peer({ type: "LEARNER_LEFT", from: handler.sid });
+    this.#sendToPeer({ type: "LEARNER_LEFT", from: handler.sid });
   }
 
   protected forward(handler: LearnerHandler): void {
     this.broadcast?.forward(handler);
   }
 
-  // --- the peer chart's hot events, between `open` and `close`
+  // --- the packets of synchronized learners, between `open` and `close`
 
+  /** The learner has logged everything up to this zxid. Only followers count for a commit. */
   ack(handler: LearnerHandler, zxid: Zxid): void {
     if (handler.kind === "participant") this.serving.broadcast.ack(handler.sid, zxid);
   }
 
+  /** A learner forwards a write or a sync of one of its clients. */
   request(handler: LearnerHandler, packet: QuorumPacket): void {
     const primary = this.serving;
     if (packet.data === null) return;
+
     const reader = this.#reader;
     reader.reset(packet.data, 0, packet.data.length);
     const sessionId = reader.int64() as SessionId;
     const cxid = reader.int();
     const op = reader.int();
+
+    // A sync is not a txn. Its answer follows the commits on the same connection, so the learner
+    // has applied them when the answer arrives.
     if (op === OpCode.sync) {
       primary.syncFor(() => {
         // The learner may have disconnected while the leader was confirming its leadership.
@@ -299,6 +372,7 @@ export class LeaderRole extends LearnerMaster<
       });
       return;
     }
+
     const request = {
       sessionId,
       cxid,
@@ -307,6 +381,9 @@ export class LeaderRole extends LearnerMaster<
       authInfo: packet.authinfo ?? [],
       owner: handler.sid,
     };
+
+    // A Zoetrope learner names the last txn that it has applied. That shows whether the session has
+    // moved to another connection since the request was sent.
     if (packet.zxid > 0) {
       primary.submitAt(request, packet.zxid);
     } else {
@@ -314,38 +391,52 @@ export class LeaderRole extends LearnerMaster<
     }
   }
 
-  /**
-   * A learner's answer to PING, or its report: the sessions that were active since the last one.
-   */
-  touched({ data: touches }: QuorumPacket): void {
+  /** A learner has answered a ping, or reports the sessions whose clients were active. */
+  pingReceived({ data: sessions }: QuorumPacket): void {
     const primary = this.serving;
-    primary.proof.progress(primary.broadcast.lastCommitted);
-    if (touches === null) return;
-    const reader = new JuteReader(touches);
-    while (reader.remaining >= 12) primary.touch(reader.int64() as SessionId, reader.int());
+
+    // The answer may complete the round of pings that a sync waits for.
+    primary.proof.advance(primary.broadcast.lastCommitted);
+    if (sessions === null) return;
+
+    // Only the leader expires sessions, and it does not see the clients of other servers.
+    const reader = new JuteReader(sessions);
+    while (reader.remaining >= SESSION_BYTES) {
+      const sessionId = reader.int64() as SessionId;
+      const timeoutMs = reader.int();
+      primary.touch(sessionId, timeoutMs);
+    }
   }
 
-  revalidate(handler: LearnerHandler, packet: QuorumPacket): void {
+  /** A learner asks about a session. Zoetrope's learners use this packet for three questions. */
+  revalidate(handler: LearnerHandler, { zxid, data }: QuorumPacket): void {
     const primary = this.serving;
-    if (packet.data === null) return;
-    const reader = new JuteReader(packet.data);
+    if (data === null) return;
+
+    const reader = new JuteReader(data);
     const sessionId = reader.int64() as SessionId;
     const timeoutMs = reader.int();
-    const { zxid } = packet;
-    if (zxid !== SESSION_CHECK_ZXID && sessionId !== RENEWAL_SESSION_ID)
-      this.services.counters.revalidationsAsked++;
     const answer = (valid: boolean): void => handler.revalidated(zxid, sessionId, valid);
-    if (zxid === SESSION_CHECK_ZXID) {
+
+    const isSessionCheck = zxid === SESSION_CHECK_ZXID;
+    const isRenewal = sessionId === RENEWAL_SESSION_ID;
+    if (!isSessionCheck && !isRenewal) this.services.counters.revalidationsAsked++;
+
+    if (isSessionCheck) {
+      // Does the session live? Nothing changes, so the answer waits for no disk.
       primary.checkSession({ sessionId, timeoutMs }, answer);
-    } else if (sessionId === RENEWAL_SESSION_ID && timeoutMs === ANY_ORDER_TIMEOUT) {
+    } else if (isRenewal && timeoutMs === ANY_ORDER_TIMEOUT) {
+      // Does a leader with a quorum have the learner's reports of active sessions? Any answer means
+      // yes, and renews the leases of these sessions.
       primary.proof.confirm(primary.broadcast.lastCommitted, () => answer(false));
     } else {
+      // May a client resume its session at this learner? This is Apache's only use of the packet.
       primary.revalidateFor(handler.sid, sessionId, timeoutMs, answer);
     }
   }
 
-  /** Creates the broadcast core and its primary, which do not serve clients yet. */
-  #prepare(lastZxid: Zxid): LeaderBroadcast {
+  /** Creates the broadcast and its primary, which do not serve clients yet. */
+  #createBroadcast(lastZxid: Zxid): LeaderBroadcast {
     const { parts, self, quorum, log, clients } = this.services;
     const broadcast = new parts.LeaderBroadcast(self, quorum, lastZxid, {
       log,
@@ -354,22 +445,20 @@ export class LeaderRole extends LearnerMaster<
     this.broadcast = broadcast;
     this.primary = clients.primary(broadcast, {
       mode: "leader",
-      voters: () => this.#synced(),
+      voters: () => this.#syncedFollowers(),
       ping: (link) => this.#pingFor(link.sid),
-      exhausted: () => this.#peer({ type: "COUNTER_EXHAUSTED" }),
+      exhausted: () => this.#sendToPeer({ type: "COUNTER_EXHAUSTED" }),
     });
     return broadcast;
   }
 
-  /**
-   * After a storage failure the chart has ended, so it need not be notified of disconnected
-   * learners.
-   */
-  #peer(event: PeerEvent): void {
+  /** Reports to the peer chart, unless that has ended after a storage failure. */
+  #sendToPeer(event: PeerEvent): void {
     if (!this.chart.done) this.chart.send(event);
   }
 
-  #synced(): LearnerHandler[] {
+  /** The handlers of the synchronized followers. */
+  #syncedFollowers(): LearnerHandler[] {
     return this.streaming().filter(({ kind }) => kind === "participant");
   }
 
@@ -378,10 +467,12 @@ export class LeaderRole extends LearnerMaster<
     this.primary?.proof.pinged(handler);
   }
 
+  /** Pings a follower for a round that confirms the leadership. */
   #pingFor(sid: ServerId): void {
     if (this.broadcast !== null) this.follower(sid)?.ping(this.broadcast.lastProposed);
   }
 
+  /** A server counts for a quorum only if it is listed as a voter, and connects as a follower. */
   #isVoter(handler: LearnerHandler): boolean {
     return handler.kind === "participant" && isVoter(this.services.quorum, handler.sid);
   }

@@ -9,6 +9,7 @@ function proof(voters: number) {
   for (let sid = 2; sid <= voters; sid++) {
     links.push({ sid: sid as ServerId, pingsSent: 0, pingsAnswered: 0 });
   }
+
   const quorum = { voters: Array.from({ length: voters }, (_, i) => (i + 1) as ServerId) };
   const completed: string[] = [];
   const it = new LeadershipProof(
@@ -19,6 +20,7 @@ function proof(voters: number) {
       link.pingsSent++;
     },
   );
+
   return {
     it,
     links,
@@ -26,10 +28,10 @@ function proof(voters: number) {
     answer: (index: number, committed = 0) => {
       const link = links[index] as PingedLink;
       link.pingsAnswered++;
-      it.progress(at(committed));
+      it.advance(at(committed));
     },
     sync: (name: string, after = 0, committed = 0) =>
-      it.await(at(after), at(committed), () => completed.push(name)),
+      it.awaitSync(at(after), at(committed), () => completed.push(name)),
   };
 }
 
@@ -68,7 +70,7 @@ test("a sync waits for the writes before it", () => {
   sync("a", 7, 5);
   answer(0, 5);
   expect(completed).toEqual([]);
-  it.progress(at(7));
+  it.advance(at(7));
   expect(completed).toEqual(["a"]);
 });
 
@@ -79,7 +81,7 @@ test("syncs complete in the order of their arrival", () => {
   answer(0, 5);
   answer(0, 5);
   expect(completed).toEqual([]);
-  it.progress(at(9));
+  it.advance(at(9));
   expect(completed).toEqual(["late", "early"]);
 });
 

@@ -1,8 +1,11 @@
 /**
- * A leader that was deposed without knowing it must not answer a `sync` (ZOOKEEPER-1675).
- * Therefore, a quorum must answer a round of pings that was sent after the sync arrived, which
- * proves that no newer leader had a quorum before. Syncs that arrive during a round share the next
- * one. This needs no lease and thus no clock.
+ * Confirms that a leader still leads, before it answers a `sync` or renews the leases of sessions.
+ * A leader that was deposed without knowing it would otherwise answer from an outdated state
+ * (ZOOKEEPER-1675). Raft's ReadIndex works in the same way.
+ *
+ * The leader pings all its followers: this is a "round". Once a quorum has answered a round that
+ * began after a request arrived, no newer leader can have been established before that request.
+ * Requests that arrive during a round share the next one. No clock is needed.
  */
 import { isQuorum, type QuorumConfig } from "../../../../spec/quorum.ts";
 import type { ServerId, Zxid } from "../../../../spec/vocabulary.ts";
@@ -14,31 +17,46 @@ export interface PingedLink {
   pingsAnswered: number;
 }
 
-interface PendingSync {
-  /** Everything proposed before the sync arrived must be committed. */
-  readonly after: Zxid;
+/** Something that waits until the round with this number is proven. */
+interface Confirmation {
   readonly round: number;
   readonly complete: () => void;
 }
 
+interface PendingSync extends Confirmation {
+  /** The last proposal before the sync arrived, which must be committed too. */
+  readonly after: Zxid;
+}
+
 export class LeadershipProof {
   readonly #self: ServerId;
-  /** Has the present quorum rule, which a reconfig changes. */
   readonly #rule: { readonly quorum: QuorumConfig };
-  /** Links of synchronized voters. */
   readonly #links: () => Iterable<PingedLink>;
   readonly #ping: (link: PingedLink) => void;
-  #pending: PendingSync[] = [];
-  /** Index of the oldest one that is not complete. */
+
+  /** The syncs that wait, oldest first, starting at the index `#oldest`. */
+  #syncs: PendingSync[] = [];
   #oldest = 0;
-  /** Those that wait only for a round; there is about one for each server. */
-  readonly #confirmations: Omit<PendingSync, "after">[] = [];
+
+  /** The callers that wait only for a round; there is about one for each server. */
+  readonly #confirmations: Confirmation[] = [];
+
+  /**
+   * Rounds are numbered from 1, and one runs at a time. These are the numbers of the last round
+   * that somebody waits for, that has begun, and that a quorum has answered.
+   */
   #roundsWanted = 0;
   #roundsStarted = 0;
   #roundsProven = 0;
-  /** For the present round: the number of the ping that each link must have answered. */
-  #wanted = new Map<PingedLink, number>();
 
+  /** For the current round: the number of the ping that each link must have answered. */
+  #awaitedPings = new Map<PingedLink, number>();
+
+  /**
+   * @param rule is asked for the quorum rule each time, because a reconfig changes it
+   * @param links returns the links of the synchronized followers
+   * @param ping sends a ping, and counts it in the link's `pingsSent`
+   */
   constructor(
     self: ServerId,
     rule: { readonly quorum: QuorumConfig },
@@ -51,41 +69,47 @@ export class LeadershipProof {
     this.#ping = ping;
   }
 
+  /** Whether a round has begun that a quorum has not answered yet. */
   get isInRound(): boolean {
     return this.#roundsStarted > this.#roundsProven;
   }
 
+  /** The number of syncs that wait. */
   get pendingCount(): number {
-    return this.#pending.length - this.#oldest;
+    return this.#syncs.length - this.#oldest;
   }
 
   /**
    * Calls `complete` when the leader has confirmed its leadership and has committed `after`; in the
    * order of the calls.
+   * @param committed the last committed zxid at this moment
    */
-  await(after: Zxid, committed: Zxid, complete: () => void): void {
+  awaitSync(after: Zxid, committed: Zxid, complete: () => void): void {
+    // A round that has already begun does not count: its answers may be older than this request.
     this.#roundsWanted = this.#roundsStarted + 1;
-    this.#pending.push({ after, round: this.#roundsWanted, complete });
-    this.progress(committed);
+    this.#syncs.push({ after, round: this.#roundsWanted, complete });
+    this.advance(committed);
   }
 
   /**
-   * Like `await`, but waits for no commit, not even behind a sync: sessions must live while disks
-   * are slow or full.
+   * Like `awaitSync`, but waits for no commit, not even behind a sync: sessions must live while
+   * disks are slow or full.
    */
   confirm(committed: Zxid, complete: () => void): void {
     this.#roundsWanted = this.#roundsStarted + 1;
     this.#confirmations.push({ round: this.#roundsWanted, complete });
-    this.progress(committed);
+    this.advance(committed);
   }
 
   /**
-   * Sends nothing. The result tells whether a quorum has answered the pings that were sent up to
-   * this call.
+   * Returns a function that tells whether a quorum has answered the pings that were sent up to this
+   * call. Sends nothing itself.
    */
   watchPings(): () => boolean {
     const sent = new Map([...this.#links()].map((link) => [link, link.pingsSent]));
+
     return () => {
+      // A follower that has joined since must have answered its first ping.
       const answered = [...this.#links()].filter(
         (link) => link.pingsAnswered >= (sent.get(link) ?? 1),
       );
@@ -97,49 +121,68 @@ export class LeadershipProof {
   }
 
   /**
-   * The link was pinged for another reason. A learner that joined during the round counts from now
-   * on.
+   * The link was pinged for another reason. If its follower has joined during the round, this ping
+   * counts for the round, which might never reach a quorum otherwise.
    */
   pinged(link: PingedLink): void {
-    if (this.isInRound && !this.#wanted.has(link)) this.#wanted.set(link, link.pingsSent);
+    if (this.isInRound && !this.#awaitedPings.has(link))
+      this.#awaitedPings.set(link, link.pingsSent);
   }
 
-  /** To be called after an answered ping or a commit. */
-  progress(committed: Zxid): void {
-    // A quorum of one confirms a round as soon as it has started.
+  /** Completes all that need not wait any longer. Called after an answered ping or a commit. */
+  advance(committed: Zxid): void {
+    // This is a loop because a quorum of one proves a round as soon as it has started.
     while (this.#roundsProven < this.#roundsWanted) {
-      if (this.#roundsStarted === this.#roundsProven) this.#start();
-      if (!this.#proven()) break;
+      if (!this.isInRound) this.#startRound();
+      if (!this.#isRoundAnswered()) break;
       this.#roundsProven = this.#roundsStarted;
     }
-    // Each is removed before it is completed, because `complete` may ask for the next one.
-    while ((this.#confirmations[0]?.round ?? Number.POSITIVE_INFINITY) <= this.#roundsProven) {
-      this.#confirmations.shift()?.complete();
-    }
+
+    this.#completeConfirmations();
+    this.#completeSyncs(committed);
+  }
+
+  #completeConfirmations(): void {
     for (;;) {
-      const sync = this.#pending[this.#oldest];
+      const confirmation = this.#confirmations[0];
+      if (confirmation === undefined || confirmation.round > this.#roundsProven) return;
+
+      // It is removed first, because `complete` may ask for the next confirmation.
+      this.#confirmations.shift();
+      confirmation.complete();
+    }
+  }
+
+  #completeSyncs(committed: Zxid): void {
+    for (;;) {
+      const sync = this.#syncs[this.#oldest];
       if (sync === undefined || sync.round > this.#roundsProven || sync.after > committed) break;
+
       this.#oldest++;
       sync.complete();
     }
-    if (this.#oldest * 2 <= this.#pending.length) return;
-    this.#pending = this.#pending.slice(this.#oldest);
-    this.#oldest = 0;
-  }
 
-  #start(): void {
-    this.#roundsStarted++;
-    this.#wanted = new Map();
-    for (const link of this.#links()) {
-      this.#ping(link);
-      this.#wanted.set(link, link.pingsSent);
+    // Completed syncs are removed once they fill half of the array.
+    if (this.#oldest * 2 > this.#syncs.length) {
+      this.#syncs = this.#syncs.slice(this.#oldest);
+      this.#oldest = 0;
     }
   }
 
-  #proven(): boolean {
+  #startRound(): void {
+    this.#roundsStarted++;
+    this.#awaitedPings = new Map();
+    for (const link of this.#links()) {
+      this.#ping(link);
+      this.#awaitedPings.set(link, link.pingsSent);
+    }
+  }
+
+  /** Whether the leader and the followers that have answered the current round are a quorum. */
+  #isRoundAnswered(): boolean {
     return isQuorum(this.#rule.quorum, (id) => {
       if (id === this.#self) return true;
-      for (const [link, wanted] of this.#wanted) {
+      for (const [link, wanted] of this.#awaitedPings) {
         if (link.sid === id && link.pingsAnswered >= wanted) return true;
       }
       return false;

@@ -1,7 +1,8 @@
 /**
- * Decides which learners may join a leader. The quorum port has no authentication by default, so an
- * unknown process may claim a follower's id; the connected follower keeps it as long as it is
- * alive. Apache ZooKeeper accepts the newest connection.
+ * Decides whether a learner that has introduced itself (FOLLOWERINFO, OBSERVERINFO) may join its
+ * leader. One id must not have two connections. But the quorum port has no authentication by
+ * default, so an unknown process may claim a follower's id. The connected follower therefore keeps
+ * its id as long as it is alive. (Apache ZooKeeper accepts the newest connection.)
  */
 import type { Epoch, ServerId } from "../../../../spec/vocabulary.ts";
 import type { Logger } from "../../../common/io/environment.ts";
@@ -14,14 +15,19 @@ export interface LearnerAdmissionOptions {
   readonly tickTimeMs: number;
   readonly syncLimitMs: number;
   readonly logger: Logger;
+  readonly timers: Timers;
+
   /** All connected learners, including new ones. */
   learners(): Iterable<LearnerHandler>;
+
   /** The leader's own acceptedEpoch. */
   acceptedEpoch(): Epoch;
+
   isVoter(sid: ServerId): boolean;
   ping(handler: LearnerHandler): void;
+
+  /** Monotonic time in ms. */
   nowMs(): number;
-  readonly timers: Timers;
 }
 
 export class LearnerAdmission {
@@ -31,49 +37,67 @@ export class LearnerAdmission {
     this.#options = options;
   }
 
+  /** Admits or refuses the learner: at once, or after half a tick if its id is in use. */
   introduced(handler: LearnerHandler, introduction: Introduction): void {
-    const { self, isVoter, acceptedEpoch, nowMs, timers, tickTimeMs } = this.#options;
+    const { self, acceptedEpoch, nowMs, timers, tickTimeMs } = this.#options;
     const { sid } = introduction;
-    const voter = introduction.type === "FOLLOWERINFO" && isVoter(sid);
-    if (sid === self) return this.#refuse(handler, sid, "it claims to be this server");
-    const implausible = implausibleAcceptedEpoch(
-      introduction.acceptedEpoch,
-      acceptedEpoch(),
-      voter,
-    );
-    if (implausible !== null) return this.#refuse(handler, sid, implausible);
-    const older = this.#older(handler, sid);
-    if (older.length === 0) return handler.admit(introduction);
-    // Checks whether the older connection is alive: a learner in the broadcast phase answers a ping
-    // at once.
-    for (const other of older) if (other.streaming) this.#options.ping(other);
-    const sinceMs = nowMs();
-    const decide = (): void => this.#decide(handler, introduction, sinceMs);
+    if (sid === self) {
+      this.#refuse(handler, sid, "it claims to be this server");
+      return;
+    }
+
+    // The new epoch must exceed the learner's, so a forged one could use up all epochs.
+    const isVoter = introduction.type === "FOLLOWERINFO" && this.#options.isVoter(sid);
+    const problem = implausibleAcceptedEpoch(introduction.acceptedEpoch, acceptedEpoch(), {
+      isVoter,
+    });
+    if (problem !== null) {
+      this.#refuse(handler, sid, problem);
+      return;
+    }
+
+    const older = this.#olderConnections(handler, sid);
+    if (older.length === 0) {
+      handler.admit(introduction);
+      return;
+    }
+
+    // The older connection may be dead without this server's knowledge, for example if the
+    // learner's machine has restarted. A living learner in the broadcast phase answers a ping at
+    // once.
+    for (const other of older) {
+      if (other.streaming) this.#options.ping(other);
+    }
+    const pingedMs = nowMs();
+    const decide = (): void => this.#decide(handler, introduction, pingedMs);
     timers.set(`learner.${handler.link.socket}:admission`, tickTimeMs / 2, decide);
   }
 
-  #decide(handler: LearnerHandler, introduction: Introduction, sinceMs: number): void {
+  /** The older connections have had their time to answer. */
+  #decide(handler: LearnerHandler, introduction: Introduction, pingedMs: number): void {
     if (handler.chart.done) return;
-    const older = this.#older(handler, introduction.sid);
-    if (older.some((other) => this.#lives(other, sinceMs))) {
-      return this.#refuse(
-        handler,
-        introduction.sid,
-        "the server with that number is connected and alive",
-      );
+
+    const { sid } = introduction;
+    const older = this.#olderConnections(handler, sid);
+    if (older.some((other) => this.#isAlive(other, pingedMs))) {
+      this.#refuse(handler, sid, "the server with that number is connected and alive");
+      return;
     }
+
+    // They are closed first, so that their acks are forgotten before the new connection counts.
     for (const other of older) other.closed("replaced by a newer connection");
     handler.admit(introduction);
   }
 
-  /** A learner that is being synchronized may be busy with its disk and therefore not answer. */
-  #lives({ link, streaming }: LearnerHandler, askedMs: number): boolean {
-    return streaming
-      ? link.lastHeardMs > askedMs
-      : link.lastHeardMs > this.#options.nowMs() - this.#options.syncLimitMs;
+  #isAlive({ link, streaming }: LearnerHandler, pingedMs: number): boolean {
+    if (streaming) return link.lastActivityMs > pingedMs;
+
+    // A learner that is being synchronized answers no pings, and may be busy with its disk.
+    return link.lastActivityMs > this.#options.nowMs() - this.#options.syncLimitMs;
   }
 
-  #older(handler: LearnerHandler, sid: ServerId): LearnerHandler[] {
+  /** The other connections that were admitted with this id. */
+  #olderConnections(handler: LearnerHandler, sid: ServerId): LearnerHandler[] {
     return [...this.#options.learners()].filter(
       (other) => other !== handler && other.chart.context.sid === sid,
     );

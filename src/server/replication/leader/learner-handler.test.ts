@@ -20,6 +20,7 @@ function connected(unexpected: (message: string) => void) {
       unexpected(`${chart} does not expect ${event} in ${state}`),
   });
   const test = new TestRoleServices({ charts });
+
   const handler = new LearnerHandler(test.link(1), "10.0.0.2:40000", test.services, {
     recordsMoves: true,
     configText: "",
@@ -32,11 +33,13 @@ function connected(unexpected: (message: string) => void) {
     sendHistory: ({ chart }) => chart.send({ type: "HISTORY_SENT" }),
     hot: { LEARNER_CAUGHT_UP: ({ highestAck }) => void caughtUpTo.push(highestAck) },
   });
+
   const hear = (type: number, zxid: number, data: Buffer | null = null): void => {
     const writer = new JuteWriter();
     writeQuorumPacket(writer, type, zxid, data);
     handler.data(writer.take());
   };
+
   handler.chart.start();
   return { handler, hear, caughtUpTo };
 }

@@ -1,6 +1,12 @@
 /**
- * The leader's end of one learner connection, controlled by the learner-handler chart
- * (LearnerHandler.java).
+ * The leader's end of the connection to one learner (LearnerHandler.java). An observer master has
+ * one for each of its observers too.
+ *
+ * The learner-handler chart (spec/ensemble/learner-handler.machine.ts) knows how far this learner
+ * has come: FOLLOWERINFO, LEADERINFO, ACKEPOCH, history, NEWLEADER, ACK, UPTODATE, and then
+ * "streaming" in the broadcast phase. This class decodes packets into events for that chart, and
+ * performs its effects. The frequent packets of a streaming learner are "hot": they skip the
+ * interpreter, and are passed to the leader by the functions in `chart.hot`.
  */
 
 import { decidedId, type Identity } from "../../../../spec/ensemble/identity.ts";
@@ -20,6 +26,7 @@ import {
   type SessionId,
   type Zxid,
 } from "../../../../spec/vocabulary.ts";
+import { unreachable } from "../../../common/assert.ts";
 import type { RunningChart } from "../../../common/charts/chart-runners.ts";
 import type { HandlersOf, HotFunctions } from "../../../common/charts/hot-handlers.ts";
 import { JuteError, JuteReader } from "../../../common/protocol/jute/jute-reader.ts";
@@ -36,6 +43,8 @@ import { LearnerInfo } from "../../../common/protocol/records.ts";
 import type { PacketLink } from "../packet-link.ts";
 import { implausibleHistory } from "../plausibility-checks.ts";
 import type { RoleServices } from "../role-services.ts";
+import type { ForwardingLink } from "./leader-broadcast.ts";
+import type { PingedLink } from "./leadership-proof.ts";
 
 /** The peer chart's hot events that come from a learner. Packets are valid only during the call. */
 export interface LearnerFunctions {
@@ -46,9 +55,6 @@ export interface LearnerFunctions {
   LEARNER_CAUGHT_UP(learner: LearnerHandler): void;
 }
 
-import type { ForwardingLink } from "./leader-broadcast.ts";
-import type { PingedLink } from "./leadership-proof.ts";
-
 /** FOLLOWERINFO or OBSERVERINFO, with which a learner introduces itself. */
 export type Introduction = Extract<LearnerHandlerEvent, { type: "FOLLOWERINFO" | "OBSERVERINFO" }>;
 
@@ -56,31 +62,42 @@ export type Introduction = Extract<LearnerHandlerEvent, { type: "FOLLOWERINFO" |
  * The interface of a leader or observer master for its learners' handlers (implemented by
  * LearnerMaster).
  */
-export interface HandlersLeader {
+export interface LearnerHandlerOwner {
   /** The configuration for NEWLEADER. */
   readonly configText: string;
-  /** Whether the leader records moves of sessions as txns. */
+
+  /** Whether the leader records it as a txn when a session moves to a new connection. */
   readonly recordsMoves: boolean;
-  /** The leader's present phase, for a learner that connects late. */
+
+  /** The leader's current phase, for a learner that connects late. */
   readonly progress: Pick<LearnerHandlerInput, "epochAnnounced" | "synchronizing" | "serving">;
-  /** The leader answers with `admit` or `refuse`, now or later. */
+
+  /** The functions for the packets of a streaming learner. They exist while the leader serves. */
+  readonly hot: HotFunctions<LearnerFunctions>;
+
+  /** The learner has named its id. The leader answers with `admit` or `refuse`, now or later. */
   introduced(handler: LearnerHandler, introduction: Introduction): void;
+
+  /** The learner was admitted. The new epoch must be larger than its `acceptedEpoch`. */
   joined(handler: LearnerHandler, acceptedEpoch: Epoch): void;
+
+  /** The learner has stored the new epoch. `currentEpoch` is -1 if it had done so before. */
   epochAcked(handler: LearnerHandler, currentEpoch: number, lastZxid: Zxid): void;
+
+  /** Sends the txns that the learner lacks, registers it for new ones, and sends HISTORY_SENT. */
+  sendHistory(handler: LearnerHandler, learnerZxid: Zxid): void;
+
+  /** The learner has stored the leader's history. */
   newLeaderAcked(handler: LearnerHandler): void;
+
   /** The learner has been sent UPTODATE. */
   served?(handler: LearnerHandler): void;
+
+  /** The connection has ended. */
   left(handler: LearnerHandler, reason: string): void;
-  /**
-   * Sends the txns that the learner lacks and registers it for live packets; ends with
-   * HISTORY_SENT.
-   */
-  sendHistory(handler: LearnerHandler, learnerZxid: Zxid): void;
-  /** Functions for the packets of a served learner in the peer chart's present state. */
-  readonly hot: HotFunctions<LearnerFunctions>;
 }
 
-/** The chart's hot events: packets of a served learner. */
+/** The chart's hot events: the packets of a streaming learner. */
 interface HandlerFunctions {
   ACK(packet: QuorumPacket): void;
   REQUEST(packet: QuorumPacket): void;
@@ -88,38 +105,56 @@ interface HandlerFunctions {
   REVALIDATE(packet: QuorumPacket): void;
 }
 
+/** The data of LEADERINFO: the version of the protocol. */
 const LEADERINFO_DATA = Buffer.alloc(4);
 LEADERINFO_DATA.writeInt32BE(LEARNER_PROTOCOL_VERSION);
 
+/** The start of the data of an introduction: sid, protocol version, configuration version. */
+const LEARNER_INFO_BYTES = 20;
+
+/**
+ * Limits for a connection that may not be a learner at all. A learner sends two packets in the
+ * handshake, and only short ones until it has acknowledged a history.
+ */
+const MAX_HANDSHAKE_PACKETS = 16;
+const MAX_GREETING_BYTES = 4096;
+
+const OTHER_ENSEMBLE = "it belongs to another ensemble";
+
 export class LearnerHandler implements ForwardingLink, PingedLink {
   readonly link: PacketLink;
-  /** The learner's address, for reports. */
-  readonly from: string;
   readonly chart: RunningChart<typeof learnerHandlerMachine, HandlerFunctions>;
+
+  /** The learner's address, for log messages. */
+  readonly from: string;
+
+  /** Counted from UPTODATE on. A learner answers each ping, in order. */
   pingsSent = 0;
   pingsAnswered = 0;
+
   /** What the learner has stored of its ensemble's id; undefined for Apache's servers. */
   identity: Identity | null | undefined;
+
   /**
    * The last zxid that this learner has acknowledged on this connection, in any state: an Apache
    * 3.8 follower may acknowledge a proposal before NEWLEADER (ZOOKEEPER-4685), and does not repeat
-   * it.
+   * that ack.
    */
   highestAck: Zxid = NO_ZXID;
-  /**
-   * The highest zxid among the acks in the present chunk that the chart accepts and that has not
-   * been passed on.
-   */
-  #acked: Zxid = NO_ZXID;
-  readonly #services: RoleServices;
-  readonly #leader: HandlersLeader;
 
-  constructor(link: PacketLink, from: string, services: RoleServices, leader: HandlersLeader) {
+  /** The highest ack in the current chunk of bytes that was not yet passed to the leader. */
+  #pendingAck: Zxid = NO_ZXID;
+
+  readonly #services: RoleServices;
+  readonly #leader: LearnerHandlerOwner;
+
+  constructor(link: PacketLink, from: string, services: RoleServices, leader: LearnerHandlerOwner) {
     this.link = link;
     this.from = from;
     this.#services = services;
     this.#leader = leader;
     link.incoming.limit = MAX_GREETING_BYTES;
+
     this.chart = services.charts.run<
       typeof learnerHandlerMachine,
       LearnerHandlerEffect,
@@ -132,6 +167,7 @@ export class LearnerHandler implements ForwardingLink, PingedLink {
     });
   }
 
+  /** The learner's id; -1 until it is admitted. */
   get sid(): ServerId {
     return this.chart.context.sid ?? (-1 as ServerId);
   }
@@ -140,6 +176,7 @@ export class LearnerHandler implements ForwardingLink, PingedLink {
     return this.chart.context.kind;
   }
 
+  /** Whether the learner has been sent UPTODATE, and takes part in the broadcast. */
   get streaming(): boolean {
     return this.chart.matches("streaming");
   }
@@ -156,55 +193,67 @@ export class LearnerHandler implements ForwardingLink, PingedLink {
     if (!this.chart.done) this.send(PacketType.REVALIDATE, zxid, writer.take());
   }
 
+  /** Sends a ping. It carries the id of the ensemble until the learner has stored the decision. */
   ping(lastProposed: Zxid): void {
     this.pingsSent++;
-    const ours =
-      this.identity === undefined || decidedId(this.identity) !== null
-        ? null
-        : this.#leadersIdentity;
-    this.link.send(PacketType.PING, lastProposed, ours && Buffer.from(identityLine(ours)));
+
+    const awaitsIdentity = this.identity !== undefined && decidedId(this.identity) === null;
+    const identity = awaitsIdentity ? this.#leadersIdentity : null;
+    const data = identity === null ? null : Buffer.from(identityLine(identity));
+    this.link.send(PacketType.PING, lastProposed, data);
   }
 
-  /** `chunk` is valid only during this call. */
+  /** Handles bytes from the learner. `chunk` is valid only during this call. */
   data(chunk: Buffer): void {
-    this.link.lastHeardMs = this.#services.nowMs();
-    this.link.incoming.push(chunk);
+    const { incoming, traffic } = this.link;
+    this.link.markActive(this.#services.nowMs());
+    incoming.push(chunk);
+
     try {
-      for (
-        let packet = this.link.incoming.next();
-        packet !== null;
-        packet = this.link.incoming.next()
-      ) {
-        this.link.traffic.received++;
-        if (this.chart.hot.ACK === undefined && this.#sendsTooEarly()) {
-          return this.refuse("it sends packets that do not belong to the handshake");
+      for (let packet = incoming.next(); packet !== null; packet = incoming.next()) {
+        traffic.received++;
+        if (this.chart.hot.ACK === undefined && this.#floodsHandshake()) {
+          this.refuse("it sends packets that do not belong to the handshake");
+          return;
         }
-        if (packet.type === PacketType.REQUEST) this.link.traffic.requests++;
+
+        if (packet.type === PacketType.REQUEST) traffic.requests++;
         this.packet(packet);
         if (this.chart.done) return;
       }
-      this.tellAcked();
-      this.link.incoming.copyUnread();
+
+      this.flushAcks();
+      incoming.copyUnread();
     } catch (error) {
       if (!(error instanceof JuteError)) throw error;
-      this.tellAcked();
-      this.chart.send({ type: "BAD_PACKET", reason: `unreadable packet: ${error.message}` });
+
+      // The acks before the unreadable packet are valid.
+      this.flushAcks();
+      this.refuse(`unreadable packet: ${error.message}`);
     }
   }
 
-  /** Each of these packets costs a step of the chart interpreter, and anybody can send them. */
-  #sendsTooEarly(): boolean {
+  /**
+   * Whether the connection floods the handshake. Each packet there costs a step of the chart
+   * interpreter, and anybody can send them.
+   */
+  #floodsHandshake(): boolean {
     return this.link.traffic.received > MAX_HANDSHAKE_PACKETS && this.chart.hasTag("handshake");
   }
 
+  /** The connection has ended, or the leader ends it. */
   closed(reason: string): void {
     if (!this.chart.done) this.chart.send({ type: "LINK_CLOSED", reason });
   }
 
-  /** After the last packet of a chunk, `tellAcked` must be called. */
+  /**
+   * Handles one packet. After the last packet of a chunk, `flushAcks` must be called. A packet that
+   * is not hot in the current state goes to the chart, which decides whether it is expected.
+   */
   packet(packet: QuorumPacket): void {
     const { traced } = this.link;
     if (traced !== null) traced.received(packetName(packet.type), packet.zxid);
+
     const { hot } = this.chart;
     if (packet.type === PacketType.ACK) {
       if (packet.zxid > this.highestAck) this.highestAck = packet.zxid;
@@ -215,7 +264,10 @@ export class LearnerHandler implements ForwardingLink, PingedLink {
       }
       return;
     }
-    this.tellAcked();
+
+    // The leader sees the packets in the order in which they were sent.
+    this.flushAcks();
+
     switch (packet.type) {
       case PacketType.REQUEST:
         if (hot.REQUEST !== undefined) {
@@ -224,7 +276,10 @@ export class LearnerHandler implements ForwardingLink, PingedLink {
           this.chart.send({ type: "REQUEST" });
         }
         return;
+
       case PacketType.PING:
+        // A PING without a zxid answers nothing: the learner reports active sessions with it. It
+        // may be older than the leader's last ping, so it does not confirm the leadership.
         if (packet.zxid !== NO_ZXID) this.pingsAnswered++;
         if (hot.PING !== undefined) {
           hot.PING(this.#takeIdentity(packet));
@@ -232,6 +287,7 @@ export class LearnerHandler implements ForwardingLink, PingedLink {
           this.chart.send({ type: "PING" });
         }
         return;
+
       case PacketType.REVALIDATE:
         if (hot.REVALIDATE !== undefined) {
           hot.REVALIDATE(packet);
@@ -239,32 +295,30 @@ export class LearnerHandler implements ForwardingLink, PingedLink {
           this.chart.send({ type: "REVALIDATE" });
         }
         return;
+
       case PacketType.FOLLOWERINFO:
       case PacketType.OBSERVERINFO:
-        this.#introduction(packet);
+        this.#checkIntroduction(packet);
         return;
+
       case PacketType.ACKEPOCH:
-        return this.#epochAcked(
-          packet.data === null ? -1 : new JuteReader(packet.data).int(),
-          packet.zxid,
-        );
+        this.#epochAcked(packet);
+        return;
+
       default:
-        this.chart.send({
-          type: "BAD_PACKET",
-          reason: `a learner sent ${packetName(packet.type)}`,
-        });
+        this.refuse(`a learner sent ${packetName(packet.type)}`);
     }
   }
 
   /**
-   * Functions for packets of a served learner; the peer chart decides whether the leader still
-   * serves.
+   * The functions for the packets of a streaming learner. The leader's functions are missing if its
+   * role has just ended; the packet is then dropped.
    */
   #handlers(): HandlersOf<LearnerHandlerHot, HandlerFunctions> {
     const leader = this.#leader;
     return {
       "learnerHandler.ack": ({ zxid }) => {
-        if (zxid > this.#acked) this.#acked = zxid;
+        if (zxid > this.#pendingAck) this.#pendingAck = zxid;
       },
       "learnerHandler.request": (packet) => leader.hot.REQUEST?.(this, packet),
       "learnerHandler.ping": (packet) => leader.hot.LEARNER_PING?.(this, packet),
@@ -272,44 +326,46 @@ export class LearnerHandler implements ForwardingLink, PingedLink {
     };
   }
 
-  /** An ack covers all earlier txns, so only the last one of a chunk needs to be counted. */
-  tellAcked(): void {
-    const zxid = this.#acked;
+  /**
+   * Passes the collected acks to the leader. An ack covers all earlier txns, so only the last one
+   * of a series needs to be counted.
+   */
+  flushAcks(): void {
+    const zxid = this.#pendingAck;
     if (zxid === NO_ZXID) return;
-    this.#acked = NO_ZXID;
+
+    this.#pendingAck = NO_ZXID;
     this.#leader.hot.ACK?.(this, zxid);
   }
 
-  #introduction(packet: QuorumPacket): void {
-    if (packet.data === null || packet.data.length < LEARNER_INFO_BYTES) {
-      this.chart.send({
-        type: "BAD_PACKET",
-        reason: "the learner speaks a protocol from before ZooKeeper 3.4",
-      });
+  /** Checks a FOLLOWERINFO or OBSERVERINFO, and asks the leader to admit the learner. */
+  #checkIntroduction({ type, zxid, data }: QuorumPacket): void {
+    const { identity, membership } = this.#services;
+    if (data === null || data.length < LEARNER_INFO_BYTES) {
+      this.refuse("the learner speaks a protocol from before ZooKeeper 3.4");
       return;
     }
-    const info = LearnerInfo.read(new JuteReader(packet.data));
-    this.identity ??= identityIn(packet.data.toString("latin1", LEARNER_INFO_BYTES));
-    if (
-      this.#services.identity?.refuses(
-        info.serverid as ServerId,
-        this.from,
-        decidedId(this.identity),
-      )
-    ) {
-      return this.refuse(FOREIGN);
-    }
-    if ((info.configVersion ?? 0) > this.#services.membership.version) {
-      this.chart.send({
-        type: "BAD_PACKET",
-        reason: "the learner has a newer configuration than its leader",
-      });
+
+    const info = LearnerInfo.read(new JuteReader(data));
+    const sid = info.serverid as ServerId;
+
+    // A server of another ensemble must neither count for a quorum nor have its history replaced.
+    this.identity ??= identityIn(data.toString("latin1", LEARNER_INFO_BYTES));
+    if (identity?.refuses(sid, this.from, decidedId(this.identity))) {
+      this.refuse(OTHER_ENSEMBLE);
       return;
     }
+
+    // This leader has missed a reconfig, and must not take the learner back to the old members.
+    if ((info.configVersion ?? 0) > membership.version) {
+      this.refuse("the learner has a newer configuration than its leader");
+      return;
+    }
+
     this.#leader.introduced(this, {
-      type: packet.type === PacketType.FOLLOWERINFO ? "FOLLOWERINFO" : "OBSERVERINFO",
-      sid: info.serverid as ServerId,
-      acceptedEpoch: epochOf(packet.zxid),
+      type: type === PacketType.FOLLOWERINFO ? "FOLLOWERINFO" : "OBSERVERINFO",
+      sid,
+      acceptedEpoch: epochOf(zxid),
     });
   }
 
@@ -318,35 +374,46 @@ export class LearnerHandler implements ForwardingLink, PingedLink {
     this.chart.send(introduction);
   }
 
+  /** Closes the connection because of what the learner has sent. */
   refuse(reason: string): void {
     this.chart.send({ type: "BAD_PACKET", reason });
   }
 
-  #epochAcked(currentEpoch: number, lastZxid: Zxid): void {
+  #epochAcked({ zxid: lastZxid, data }: QuorumPacket): void {
+    const currentEpoch = data === null ? -1 : new JuteReader(data).int();
+
+    // A leader gives up if a follower has a more recent history, so an impossible one must not get
+    // that far.
     const { epoch } = this.chart.context;
-    const implausible = epoch === null ? null : implausibleHistory(currentEpoch, lastZxid, epoch);
-    if (implausible !== null) return this.refuse(implausible);
+    const problem = epoch === null ? null : implausibleHistory(currentEpoch, lastZxid, epoch);
+    if (problem !== null) {
+      this.refuse(problem);
+      return;
+    }
+
     this.chart.send({ type: "ACKEPOCH", currentEpoch, lastZxid });
   }
 
+  /** The id of the ensemble as the leader has decided or proposed it; null if there is none. */
   get #leadersIdentity(): Identity | null {
-    return this.#services.identity?.of(this.chart.context.epoch as Epoch) ?? null;
+    return this.#services.identity?.forEpoch(this.chart.context.epoch as Epoch) ?? null;
   }
 
   /**
-   * Zoetrope's learners report their sessions apart from their answers to pings, whose data is the
-   * id that they have stored.
+   * In the answer to a ping, Apache's learners list their active sessions, and Zoetrope's name the
+   * id that they have stored. Takes that id, and returns the ping with no data but sessions.
    */
   #takeIdentity(ping: QuorumPacket): QuorumPacket {
     if (this.identity === undefined || ping.zxid === NO_ZXID || !ping.data?.length) return ping;
+
     this.identity = identityIn(String(ping.data)) ?? this.identity;
     return { ...ping, data: null };
   }
 
+  /** Appends the id of the ensemble to the data of a packet, unless the learner is Apache's. */
   #withIdentity(data: Buffer): Buffer {
-    return this.identity === undefined
-      ? data
-      : Buffer.concat([data, Buffer.from(identityLine(this.#leadersIdentity))]);
+    if (this.identity === undefined) return data;
+    return Buffer.concat([data, Buffer.from(identityLine(this.#leadersIdentity))]);
   }
 
   #perform(effect: LearnerHandlerEffect): void {
@@ -356,64 +423,68 @@ export class LearnerHandler implements ForwardingLink, PingedLink {
         return leader.joined(this, effect.acceptedEpoch);
       case "epochAcked.tell":
         return leader.epochAcked(this, effect.currentEpoch, effect.lastZxid);
+      case "history.send":
+        return this.#sendHistory(effect.learnerZxid);
       case "newLeaderAcked.tell":
-        this.link.incoming.limit = this.#services.limits.maxPacketBytes;
-        return leader.newLeaderAcked(this);
+        return this.#newLeaderAcked();
       case "caughtUp.tell":
         return leader.hot.LEARNER_CAUGHT_UP?.(this);
       case "left.tell":
         return leader.left(this, effect.reason);
-      case "history.send":
-        // The leader may have chosen an id since the learner introduced itself.
-        if (
-          this.#services.identity?.refuses(
-            this.sid,
-            this.from,
-            decidedId(this.identity),
-            this.#leadersIdentity?.id,
-          )
-        ) {
-          return this.refuse(FOREIGN);
-        }
-        return leader.sendHistory(this, effect.learnerZxid);
       case "packet.send":
-        switch (effect.packet) {
-          case "LEADERINFO":
-            return this.link.send(
-              PacketType.LEADERINFO,
-              makeZxid(effect.epoch, 0),
-              LEADERINFO_DATA,
-            );
-          case "NEWLEADER": {
-            const config = this.#withIdentity(Buffer.from(leader.configText, "utf8"));
-            this.link.sendBulk(PacketType.NEWLEADER, makeZxid(effect.epoch, 0), config);
-            // Live packets that were held back during a snapshot are sent from now on.
-            return this.link.release();
-          }
-          case "UPTODATE":
-            // A learner answers no ping before this point, so answers are counted from here.
-            this.pingsSent = 0;
-            this.pingsAnswered = 0;
-            this.link.send(
-              PacketType.UPTODATE,
-              -1,
-              leader.recordsMoves ? this.#withIdentity(RECORDS_MOVES) : null,
-            );
-            return leader.served?.(this);
-        }
-        return;
+        return this.#sendHandshakePacket(effect);
       case "link.close":
         return this.#services.links.close(this.link);
       default:
-        effect satisfies never;
+        unreachable(effect, "The chart asks for something unknown");
+    }
+  }
+
+  #sendHistory(learnerZxid: Zxid): void {
+    // The leader may have chosen an id since the learner introduced itself, so the ids are compared
+    // again before the learner's history is changed.
+    const theirs = decidedId(this.identity);
+    if (this.#services.identity?.refuses(this.sid, this.from, theirs, this.#leadersIdentity?.id)) {
+      this.refuse(OTHER_ENSEMBLE);
+      return;
+    }
+
+    this.#leader.sendHistory(this, learnerZxid);
+  }
+
+  #newLeaderAcked(): void {
+    // The learner will forward the requests of its clients, which may be large.
+    this.link.incoming.limit = this.#services.limits.maxPacketBytes;
+    this.#leader.newLeaderAcked(this);
+  }
+
+  #sendHandshakePacket(effect: Extract<LearnerHandlerEffect, { type: "packet.send" }>): void {
+    const leader = this.#leader;
+
+    switch (effect.packet) {
+      case "LEADERINFO":
+        this.link.send(PacketType.LEADERINFO, makeZxid(effect.epoch, 0), LEADERINFO_DATA);
+        return;
+
+      case "NEWLEADER": {
+        // NEWLEADER ends the history. So it goes before the proposals and commits that were held
+        // back during a snapshot.
+        const config = this.#withIdentity(Buffer.from(leader.configText, "utf8"));
+        this.link.sendBulk(PacketType.NEWLEADER, makeZxid(effect.epoch, 0), config);
+        this.link.release();
+        return;
+      }
+
+      case "UPTODATE": {
+        // A learner answers no ping before this point, so answers are counted from here.
+        this.pingsSent = 0;
+        this.pingsAnswered = 0;
+
+        const data = leader.recordsMoves ? this.#withIdentity(RECORDS_MOVES) : null;
+        this.link.send(PacketType.UPTODATE, NO_ZXID, data);
+        leader.served?.(this);
+        return;
+      }
     }
   }
 }
-
-const FOREIGN = "it belongs to another ensemble";
-/** Before a learner has acknowledged a history, it sends only short packets. */
-const MAX_GREETING_BYTES = 4096;
-/** A learner sends two packets in the handshake. */
-const MAX_HANDSHAKE_PACKETS = 16;
-/** sid, protocol version, configuration version. */
-const LEARNER_INFO_BYTES = 20;

@@ -1,6 +1,10 @@
 /**
- * What a leader and an observer master have in common: connections of learners, and the transfer of
- * history to them (LearnerMaster.java).
+ * The base class of the two kinds of server that learners connect to: a leader (`LeaderRole`), and
+ * a follower that serves observers in the leader's place (`ObserverMaster`). It keeps a
+ * `LearnerHandler` for each connection, admits learners, sends them their missing history, and
+ * drops those that are silent or too slow (LearnerMaster.java).
+ *
+ * "Live packets" are the new proposals and commits that a learner gets after that history.
  */
 import { isVoter } from "../../../../spec/quorum.ts";
 import { type Epoch, formatZxid, type Zxid } from "../../../../spec/vocabulary.ts";
@@ -14,27 +18,34 @@ import type { RoleServices } from "../role-services.ts";
 import type { HistorySender, HistorySenderOptions, LogStretch } from "./history-sender.ts";
 import type { SyncedLearnerView } from "./leader-view.ts";
 import { LearnerAdmission } from "./learner-admission.ts";
-import type { HandlersLeader, Introduction, LearnerHandler } from "./learner-handler.ts";
+import type { Introduction, LearnerHandler, LearnerHandlerOwner } from "./learner-handler.ts";
 
+/** The classes that a master creates. The model checker's mutants replace one of them. */
 export interface MasterParts {
   readonly LearnerHandler: typeof LearnerHandler;
   readonly HistorySender: typeof HistorySender;
 }
 
+/** A connected learner. */
 export interface Learner {
   readonly handler: LearnerHandler;
+
+  /** null until its history transfer has begun. */
   sender: HistorySender | null;
-  /** Whether the end of its history transfer was determined, so that live packets follow. */
+
+  /** Whether the end of its history transfer is fixed, so that it gets live packets. */
   forwarded: boolean;
 }
 
 export abstract class LearnerMaster<Parts extends MasterParts = MasterParts>
-  implements HandlersLeader
+  implements LearnerHandlerOwner
 {
   protected readonly services: RoleServices<Parts>;
   protected readonly chart: PeerChart;
+
   /** By the socket of the link. */
   readonly #learners = new Map<number, Learner>();
+
   readonly #admission: LearnerAdmission;
 
   constructor(services: RoleServices<Parts>, chart: PeerChart) {
@@ -54,16 +65,18 @@ export abstract class LearnerMaster<Parts extends MasterParts = MasterParts>
     });
   }
 
-  // --- what differs
+  // --- what a leader and an observer master do differently; see `LearnerHandlerOwner`
 
-  abstract get progress(): HandlersLeader["progress"];
+  abstract get progress(): LearnerHandlerOwner["progress"];
   abstract get recordsMoves(): boolean;
   abstract get hot(): HotFunctions<PeerFunctions>;
   abstract joined(handler: LearnerHandler, acceptedEpoch: Epoch): void;
   abstract epochAcked(handler: LearnerHandler, currentEpoch: number, lastZxid: Zxid): void;
   abstract newLeaderAcked(handler: LearnerHandler): void;
+
   /** From now on, the learner gets live packets. */
   protected abstract forward(handler: LearnerHandler): void;
+
   protected abstract ping(handler: LearnerHandler): void;
 
   /** The configuration for NEWLEADER. */
@@ -73,12 +86,17 @@ export abstract class LearnerMaster<Parts extends MasterParts = MasterParts>
 
   // --- connections
 
-  /** `from`: the learner's address, for reports. */
+  /** Takes a new connection. `from`: the learner's address, for log messages. */
   accepted(link: PacketLink, from: string): void {
-    this.add(link, from, false).chart.start();
+    this.add(link, from, { forwarded: false }).chart.start();
   }
 
-  protected add(link: PacketLink, from: string, forwarded: boolean): LearnerHandler {
+  /** Creates the handler of a link, without starting its chart. */
+  protected add(
+    link: PacketLink,
+    from: string,
+    { forwarded }: Pick<Learner, "forwarded">,
+  ): LearnerHandler {
     assert(!this.#learners.has(link.socket), "A link has one handler.");
     const handler = new this.services.parts.LearnerHandler(link, from, this.services, this);
     this.#learners.set(link.socket, { handler, sender: null, forwarded });
@@ -89,12 +107,12 @@ export abstract class LearnerMaster<Parts extends MasterParts = MasterParts>
     return this.#learners.get(socket)?.handler;
   }
 
-  /** A copy, because handlers may be removed during the iteration. */
+  /** All connected learners. This is a copy, because learners may leave during an iteration. */
   protected learners(): Learner[] {
     return [...this.#learners.values()];
   }
 
-  /** Learners that receive live packets. */
+  /** The learners that are synchronized and take part in the broadcast. */
   protected streaming(): LearnerHandler[] {
     const handlers = [];
     for (const { handler } of this.#learners.values()) {
@@ -107,11 +125,13 @@ export abstract class LearnerMaster<Parts extends MasterParts = MasterParts>
   drained(socket: number): void {
     const learner = this.#learners.get(socket);
     if (learner === undefined) return;
-    const { handler, sender } = learner;
+
     // A learner sends nothing while it receives a long history, so accepting data counts as a sign
     // of life.
-    if (!handler.streaming) handler.link.lastHeardMs = this.services.nowMs();
-    sender?.more();
+    const { handler, sender } = learner;
+    if (!handler.streaming) handler.link.markActive(this.services.nowMs());
+
+    sender?.sendMore();
   }
 
   closeLearners(reason: string): void {
@@ -119,9 +139,11 @@ export abstract class LearnerMaster<Parts extends MasterParts = MasterParts>
     this.#learners.clear();
   }
 
+  /** The connection of a learner has ended. */
   left(handler: LearnerHandler, reason: string): void {
     this.#learners.get(handler.link.socket)?.sender?.cancel();
     this.#learners.delete(handler.link.socket);
+
     this.services.logger({
       level: "info",
       message: "a learner left",
@@ -134,23 +156,29 @@ export abstract class LearnerMaster<Parts extends MasterParts = MasterParts>
     const { learnerMemoryBytes } = this.services.limits;
     for (const { handler } of this.#learners.values()) {
       handler.link.flush(effects);
-      if (handler.link.kept > learnerMemoryBytes) {
+
+      // The leader does not wait for a learner that a quorum can do without, so the packets for a
+      // slow one would pile up until the memory is full.
+      if (handler.link.bufferedBytes > learnerMemoryBytes) {
         handler.closed(
-          `it has not taken ${handler.link.kept} bytes (zoetrope.learnerMemory); ` +
+          `it has not taken ${handler.link.bufferedBytes} bytes (zoetrope.learnerMemory); ` +
             "it can synchronize again",
         );
       }
     }
   }
 
-  /** Pings the learners, and ends the connections of those that are silent or `stuck`. */
-  protected attend(stuck: (handler: LearnerHandler) => boolean): void {
+  /** Pings the learners, and disconnects those that are silent or for which `isStuck` holds. */
+  protected checkLearners(isStuck: (handler: LearnerHandler) => boolean): void {
     const { initLimitMs, syncLimitMs } = this.services.limits;
     const now = this.services.nowMs();
+
     for (const { handler } of this.learners()) {
-      const silentMs = now - handler.link.lastHeardMs;
+      // Synchronization may take long, so it has its own time limit.
+      const silentMs = now - handler.link.lastActivityMs;
       const limitMs = handler.streaming ? syncLimitMs : initLimitMs;
-      if (silentMs > limitMs || stuck(handler)) {
+
+      if (silentMs > limitMs || isStuck(handler)) {
         handler.chart.send({ type: "LEARNER_SILENT" });
       } else if (handler.chart.hasTag("pinged")) {
         this.ping(handler);
@@ -164,19 +192,25 @@ export abstract class LearnerMaster<Parts extends MasterParts = MasterParts>
     this.#admission.introduced(handler, introduction);
   }
 
+  /** Sends the learner what it lacks after `learnerZxid`, and then live packets. */
   sendHistory(handler: LearnerHandler, learnerZxid: Zxid): void {
+    const { parts, state, charts } = this.services;
     const learner = this.#learners.get(handler.link.socket);
     assert(learner?.sender === null, "A connected learner is sent one history.");
-    const { parts, state, logger, counters, charts } = this.services;
-    // An observer master may lag behind its observer.
+
+    // The learner is told which of its txns this history lacks, so that it can refuse to give up
+    // committed ones. Only a leader knows that: an observer master may just lag behind its
+    // observer.
     const lastShared = this.chart.matches("leading") ? state.lastUpTo(learnerZxid) : learnerZxid;
+
+    // Only Apache's learners say nothing about the id of their ensemble.
+    const isApache = handler.identity === undefined;
+
     learner.sender = new parts.HistorySender(handler.link, {
       committedLog: state.committedLog,
       lastProcessed: () => state.lastProcessed,
       lastShared: lastShared < learnerZxid ? lastShared : undefined,
-      // Only Apache's learners say nothing of an id.
-      learnerAcceptedEpoch:
-        handler.identity === undefined ? undefined : handler.chart.context.learnerAcceptedEpoch,
+      learnerAcceptedEpoch: isApache ? undefined : handler.chart.context.learnerAcceptedEpoch,
       readLog: (from, to, visitor) => this.#readLog(from, to, visitor),
       openSnapshot: () => state.slices(),
       forward: () => {
@@ -185,29 +219,28 @@ export abstract class LearnerMaster<Parts extends MasterParts = MasterParts>
       },
       sent: () => handler.chart.send({ type: "HISTORY_SENT" }),
       broken: (reason) => handler.closed(reason),
-      later: () =>
+      scheduleMore: () =>
         charts.timers.set(`learner.${handler.link.socket}:history`, 0, () =>
-          learner.sender?.more(),
+          learner.sender?.sendMore(),
         ),
-      told: (plan, upTo) => {
-        if (plan === "SNAP") {
-          counters.snapsSent++;
-        } else {
-          counters.diffsSent++;
-        }
-        logger({
-          level: "info",
-          message: "synchronizing a learner",
-          data: {
-            sid: handler.sid,
-            plan,
-            learnerZxid: formatZxid(learnerZxid),
-            upTo: formatZxid(upTo),
-          },
-        });
-      },
+      planChosen: (plan, upTo) => this.#recordPlan(handler, plan, learnerZxid, upTo),
     });
     learner.sender.start(learnerZxid);
+  }
+
+  #recordPlan({ sid }: LearnerHandler, plan: string, learnerZxid: Zxid, upTo: Zxid): void {
+    const { logger, counters } = this.services;
+    if (plan === "SNAP") {
+      counters.snapsSent++;
+    } else {
+      counters.diffsSent++;
+    }
+
+    logger({
+      level: "info",
+      message: "synchronizing a learner",
+      data: { sid, plan, learnerZxid: formatZxid(learnerZxid), upTo: formatZxid(upTo) },
+    });
   }
 
   #readLog(
@@ -215,23 +248,22 @@ export abstract class LearnerMaster<Parts extends MasterParts = MasterParts>
     to: Zxid,
     visitor: Parameters<HistorySenderOptions["readLog"]>[2],
   ): LogStretch {
-    const whole: LogVisitor = {
+    const { log, state } = this.services;
+    const logVisitor: LogVisitor = {
       entry: (zxid, entry) => visitor.entry(zxid, entry),
       end: (outcome) => visitor.end(outcome === "complete"),
     };
-    return this.services.log.readLog(from, to, whole, this.services.state.mostLogBytes);
+    return log.readLog(from, to, logVisitor, state.maxLogBytes);
   }
 
   // --- for the operator
 
-  /** Resets the statistics, for `orst`. */
+  /** Resets the numbers of packets of all learners, for the command `orst`. */
   resetStatistics(): void {
-    for (const { handler } of this.learners()) {
-      Object.assign(handler.link.traffic, { sent: 0, received: 0, requests: 0 });
-    }
+    for (const { handler } of this.learners()) handler.link.resetTraffic();
   }
 
-  /** The running charts of its learners' handlers. */
+  /** The running charts of the learners' handlers. */
   charts(): { readonly name: string; readonly chart: LearnerHandler["chart"] }[] {
     return this.learners().map(({ handler: { link, chart } }) => ({
       name: `learner.${link.socket}`,
@@ -239,7 +271,7 @@ export abstract class LearnerMaster<Parts extends MasterParts = MasterParts>
     }));
   }
 
-  /** Learners that receive live packets. */
+  /** What the operator sees of each synchronized learner. */
   views(): SyncedLearnerView[] {
     return this.streaming().map((handler) => ({
       id: handler.sid,
@@ -248,11 +280,11 @@ export abstract class LearnerMaster<Parts extends MasterParts = MasterParts>
       connectedAtMs: handler.link.openedMs,
       traffic: handler.link.traffic,
       ...this.lagOf(handler),
-      unsentBytes: handler.link.unsent,
+      unsentBytes: handler.link.unsentBytes,
     }));
   }
 
-  /** Observers acknowledge nothing. */
+  /** How far a learner is behind with its acks. By default not at all: observers send none. */
   protected lagOf(
     _handler: LearnerHandler,
   ): Pick<SyncedLearnerView, "unackedTxns" | "unackedSinceMs"> {

@@ -1,7 +1,12 @@
 /**
- * The server that orders writes: a leader during its epoch, or a standalone server. It turns
- * requests into txns with zxids, and manages sessions and their expiry. (Zab's "primary";
- * PrepRequestProcessor, ProposalRequestProcessor, SessionTrackerImpl.)
+ * The server that orders writes, Zab's "primary": a leader during its epoch, or a standalone server
+ * (PrepRequestProcessor, ProposalRequestProcessor, SessionTrackerImpl). It turns requests into txns
+ * with zxids, has `LeaderBroadcast` commit them, and applies them. It also decides when sessions
+ * expire, and which connection of a session may write.
+ *
+ * A "move" is a client resuming its session on a new connection. A "lease" is the time in which a
+ * server knows that a session cannot expire, and may therefore answer its client. The methods of
+ * `Upstream` are called for this server's own clients; `LeaderRole` calls the others for learners.
  */
 import {
   type Epoch,
@@ -29,12 +34,12 @@ import { LeadershipProof, type PingedLink } from "./leadership-proof.ts";
 /** What a primary needs to know about its role. */
 export interface Leadership {
   readonly mode: "leader" | "standalone";
-  /**
-   * Synchronized voters, which must confirm that this server still leads before a sync is answered.
-   */
+
+  /** The synchronized followers, which confirm that this server still leads. */
   voters(): Iterable<PingedLink>;
   ping(link: PingedLink): void;
-  /** No zxid is left in this epoch, so a new one is needed. */
+
+  /** No zxid is left in this epoch, so the role must end. */
   exhausted(): void;
 }
 
@@ -47,24 +52,32 @@ export interface PrimaryOptions {
   readonly environment: Environment;
   readonly counters: ServerCounters;
   readonly logger: Logger;
+
+  /** Called for an event that a chart does not expect in its state. */
   unexpected(chart: string, state: string, event: string): void;
-  /** Creates what turns requests into txns. */
+
+  /** Creates the object that checks requests and turns them into txns. */
   prepare(tracker: SessionTracker): Prepare;
+
   /**
-   * The reconfig chart. A request that it does not admit is dropped, and its server submits it to
-   * the next leader.
+   * The reconfig chart. A request that it does not admit is dropped, and the client's server
+   * submits the request again to the next leader.
    */
   readonly reconfig: { admitsWrite(): boolean; proposed(configuration: string): void };
 }
 
 const NO_BODY = Buffer.alloc(0);
+
 /** Used for requests that the ensemble itself creates. */
 const NO_SESSION = 0n as SessionId;
 
-/** The body of a request is valid only during the call. */
+/** The body of a request is valid only during the call, so a request that waits needs a copy. */
 function copyOf(request: WriteRequest): WriteRequest {
   return { ...request, body: Buffer.from(request.body) };
 }
+
+/** What a deleteContainer request needs apart from the characters of its path. */
+const LENGTH_AND_ZXID_BYTES = 12;
 
 export class Primary implements Upstream {
   readonly asksQuorum = true;
@@ -73,48 +86,53 @@ export class Primary implements Upstream {
   readonly broadcast: LeaderBroadcast;
   readonly proof: LeadershipProof;
   readonly tracker: SessionTracker;
+
+  /** Monotonic time in ms at which this server began to order writes. */
   readonly establishedAtMs: number;
+
   readonly #options: PrimaryOptions;
   readonly #leadership: Leadership;
   readonly #prepare: Prepare;
   readonly #containers: ContainerManager;
-  /**
-   * Requests that wait for the next leader, or for the end of a failed transfer; null if there is
-   * no reason to wait.
-   */
+
+  /** While a transfer of the leadership has paused the requests: those that wait. Else null. */
   #held: (() => void)[] | null = null;
+
   /** Number of syncs that wait for a commit or for the confirmation of the leadership. */
-  #syncs = 0;
+  #waitingSyncs = 0;
+
   /**
-   * When sessions were last checked for expiry, and whether a quorum has answered the pings of that
-   * tick.
+   * When sessions were last checked for expiry, and whether a quorum has answered the pings that
+   * were sent up to then.
    */
-  #lastCheck: { readonly atMs: number; isAnswered(): boolean };
+  #lastExpiryCheck: { readonly atMs: number; isAnswered(): boolean };
 
   constructor(options: PrimaryOptions, broadcast: LeaderBroadcast, leadership: Leadership) {
+    const { replica, environment } = options;
     this.#options = options;
     this.#leadership = leadership;
     this.broadcast = broadcast;
     this.mode = leadership.mode;
     this.serverId = options.self;
-    const { replica, environment } = options;
     this.establishedAtMs = environment.monotonicMs();
-    this.#lastCheck = { atMs: this.establishedAtMs, isAnswered: () => true };
+    this.#lastExpiryCheck = { atMs: this.establishedAtMs, isAnswered: () => true };
     this.#containers = new ContainerManager(replica.database, options.containers);
+
+    // All timeouts start again, because a new leader cannot know when its predecessor last heard
+    // from a client. Expiring a session early would break a lease that the predecessor has granted.
     this.tracker = new SessionTracker({
       tickTimeMs: options.tickTimeMs,
       unexpected: (state, event) => options.unexpected("session", state, event),
     });
-    // Timeouts start again, because a leader cannot know how long a client has been silent under
-    // its predecessor (S7).
     this.tracker.restart(replica.database.sessions, this.establishedAtMs);
+
     this.#prepare = options.prepare(this.tracker);
     this.proof = new LeadershipProof(options.self, broadcast, leadership.voters, leadership.ping);
   }
 
   /**
-   * Closes sessions that own znodes but are missing in the session map, because they were lost with
-   * an old snapshot.
+   * Closes sessions that own ephemeral nodes but are missing in the list of sessions, because they
+   * were lost with an old snapshot. Nothing else would ever delete their nodes.
    */
   closeLostSessions(): void {
     const { database } = this.#options.replica;
@@ -123,10 +141,21 @@ export class Primary implements Upstream {
     }
   }
 
+  /** Turns a request into a txn and proposes it. A request that fails becomes an error txn. */
   submit(request: WriteRequest): void {
-    if (this.#held !== null) return void this.#held.push(this.submit.bind(this, copyOf(request)));
+    if (this.#held !== null) {
+      this.#held.push(this.submit.bind(this, copyOf(request)));
+      return;
+    }
+
+    // In both cases this leader is stepping down. The request is dropped, and the client's server
+    // submits it again to the next leader.
+    if (!this.mayPropose) return;
+    if (this.broadcast.exhausted && !this.#startNextEpoch()) return;
+
+    // The request is checked against the tree as it will be after all earlier proposals, so it need
+    // not wait for their commit.
     const { environment, counters, reconfig } = this.#options;
-    if (!this.mayPropose || (this.broadcast.exhausted && !this.#startNextEpoch())) return;
     const zxid = this.broadcast.nextZxid();
     const { txn, entry, exceededLimit } = this.#prepare.prepare(
       request,
@@ -141,64 +170,71 @@ export class Primary implements Upstream {
         data,
       });
     }
+
+    // The quorum rule changes before a reconfig is sent. If the old configuration alone committed
+    // it, the new one could elect a leader that lacks committed txns.
     const { body } = txn;
-    // Before the proposal is sent, because it also needs a quorum of the new configuration.
     if (body.type === OpCode.reconfig) reconfig.proposed(body.data?.toString("utf8") ?? "");
+
     counters.proposals++;
     counters.proposalSize.add(entry.length);
     this.broadcast.propose({ zxid, txn, entry, proposedAtMs: environment.monotonicMs() });
   }
 
   /**
-   * Submits a learner's request. `applied`: the last txn that the learner had applied when it sent
-   * it.
+   * Submits a learner's request, which fails if its session has moved since it was sent.
+   * @param applied the last txn that the learner had applied when it sent the request
    */
   submitAt(request: WriteRequest, applied: Zxid): void {
+    // The owner is determined after the pause, because a move may be waiting before this request.
     if (this.#held !== null) {
       this.#held.push(this.submitAt.bind(this, copyOf(request), applied));
-    } else {
-      this.submit({
-        ...request,
-        owner: this.tracker.ownerAt(request.sessionId, request.owner, applied),
-      });
+      return;
     }
+
+    const owner = this.tracker.ownerAt(request.sessionId, request.owner, applied);
+    this.submit({ ...request, owner });
   }
 
   /**
-   * Requests wait from now on. If this role ends before `resume`, their servers submit them to the
-   * next leader.
+   * Lets requests wait from now on, for a transfer of the leadership. If this role ends before
+   * `resume`, their servers submit them to the next leader.
    */
   pause(): void {
     this.#held ??= [];
   }
 
+  /** The transfer has failed: submits the requests that have waited, in their order. */
   resume(): void {
     const held = this.#held ?? [];
     this.#held = null;
+
     for (const submit of held) {
-      const { exhausted } = this.broadcast;
+      // If no zxid is left, this request ends the leader's role, and the others must not follow.
+      const endsRole = this.broadcast.exhausted && this.mode === "leader";
       submit();
-      // Submitting this request has ended the role.
-      if (exhausted && this.mode === "leader") return;
+      if (endsRole) return;
     }
   }
 
   /**
-   * false if a reconfig takes this leader's vote. That cannot begin during a pause, because the
-   * reconfig waits too.
+   * False once this leader has proposed a reconfig that takes its vote. That cannot begin during a
+   * pause, because the reconfig waits too.
    */
   get mayPropose(): boolean {
     return this.#options.reconfig.admitsWrite();
   }
 
   /**
-   * Creates the next txn, which changes nothing. The caller must have it proposed, or end the
-   * epoch.
+   * Creates the next txn, which changes nothing. A transfer of the leadership sends it to the
+   * successor alone, which then has the longest history. The caller must propose it to all later,
+   * or end the epoch, because its zxid must not get a second meaning.
    */
   emptyProposal(): Proposal {
     assert(this.#held !== null, "No request takes the zxid of a txn that is not proposed yet.");
-    const { environment, self } = this.#options;
+
     const zxid = this.broadcast.nextZxid();
+    const { environment, self } = this.#options;
     const request = {
       sessionId: NO_SESSION,
       cxid: 0,
@@ -211,6 +247,7 @@ export class Primary implements Upstream {
     return { zxid, txn, entry, proposedAtMs: environment.monotonicMs() };
   }
 
+  /** A sync of one of this server's own clients. */
   sync(): void {
     this.syncFor(() => this.#options.service.synced());
   }
@@ -220,13 +257,14 @@ export class Primary implements Upstream {
    * have led at some moment after the call.
    */
   syncFor(complete: () => void): void {
-    this.#syncs++;
-    this.proof.await(this.broadcast.lastProposed, this.broadcast.lastCommitted, () => {
-      this.#syncs--;
+    this.#waitingSyncs++;
+    this.proof.awaitSync(this.broadcast.lastProposed, this.broadcast.lastCommitted, () => {
+      this.#waitingSyncs--;
       complete();
     });
   }
 
+  /** A client resumes its session at this server. */
   revalidate(sessionId: SessionId, timeoutMs: number): void {
     const { service } = this.#options;
     this.revalidateFor(this.serverId, sessionId, timeoutMs, (valid) =>
@@ -235,10 +273,9 @@ export class Primary implements Upstream {
   }
 
   /**
-   * A client reconnected through `owner`; from now on, writes of its session through other servers
-   * are refused. It is answered when the move is committed, so that every later leader's history
-   * has it. A refusal waits like a sync, because only a leader that still leads knows that a
-   * session has ended.
+   * A client resumes its session at the server `owner`. From now on, writes of the session through
+   * other servers are refused. `answer` is told whether the session still exists; it is never
+   * called if the role ends first.
    */
   revalidateFor(
     owner: ServerId,
@@ -246,18 +283,28 @@ export class Primary implements Upstream {
     timeoutMs: number,
     answer: (valid: boolean) => void,
   ): void {
+    // A move is a txn, so it waits or is dropped like a write. It must not be answered without it.
     if (this.#held !== null) {
-      return void this.#held.push(() => this.revalidateFor(owner, sessionId, timeoutMs, answer));
+      this.#held.push(() => this.revalidateFor(owner, sessionId, timeoutMs, answer));
+      return;
     }
     if (!this.mayPropose) return;
-    const valid = this.tracker.revalidate(
-      sessionId,
-      timeoutMs,
-      owner,
-      this.#options.environment.monotonicMs(),
-    );
-    if (this.mode === "standalone") return answer(valid);
-    if (this.broadcast.exhausted) return this.#leadership.exhausted();
+
+    const nowMs = this.#options.environment.monotonicMs();
+    const valid = this.tracker.revalidate(sessionId, timeoutMs, owner, nowMs);
+
+    // A standalone server has no other servers or later leaders that must learn of the move.
+    if (this.mode === "standalone") {
+      answer(valid);
+      return;
+    }
+    if (this.broadcast.exhausted) {
+      this.#leadership.exhausted();
+      return;
+    }
+
+    // The move is recorded as a txn, so that the session's previous server closes the old
+    // connection, even if it learns of the move only from a later leader.
     if (valid) {
       this.submit({
         sessionId,
@@ -269,31 +316,38 @@ export class Primary implements Upstream {
       });
       this.tracker.moved(sessionId, this.broadcast.lastProposed);
     }
+
+    // The answer waits for the commit of the move. A refusal waits too: the end of the session may
+    // not be committed yet, and a deposed leader may not know the session at all.
     this.syncFor(() => answer(valid));
   }
 
+  /** Tells whether a session lives, once a quorum has confirmed the leadership. Needs no disk. */
   checkSession({ sessionId, timeoutMs }: ActiveSession, answer: (isAlive: boolean) => void): void {
-    const isAlive = this.tracker.touch(
-      sessionId,
-      timeoutMs,
-      this.#options.environment.monotonicMs(),
-    );
+    const nowMs = this.#options.environment.monotonicMs();
+    const isAlive = this.tracker.touch(sessionId, timeoutMs, nowMs);
     this.proof.confirm(this.broadcast.lastCommitted, () => answer(isAlive));
   }
 
+  /** Starts the timeouts of these sessions again. */
   keepAlive(sessions: readonly ActiveSession[]): void {
     for (const { sessionId, timeoutMs } of sessions) this.touch(sessionId, timeoutMs);
   }
 
-  /** The tracker knows this server's clients from `touch`. */
+  /**
+   * Renews the leases of this server's own clients. The tracker already knows of their activity
+   * from `touch`, but that helps only if no other leader has taken over.
+   */
   renew(): void {
     this.proof.confirm(this.broadcast.lastCommitted, () => this.#options.service.renewed());
   }
 
+  /** The session's client was active, so its timeout starts again. */
   touch(sessionId: SessionId, timeoutMs: number): void {
     this.tracker.touch(sessionId, timeoutMs, this.#options.environment.monotonicMs());
   }
 
+  /** Proposes the end of a session, which deletes its ephemeral nodes. */
   closeSession(sessionId: SessionId): void {
     const { self } = this.#options;
     this.submit({
@@ -306,15 +360,19 @@ export class Primary implements Upstream {
     });
   }
 
+  /** Called every half tick: expires sessions, and continues the removal of containers. */
   tick(): void {
     const nowMs = this.#options.environment.monotonicMs();
     this.#removeContainers();
-    if (this.mode === "leader" && !this.#hearsClients(nowMs)) return;
+
+    if (this.mode === "leader" && !this.#beginExpiryCheck(nowMs)) return;
+
     const expired = this.tracker.expire(nowMs);
     for (const id of expired) {
       this.#options.counters.sessionsExpired++;
       this.closeSession(id);
     }
+
     if (expired.length > 0) {
       this.#options.logger({
         level: "info",
@@ -325,19 +383,25 @@ export class Primary implements Upstream {
   }
 
   /**
-   * Whether a quorum has answered the pings of the last check of sessions. Without that no lease is
-   * renewed, and servers turn their clients away. So a delay of the check, also by a pause of this
-   * process, is added to their sessions.
+   * Begins a check for expired sessions, unless a quorum has not yet answered the pings of the last
+   * one. Without such answers no lease is renewed, and servers turn their clients away. These
+   * clients cannot keep their sessions alive, and must not lose them for that.
+   * @returns whether sessions may be expired now
    */
-  #hearsClients(nowMs: number): boolean {
-    const last = this.#lastCheck;
+  #beginExpiryCheck(nowMs: number): boolean {
+    const last = this.#lastExpiryCheck;
     if (!last.isAnswered()) return false;
+
+    // The sessions get the time of the skipped checks back, also after a pause of this process.
     const intervalMs = this.#options.tickTimeMs / 2;
-    this.tracker.postpone(Math.round((nowMs - last.atMs) / intervalMs - 1) * intervalMs, nowMs);
-    this.#lastCheck = { atMs: nowMs, isAnswered: this.proof.watchPings() };
+    const skippedChecks = Math.round((nowMs - last.atMs) / intervalMs - 1);
+    this.tracker.postpone(skippedChecks * intervalMs, nowMs);
+
+    this.#lastExpiryCheck = { atMs: nowMs, isAnswered: this.proof.watchPings() };
     return true;
   }
 
+  /** Begins to remove empty containers and expired TTL nodes. */
   checkContainers(): void {
     this.#containers.beginCheck();
     this.#removeContainers();
@@ -346,9 +410,11 @@ export class Primary implements Upstream {
   #removeContainers(): void {
     const { environment, self } = this.#options;
     for (const { path, mzxid } of this.#containers.removable(environment.wallMs())) {
-      const body = new JuteWriter(12 + path.length);
+      // The request names the node's last change, so that it fails if a write comes in between.
+      const body = new JuteWriter(LENGTH_AND_ZXID_BYTES + path.length);
       body.ustring(path);
       body.long(mzxid);
+
       this.submit({
         sessionId: NO_SESSION,
         cxid: 0,
@@ -360,30 +426,48 @@ export class Primary implements Upstream {
     }
   }
 
-  /** Called for each committed proposal. */
+  /** Applies a committed proposal, and answers whoever waits for it. */
   deliver(proposal: Proposal): void {
-    const { replica, counters, environment } = this.#options;
-    counters.commits++;
-    counters.quorumAckMs.add(
-      Math.floor(environment.monotonicMs()) - Math.floor(proposal.proposedAtMs),
-    );
-    // The tracker is updated first, because a client may send its next write immediately after the
-    // answer.
-    const { type } = proposal.txn;
-    if (type === OpCode.createSession || type === OpCode.closeSession) {
-      this.tracker.applied(proposal.txn);
+    const { txn, entry, zxid } = proposal;
+    this.#countCommit(proposal);
+
+    // A client may send its next write as soon as it has the answer, so the tracker must know of
+    // its session before the txn is applied.
+    if (txn.type === OpCode.createSession || txn.type === OpCode.closeSession) {
+      this.tracker.applied(txn);
     }
-    replica.deliverTxn(proposal.txn, proposal.entry);
-    this.#prepare.records.applied(proposal.zxid);
-    if (this.#syncs > 0) this.proof.progress(this.broadcast.lastCommitted);
+
+    // Once the tree shows the change, it is released from the pending changes.
+    //
+    // `deliverTxn` may prepare further writes before the release: those of a connection that has
+    // waited for this txn to open its session. They see the change both in the tree and as pending.
+    // For nodes and the digest that is harmless, because a pending record holds the resulting state
+    // and not a difference. The pending usage of a quota is a difference, so it counts twice for
+    // these writes.
+    this.#options.replica.deliverTxn(txn, entry);
+    this.#prepare.records.applied(zxid);
+
+    // A sync is answered once everything before it is committed and applied.
+    if (this.#waitingSyncs > 0) this.proof.advance(this.broadcast.lastCommitted);
   }
 
-  /** A leader must end its epoch; a standalone server continues in the next one. */
+  #countCommit({ proposedAtMs }: Proposal): void {
+    const { counters, environment } = this.#options;
+    counters.commits++;
+    counters.quorumAckMs.add(Math.floor(environment.monotonicMs()) - Math.floor(proposedAtMs));
+  }
+
+  /**
+   * Called when the zxids of the epoch are used up. A leader must end its role, because only an
+   * election can agree on a new epoch. A standalone server continues in the next one.
+   * @returns whether this server can go on proposing
+   */
   #startNextEpoch(): boolean {
     if (this.mode === "leader") {
       this.#leadership.exhausted();
       return false;
     }
+
     this.broadcast.continueInEpoch((epochOf(this.broadcast.lastProposed) + 1) as Epoch);
     return true;
   }

@@ -1,12 +1,19 @@
 /**
- * Buffers what a learner receives during synchronization, committed history and live proposals, in
- * order, until it may be logged. It exists from `history.open` until the learner serves or gives up
- * (Learner.syncWithLeader, with the order required by ZOOKEEPER-3911, -4394, -4643, -4646, -4685).
+ * Buffers what a learner receives in Zab's synchronization phase until it may be logged: first the
+ * committed txns that it lacks, then the new proposals and commits of a leader that is already
+ * serving (Learner.syncWithLeader).
+ *
+ * The order matters (ZOOKEEPER-3911, -4394, -4643, -4646, -4685). At NEWLEADER, the committed txns
+ * are logged and applied. Once they are durable, the peer chart writes currentEpoch and
+ * acknowledges NEWLEADER. Everything else waits for UPTODATE, and is then passed to
+ * `LearnerBroadcast`.
  */
 import { counterOf, epochOf, type Zxid } from "../../../../spec/vocabulary.ts";
 
 export interface HistoryEntry {
   readonly zxid: Zxid;
+
+  /** The serialized txn. */
   readonly entry: Buffer;
 }
 
@@ -21,22 +28,30 @@ export interface LearnerHistoryState {
 export interface LearnerHistoryOptions {
   /** Last zxid in this server's log. */
   readonly lastLogged: Zxid;
+
   /** Passes the txn to the log, which answers with `appended`. */
   log(zxid: Zxid, entry: Buffer): void;
+
   /** The txn is committed and was passed to the log: apply it to the tree. */
   deliver(zxid: Zxid, entry: Buffer): void;
+
   /** All txns to be logged are durable and applied. */
   logged(): void;
+
   /** The leader sent a packet that does not follow the previous ones. */
   broken(reason: string): void;
 }
 
 export class LearnerHistory {
   readonly #options: LearnerHistoryOptions;
+
   /** Received and not logged, oldest first; the first `#committed` of them are committed. */
   #waiting: HistoryEntry[] = [];
   #committed = 0;
+
+  /** The zxid that the next proposal must follow. */
   #lastReceived: Zxid;
+
   /** While logging: the last zxid that must become durable. */
   #loggingUpTo: Zxid | null = null;
 
@@ -62,29 +77,38 @@ export class LearnerHistory {
     this.#loggingUpTo = state.loggingUpTo;
   }
 
+  /** Buffers a txn, which is not known to be committed yet. */
   proposal(zxid: Zxid, entry: Buffer): void {
     // A proposal that was in progress at the end of the history transfer may arrive twice: with the
     // history, and as a live packet.
     if (zxid <= this.#lastReceived) return;
+
+    // A gap would stay in this server's log, and could become the ensemble's history if it leads.
     if (!follows(this.#lastReceived, zxid)) {
       this.#options.broken(
         `proposal 0x${zxid.toString(16)} does not follow 0x${this.#lastReceived.toString(16)}`,
       );
       return;
     }
+
     this.#lastReceived = zxid;
     this.#waiting.push({ zxid, entry });
   }
 
+  /** Marks the oldest uncommitted txn in the buffer as committed. */
   commit(zxid: Zxid): void {
+    // The commit may be for a txn that this server already has.
     const next = this.#waiting[this.#committed];
-    if (next === undefined || next.zxid > zxid) return; // for a proposal that arrived twice
+    if (next === undefined || next.zxid > zxid) return;
+
+    // Commits arrive in the order of the proposals, unless the two histories differ.
     if (next.zxid !== zxid) {
       this.#options.broken(
         `commit of 0x${zxid.toString(16)} where 0x${next.zxid.toString(16)} is next`,
       );
       return;
     }
+
     this.#committed++;
   }
 
@@ -92,7 +116,9 @@ export class LearnerHistory {
   inform(zxid: Zxid, entry: Buffer): void {
     const before = this.#waiting.length;
     this.proposal(zxid, entry);
-    if (this.#waiting.length > before) this.commit(zxid);
+
+    const wasAccepted = this.#waiting.length > before;
+    if (wasAccepted) this.commit(zxid);
   }
 
   /**
@@ -104,10 +130,14 @@ export class LearnerHistory {
     const ready = this.#waiting.slice(0, this.#committed);
     this.#waiting = this.#waiting.slice(this.#committed);
     this.#committed = 0;
+
     for (const { zxid, entry } of ready) {
       this.#options.log(zxid, entry);
       this.#options.deliver(zxid, entry);
     }
+
+    // The ack of NEWLEADER promises that this server has the leader's history, and with the new
+    // currentEpoch it may win an election. So both wait until the last txn is durable.
     const last = ready[ready.length - 1];
     if (last === undefined) {
       this.#options.logged();
@@ -116,15 +146,17 @@ export class LearnerHistory {
     }
   }
 
+  /** The log is durable up to this zxid. */
   appended(upTo: Zxid): void {
     if (this.#loggingUpTo === null || upTo < this.#loggingUpTo) return;
+
     this.#loggingUpTo = null;
     this.#options.logged();
   }
 
   /**
-   * Everything that arrived after NEWLEADER, for the broadcast phase: entries in order, and the
-   * number of committed ones.
+   * Everything that is still buffered, for the broadcast phase: the entries in order, and how many
+   * of the first ones are committed.
    */
   takeRest(): { readonly entries: readonly HistoryEntry[]; readonly committed: number } {
     const rest = { entries: this.#waiting, committed: this.#committed };
@@ -134,7 +166,9 @@ export class LearnerHistory {
   }
 }
 
-/** Within an epoch, zxids are consecutive; a new epoch starts with its first txn. */
+/**
+ * Whether `next` can be the txn after `last`: the next of the epoch, or the first of a later one.
+ */
 function follows(last: Zxid, next: Zxid): boolean {
   if (next === last + 1) return true;
   return epochOf(next) > epochOf(last) && counterOf(next) === 1;

@@ -1,7 +1,11 @@
 /**
- * The work of a follower or observer with one leader: first synchronization, then the broadcast
- * phase, in which it serves clients and forwards their writes (Follower.java, Observer.java,
- * FollowerZooKeeperServer). Only the peer chart knows the phase.
+ * The work of a learner (a follower or an observer) with one leader (Follower.java, Observer.java,
+ * FollowerZooKeeperServer). `Peer` creates the role for each connection to a leader, and calls it
+ * as the peer chart (spec/peer/learner.states.ts) goes through the phases.
+ *
+ * During synchronization, a `LearnerHistory` buffers the leader's txns. In the broadcast phase, a
+ * `LearnerBroadcast` logs and applies them, and this role is the `Upstream` of the server's
+ * clients: it forwards their writes, syncs and sessions to the leader, and passes the answers back.
  */
 import {
   type Epoch,
@@ -35,6 +39,7 @@ import type { RoleServices } from "../role-services.ts";
 import type { LearnerBroadcast, LearnerBroadcastState } from "./learner-broadcast.ts";
 import type { LearnerHistory, LearnerHistoryState } from "./learner-history.ts";
 
+/** The classes that a learner creates. The model checker's mutants replace one of them. */
 interface LearnerParts extends MasterParts {
   readonly LearnerHistory: typeof LearnerHistory;
   readonly LearnerBroadcast: typeof LearnerBroadcast;
@@ -47,6 +52,14 @@ export interface LearnerState {
   readonly broadcast: LearnerBroadcastState | null;
 }
 
+const NOTHING = Buffer.alloc(0);
+
+/** The id and the timeout of a session in a report. */
+const SESSION_BYTES = 12;
+
+/** A report has at most 256 sessions, which a leader accepts even with a low `jute.maxbuffer`. */
+const MAX_REPORT_BYTES = threshold("session report", 256 * SESSION_BYTES, SESSION_BYTES);
+
 export class LearnerRole implements Upstream {
   readonly serverId: ServerId;
   readonly mode: "follower" | "observer";
@@ -54,15 +67,20 @@ export class LearnerRole implements Upstream {
   protected readonly services: RoleServices<LearnerParts>;
   protected readonly chart: PeerChart;
   readonly #writer = new JuteWriter(4096);
-  /** Exists from the leader's synchronization plan until this server serves. */
+
+  /** Exists from the leader's DIFF, TRUNC or SNAP until this server serves. */
   history: LearnerHistory | null = null;
+
   /** Exists while this server serves. */
   broadcast: LearnerBroadcast | null = null;
-  /** Exists while this server serves clients and observers. */
+
+  /** Exists while this follower serves, if observers may learn from it (`observerMasterPort`). */
   observers: ObserverMaster | null = null;
+
   /** The configuration in the leader's NEWLEADER. */
   #configurationOfEpoch = "";
-  /** Those that the leader has not answered, in order. */
+
+  /** The callbacks of the `checkSession` calls that the leader has not answered, in order. */
   readonly #sessionChecks: ((isAlive: boolean) => void)[] = [];
 
   constructor(link: PacketLink, services: RoleServices<LearnerParts>, chart: PeerChart) {
@@ -82,11 +100,12 @@ export class LearnerRole implements Upstream {
     });
   }
 
-  /** For callers that rely on the phase of the peer chart. */
+  /** The history, for callers that rely on the synchronization phase. */
   get synchronizing(): LearnerHistory {
     return required(this.history, "The learner is being synchronized.");
   }
 
+  /** The broadcast, for callers that rely on the broadcast phase. */
   get serving(): LearnerBroadcast {
     return required(this.broadcast, "The learner is in the broadcast phase.");
   }
@@ -113,13 +132,15 @@ export class LearnerRole implements Upstream {
   }
 
   /**
-   * The leader's configuration, which differs from this server's while servers are restarted with
-   * another one.
+   * The leader's configuration, for this server's own observers. A configuration without a version
+   * may differ from the leader's, while servers are restarted with another one.
    */
-  get leadersText(): string {
+  get leadersConfigText(): string {
     const { membership, configText } = this.services;
     return membership.version > 0 ? configText : this.#configurationOfEpoch;
   }
+
+  // --- synchronization
 
   /** Starts buffering the txns after `after`. */
   openHistory(after: Zxid): void {
@@ -127,10 +148,13 @@ export class LearnerRole implements Upstream {
       this.history === null && this.broadcast === null,
       "A learner is synchronized once by each leader.",
     );
-    this.services.state.exact(false);
+
+    // The txns that will be applied now may be truncated if this leader is never established.
+    this.services.state.setExact(false);
     this.history = this.#newHistory(after);
   }
 
+  /** The leader has sent SNAP: the following bytes are its tree, which replaces this server's. */
   receiveSnapshot(zxid: Zxid): void {
     const { logger, state } = this.services;
     logger({
@@ -141,35 +165,58 @@ export class LearnerRole implements Upstream {
     this.connection.receiveSnapshot(state.receive(zxid), zxid);
   }
 
+  /** The leader has sent NEWLEADER: logs and applies the committed txns that it has sent. */
   logHistory(): void {
     const { log, state } = this.services;
-    // A truncation has loaded the tree again, which ends with an exact one.
-    state.exact(false);
+
+    // After a TRUNC, recovery has loaded the tree again and has marked it as exact.
+    state.setExact(false);
     this.synchronizing.logCommitted();
-    // Nothing is written, so the log never reports `appended`.
+
+    // An observer without a log writes nothing, so it would wait for `appended` for ever.
     if (!log.logsTxns) this.synchronizing.appended(state.lastProcessed);
   }
 
-  /** Synchronization is complete: logs the txns that are still buffered, and serves. */
+  /** Tells the leader that this server has stored its history and its epoch. */
+  acknowledgeNewLeader(epoch: Epoch): void {
+    this.connection.ack(makeZxid(epoch, 0));
+  }
+
+  // --- broadcast
+
+  /** The leader has sent UPTODATE, so its epoch is established: starts serving. */
   open(): void {
     const { state, clients, servesObservers } = this.services;
+
+    // This comes before the broadcast, which passes each committed txn on to the observers.
     if (servesObservers && this.mode === "follower") {
       this.observers = new ObserverMaster(this, this.services, this.chart);
     }
+
     const broadcast = this.#newBroadcast();
     const rest = this.synchronizing.takeRest();
     this.history = null;
     this.broadcast = broadcast;
-    // Apache's leader cannot tell an observer from its master, to which a client that seems to be
-    // here may have moved.
+
+    // Clients may have stayed connected since the last role. But Apache's leader cannot tell an
+    // observer from the follower that it learns from. If a client has moved to that follower, the
+    // leader would still accept writes from its old connection here.
     if (this.mode === "observer" && !this.connection.recordsMoves) clients.close();
     clients.open(this, this.chart.context.newEpoch, rest.entries.at(-1)?.zxid);
+
+    // A serving leader has gone on proposing and committing since NEWLEADER. These txns could not
+    // be logged earlier, because their acks must follow that of NEWLEADER.
     for (const { zxid, entry } of rest.entries) broadcast.proposal(zxid, entry);
-    for (let i = 0; i < rest.committed; i++) broadcast.commit((rest.entries[i] as LoggedTxn).zxid);
-    state.exact(true);
+    for (const { zxid } of rest.entries.slice(0, rest.committed)) broadcast.commit(zxid);
+
+    // The tree may come from a snapshot that has parts of these txns. Only now is it exact.
+    state.setExact(true);
   }
 
-  /** @returns txns that are logged here and not committed */
+  /**
+   * Ends the broadcast phase.
+   * @returns the txns that are logged here and not committed
+   */
   close(): LoggedTxn[] {
     const uncommitted = this.serving.takeUncommitted();
     this.broadcast = null;
@@ -178,15 +225,15 @@ export class LearnerRole implements Upstream {
     return uncommitted;
   }
 
-  acknowledgeNewLeader(epoch: Epoch): void {
-    this.connection.ack(makeZxid(epoch, 0));
-  }
-
-  /** Called every half tick: checks whether the leader has been heard in time. */
+  /**
+   * Called every half tick: gives up a leader that has been silent for too long. A machine that
+   * fails does not close its connections.
+   */
   tick(): void {
     const { initLimitMs, syncLimitMs } = this.services.limits;
     const limitMs = this.broadcast === null ? initLimitMs : syncLimitMs;
-    const silentMs = this.services.nowMs() - this.connection.link.lastHeardMs;
+    const silentMs = this.services.nowMs() - this.connection.link.lastActivityMs;
+
     if (silentMs > limitMs) {
       this.connection.lost(`nothing heard from the leader for ${Math.round(silentMs)} ms`);
     } else {
@@ -194,25 +241,33 @@ export class LearnerRole implements Upstream {
     }
   }
 
+  // --- from this server's clients to the leader
+
+  /** Forwards a write. Its txn comes back like any other, and answers the client. */
   submit(request: WriteRequest): void {
+    // The client has moved on to one of this server's observers. To the leader, that observer is
+    // this server, so it would accept the write from the old connection.
     if (this.observers?.hasMoved(request.sessionId) === true) return;
+
+    // With the last applied txn, the leader can refuse the write if its session has moved since.
     const { connection, services } = this;
     const applied = connection.recordsMoves ? services.state.lastProcessed : -1;
+
     // Only createSession has no identities, because the client has not authenticated yet.
-    connection.request(
-      request,
-      request.op === OpCode.createSession ? null : request.authInfo,
-      applied,
-    );
+    const authInfo = request.op === OpCode.createSession ? null : request.authInfo;
+    connection.request(request, authInfo, applied);
   }
 
+  /** Forwards a sync. The leader answers it behind the commits that precede it. */
   sync(request: WriteRequest): void {
-    this.observers?.syncs();
+    this.observers?.ownSyncSent();
     this.connection.request(request, request.authInfo);
   }
 
+  /** Asks the leader whether a client may resume its session at this server. */
   revalidate(sessionId: SessionId, timeoutMs: number): void {
-    this.observers?.resumes(sessionId);
+    this.observers?.sessionResumed(sessionId);
+
     const writer = this.#writer;
     writer.int64(sessionId);
     writer.int(timeoutMs);
@@ -222,86 +277,109 @@ export class LearnerRole implements Upstream {
   /** Nothing to do: a learner reports active sessions with `renew`. */
   touch(): void {}
 
+  /** Asks the leader whether a session lives. Apache's leader cannot be asked, and none answers. */
   checkSession({ sessionId, timeoutMs }: ActiveSession, answer: (isAlive: boolean) => void): void {
     if (!this.connection.checksSessions) return;
     this.#sessionChecks.push(answer);
+
     const writer = this.#writer;
     writer.int64(sessionId);
     writer.int(timeoutMs);
     this.connection.link.send(PacketType.REVALIDATE, SESSION_CHECK_ZXID, writer.take());
   }
 
+  /** Tells the leader, which alone expires sessions, that these clients were active. */
   keepAlive(sessions: readonly ActiveSession[]): void {
     const writer = this.#writer;
     for (const { sessionId, timeoutMs } of sessions) {
       writer.int64(sessionId);
       writer.int(timeoutMs);
     }
-    this.report(writer.take());
+    this.reportSessions(writer.take());
   }
 
+  /** Whether the leader asks a quorum before it answers a sync or a renewal. Apache's does not. */
   get asksQuorum(): boolean {
     return this.connection.recordsMoves;
   }
 
+  /**
+   * Reports active sessions, and asks for a confirmation that the leader has the report. Then this
+   * server knows that these sessions cannot expire for a while (their lease). The question is a
+   * REVALIDATE for a session that never exists, which Apache's leader answers too.
+   */
   renew(sessions: readonly ActiveSession[]): void {
     this.keepAlive(sessions);
     this.revalidate(RENEWAL_SESSION_ID, this.connection.recordsMoves ? ANY_ORDER_TIMEOUT : 0);
   }
 
-  /** Tells the leader about active sessions. `touches`: the id and timeout of each. */
-  report(touches: Buffer): void {
-    for (let at = 0; at < touches.length; at += MAX_REPORT_BYTES.value) {
-      this.connection.link.send(
-        PacketType.PING,
-        -1,
-        touches.subarray(at, at + MAX_REPORT_BYTES.value),
-      );
+  /** Sends the ids and timeouts of active sessions, in PINGs that have no zxid. */
+  reportSessions(sessions: Buffer): void {
+    for (let at = 0; at < sessions.length; at += MAX_REPORT_BYTES.value) {
+      const part = sessions.subarray(at, at + MAX_REPORT_BYTES.value);
+      this.connection.link.send(PacketType.PING, -1, part);
     }
   }
 
+  // --- from the leader
+
+  /** Passes a frequent packet to the function that the peer chart has for it in this state. */
   protected hot(type: HotPacket, packet: QuorumPacket): void {
     const perform = this.chart.hot[type];
     if (perform !== undefined) {
       perform(packet);
-    }
-    // The chart decides whether it ignores the packet or reports it as unexpected.
-    else {
+    } else {
+      // The chart decides whether it ignores the packet or reports it as unexpected.
       this.chart.send({ type });
     }
   }
 
   /**
-   * The packet's bytes are valid only during the call. An empty entry cannot be decoded, which the
-   * replica reports as a violation by the leader.
+   * A copy of the txn in a packet, whose bytes are valid only during the call.
+   * @throws JuteError if the packet has no txn with its zxid; the connection then ends
    */
   entryOf({ zxid, data }: QuorumPacket): Buffer {
     return this.services.state.keep(zxid, data ?? NOTHING);
   }
 
-  /** A ping may name the ensemble's id. The answer names the one on this server's disk. */
+  /** Answers a ping, which confirms to the leader that this server still follows it. */
   pinged({ zxid, data }: QuorumPacket): void {
+    // If the epoch began without an id for the ensemble, pings carry the proposal and the decision.
     const { identity } = this.services;
-    const told = data === null ? undefined : identityIn(String(data));
-    if (told !== undefined) identity?.told(told);
+    const leadersIdentity = data === null ? undefined : identityIn(String(data));
+    if (leadersIdentity !== undefined) identity?.store(leadersIdentity);
+
+    // The leader counts the answer as a vote for that id, so the id is named once it is durable.
     const answer =
-      told !== undefined && identity?.isDurable
+      leadersIdentity !== undefined && identity?.isDurable
         ? Buffer.from(identityLine(identity.stored))
         : NOTHING;
     this.connection.link.send(PacketType.PING, zxid, answer);
   }
 
+  /** The leader has answered the oldest sync. */
   synced(): void {
-    if (this.observers?.synced() !== true) this.services.clients.synced();
+    const wasForObserver = this.observers?.synced() === true;
+    if (!wasForObserver) this.services.clients.synced();
   }
 
+  /** The leader has answered `checkSession`, `revalidate` or `renew`, or an observer's question. */
   revalidated(packet: QuorumPacket): void {
     if (packet.data === null) return;
+
     const reader = new JuteReader(packet.data);
     const sessionId = reader.int64() as SessionId;
     const valid = reader.bool();
-    if (packet.zxid === SESSION_CHECK_ZXID) return this.#sessionChecks.shift()?.(valid);
-    if (this.observers?.revalidated(packet, sessionId, valid) === true) return;
+
+    if (packet.zxid === SESSION_CHECK_ZXID) {
+      const answer = this.#sessionChecks.shift();
+      answer?.(valid);
+      return;
+    }
+
+    const wasForObserver = this.observers?.revalidated(packet, sessionId, valid) === true;
+    if (wasForObserver) return;
+
     if (sessionId === RENEWAL_SESSION_ID) {
       this.services.clients.renewed();
     } else {
@@ -328,6 +406,7 @@ export class LearnerRole implements Upstream {
       state.deliver(zxid, entry);
       observers?.committed(zxid, entry);
     };
+
     return new parts.LearnerBroadcast({
       log: (zxid, entry) => log.append(zxid, entry),
       deliver: observers === null ? deliver : deliverToAll,
@@ -339,7 +418,10 @@ export class LearnerRole implements Upstream {
     });
   }
 
-  /** This cannot happen among correct servers. */
+  /**
+   * The leader's txns do not fit this server's, which cannot happen among correct servers. A new
+   * connection compares the histories again.
+   */
   #broken(reason: string): void {
     this.services.logger({
       level: "error",
@@ -349,7 +431,3 @@ export class LearnerRole implements Upstream {
     this.connection.lost(reason);
   }
 }
-
-const NOTHING = Buffer.alloc(0);
-/** 256 sessions, which a leader accepts even with a low `jute.maxbuffer`. */
-const MAX_REPORT_BYTES = threshold("session report", 256 * 12, 12);

@@ -12,15 +12,15 @@ test("a server that has moved is looked for at its new address too, if a newer c
     book.failed(SERVER);
     return book.of(SERVER)?.host;
   };
-  book.heard(configuration("server.2=older:2888:3888\nversion=100000000"));
+  book.addConfiguration(configuration("server.2=older:2888:3888\nversion=100000000"));
   expect([tried(), tried()]).toEqual(["old", "old"]);
-  book.heard(configuration("server.2=new:2888:3888\nversion=200000001"));
+  book.addConfiguration(configuration("server.2=new:2888:3888\nversion=200000001"));
   expect([tried(), tried()].sort()).toEqual(["new", "old"]);
 });
 
 test("a server that the own configuration lacks is found through another one", () => {
   const book = new AddressBook(() => configuration("server.1=a:2888:3888\nversion=0"));
   expect(book.of(SERVER)).toBeNull();
-  book.heard(configuration("server.2=b:2888:3888\nversion=0"));
+  book.addConfiguration(configuration("server.2=b:2888:3888\nversion=0"));
   expect(book.of(SERVER)).toEqual({ host: "b", quorumPort: 2888, electionPort: 3888, others: [] });
 });

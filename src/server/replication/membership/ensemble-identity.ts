@@ -1,6 +1,11 @@
 /**
- * This server's part in agreeing on the id of its ensemble (spec/ensemble/identity.ts), and in
- * refusing other ensembles.
+ * This server's part in agreeing on a random id for its ensemble, and in refusing servers that have
+ * another id. Without an id, a wrong address in zoo.cfg could let the leader of another ensemble
+ * replace this server's data.
+ *
+ * The id is chosen by single-decree Paxos within Zab's packets: the epoch is the ballot,
+ * FOLLOWERINFO the promise, NEWLEADER the proposal, and UPTODATE the decision. The rules are in
+ * spec/ensemble/identity.ts; this class applies them to the id on this server's disk.
  */
 import {
   accept,
@@ -27,91 +32,125 @@ export interface EnsembleIdentityOptions {
   readonly logger: Logger;
 }
 
-/** A foreign server calls every second. It is reported once in this time. */
-const REPORT_INTERVAL_MS = 60_000;
+/** A server of another ensemble connects every second. It is logged once in this time. */
+const LOG_INTERVAL_MS = 60_000;
 
 export class EnsembleIdentity implements RoleIdentity {
   readonly #options: EnsembleIdentityOptions;
-  #lastReport: { readonly atMs: number; readonly message: string } | null = null;
+
+  /** The last log message about a server of another ensemble. */
+  #lastRefusal: { readonly atMs: number; readonly message: string } | null = null;
 
   constructor(options: EnsembleIdentityOptions) {
     this.#options = options;
   }
 
+  /** The proposed or decided id that this server has stored; null if there is none. */
   get stored(): Identity | null {
     return this.#options.storage.identity;
   }
 
+  /** Whether the write of `stored` has ended. */
   get isDurable(): boolean {
     return this.#options.storage.isIdentityDurable;
   }
 
-  /** null until it is decided. */
+  /** The id of the ensemble; null until it is decided. */
   get id(): string | null {
     return decidedId(this.stored);
   }
 
-  /** A sentence about a foreign server that was met lately. */
+  /** For the operator: the message about a server of another ensemble, if one connected lately. */
   get troubles(): string[] {
-    const last = this.#lastReport;
+    const last = this.#lastRefusal;
     const isRecent =
-      last !== null && this.#options.environment.monotonicMs() < last.atMs + REPORT_INTERVAL_MS;
+      last !== null && this.#options.environment.monotonicMs() < last.atMs + LOG_INTERVAL_MS;
     return isRecent ? [last.message] : [];
   }
 
-  of(epoch: Epoch): Identity | null {
-    return (this.stored?.proposedIn ?? epoch) === epoch ? this.stored : null;
+  /** What the leader of this epoch tells its learners: the decision, or this epoch's proposal. */
+  forEpoch(epoch: Epoch): Identity | null {
+    const proposedIn = this.stored?.proposedIn ?? epoch;
+    return proposedIn === epoch ? this.stored : null;
   }
 
+  /**
+   * Chooses and stores the leader's proposal. An id that any of the `followers` has stored takes
+   * precedence over a new one, because an earlier leader may have decided it.
+   */
   propose(epoch: Epoch, followers: Promises): void {
-    const { config, membership, environment } = this.#options;
+    const { config, membership } = this.#options;
     const promises = new Map([[config.serverId, this.stored], ...followers]);
-    const half = () =>
-      Math.floor(environment.random() * 2 ** 32)
-        .toString(16)
-        .padStart(8, "0");
-    this.told(proposalOf(membership.quorum, promises, epoch, () => half() + half()));
+    this.store(proposalOf(membership.quorum, promises, epoch, () => this.#randomId()));
   }
 
+  /** Decides the proposal if the leader and the `followers` that have stored it are a quorum. */
   established(epoch: Epoch, followers: Promises): void {
     const { config, membership } = this.#options;
-    const proposal = this.of(epoch);
-    if (proposal !== null) {
-      this.told(
-        decide(membership.quorum, proposal, (id) => id === config.serverId || followers.has(id)),
-      );
-    }
+    const proposal = this.forEpoch(epoch);
+    if (proposal === null) return;
+
+    const hasStored = (id: ServerId): boolean => id === config.serverId || followers.has(id);
+    this.store(decide(membership.quorum, proposal, hasStored));
   }
 
-  catchUp(epoch: Epoch, followers: Promises): void {
+  /**
+   * Takes the next step towards an id while the leader serves. This is needed if the epoch was
+   * established with too many of Apache's servers, which take no part in the agreement.
+   */
+  retryAgreement(epoch: Epoch, followers: Promises): void {
+    // The leader counts itself among those that have stored the proposal, so it waits for its disk.
     if (this.id !== null || !this.isDurable) return;
-    const proposal = this.of(epoch);
-    if (proposal === null) return this.propose(epoch, followers);
-    const storing = [...followers].filter(
-      ([, it]) => it?.id === proposal.id && (it.proposedIn ?? epoch) === epoch,
+
+    const proposal = this.forEpoch(epoch);
+    if (proposal === null) {
+      this.propose(epoch, followers);
+      return;
+    }
+
+    const withProposal = [...followers].filter(
+      ([, stored]) => stored?.id === proposal.id && (stored.proposedIn ?? epoch) === epoch,
     );
-    this.established(epoch, new Map(storing));
+    this.established(epoch, new Map(withProposal));
   }
 
-  told(identity: Identity | null): void {
+  /** Stores a leader's proposal or decision. A decided id is never replaced. */
+  store(identity: Identity | null): void {
     const { stored } = this;
     const next = accept(stored, identity);
-    if (next === null || (next.id === stored?.id && next.proposedIn === stored.proposedIn)) return;
-    this.#options.storage.writeIdentity(next);
+    if (next === null) return;
+
+    const isUnchanged = next.id === stored?.id && next.proposedIn === stored.proposedIn;
+    if (!isUnchanged) this.#options.storage.writeIdentity(next);
   }
 
+  /** Whether a server with the decided id `theirs` belongs to another ensemble. That is logged. */
   refuses(sid: ServerId, address: string, theirs: string | null, ours = this.id): boolean {
     if (!areForeign(ours, theirs)) return false;
-    if (this.troubles.length > 0) return true;
+
+    const wasLoggedLately = this.troubles.length > 0;
+    if (wasLoggedLately) return true;
+
     const { config, environment, logger } = this.#options;
     const message =
       `Server ${sid} at ${address} belongs to another ensemble, and is ignored. ` +
       "Correct the list of servers that has the wrong address. " +
       "If the two are meant to be one ensemble, one side has lost or replaced its data, " +
       "and the other may have the last copy: see `zoetrope salvage`.";
-    this.#lastReport = { atMs: environment.monotonicMs(), message };
+    this.#lastRefusal = { atMs: environment.monotonicMs(), message };
+
     const file = `${config.dataDir}/version-2/${IDENTITY_FILE}`;
     logger({ level: "error", message, data: { code: "FOREIGN_SERVER", ours, theirs, file } });
     return true;
+  }
+
+  /** 64 random bits as 16 hexadecimal digits. */
+  #randomId(): string {
+    const { environment } = this.#options;
+    const eightDigits = (): string =>
+      Math.floor(environment.random() * 2 ** 32)
+        .toString(16)
+        .padStart(8, "0");
+    return eightDigits() + eightDigits();
   }
 }

@@ -27,7 +27,7 @@ test("an edited configuration needs the servers of a reconfig that may have been
 test("an edited dynamic file gets a higher version than the reconfig that wrote it", () => {
   const membership = edited(configuration(3, "100000005"));
   membership.reloaded(configuration(2, "100000005"));
-  membership.establish(0x200000000 as Zxid);
+  membership.assignVersion(0x200000000 as Zxid);
   expect(membership.text).toBe(configuration(3, "200000000"));
 });
 

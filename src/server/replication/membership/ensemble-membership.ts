@@ -1,7 +1,13 @@
 /**
- * The present members of this server's ensemble. Roles and cores read it whenever they need it and
- * keep no copy, because it can change while the server runs; charts are notified of changes by an
- * event.
+ * The members of this server's ensemble, and the quorum rule that follows from them.
+ *
+ * A configuration (`Membership`) is a list of servers with a version. The current one comes from
+ * zoo.cfg, from a reconfig txn, or from the leader. The quorum rule asks for a quorum of the
+ * current configuration, and `also` for a quorum of each other configuration that may still decide:
+ * earlier ones (joint-configuration.ts), and the one of a reconfig that is under way.
+ *
+ * `LiveReconfiguration` makes the changes. Others read this object whenever they need it, or are
+ * told of each new quorum rule, because the members can change while the server runs.
  */
 import { isVoter, type QuorumConfig } from "../../../../spec/quorum.ts";
 import { counterOf, type ServerId, type Zxid } from "../../../../spec/vocabulary.ts";
@@ -21,7 +27,7 @@ import { STANDALONE_HISTORY_AT_STAKE } from "./standalone-history.ts";
 /** The state as plain data, which the model checker stores between steps instead of the object. */
 export interface MembershipState {
   readonly text: string;
-  /** The joint configuration, as in `currentEpoch`. */
+  /** The epoch metadata: the configurations that are stored in the file `currentEpoch`. */
   readonly epochMetadata: string | null;
   readonly quorum: QuorumConfig;
 }
@@ -33,42 +39,60 @@ export interface ConfigurationHistory {
    * unknown.
    */
   readonly edited: boolean;
+
   /** Version of the configuration that was in force; 0 if unknown. */
   readonly lastVersion: number;
 }
 
 export class EnsembleMembership {
   readonly addresses = new AddressBook(() => this.#current);
+
+  /** The configuration in force, with its own quorum rule and its text. */
+  #current: Membership;
+  #ownQuorum: QuorumConfig;
+  #text: string;
+
+  /** The whole quorum rule: `#ownQuorum`, and the other configurations that may still decide. */
+  #quorum: QuorumConfig;
+
+  /** The configurations that have decided this server's last epoch. */
+  readonly #joint: JointConfiguration;
+
   /**
-   * From zoo.cfg or its dynamicConfigFile; later the configuration of the last established epoch.
+   * The configuration to use if the tree has no newer one. It comes from zoo.cfg or its
+   * dynamicConfigFile; later it is the configuration of the last established epoch.
    */
-  #listed: Membership;
-  /** Whether the configuration in the files is edited, until the data is loaded. */
-  #edited = false;
+  #fallback: Membership;
+
+  /** Whether the operator has edited the configuration in the files. Reset by the first load. */
+  #isEdited = false;
+
   /** Reconfigs with a lower version were replaced by a later configuration or by the operator. */
   #minVersion = 0;
+
   /**
-   * The configuration of a reconfig that the operator's configuration replaces, and that never was
-   * in force here.
+   * The configuration of a reconfig that never was in force here, and that the operator's
+   * configuration replaces. Other servers may have committed it, so its quorum is needed.
    */
   #unfinished: QuorumConfig | null = null;
+
   /**
    * Whether the configuration in the files contradicts a reconfig in the history without having a
    * higher version.
    */
   #needsVersion = false;
-  /** The configuration of a reconfig that is under way, which the reconfig chart has. */
-  readonly #next: () => QuorumConfig | null;
-  readonly #joint: JointConfiguration;
-  /** Called when the quorum rule changes. */
-  readonly #changed: (quorum: QuorumConfig) => void;
-  /** Whether everything in the log was acknowledged before this server joined an ensemble. */
-  #standaloneHistory = false;
-  #current: Membership;
-  #own: QuorumConfig;
-  #quorum: QuorumConfig;
-  #text: string;
 
+  /** Whether this server acknowledged everything in its log as a standalone server. */
+  #hasStandaloneHistory = false;
+
+  readonly #next: () => QuorumConfig | null;
+  readonly #changed: (quorum: QuorumConfig) => void;
+
+  /**
+   * @param current the configuration in the files
+   * @param changed called with each new quorum rule
+   * @param next returns the configuration of the reconfig that is under way, or null
+   */
   constructor(
     current: Membership,
     changed: (quorum: QuorumConfig) => void = () => {},
@@ -78,18 +102,20 @@ export class EnsembleMembership {
     this.#changed = changed;
     this.#next = next;
     this.#joint = joint;
-    this.#listed = current;
+    this.#fallback = current;
     this.#current = current;
-    // A configuration from a reconfig may lack this server or have other addresses.
-    this.addresses.heard(current);
-    this.#own = quorumOf(current);
-    this.#quorum = this.#own;
+    this.#ownQuorum = quorumOf(current);
+    this.#quorum = this.#ownQuorum;
     this.#text = membershipText(current);
+
+    // A configuration from a reconfig may lack this server, or have other addresses. So those in
+    // the files are remembered too.
+    this.addresses.addConfiguration(current);
   }
 
-  /** To be called before the data is loaded. */
+  /** Takes what the host knows about earlier runs. To be called before the data is loaded. */
   remember({ edited, lastVersion }: ConfigurationHistory): void {
-    this.#edited = edited;
+    this.#isEdited = edited;
     this.#minVersion = lastVersion;
   }
 
@@ -100,19 +126,17 @@ export class EnsembleMembership {
   /** Restores `state`. */
   resume({ text, epochMetadata, quorum }: MembershipState): void {
     const current = parseMembership(text);
-    if (current !== null) this.#take(current);
+    if (current !== null) this.#setCurrent(current);
     this.#joint.recovered(epochMetadata);
     this.#quorum = quorum;
   }
 
+  /** The configuration in force. */
   get current(): Membership {
     return this.#current;
   }
 
-  /**
-   * The quorum rule: a quorum of the own configuration and of earlier configurations that still
-   * decide.
-   */
+  /** The quorum rule: a quorum of the current configuration, and of all that still decide. */
   get quorum(): QuorumConfig {
     return this.#quorum;
   }
@@ -137,38 +161,41 @@ export class EnsembleMembership {
    * decide.
    */
   get newLeaderText(): string {
-    return this.#text + this.#joint.addition(this.#own);
+    return this.#text + this.#joint.suffixFor(this.#ownQuorum);
   }
 
   /** Why a leader must not replace this server's history, or null. */
   get refusalToJoin(): string | null {
-    return this.#standaloneHistory ? STANDALONE_HISTORY_AT_STAKE : null;
+    return this.#hasStandaloneHistory ? STANDALONE_HISTORY_AT_STAKE : null;
   }
 
-  /** `epochMetadata`: the second line of `currentEpoch`. */
+  /** The disk has been read. `epochMetadata`: the epoch metadata in `currentEpoch`. */
   recovered(epochMetadata: string | null): void {
-    this.#standaloneHistory = epochMetadata === STANDALONE_METADATA;
+    this.#hasStandaloneHistory = epochMetadata === STANDALONE_METADATA;
     this.#joint.recovered(epochMetadata);
-    if (this.#unfinished !== null) this.#joint.mayDecide(this.#unfinished);
+    if (this.#unfinished !== null) this.#joint.addUnfinished(this.#unfinished);
     this.update();
   }
 
   /**
-   * The epoch metadata for the `currentEpoch` that is being written. The epoch of a leader is
-   * decided by the leader's configuration.
+   * The epoch metadata to write with a new `currentEpoch`. A leader's epoch is decided by its own
+   * configuration, together with those that have decided before. A learner has stored the
+   * configurations of its leader in `follows`.
    */
   epochMetadataFor(role: "leader" | "learner"): string | null {
-    this.#standaloneHistory = false;
+    // From here on, the history is that of an ensemble.
+    this.#hasStandaloneHistory = false;
+
     if (role === "leader") {
-      this.#joint.proposed(this.#own);
+      this.#joint.proposed(this.#ownQuorum);
       this.update();
     }
     return this.#joint.epochMetadata;
   }
 
   /**
-   * Called at NEWLEADER, with the leader's configuration. The change of the quorum is reported
-   * after this role has ended.
+   * Called at NEWLEADER, with the leader's configuration. The quorum rule is not computed again
+   * here: that happens when the epoch is established, or when the role ends.
    */
   follows(newLeaderText: string): void {
     const leaders = parseMembership(newLeaderText);
@@ -177,15 +204,16 @@ export class EnsembleMembership {
   }
 
   /**
-   * The txn of a reconfig was applied to the tree. `committed`: false if it is only logged here.
+   * The txn of a reconfig was applied to the tree. Unless it `isCommitted`, the earlier
+   * configuration keeps deciding too: a later leader may truncate the txn.
    * @returns the new epoch metadata
-   * for `currentEpoch`
    */
-  activate(text: string, committed: boolean): string | null {
+  activate(text: string, { isCommitted }: { readonly isCommitted: boolean }): string | null {
     const next = parseMembership(text);
     if (next === null) return this.#joint.epochMetadata;
-    this.#take(next);
-    if (committed) this.#joint.decided(this.#own);
+
+    this.#setCurrent(next);
+    if (isCommitted) this.#joint.decided(this.#ownQuorum);
     this.update();
     return this.#joint.epochMetadata;
   }
@@ -197,26 +225,36 @@ export class EnsembleMembership {
    * @param logged the configuration of a later reconfig that is logged and not applied, or null
    */
   reloaded(text: string | null, logged: string | null = null): void {
-    const listed = this.#listed;
-    const found = reconfigIn(text);
-    const last = reconfigIn(logged) ?? found;
-    const isOther =
-      last !== null &&
-      membershipText({ ...last, version: listed.version }) !== membershipText(listed);
-    if (this.#edited && isOther) {
-      if (last.version > Math.max(this.#minVersion, listed.version)) {
-        this.#unfinished = quorumOf(last);
+    const listed = this.#fallback;
+    const inTree = reconfigIn(text);
+    const lastReconfig = reconfigIn(logged) ?? inTree;
+    const differsFromListed =
+      lastReconfig !== null &&
+      membershipText({ ...lastReconfig, version: listed.version }) !== membershipText(listed);
+
+    // An edit by the operator replaces all reconfigs in the history. If the last one never took
+    // effect here, other servers may still have committed it.
+    if (this.#isEdited && differsFromListed) {
+      if (lastReconfig.version > Math.max(this.#minVersion, listed.version)) {
+        this.#unfinished = quorumOf(lastReconfig);
       }
-      this.#minVersion = Math.max(this.#minVersion, last.version + 1);
+      this.#minVersion = Math.max(this.#minVersion, lastReconfig.version + 1);
     }
-    this.#edited = false;
-    if (found !== null && found.version > listed.version && found.version >= this.#minVersion) {
-      this.#take(found);
+    this.#isEdited = false;
+
+    if (inTree !== null && inTree.version > listed.version && inTree.version >= this.#minVersion) {
+      this.#setCurrent(inTree);
     } else {
-      this.#take(listed);
+      // This also undoes a reconfig that was truncated. If a reconfig in the history has the higher
+      // version, other servers would prefer that one, until this server leads and renews the
+      // version.
+      this.#setCurrent(listed);
       this.#needsVersion =
-        isOther && last.version >= listed.version && differences(last, listed).length > 0;
+        differsFromListed &&
+        lastReconfig.version >= listed.version &&
+        differences(lastReconfig, listed).length > 0;
     }
+
     this.update();
   }
 
@@ -225,58 +263,64 @@ export class EnsembleMembership {
    * it is applied.
    */
   isReplaced(text: string): boolean {
-    return (
-      (parseMembership(text)?.version ?? 0) < Math.max(this.#minVersion, this.#current.version)
-    );
+    const version = parseMembership(text)?.version ?? 0;
+    return version < Math.max(this.#minVersion, this.#current.version);
   }
 
   /**
-   * The first epoch of a configuration from a file gives the configuration a version, so that it
-   * has precedence over all other configurations from files and over earlier reconfigs.
+   * Called when this server begins an epoch as the leader. A configuration from a file gets a
+   * version then, so that it has precedence over the files of other servers and over earlier
+   * reconfigs.
    */
-  establish(version: Zxid): void {
+  assignVersion(version: Zxid): void {
     if (this.#current.version === 0 || this.#needsVersion) {
-      this.#take({ ...this.#current, version });
+      this.#setCurrent({ ...this.#current, version });
     }
   }
 
   /** A learner adopts its leader's configuration if that is newer. */
   adopt(newLeaderText: string): void {
     const leaders = parseMembership(newLeaderText);
-    if (leaders !== null && leaders.version > this.#current.version) this.#take(leaders);
+    if (leaders !== null && leaders.version > this.#current.version) this.#setCurrent(leaders);
   }
 
-  #take(given: Membership): void {
+  /** Makes this the configuration in force. The quorum rule changes with the next `update`. */
+  #setCurrent(given: Membership): void {
     const next = withUsableHosts(given, this.#current);
     this.#needsVersion = false;
     this.#current = next;
-    this.#own = quorumOf(next);
+    this.#ownQuorum = quorumOf(next);
     this.#text = membershipText(next);
   }
 
-  /** The epoch is established. @returns the new epoch metadata, or null if it has not changed */
+  /**
+   * The epoch is established, so its configuration alone decides from now on.
+   * @returns the new epoch metadata, or null if it has not changed
+   */
   established(): string | null {
-    this.#listed = this.#current;
+    this.#fallback = this.#current;
     this.#unfinished = null;
+
     const changed = this.#joint.established();
     this.update();
     return changed ? this.#joint.epochMetadata : null;
   }
 
-  /** Computes the quorum rule, and reports a change. */
+  /** Computes the quorum rule again, and calls `changed` if it differs from the last one. */
   update(): void {
     const next = this.#next();
-    const also = [...this.#joint.besides(this.#own), ...(next === null ? [] : [next])];
-    const quorum = also.length === 0 ? this.#own : { ...this.#own, also };
+    const also = [...this.#joint.otherThan(this.#ownQuorum), ...(next === null ? [] : [next])];
+    const quorum = also.length === 0 ? this.#ownQuorum : { ...this.#ownQuorum, also };
     if (JSON.stringify(quorum) === JSON.stringify(this.#quorum)) return;
+
     this.#quorum = quorum;
     this.#changed(quorum);
   }
 }
 
 /**
- * null unless a txn has made this configuration. A version at the start of an epoch marks a copy of
- * some server's file.
+ * Parses a configuration, and returns it only if a reconfig txn has made it. Its version is then
+ * the zxid of that txn. A version with the counter 0 marks a copy of some server's file.
  */
 function reconfigIn(text: string | null): Membership | null {
   const configuration = text === null ? null : parseMembership(text);

@@ -1,10 +1,13 @@
 /**
- * The configurations that have decided epochs. While an operator restarts servers with a different
- * configuration, the old and the new configuration can each have a quorum without a common member,
- * and could elect two leaders. Each server therefore stores beside `currentEpoch` the configuration
- * that established its epoch, and a leader needs a quorum of that configuration as well as of its
- * own until its own epoch is established. This is Raft's joint consensus, with the epoch in place
- * of the configuration entry.
+ * Remembers which configurations have decided this server's last epoch, so that a change of the
+ * members cannot lead to two leaders. `EnsembleMembership` builds the quorum rule from them.
+ *
+ * While an operator restarts servers with a different configuration, the old and the new
+ * configuration can each have a quorum without a common member, and could each elect a leader. Each
+ * server therefore stores the configuration that established its epoch, as "epoch metadata" in the
+ * second line of the file `currentEpoch`. A leader needs a quorum of that configuration as well as
+ * of its own until its own epoch is established. This is Raft's joint consensus, with the epoch in
+ * place of the configuration entry.
  *
  * It is safe because every epoch is acknowledged by a quorum of the configuration that decided
  * before it: a candidate elected by an older configuration meets a server of the later epoch there,
@@ -16,7 +19,7 @@ import type { QuorumConfig } from "../../../../spec/quorum.ts";
  * Marks the additional configurations that an epoch needs, in NEWLEADER and in notifications.
  * Apache ZooKeeper treats it as a comment.
  */
-const ALSO = "#also=";
+const ADDITIONAL_PREFIX = "#also=";
 
 export class JointConfiguration {
   /**
@@ -26,53 +29,53 @@ export class JointConfiguration {
   #configurations: readonly QuorumConfig[] = [];
 
   /** The configurations of which a quorum is needed in addition to one of `own`. */
-  besides(own: QuorumConfig): readonly QuorumConfig[] {
+  otherThan(own: QuorumConfig): readonly QuorumConfig[] {
     return this.#configurations.filter((configuration) => !isSame(configuration, own));
   }
 
-  /** Text for the second line of `currentEpoch`. */
+  /** The epoch metadata: the configurations as JSON, or null if none is known. */
   get epochMetadata(): string | null {
     return this.#configurations.length === 0 ? null : JSON.stringify(this.#configurations);
   }
 
+  /** Takes the epoch metadata that was read from disk. */
   recovered(epochMetadata: string | null): void {
     this.#configurations = parseConfigurations(epochMetadata) ?? [];
   }
 
   /**
-   * A reconfig to this configuration may have been committed. Without epoch metadata, the operator
-   * has given up all earlier configurations.
+   * A reconfig to this configuration may have been committed, so its quorum is needed too. But if
+   * there is no epoch metadata, the operator has given up all earlier configurations.
    */
-  mayDecide(configuration: QuorumConfig): void {
-    if (
-      this.#configurations.length > 0 &&
-      !this.#configurations.some((known) => isSame(known, configuration))
-    ) {
-      this.#configurations = [...this.#configurations, configuration];
-    }
+  addUnfinished(configuration: QuorumConfig): void {
+    if (this.#configurations.length === 0) return;
+    if (this.#configurations.some((known) => isSame(known, configuration))) return;
+
+    this.#configurations = [...this.#configurations, configuration];
   }
 
   /** This server leads and needs a quorum of each configuration to accept its history. */
   proposed(own: QuorumConfig): void {
-    this.#configurations = [own, ...this.besides(own)];
+    this.#configurations = [own, ...this.otherThan(own)];
   }
 
   /**
-   * The leader's history is complete on this server; NEWLEADER contained the leader's
-   * configuration.
+   * This server has received a leader's whole history. The leader's epoch is decided by the
+   * configurations in its NEWLEADER, so these replace what this server knew.
    */
   promised(leaders: QuorumConfig, newLeaderText: string): void {
-    this.#configurations = [leaders, ...additionsIn(newLeaderText)];
+    this.#configurations = [leaders, ...additionalConfigurationsIn(newLeaderText)];
   }
 
   /**
    * A quorum of every configuration has the epoch: from now on the leader's configuration alone
-   * decides. @returns whether this changes anything
+   * decides.
+   * @returns whether this changes anything
    */
   established(): boolean {
-    const joint = this.#configurations.length > 1;
+    const wasJoint = this.#configurations.length > 1;
     this.#configurations = this.#configurations.slice(0, 1);
-    return joint;
+    return wasJoint;
   }
 
   /**
@@ -83,33 +86,32 @@ export class JointConfiguration {
     this.#configurations = [own];
   }
 
-  /** Text that a server appends to its configuration when it sends it. */
-  addition(own: QuorumConfig): string {
-    const besides = this.besides(own);
-    return besides.length === 0 ? "" : `\n${ALSO}${JSON.stringify(besides)}`;
+  /** The line that names the other configurations, to append to the text of `own`; may be "". */
+  suffixFor(own: QuorumConfig): string {
+    const others = this.otherThan(own);
+    return others.length === 0 ? "" : `\n${ADDITIONAL_PREFIX}${JSON.stringify(others)}`;
   }
 }
 
-/** The configurations of an `addition` in this text. */
-export function additionsIn(text: string): readonly QuorumConfig[] {
-  const line = text.split("\n").find((one) => one.startsWith(ALSO));
-  return parseConfigurations(line?.slice(ALSO.length) ?? null) ?? [];
+/** The other configurations that are named at the end of the text of a configuration. */
+export function additionalConfigurationsIn(text: string): readonly QuorumConfig[] {
+  const suffix = text.split("\n").find((line) => line.startsWith(ADDITIONAL_PREFIX));
+  return parseConfigurations(suffix?.slice(ADDITIONAL_PREFIX.length) ?? null) ?? [];
 }
 
 /**
- * Parses the configurations of epoch metadata; null if there is no valid one, as after a write by
- * Apache ZooKeeper.
+ * Parses the configurations in epoch metadata. Returns null if there are no valid ones, as after
+ * Apache ZooKeeper has written the file.
  */
 export function parseConfigurations(epochMetadata: string | null): readonly QuorumConfig[] | null {
   if (epochMetadata === null || !epochMetadata.startsWith("[")) return null;
+
   try {
     const configurations = JSON.parse(epochMetadata) as readonly QuorumConfig[];
-    return configurations.every(
-      (configuration) =>
-        Array.isArray(configuration.voters) && configuration.voters.every(Number.isInteger),
-    )
-      ? configurations
-      : null;
+    const isValid = configurations.every(
+      ({ voters }) => Array.isArray(voters) && voters.every(Number.isInteger),
+    );
+    return isValid ? configurations : null;
   } catch {
     return null;
   }

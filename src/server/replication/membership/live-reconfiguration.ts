@@ -1,9 +1,16 @@
 /**
- * Membership changes while the ensemble is running (`reconfigEnabled`; Leader.java,
- * QuorumPeer.processReconfig). The configuration is stored in a znode, and the reconfig chart has
- * the phases of a change. After a restart, a server finds its configuration in the tree, unless the
- * operator has edited the configured one; joint-configuration.ts handles changes that were
- * interrupted by a crash.
+ * Changes the members of the ensemble while it runs (`reconfigEnabled`; Leader.java,
+ * QuorumPeer.processReconfig).
+ *
+ * A reconfig is a txn that writes the new configuration to the znode /zookeeper/config. From its
+ * proposal until it is applied, every decision needs a quorum of both the old and the new
+ * configuration. The reconfig chart (spec/ensemble/reconfig.machine.ts) has these phases. This
+ * class runs that chart: it tells the chart what the roles and the tree have done, and passes each
+ * new quorum rule on to the peer and the election.
+ *
+ * The configurations themselves are kept by `EnsembleMembership`. The ones that must survive a
+ * crash are stored as "epoch metadata" in the second line of the file `currentEpoch`
+ * (joint-configuration.ts).
  */
 
 import {
@@ -14,13 +21,14 @@ import {
 } from "../../../../spec/ensemble/reconfig.machine.ts";
 import { isVoter, type QuorumConfig } from "../../../../spec/quorum.ts";
 import {
+  type Epoch,
   epochOf,
   type LearnerKind,
   makeZxid,
   type ServerId,
   type Zxid,
 } from "../../../../spec/vocabulary.ts";
-import { required } from "../../../common/assert.ts";
+import { required, unreachable } from "../../../common/assert.ts";
 import type { Charts, RunningChart } from "../../../common/charts/chart-runners.ts";
 import type { HandlersOf } from "../../../common/charts/hot-handlers.ts";
 import type { Environment, Logger } from "../../../common/io/environment.ts";
@@ -46,11 +54,41 @@ import type { EpochStore } from "../../persistence/epoch-store.ts";
 import type { Reconfigure } from "../../requests/write/prepare.ts";
 import type { Database } from "../../tree/database.ts";
 import type { OwnPorts } from "../own-ports.ts";
-import type { Peer } from "../peer.ts";
-import type { Replica } from "../replica.ts";
 import type { RoleMembership } from "../role-services.ts";
 import type { EnsembleMembership } from "./ensemble-membership.ts";
 import { forgetConfigurationsCommand, refusalToRunStandalone } from "./standalone-history.ts";
+
+/**
+ * What a reconfiguration needs from this server's `Peer`, which has the leader's or learner's role.
+ */
+export interface ReconfigurablePeer {
+  /** "follower" also while the server has no role. */
+  readonly role: "leader" | "follower" | "observer";
+
+  /** The epoch that the role is establishing, or serves in. */
+  readonly newEpoch: Epoch;
+
+  /** The epoch in the file `currentEpoch`. */
+  readonly currentEpoch: Epoch;
+
+  /** Whether this server is a learner that is receiving its leader's history. */
+  readonly isSynchronizing: boolean;
+
+  /** Whether the last role has left txns that are logged, but not known to be committed. */
+  readonly hasUncommittedTxns: boolean;
+
+  /** Whether this server leads, and is such a quorum together with its synchronized followers. */
+  isFollowedBy(quorum: QuorumConfig): boolean;
+
+  /** From now on, decisions need this quorum, and the next role of this server is of this kind. */
+  changeMembership(quorum: QuorumConfig, kind: LearnerKind): void;
+
+  /** Ends the role of a leader. Its clients stay connected, because a successor is expected. */
+  stepDown(successor: ServerId): void;
+
+  /** Ends the role of a learner, if there is one. */
+  leaveLeader(reason: string): void;
+}
 
 export interface LiveReconfigurationOptions {
   readonly config: Pick<
@@ -59,23 +97,27 @@ export interface LiveReconfigurationOptions {
   > &
     ConfigurationSettings;
   readonly storage: Pick<EpochStore, "writeEpochMetadata">;
-  readonly replica: Pick<Replica, "reconfigured"> & {
-    readonly database: Pick<Database, "configText" | "setConfigText">;
-  };
+  readonly database: Pick<Database, "configText" | "setConfigText">;
   readonly environment: Pick<Environment, "wallMs">;
   readonly logger: Logger;
   readonly membership: EnsembleMembership;
-  readonly membershipChanged: (configuration: string) => void;
   readonly ports: Pick<OwnPorts, "update">;
-  /** A function, because the peer is created later: it needs `forRoles`. */
-  peer(): Pick<Peer, "chart" | "roles" | "uncommitted">;
-  /** The configuration in the last change that is logged here and not applied yet, or null. */
-  uncommittedConfiguration(): string | null;
-  /** Tells the election. */
-  quorumChanged(quorum: QuorumConfig): void;
   readonly charts: Charts;
+
+  /** A function, because the peer is created later: its constructor needs `forRoles`. */
+  peer(): ReconfigurablePeer;
+
+  /** The configuration in the last reconfig that is logged here and not applied yet, or null. */
+  uncommittedConfiguration(): string | null;
+
+  /** Tells the election about a new quorum rule. */
+  quorumChanged(quorum: QuorumConfig): void;
+
+  /** Tells the host about a configuration that has taken effect, so that it can store the text. */
+  readonly membershipChanged: (configuration: string) => void;
 }
 
+/** The chart's hot events: questions that the leader asks for a request, answered by a table. */
 interface ReconfigFunctions {
   WRITE(): boolean;
   RECONFIG: Reconfigure;
@@ -84,19 +126,22 @@ interface ReconfigFunctions {
 export class LiveReconfiguration {
   /** Runs only with `reconfigEnabled`. */
   readonly chart: RunningChart<typeof reconfigMachine, ReconfigFunctions>;
+
   readonly #options: LiveReconfigurationOptions;
-  readonly #enabled: boolean;
+  readonly #isEnabled: boolean;
+
   /** The configuration that was last passed to `membershipChanged`. */
-  #reported = "";
-  /** The configuration in the files; null once it has been compared with the data. */
+  #lastReportedText = "";
+
+  /** The configuration in zoo.cfg; null once it has been compared with the one in the data. */
   #configured: Membership | null;
 
   constructor(options: LiveReconfigurationOptions) {
+    const { config } = options;
     this.#options = options;
-    const { config, replica } = options;
     this.#configured = options.membership.current;
-    this.#enabled = config.reconfigEnabled && !config.standalone;
-    if (this.#enabled) replica.reconfigured = (configuration) => this.#activated(configuration);
+    this.#isEnabled = config.reconfigEnabled && !config.standalone;
+
     this.chart = options.charts.run(reconfigMachine, {
       name: "reconfig",
       input: () => ({ self: config.serverId }),
@@ -104,106 +149,175 @@ export class LiveReconfiguration {
       handlers: (): HandlersOf<ReconfigHot, ReconfigFunctions> => ({
         "write.admit": () => true,
         "write.drop": () => false,
-        "reconfig.check": (ask, zxid, mayChange) =>
-          this.#newConfigurationText(ask, zxid, mayChange),
+        "reconfig.check": (change, zxid, mayChange) =>
+          this.#newConfigurationText(change, zxid, mayChange),
         "reconfig.refuse": () => ErrorCode.RECONFIGINPROGRESS,
       }),
     });
   }
 
   start(): void {
-    if (this.#enabled) this.chart.start();
+    if (this.#isEnabled) this.chart.start();
   }
 
   /**
-   * This server observes only if no configuration that may decide has it as a voter. If it is not
-   * listed, it follows.
+   * Whether this server votes or observes. It observes only if it is a voter in none of the
+   * configurations whose quorum is needed, since that quorum might be incomplete without it. A
+   * server that is not listed at all follows.
    */
   get kind(): LearnerKind {
     const { config, membership } = this.#options;
-    if (!this.#enabled) return config.peerType;
-    return isVoter(membership.quorum, config.serverId)
-      ? "participant"
-      : (this.#listed ?? "participant");
+    if (!this.#isEnabled) return config.peerType;
+
+    if (isVoter(membership.quorum, config.serverId)) return "participant";
+    return this.#listedKind ?? "participant";
   }
 
   /** The configuration of the reconfig that is under way, or null. */
   get next(): QuorumConfig | null {
-    return this.#enabled ? this.chart.context.next : null;
+    return this.#isEnabled ? this.chart.context.next : null;
   }
 
+  /** Whether the leader may propose a txn. It may not once it has proposed its own removal. */
   admitsWrite(): boolean {
     return this.chart.hot.WRITE?.() ?? true;
   }
 
-  readonly reconfigure: Reconfigure = (ask, zxid, mayChange) =>
-    this.chart.hot.RECONFIG?.(ask, zxid, mayChange) ??
-    (this.#options.config.reconfigEnabled ? ErrorCode.UNIMPLEMENTED : ErrorCode.RECONFIGDISABLED);
+  /**
+   * Checks a client's reconfig request on the leader.
+   * @returns the text of the new configuration, or the error for the client
+   */
+  readonly reconfigure: Reconfigure = (change, zxid, mayChange) => {
+    const check = this.chart.hot.RECONFIG;
+    if (check !== undefined) return check(change, zxid, mayChange);
 
+    // The chart does not run: reconfig is switched off, or this is a standalone server.
+    const { reconfigEnabled } = this.#options.config;
+    return reconfigEnabled ? ErrorCode.UNIMPLEMENTED : ErrorCode.RECONFIGDISABLED;
+  };
+
+  /** The leader is about to propose this configuration, whose quorum is needed from now on. */
   proposed(configuration: string): void {
-    this.#send({
-      type: "PROPOSED",
-      next: quorumOf(
-        required(parseMembership(configuration), "A leader proposes only what it has checked."),
-      ),
-    });
+    const next = required(
+      parseMembership(configuration),
+      "A leader proposes only what it has checked.",
+    );
+    this.#send({ type: "PROPOSED", next: quorumOf(next) });
   }
 
-  /** The configurations, for the peer's roles. */
+  /** The txn of a reconfig to this configuration was applied to the tree. */
+  applied(configuration: string): void {
+    if (!this.#isEnabled) return;
+
+    const { membership, storage, logger } = this.#options;
+    const peer = this.#options.peer();
+
+    // A later configuration, or the operator, has replaced this one. The txn has overwritten the
+    // znode all the same, so the znode is restored.
+    if (membership.isReplaced(configuration)) {
+      this.#writeConfigNode();
+      return;
+    }
+
+    // An applied txn is not always committed, and the old configuration must keep its say until it
+    // is. After an election, the txns that the last role had logged are applied, and the next
+    // leader may truncate them. And the txns of earlier epochs with which a leader synchronizes a
+    // learner are committed only when that leader's epoch is established.
+    const { hasUncommittedTxns, isSynchronizing } = peer;
+    const version = (parseMembership(configuration)?.version ?? 0) as Zxid;
+    const isOfThisEpoch = epochOf(version) === peer.newEpoch;
+    const isCommitted = !hasUncommittedTxns && (!isSynchronizing || isOfThisEpoch);
+
+    const epochMetadata = membership.activate(configuration, { isCommitted });
+    this.#send({ type: "APPLIED", role: peer.role, listed: this.#listedKind });
+    if (hasUncommittedTxns) return;
+
+    const removed =
+      this.#listedKind === null ? "; this server is no longer in it and can be stopped" : "";
+    logger({
+      level: "info",
+      message: `the configuration has changed${removed}`,
+      data: { configuration },
+    });
+
+    // After a crash, this server must know which configuration decides. Otherwise it would ask for
+    // a quorum of the old one, whose servers may have been stopped.
+    storage.writeEpochMetadata(peer.currentEpoch, epochMetadata);
+
+    // During synchronization, the host is told when the epoch is established.
+    if (!isSynchronizing) this.#notifyHost();
+  }
+
+  /** The calls with which the peer's roles report their progress; see `RoleMembership`. */
   get forRoles(): RoleMembership {
     const { config, storage, membership, peer } = this.#options;
+
     return {
       recovered: (epochMetadata) => {
         if (config.standalone) return refusalToRunStandalone(epochMetadata, config.dataDir);
+
+        // A reconfig in the log may have been committed before the crash, so its quorum is needed.
         membership.recovered(epochMetadata);
-        this.#send({ type: "LOADED", next: this.#logged });
-        this.#reportStoredConfigurations();
+        this.#send({ type: "LOADED", next: this.#loggedQuorum });
+        this.#logStoredConfigurations();
         return null;
       },
+
       epochMetadataFor: (role) => {
-        if (role === "leader" && this.#enabled) {
-          membership.establish(makeZxid(peer().chart.context.newEpoch, 0));
+        // Learners adopt the leader's configuration only if it has a higher version than theirs.
+        if (role === "leader" && this.#isEnabled) {
+          membership.assignVersion(makeZxid(peer().newEpoch, 0));
         }
         return membership.epochMetadataFor(role);
       },
+
       follows: (text) => {
         membership.follows(text);
-        if (this.#enabled) this.#adopt(text);
+        if (this.#isEnabled) this.#adopt(text);
       },
+
       established: (epoch) => {
+        // The earlier configurations no longer decide, and must not do so after a crash either.
         const epochMetadata = membership.established();
         if (epochMetadata !== null) storage.writeEpochMetadata(epoch, epochMetadata);
         this.#established();
       },
+
       roleEnded: () => {
-        this.#send({ type: "ROLE_ENDED", next: this.#logged });
+        // A reconfig that the role has logged may be committed without this server's knowledge, so
+        // the next election needs its quorum too.
+        this.#send({ type: "ROLE_ENDED", next: this.#loggedQuorum });
         membership.update();
       },
+
       get version() {
         return membership.current.version;
       },
+
       get refusalToJoin() {
         return membership.refusalToJoin;
       },
     };
   }
 
-  /** Another set of servers decides. */
-  decidedBy(quorum: QuorumConfig): void {
-    const { chart, roles } = this.#options.peer();
-    const { leader } = roles;
-    if (leader?.broadcast != null) leader.broadcast.quorum = quorum;
-    chart.send({ type: "MEMBERSHIP_CHANGED", quorum, kind: this.kind });
+  /** Passes a new quorum rule to everything that counts acks or votes. */
+  changeQuorum(quorum: QuorumConfig): void {
+    this.#options.peer().changeMembership(quorum, this.kind);
     this.#options.quorumChanged(quorum);
   }
 
+  /** Recovery or a leader's snapshot has replaced the tree. */
   treeReplaced(): void {
-    const { config, membership, replica, ports, uncommittedConfiguration } = this.#options;
+    const { config, membership, database, ports, uncommittedConfiguration } = this.#options;
     if (config.standalone) return;
-    if (this.#enabled) {
-      membership.reloaded(replica.database.configText, uncommittedConfiguration());
+
+    // The new tree may contain a reconfig that this server has missed, or lack one that was
+    // truncated.
+    if (this.#isEnabled) {
+      membership.reloaded(database.configText, uncommittedConfiguration());
       ports.update();
     }
+
     this.#writeConfigNode();
   }
 
@@ -211,11 +325,13 @@ export class LiveReconfiguration {
    * Tells the operator at the start if the configuration in the files does not decide alone, and
    * how to change that.
    */
-  #reportStoredConfigurations(): void {
+  #logStoredConfigurations(): void {
     const { config, membership, logger } = this.#options;
     if (this.#configured === null) return;
+
     const found = differences(membership.current, this.#configured);
     this.#configured = null;
+
     const facts = (membership.quorum.also ?? []).map(
       ({ voters }) =>
         `A leader also needs a quorum of the servers ${voters.join(", ")}, ` +
@@ -225,6 +341,7 @@ export class LiveReconfiguration {
       facts.unshift(`A reconfig has replaced the configuration in the files: ${found.join("; ")}.`);
     }
     if (facts.length === 0) return;
+
     const advice =
       "This is normal after a change of the members. " +
       "To use only the configuration in the files, at the risk of losing writes that only " +
@@ -235,142 +352,134 @@ export class LiveReconfiguration {
     });
   }
 
+  /** Takes over the leader's configuration if that is newer, and logs what this changes. */
   #adopt(newLeaderText: string): void {
     const { membership, logger } = this.#options;
     const before = membership.current;
     membership.adopt(newLeaderText);
+
     const found = differences(membership.current, before).join("; ");
+    if (found === "") return;
+
     const message =
       `the leader's configuration replaces this server's: ${found}. ` +
       "Use reconfig to change the configuration of a running ensemble";
-    if (found !== "") logger({ level: "warn", message });
+    logger({ level: "warn", message });
   }
 
+  /** The epoch is established, so the configuration is committed, and the role must match it. */
   #established(): void {
-    if (!this.#enabled) return;
+    if (!this.#isEnabled) return;
+
     this.#writeConfigNode();
     this.#notifyHost();
-    // If only this server's file makes it an observer, it stays a follower: the leader would count
-    // on it again.
-    this.#reached("ESTABLISHED", this.#listed && this.kind);
+
+    // If only this server's file makes it an observer, it stays a follower: the leader counts on
+    // its vote. So the chart gets `kind`, which considers the leader's configuration too.
+    const listed = this.#listedKind === null ? null : this.kind;
+    this.#send({ type: "ESTABLISHED", role: this.#options.peer().role, listed });
   }
 
-  get #listed(): LearnerKind | null {
+  /** How the current configuration lists this server; null if it does not. */
+  get #listedKind(): LearnerKind | null {
     const { config, membership } = this.#options;
     return membership.current.servers.find((server) => server.id === config.serverId)?.kind ?? null;
   }
 
   #send(event: ReconfigEvent): void {
-    if (this.#enabled) this.chart.send(event);
-  }
-
-  #reached(type: "APPLIED" | "ESTABLISHED", listed: LearnerKind | null): void {
-    const peer = this.#options.peer().chart;
-    const role = peer.matches("leading")
-      ? "leader"
-      : peer.matches("observing")
-        ? "observer"
-        : "follower";
-    this.#send({ type, role, listed });
+    if (this.#isEnabled) this.chart.send(event);
   }
 
   #perform(effect: ReconfigEffect): void {
     const { membership, peer } = this.#options;
     const { quorum } = membership;
+
     switch (effect.type) {
       case "quorum.update":
-        return membership.update();
+        membership.update();
+        return;
+
       case "leader.stepDown":
-        // All have the same history, so the highest number wins.
-        return peer().chart.send({
-          type: "LEADERSHIP_TRANSFERRED",
-          successor: Math.max(...quorum.voters) as ServerId,
-        });
+        // A removed leader proposes nothing more, so the remaining voters have the same history,
+        // and the one with the highest id wins the election.
+        peer().stepDown(Math.max(...quorum.voters) as ServerId);
+        return;
+
       case "learner.leave":
-        // If the quorum rule has not changed, the peer chart has not been notified of the new
-        // configuration.
-        peer().chart.send({ type: "MEMBERSHIP_CHANGED", quorum, kind: this.kind });
-        return peer().roles.learner?.connection.lost(
-          "this server has another role in the new configuration",
-        );
+        // The peer must know its new kind before it takes part in the next election. It has not
+        // been told yet if the quorum rule has stayed the same.
+        peer().changeMembership(quorum, this.kind);
+        peer().leaveLeader("this server has another role in the new configuration");
+        return;
+
       default:
-        effect.type satisfies never;
+        unreachable(effect.type, "The chart asks for something unknown");
     }
   }
 
-  #newConfigurationText(ask: RequestedChange, zxid: Zxid, mayChange: boolean): string | ErrorCode {
+  /**
+   * The configuration that results from a reconfig request, or why it is refused.
+   * @param zxid of the request's txn, which becomes the version of the configuration
+   * @param mayChange whether the client is permitted to reconfigure; only then is a refusal logged
+   */
+  #newConfigurationText(
+    change: RequestedChange,
+    zxid: Zxid,
+    mayChange: boolean,
+  ): string | ErrorCode {
     const { config, membership, peer, logger } = this.#options;
     const refuse = ({ err, reason }: Refusal): ErrorCode => {
       if (mayChange) logger({ level: "warn", message: "a reconfig is refused", data: { reason } });
       return err;
     };
-    const next = applyReconfig(membership.current, ask, config);
+
+    const next = applyReconfig(membership.current, change, config);
     if ("err" in next) return refuse(next);
+
     const text = membershipText({ ...next, version: zxid });
     const problem = problemOfConfiguration(text, config);
     if (problem !== null) return refuse({ err: ErrorCode.BADARGUMENTS, reason: problem });
-    if (peer().roles.leader?.isFollowedBy(quorumOf(next)) !== true) {
+
+    // Once it is proposed, nothing can be committed without a quorum of the new configuration. If
+    // that quorum were missing, the ensemble would stop.
+    if (!peer().isFollowedBy(quorumOf(next))) {
       return refuse({
         err: ErrorCode.NEWCONFIGNOQUORUM,
         reason: "too few servers of the new configuration follow this leader and are caught up",
       });
     }
+
     return text;
   }
 
-  /** The configuration of a reconfig that this server has logged and not applied, or null. */
-  get #logged(): QuorumConfig | null {
+  /** The quorum rule of a reconfig that this server has logged and not applied, or null. */
+  get #loggedQuorum(): QuorumConfig | null {
     const { membership, uncommittedConfiguration } = this.#options;
-    const configuration = this.#enabled ? uncommittedConfiguration() : null;
-    const next =
-      configuration === null || membership.isReplaced(configuration)
-        ? null
-        : parseMembership(configuration);
+    if (!this.#isEnabled) return null;
+
+    const configuration = uncommittedConfiguration();
+    if (configuration === null || membership.isReplaced(configuration)) return null;
+
+    const next = parseMembership(configuration);
     return next !== null && next.version > membership.current.version ? quorumOf(next) : null;
   }
 
-  #activated(configuration: string): void {
-    const { membership, peer, storage, logger } = this.#options;
-    if (membership.isReplaced(configuration)) return this.#writeConfigNode();
-    // After an election, the txns that the last role logged are applied; the next leader decides
-    // whether they are committed.
-    const appliesUncommitted = peer().uncommitted.length > 0;
-    // A leader's initial history is committed when its epoch is established, and not before.
-    const synchronizes = peer().roles.learner?.history != null;
-    const isOfThisEpoch =
-      epochOf((parseMembership(configuration)?.version ?? 0) as Zxid) ===
-      peer().chart.context.newEpoch;
-    const epochMetadata = membership.activate(
-      configuration,
-      !appliesUncommitted && (!synchronizes || isOfThisEpoch),
-    );
-    this.#reached("APPLIED", this.#listed);
-    if (appliesUncommitted) return;
-    const removed =
-      this.#listed === null ? "; this server is no longer in it and can be stopped" : "";
-    logger({
-      level: "info",
-      message: `the configuration has changed${removed}`,
-      data: { configuration },
-    });
-    storage.writeEpochMetadata(peer().chart.context.currentEpoch, epochMetadata);
-    if (!synchronizes) this.#notifyHost();
-  }
-
+  /** Moves this server's ports and tells the host, once for each configuration. */
   #notifyHost(): void {
     const { membership, membershipChanged, ports } = this.#options;
-    if (membership.text === this.#reported) return;
-    this.#reported = membership.text;
+    if (membership.text === this.#lastReportedText) return;
+
+    this.#lastReportedText = membership.text;
     ports.update();
     membershipChanged(membership.text);
   }
 
   /** Writes the configuration to /zookeeper/config, unless a txn has already done so. */
   #writeConfigNode(): void {
-    const { membership, replica, environment } = this.#options;
+    const { membership, database, environment } = this.#options;
     const { text, current } = membership;
-    if (replica.database.configText !== text) {
-      replica.database.setConfigText(text, current.version as Zxid, environment.wallMs());
+    if (database.configText !== text) {
+      database.setConfigText(text, current.version as Zxid, environment.wallMs());
     }
   }
 }

@@ -1,7 +1,8 @@
 /**
- * Compares the configurations that peers send with their votes with this server's configuration.
- * They differ while an operator restarts servers one by one with a new configuration, or by
- * mistake. Each difference is logged once per configuration.
+ * Remembers the configuration (the list of servers) that each peer sends with its votes, and
+ * compares it with this server's. They differ while an operator restarts servers one by one with a
+ * new configuration, or by mistake. `ElectionPort` passes the peer's quorum rule to the election,
+ * and each difference is logged once.
  */
 import type { QuorumConfig } from "../../../../spec/quorum.ts";
 import type { ServerId } from "../../../../spec/vocabulary.ts";
@@ -13,11 +14,16 @@ import {
   quorumOf,
 } from "../../config/ensemble/membership.ts";
 import type { EnsembleMembership } from "./ensemble-membership.ts";
-import { additionsIn } from "./joint-configuration.ts";
+import { additionalConfigurationsIn } from "./joint-configuration.ts";
 
+/** The result of a comparison, which is reused while both texts stay the same. */
 interface PeerConfiguration {
   readonly text: string;
+
+  /** The text of this server's configuration at that time. */
   readonly ours: string;
+
+  /** The peer's quorum rule; null if it is the same as ours, or cannot be read. */
   readonly quorum: QuorumConfig | null;
 }
 
@@ -32,17 +38,19 @@ export class PeerConfigurations {
   }
 
   /**
-   * @returns the quorum rule of the peer's configuration; null if it is the same as ours or the
-   * peer sent none
+   * Records the configuration in a peer's notification.
+   * @returns the peer's quorum rule; null if it is the same as ours, or the peer sent none
    */
-  heard(from: ServerId, text: string | null): QuorumConfig | null {
+  record(from: ServerId, text: string | null): QuorumConfig | null {
     const ours = this.#membership.text;
     if (text === null || text === "" || text === ours) {
       this.#latest.delete(from);
       return null;
     }
+
     const known = this.#latest.get(from);
     if (known?.text === text && known.ours === ours) return known.quorum;
+
     const quorum = this.#compare(from, text);
     this.#latest.set(from, { text, ours, quorum });
     return quorum;
@@ -54,13 +62,15 @@ export class PeerConfigurations {
    */
   votersOf(peer: ServerId): readonly ServerId[] {
     const latest = this.#latest.get(peer);
-    return latest === undefined
-      ? []
-      : [latest.quorum, ...additionsIn(latest.text)].flatMap((it) => it?.voters ?? []);
+    if (latest === undefined) return [];
+
+    const configurations = [latest.quorum, ...additionalConfigurationsIn(latest.text)];
+    return configurations.flatMap((configuration) => configuration?.voters ?? []);
   }
 
   #compare(from: ServerId, text: string): QuorumConfig | null {
     const { current, addresses } = this.#membership;
+
     const theirs = text.length > MAX_CONFIGURATION_CHARACTERS ? null : parseMembership(text);
     if (theirs === null) {
       this.#logger({
@@ -70,14 +80,18 @@ export class PeerConfigurations {
       });
       return null;
     }
-    if (current.servers.some((server) => server.id === from)) addresses.heard(theirs);
-    const found = differences(theirs, current);
-    if (found.length > 0) {
+
+    // Only members are trusted to tell this server the addresses of others.
+    if (current.servers.some((server) => server.id === from)) addresses.addConfiguration(theirs);
+
+    const found = differences(theirs, current).join("; ");
+    if (found !== "") {
       this.#logger({
         level: "warn",
-        message: `the configuration of server ${from} differs from this server's: ${found.join("; ")}`,
+        message: `the configuration of server ${from} differs from this server's: ${found}`,
       });
     }
+
     const quorum = quorumOf(theirs);
     return JSON.stringify(quorum) === JSON.stringify(quorumOf(current)) ? null : quorum;
   }

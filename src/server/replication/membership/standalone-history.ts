@@ -1,6 +1,8 @@
 /**
- * Checks whether a server may continue with its data directory after a change between standalone
- * mode and an ensemble.
+ * Protects acknowledged writes when an operator changes a server from standalone mode to an
+ * ensemble, or back. The "epoch metadata" in the second line of the file `currentEpoch` shows how
+ * the data directory was used last. The texts here tell the operator why the server does not
+ * continue with it, and what to do.
  */
 import { votersOf } from "../../../../spec/quorum.ts";
 import type { ServerId } from "../../../../spec/vocabulary.ts";
@@ -9,8 +11,8 @@ import { parseConfigurations } from "./joint-configuration.ts";
 
 /**
  * A server that belonged to an ensemble may lack writes that the others have acknowledged.
- * @returns why it must not run
- * standalone, or null
+ * @param epochMetadata the epoch metadata
+ * @returns why the server must not run standalone, or null if it may
  */
 export function refusalToRunStandalone(
   epochMetadata: string | null,
@@ -22,11 +24,13 @@ export function refusalToRunStandalone(
       "begun. Start the server with its configuration again"
     );
   }
+
   const voters = (parseConfigurations(epochMetadata) ?? []).flatMap((configuration) =>
     votersOf(configuration),
   );
   const members: readonly ServerId[] = [...new Set(voters)].sort((a, b) => a - b);
   if (members.length < 2) return null;
+
   return (
     `this directory belongs to an ensemble of the servers ${members.join(", ")}; ` +
     "alone, this server may lack writes that the others acknowledged. " +
@@ -46,8 +50,8 @@ export function forgetConfigurationsCommand(dataDir: string): string {
 /** Message for a server whose standalone history would be replaced by that of a leader. */
 export const STANDALONE_HISTORY_AT_STAKE =
   "this server acknowledged its history as a standalone server, " +
-  "and the ensemble in its configuration was founded without " +
-  "it: joining would lose those writes. " +
+  "and the ensemble in its configuration was founded without it: " +
+  "joining would lose those writes. " +
   "Stop the other servers, empty their data directories if their data is not needed, and " +
   "start this server together with them; " +
   "or empty this server's directory if its writes are not needed";

@@ -30,6 +30,7 @@ function observer(
       void state.log.push(`${effect.type} ${"socket" in effect ? effect.socket : ""}`),
   } as unknown as Effects;
   const timers = new Map<string, number>();
+
   const observed = new ObservedServer({
     config: {
       serverId: 4 as ServerId,
@@ -70,6 +71,7 @@ function observer(
     nowMs: () => state.nowMs,
     random: () => settings.random ?? 0,
   });
+
   let peerState = "looking";
   const enter = (to: string) => {
     observed.peerStepped(peerState, to);
@@ -82,6 +84,7 @@ function observer(
     }
   };
   const connected = () => enter("observing.discovery.awaitingLeaderInfo");
+
   return {
     state,
     observed,
@@ -188,6 +191,7 @@ test("a port that another program uses is named, and tried more and more rarely"
   pass(TRY_FOLLOWERS_FOR_MS);
   choose(2);
   accepted();
+
   const asked: number[] = [];
   const answers = [
     () => observed.data(73, Buffer.from("HTTP/1.1 400 Bad Request\r\n\r\n")),
@@ -196,11 +200,13 @@ test("a port that another program uses is named, and tried more and more rarely"
       pass(5001);
     },
   ];
+
   while (answers.length > 0) {
     pass(1000);
     // The port of server 1 refuses connections, which is normal while that server is down.
     observed.closed(71);
     if (!state.log.includes("connect 3")) continue;
+
     asked.push(state.nowMs);
     observed.connected(73);
     answers.shift()?.();
@@ -210,6 +216,7 @@ test("a port that another program uses is named, and tried more and more rarely"
       "socket.destroy 73",
     ]);
   }
+
   expect(asked[1]! - asked[0]!).toBeGreaterThanOrEqual(10_000);
   expect(asked[2]! - asked[1]!).toBeGreaterThanOrEqual(20_000);
   expect(state.logMessages.map(({ message }) => message)).toEqual(

@@ -29,12 +29,13 @@ function master() {
   const roles = new TestRoleServices();
   const toLeader: string[] = [];
   const link = { send: (type: number) => void toLeader.push(packetName(type)) };
-  const follower = { connection: { link }, leadersText: "" } as unknown as LearnerRole;
+  const follower = { connection: { link }, leadersConfigText: "" } as unknown as LearnerRole;
   const observers = new ObserverMaster(
     follower,
     roles.services,
     restingPeer("following.broadcast"),
   );
+
   const hear = (id: number, ...packets: Parameters<typeof packet>): void =>
     observers.handler(id)?.data(packet(...packets));
   const introduce = (id: number, type: number): void => {
@@ -47,11 +48,13 @@ function master() {
       }),
     );
   };
+
   for (const id of [4, 5]) {
     introduce(id, PacketType.OBSERVERINFO);
     hear(id, PacketType.ACKEPOCH, 0, (w) => w.int(0));
     hear(id, PacketType.ACK, makeZxid(1, 0), () => {});
   }
+
   const request = (id: number, op: number): void =>
     hear(id, PacketType.REQUEST, -1, (w) => {
       w.int64(SESSION);

@@ -1,7 +1,11 @@
 /**
  * The part of a follower that serves observers instead of the leader (`observerMasterPort`;
- * ObserverMaster.java). It synchronizes them from its own history, sends them each txn that it
- * commits, and passes their requests on to the leader. It exists while the follower serves.
+ * ObserverMaster.java), so that many observers do not burden the leader. It synchronizes them from
+ * its own history, sends them each txn that it applies, and passes their requests on to the leader.
+ * It exists while the follower serves.
+ *
+ * The leader sees one connection for the follower and all its observers. So this class remembers
+ * who has asked each question, and passes the leader's answer to that server.
  */
 import type { SessionId, Zxid } from "../../../../spec/vocabulary.ts";
 import type { HotFunctions } from "../../../common/charts/hot-handlers.ts";
@@ -21,32 +25,44 @@ import type { PeerFunctions } from "../peer-chart.ts";
 /** The follower that serves the observers. */
 interface Follower extends Pick<Upstream, "checkSession"> {
   readonly connection: LeaderConnection;
-  readonly leadersText: string;
-  report(sessions: Buffer | null): void;
+
+  /** The leader's configuration. */
+  readonly leadersConfigText: string;
+
+  /** Tells the leader the ids and timeouts of active sessions. */
+  reportSessions(sessions: Buffer | null): void;
 }
 
-/** Session id, request number and type of a forwarded request. */
+/** A forwarded request begins with its session id, its request number and its type. */
+const REQUEST_TYPE_OFFSET = 12;
 const REQUEST_HEAD_BYTES = 16;
+
 /** Id and timeout of a session, in PING and REVALIDATE. */
+const SESSION_TIMEOUT_OFFSET = 8;
 const SESSION_BYTES = 12;
 
 export class ObserverMaster extends LearnerMaster {
   readonly #follower: Follower;
-  /** Replaced instead of modified, because it is iterated for every commit. */
+
+  /** The observers that get each new txn; an array, since it is iterated for each txn. */
   #forwarded: readonly LearnerHandler[] = [];
+
   /**
    * Who asked the leader for each sync that is under way; null: this server. The leader answers
    * them in order, without naming them.
    */
   #syncs: (LearnerHandler | null)[] = [];
+
   /** Who has asked the leader about each session, in order; null: this server. */
   readonly #revalidating = new Map<SessionId, (LearnerHandler | null)[]>();
+
   /**
-   * The observer through which a client has resumed its session; null: this server itself. To the
-   * leader, they are all this server, so it cannot refuse late requests that the client sent
-   * through another one before, unless they name a zxid.
+   * The observer at which each client has last resumed its session; null: at this server. To the
+   * leader they are all this server. So it cannot refuse a late request from a connection that the
+   * client has left, unless the request names a zxid. Such requests are dropped here.
    */
   readonly #resumedAt = new Map<SessionId, LearnerHandler | null>();
+
   /** The functions for the packets of observers. */
   readonly hot: HotFunctions<PeerFunctions> = {
     REQUEST: (handler, packet) => this.#request(handler, packet),
@@ -60,14 +76,15 @@ export class ObserverMaster extends LearnerMaster {
     this.services.links.listen("observerMaster");
   }
 
+  /** The follower has lost its leader, so its observers must look for a new one too. */
   close(): void {
     this.services.links.unlisten("observerMaster");
     this.closeLearners("this server has lost its leader");
   }
 
-  /** Called every half tick. */
+  /** Called every half tick: pings the observers, and disconnects silent ones. */
   tick(): void {
-    this.attend(() => false);
+    this.checkLearners(() => false);
   }
 
   /** The epoch is established, so an observer need not wait for anything. */
@@ -82,9 +99,10 @@ export class ObserverMaster extends LearnerMaster {
   }
 
   override get configText(): string {
-    return this.#follower.leadersText;
+    return this.#follower.leadersConfigText;
   }
 
+  /** A follower that connected here would send acks, which no leader would ever count. */
   override introduced(handler: LearnerHandler, introduction: Introduction): void {
     if (introduction.type === "OBSERVERINFO") {
       super.introduced(handler, introduction);
@@ -93,6 +111,7 @@ export class ObserverMaster extends LearnerMaster {
     }
   }
 
+  // Observers count for no quorum, so their progress is of no interest.
   joined(): void {}
   epochAcked(): void {}
   newLeaderAcked(): void {}
@@ -112,39 +131,49 @@ export class ObserverMaster extends LearnerMaster {
 
   // --- from the leader
 
-  /** This server has applied the txn. */
+  /** This server has applied the txn: passes it on to the observers. */
   committed(zxid: Zxid, entry: Buffer): void {
     const type = typeOfEntry(entry);
     if (type === OpCode.closeSession) this.#resumedAt.delete(sessionOfEntry(entry));
-    if (type === OpCode.reconfig) return this.#activated(zxid, entry);
-    for (const handler of this.#forwarded) handler.send(PacketType.INFORM, zxid, entry);
+
+    if (type === OpCode.reconfig) {
+      this.#sendReconfig(zxid, entry);
+    } else {
+      for (const handler of this.#forwarded) handler.send(PacketType.INFORM, zxid, entry);
+    }
   }
 
-  /**
-   * The leader's packet names the leader under the new configuration, and so does an observer's.
-   */
-  #activated(zxid: Zxid, entry: Buffer): void {
+  /** A reconfig has its own packet, which also names the leader under the new configuration. */
+  #sendReconfig(zxid: Zxid, entry: Buffer): void {
+    const leaderId = this.#follower.connection.designatedLeader ?? this.chart.context.leader ?? 0;
     const leader = Buffer.alloc(8);
-    leader.writeBigInt64BE(
-      BigInt(this.#follower.connection.designatedLeader ?? this.chart.context.leader ?? 0),
-    );
+    leader.writeBigInt64BE(BigInt(leaderId));
+
     const data = Buffer.concat([leader, entry]);
     for (const handler of this.#forwarded) handler.send(PacketType.INFORMANDACTIVATE, zxid, data);
   }
 
-  /** @returns whether an observer had asked for the sync that the leader has answered */
+  /**
+   * The leader has answered the oldest sync.
+   * @returns whether an observer had asked; if not, the answer is for this server's own client
+   */
   synced(): boolean {
     const handler = this.#syncs.shift() ?? null;
     if (handler !== null && !handler.chart.done) handler.send(PacketType.SYNC, 0 as Zxid, null);
     return handler !== null;
   }
 
-  /** @returns whether an observer had asked about the session that the leader has answered for */
+  /**
+   * The leader has answered a REVALIDATE for this session.
+   * @returns whether an observer had asked; if not, the answer is for this server's own client
+   */
   revalidated({ zxid, data }: QuorumPacket, sessionId: SessionId, valid: boolean): boolean {
     if (!valid) this.#resumedAt.delete(sessionId);
+
     const askers = this.#revalidating.get(sessionId) ?? [];
     const handler = askers.shift() ?? null;
     if (askers.length === 0) this.#revalidating.delete(sessionId);
+
     if (handler !== null && !handler.chart.done) handler.send(PacketType.REVALIDATE, zxid, data);
     return handler !== null;
   }
@@ -152,13 +181,14 @@ export class ObserverMaster extends LearnerMaster {
   // --- to the leader
 
   /** This server asks the leader for a sync itself. */
-  syncs(): void {
+  ownSyncSent(): void {
     this.#syncs.push(null);
   }
 
   /** A client resumes its session at an observer, or at this server. */
-  resumes(sessionId: SessionId, at: LearnerHandler | null = null): void {
+  sessionResumed(sessionId: SessionId, at: LearnerHandler | null = null): void {
     this.#resumedAt.set(sessionId, at);
+
     const askers = this.#revalidating.get(sessionId);
     if (askers === undefined) {
       this.#revalidating.set(sessionId, [at]);
@@ -172,44 +202,57 @@ export class ObserverMaster extends LearnerMaster {
     return (this.#resumedAt.get(sessionId) ?? null) !== null;
   }
 
-  // The leader would drop this server for an invalid packet, so each is checked before it is passed
-  // on.
+  // The leader would disconnect this server for an invalid packet. So each packet of an observer is
+  // checked before it is passed on.
 
   #request(handler: LearnerHandler, { type, zxid, data, authinfo }: QuorumPacket): void {
     if (data === null || data.length < REQUEST_HEAD_BYTES) {
-      return handler.refuse("an observer sent an incomplete request");
-    }
-    const resumedAt = this.#resumedAt.get(data.readBigInt64BE() as SessionId);
-    if (data.readInt32BE(REQUEST_HEAD_BYTES - 4) === OpCode.sync) {
-      this.#syncs.push(handler);
-    }
-    // Nobody waits for the answer: the client has left that observer.
-    else if (zxid <= 0 && resumedAt !== undefined && resumedAt !== handler) {
+      handler.refuse("an observer sent an incomplete request");
       return;
     }
+
+    const resumedAt = this.#resumedAt.get(data.readBigInt64BE() as SessionId);
+    const hasClientLeft = resumedAt !== undefined && resumedAt !== handler;
+
+    if (data.readInt32BE(REQUEST_TYPE_OFFSET) === OpCode.sync) {
+      this.#syncs.push(handler);
+    } else if (zxid <= 0 && hasClientLeft) {
+      // Without a zxid, the leader could not see that this write is outdated. Nobody waits for its
+      // answer.
+      return;
+    }
+
     this.#follower.connection.link.send(type, zxid, data, authinfo);
   }
 
+  /** The leader must learn of the observer's active sessions, or it would expire them. */
   #pinged(handler: LearnerHandler, { data }: QuorumPacket): void {
     if (data === null) return;
     if (data.length % SESSION_BYTES !== 0) {
-      return handler.refuse("an observer sent an incomplete PING");
+      handler.refuse("an observer sent an incomplete PING");
+      return;
     }
-    this.#follower.report(data);
+
+    this.#follower.reportSessions(data);
   }
 
   #revalidate(handler: LearnerHandler, { type, zxid, data }: QuorumPacket): void {
     if (data?.length !== SESSION_BYTES) {
-      return handler.refuse("an observer sent a REVALIDATE of the wrong length");
+      handler.refuse("an observer sent a REVALIDATE of the wrong length");
+      return;
     }
     const sessionId = data.readBigInt64BE() as SessionId;
+
+    // A check moves no session. Checks are answered in their own order, which the follower keeps.
     if (zxid === SESSION_CHECK_ZXID) {
-      const session = { sessionId, timeoutMs: data.readInt32BE(8) };
-      return this.#follower.checkSession(session, (isAlive) =>
+      const session = { sessionId, timeoutMs: data.readInt32BE(SESSION_TIMEOUT_OFFSET) };
+      this.#follower.checkSession(session, (isAlive) =>
         handler.revalidated(zxid, sessionId, isAlive),
       );
+      return;
     }
-    this.resumes(sessionId, handler);
+
+    this.sessionResumed(sessionId, handler);
     this.#follower.connection.link.send(type, zxid, data);
   }
 }

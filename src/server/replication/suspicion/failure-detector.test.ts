@@ -10,7 +10,7 @@ function limitAfter(gaps: readonly number[], beatMs = 100): number {
   const detector = new FailureDetector(100, 10_000);
   for (const gap of gaps) {
     for (let beat = 0; beat < gap; beat++) detector.beat();
-    detector.heard({ beatMs } as Heartbeat);
+    detector.received({ beatMs } as Heartbeat);
   }
   let beats = 0;
   for (; !detector.isSilent; beats++) detector.beat();

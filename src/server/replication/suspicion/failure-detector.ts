@@ -1,27 +1,40 @@
 /**
- * Decides whether one other server is silent. It counts this server's own beats and reads no clock,
- * so a pause of this process is one beat, after which it has read what arrived meanwhile.
+ * Decides whether one other server is silent, from the times at which its heartbeats arrive. The
+ * limit adapts to a slow network: it is at least twice the longest recent gap.
+ *
+ * Time is counted in beats, this server's own regular checks (every 100 ms by default). No clock is
+ * read. So a pause of this process counts as one beat, and the heartbeats that have arrived
+ * meanwhile are read before it. `ElectionPort` has one detector for each peer.
  */
 import { BEATS_OF_SILENCE } from "../../../../spec/suspicion/suspicion.machine.ts";
 import type { Heartbeat } from "../../../common/protocol/quorum/heartbeat.ts";
 
-/** A gap of more than so many limits was an outage, which says nothing about usual delays. */
-const OUTAGE = 3;
-/** The longest gap is forgotten by half within some 350 beats. */
-const FADING = 0.998;
+/** A gap of more than this many times the limit was an outage, and says nothing about delays. */
+const OUTAGE_FACTOR = 3;
+
+/** The longest gap is multiplied by this at each beat, which halves it in some 350 beats. */
+const GAP_DECAY = 0.998;
 
 export class FailureDetector {
-  /** null before the first one. It stays the same object while heartbeats repeat it. */
+  /** The peer's last heartbeat, or null. It stays the same object while heartbeats repeat it. */
   latest: Heartbeat | null = null;
-  /** Beats since anything has arrived on its election channel. */
+
+  /** Beats since anything has arrived on the peer's election channel. */
   quietBeats = 0;
-  /** Beats since anything has arrived on the link between leader and learner, if there is one. */
-  linkQuietBeats = Number.POSITIVE_INFINITY;
+
+  #linkQuietBeats = Number.POSITIVE_INFINITY;
   readonly #beatMs: number;
   readonly #syncLimitBeats: number;
+
+  /** For how many more beats the peer counts as unsteady. */
   #unsteadyBeats = 0;
+
+  /** The interval of the peer's heartbeats, which may be configured differently. */
   #peersBeatMs = 0;
+
+  /** The longest recent gap between the peer's messages, in beats. */
   #longestGap = 0;
+
   #isConnected = true;
 
   constructor(beatMs: number, syncLimitMs: number) {
@@ -29,57 +42,79 @@ export class FailureDetector {
     this.#beatMs = beatMs;
   }
 
-  /** In beats of this server. */
-  get limit(): number {
-    const slower = Math.max(1, this.#peersBeatMs / this.#beatMs);
-    return Math.max(BEATS_OF_SILENCE * slower, Math.ceil(2 * this.#longestGap));
+  /** The number of quiet beats after which the peer is overdue. */
+  get limitBeats(): number {
+    const slowdown = Math.max(1, this.#peersBeatMs / this.#beatMs);
+    return Math.max(BEATS_OF_SILENCE * slowdown, Math.ceil(2 * this.#longestGap));
   }
 
   get isOverdue(): boolean {
-    return this.quietBeats >= this.limit;
+    return this.quietBeats >= this.limitBeats;
   }
 
-  /** Overdue, or not heard since its connection ended. */
+  /** Whether the peer is overdue, or has sent nothing since its connection ended. */
   get isSilent(): boolean {
     return !this.#isConnected || this.isOverdue;
   }
 
   /**
-   * Whether it has come back from a silence, and has not been heard for twice that time since, or
-   * for syncLimit.
+   * Whether the peer has only just come back from a silence. This lasts twice as long as the
+   * silence did, and at most syncLimit.
    */
   get isUnsteady(): boolean {
     return this.#unsteadyBeats > 0;
   }
 
-  /** null: something other than a heartbeat. */
-  heard(heartbeat: Heartbeat | null): void {
-    if (this.isOverdue && this.#isConnected) {
-      this.#unsteadyBeats = Math.max(
-        this.#unsteadyBeats,
-        Math.min(2 * this.quietBeats, this.#syncLimitBeats),
-      );
+  /**
+   * Beats since anything has arrived on the other connection to this peer, the one between leader
+   * and learner. Infinity if there is no such link.
+   */
+  get linkQuietBeats(): number {
+    return this.#linkQuietBeats;
+  }
+
+  /** Records at each beat what has happened on that link since the last beat. */
+  observeLink(link: "none" | "quiet" | "active"): void {
+    if (link === "none") {
+      this.#linkQuietBeats = Number.POSITIVE_INFINITY;
+    } else if (link === "quiet") {
+      this.#linkQuietBeats++;
+    } else {
+      this.#linkQuietBeats = 1;
     }
+  }
+
+  /** The peer has sent a heartbeat, or (null) another message. */
+  received(heartbeat: Heartbeat | null): void {
+    if (this.isOverdue && this.#isConnected) {
+      const unsteadyBeats = Math.min(2 * this.quietBeats, this.#syncLimitBeats);
+      this.#unsteadyBeats = Math.max(this.#unsteadyBeats, unsteadyBeats);
+    }
+
     if (heartbeat !== null) {
       this.latest = heartbeat;
       this.#peersBeatMs = heartbeat.beatMs;
     }
-    if (this.#isConnected && this.quietBeats <= OUTAGE * this.limit) {
+
+    // A gap on a connection that stayed open shows how late the next heartbeat may be.
+    if (this.#isConnected && this.quietBeats <= OUTAGE_FACTOR * this.limitBeats) {
       this.#longestGap = Math.max(this.#longestGap, this.quietBeats);
     }
+
     this.quietBeats = 0;
     this.#isConnected = true;
   }
 
-  /** What it said last may have been said by a process that has ended. */
+  /** The connection has ended. The last heartbeat may be from a process that no longer runs. */
   disconnected(): void {
     this.#isConnected = false;
     this.latest = null;
   }
 
+  /** Counts one beat of this server. */
   beat(): void {
     this.quietBeats++;
     this.#unsteadyBeats--;
-    this.#longestGap *= FADING;
+    this.#longestGap *= GAP_DECAY;
   }
 }

@@ -1,6 +1,12 @@
 /**
- * Runs the suspicion chart: at each beat it collects what this server knows of itself and has heard
- * of the others, sends its heartbeats, and passes the verdict to the chart (spec/suspicion).
+ * Notices within a second that a leader or a disk has failed, where Apache ZooKeeper waits for
+ * syncLimit (docs/decisions/0013-heartbeats-and-suspicion.md).
+ *
+ * Servers exchange heartbeats on their election connections, once per "beat" (100 ms by default).
+ * At each beat, this class collects what the server knows of itself and of the others, and draws a
+ * "verdict" from it (assessment.ts). The suspicion chart (spec/suspicion) decides when a verdict
+ * has lasted long enough to act on it, and this class performs its effects. A server that suspects
+ * its leader first says so in its heartbeats (a pre-vote), and leaves only if a quorum agrees.
  */
 
 import { reportedZxid } from "../../../../spec/peer/setup.ts";
@@ -11,7 +17,8 @@ import {
   type SuspicionEffect,
   suspicionMachine,
 } from "../../../../spec/suspicion/suspicion.machine.ts";
-import { NO_EPOCH, type ServerId } from "../../../../spec/vocabulary.ts";
+import { NO_EPOCH, type ServerId, type Vote } from "../../../../spec/vocabulary.ts";
+import { unreachable } from "../../../common/assert.ts";
 import {
   ChartRunners,
   type ChartRunnersOptions,
@@ -46,9 +53,11 @@ export interface SuspicionOptions extends Omit<ChartRunnersOptions, "timers"> {
   readonly port: ElectionPort;
   readonly peer: PeerChart;
   readonly roles: Readonly<Roles>;
+  readonly membership: Pick<EnsembleMembership, "quorum" | "has">;
+
   /** null on a standalone server, which only watches its disk. */
   readonly election: ElectionRole | null;
-  readonly membership: Pick<EnsembleMembership, "quorum" | "has">;
+
   /** The server that this learner has connected to. */
   learnsFrom(): ServerId | null;
 }
@@ -59,14 +68,22 @@ export interface SuspicionOptions extends Omit<ChartRunnersOptions, "timers"> {
  */
 const MAX_BACKLOG_BYTES = { failed: 32 * 2 ** 20, slow: 256 * 2 ** 20 };
 
-/** Without heartbeats, beats only watch the disk. */
+/** A write that is seen waiting at this many beats in a row has waited for a whole beat. */
+const BEATS_OF_WAITING_WRITE = 2;
+
+/**
+ * A follower answers a ping at each beat. After more quiet beats than this, its link is suspect.
+ */
+const MAX_LINK_QUIET_BEATS = 2;
+
+/** The interval of beats in ms. Without heartbeats, beats only watch the disk. */
 export function beatMsOf({ suspectAfterMs, standalone, tickTimeMs }: ServerConfig): number {
-  return suspectAfterMs === 0 || standalone
-    ? tickTimeMs / 2
-    : Math.ceil(suspectAfterMs / BEATS_OF_SILENCE);
+  if (suspectAfterMs === 0 || standalone) return tickTimeMs / 2;
+  return Math.ceil(suspectAfterMs / BEATS_OF_SILENCE);
 }
 
-const FAILINGS: Readonly<Record<LeaderFailure, string>> = {
+/** The reasons to suspect a leader, as they are logged. */
+const FAILURE_REASONS: Readonly<Record<LeaderFailure, string>> = {
   silent: "it is silent",
   disk: "its disk hangs or is full",
   "no quorum": "it does not reach a quorum",
@@ -77,14 +94,17 @@ export class Suspicion {
   readonly chart: RunningChart<typeof suspicionMachine>;
   readonly #options: SuspicionOptions;
   readonly #timers = new BeatTimers();
+
   /**
    * The disk's progress at the last beat, and at how many beats in a row a write has been waiting
    * without any.
    */
   #progress = 0;
   #waitingBeats = 0;
-  /** When each link was last heard, as of the last beat. */
-  readonly #heardMs = new WeakMap<PacketLink, number>();
+
+  /** The time of each link's last activity, as of the last beat. */
+  readonly #linkActivityMs = new WeakMap<PacketLink, number>();
+
   #assessment: Assessment | null = null;
 
   constructor(options: SuspicionOptions) {
@@ -104,45 +124,71 @@ export class Suspicion {
     });
   }
 
-  /** The servers that are heard, and say that they have lost their history. */
+  /** The members whose heartbeats say that they have lost their history. */
   get withoutHistory(): ServerId[] {
-    return this.#heard.flatMap(({ id, heartbeat }) =>
-      heartbeat.currentEpoch === NO_EPOCH ? id : [],
-    );
+    return this.#heartbeats
+      .filter(({ heartbeat }) => heartbeat.currentEpoch === NO_EPOCH)
+      .map(({ id }) => id);
   }
 
-  /** To be called after everything that has arrived was read. */
+  /**
+   * Performs one beat. To be called after everything that has arrived was read, so that no peer
+   * counts as silent while its heartbeat waits in a buffer.
+   */
   beat(): void {
     const { config, peer, membership, roles, port } = this.#options;
     if (peer.done) return;
+
     this.#timers.advance(beatMsOf(config));
     this.#watchDisk();
     this.#boundBacklog();
-    if (!port.hasHeartbeats) return this.#timers.fireDue();
+    if (!port.hasHeartbeats) {
+      this.#timers.fireDue();
+      return;
+    }
+
+    // A connection may be broken without being closed, so those to silent voters are replaced.
     port.beat(() =>
       votersOf(membership.quorum).filter((id) => id !== config.serverId && !this.#mayBeDeafTo(id)),
     );
+
+    // The link between leader and learner is a second witness, so that a failure of the election
+    // connection alone does not cost an election. Pings keep an idle link from being quiet.
     this.#watchLinks();
     roles.leader?.pingLearners((sid) => port.detectors.has(sid));
+
+    const { heartbeat } = this.#actOnVerdict();
+    for (const id of port.detectors.keys()) port.sendHeartbeat(id, heartbeat);
+  }
+
+  /** Sends a heartbeat between two beats, to a peer that has just appeared. */
+  sendHeartbeat(peer: ServerId): void {
+    this.#options.port.sendHeartbeat(peer, this.#assess().heartbeat);
+  }
+
+  /** Lets the chart react to the current verdict. Returns the assessment after that. */
+  #actOnVerdict(): Assessment {
     let assessment = this.#assess();
-    const { state } = this.chart;
+    const stateBefore = this.chart.state;
+
+    // The verdict comes before the timers, because it may cancel one: the leader may be back.
     if (!isSame(assessment.verdict, this.chart.context.verdict)) {
       this.chart.send(assessment.verdict);
     }
     this.#timers.fireDue();
-    if (this.chart.state !== state || this.chart.context.verdict === null) {
-      assessment = this.#assess();
-    }
-    if (assessment.divergence !== null) {
-      peer.send({ type: "TREE_DIFFERS", zxid: assessment.divergence });
-      assessment = this.#assess();
-    }
-    for (const id of port.detectors.keys()) port.tell(id, assessment.heartbeat);
-  }
 
-  /** Sends a heartbeat between two beats. */
-  tell(peer: ServerId): void {
-    this.#options.port.tell(peer, this.#assess().heartbeat);
+    // The chart may have cast a pre-vote or ended the role, which the heartbeat must show.
+    if (this.chart.state !== stateBefore || this.chart.context.verdict === null) {
+      assessment = this.#assess();
+    }
+
+    // A server whose tree differs from a quorum's must not go on serving it.
+    if (assessment.divergence !== null) {
+      this.#options.peer.send({ type: "TREE_DIFFERS", zxid: assessment.divergence });
+      assessment = this.#assess();
+    }
+
+    return assessment;
   }
 
   #assess(): Assessment {
@@ -150,14 +196,17 @@ export class Suspicion {
     return this.#assessment;
   }
 
-  /** A server that may join the ensemble later gets heartbeats, but its own do not count. */
-  get #heard(): Observation["heard"] {
+  /**
+   * The latest heartbeats of the members that are not silent. A server that may join the ensemble
+   * later gets heartbeats, but its own do not count.
+   */
+  get #heartbeats(): Observation["heartbeats"] {
     const { port, membership } = this.#options;
-    const heard = [];
+    const heartbeats = [];
     for (const [id, { latest, isSilent }] of port.detectors) {
-      if (latest && !isSilent && membership.has(id)) heard.push({ id, heartbeat: latest });
+      if (latest && !isSilent && membership.has(id)) heartbeats.push({ id, heartbeat: latest });
     }
-    return heard;
+    return heartbeats;
   }
 
   get #disk(): LocalStatus["disk"] {
@@ -165,96 +214,118 @@ export class Suspicion {
     return this.chart.matches("disk.failed") ? "failed" : "busy";
   }
 
+  /** Tells the chart when a write has to wait for the disk, and when it has ended. */
   #watchDisk(): void {
     const { chart } = this;
     const { progress, awaitedWrite, diskIsFull } = this.#options.storage;
-    if (progress !== this.#progress || (awaitedWrite === null && this.#waitingBeats > 0)) {
+
+    const hasWriteEnded =
+      progress !== this.#progress || (awaitedWrite === null && this.#waitingBeats > 0);
+    if (hasWriteEnded) {
+      // The chart remembers how slow the disk is. A fast write to a fast disk changes nothing.
       const tookMs = Math.max(0, this.#waitingBeats - 1) * chart.context.beatMs;
-      // A fast write to a fast disk would change nothing.
       if (tookMs > 0 || chart.context.slowestWriteMs > 0)
         chart.send({ type: "WRITE_ENDED", tookMs });
+
       this.#progress = progress;
       this.#waitingBeats = 0;
     }
-    if (awaitedWrite !== null && ++this.#waitingBeats === 2) chart.send({ type: "WRITE_WAITS" });
+
+    if (awaitedWrite !== null) {
+      this.#waitingBeats++;
+      if (this.#waitingBeats === BEATS_OF_WAITING_WRITE) chart.send({ type: "WRITE_WAITS" });
+    }
     if (diskIsFull && chart.accepts("DISK_FULL")) chart.send({ type: "DISK_FULL" });
   }
 
   /**
-   * A backlog shows that a quorum works without this disk, so this cannot end the roles of all
-   * servers.
+   * Ends this server's role if too many committed txns wait in memory for its disk. Such a backlog
+   * shows that a quorum works without this disk, so this cannot end the roles of all servers.
    */
   #boundBacklog(): void {
     const { storage, peer, roles, logger } = this.#options;
     const bytes = storage.backlogBytes;
-    if (
-      bytes <= MAX_BACKLOG_BYTES[this.#disk === "failed" ? "failed" : "slow"] ||
-      !peer.hasTag("established")
-    ) {
-      return;
-    }
+    const maxBytes = this.#disk === "failed" ? MAX_BACKLOG_BYTES.failed : MAX_BACKLOG_BYTES.slow;
+    if (bytes <= maxBytes || !peer.hasTag("established")) return;
+
     const message =
       "The disk does not keep up with the ensemble. " +
       "This server leaves it until the disk has caught up.";
     logger({ level: "error", message, data: { code: "DISK_BEHIND", bytes } });
-    peer.send(
-      roles.leader === null
-        ? { type: "LEADER_LOST", reason: "the disk is too far behind" }
-        : { type: "QUORUM_LOST" },
-    );
-  }
 
-  #watchLinks(): void {
-    const { roles, learnsFrom, port } = this.#options;
-    const { leader, learner } = roles;
-    for (const [id, detector] of port.detectors) {
-      const link =
-        id === learnsFrom() && learner !== null
-          ? learner.connection.link
-          : leader?.follower(id)?.link;
-      if (link === undefined) {
-        detector.linkQuietBeats = Number.POSITIVE_INFINITY;
-      } else {
-        detector.linkQuietBeats =
-          this.#heardMs.get(link) === link.lastHeardMs ? detector.linkQuietBeats + 1 : 1;
-        this.#heardMs.set(link, link.lastHeardMs);
-      }
+    if (roles.leader === null) {
+      peer.send({ type: "LEADER_LOST", reason: "the disk is too far behind" });
+    } else {
+      peer.send({ type: "QUORUM_LOST" });
     }
   }
 
+  /** Tells each peer's detector whether anything has arrived on the link to that peer. */
+  #watchLinks(): void {
+    for (const [id, detector] of this.#options.port.detectors) {
+      const link = this.#linkTo(id);
+      if (link === undefined) {
+        detector.observeLink("none");
+        continue;
+      }
+
+      const isQuiet = this.#linkActivityMs.get(link) === link.lastActivityMs;
+      detector.observeLink(isQuiet ? "quiet" : "active");
+      this.#linkActivityMs.set(link, link.lastActivityMs);
+    }
+  }
+
+  /** The link on which this server learns from that one, or leads it. */
+  #linkTo(id: ServerId): PacketLink | undefined {
+    const { roles, learnsFrom } = this.#options;
+    const { leader, learner } = roles;
+    if (id === learnsFrom() && learner !== null) return learner.connection.link;
+    return leader?.follower(id)?.link;
+  }
+
+  /** Whether this leader still has signs of life from a follower, on either connection. */
+  #isFollowerAlive(id: ServerId, own: LocalStatus): boolean {
+    // A follower that sends no heartbeats, such as Apache's, is judged only by syncLimit.
+    const detector = this.#options.port.detectors.get(id);
+    if (detector === undefined) return true;
+
+    // On a thin link a ping may wait behind a large txn, while heartbeats pass.
+    const heartbeat = detector.isSilent ? null : detector.latest;
+    const saysItFollows =
+      heartbeat?.hearsUs && heartbeat.isEstablished && heartbeat.currentEpoch === own.currentEpoch;
+    if (saysItFollows) return true;
+
+    // Followers speak only when they are asked, so their silence begins a round trip later than the
+    // leader's, and they get twice the time.
+    const isNewLink = detector.linkQuietBeats === Number.POSITIVE_INFINITY;
+    return isNewLink || detector.linkQuietBeats <= 2 * detector.limitBeats;
+  }
+
+  /** Collects everything on which the verdict depends; see `ClusterView` for the fields. */
   #observe(): Observation {
     const { config, replica, membership, roles, learnsFrom, port } = this.#options;
     const { detectors } = port;
     const own = this.#localStatus();
-    const heard = this.#heard;
+    const heartbeats = this.#heartbeats;
     const leader = own.leader === null ? undefined : detectors.get(own.leader);
-    // Followers speak only when they are asked, so their silence begins a round trip later than the
-    // leader's. On a thin link the question may wait behind a large txn, while heartbeats pass.
-    const isHeard = (id: ServerId): boolean => {
-      const detector = detectors.get(id);
-      const isNew = detector?.linkQuietBeats === Number.POSITIVE_INFINITY;
-      const says = detector?.isSilent ? null : detector?.latest;
-      if (says?.hearsUs && says.isEstablished && says.currentEpoch === own.currentEpoch) {
-        return true;
-      }
-      return detector === undefined || isNew || detector.linkQuietBeats <= 2 * detector.limit;
-    };
+    const followers = own.isEstablished ? roles.leader?.followers() : undefined;
+
     return {
       self: config.serverId,
       quorum: membership.quorum,
       own,
-      heard,
-      unsteady: heard.flatMap(({ id }) => (detectors.get(id)?.isUnsteady ? id : [])),
+      heartbeats,
+      unsteady: heartbeats.filter(({ id }) => detectors.get(id)?.isUnsteady).map(({ id }) => id),
       ensemble: this.#options.identity.id,
       preVotes: this.chart.hasTag("preVotes"),
       withoutHeartbeats: port.channels.peers.filter(
         (id) => detectors.get(id)?.latest == null && port.reaches(id),
       ),
-      followers: own.isEstablished ? (roles.leader?.followers().filter(isHeard) ?? null) : null,
+      followers: followers?.filter((id) => this.#isFollowerAlive(id, own)) ?? null,
       isLeaderSilent:
         learnsFrom() === own.leader &&
         leader?.isSilent === true &&
-        leader.linkQuietBeats >= leader.limit,
+        leader.linkQuietBeats >= leader.limitBeats,
       hasLeaderEnded: this.#hasLeaderEnded,
       lastPlausibleEpoch: own.acceptedEpoch + MAX_EPOCHS_AHEAD,
       comparison: replica.comparison,
@@ -263,44 +334,44 @@ export class Suspicion {
   }
 
   /**
-   * A leader that hears a follower on neither connection keeps the one for heartbeats, on which the
-   * follower may still learn that. A proxy would accept a new one, and carry nothing.
+   * Whether this leader may be unable to receive anything from a follower. It then keeps the
+   * election connection instead of replacing it, because its heartbeats may still tell the follower
+   * so. A proxy would accept a new connection, and carry nothing.
    */
   #mayBeDeafTo(id: ServerId): boolean {
     const { roles, port } = this.#options;
-    const quietBeats = port.detectors.get(id)?.linkQuietBeats ?? 0;
-    return roles.leader?.follower(id) !== undefined && quietBeats > 2 && port.channels.reaches(id);
-  }
-
-  get #hasLeaderEnded(): boolean {
-    const { peer, port } = this.#options;
-    const { leader, connectAttempts } = peer.context;
-    if (
-      leader === null ||
-      connectAttempts === 0 ||
-      !peer.matches("following") ||
-      !peer.hasTag("unconnected")
-    ) {
-      return false;
-    }
-    return port.detectors.has(leader) && !port.channels.reaches(leader);
+    const isLinkQuiet = (port.detectors.get(id)?.linkQuietBeats ?? 0) > MAX_LINK_QUIET_BEATS;
+    return roles.leader?.follower(id) !== undefined && isLinkQuiet && port.channels.reaches(id);
   }
 
   /**
-   * Votes can elect a server that never learns of it. Whoever waits for such a leader still has
-   * none.
+   * Whether the process of the elected leader has ended before this follower could reach it: it has
+   * refused a connection, and its election connection is gone too.
    */
-  get #isLooking(): boolean {
-    const { peer, election, port } = this.#options;
-    if (!peer.matches("following") || !peer.hasTag("unanswered")) {
-      return election?.chart.matches("looking") === true;
-    }
-    const leader = port.detectors.get(peer.context.leader as ServerId);
-    return (
-      leader !== undefined && (leader.isSilent || leader.latest?.leader !== peer.context.leader)
-    );
+  get #hasLeaderEnded(): boolean {
+    const { peer, port } = this.#options;
+    const { leader, connectAttempts } = peer.context;
+    const isRetrying =
+      connectAttempts > 0 && peer.matches("following") && peer.hasTag("unconnected");
+    if (leader === null || !isRetrying) return false;
+
+    return port.detectors.has(leader) && !port.channels.reaches(leader);
   }
 
+  /** Whether this server is in need of a leader. */
+  get #isLooking(): boolean {
+    const { peer, election, port } = this.#options;
+    const awaitsLeader = peer.matches("following") && peer.hasTag("unanswered");
+    if (!awaitsLeader) return election?.chart.matches("looking") === true;
+
+    // Votes can elect a server that never learns of it. A follower that waits for such a server
+    // still has no leader.
+    const elected = peer.context.leader as ServerId;
+    const detector = port.detectors.get(elected);
+    return detector !== undefined && (detector.isSilent || detector.latest?.leader !== elected);
+  }
+
+  /** What this server says about itself in its heartbeats. */
   #localStatus(): LocalStatus {
     const { peer } = this.#options;
     const isLooking = this.#isLooking;
@@ -316,78 +387,110 @@ export class Suspicion {
   }
 
   #perform(effect: SuspicionEffect): void {
-    const { config, peer, election, counters, logger } = this.#options;
+    const { config, peer, counters, logger } = this.#options;
+
     switch (effect.type) {
       case "suspicion.report": {
         counters.leaderSuspicions++;
-        const data = { leader: effect.leader, reason: FAILINGS[effect.failing] };
-        return logger({ level: "warn", message: "the leader is suspected", data });
+        const data = { leader: effect.leader, reason: FAILURE_REASONS[effect.failing] };
+        logger({ level: "warn", message: "the leader is suspected", data });
+        return;
       }
+
       case "role.end":
         counters.leadersAbandoned++;
-        return this.#endRole(effect.failing);
+        this.#endRole(effect.failing);
+        return;
+
       case "role.abandon":
-        return peer.send({ type: "LEADER_LOST", reason: "the server that was elected has ended" });
+        peer.send({ type: "LEADER_LOST", reason: "the server that was elected has ended" });
+        return;
+
       case "epoch.skip": {
+        // That server has promised to follow no leader of an earlier epoch, and would stay out for
+        // ever. So this leader steps down, and the next epoch is later than the promised one.
         const { server, epoch } = effect;
         const message =
           "a server has accepted a later epoch and cannot join, so a new epoch begins";
         logger({ level: "warn", message, data: { server, epoch } });
-        return peer.send({ type: "EPOCH_OVERTAKEN", epoch });
+        peer.send({ type: "EPOCH_OVERTAKEN", epoch });
+        return;
       }
+
       case "threat.report": {
         const { server, epoch } = effect;
         const message =
           "A server has the history of a later epoch, as if it alone had been restored from a " +
           "backup. Stop it, or it wins the next election and replaces the data of this ensemble.";
-        return logger({ level: "error", message, data: { code: "OTHER_HISTORY", server, epoch } });
-      }
-      case "election.appoint": {
-        counters.leaderAppointments++;
-        const data = { leader: effect.vote.leader };
-        logger({ level: "info", message: "heartbeats have decided the election", data });
-        if (peer.matches("following")) {
-          peer.send({ type: "LEADER_LOST", reason: "the server that was elected does not lead" });
-        }
-        if (election?.chart.matches("looking")) {
-          election.chart.send({ type: "APPOINTED", vote: effect.vote });
-        }
+        logger({ level: "error", message, data: { code: "OTHER_HISTORY", server, epoch } });
         return;
       }
+
+      case "election.appoint":
+        this.#appoint(effect.vote);
+        return;
+
       case "constraint.report": {
         const message =
           "Nobody can lead: only this server reaches a quorum, " +
           "and others have a later history. Restore the links of one of them.";
-        return logger({
-          level: "error",
-          message,
-          data: { code: "HISTORY_ELSEWHERE", ahead: [...effect.ahead] },
-        });
+        const data = { code: "HISTORY_ELSEWHERE", ahead: [...effect.ahead] };
+        logger({ level: "error", message, data });
+        return;
       }
+
       case "stall.report": {
         const data = { code: "DISK_STALLED", sinceMs: this.#waitingBeats * beatMsOf(config) };
-        return logger({ level: "error", message: "The disk hangs: a write has not ended.", data });
+        logger({ level: "error", message: "The disk hangs: a write has not ended.", data });
+        return;
       }
+
       case "recovery.report":
-        return logger({
+        logger({
           level: "info",
           message: "The disk works again.",
           data: { code: "DISK_ANSWERED" },
         });
+        return;
+
       default:
-        effect satisfies never;
+        unreachable(effect, "The chart asks for something unknown");
     }
   }
 
+  /**
+   * Decides an election that votes cannot decide, because some servers reach less than a quorum.
+   * Any choice is safe, since the leader still compares the histories of a quorum in discovery.
+   */
+  #appoint(vote: Vote): void {
+    const { peer, election, counters, logger } = this.#options;
+    counters.leaderAppointments++;
+    const data = { leader: vote.leader };
+    logger({ level: "info", message: "heartbeats have decided the election", data });
+
+    // This server may be waiting for a server that does not know that it was elected.
+    if (peer.matches("following")) {
+      peer.send({ type: "LEADER_LOST", reason: "the server that was elected does not lead" });
+    }
+    if (election?.chart.matches("looking")) election.chart.send({ type: "APPOINTED", vote });
+  }
+
+  /** A quorum would replace the leader, so this server ends its role and votes. */
   #endRole(failing: LeaderFailure): void {
     const { roles, peer, environment } = this.#options;
     const { leader, learner } = roles;
-    const reason = `a quorum has given up the leader: ${FAILINGS[failing]}`;
-    if (leader !== null) return peer.send({ type: "QUORUM_LOST" });
-    if (learner === null || failing !== "silent") return peer.send({ type: "LEADER_LOST", reason });
-    const silentMs = Math.round(environment.monotonicMs() - learner.connection.link.lastHeardMs);
-    learner.connection.lost(
-      `nothing heard from the leader for ${silentMs} ms, and a quorum misses it too`,
-    );
+
+    if (leader !== null) {
+      peer.send({ type: "QUORUM_LOST" });
+    } else if (learner !== null && failing === "silent") {
+      const { connection } = learner;
+      const silentMs = Math.round(environment.monotonicMs() - connection.link.lastActivityMs);
+      connection.lost(
+        `nothing heard from the leader for ${silentMs} ms, and a quorum misses it too`,
+      );
+    } else {
+      const reason = `a quorum has given up the leader: ${FAILURE_REASONS[failing]}`;
+      peer.send({ type: "LEADER_LOST", reason });
+    }
   }
 }
