@@ -241,8 +241,9 @@ export class ConnectionCore {
 
     const { server } = this.#connection;
     const reasons = [...this.#failuresByServer.values()];
-    if (server !== "" && !this.#failuresByServer.has(server))
+    if (server !== "" && !this.#failuresByServer.has(server)) {
       reasons.push(`${server}: no answer yet`);
+    }
     return new Error(reasons.join("; ") || "no server has answered yet");
   }
 

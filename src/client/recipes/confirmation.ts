@@ -113,7 +113,6 @@ export function throttleRequests(zk: ZooKeeper): () => void {
  * Silence is counted in firings of a timer instead of by the clock. So a pause of this process
  * counts as one step, and is not blamed on the server.
  * @returns a function that stops watching the server
- * @returns a function that ends this
  */
 export function leaveSilentServers(zk: ZooKeeper): () => void {
   const { core } = zk;

@@ -177,8 +177,9 @@ class Keeper {
       // The loop above does the writing, so that it never races with another write of this client.
       this.#data = copyRecipeData(path, data);
       changes.add(path);
-      if (zk.core.isServing)
+      if (zk.core.isServing) {
         await waitBriefly(zk, new Promise<void>((resolve) => writers.push(resolve)));
+      }
       lost.signal.throwIfAborted();
     };
 
