@@ -80,7 +80,10 @@ export interface Acl {
   /** A bit set of the permissions read, write, create, delete and admin. */
   readonly perms: number;
 
+  /** How the identity is authenticated, such as "world", "digest" or "ip". */
   readonly scheme: string;
+
+  /** The identity within the scheme, such as "anyone" for "world". */
   readonly id: string;
 }
 

@@ -3,7 +3,7 @@
  * checked. The single settings are checked later, by the rules that also check a zoo.cfg.
  */
 import type { Logger } from "../common/io/environment.ts";
-import type { KeyName } from "../server/config/keys/config-keys.ts";
+import type { KEYS } from "../server/config/keys/config-keys.ts";
 
 /** The options of `startServer`. They have either `settings` or `configFile`. */
 export type ServerOptions = OptionsWithSettings | OptionsWithConfigFile;
@@ -87,7 +87,7 @@ export interface ServerSettings extends Readonly<Partial<Record<SettingName, Set
 
 /** A key of zoo.cfg that can be given in `settings`. */
 export type SettingName =
-  | Exclude<KeyName, "dynamicConfigFile" | "peerType">
+  | Exclude<keyof typeof KEYS, "dynamicConfigFile" | "peerType">
   | `server.${number}`
   | `group.${number}`
   | `weight.${number}`

@@ -2,6 +2,7 @@
 
 /** A file or directory cannot be used. The message is a sentence for the operator. */
 export class StartError extends Error {
+  /** The name of this class. */
   override readonly name = "StartError";
 
   /** The kind of problem: a code of Node.js such as `EACCES`, or one like `BAD_CERTIFICATES`. */

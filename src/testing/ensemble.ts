@@ -50,6 +50,7 @@ function milliseconds(duration: Duration): number {
   return Number(match[1]) * unit;
 }
 
+/** The options of `TestEnsemble.start`. */
 export interface EnsembleOptions {
   /** Number of voters. Default 1. */
   readonly servers?: number;
@@ -81,8 +82,9 @@ export interface EnsembleOptions {
   readonly config?: string;
 }
 
-/** A state of the whole ensemble, to which `reset` can return. */
+/** A state of the whole ensemble, to which `reset` can return. Its content is opaque. */
 export interface EnsembleSnapshot {
+  /** @internal */
   readonly disks: readonly FakeDisk[];
 }
 
@@ -99,12 +101,19 @@ const RECONNECTED_WITHIN_MS = 1000;
 
 let ensembles = 0;
 
+/**
+ * ZooKeeper servers that run in memory inside a test. The test controls their clock, and can crash,
+ * pause and partition them. Servers are named by their ids, which count from 1.
+ */
 export class TestEnsemble implements AsyncDisposable {
   /**
    * `host:port,host:port` for `connect` of this package, and with `ports` for all other clients.
    */
   readonly connectString: string;
+
+  /** The seed of everything random in this ensemble. */
   readonly seed: number;
+
   readonly #clock: AutoAdvancingClock;
   readonly #sim: SimEnsemble;
   readonly #slownessMs = new Map<number, number>();
@@ -316,6 +325,7 @@ export class TestEnsemble implements AsyncDisposable {
     this.#clock.disturb();
   }
 
+  /** Like SIGCONT: lets a server go on after `pause`. */
   resume(server: number): void {
     this.#sim.server(server).resume();
     this.#paused.delete(server);
@@ -425,6 +435,7 @@ export class TestEnsemble implements AsyncDisposable {
     await Promise.all(this.#gateways.map((gateway) => gateway.close()));
   }
 
+  /** Stops the ensemble at the end of an `await using` block. */
   [Symbol.asyncDispose](): Promise<void> {
     return this.stop();
   }

@@ -20,8 +20,12 @@ export interface Environment {
 
 /** A message for the operator's log. */
 export interface LogMessage {
+  /** How serious the message is. */
   readonly level: "debug" | "info" | "warn" | "error";
+
+  /** What has happened, in words. */
   readonly message: string;
+
   /**
    * Details that can be serialised as JSON. A `code` among them, such as `TORN_RECORD`, is stable,
    * so that operators can search for it.

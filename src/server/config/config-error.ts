@@ -16,6 +16,7 @@ export function placeText({ file, line }: Place): string {
 
 /** A setting prevents the server from starting. The message says which one, where, and why. */
 export class ConfigError extends Error {
+  /** The name of this class. */
   override readonly name = "ConfigError";
 
   /** The name of the setting, such as `clientPort`. */

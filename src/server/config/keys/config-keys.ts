@@ -89,7 +89,8 @@ export const DEFAULTS: Settings = {
   traceFile: null,
 };
 
-const KEYS = {
+/** The rule for each key with a fixed name, unlike `server.N` or `authProvider.*`. */
+export const KEYS = {
   ...AUTH_KEYS,
   ...TLS_KEYS,
   ...BUDGET_KEYS,
@@ -166,9 +167,6 @@ const KEYS = {
   ...AUDIT_KEYS,
   "zoetrope.traceFile": fileKey("traceFile", text("a file")),
 } satisfies Record<string, KeyRule>;
-
-/** A key with a fixed name, unlike `server.N` or `authProvider.*`. */
-export type KeyName = keyof typeof KEYS;
 
 /** All keys with a fixed name. */
 export const KEY_NAMES: readonly string[] = Object.keys(KEYS);
